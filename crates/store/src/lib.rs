@@ -23,7 +23,7 @@ pub mod object;
 pub mod record;
 mod store;
 
-pub use bucket::{BucketOptions, BucketUrl, Credentials, Patience, Provider, WrongUrl};
+pub use bucket::{BucketOptions, BucketUrl, Credentials, Encryption, Patience, Provider, WrongUrl};
 pub use crash::{CRASH_POINTS, crash_point, init_crash_points};
 pub use durable_local::DurableLocal;
 pub use error::{Error, Result};

@@ -65,6 +65,8 @@ pub(crate) struct Seen {
     pub(crate) method: Method,
     /// `/bucket/key`.
     pub(crate) path: String,
+    /// The values of its signed headers for server-side encryption, separated by spaces.
+    pub(crate) encryption: String,
 }
 
 /// Script and record of one server; clones share them.
@@ -101,6 +103,11 @@ impl Faults {
     pub(crate) fn count(&self, method: &Method) -> usize {
         let seen = &self.lock().seen;
         seen.iter().filter(|seen| seen.method == method).count()
+    }
+
+    /// The requests since the last reset.
+    pub(crate) fn seen(&self) -> Vec<Seen> {
+        self.lock().seen.clone()
     }
 
     /// Notes a request: what it meets.

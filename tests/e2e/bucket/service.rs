@@ -33,6 +33,7 @@ impl Service {
         let seen = Seen {
             method: request.method().clone(),
             path: request.uri().path().to_owned(),
+            encryption: encryption(request.headers()),
         };
         let file = self.folder.join(plain(&seen.path).trim_start_matches('/'));
         match self.faults.meet(seen) {
@@ -103,6 +104,15 @@ impl Service {
         }
         None
     }
+}
+
+fn encryption(headers: &HeaderMap) -> String {
+    let names = headers.keys().map(|name| name.as_str());
+    let names = names.filter(|name| name.contains("-server-side-encryption"));
+    let mut names: Vec<&str> = names.filter(|name| is_signed(headers, name)).collect();
+    names.sort_unstable();
+    let values = names.iter().filter_map(|name| headers[*name].to_str().ok());
+    values.collect::<Vec<_>>().join(" ")
 }
 
 /// Whether a header is there and part of what the signature covers.

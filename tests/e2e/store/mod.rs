@@ -5,6 +5,7 @@
 
 mod creates;
 mod dialects;
+mod encryption;
 mod nonces;
 mod probe;
 mod reads;

@@ -5,7 +5,7 @@
 
 use std::{fmt, path::PathBuf, time::Duration};
 
-use tagma_store::{BucketOptions, BucketUrl, Credentials, Patience};
+use tagma_store::{BucketOptions, BucketUrl, Credentials, Encryption, Patience};
 
 use super::parse_duration;
 
@@ -65,6 +65,21 @@ pub(crate) struct BucketArgs {
     /// Timeout for each object storage request
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_duration)]
     s3_timeout: Duration,
+    /// Server-side encryption of new objects: aes256, kms, or kms:KEY with a key's ID or ARN
+    /// [default: the bucket's own setting]
+    #[arg(long, value_name = "METHOD", value_parser = parse_encryption)]
+    s3_encryption: Option<Encryption>,
+}
+
+fn parse_encryption(text: &str) -> Result<Encryption, String> {
+    match (text, text.strip_prefix("kms:")) {
+        ("aes256", _) => Ok(Encryption::Aes256),
+        ("kms", _) => Ok(Encryption::Kms { key: None }),
+        (_, Some(key)) if !key.is_empty() => Ok(Encryption::Kms {
+            key: Some(key.to_owned()),
+        }),
+        _ => Err("expected aes256, kms or kms:KEY".to_owned()),
+    }
 }
 
 impl BucketArgs {
@@ -80,6 +95,7 @@ impl BucketArgs {
                 request: self.s3_timeout,
                 ..Patience::default()
             },
+            encryption: self.s3_encryption.clone().unwrap_or_default(),
         }
     }
 }
@@ -87,6 +103,17 @@ impl BucketArgs {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_kms_key_may_contain_colons() {
+        let key = Some("arn:aws:kms:eu-west-1:1:key/k".to_owned());
+        let parsed = parse_encryption("kms:arn:aws:kms:eu-west-1:1:key/k");
+        assert_eq!(parsed, Ok(Encryption::Kms { key }));
+        assert_eq!(parse_encryption("aes256"), Ok(Encryption::Aes256));
+        for wrong in ["", "kms:", "aes256:k", "none"] {
+            assert!(parse_encryption(wrong).is_err(), "{wrong}");
+        }
+    }
 
     #[test]
     fn places_are_directories_or_buckets() {

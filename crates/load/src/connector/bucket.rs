@@ -111,6 +111,7 @@ impl BucketSource {
                 retry_for: Duration::from_secs(5),
                 ..Patience::default()
             },
+            ..BucketOptions::default()
         })
     }
 

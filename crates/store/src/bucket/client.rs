@@ -6,13 +6,14 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::{HeaderMap, HeaderName, HeaderValue};
+use http::{HeaderMap, HeaderValue};
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey};
 use object_store::path::Path as ObjectPath;
 use object_store::prefix::PrefixStore;
 use object_store::{BackoffConfig, ClientOptions, ObjectStore, RetryConfig};
 
 use super::create_only::Bucket;
+use super::encryption;
 use super::options::{BucketOptions, Credentials, Patience};
 use super::url::{BucketUrl, Provider, aws_endpoint};
 use crate::error::{Error, Result};
@@ -48,13 +49,14 @@ pub(crate) fn open(url: &BucketUrl, options: &BucketOptions) -> Result<Arc<dyn O
         ))
     };
     let (name, value) = url.provider.forbidding_header();
-    let header = (
-        HeaderName::from_static(name),
-        HeaderValue::from_static(value),
-    );
-    let forbidding = client(HeaderMap::from_iter([header]))?;
+    let mut headers = encryption::headers(url.provider, &options.encryption).map_err(wrong)?;
+    let encrypting = (!headers.is_empty()).then(|| client(headers.clone()));
+    let encrypting = encrypting.transpose()?;
+    headers.insert(name, HeaderValue::from_static(value));
+    let forbidding = client(headers)?;
     let plain = client(HeaderMap::new())?;
-    Ok(Arc::new(Bucket::new(url.clone(), plain, forbidding)))
+    let bucket = Bucket::new(url.clone(), plain, forbidding, encrypting);
+    Ok(Arc::new(bucket))
 }
 
 /// Where requests go.

@@ -30,6 +30,8 @@ pub(super) struct Bucket {
     plain: Arc<dyn ObjectStore>,
     /// For create-only puts.
     forbidding: PrefixStore<AmazonS3>,
+    /// For other puts, if they request server-side encryption.
+    encrypting: Option<PrefixStore<AmazonS3>>,
 }
 
 impl Bucket {
@@ -37,11 +39,13 @@ impl Bucket {
         url: BucketUrl,
         plain: PrefixStore<AmazonS3>,
         forbidding: PrefixStore<AmazonS3>,
+        encrypting: Option<PrefixStore<AmazonS3>>,
     ) -> Self {
         Self {
             url,
             plain: Arc::new(plain),
             forbidding,
+            encrypting,
         }
     }
 }
@@ -66,7 +70,10 @@ impl ObjectStore for Bucket {
                 let opts = PutOptions { mode, ..opts };
                 self.forbidding.put_opts(location, payload, opts).await
             }
-            _ => self.plain.put_opts(location, payload, opts).await,
+            _ => match &self.encrypting {
+                Some(encrypting) => encrypting.put_opts(location, payload, opts).await,
+                None => self.plain.put_opts(location, payload, opts).await,
+            },
         }
     }
 
@@ -75,6 +82,13 @@ impl ObjectStore for Bucket {
         location: &Path,
         opts: PutMultipartOptions,
     ) -> Result<Box<dyn MultipartUpload>> {
+        // Nothing uses it, and it would store the object without the requested encryption.
+        if self.encrypting.is_some() {
+            return Err(Error::NotImplemented {
+                operation: "multipart upload with server-side encryption".to_owned(),
+                implementer: self.to_string(),
+            });
+        }
         self.plain.put_multipart_opts(location, opts).await
     }
 

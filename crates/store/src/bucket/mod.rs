@@ -12,11 +12,12 @@
 mod client;
 mod create_only;
 mod download;
+mod encryption;
 mod options;
 mod rejection;
 mod url;
 
 pub(crate) use client::open;
-pub use options::{BucketOptions, Credentials, Patience};
+pub use options::{BucketOptions, Credentials, Encryption, Patience};
 pub(crate) use rejection::advice;
 pub use url::{BucketUrl, Provider, WrongUrl};

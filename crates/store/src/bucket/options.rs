@@ -19,6 +19,23 @@ pub struct BucketOptions {
     pub credentials: Credentials,
     /// How long and how often.
     pub patience: Patience,
+    /// The server-side encryption that every write requests.
+    pub encryption: Encryption,
+}
+
+/// Server-side encryption of new objects. Reads need no setting.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub enum Encryption {
+    /// Requests none, so the bucket's default applies.
+    #[default]
+    BucketDefault,
+    /// AES-256 with keys that the storage service manages.
+    Aes256,
+    /// A key of the provider's key management service.
+    Kms {
+        /// The key's ID or ARN; `None`: the provider's default key.
+        key: Option<String>,
+    },
 }
 
 /// By what requests are signed. Never printed.
