@@ -201,6 +201,37 @@ tests:
       - expr: *firing
         eval_time: 30m
         exp_samples: [{labels: '{alertname="TagmaConnectorFailing",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaChannelFailing
+    interval: 1m
+    input_series:
+      - {series: 'tagma_channel_calls_total{tagma_cluster="bad",channel="a",result="retry"}', values: 0+2x30}
+      - {series: 'tagma_channel_calls_total{tagma_cluster="bad",channel="b",result="ok"}', values: 0+90x30}
+      - {series: 'tagma_channel_calls_total{tagma_cluster="good",channel="a",result="retry"}', values: 0+2x30}
+      - {series: 'tagma_channel_calls_total{tagma_cluster="good",channel="a",result="ok"}', values: 0+3x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaChannelFailing",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaDeliveryStopped
+    interval: 1m
+    input_series:
+      - {series: 'tagma_deliveries{tagma_cluster="bad",pod="a",state="held"}', values: 1x70}
+      - {series: 'tagma_deliveries{tagma_cluster="bad",pod="b",state="held"}', values: 0x70}
+      - {series: 'tagma_deliveries{tagma_cluster="good",pod="a",state="running"}', values: 1x70}
+      - {series: 'tagma_deliveries{tagma_cluster="good",pod="a",state="paused"}', values: 0x20 1x49}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 70m
+        exp_samples: [{labels: '{alertname="TagmaDeliveryStopped",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaErasureOverdue
+    interval: 1m
+    input_series:
+      - {series: 'tagma_erasure_overdue_seconds{tagma_cluster="bad",pod="a"}', values: 0+60x30}
+      - {series: 'tagma_erasure_overdue_seconds{tagma_cluster="good",pod="a"}', values: 0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaErasureOverdue",tagma_cluster="bad"}', value: 1}]
   - name: TagmaTagFailing
     interval: 1m
     input_series:

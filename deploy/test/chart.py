@@ -37,6 +37,9 @@ EVERYTHING = (
     "backup.enabled=true,backup.url=s3://backups/new,restore.url=s3://backups/old,"
     "restore.at=12345678,ingress.enabled=true,ingress.host=tagma.example.com,"
     "console.ingress.enabled=true,console.ingress.host=console.example.com,"
+    "console.publicIngress.enabled=true,console.publicIngress.host=t.example.com,"
+    "s3.encryption=kms:alias/k,backup.maxAge=30d,restore.erasuresUrl=s3://data/old,"
+    "restore.erasuresClaim=old,coordinator.requireSeparateNodes=true,"
     "monitoring.serviceMonitor.enabled=true,monitoring.prometheusRule.enabled=true,"
     "monitoring.dashboard.enabled=true,image.pullSecrets={registry},"
     "networkPolicy.clientsFrom[0].podSelector.matchLabels.app=crm,"
@@ -62,6 +65,13 @@ REJECTIONS = {
     "ingress.enabled=true": "requires ingress.host",
     "console.ingress.enabled=true": "requires console.enabled and console.ingress.host",
     f"{EVERYTHING},console.ingress.host=tagma.example.com": "must differ from ingress.host",
+    f"{EVERYTHING},console.publicIngress.host=console.example.com": "hosts of the other Ingresses",
+    f"{EVERYTHING},{OPEN}": "requires console.enabled, auth.enabled",
+    "image.digest=latest": "digest",
+    "s3.encryption=rot13": "encryption",
+    "backup.maxAge=month": "maxAge",
+    "worker.scratchSizeLimit=17G": "must exceed the workers' sql-spill (16GiB)",
+    "worker.config.sql-spill=1TiB": "must exceed the workers' sql-spill (1TiB)",
     "channels.hosts={https://a.com}": "hosts",
     "auth.trustedProxies={proxy.example.com}": "trustedProxies",
     "auth.trustedProxies={0.0.0.0/0}": "trustedProxies",
@@ -165,7 +175,8 @@ def optional_parts_render() -> None:
     manifests = render(OWN_SECRETS, EVERYTHING)
     for name in ["StatefulSet/tagma-worker", "CronJob/tagma-backup", "Job/tagma-restore"]:
         flags = set(arguments(manifests, name))
-        expect(flags >= {"--s3-region=eu-west-1", "--s3-path-style"}, f"{name} has only {flags}")
+        bucket = {"--s3-region=eu-west-1", "--s3-path-style", "--s3-encryption=kms:alias/k"}
+        expect(flags >= bucket, f"{name} has only {flags}")
         secrets = [source["secretRef"]["name"] for source in find(manifests[name], "secretRef")]
         expect_equal(secrets, ["aws"], f"credentials of {name}")
     expect("--at=12345678" in arguments(manifests, "Job/tagma-restore"), "restore.at is lost")
@@ -193,6 +204,7 @@ def the_console_is_exposed_and_can_be_turned_off() -> None:
 
     manifests = render(OWN_SECRETS, EVERYTHING)
     expected = ["--http=0.0.0.0:7780", "--http-url=https://console.example.com"]
+    expected.append("--http-hosts=t.example.com")
     expect_equal(http_flags(manifests), expected, "the console's flags")
     expect_equal(client_ports(manifests), [[7700, 7780]] * 2, "ports for clients")
     for name, port, protocol in [("tagma", "grpc", "GRPCS"), ("tagma-console", "console", "HTTPS")]:
@@ -206,6 +218,59 @@ def the_console_is_exposed_and_can_be_turned_off() -> None:
     without = render(OWN_SECRETS, "console.enabled=false")
     expect_equal(http_flags(without), ["--http=off"], "flags without the console")
     expect_equal(client_ports(without), [[7700]] * 2, "ports without the console")
+
+
+def the_public_ingress_serves_only_public_paths() -> None:
+    manifests = render(OWN_SECRETS, EVERYTHING)
+    paths = [one["path"] for one in find(manifests["Ingress/tagma-public"], "path")]
+    events = ["/v1", "/beacon/v1", "/sourceConfig", "/sa", "/sa.gif"]
+    expect_equal(paths, ["/unsubscribe", "/callbacks", *events], "public paths")
+    flags = arguments(manifests, "StatefulSet/tagma-coordinator")
+    expect("--unsubscribe-url=https://t.example.com" in flags, "links use the console's host")
+
+
+def images_volumes_and_nodes_can_be_constrained() -> None:
+    def pod(role: str, *values: str) -> Any:
+        return render(OWN_SECRETS, *values)[f"StatefulSet/tagma-{role}"]["spec"]["template"]["spec"]
+
+    def limits(role: str, *values: str) -> dict[str, Any]:
+        return {one["name"]: one["emptyDir"] for one in find(pod(role, *values), "emptyDir")}
+
+    digest = "sha256:" + "a" * 64
+    pinned = render(OWN_SECRETS, EVERYTHING, f"image.digest={digest},image.tag=v1")
+    images = {container["image"] for container in find(pinned, "image")}
+    expect_equal(images, {f"tagma@{digest}"}, "pinned images")
+    scratch = {"data": {"sizeLimit": "20Gi"}, "tmp": {"sizeLimit": "1Gi"}}
+    expect_equal(limits("worker"), scratch, "a worker's volumes")
+    expect_equal(limits("coordinator"), {"tmp": {"sizeLimit": "16Gi"}}, "a coordinator's volumes")
+    expect_equal(limits("worker", "worker.scratchSizeLimit=")["data"], {}, "no size limit")
+    required = "requiredDuringSchedulingIgnoredDuringExecution"
+    own = f"coordinator.affinity.podAntiAffinity.{required}[0].topologyKey=rack"
+    rules = pod("coordinator", EVERYTHING, own)["affinity"]["podAntiAffinity"][required]
+    keys = [rule["topologyKey"] for rule in rules]
+    expect_equal(keys, ["rack", "kubernetes.io/hostname"], "anti-affinity")
+    component = rules[1]["labelSelector"]["matchLabels"]["app.kubernetes.io/component"]
+    expect_equal(component, "coordinator", "the pods that are kept apart")
+    expect("affinity" not in pod("coordinator") | pod("worker", EVERYTHING), "an unasked affinity")
+
+
+def erasures_reach_backups_and_restores() -> None:
+    manifests = render(OWN_SECRETS, EVERYTHING)
+    expect("--max-age=30d" in arguments(manifests, "CronJob/tagma-backup"), "no pruning")
+    sources = {"--erasures=s3://data/old", "--erasures=/mnt/erasures"}
+    expect(sources <= set(arguments(manifests, "Job/tagma-restore")), "a restore lacks erasures")
+    # The store is a claim, so only the mirror needs the bucket's settings.
+    values = "backup.enabled=true,backup.url=s3://b,s3.region=r,s3.existingSecret=aws"
+    mirror = {"--erasure-log-mirror=s3://b", "--s3-region=r"}
+    for role, more, is_mirrored in [
+        ("coordinator", "backup.maxAge=1d", True),
+        ("worker", "backup.maxAge=1d", False),
+        ("coordinator", "backup.mirrorErasures=false", False),
+    ]:
+        manifests, name = render(OWN_SECRETS, values, more), f"StatefulSet/tagma-{role}"
+        given = mirror & set(arguments(manifests, name))
+        expect_equal(given, mirror if is_mirrored else set(), f"mirror flags of the {role}")
+        expect_equal(any(find(manifests[name], "secretRef")), is_mirrored, "its credentials")
 
 
 def channel_settings_reach_only_coordinators() -> None:
@@ -300,6 +365,9 @@ if __name__ == "__main__":
         only_settings_restart_pods,
         optional_parts_render,
         the_console_is_exposed_and_can_be_turned_off,
+        the_public_ingress_serves_only_public_paths,
+        images_volumes_and_nodes_can_be_constrained,
+        erasures_reach_backups_and_restores,
         channel_settings_reach_only_coordinators,
         proxies_are_trusted_only_behind_an_ingress_or_by_name,
         bad_values_are_rejected,

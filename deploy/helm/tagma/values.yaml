@@ -11,6 +11,8 @@ image:
   repository: tagma
   # Default: the chart's appVersion.
   tag: ""
+  # Pins the image by content, such as `sha256:…`. It takes precedence over the tag.
+  digest: ""
   pullPolicy: IfNotPresent
   # Names of image pull Secrets.
   pullSecrets: []
@@ -35,6 +37,11 @@ coordinator:
     size: 20Gi
     # Default: the cluster's default storage class.
     storageClass: ""
+  # Size limit of /tmp, which holds Excel exports and the pages that connectors read. Kubernetes
+  # evicts a pod that exceeds a size limit; "" sets none.
+  tmpSizeLimit: 16Gi
+  # Never schedules two coordinators on one node. Pods stay pending if there are too few nodes.
+  requireSeparateNodes: false
   # How long a stopping pod keeps serving, so that Services stop sending connections to it first.
   shutdownDelaySeconds: 5
   terminationGracePeriodSeconds: 60
@@ -58,6 +65,9 @@ worker:
   resources:
     requests: {cpu: "1", memory: 4Gi}
     limits: {memory: 4Gi}
+  # Size limit of the data directory. It must exceed the setting `sql-spill` (default 16GiB).
+  scratchSizeLimit: 20Gi
+  tmpSizeLimit: 1Gi
   # Must cover the hand-over of shards (30 s) and of running requests (15 s).
   terminationGracePeriodSeconds: 60
   config: {}
@@ -87,6 +97,8 @@ s3:
   endpoint: ""
   pathStyle: false
   allowHttp: false
+  # Server-side encryption: `aes256`, `kms` or `kms:KEY`. Default: the bucket's own setting.
+  encryption: ""
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a workload identity, annotate the
   # service account instead.
   existingSecret: ""
@@ -155,6 +167,14 @@ console:
     # A Secret with the certificate that the Ingress presents. Default: the controller's certificate.
     tlsSecret: ""
     annotations: {}
+  # Exposes only what recipients, channel services and event SDKs call: unsubscribe links, callbacks
+  # and event endpoints. Unsubscribe links then use this host. Needs auth.enabled.
+  publicIngress:
+    enabled: false
+    className: ""
+    host: ""
+    tlsSecret: ""
+    annotations: {}
 
 # What the channels and connectors that admins define may use. See docs/channels.md.
 channels:
@@ -196,6 +216,11 @@ backup:
   # The backup location: a bucket URL, or a claim. Each cluster needs its own.
   url: ""
   existingClaim: ""
+  # Deletes older backups after each new one, such as `30d`. Default: keeps all, and with them the
+  # people who were erased since.
+  maxAge: ""
+  # Records each erasure in `url` immediately, so that a restore repeats all of them.
+  mirrorErasures: true
 
 # Restores a backup when the release is installed; upgrades ignore it. Needs an empty `store.url` or
 # `store.existingClaim`, and the original cluster's key in `identityKey.existingSecret`.
@@ -205,6 +230,10 @@ restore:
   existingClaim: ""
   # Log index of the backup. Default: the latest.
   at: null
+  # Where erasures after the latest backup are recorded, unless `backup.mirrorErasures` applied: the
+  # original cluster's store, as a bucket URL or a claim.
+  erasuresUrl: ""
+  erasuresClaim: ""
 
 # The pods of hooks, backups and `helm test`.
 jobs:

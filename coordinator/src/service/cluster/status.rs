@@ -276,7 +276,7 @@ impl ClusterService {
         let joining = joining.map(|(id, known)| NodeStatus {
             id: *id,
             role: COORDINATOR,
-            name: format!("coordinator-{id}"),
+            name: coordinator_name(*id, &known.address, known.ordinal),
             address: known.address.clone(),
             alive: false,
             membership: "joining",
@@ -320,10 +320,11 @@ impl ClusterService {
         };
         let catalog = self.context.catalog();
         let known = catalog.coordinators.get(&heard.node);
+        let ordinal = known.and_then(|known| known.ordinal);
         NodeStatus {
             id: heard.node,
             role: COORDINATOR,
-            name: format!("coordinator-{}", heard.node),
+            name: coordinator_name(heard.node, &heard.address, ordinal),
             alive: heard.is_alive(),
             membership: if heard.votes { "voter" } else { "learner" },
             last: heard.last.unwrap_or_default(),
@@ -332,7 +333,7 @@ impl ClusterService {
             zone: String::new(),
             capacity: 0,
             is_draining: false,
-            ordinal: known.and_then(|known| known.ordinal),
+            ordinal,
         }
     }
 
@@ -367,9 +368,34 @@ impl ClusterService {
     }
 }
 
+/// The pod's name, which is the first label of its host name, or else `coordinator-ID`.
+fn coordinator_name(id: u64, address: &str, ordinal: Option<u32>) -> String {
+    let host = address.split_once("://").map_or(address, |(_, host)| host);
+    let label = host.split(['.', ':']).next().unwrap_or_default();
+    if ordinal.is_some_and(|ordinal| label.ends_with(&format!("-{ordinal}"))) {
+        label.to_owned()
+    } else {
+        format!("coordinator-{id}")
+    }
+}
+
 fn worker_named<'a>(catalog: &'a Catalog, name: &str) -> Result<(NodeId, &'a Worker)> {
     catalog.worker_named(name).ok_or_else(|| {
         let message = format!("worker `{name}` does not exist: see `tagma cluster status`");
         Error::new(ErrorKind::NotFound, message)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_coordinator_in_a_pod_has_the_name_of_the_pod() {
+        let pod = "https://shop-coordinator-1.shop-coordinator.ns.svc.cluster.local:7710";
+        assert_eq!(coordinator_name(7, pod, Some(1)), "shop-coordinator-1");
+        assert_eq!(coordinator_name(7, pod, None), "coordinator-7");
+        let by_address = "http://127.0.0.1:7710";
+        assert_eq!(coordinator_name(2, by_address, Some(1)), "coordinator-2");
+    }
 }

@@ -144,6 +144,31 @@ groups:
         annotations:
           summary: "Connector {{ $labels.connector }} cannot read its source."
           runbook: docs/runbook.md#tagmaconnectorfailing
+      - alert: TagmaChannelFailing
+        expr: |
+          sum by (tagma_cluster, channel) (rate(tagma_channel_calls_total{result!="ok"}[10m]))
+          / sum by (tagma_cluster, channel) (rate(tagma_channel_calls_total[10m])) > 0.5
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the calls to channel {{ $labels.channel }} fail."
+          runbook: docs/runbook.md#tagmachannelfailing
+      - alert: TagmaDeliveryStopped
+        expr: |
+          max by (tagma_cluster, state) (tagma_deliveries{state=~"paused|held"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} deliveries are {{ $labels.state }} and wait for a user."
+          runbook: docs/runbook.md#tagmadeliverystopped
+      - alert: TagmaErasureOverdue
+        expr: |
+          max by (tagma_cluster) (tagma_erasure_overdue_seconds) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Erased data is still stored {{ $value | humanizeDuration }} after its deadline."
+          runbook: docs/runbook.md#tagmaerasureoverdue
       - alert: TagmaTagFailing
         expr: |
           min by (tagma_cluster, tag) (tagma_tag_failing) == 1

@@ -21,10 +21,37 @@ imagePullSecrets:
 
 {{- define "tagma.containerSettings" -}}
 {{- $image := .root.Values.image -}}
-image: "{{ $image.repository }}:{{ $image.tag | default .root.Chart.AppVersion }}"
+{{- $tag := printf ":%s" ($image.tag | default .root.Chart.AppVersion) -}}
+image: "{{ $image.repository }}{{ ternary $tag (printf "@%s" $image.digest) (empty $image.digest) }}"
 imagePullPolicy: {{ $image.pullPolicy }}
 securityContext: {{- toYaml .root.Values.securityContext | nindent 2 }}
 resources: {{- toYaml .settings.resources | nindent 2 }}
+{{- end }}
+
+{{/* The source of a temporary volume with this size limit, which may be empty. */}}
+{{- define "tagma.emptyDir" -}}
+{{ toJson (ternary (dict) (dict "sizeLimit" .) (empty .)) }}
+{{- end }}
+
+{{/* The bytes in a size such as 20Gi, 20G or 16GiB. */}}
+{{- define "tagma.bytes" -}}
+{{- $size := upper . }}
+{{- $bytes := regexFind "^[0-9.]+" $size | float64 }}
+{{- range until (get (dict "K" 1 "M" 2 "G" 3 "T" 4) (regexFind "[KMGT]" $size) | default 0) }}
+{{- $bytes = mulf $bytes (ternary 1024 1000 (contains "I" $size)) }}
+{{- end }}
+{{- $bytes }}
+{{- end }}
+
+{{/* The affinity in `settings`, plus the rule that keeps a component's pods on separate nodes. */}}
+{{- define "tagma.separateNodes" -}}
+{{- $affinity := deepCopy (.settings.affinity | default dict) }}
+{{- $anti := $affinity.podAntiAffinity | default dict }}
+{{- $key := "requiredDuringSchedulingIgnoredDuringExecution" }}
+{{- $selector := dict "matchLabels" (include "tagma.selector" . | fromYaml) }}
+{{- $rule := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
+{{- $_ := set $anti $key (append (get $anti $key | default list) $rule) }}
+{{- toYaml (set $affinity "podAntiAffinity" $anti) }}
 {{- end }}
 
 {{- define "tagma.bucketArgs" -}}
@@ -39,6 +66,9 @@ resources: {{- toYaml .settings.resources | nindent 2 }}
 {{- end }}
 {{- if .Values.s3.allowHttp }}
 - --s3-allow-http
+{{- end }}
+{{- with .Values.s3.encryption }}
+- --s3-encryption={{ . }}
 {{- end }}
 {{- end }}
 

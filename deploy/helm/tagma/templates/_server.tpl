@@ -17,6 +17,9 @@
 - --timezone={{ .Values.timezone }}
 - --key=/etc/tagma/identity/identity.key
 - --shutdown-delay={{ .Values.coordinator.shutdownDelaySeconds }}s
+{{- with include "tagma.erasureLogMirror" . }}
+- --erasure-log-mirror={{ . }}
+{{- end }}
 {{- if .Values.tls.enabled }}
 - --tls-cert=/etc/tagma/tls/tls.crt
 - --tls-key=/etc/tagma/tls/tls.key
@@ -43,6 +46,10 @@
 {{- if $console.ingress.enabled }}
 - --http-url=https://{{ $console.ingress.host }}
 {{- end }}
+{{- if ($console.publicIngress).enabled }}
+- --unsubscribe-url=https://{{ $console.publicIngress.host }}
+- --http-hosts={{ $console.publicIngress.host }}
+{{- end }}
 {{- if and $console.enabled (not .Values.auth.enabled) }}
 {{- $service := include "tagma.fullname" . }}
 {{- $qualified := printf "%s.%s" $service .Release.Namespace }}
@@ -59,9 +66,17 @@ clients appear under a node's private address, so they get no default.
 {{- define "tagma.trustedProxies" -}}
 {{- if kindIs "slice" .Values.auth.trustedProxies -}}
 {{ join "," .Values.auth.trustedProxies }}
-{{- else if and (or .Values.ingress.enabled .Values.console.ingress.enabled) (eq .Values.service.type "ClusterIP") -}}
+{{- else if and (or .Values.ingress.enabled .Values.console.ingress.enabled (.Values.console.publicIngress).enabled) (eq .Values.service.type "ClusterIP") -}}
 10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.64.0.0/10
 {{- end -}}
+{{- end }}
+
+{{/* The bucket of the backups, unless the coordinators' settings name another mirror. */}}
+{{- define "tagma.erasureLogMirror" -}}
+{{- $backup := .Values.backup }}
+{{- if and $backup.enabled $backup.mirrorErasures (not (hasKey .Values.coordinator.config "erasure-log-mirror")) }}
+{{- $backup.url }}
+{{- end }}
 {{- end }}
 
 {{- define "tagma.workerArgs" -}}

@@ -1,6 +1,9 @@
 {{- $backup := .Values.backup }}
 {{- if $backup.enabled }}
 {{- $args := list "backup" "create" ($backup.url | default "/mnt/backup/backups") "--output=json" }}
+{{- with $backup.maxAge }}
+{{- $args = append $args (printf "--max-age=%s" .) }}
+{{- end }}
 {{- if $backup.url }}
 {{- $args = concat $args (include "tagma.bucketArgs" . | fromYamlArray) }}
 {{- end }}

@@ -2,7 +2,7 @@
 {{- $ingress := .settings }}
 {{- $protocol := printf "%s%s" .protocol (ternary "S" "" .root.Values.tls.enabled) }}
 {{- $annotations := dict "nginx.ingress.kubernetes.io/backend-protocol" $protocol "nginx.ingress.kubernetes.io/proxy-body-size" "0" }}
-{{- if eq .port "console" }}
+{{- if and (eq .port "console") (not .paths) }}
 {{- /* A query or an export can be silent for as long as SQL may run. */}}
 {{- $_ := set $annotations "nginx.ingress.kubernetes.io/proxy-read-timeout" "3600" }}
 {{- /* The cookies of an OIDC sign-in exceed the default buffer for response headers. */}}
@@ -29,12 +29,15 @@ spec:
     - host: {{ $ingress.host | quote }}
       http:
         paths:
-          - path: /
-            pathType: Prefix
+          {{- range .paths | default (list "/") }}
+          - path: {{ . }}
+            {{- /* ingress-nginx rejects a dot in a Prefix path. */}}
+            pathType: {{ ternary "ImplementationSpecific" "Prefix" (contains "." .) }}
             backend:
               service:
-                name: {{ include "tagma.fullname" .root }}
-                port: {name: {{ .port }}}
+                name: {{ include "tagma.fullname" $.root }}
+                port: {name: {{ $.port }}}
+          {{- end }}
 {{- end }}
 
 {{- $fullname := include "tagma.fullname" . }}
@@ -43,4 +46,8 @@ spec:
 {{- end }}
 {{- if .Values.console.ingress.enabled }}
 {{- include "tagma.ingress" (dict "root" . "name" (printf "%s-console" $fullname) "settings" .Values.console.ingress "port" "console" "protocol" "HTTP") }}
+{{- end }}
+{{- if (.Values.console.publicIngress).enabled }}
+{{- $paths := list "/unsubscribe" "/callbacks" "/v1" "/beacon/v1" "/sourceConfig" "/sa" "/sa.gif" }}
+{{- include "tagma.ingress" (dict "root" . "name" (printf "%s-public" $fullname) "settings" .Values.console.publicIngress "port" "console" "protocol" "HTTP" "paths" $paths) }}
 {{- end }}

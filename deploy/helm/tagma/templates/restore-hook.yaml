@@ -2,7 +2,7 @@
 {{- $restore := .Values.restore }}
 {{- if or $restore.url $restore.existingClaim }}
 {{- $pod := dict "root" . "settings" .Values.jobs }}
-{{- $usesBucket := or $restore.url .Values.store.url }}
+{{- $usesBucket := or $restore.url $restore.erasuresUrl .Values.store.url }}
 {{- if .Values.serviceAccount.create }}
 ---
 # A temporary copy of the service account. Workload identities are bound to its name.
@@ -52,6 +52,12 @@ spec:
             {{- with $restore.at }}
             - --at={{ int64 . }}
             {{- end }}
+            {{- with $restore.erasuresUrl }}
+            - --erasures={{ . }}
+            {{- end }}
+            {{- if $restore.erasuresClaim }}
+            - --erasures=/mnt/erasures
+            {{- end }}
           {{- if $usesBucket }}
             {{- include "tagma.bucketArgs" . | indent 12 }}
           {{- include "tagma.bucketCredentials" . | nindent 10 }}
@@ -61,6 +67,9 @@ spec:
             {{- if $restore.existingClaim }}
             - {name: backup, mountPath: /mnt/backup}
             {{- end }}
+            {{- if $restore.erasuresClaim }}
+            - {name: erasures, mountPath: /mnt/erasures}
+            {{- end }}
             {{- if .Values.store.existingClaim }}
             - {name: store, mountPath: /mnt/store}
             {{- end }}
@@ -69,6 +78,10 @@ spec:
           secret: {secretName: {{ include "tagma.identitySecret" . }}, defaultMode: 0440}
         {{- with $restore.existingClaim }}
         - name: backup
+          persistentVolumeClaim: {claimName: {{ . }}}
+        {{- end }}
+        {{- with $restore.erasuresClaim }}
+        - name: erasures
           persistentVolumeClaim: {claimName: {{ . }}}
         {{- end }}
         {{- with .Values.store.existingClaim }}

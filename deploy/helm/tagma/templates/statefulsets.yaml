@@ -6,6 +6,11 @@
 {{- $pod := dict "root" $ "component" $component "settings" $settings }}
 {{- $isCoordinator := eq $component "coordinator" }}
 {{- $secrets := include "tagma.serverSecrets" $pod | fromYaml }}
+{{- $usesBucket := or $.Values.store.url (and $isCoordinator (or (include "tagma.erasureLogMirror" $) (hasKey $settings.config "erasure-log-mirror"))) }}
+{{- if $settings.requireSeparateNodes }}
+{{- $affinity := include "tagma.separateNodes" $pod | fromYaml }}
+{{- $_ := set $pod "settings" (set (deepCopy $settings) "affinity" $affinity) }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -61,7 +66,7 @@ spec:
             {{- with include "tagma.store" $ }}
             - --store={{ . }}
             {{- end }}
-            {{- if $.Values.store.url }}
+            {{- if $usesBucket }}
             {{- include "tagma.bucketArgs" $ | indent 12 }}
             {{- end }}
             {{- if hasKey $secrets "internal-tls" }}
@@ -90,7 +95,7 @@ spec:
             {{- with $settings.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-          {{- if $.Values.store.url }}
+          {{- if $usesBucket }}
           {{- include "tagma.bucketCredentials" $ | nindent 10 }}
           {{- end }}
           ports:
@@ -137,9 +142,11 @@ spec:
             {{- end }}
       volumes:
         {{- if not $isCoordinator }}
-        - {name: data, emptyDir: {}}
+        - name: data
+          emptyDir: {{ include "tagma.emptyDir" $settings.scratchSizeLimit }}
         {{- end }}
-        - {name: tmp, emptyDir: {}}
+        - name: tmp
+          emptyDir: {{ include "tagma.emptyDir" $settings.tmpSizeLimit }}
         - name: config
           configMap: {name: {{ $fullname }}-config}
         {{- range $directory, $secret := $secrets }}

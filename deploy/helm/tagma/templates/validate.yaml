@@ -53,6 +53,26 @@
 {{- fail "coordinator.config must not contain \"http-url\", which the chart sets from console.ingress.host" }}
 {{- end }}
 {{- end }}
+{{- if ($values.console.publicIngress).enabled }}
+{{- $host := $values.console.publicIngress.host }}
+{{- if not (and $values.console.enabled $values.auth.enabled $host) }}
+{{- fail "console.publicIngress.enabled requires console.enabled, auth.enabled and console.publicIngress.host" }}
+{{- end }}
+{{- range list $values.ingress $values.console.ingress }}
+{{- if and .enabled (eq .host $host) }}
+{{- fail "console.publicIngress.host must differ from the hosts of the other Ingresses, which serve every path" }}
+{{- end }}
+{{- end }}
+{{- if hasKey $values.coordinator.config "unsubscribe-url" }}
+{{- fail "coordinator.config must not contain \"unsubscribe-url\", which the chart sets from console.publicIngress.host" }}
+{{- end }}
+{{- end }}
+{{- if and $isCluster $values.worker.scratchSizeLimit }}
+{{- $spill := get $values.worker.config "sql-spill" | default "16GiB" | toString }}
+{{- if le (include "tagma.bytes" $values.worker.scratchSizeLimit | float64) (include "tagma.bytes" $spill | float64) }}
+{{- fail (printf "worker.scratchSizeLimit must exceed the workers' sql-spill (%s), or a large query would get its pod evicted" $spill) }}
+{{- end }}
+{{- end }}
 {{- if and $values.console.enabled (eq (int $values.console.port) (int $values.service.port)) }}
 {{- fail "console.port must differ from service.port" }}
 {{- end }}
@@ -61,7 +81,7 @@
 {{- end }}
 
 {{- /* The chart passes these as flags, which would silently override the file. */}}
-{{- $managed := "^(id|name|cluster|listen|advertise|peers|join|auto-join|coordinators|zone|data|store|key|metrics|http|http-hosts|insecure|config|shards|timezone|log-format|shutdown-delay|auth|trusted-proxies|admin-(password|token)-file|tls-(cert|key)|internal-.*|channel-(hosts|file-roots|secret-dirs)|s3-(region|endpoint|path-style|allow-http))$" }}
+{{- $managed := "^(id|name|cluster|listen|advertise|peers|join|auto-join|coordinators|zone|data|store|key|metrics|http|http-hosts|insecure|config|shards|timezone|log-format|shutdown-delay|auth|trusted-proxies|admin-(password|token)-file|tls-(cert|key)|internal-.*|channel-(hosts|file-roots|secret-dirs)|s3-(region|endpoint|path-style|allow-http|encryption))$" }}
 {{- range $component := list "coordinator" "worker" }}
 {{- range keys (get $values $component).config }}
 {{- if regexMatch $managed . }}

@@ -24,10 +24,12 @@ pub(super) struct HttpPortArgs {
     /// a free port if that one is in use]
     #[arg(long, value_name = "ADDR", value_parser = parse_address)]
     http: Option<HttpAddress>,
-    /// URL at which browsers reach the console through a proxy, without a path; also the base of
-    /// unsubscribe links
+    /// URL at which browsers reach the console through a proxy, without a path
     #[arg(long, value_name = "URL")]
     http_url: Option<PublicUrl>,
+    /// URL at which recipients reach /unsubscribe/, without a path [default: --http-url]
+    #[arg(long, value_name = "URL")]
+    unsubscribe_url: Option<PublicUrl>,
     /// Host names that requests may use, besides IP addresses, localhost and that of --http-url
     ///
     /// With --auth, a port that listens beyond loopback accepts any name.
@@ -84,9 +86,10 @@ impl HttpPortArgs {
         }))
     }
 
-    /// The origin in `--http-url`.
+    /// The base of unsubscribe links.
     pub(super) fn public_url(&self) -> Option<String> {
-        self.http_url.as_ref().map(|url| url.origin().to_owned())
+        let url = self.unsubscribe_url.as_ref().or(self.http_url.as_ref());
+        url.map(|url| url.origin().to_owned())
     }
 
     fn check_exposure(&self, address: SocketAddr, settings: &Settings) -> Result<(), Failure> {
