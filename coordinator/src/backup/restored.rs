@@ -4,6 +4,8 @@
 //! | --- | --- |
 //! | `restored/{cluster}/begun` | nothing: objects are being copied |
 //! | `restored/{cluster}/catalog` | the catalog that the cluster goes on from, put last |
+//! | `restored/{cluster}/catalog-with-replay` | the same, if erasures must be replayed first |
+//! | `restored/{cluster}/purged` | nothing: a purge has deleted the catalog |
 //!
 //! Owns that a restored cluster is never taken for the one that was backed up: its name is drawn
 //! here, and whoever uses the store finds it here.
@@ -17,6 +19,7 @@ use tagma_core::{
 use tagma_store::{Nonce, ObjectKind, Store, decode_single, encode_single};
 use tokio::task::spawn_blocking;
 
+use super::{erasure_log::ErasureLog, replay};
 use crate::{
     error::{Error, Result},
     node_identity::founded,
@@ -26,6 +29,9 @@ use crate::{
 const FOLDER: &str = "restored";
 const BEGUN: &str = "begun";
 const CATALOG: &str = "catalog";
+/// Version 0.2.0 would skip the replay. It takes a store with this name for an incomplete restore.
+const CATALOG_WITH_REPLAY: &str = "catalog-with-replay";
+const PURGED: &str = "purged";
 
 /// How far a store is restored.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,7 +62,7 @@ pub async fn find(store: &Store) -> Result<Option<Restoring>> {
                 "two restores wrote to this store concurrently: empty it and restore again";
             return Err(Error::new(ErrorKind::Conflict, message));
         }
-        known.is_done |= object == CATALOG;
+        known.is_done |= [CATALOG, CATALOG_WITH_REPLAY, PURGED].contains(&object);
     }
     Ok(found)
 }
@@ -76,12 +82,20 @@ pub async fn begin(store: &Store) -> Result<String> {
 }
 
 /// Notes that every object is there that `catalog` names: from now on a cluster may run on the
-/// store, and goes on from there.
+/// store, and goes on from there. Returns how many erasures of the store's erasure log it must
+/// repeat first.
 ///
 /// # Errors
 /// Those of the store.
-pub async fn finish(store: &Store, cluster: &str, catalog: &Catalog) -> Result<()> {
+pub async fn finish(store: &Store, cluster: &str, catalog: &Catalog) -> Result<usize> {
+    let (log, mut catalog) = (ErasureLog::new(store, catalog), catalog.clone());
+    let erasures = replay::prepare(&mut catalog, &log).await?;
     let catalog = catalog.restored(cluster);
+    let name = if replay::is_replay_pending(&catalog) {
+        CATALOG_WITH_REPLAY
+    } else {
+        CATALOG
+    };
     let nonce = Nonce::random();
     let encoding = spawn_blocking(move || {
         let bytes = codec::encode_catalog(&catalog);
@@ -89,8 +103,33 @@ pub async fn finish(store: &Store, cluster: &str, catalog: &Catalog) -> Result<(
     });
     let object = encoding.await;
     let object = object.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
-    let key = format!("{FOLDER}/{cluster}/{CATALOG}");
+    let key = format!("{FOLDER}/{cluster}/{name}");
     store.create(&key, object, nonce).await?;
+    Ok(erasures)
+}
+
+/// Deletes the initial catalog of a restored store, which can quote erased people. Every
+/// coordinator must have a later snapshot. Safe to repeat.
+///
+/// # Errors
+/// Those of the store.
+pub(crate) async fn delete_restored_catalog(store: &Store) -> Result<()> {
+    let Some(cluster) = restored_cluster(store).await? else {
+        return Ok(());
+    };
+    let nonce = Nonce::random();
+    let object = encode_single(ObjectKind::CatalogSnapshot, nonce, b"");
+    let key = format!("{FOLDER}/{cluster}/{PURGED}");
+    match store.create(&key, object, nonce).await {
+        Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(error.into()),
+        _ => {}
+    }
+    for name in [CATALOG, CATALOG_WITH_REPLAY] {
+        match store.delete(&format!("{FOLDER}/{cluster}/{name}")).await {
+            Err(error) if error.kind() != ErrorKind::NotFound => return Err(error.into()),
+            _ => {}
+        }
+    }
     Ok(())
 }
 
@@ -143,8 +182,14 @@ pub(crate) async fn beginning(store: &Store) -> Result<Option<Arc<Catalog>>> {
 }
 
 async fn catalog_of(store: &Store, cluster: &str) -> Result<Catalog> {
-    let key = format!("{FOLDER}/{cluster}/{CATALOG}");
-    let object = store.read(&key).await?;
+    let mut key = format!("{FOLDER}/{cluster}/{CATALOG}");
+    let object = match store.read(&key).await {
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            key = format!("{FOLDER}/{cluster}/{CATALOG_WITH_REPLAY}");
+            store.read(&key).await?
+        }
+        read => read?,
+    };
     let decoding = spawn_blocking(move || -> Result<Catalog> {
         let (_, bytes) = decode_single(ObjectKind::CatalogSnapshot, object, &key)?;
         codec::decode_catalog(&bytes).map_err(|error| Error::wrap(error.kind(), &error))
@@ -179,6 +224,13 @@ mod tests {
         assert_eq!(cluster_of(&store).await, Ok(Some(cluster.clone())));
         let begins = beginning(&store).await.expect("whole");
         assert_eq!(begins.expect("restored").chain, 7);
+
+        for _ in 0..2 {
+            delete_restored_catalog(&store).await.expect("deleted");
+            assert_eq!(cluster_of(&store).await, Ok(Some(cluster.clone())));
+            let gone = beginning(&store).await.expect_err("no catalog");
+            assert_eq!(gone.kind(), ErrorKind::NotFound);
+        }
 
         begin(&store).await.expect("another one");
         let twice = find(&store).await.expect_err("two of them");

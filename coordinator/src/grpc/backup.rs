@@ -49,6 +49,7 @@ impl Backups {
             log_index: begun.index.0,
             as_of_unix_us: begun.as_of.0,
             catalog_key: begun.catalog_key,
+            erasure_list_key: begun.erasure_list_key.unwrap_or_default(),
             expires_after_ms: millis(open_for),
         })
     }

@@ -171,6 +171,7 @@ mod tests {
             introduction: told.map(|(feature_level, incarnation)| Introduction {
                 feature_level,
                 incarnation,
+                ..Introduction::default()
             }),
         });
         members.collect()

@@ -71,6 +71,9 @@ pub const CRASH_POINTS: &[&str] = &[
     // A backup on its way to its place.
     "backup.after_copy",  // an object is copied, others are not
     "backup.before_keep", // all are, no backup names them
+    // The erasure log.
+    "erasure_log.before_append", // an erasure is committed and not logged
+    "erasure_log.after_replay",  // a restored cluster has replayed one more entry
 ];
 
 /// Kills the process if the point `name`, one of [`CRASH_POINTS`], is set to `return`. Set to

@@ -1,6 +1,7 @@
-//! Deleting a backup takes nothing from the others.
+//! Deleting a backup by index or by age takes nothing from the others.
 
 use anyhow::{Result, ensure};
+use serde_json::json;
 use tagma_tests::harness::Server;
 
 use super::{files, number};
@@ -23,7 +24,7 @@ fn what_another_backup_needs_stays_and_the_rest_goes() -> Result<()> {
         ensure!(listed["backups"][place]["index"] == *index, "{listed}");
     }
 
-    let [first, second] = indexes.map(|index| index.to_string());
+    let first = indexes[0].to_string();
     client.ask(&["backup", "delete", &shown, &first])?;
     let verified = client.ask(&["backup", "verify", &shown])?;
     let left = files(&place.join("objects"))?.len();
@@ -34,7 +35,24 @@ fn what_another_backup_needs_stays_and_the_rest_goes() -> Result<()> {
     ensure!(verified["backups"] == 1, "{verified}");
     let again = client.refused(&["backup", "delete", &shown, &first])?;
     ensure!(again.kind == "not_found", "{again:?}");
-    client.ask(&["backup", "delete", &shown, &second])?;
+
+    // Pruning keeps what is young enough, and always the latest backup.
+    let prune = |age| client.ask(&["backup", "prune", &shown, "--max-age", age]);
+    load(client, folder, 2)?;
+    let third = client.ask(&["backup", "create", &shown, "--max-age", "1d"])?;
+    ensure!(third["pruned"]["deleted_backups"] == json!([]), "{third}");
+    ensure!(prune("1d")?["overdue_backup"].is_null());
+    let pruned = prune("1ms")?;
+    ensure!(pruned["deleted_backups"] == json!([indexes[1]]), "{pruned}");
+    ensure!(pruned["overdue_backup"] == third["index"], "{pruned}");
+    let last = client.ask(&["backup", "create", &shown, "--max-age", "1ms"])?;
+    let deleted = &last["pruned"]["deleted_backups"];
+    ensure!(*deleted == json!([third["index"]]), "{last}");
+    client.ask(&["backup", "verify", &shown])?;
+    let left = files(&place.join("objects"))?.len();
+    ensure!(last["objects"] == left, "{left} objects: {last}");
+
+    client.ask(&["backup", "delete", &shown, &last["index"].to_string()])?;
     ensure!(files(&place.join("objects"))?.is_empty());
     Ok(())
 }

@@ -6,6 +6,7 @@ mod bucket;
 mod damage;
 mod deletion;
 mod elsewhere;
+mod erasures;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -59,7 +59,7 @@ const WAYS: [Way; 7] = [
 ];
 
 /// Ways that have tests of their own.
-const ELSEWHERE: [&str; 4] = ["clean.", "undo.", "reresolve.", "backup."];
+const ELSEWHERE: [&str; 5] = ["clean.", "undo.", "reresolve.", "backup.", "erasure_log."];
 
 /// Where a crash fell, and after how many passes.
 type Fired = (&'static str, u64);

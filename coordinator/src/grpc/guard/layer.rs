@@ -10,7 +10,7 @@ use std::{
 use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
 use http::{HeaderMap, HeaderValue, Request, Response, header::AUTHORIZATION, request::Parts};
-use tagma_core::{ErrorKind, ErrorReason};
+use tagma_core::{ErrorKind, ErrorReason, message};
 use tagma_proto::from_status;
 use tagma_tag_health::TagHealthState;
 use tonic::{Code, Status, body::Body, service::Routes};
@@ -25,6 +25,7 @@ use super::{
     sign_ins::SignIns,
 };
 use crate::{
+    backup::replay::{is_replay_pending, wait_for_replay},
     error::{Error, Result},
     service::{AuditTrail, Caller, Context, Identity, authn::Access},
 };
@@ -36,6 +37,9 @@ const CALLED_BY_WORKERS: &str = "CatalogService/ListTables";
 
 /// The one RPC that works without a leader, because operators need it most then.
 const WORKS_WITHOUT_LEADER: &str = "ClusterService/Status";
+
+/// How long a request waits for a restored cluster to replay its erasure log.
+const REPLAY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How often the credentials of an open stream are checked again.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -110,6 +114,9 @@ where
                 Ok(caller) => caller,
                 Err(error) => return Ok(status(error).into_http()),
             };
+            if let Err(error) = guard.await_replay(rule).await {
+                return Ok(status(error).into_http());
+            }
             let timer = guard.slow_query.zip(rule).map(|(threshold, rule)| {
                 let request_id = request_id(&parts.headers);
                 SlowQueryTimer::start(threshold, rule.action(), request_id, Arc::clone(&caller))
@@ -196,6 +203,27 @@ impl Guard {
             self.record(&caller, Some(error.kind())).await?;
         }
         Err(error)
+    }
+
+    /// Holds a request back until a restored cluster has repeated the erasures that followed its
+    /// backup. Calls that manage the cluster pass, because the replay needs workers.
+    async fn await_replay(&self, rule: Option<Rule>) -> Result<()> {
+        let action = rule.map_or("", |rule| rule.action());
+        let is_exempt = action.starts_with("ClusterService/") || action == CALLED_BY_WORKERS;
+        if is_exempt || !is_replay_pending(&self.context.catalog()) {
+            return Ok(());
+        }
+        let replayed = wait_for_replay(&self.context.raft);
+        let _timed_out = tokio::time::timeout(REPLAY_TIMEOUT, replayed).await;
+        if !is_replay_pending(&self.context.catalog()) {
+            return Ok(());
+        }
+        let message = message!(
+            "replaying_erasures",
+            "this restored cluster is still repeating the erasures that followed its backup: try \
+             again; if it does not finish, see `tagma cluster status` and the leader's log"
+        );
+        Err(Error::new(ErrorKind::Unavailable, message))
     }
 
     /// Records a request's outcome, unless too many unauthenticated requests have failed lately.

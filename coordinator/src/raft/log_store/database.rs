@@ -155,6 +155,27 @@ impl Database {
         write.commit().map_err(self.error("write"))
     }
 
+    /// Copies the record and the entries into a new file, which atomically takes this one's name.
+    /// Nothing may be written meanwhile, and afterwards only to the returned database.
+    pub(super) fn rewritten(&self) -> Result<Self> {
+        let record = self.record(&self.begin_read()?)?;
+        let staged = create_staged(&self.path, &record)?;
+        let copy = Self {
+            path: self.path.clone(),
+            redb: open_checked(&staged)?,
+        };
+        let mut next = 0;
+        loop {
+            let entries = self.entries(next..u64::MAX, VERIFIED_BYTES)?;
+            let last = entries.last().map(|entry| entry.log_id.index);
+            copy.write(&record, &Change::Append(entries))?;
+            let Some(last) = last else { break };
+            next = last + 1;
+        }
+        files::publish(&staged, &self.path)?;
+        Ok(copy)
+    }
+
     fn put_entries(&self, write: &WriteTransaction, change: &Change) -> Result<()> {
         if matches!(change, Change::Record) {
             return Ok(());
@@ -199,6 +220,11 @@ impl Database {
 
 /// Creates the file complete or not at all: a crash leaves only a staged one.
 fn create(path: &Path, initial: &Record) -> Result<()> {
+    files::publish(&create_staged(path, initial)?, path)
+}
+
+/// Creates a closed file without entries beside `path`, and returns its name.
+fn create_staged(path: &Path, initial: &Record) -> Result<PathBuf> {
     let staged = path.with_extension(files::STAGED);
     files::remove(&staged)?;
     let redb = Redb::create(&staged).map_err(Error::log("create", &staged))?;
@@ -209,7 +235,7 @@ fn create(path: &Path, initial: &Record) -> Result<()> {
         .map_err(Error::log("create", &staged))?;
     write.commit().map_err(Error::log("create", &staged))?;
     redb.close().map_err(Error::log("create", &staged))?;
-    files::publish(&staged, path)
+    Ok(staged)
 }
 
 /// Opens and verifies every page.

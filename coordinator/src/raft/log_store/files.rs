@@ -27,10 +27,13 @@ pub(super) fn write_new(path: &Path, content: &[u8]) -> Result<()> {
     publish(&staged, path)
 }
 
-/// Gives a complete, fsynced file its name, durably.
+/// Gives a complete, fsynced file its name, durably. After an error, nothing has been renamed.
 pub(super) fn publish(staged: &Path, path: &Path) -> Result<()> {
+    let parent = path.parent().unwrap_or(path);
+    let folder = File::open(parent).map_err(Error::io("open the directory", parent))?;
     fs::rename(staged, path).map_err(Error::io("rename a file to", path))?;
-    path.parent().map_or(Ok(()), sync_folder)
+    sync_or_die(folder.sync_all(), parent);
+    Ok(())
 }
 
 /// Removes a file that nothing needs any more; its absence is fine.

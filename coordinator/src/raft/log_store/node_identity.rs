@@ -109,11 +109,17 @@ impl NodeIdentity {
     /// # Errors
     /// `Io`.
     pub fn set_aside(folder: &Path) -> Result<()> {
+        Self::delete_set_aside(folder)?;
+        files::publish(folder, &folder.with_extension(REMOVED))
+    }
+
+    /// Deletes what [`NodeIdentity::set_aside`] kept, if anything.
+    pub(super) fn delete_set_aside(folder: &Path) -> Result<()> {
         let aside = folder.with_extension(REMOVED);
         if aside.exists() {
             fs::remove_dir_all(&aside).map_err(Error::io("remove", &aside))?;
         }
-        files::publish(folder, &aside)
+        Ok(())
     }
 
     fn write(&self, folder: &Path) -> Result<()> {

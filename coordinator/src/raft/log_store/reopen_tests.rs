@@ -43,6 +43,27 @@ async fn vote_log_committed_and_ends_come_back() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_rewritten_file_has_the_same_log_and_survives_a_crash() -> Result<()> {
+    let folder = TempDir::new().expect("temporary folder");
+    let log = open(&folder)?;
+    log.save_vote(Vote::new_committed(2, 1)).await?;
+    log.append(entries(0..40)).await?;
+    log.purge(log_id(2, 29)).await?;
+    log.rewrite(folder.path().join("raft")).await?;
+    log.append(entries(40..45)).await?;
+    let bytes = std::fs::read(folder.path().join("log.redb")).expect("read");
+    assert!(!String::from_utf8_lossy(&bytes).contains("entry 2"));
+
+    let copy = TempDir::new().expect("temporary folder");
+    std::fs::write(copy.path().join("log.redb"), bytes).expect("written");
+    let found = open(&copy)?;
+    assert_eq!(found.vote(), Some(Vote::new_committed(2, 1)));
+    assert_eq!(found.ends(), (Some(log_id(2, 29)), Some(log_id(2, 44))));
+    assert_eq!(found.read(0..u64::MAX, usize::MAX).await?, entries(30..45));
+    Ok(())
+}
+
+#[tokio::test]
 async fn what_was_written_is_there_without_a_proper_end() -> Result<()> {
     let folder = TempDir::new().expect("temporary folder");
     let log = open(&folder)?;

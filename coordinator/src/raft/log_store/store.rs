@@ -4,14 +4,15 @@
 //! never waits for the disk with a thread.
 
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use tagma_core::known_bug;
 
 use super::database::{Change, Database};
 use super::files;
+use super::node_identity::NodeIdentity;
 use super::record::Record;
 use crate::raft::blocking::run_blocking;
 use crate::raft::error::{Error, Result};
@@ -27,7 +28,8 @@ pub(crate) struct LogStore {
 }
 
 struct Shared {
-    database: Database,
+    /// Locked exclusively only to replace the file.
+    database: RwLock<Database>,
     /// What readers see; replaced after each write.
     record: Mutex<Record>,
     /// Held while a write is under way.
@@ -44,7 +46,7 @@ impl LogStore {
         let initial = Record::new(cluster_id, node_id);
         let (database, record) = Database::open(&folder.join(FILE), &initial)?;
         let shared = Shared {
-            database,
+            database: RwLock::new(database),
             record: Mutex::new(record),
             writing: Mutex::new(()),
         };
@@ -133,16 +135,36 @@ impl LogStore {
         .await
     }
 
+    /// Whether every entry up to `index` has been removed.
+    pub(crate) fn is_purged(&self, index: u64) -> bool {
+        self.ends().0.is_some_and(|purged| purged.index >= index)
+    }
+
+    /// Replaces the file with one that has only the present entries, and deletes the log that a
+    /// removed coordinator left beside `node_folder`. Writes wait for the replacement.
+    pub(crate) async fn rewrite(&self, node_folder: PathBuf) -> Result<()> {
+        let shared = self.shared.clone();
+        blocking(move || {
+            NodeIdentity::delete_set_aside(&node_folder)?;
+            let _one_at_a_time = shared.writing.lock();
+            let rewritten = shared.database.read().rewritten()?;
+            let old = std::mem::replace(&mut *shared.database.write(), rewritten);
+            drop(old);
+            Ok(())
+        })
+        .await
+    }
+
     /// Entries of `range` that are present, at most about `bytes` bytes, at least one.
     pub(super) async fn read(&self, range: Range<u64>, bytes: usize) -> Result<Vec<RaftEntry>> {
         let shared = self.shared.clone();
-        blocking(move || shared.database.entries(range, bytes)).await
+        blocking(move || shared.database.read().entries(range, bytes)).await
     }
 
     /// Reads every entry once, so that damage is found at start.
     pub(crate) async fn verify(&self) -> Result<()> {
         let shared = self.shared.clone();
-        blocking(move || shared.database.verify()).await
+        blocking(move || shared.database.read().verify()).await
     }
 
     /// One durable write: `edit` changes a copy of the record and says what goes with it.
@@ -160,7 +182,7 @@ impl Shared {
         let _one_at_a_time = self.writing.lock();
         let mut record = self.record.lock().clone();
         let change = edit(&mut record)?;
-        self.database.write(&record, &change)?;
+        self.database.read().write(&record, &change)?;
         let mut current = self.record.lock();
         record.set_committed(current.committed().max(record.committed()));
         *current = record;

@@ -216,6 +216,7 @@ impl<T: Transport> RaftNetworkV2<TypeConfig> for Caller<T> {
         let introduction = Introduction {
             feature_level: reply.feature_level,
             incarnation: reply.incarnation,
+            scrubbed: tagma_core::LogIndex(reply.scrubbed_log_index),
         };
         self.told.note(self.to.node, introduction);
         convert::read_append_reply(&reply.payload).map_err(|status| self.failed(&status))

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
+use tagma_core::LogIndex;
 
 /// What a coordinator tells about itself.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -11,6 +12,8 @@ pub struct Introduction {
     pub feature_level: u32,
     /// Random number of the folder that its log lies in; 0: it is not told.
     pub incarnation: u64,
+    /// Its files hold no bytes of entries up to this index; see [`crate::raft::RaftNode::scrub`].
+    pub scrubbed: LogIndex,
 }
 
 /// What was told last, by the number of the node.

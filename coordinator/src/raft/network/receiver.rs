@@ -6,6 +6,7 @@ use std::time::Instant;
 use futures::{Stream, StreamExt};
 use openraft::errors::{Infallible, RaftError};
 use openraft::raft::AppendEntriesResponse;
+use parking_lot::Mutex;
 use tagma_core::error::chain;
 use tagma_proto::pb::raft::v1 as pb;
 use tonic::Status;
@@ -30,7 +31,7 @@ pub(crate) struct Receiver {
     node_id: u64,
     raft: Raft,
     heard: Arc<LeaderHeard>,
-    own: Introduction,
+    own: Arc<Mutex<Introduction>>,
 }
 
 impl Receiver {
@@ -41,7 +42,7 @@ impl Receiver {
         node_id: u64,
         raft: Raft,
         heard: Arc<LeaderHeard>,
-        own: Introduction,
+        own: Arc<Mutex<Introduction>>,
     ) -> Self {
         Self {
             cluster_id: cluster_id.into(),
@@ -87,10 +88,12 @@ impl Receiver {
         if !matches!(reply, AppendEntriesResponse::HigherVote(_)) {
             self.heard.heard(arrived);
         }
+        let own = *self.own.lock();
         Ok(pb::AppendEntriesResponse {
             payload: convert::append_reply(reply),
-            feature_level: self.own.feature_level,
-            incarnation: self.own.incarnation,
+            feature_level: own.feature_level,
+            incarnation: own.incarnation,
+            scrubbed_log_index: own.scrubbed.0,
         })
     }
 

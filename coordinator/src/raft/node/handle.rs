@@ -41,6 +41,8 @@ pub(super) struct Inner {
     pub(super) leadership: watch::Receiver<Leadership>,
     pub(super) peers: Box<dyn Peers>,
     pub(super) heard: Arc<LeaderHeard>,
+    /// What this node reports about itself.
+    pub(super) own: Arc<Mutex<Introduction>>,
     pub(super) told: Arc<PeerStatus>,
     pub(super) silences: Arc<UnreachablePeers>,
     /// Why this node takes no part any more, once it knows.
@@ -122,16 +124,23 @@ impl RaftNode {
     pub(crate) fn receiver(&self) -> Receiver {
         let settings = self.settings();
         let (raft, heard) = (self.raft().clone(), self.inner.heard.clone());
-        let own = self.introduction();
+        let own = self.inner.own.clone();
         Receiver::new(&settings.cluster_id, settings.node_id, raft, heard, own)
     }
 
     /// What this node tells about itself.
     pub(super) fn introduction(&self) -> Introduction {
-        Introduction {
-            feature_level: self.settings().feature_level,
-            incarnation: self.settings().incarnation,
-        }
+        *self.inner.own.lock()
+    }
+
+    /// Reports from now on that the files are scrubbed up to `through`.
+    pub(super) fn note_scrubbed(&self, through: LogIndex) {
+        self.inner.own.lock().scrubbed = through;
+    }
+
+    /// The log's file; `None` once the node has stopped.
+    pub(super) fn log(&self) -> Option<LogStore> {
+        self.inner.log.lock().clone()
     }
 
     /// Notes which feature level a coordinator knows that has told nothing as a member yet.
@@ -140,6 +149,7 @@ impl RaftNode {
             feature_level,
             // Which folder is the member's is still to be decided.
             incarnation: 0,
+            scrubbed: LogIndex::ZERO,
         };
         if self.told().by(node).is_none() {
             self.told().note(node, introduction);

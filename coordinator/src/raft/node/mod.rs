@@ -12,6 +12,7 @@ mod probe;
 mod propose;
 mod read;
 mod runtime;
+mod scrub;
 #[cfg(test)]
 mod simulated;
 mod start;

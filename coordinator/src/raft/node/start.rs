@@ -13,7 +13,7 @@ use super::runtime::RaftRuntime;
 use crate::raft::error::{Error, Result};
 use crate::raft::log_store::{LogStore, Snapshots};
 use crate::raft::network::{
-    Callers, GrpcTransport, PeerStatus, PeersOver, Transport, UnreachablePeers,
+    Callers, GrpcTransport, Introduction, PeerStatus, PeersOver, Transport, UnreachablePeers,
 };
 use crate::raft::settings::RaftSettings;
 use crate::raft::state_machine::{Published, StateMachine};
@@ -110,7 +110,13 @@ impl<T: Transport> Parts<T> {
         let following = follow(raft.clone(), self.published.clone(), addresses, sender);
         runtime.handle().spawn(following);
         let node_id = self.node_id();
+        let own = Introduction {
+            feature_level: self.settings.feature_level,
+            incarnation: self.settings.incarnation,
+            ..Introduction::default()
+        };
         RaftNode::new(Inner {
+            own: Arc::new(Mutex::new(own)),
             peers: Box::new(PeersOver::new(
                 &self.settings.cluster_id,
                 node_id,

@@ -8,3 +8,4 @@ pub(super) mod harness;
 mod lagging;
 mod members;
 mod reads;
+mod scrub;

@@ -5,12 +5,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex,
-    catalog::{Command, codec},
+    catalog::{Catalog, Command, codec},
 };
 use tagma_store::{Nonce, ObjectKind, encode_single};
 use tokio::{task::spawn_blocking, time::timeout};
 
 use crate::{
+    backup::{ErasureLog, erasure_log::append},
     clock::now_micros,
     error::{Error, Result},
     proposal::propose_accepted,
@@ -40,6 +41,8 @@ pub(crate) struct BegunBackup {
     pub(crate) as_of: AsOf,
     /// The object that holds the catalog at the index.
     pub(crate) catalog_key: String,
+    /// The object that lists the erasure log; `None` if the log is empty.
+    pub(crate) erasure_list_key: Option<String>,
 }
 
 impl BackupService {
@@ -61,6 +64,7 @@ impl BackupService {
         let catalog = self.context.catalog();
         let (backup, index) = (opened.index, catalog.applied);
         let as_of = catalog.commit_time(index).unwrap_or(AsOf(catalog.stamp));
+        let erasure_list_key = self.list_erasures(backup, &catalog).await?;
         let nonce = Nonce::random();
         let encoding = spawn_blocking(move || {
             let bytes = codec::encode_catalog(&catalog);
@@ -78,8 +82,24 @@ impl BackupService {
             index,
             as_of,
             catalog_key,
+            erasure_list_key,
         };
         Ok((begun, OPEN_FOR))
+    }
+
+    /// Completes the erasure log up to `catalog`, and stores the list of its keys.
+    async fn list_erasures(&self, backup: LogIndex, catalog: &Catalog) -> Result<Option<String>> {
+        let store = &self.context.store;
+        append(store, catalog).await?;
+        let keys = Vec::from_iter(ErasureLog::new(store, catalog).keys().await?);
+        if keys.is_empty() {
+            return Ok(None);
+        }
+        let nonce = Nonce::random();
+        let object = encode_single(ObjectKind::ErasureLog, nonce, keys.join("\n").as_bytes());
+        let key = format!("backup/{:020}/erasures-{nonce}", backup.0);
+        store.create(&key, object, nonce).await?;
+        Ok(Some(key))
     }
 
     /// A backup goes on: the time after which it expires unless it is extended again.

@@ -27,6 +27,7 @@ fn member(node: u64, address: &str, incarnation: u64) -> MemberState {
     let told = Introduction {
         feature_level: 1,
         incarnation,
+        ..Introduction::default()
     };
     MemberState {
         node,

@@ -3,7 +3,9 @@
 pub(super) mod auto_join;
 pub(super) mod backup;
 pub(super) mod coordinators;
+pub(crate) mod erasure_log;
 pub(super) mod forward;
+pub(crate) mod log_purge;
 pub(super) mod registry;
 mod scale;
 pub(super) mod status;

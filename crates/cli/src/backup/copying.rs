@@ -135,6 +135,8 @@ impl Copying<'_> {
     ) -> Result<Copied, Failure> {
         let catalog = self.catalog(&begun.catalog_key).await?;
         self.check_cluster(&catalog, earlier)?;
+        // First: a restore of an earlier backup benefits even if this one fails.
+        self.copy_erasure_log(&begun.erasure_list_key).await?;
         let named = stream::iter(catalog.named_objects());
         let named = named.map(|named| self.take_named(named));
         let named: Vec<_> = named.buffer_unordered(AT_ONCE).try_collect().await?;
@@ -158,6 +160,33 @@ impl Copying<'_> {
             new_objects: new.len() as u64,
             new_bytes: new.iter().sum(),
         })
+    }
+
+    /// Copies the entries of the erasure log that the object `list_key` names and the place lacks.
+    async fn copy_erasure_log(&self, list_key: &str) -> Result<(), Failure> {
+        if list_key.is_empty() {
+            return Ok(());
+        }
+        let list = self.fetch(list_key).await?;
+        let (_, list) = decode_single(ObjectKind::ErasureLog, list, list_key)
+            .map_err(|error| failed("cannot read the cluster's erasure log", &error))?;
+        let present = self.place.erasure_keys().await?;
+        let list = String::from_utf8_lossy(&list);
+        let missing = list.lines().filter(|key| !present.contains(*key));
+        let missing: Vec<String> = missing.map(str::to_owned).collect();
+        let copies = stream::iter(missing).map(|key| self.copy_erasure(key));
+        copies.buffered(AT_ONCE).try_collect().await
+    }
+
+    async fn copy_erasure(&self, key: String) -> Result<(), Failure> {
+        let content = self.fetch(&key).await?;
+        let whole = verify_object(&content, &key)
+            .map_err(|error| failed("an object in the cluster is corrupt", &error))?;
+        match self.place.create(&key, content, whole.nonce).await {
+            // The place is also the log's mirror, and the leader was faster.
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
+            created => created,
+        }
     }
 
     /// Keys of different clusters would be mistaken for each other.

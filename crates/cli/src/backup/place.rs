@@ -2,10 +2,11 @@
 //!
 //! Owns reading and writing there. Whatever is read is compared with its checksum first.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use tagma_client::Failure;
+use tagma_coordinator::backup::ErasureLog;
 use tagma_core::{ErrorKind, catalog::Catalog};
 use tagma_store::{Nonce, Store, WholeObject, verify_object};
 
@@ -17,6 +18,7 @@ use crate::{
 
 const OBJECTS: &str = "objects";
 const BACKUPS: &str = "backups";
+const ERASURES: &str = "erasures";
 
 /// What only the store of a cluster holds.
 const OF_CLUSTERS: [&str; 4] = ["cluster", "journal", "shard", "restored"];
@@ -111,6 +113,33 @@ impl BackupPlace {
         let nonce = Nonce::random();
         let object = backup.encode(catalog, nonce);
         self.create(&backup_key(backup.index), object, nonce).await
+    }
+
+    /// The copy of the erasure log of the cluster of `catalog`.
+    pub(super) fn erasure_log(&self, catalog: &Catalog) -> ErasureLog {
+        ErasureLog::new(&self.store, catalog)
+    }
+
+    /// The keys of all objects of the erasure log.
+    pub(crate) async fn erasure_keys(&self) -> Result<BTreeSet<String>, Failure> {
+        let listed = self.list(ERASURES).await?;
+        Ok(listed.into_iter().map(|(key, _)| key).collect())
+    }
+
+    /// Checks one object of the erasure log.
+    ///
+    /// # Errors
+    /// Corrupt if a checksum does not match; those of reading.
+    pub(crate) async fn verify_erasure(&self, key: &str) -> Result<(), Failure> {
+        let verified = verify_object(&self.read_key(key).await?, key);
+        verified.map(drop).map_err(|error| {
+            let message = format!(
+                "the erasure log in `{}` is corrupt: {error}; delete that object and create a \
+                 new backup, which copies it again",
+                self.shown
+            );
+            Failure::local(ErrorKind::Corrupt, message)
+        })
     }
 
     /// Removes a backup; its objects stay.

@@ -34,11 +34,13 @@ pub enum ObjectKind {
     Audit = 12,
     /// Per-person state of a delivery, a campaign or a channel.
     Delivery = 13,
+    /// One entry of the erasure log, or a list of its keys.
+    ErasureLog = 14,
 }
 
 impl ObjectKind {
     /// All kinds, by number.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Journal,
         Self::Pack,
         Self::TagManifest,
@@ -52,6 +54,7 @@ impl ObjectKind {
         Self::Cluster,
         Self::Audit,
         Self::Delivery,
+        Self::ErasureLog,
     ];
 
     /// The number in the header.
@@ -80,6 +83,7 @@ impl ObjectKind {
             Self::Cluster => "cluster",
             Self::Audit => "audit",
             Self::Delivery => "delivery",
+            Self::ErasureLog => "erasure log",
         }
     }
 }
@@ -97,11 +101,11 @@ mod tests {
     #[test]
     fn numbers_are_those_on_disk() {
         let numbers: Vec<u16> = ObjectKind::ALL.iter().map(|kind| kind.number()).collect();
-        assert_eq!(numbers, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
+        assert_eq!(numbers, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
         for kind in ObjectKind::ALL {
             assert_eq!(ObjectKind::from_number(kind.number()), Some(kind));
         }
         assert_eq!(ObjectKind::from_number(0), None);
-        assert_eq!(ObjectKind::from_number(14), None);
+        assert_eq!(ObjectKind::from_number(15), None);
     }
 }

@@ -1,11 +1,13 @@
 //! `tagma backup create`.
 
+use std::time::Duration;
+
 use serde::Serialize;
 use tagma_client::{Connection, Failure, thousands};
 
 use crate::{
-    args::{BucketArgs, StorePlace, parse_store},
-    backup::{BackupPlace, Busy, Work, copy},
+    args::{BucketArgs, StorePlace, parse_duration, parse_store},
+    backup::{BackupPlace, Busy, Deleted, Selection, Work, copy, delete},
     console::Console,
     output::{Bars, Instant},
 };
@@ -16,14 +18,17 @@ use crate::{
 ///     tagma backup create s3://my-backups/shop --s3-region eu-west-1
 ///
 /// Writes continue during the backup. Backups are incremental: objects that an earlier backup in
-/// the same location contains are not copied again. The identifier key is not included: keep a copy
-/// of it elsewhere.
+/// the same location contains are not copied again. The erasure log is copied too. The identifier
+/// key is not included: keep a copy of it elsewhere.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct CreateArgs {
     /// Backup location: a local directory, or s3://BUCKET/PREFIX, oss://…, cos://…
     #[arg(value_name = "DIR|URL", value_parser = parse_store)]
     place: StorePlace,
+    /// Afterwards, delete the backups that are older than this, as `tagma backup prune` does
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    max_age: Option<Duration>,
     #[command(flatten)]
     bucket: BucketArgs,
 }
@@ -37,6 +42,8 @@ struct Answer {
     bytes: u64,
     new_objects: u64,
     new_bytes: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pruned: Option<Deleted>,
 }
 
 pub(crate) async fn run(
@@ -53,6 +60,10 @@ pub(crate) async fn run(
     let ended = busy.end().await;
     let copied = copied?;
     ended?;
+    let pruned = match args.max_age {
+        Some(max_age) => Some(prune(&place, copied.backup.index, max_age).await?),
+        None => None,
+    };
     let answer = Answer {
         index: copied.backup.index,
         as_of: Instant::new(copied.backup.as_of),
@@ -61,6 +72,7 @@ pub(crate) async fn run(
         bytes: copied.backup.bytes(),
         new_objects: copied.new_objects,
         new_bytes: copied.new_bytes,
+        pruned,
     };
     if console.json(&answer)? {
         return Ok(());
@@ -73,5 +85,16 @@ pub(crate) async fn run(
         thousands(answer.new_objects),
         thousands(answer.new_bytes)
     ));
+    if let Some(pruned) = &answer.pruned {
+        console.note(&pruned.summary());
+    }
     Ok(())
+}
+
+async fn prune(place: &BackupPlace, created: u64, max_age: Duration) -> Result<Deleted, Failure> {
+    let pruned = delete(place, Selection::OlderThan(max_age)).await;
+    pruned.map_err(|error| {
+        let message = format!("backup {created} was created, but pruning failed: {error}");
+        Failure::local(error.kind(), message)
+    })
 }

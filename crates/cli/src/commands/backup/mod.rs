@@ -3,6 +3,7 @@
 mod create;
 mod delete;
 mod list;
+mod prune;
 mod restore;
 mod verb;
 mod verify;

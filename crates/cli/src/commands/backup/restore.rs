@@ -11,7 +11,7 @@ use tagma_store::Store;
 
 use crate::{
     args::{BucketArgs, StorePlace, parse_store},
-    backup::{Backup, BackupPlace, StoredObject, failed, key_fingerprint},
+    backup::{Backup, BackupPlace, ErasureSource, StoredObject, failed, key_fingerprint},
     commands::serve::key,
     console::Console,
     output::{Bar, Bars, DataDirectory, Instant},
@@ -31,6 +31,9 @@ const AT_ONCE: usize = 4;
 ///
 /// The new cluster starts from the state at the backup's index and can run on any number of
 /// workers. It is separate from the original cluster: neither accepts the other's nodes.
+///
+/// Before it serves a request, it repeats the erasures that followed the backup. The backup
+/// location knows those up to its latest backup; pass --erasures for the rest.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct RestoreArgs {
@@ -50,6 +53,10 @@ pub(crate) struct RestoreArgs {
     /// Index of the backup to restore [default: the latest]
     #[arg(long, value_name = "INDEX")]
     at: Option<u64>,
+    /// Location of a more recent erasure log: the --erasure-log-mirror, object store or data
+    /// directory of the original cluster; can be repeated
+    #[arg(long, value_name = "DIR|URL", value_parser = parse_store)]
+    erasures: Vec<StorePlace>,
     #[command(flatten)]
     bucket: BucketArgs,
 }
@@ -61,6 +68,10 @@ struct Answer {
     cluster_id: String,
     objects: u64,
     bytes: u64,
+    /// Later erasures, which the new cluster repeats.
+    erasures: u64,
+    /// Later erasures are missing; `None` if the log was read from a mirror or the original store.
+    erasures_complete_until: Option<Instant>,
 }
 
 pub(crate) async fn run(args: &RestoreArgs, console: &mut Console) -> Result<(), Failure> {
@@ -68,6 +79,17 @@ pub(crate) async fn run(args: &RestoreArgs, console: &mut Console) -> Result<(),
     let place = BackupPlace::open(&args.place, &args.bucket).await?;
     let (backup, catalog) = place.backup(args.at).await?;
     check_key(&key, &catalog)?;
+    let mut sources = Vec::new();
+    for source in &args.erasures {
+        sources.push(ErasureSource::open(source, &args.bucket, &catalog).await?);
+    }
+    sources.push(ErasureSource::of_backups(&place, &catalog).await?);
+    let current = sources.iter().find(|source| source.is_current);
+    let complete_until = match (current, args.at) {
+        (Some(_), _) => None,
+        (None, Some(_)) => Some(place.backup(None).await?.0.as_of),
+        (None, None) => Some(backup.as_of),
+    };
     let data = match &args.data {
         Some(data) => Some(DataDirectory::lock(data)?),
         None => None,
@@ -76,7 +98,8 @@ pub(crate) async fn run(args: &RestoreArgs, console: &mut Console) -> Result<(),
     let store = stores::open_store(target.clone(), &args.bucket).await?;
     let bars = Bars::new(console.shows_progress());
     let progress = bars.bytes(backup.bytes(), "restoring");
-    let cluster_id = restore(&place, &backup, &catalog, (&store, &target), &progress).await?;
+    let cluster_id = restore(&place, &backup, &store, &target, &progress).await?;
+    let erasures = finish(&store, &target, &cluster_id, &catalog, &sources).await?;
     progress.done();
     let answer = Answer {
         index: backup.index,
@@ -84,6 +107,8 @@ pub(crate) async fn run(args: &RestoreArgs, console: &mut Console) -> Result<(),
         cluster_id,
         objects: backup.objects.len() as u64,
         bytes: backup.bytes(),
+        erasures: erasures as u64,
+        erasures_complete_until: complete_until.map(Instant::new),
     };
     if console.json(&answer)? {
         return Ok(());
@@ -98,7 +123,28 @@ pub(crate) async fn run(args: &RestoreArgs, console: &mut Console) -> Result<(),
         answer.cluster_id,
         thousands(answer.objects)
     ));
+    report_erasures(&answer, current, console);
     Ok(())
+}
+
+fn report_erasures(answer: &Answer, current: Option<&ErasureSource>, console: &mut Console) {
+    console.note(&format!(
+        "later erasures that the cluster repeats before it serves a request: {}",
+        thousands(answer.erasures)
+    ));
+    if let Some(source) = current {
+        console.note(&format!(
+            "the erasure log is complete up to the last erasure that was written to `{}`",
+            source.name
+        ));
+    }
+    if let Some(until) = &answer.erasures_complete_until {
+        console.note(&format!(
+            "warning: the erasure log is complete only up to the latest backup ({}): if people \
+             were erased after that, restore again with --erasures, or erase them again",
+            until.0
+        ));
+    }
 }
 
 fn check_key(key: &HashKey, catalog: &Catalog) -> Result<(), Failure> {
@@ -129,12 +175,12 @@ fn target(
     Ok(StorePlace::Directory(data.path().join("objects")))
 }
 
-/// Copies every object, then what the cluster begins with; the cluster's name.
+/// Copies every object of the backup; the new cluster's name.
 async fn restore(
     place: &BackupPlace,
     backup: &Backup,
-    catalog: &Catalog,
-    (store, target): (&Store, &StorePlace),
+    store: &Store,
+    target: &StorePlace,
     progress: &Bar,
 ) -> Result<String, Failure> {
     let what = format!("cannot restore into `{target}`");
@@ -164,9 +210,23 @@ async fn restore(
     let copies = stream::iter(backup.objects.clone()).map(|object| copying.one(object));
     let copies = copies.buffer_unordered(AT_ONCE);
     copies.try_collect::<()>().await?;
-    let finished = restored::finish(store, &cluster, catalog).await;
-    finished.map_err(unwritten)?;
     Ok(cluster)
+}
+
+/// Copies the erasure log, and last the catalog; the number of erasures to replay.
+async fn finish(
+    store: &Store,
+    target: &StorePlace,
+    cluster: &str,
+    catalog: &Catalog,
+    sources: &[ErasureSource],
+) -> Result<usize, Failure> {
+    for source in sources {
+        source.copy_to(store, catalog).await?;
+    }
+    let what = format!("cannot restore into `{target}`");
+    let finished = restored::finish(store, cluster, catalog).await;
+    finished.map_err(|error| stores::failed(&what, error.kind(), &error))
 }
 
 struct Copying<'a> {

@@ -3,7 +3,7 @@
 use clap::Subcommand;
 use tagma_client::{Connection, Failure};
 
-use super::{create, delete, list, restore, verify};
+use super::{create, delete, list, prune, restore, verify};
 use crate::console::Console;
 
 /// Create, list, verify, restore and delete backups of the cluster
@@ -14,6 +14,7 @@ pub(crate) enum BackupVerb {
     Verify(verify::VerifyArgs),
     Restore(Box<restore::RestoreArgs>),
     Delete(delete::DeleteArgs),
+    Prune(prune::PruneArgs),
 }
 
 /// Makes, looks at, restores or deletes backups.
@@ -31,5 +32,6 @@ pub(crate) async fn run(
         BackupVerb::Verify(args) => verify::run(args, console).await,
         BackupVerb::Restore(args) => restore::run(args, console).await,
         BackupVerb::Delete(args) => delete::run(args, console).await,
+        BackupVerb::Prune(args) => prune::run(args, console).await,
     }
 }

@@ -60,8 +60,12 @@ pub(crate) async fn run(args: &VerifyArgs, console: &mut Console) -> Result<(), 
     let checks = stream::iter(objects.into_values());
     let checks = checks.map(|object| check(&place, object, &progress));
     let found: Vec<Option<Failure>> = checks.buffer_unordered(AT_ONCE).collect().await;
+    let erasures = place.erasure_keys().await?;
+    let checked = answer.objects + erasures.len() as u64;
+    let checks = stream::iter(erasures).map(|key| check_erasure(&place, key));
+    let in_log: Vec<Option<Failure>> = checks.buffer_unordered(AT_ONCE).collect().await;
     progress.done();
-    judge(found.into_iter().flatten().collect(), answer.objects)?;
+    judge(found.into_iter().chain(in_log).flatten().collect(), checked)?;
     if console.json(&answer)? {
         return Ok(());
     }
@@ -77,6 +81,10 @@ async fn check(place: &BackupPlace, object: StoredObject, progress: &Bar) -> Opt
     let read = place.read(&object).await;
     progress.advance(object.bytes);
     read.err()
+}
+
+async fn check_erasure(place: &BackupPlace, key: String) -> Option<Failure> {
+    place.verify_erasure(&key).await.err()
 }
 
 /// Damage is told object by object; anything else, such as a bucket that cannot be reached, says

@@ -257,6 +257,7 @@ async fn start_coordinator(
     pools.set_coordinator(&mut settings);
     args.clients.set(&mut settings)?;
     args.keep.set(args.sql.time(), &mut settings);
+    settings.erasure_log_mirror = args.keep.open_mirror(&args.bucket).await?;
     args.sql.set_coordinator(&pools, &mut settings);
     args.load.set(&mut settings);
     args.channels.set(&mut settings);

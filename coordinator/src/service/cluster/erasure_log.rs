@@ -1,0 +1,173 @@
+//! The leader's work on the erasure log: making erasures durable in it and in its mirror, and
+//! replaying it after a restore.
+
+use std::{collections::BTreeSet, sync::OnceLock};
+
+use tagma_core::{
+    ErrorKind, LogIndex, OneId,
+    catalog::{Catalog, Command, PRIVACY_LEVEL, RequestId},
+    message,
+};
+use tagma_identity::IdentifierHash;
+use tagma_journal::{Erasure, ErasureTarget, PEOPLE_PER_ERASURE};
+use tagma_store::{Store, crash_point};
+use tokio::sync::Mutex;
+use tracing::{info, warn};
+
+use crate::{
+    backup::{
+        ErasureLog,
+        erasure_log::{LoggedErasure, append, recent_entries},
+        replay::{entries_to_replay, finish_replay},
+    },
+    error::{Error, Result},
+    proposal::propose_accepted,
+    service::{
+        Context,
+        identity::erase::{erase, lift_suppression},
+        ingest::erasure::find_dead_letters,
+    },
+};
+
+/// The mirror, and what this process knows to be written.
+#[derive(Default)]
+struct LogState {
+    mirror: OnceLock<Store>,
+    /// The index up to which the log and its mirror are complete; `None` before the first [`sync`].
+    synced: Mutex<Option<LogIndex>>,
+}
+
+/// Sets the second location of the log. Call it before requests are served.
+pub(crate) fn set_mirror(context: &Context, mirror: Store) {
+    context.state::<LogState>().mirror.get_or_init(|| mirror);
+}
+
+/// Makes every erasure and lifted suppression that this node has applied durable in the log and in
+/// its mirror. It reads nothing from the store if there is no new one.
+///
+/// # Errors
+/// Unavailable if the mirror cannot be written; those of the store.
+#[tagma_macros::boxed]
+pub(crate) async fn sync(context: &Context) -> Result<()> {
+    let state = context.state::<LogState>();
+    let mut synced = state.synced.lock().await;
+    let catalog = context.catalog();
+    let recent = recent_entries(&catalog)?;
+    let last = recent.last().copied().unwrap_or_default();
+    if catalog.cluster.is_none() {
+        return Ok(());
+    }
+    if *synced >= Some(last) {
+        *synced = Some(catalog.applied);
+        return Ok(());
+    }
+    append(&context.store, &catalog).await?;
+    if let Some(mirror) = state.mirror.get() {
+        let copied = update_mirror(&context.store, mirror, &catalog, &recent, *synced).await;
+        copied.map_err(|error| {
+            let message = message!(
+                "erasure_log_mirror_failed",
+                "the erasure log cannot be copied to its mirror, so a restore could miss recent \
+                 erasures; the copy is retried: {problem}",
+                problem = error
+            );
+            Error::new(ErrorKind::Unavailable, message)
+        })?;
+    }
+    *synced = Some(catalog.applied);
+    Ok(())
+}
+
+async fn update_mirror(
+    store: &Store,
+    mirror: &Store,
+    catalog: &Catalog,
+    recent: &[LogIndex],
+    synced: Option<LogIndex>,
+) -> Result<()> {
+    let log = ErasureLog::new(store, catalog);
+    let mirror = ErasureLog::new(mirror, catalog);
+    // `recent` may lack entries that have left the journal. Only the listings show those.
+    let Some(synced) = synced.filter(|synced| *synced >= catalog.trimmed) else {
+        log.copy_to(&mirror).await?;
+        return mirror.mark_as_mirror().await;
+    };
+    for index in recent.iter().filter(|index| **index > synced) {
+        log.copy_entry(log.key(catalog, *index), &mirror).await?;
+    }
+    Ok(())
+}
+
+/// Replays the erasures that are newer than the restored backup, and then lets the cluster serve
+/// requests. After a failure or a change of leader, it is called again.
+///
+/// # Errors
+/// Unavailable while shards or the feature level are missing; those of the store and of proposing.
+#[tagma_macros::boxed]
+pub(crate) async fn replay(context: &Context) -> Result<()> {
+    context.reaches(PRIVACY_LEVEL).await;
+    let catalog = context.catalog();
+    let log = ErasureLog::new(&context.store, &catalog);
+    let entries = entries_to_replay(&catalog, &log).await?;
+    // One scan of the dead letters serves all entries.
+    let identifiers = entries.iter().flat_map(|(_, entry)| &entry.identifiers);
+    let identifiers: Vec<_> = identifiers.copied().map(IdentifierHash).collect();
+    let letters = find_dead_letters(context, &identifiers).await?;
+    let request = |name: &str| RequestId(format!("replay/{}/{name}", catalog.cluster_id()));
+    if !letters.is_empty() {
+        let erasure = Erasure {
+            dead_letters: letters.iter().map(|letter| letter.letter.0).collect(),
+            ..Erasure::default()
+        };
+        erase(context, erasure, request("dead-letters")).await?;
+    }
+    for (key, entry) in &entries {
+        for (part, erasure) in erasures_of(entry).into_iter().enumerate() {
+            let erased = erase(context, erasure, request(&format!("{key}/{part}"))).await?;
+            warn_of_other_people(entry, erased.people);
+        }
+        if !entry.lifted.is_empty() {
+            lift_suppression(context, hashes(&entry.lifted), request(key)).await?;
+        }
+        crash_point("erasure_log.after_replay");
+    }
+    let changes = finish_replay(&context.catalog(), &entries)?;
+    propose_accepted(&context.raft, Command::ChangeRecords(changes), None).await?;
+    info!(entries = entries.len(), "replayed the erasure log");
+    Ok(())
+}
+
+/// The backup can have a merge that was undone before the erasure.
+fn warn_of_other_people(entry: &LoggedErasure, mut erased: Vec<OneId>) {
+    let logged = BTreeSet::from_iter(&entry.people);
+    erased.retain(|person| !logged.contains(person));
+    if !logged.is_empty() && !erased.is_empty() {
+        warn!(
+            oneids = ?Vec::from_iter(erased.iter().map(|person| person.get())),
+            "a repeated erasure also erased OneIDs that the original one did not, because they \
+             are linked in this backup: restore a later backup to keep them"
+        );
+    }
+}
+
+/// The calls that repeat a logged erasure. One is enough unless it is very large.
+fn erasures_of(entry: &LoggedErasure) -> Vec<Erasure> {
+    let mut people = entry.people.chunks(PEOPLE_PER_ERASURE / 2);
+    let mut identifiers = entry.identifiers.chunks(PEOPLE_PER_ERASURE / 2);
+    let calls = people.len().max(identifiers.len());
+    let target = |person: &_| ErasureTarget {
+        person: *person,
+        previewed: None,
+    };
+    let erasures = (0..calls).map(|_| Erasure {
+        people: people.next().into_iter().flatten().map(target).collect(),
+        owners_of: hashes(identifiers.next().unwrap_or_default()),
+        suppression: entry.suppression,
+        ..Erasure::default()
+    });
+    erasures.collect()
+}
+
+fn hashes(logged: &[[u8; 16]]) -> Vec<IdentifierHash> {
+    logged.iter().copied().map(IdentifierHash).collect()
+}

@@ -1,0 +1,214 @@
+//! An erased person stays absent after a reload, an undo and the restore of an older backup.
+
+use std::{fs, path::Path};
+
+use anyhow::{Result, ensure};
+use serde_json::Value;
+use tagma_tests::harness::{Client, Cluster, Flags, Server, has_crash_points, wait_until};
+
+use super::{files, number};
+
+const HEADER: &str = "email,paid_at,amount\n";
+
+/// Ann also has a dead letter.
+const DUMP: &str = "ann@example.com,2024-01-01,1\nbob@example.com,2024-01-02,2\n\
+                    cat@example.com,2024-01-03,4\nann@example.com,never,8\n";
+
+fn load(client: &Client, folder: &Path, name: &str, rows: &str) -> Result<Value> {
+    let path = folder.join(format!("{name}.csv"));
+    fs::write(&path, format!("{HEADER}{rows}"))?;
+    let path = path.to_string_lossy();
+    let mut arguments = vec!["load", &path, "--table", "orders"];
+    if name == "first" {
+        arguments.extend(["--create", "--id", "email", "--time", "paid_at"]);
+    }
+    client.load_even_if_rejected(&arguments)
+}
+
+/// Zoe's load and then the dump, so that the first can be undone.
+fn load_both(client: &Client, folder: &Path) -> Result<()> {
+    let first = "zoe@example.com,2023-01-01,16\nann@example.com,2023-01-02,32\n";
+    load(client, folder, "first", first)?;
+    load(client, folder, "dump", DUMP).map(drop)
+}
+
+fn erase(client: &Client, name: &str, flags: &[&str]) -> Result<Value> {
+    let person = format!("email:{name}@example.com");
+    client.ask(&[&["privacy", "erase", &person, "--yes"], flags].concat())
+}
+
+/// Checks who has rows, that nobody else is counted, and that no dead letter names Ann.
+fn check(client: &Client, names: &[&str]) -> Result<()> {
+    let rows = client.ask(&["sql", "SELECT DISTINCT email FROM orders"])?;
+    let rows = rows.to_string();
+    for name in ["ann", "bob", "cat", "dan", "eve", "zoe"] {
+        let email = format!("{name}@example.com");
+        let expected = names.contains(&name);
+        ensure!(rows.contains(&email) == expected, "{name}: {rows}");
+        let found = client.attempt(&["profile", &format!("email:{email}")])?;
+        ensure!(found.is_ok() == expected, "{name}: {found:?}");
+    }
+    ensure!(client.count("TRUE")? == u64::try_from(names.len())?);
+    let letters = client.ask(&["dead-letter", "list"])?.to_string();
+    ensure!(
+        letters.contains("ann@") == names.contains(&"ann"),
+        "{letters}"
+    );
+    Ok(())
+}
+
+fn text(path: &Path) -> String {
+    path.to_string_lossy().into_owned()
+}
+
+/// Restores from `place` and starts the result. Returns the command's output too.
+fn restore(old: &Server, place: &str, flags: &[&str]) -> Result<(Server, Value)> {
+    let (key, mut output) = (text(&old.data().join("identity.key")), Value::Null);
+    let server = Server::start_on(|data| {
+        let restore = ["backup", "restore", place, "--key", &key, "--data"];
+        let data = text(data);
+        let arguments = [&restore[..], &[data.as_str()], flags].concat();
+        output = old.client().ask(&arguments)?;
+        Ok(())
+    })?;
+    Ok((server, output))
+}
+
+#[test]
+fn an_erased_person_stays_absent_after_a_reload_an_undo_and_a_restore() -> Result<()> {
+    let outside = tempfile::tempdir()?;
+    let [mirror, place, next_place] = ["m", "b", "n"].map(|name| text(&outside.path().join(name)));
+    let old = Server::start_with(&["--erasure-log-mirror", &mirror, "--shards", "2"])?;
+    let (client, folder) = (old.client(), old.folder());
+    load_both(client, folder)?;
+    check(client, &["ann", "bob", "cat", "zoe"])?;
+    let oldest = client.ask(&["backup", "create", &place])?["index"].to_string();
+
+    erase(client, "ann", &[])?;
+    check(client, &["bob", "cat", "zoe"])?;
+    // The additional row keeps the file from being recognized by its content.
+    let dump = format!("{DUMP}dan@example.com,2024-01-04,64\n");
+    let again = load(client, folder, "renamed", &dump)?;
+    ensure!(again["suppressed"] == 2, "{again}");
+    check(client, &["bob", "cat", "dan", "zoe"])?;
+    let loads = client.ask(&["load", "list"])?;
+    let ids = loads["loads"].as_array().into_iter().flatten();
+    let first = ids.filter_map(|load| load["id"].as_u64()).min();
+    client.ask(&["load", "undo", &first.unwrap_or_default().to_string()])?;
+    check(client, &["bob", "cat", "dan"])?;
+    let latest = client.ask(&["backup", "create", &place])?;
+    // Only the mirror knows these. Dan is newer than the oldest backup, and Cat is let back in.
+    for name in ["dan", "cat"] {
+        erase(client, name, &["--suppress", "permanent"])?;
+    }
+    client.ask(&["privacy", "unblock", "email:cat@example.com"])?;
+
+    let (partial, output) = restore(&old, &place, &["--at", &oldest])?;
+    ensure!(output["erasures"] == 1, "{output}");
+    ensure!(output["erasures_complete_until"] == latest["as_of"]);
+    check(partial.client(), &["bob", "cat", "zoe"])?;
+    drop(partial);
+    let wrong = restore(&old, &place, &["--erasures", &text(outside.path())]).err();
+    let wrong = wrong.map(|error| format!("{error:#}")).unwrap_or_default();
+    ensure!(wrong.contains("has no erasure log"), "{wrong}");
+
+    let (new, output) = restore(&old, &place, &["--at", &oldest, "--erasures", &mirror])?;
+    ensure!(output["erasures"] == 3, "{output}");
+    ensure!(output["erasures_complete_until"].is_null(), "{output}");
+    let client = new.client();
+    check(client, &["bob", "zoe"])?;
+    ensure!(client.count_at("TRUE", oldest.parse()?)? == 2);
+    // Eve may get the OneID that Dan had in the old cluster.
+    let dump = format!("eve@example.com,2024-01-05,128\n{dump}");
+    load(client, new.folder(), "renamed", &dump)?;
+    check(client, &["bob", "cat", "eve", "zoe"])?;
+
+    // The next generation repeats only the new erasure, so Cat stays.
+    client.ask(&["backup", "create", &next_place])?;
+    erase(client, "bob", &["--purge"])?;
+    let restored = files(&new.data().join("objects/restored"))?;
+    ensure!(!format!("{restored:?}").contains("catalog"), "{restored:?}");
+    let sources = ["--erasures", &text(&new.data()), "--erasures", &mirror];
+    let (next, output) = restore(&new, &next_place, &sources)?;
+    ensure!(output["erasures"] == 1, "{output}");
+    check(next.client(), &["cat", "eve", "zoe"])?;
+    client.ask(&["backup", "verify", &next_place]).map(drop)
+}
+
+#[test]
+fn kills_lose_no_erasure_and_never_expose_a_restored_person() -> Result<()> {
+    if !has_crash_points()? {
+        println!("skipped: needs the binary with feature failpoints");
+        return Ok(());
+    }
+    let mut old =
+        Server::launch_with(&["--shards", "2"], Some("erasure_log.before_append=return"))?;
+    old.wait_ready()?;
+    load_both(old.client(), old.folder())?;
+    let place = text(&old.folder().join("backups"));
+    old.client().ask(&["backup", "create", &place])?;
+    ensure!(erase(&old.client().with_timeout("2s"), "ann", &[]).is_err());
+    old.process().wait()?;
+    old.restart()?;
+    // The request is not repeated, and the next one completes the log.
+    erase(old.client(), "bob", &[])?;
+
+    // Another restore takes the place of this server's data.
+    let (mut new, _) = restore(&old, &place, &[])?;
+    new.process().kill()?;
+    fs::remove_dir_all(new.data())?;
+    let [key, source] = [old.data().join("identity.key"), old.data()].map(|path| text(&path));
+    let restore = ["backup", "restore", &place, "--key", &key, "--erasures"];
+    let target = [source.as_str(), "--data", &text(&new.data())];
+    let output = old.client().ask(&[&restore[..], &target].concat())?;
+    ensure!(number(&output, "erasures")? == 2, "{output}");
+    new.relaunch(Some("erasure_log.after_replay=return"))?;
+    ensure!(
+        !new.ready_or_ended()?,
+        "it served a query during the replay"
+    );
+    new.restart()?;
+    check(new.client(), &["cat", "zoe"])
+}
+
+#[test]
+fn a_restored_cluster_purges_only_once_every_coordinator_has() -> Result<()> {
+    let flags = Flags {
+        coordinator: &[],
+        worker: &[],
+    };
+    let old = Server::start_with(&["--shards", "2"])?;
+    load_both(old.client(), old.folder())?;
+    let place = text(&old.folder().join("backups"));
+    old.client().ask(&["backup", "create", &place])?;
+    erase(old.client(), "ann", &[])?;
+    let mut cluster = Cluster::start_on((3, 1), flags, |folder| {
+        let key = folder.join("identity.key");
+        fs::copy(old.data().join("identity.key"), &key)?;
+        let [key, store, source] = [key, folder.join("shared"), old.data()].map(|path| text(&path));
+        let restore = ["backup", "restore", &place, "--key", &key];
+        let target = ["--store", &store, "--erasures", &source];
+        let arguments = [&restore[..], &target].concat();
+        old.client().ask(&arguments).map(drop)
+    })?;
+    for id in 1..=3 {
+        check(&cluster.client_of(id)?, &["bob", "cat", "zoe"])?;
+    }
+
+    let follower = number(&cluster.client().status()?, "leader")? % 3 + 1;
+    cluster.kill_coordinator(follower)?;
+    cluster.client().ask(&["privacy", "purge"])?;
+    wait_until("the purge names the missing coordinator", || {
+        let listed = cluster.client().ask(&["privacy", "list"])?.to_string();
+        let is_named = listed.contains(&format!("coordinator {follower} is unreachable"));
+        Ok(if is_named { Ok(()) } else { Err(listed) })
+    })?;
+    cluster.restart_coordinator(follower)?;
+    cluster.client().ask(&["privacy", "purge", "--wait"])?;
+    // The initial catalog is gone, and no coordinator needs it.
+    for id in 1..=3 {
+        cluster.restart_coordinator(id)?;
+    }
+    cluster.wait_ready()?;
+    check(cluster.client(), &["bob", "cat", "zoe"])
+}
