@@ -8,6 +8,9 @@ use tagma_identity::IdentityMap;
 
 use crate::{error::Result, service::Context};
 
+/// How early the time of an index can be once the floor has passed it: one minute.
+const TIME_ERROR_MICROS: i64 = 60 * 1_000_000;
+
 struct ErasedInMap {
     map: IdentityMap,
     catalog: Arc<Catalog>,
@@ -31,7 +34,8 @@ impl ErasedPeople for ErasedInMap {
         for holder in self.map.forest().erased().former_holders() {
             if holder.erased_at > self.catalog.erasures.purged_through {
                 let until = self.catalog.arrival_time(holder.until);
-                times.insert(holder.person, until.map_or(i64::MAX, |time| time.0));
+                let until = until.map_or(i64::MAX, |time| time.0 + TIME_ERROR_MICROS);
+                times.insert(holder.person, until);
             }
         }
         times
