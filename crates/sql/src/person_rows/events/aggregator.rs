@@ -68,13 +68,24 @@ impl<'p> Aggregator<'p> {
         })
     }
 
-    /// Starts a chunk, and returns whether any of its people are in the audience.
-    pub(super) fn start(&mut self, range: Range, audience: &AliveView) -> Result<bool, Error> {
-        let (chunk, _) = split(range.first);
-        audience.chunk(chunk, &mut self.members);
+    /// Whether all rows of a chunk must be added between one [`Self::start`] and its [`Self::end`].
+    pub(super) fn needs_whole_chunks(&self) -> bool {
+        self.spec.counts_people || self.tag.is_some()
+    }
+
+    /// Prepares for rows of a chunk, and returns how many of its people are in the audience.
+    pub(super) fn select(&mut self, range: Range, audience: &AliveView) -> u32 {
+        audience.chunk(split(range.first).0, &mut self.members);
         self.members.truncate(range.people);
         let people = self.members.count();
         self.has_all_people = people == range.people;
+        people
+    }
+
+    /// Starts a chunk, and returns whether any of its people are in the audience.
+    pub(super) fn start(&mut self, range: Range, audience: &AliveView) -> Result<bool, Error> {
+        let (chunk, _) = split(range.first);
+        let people = self.select(range, audience);
         self.people += u64::from(people);
         if let Some(tag) = self.tag.as_mut().filter(|_| people > 0) {
             tag.load(chunk, range.people)?;
@@ -139,15 +150,9 @@ impl<'p> Aggregator<'p> {
     }
 
     /// Sets each row's cell to its period, and drops the rows between two ranges.
-    #[inline(never)]
     fn find_periods(&mut self, time: impl Fn(usize) -> i64) {
         self.cells.resize(self.rows.len(), 0);
-        let mut highest = 0;
-        for (row, cell) in self.rows.iter().zip(&mut self.cells) {
-            *cell = self.periods.period(time(*row as usize));
-            highest |= *cell;
-        }
-        if highest == OUTSIDE {
+        if self.periods.fill(&self.rows, time, &mut self.cells) {
             let mut periods = self.cells.iter();
             self.rows.retain(|_| periods.next() != Some(&OUTSIDE));
             self.cells.retain(|period| *period != OUTSIDE);

@@ -1,5 +1,7 @@
 //! Finds the period of a time with one table lookup.
 
+use std::hint::select_unpredictable;
+
 use crate::person_rows::error::Error;
 
 /// The period of a time that is in no range.
@@ -14,7 +16,8 @@ struct Step {
     /// The first bound after the start of the span.
     bound: i64,
     /// The period before it, and the one that starts there.
-    periods: [u32; 2],
+    before: u32,
+    after: u32,
 }
 
 /// The periods of all ranges, numbered consecutively.
@@ -55,7 +58,8 @@ impl PeriodTable {
             let (bound, later) = bounds.get(next).copied().unwrap_or((i64::MAX, OUTSIDE));
             Step {
                 bound,
-                periods: [bounds[next - 1].1, later],
+                before: bounds[next - 1].1,
+                after: later,
             }
         };
         Ok(Self {
@@ -65,13 +69,30 @@ impl PeriodTable {
         })
     }
 
+    /// Writes the period of each row's time to `periods`, and returns whether any is [`OUTSIDE`].
+    /// As separate arguments, the table and `periods` are known not to overlap.
+    #[inline(never)]
+    pub(super) fn fill(
+        &self,
+        rows: &[u32],
+        time: impl Fn(usize) -> i64,
+        periods: &mut [u32],
+    ) -> bool {
+        let mut highest = 0;
+        for (row, period) in rows.iter().zip(periods) {
+            *period = self.period(time(*row as usize));
+            highest |= *period;
+        }
+        highest == OUTSIDE
+    }
+
     /// The period of a time, or [`OUTSIDE`].
     #[inline]
-    pub(super) fn period(&self, time: i64) -> u32 {
+    fn period(&self, time: i64) -> u32 {
         // An earlier time wraps around to a step beyond the table.
         let number = time.wrapping_sub(self.start).cast_unsigned() >> self.shift;
         match self.steps.get(number as usize) {
-            Some(step) => step.periods[usize::from(time >= step.bound)],
+            Some(step) => select_unpredictable(time < step.bound, step.before, step.after),
             None => OUTSIDE,
         }
     }

@@ -109,12 +109,16 @@ pub async fn tally_events(
     let is_part = chunks != (0..chunk_count(rows.ordinals));
     let own = is_part.then(|| of_people(&oneids));
     let mut scanned = Scanned::open(&context, &pass.aggregator, rows, at, own).await?;
-    for chunk in chunks {
-        let range = Range {
-            shard: rows.shard,
-            first: join(chunk, 0),
-            people: chunk_len(rows.ordinals, chunk),
-        };
+    let range_of = |chunk| Range {
+        shard: rows.shard,
+        first: join(chunk, 0),
+        people: chunk_len(rows.ordinals, chunk),
+    };
+    let ranges = Vec::from_iter(chunks.map(range_of));
+    if let Some(indexed) = indexed.take_if(|_| !pass.aggregator.needs_whole_chunks()) {
+        indexed.read_all(&ranges, audience, &mut pass).await?;
+    }
+    for range in ranges {
         let has_people = pass.aggregator.start(range, audience)?;
         if let Some(indexed) = &mut indexed {
             indexed.read(range, has_people, &mut pass).await?;
@@ -190,30 +194,64 @@ impl<'p> Indexed<'p> {
         }))
     }
 
-    /// Reads the blocks of a chunk. They must be passed even if the chunk has no wanted people.
+    /// Reads one section after the other, so that only one has buffers and they stay in the CPU's
+    /// cache.
+    async fn read_all(
+        mut self,
+        ranges: &[Range],
+        audience: &AliveView,
+        pass: &mut Pass<'_>,
+    ) -> Result<(), Error> {
+        for mut section in std::mem::take(&mut self.index.sections) {
+            let (section, codes) = (&mut section, &mut CodeCache::default());
+            for range in ranges {
+                if pass.aggregator.has_too_many() {
+                    return Ok(());
+                }
+                let chunk = (*range, pass.aggregator.select(*range, audience) > 0);
+                self.slices.read_chunk(section, codes, chunk, pass).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads a chunk of every section.
     async fn read(
         &mut self,
         range: Range,
         has_people: bool,
         pass: &mut Pass<'_>,
     ) -> Result<(), Error> {
-        let start = range.oneids().start;
+        let chunk = (range, has_people);
         for (section, codes) in self.index.sections.iter_mut().zip(&mut self.codes) {
-            while let Some(stored) = section.timeline.next_block(start).await? {
-                if has_people && let Some(filter) = &section.filters[0] {
-                    let block = stored.block();
-                    let rows = block.rows_of(0..range.people);
-                    filter.select(&block, rows, &mut self.slices.selected);
-                    self.slices.read(section, codes, &stored, pass).await?;
-                }
-                pass.pause().await?;
-            }
+            self.slices.read_chunk(section, codes, chunk, pass).await?;
         }
         Ok(())
     }
 }
 
 impl SliceReader {
+    /// Reads the blocks of a chunk. They must be passed even if the chunk has no wanted people.
+    async fn read_chunk(
+        &mut self,
+        section: &mut IndexedSection,
+        codes: &mut CodeCache,
+        (range, has_people): (Range, bool),
+        pass: &mut Pass<'_>,
+    ) -> Result<(), Error> {
+        let start = range.oneids().start;
+        while let Some(stored) = section.timeline.next_block(start).await? {
+            if has_people && let Some(filter) = &section.filters[0] {
+                let block = stored.block();
+                let rows = block.rows_of(0..range.people);
+                filter.select(&block, rows, &mut self.selected);
+                self.read(section, codes, &stored, pass).await?;
+            }
+            pass.pause().await?;
+        }
+        Ok(())
+    }
+
     /// Adds the selected rows of a block, in slices that end with a decoded batch of its columns.
     async fn read(
         &self,
