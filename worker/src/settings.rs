@@ -70,7 +70,7 @@ impl Settings {
             sql_memory_bytes: 1 << 30,
             sql_time: Duration::from_secs(3_600),
             tag_cache_bytes: 1 << 30,
-            cached_blocks: 4_096,
+            cached_blocks: 8_192,
             list_cache_bytes: 512 << 20,
             compaction_memory_bytes: usize::MAX,
             exec_threads: threads,

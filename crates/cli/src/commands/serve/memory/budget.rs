@@ -117,10 +117,10 @@ impl MemoryBudget {
             budget: size(self.bytes),
             sql: cache(self.bytes / 4, GIB),
             tag_cache: cache(share(10), GIB),
-            block_cache: cache(share(3), 256 * MIB),
+            block_cache: cache(share(4), 512 * MIB),
             worker_lists: cache(share(5), 512 * MIB),
             unflushed: size(share(15)),
-            compaction: size(share(12)),
+            compaction: size(share(11)),
             // This cache fills only while a worker lags behind the leader.
             journal_cache: size(share(10).min(256 * MIB)),
             coordinator_lists: cache(share(15), 512 * MIB),
