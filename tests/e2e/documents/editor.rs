@@ -92,6 +92,16 @@ impl Editor {
         Ok(client.apply(request).await?.into_inner())
     }
 
+    pub(crate) async fn delete_tag_once(&self, tag: &str, id: &str) -> Result<ApplyResponse> {
+        let request = self.request(ApplyRequest {
+            delete_tags: vec![tag.to_owned()],
+            request_id: id.to_owned(),
+            ..ApplyRequest::default()
+        })?;
+        let mut client = CatalogServiceClient::new(self.channel.clone());
+        Ok(client.apply(request).await?.into_inner())
+    }
+
     pub(crate) async fn plan(&self, document: &Value, revision: u64) -> Result<PlanResponse> {
         let request = self.request(PlanRequest {
             edits: edits(document, revision),

@@ -80,6 +80,17 @@ async fn check_conflicts(orders: &Orders) -> Result<()> {
     Ok(())
 }
 
+async fn check_retried_deletion(editor: &Editor) -> Result<()> {
+    let tag = json!({"tag": "spare", "kind": "int", "sql": "SELECT oneid, 1 AS value FROM people"});
+    editor.save(&tag, 0).await?;
+    let deleted = editor.delete_tag_once("spare", "first").await?.changes;
+    assert_eq!(deleted.len(), 1);
+    let retried = editor.delete_tag_once("spare", "first").await?.changes;
+    assert_eq!(retried, deleted);
+    assert!(editor.delete_tag_once("spare", "second").await.is_err());
+    Ok(())
+}
+
 async fn check_views(editor: &Editor) -> Result<()> {
     let funnel = "funnel_step(INTERVAL '7 days', orders, event = 'view', event = 'pay')";
     let first = "EXISTS (SELECT 1 FROM orders)";
@@ -172,6 +183,7 @@ async fn console_definitions_coexist_with_a_repository() -> Result<()> {
     let mut orders = Orders::start()?;
     check_conflicts(&orders).await?;
     check_views(&orders.editor).await?;
+    check_retried_deletion(&orders.editor).await?;
     let before = orders.editor.list("", &[]).await?;
     orders.server.process().stop()?;
     orders.server.relaunch(None)?;
