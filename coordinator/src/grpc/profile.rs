@@ -208,8 +208,13 @@ fn profile_to_wire(profile: Profile) -> ProfileResponse {
     let segments = segments.map(|segment| pb::PersonSegment {
         name: segment.name.to_string(),
         display: segment.display.into_iter().collect(),
-        problem: segment.problem.unwrap_or_default(),
+        problem_detail: segment
+            .problem
+            .as_ref()
+            .and_then(tagma_proto::message_detail),
+        problem: segment.problem.unwrap_or_default().text,
     });
+    let (problems, problem_details) = tagma_proto::messages_to_wire(&profile.problems);
     ProfileResponse {
         oneid: profile.oneid.get(),
         identifiers: profile.identifiers.into_iter().map(identifier).collect(),
@@ -218,7 +223,8 @@ fn profile_to_wire(profile: Profile) -> ProfileResponse {
         segments: segments.collect(),
         merges: profile.merges.into_iter().map(merge).collect(),
         template: profile.template.map(template),
-        problems: profile.problems,
+        problems,
+        problem_details,
         log_index: profile.index.0,
         as_of_unix_us: profile.as_of.0,
     }

@@ -354,7 +354,11 @@ fn person_segments(found: Membership) -> PersonSegments {
             let mut problems = Vec::new();
             let contains = (0..).zip(answers).map(|(segment, answer)| {
                 answer.unwrap_or_else(|problem| {
-                    problems.push(SegmentProblem { segment, problem });
+                    problems.push(SegmentProblem {
+                        segment,
+                        problem_detail: tagma_proto::message_detail(&problem),
+                        problem: problem.text,
+                    });
                     false
                 })
             });

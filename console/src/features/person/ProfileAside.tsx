@@ -52,10 +52,12 @@ export function ProfileAside({ identity }: { identity: ExplainResponse }) {
             <AudienceLinks
               none={t("profile.noAudiences")}
               segments={segments.flatMap((name, index) => {
-                const problem =
-                  person?.problems.find((one) => one.segment === index)?.problem ?? "";
+                const { problem = "", problemDetail } =
+                  person?.problems.find((one) => one.segment === index) ?? {};
                 const display = saved?.find((one) => one.name === name)?.display;
-                return problem || person?.contains[index] ? { name, display, problem } : [];
+                return problem || person?.contains[index]
+                  ? { name, display, problem, problemDetail }
+                  : [];
               })}
             />
           )}

@@ -44,7 +44,7 @@ function Sections({ profile, search, showEmpty }: { profile: ProfileResponse } &
     : categorySections(tags, t("profile.uncategorized"));
   return (
     <Stack>
-      <Warnings of={{ warnings: profile.problems, warningDetails: [] }} />
+      <Warnings of={{ warnings: profile.problems, warningDetails: profile.problemDetails }} />
       {sections.map((section, index) => (
         <ProfileSectionCard key={index} section={section} />
       ))}

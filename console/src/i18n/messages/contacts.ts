@@ -1,5 +1,6 @@
 // Chinese texts for the message IDs of the people search and of phone numbers in tasks.
 export default {
+  profile_template_undecided: "无法判断是否适用画像模板“{name}”：{problem}",
   people_query_too_long: "搜索内容最多 {limit:number} 个字符",
   task_phone_completed: "任务已完成，只有待跟进的任务可以查看号码",
   task_phone_opted_out: "这位客户已退订，请勿致电，可将任务记为“无需跟进”",

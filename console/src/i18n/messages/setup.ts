@@ -1,5 +1,6 @@
 // Chinese texts for the message IDs of the time zone, the allow-lists and template mapping.
 export default {
+  variable_not_set: "服务器上没有设置环境变量 {name}，请联系运维人员，或改为直接填写密钥",
   timezone_fixed:
     "已有数据表，其中的时间按 {current} 解读，因此不能再更改时区。如需更改，请先删除所有数据表",
   timezone_unknown: "无法识别时区“{name}”，请使用 Asia/Shanghai 这样的名称",

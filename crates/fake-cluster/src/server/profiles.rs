@@ -68,6 +68,7 @@ fn person() -> profile::ProfileResponse {
         merges: Vec::new(),
         template: None,
         problems: Vec::new(),
+        problem_details: Vec::new(),
         log_index: 42,
         as_of_unix_us: AS_OF,
     }

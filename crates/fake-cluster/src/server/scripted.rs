@@ -361,6 +361,7 @@ impl segment::segment_service_server::SegmentService for Fake {
                 problems: vec![segment::SegmentProblem {
                     segment: 2,
                     problem: "it cannot be computed".to_owned(),
+                    problem_detail: None,
                 }],
                 ..segment::PersonSegments::default()
             },

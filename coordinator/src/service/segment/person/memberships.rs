@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, OneId,
+    AsOf, ErrorKind, LogIndex, Message, OneId,
     schema::Name,
     segment::{Expr, ExpressionInput},
 };
@@ -34,7 +34,7 @@ const NOTED_PEOPLE_MAX: usize = 100;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Membership {
     /// For each segment whether the person is in it; an error says why that has no answer.
-    Of(OneId, Vec<Result<bool, String>>),
+    Of(OneId, Vec<Result<bool, Message>>),
     /// Nobody has the name.
     Nobody,
     /// Nobody can have the name, and why: a masked or blocked value.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use tagma_core::{
-    ErrorKind, OneId,
+    ErrorKind, Message, OneId, ToMessage,
     segment::{Bound, Expr, Predicate, TagSlot},
 };
 
@@ -21,7 +21,7 @@ use crate::{
 pub(super) struct PersonSetQuery {
     question: Question,
     /// For each set its place in the question, or why it has none.
-    places: Vec<Result<usize, String>>,
+    places: Vec<Result<usize, Message>>,
     /// Slots of the tags that are told.
     slots: Vec<usize>,
 }
@@ -29,7 +29,7 @@ pub(super) struct PersonSetQuery {
 /// Somebody, and the answer of each set; an error says why it has none.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct PersonResults {
-    pub(super) holds: Vec<Result<bool, String>>,
+    pub(super) holds: Vec<Result<bool, Message>>,
     /// Per tag that is told the value as text.
     pub(super) values: Vec<Option<String>>,
 }
@@ -45,7 +45,7 @@ impl PersonSetQuery {
         sets: &[Expr],
         tags: &[TagSlot],
     ) -> Result<Self> {
-        let mut places: Vec<Result<usize, String>> = Vec::with_capacity(sets.len());
+        let mut places: Vec<Result<usize, Message>> = Vec::with_capacity(sets.len());
         // Everybody stands first: a question has at least one set.
         let mut asked = vec![&Expr::All];
         for set in sets {
@@ -54,7 +54,7 @@ impl PersonSetQuery {
                     asked.push(set);
                     Ok(asked.len() - 1)
                 }
-                Err(error) => Err(error.to_string()),
+                Err(error) => Err(error.to_message()),
             });
         }
         let mut bound = point.bind_saved(&asked)?;
@@ -103,7 +103,10 @@ impl PersonSetQuery {
 
     fn answers(&self, sets: &PersonSets) -> PersonResults {
         let holds = self.places.iter().map(|place| match place {
-            Ok(place) => sets.holds.get(*place).cloned().unwrap_or(Ok(false)),
+            Ok(place) => match sets.holds.get(*place) {
+                Some(answer) => answer.clone().map_err(Message::from),
+                None => Ok(false),
+            },
             Err(problem) => Err(problem.clone()),
         });
         let value = |slot: &usize| sets.values.get(*slot).cloned().flatten();
@@ -120,7 +123,7 @@ async fn leave_out_failing(
     context: &Context,
     point: &ReadPoint,
     bound: &mut Bound,
-    places: &mut [Result<usize, String>],
+    places: &mut [Result<usize, Message>],
 ) -> Result<()> {
     for place in places {
         let Ok(number) = *place else {
@@ -132,7 +135,7 @@ async fn leave_out_failing(
             Ok(_) => {}
             Err(error) if is_of_a_set(&error) => {
                 bound.predicates[number] = Predicate::Nothing;
-                *place = Err(error.to_string());
+                *place = Err(error.to_message());
             }
             Err(error) => return Err(error),
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use futures::{FutureExt, future::try_join3};
 use tagma_core::{
-    AsOf, Diagnostic, ErrorKind, LogIndex, OneId, TagVersion,
+    AsOf, Diagnostic, ErrorKind, LogIndex, Message, OneId, TagVersion,
     catalog::TagState,
     schema::{Name, TableKind, TableSchema, TemplateDefinition},
     segment::{Expr, TagSlot},
@@ -65,7 +65,7 @@ pub(crate) struct Profile {
     pub(crate) segments: Vec<SegmentOfPerson>,
     pub(crate) template: Option<TemplateDefinition>,
     /// What is wrong with templates.
-    pub(crate) problems: Vec<String>,
+    pub(crate) problems: Vec<Message>,
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
 }
@@ -91,7 +91,7 @@ pub(crate) struct SegmentOfPerson {
     pub(crate) name: Name,
     pub(crate) display: Display,
     /// Why it has no answer.
-    pub(crate) problem: Option<String>,
+    pub(crate) problem: Option<Message>,
 }
 
 /// The tables and segments that are shown, in order. All of them exist at the index.
@@ -262,7 +262,7 @@ impl Shown {
     fn segments_of(
         &self,
         point: &ReadPoint,
-        answers: Vec<Result<bool, String>>,
+        answers: Vec<Result<bool, Message>>,
     ) -> Vec<SegmentOfPerson> {
         let segments = self.segments.iter().zip(answers);
         let segments = segments.filter_map(|(name, answer)| {

@@ -1,7 +1,7 @@
 //! Which profile template fits a person.
 
 use tagma_core::{
-    OneId,
+    Message, OneId, message,
     schema::TemplateDefinition,
     segment::{Expr, nearest},
 };
@@ -16,7 +16,7 @@ use crate::{
 #[derive(Debug, Default)]
 pub(super) struct Fitting {
     pub(super) template: Option<TemplateDefinition>,
-    pub(super) problems: Vec<String>,
+    pub(super) problems: Vec<Message>,
 }
 
 /// The template of that name, or the first that fits the person.
@@ -51,10 +51,12 @@ pub(super) async fn fitting(
                 break;
             }
             Err(problem) => {
-                let name = &template.name;
-                let problem =
-                    format!("cannot determine whether template `{name}` applies: {problem}");
-                fitting.problems.push(problem);
+                fitting.problems.push(message!(
+                    "profile_template_undecided",
+                    "cannot determine whether template `{name}` applies: {problem}",
+                    name = template.name,
+                    problem
+                ));
             }
         }
     }
