@@ -117,6 +117,9 @@ pub(crate) async fn run(
     if answer.phone_types.is_empty() {
         console.note("no phone numbers are stored: load them with --id phone=COLUMN");
     }
+    if answer.people.is_empty() && args.query.as_deref().is_some_and(is_partial_number) {
+        console.note("a number is found whole, or by exactly its last four digits");
+    }
     let mut summary = answer.people.len().to_string();
     summary.extend(answer.total.map(|all| format!(" of {}", thousands(all))));
     summary.push_str(" people");
@@ -125,4 +128,8 @@ pub(crate) async fn run(
     }
     console.note(&summary);
     Ok(())
+}
+
+fn is_partial_number(query: &str) -> bool {
+    query.len() != 4 && !query.is_empty() && query.bytes().all(|byte| byte.is_ascii_digit())
 }
