@@ -81,6 +81,7 @@ impl Worker {
                 origins: Vec::new(),
             });
             let request = CollectRowsRequest {
+                removed_log_index: 0,
                 cluster_id: self.cluster_id.clone(),
                 log_index: index,
                 shard: Some(*epoch),
@@ -104,6 +105,7 @@ impl Worker {
         let mut alive = BTreeSet::new();
         for oneid in people {
             let request = IdentifiersRequest {
+                removed_log_index: 0,
                 cluster_id: self.cluster_id.clone(),
                 log_index: index,
                 shard: self.epochs.get(&(oneid >> 32)).copied(),
