@@ -114,14 +114,6 @@ pub fn lift_suppression(identifiers: &[IdentifierHash]) -> Result<Layer, Error> 
     Ok(layer.finish()?)
 }
 
-/// Whether the person whom a OneID means now was merged with another one after `index`.
-pub fn merged_after(map: &IdentityMap, person: OneId, index: LogIndex) -> bool {
-    let forest = map.forest();
-    let tree = forest.subtree(forest.root(person));
-    let mut edges = tree.into_iter().filter_map(|one| forest.open_edge(one));
-    edges.any(|edge| edge.decided > index)
-}
-
 /// The people to erase, without their aliases.
 fn roots(map: &IdentityMap, erasure: &Erasure) -> Result<BTreeSet<OneId>, Error> {
     let forest = map.forest();

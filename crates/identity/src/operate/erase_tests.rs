@@ -143,9 +143,7 @@ fn a_preview_is_outdated_by_a_merge_or_a_split_but_not_by_a_new_identifier() {
     apply(&mut map, |layer| layer.attach(identifier(9, 0)));
     let planned = plan(&map, &previewed(&[0])).expect("the same person");
     assert_eq!(planned.layer.erased_identifiers().count(), 2);
-    let seen = map.index();
     join(&mut map, 1, 0);
-    assert!(merged_after(&map, person(0), seen) && !merged_after(&map, person(0), map.index()));
     let merged = plan(&map, &previewed(&[0])).expect_err("another person was added");
     assert!(matches!(merged, Error::PreviewOutdated(_)), "{merged}");
     plan(&map, &previewed(&[0, 1])).expect("both were seen");

@@ -13,7 +13,6 @@ mod regroup;
 
 pub use self::erase::{
     Erasure, ErasureTarget, PEOPLE_PER_ERASURE, PlannedErasure, erase, lift_suppression,
-    merged_after,
 };
 pub use self::error::Error;
 pub use self::identifier::{Unbound, release, release_shared, unbind};
