@@ -20,6 +20,7 @@ identifiers: {crm: who}
 columns: {k: int, v: int, amount: int}
 ---
 table: visits
+kind: events
 time: seen
 event: page
 identifiers: {crm: who}
@@ -68,8 +69,9 @@ impl Shop {
 
     /// Undoing a load ranks all stored versions of all keys again.
     fn rank_again(&self, key: u32) -> Result<()> {
-        let loaded = self.order(&format!("c,{key},1,1000,\n"))?;
-        let load = loaded["loads"][0]["load"].as_u64().context("no load")?;
+        self.order(&format!("c,{key},1,1000,\n"))?;
+        let listed = self.client.until_done(&["load", "list"])?;
+        let load = listed["loads"][0]["id"].as_u64().context("no load")?;
         let undo = ["load", "undo", &load.to_string()];
         self.client.until_done(&undo).map(drop)
     }
