@@ -1,4 +1,5 @@
-//! Removes the published scores of people who refuse personalization, while this node leads.
+//! Removes published tag values while this node leads: the scores of people who refuse
+//! personalization, and erased people's values that are stored under other people.
 
 use std::time::Duration;
 
@@ -25,7 +26,7 @@ pub(crate) async fn remove_refused_scores(context: Context, stop: CancellationTo
             if !now.is_leader || now.first_index_of_term.is_none() {
                 removal = ScoreRemoval::default();
             } else if let Err(error) = removal.pass(&context).await {
-                warn!(%error, "failed to remove the scores of people who refuse personalization");
+                warn!(%error, "failed to remove refused or erased values from published tags");
                 sleep(RETRY_PAUSE).await;
                 continue;
             }

@@ -10,7 +10,7 @@ use tagma_core::{
 };
 use tagma_store::{ObjectKind, Store, decode_single};
 
-use super::{PublishedVersion, recount::Recount};
+use super::{PublishedVersion, recount::Recount, rewrite::former_holders};
 use crate::{
     error::{Error, Result},
     service::Context,
@@ -66,10 +66,13 @@ impl<'a> ManifestReader<'a> {
     ) -> Result<PublishedVersion> {
         let entry = self.entry(published).await?;
         let (mut published, mut stats) = (published.clone(), entry.stats.clone());
-        if context.catalog().erasures.last.0 > published.stored_by().0 {
+        let erasure = context.catalog().erasures.last;
+        if erasure.0 > published.stored_by().0 {
+            context.directory.reached_soon(erasure).await?;
+            let holders = former_holders(context, &published);
             let index = *context.served.watch().borrow();
             let recount = Recount::new(context, index, &published.manifest.key);
-            stats = recount.stats(entry).await.unwrap_or_else(|error| {
+            stats = recount.stats(entry, holders).await.unwrap_or_else(|error| {
                 tracing::debug!(%error, tag = %entry.name, "failed to recount a tag's statistics");
                 TagStats {
                     rows: entry.stats.rows,

@@ -11,7 +11,7 @@ use tagma_core::{
     id::PeopleList,
 };
 
-use super::rewrite::rewrite_versions;
+use super::rewrite::{former_holders, rewrite_versions};
 use crate::{
     error::Result,
     service::{Context, insight::InsightHost},
@@ -39,6 +39,27 @@ pub(in crate::service) async fn purge(
         progress.done = true;
     }
     Ok(progress)
+}
+
+/// Rewrites the versions that show an erased person's values under another person. Hiding the
+/// erased OneIDs does not hide those, so this does not wait for the purge.
+///
+/// # Errors
+/// As [`purge`].
+pub(super) async fn drop_values_of_former_holders(context: &Context) -> Result<()> {
+    let catalog = context.catalog();
+    if !catalog.erasures.has_unpurged() {
+        return Ok(());
+    }
+    let map = context.directory.snapshot();
+    if map.forest().erased().former_holders().next().is_none() {
+        return Ok(());
+    }
+    let has_holders = |version: &Published| !former_holders(context, version).is_empty();
+    for versions in by_manifest(&catalog, &has_holders) {
+        rewrite_versions(context, &versions, &PeopleList::default()).await?;
+    }
+    Ok(())
 }
 
 /// The selected retained versions, grouped by manifest, with one version of each tag.

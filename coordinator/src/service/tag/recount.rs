@@ -2,6 +2,7 @@
 
 use tagma_core::{
     AsOf, LogIndex, TagVersion,
+    id::PeopleList,
     insight::{GroupTally, Grouping, TallySpec, Tenths},
     job::{EARLIER_VERSION_PREFIX, ShardPlan, TagManifestEntry, TagStats},
     limits::TOP_VALUES_MAX,
@@ -29,13 +30,22 @@ impl<'a> Recount<'a> {
         }
     }
 
-    /// The statistics of an entry of the manifest. Its own minimum and maximum bound the search.
+    /// The statistics of an entry of the manifest, without the `omitted` people. Its own minimum
+    /// and maximum bound the search.
     ///
     /// # Errors
     /// Those of counting.
-    pub(super) async fn stats(&self, entry: &TagManifestEntry) -> Result<TagStats> {
+    pub(super) async fn stats(
+        &self,
+        entry: &TagManifestEntry,
+        omitted: PeopleList,
+    ) -> Result<TagStats> {
         let (router, kind) = (&self.context.router, entry.kind);
-        let question = self.question(&entry.name, kind, Predicate::All);
+        let mut people = Predicate::All;
+        if !omitted.is_empty() {
+            people = Predicate::Not(Box::new(Predicate::People(omitted)));
+        }
+        let question = self.question(&entry.name, kind, people);
         let has_top = !entry.stats.top.is_empty();
         let spec = TallySpec {
             tags: Vec::from_iter(has_top.then_some((0, Grouping::Values))),

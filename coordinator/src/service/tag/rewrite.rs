@@ -71,17 +71,13 @@ async fn rewrite(
 ) -> Result<u64> {
     let index = LogIndex(job.0);
     context.directory.reached_soon(index).await?;
-    let map = context.directory.snapshot();
-    let holders = Vec::from_iter(map.forest().erased().former_holders());
     let (mut manifests, mut tags) = (ManifestReader::new(&context.store), Vec::new());
     for version in versions {
-        // Their values of that time were computed from an erased person's rows too.
-        let holders = holders.iter();
-        let holders = holders.filter(|holder| version.computed_by().0 < holder.until.0);
+        let holders = former_holders(context, version);
         tags.push(RewrittenTag {
             version,
             entry: manifests.entry(version).await?.clone(),
-            without: by_shard(others.iter().chain(holders.map(|holder| holder.person))),
+            without: by_shard(others.iter().chain(holders.iter())),
         });
     }
     let (cluster, as_of) = (context.cluster()?, AsOf(now_micros()));
@@ -102,7 +98,7 @@ async fn rewrite(
     let mut has_deciles = false;
     for (entry, tag) in manifest.tags.iter_mut().zip(&tags) {
         if !tag.entry.stats.deciles.is_empty() {
-            entry.stats.deciles = recount.stats(entry).await?.deciles;
+            entry.stats.deciles = recount.stats(entry, PeopleList::default()).await?.deciles;
             has_deciles = true;
         }
     }
@@ -126,6 +122,16 @@ async fn rewrite(
     let command = Command::ReplaceObjects(Box::new(replacement));
     propose_accepted(&context.raft, command, None).await?;
     Ok(bytes)
+}
+
+/// The people whose values in a version were computed from the rows of a person who was later
+/// split from them and erased. Empty once the version is rewritten.
+pub(super) fn former_holders(context: &Context, version: &Published) -> PeopleList {
+    let map = context.directory.snapshot();
+    let holders = map.forest().erased().former_holders().filter(|holder| {
+        version.computed_by().0 < holder.until.0 && version.stored_by().0 < holder.erased_at.0
+    });
+    PeopleList::new(holders.map(|holder| holder.person))
 }
 
 fn by_shard(people: impl Iterator<Item = OneId>) -> BTreeMap<ShardId, PeopleList> {

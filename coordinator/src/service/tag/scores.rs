@@ -1,4 +1,5 @@
 //! Removes published lookalike scores and recommendations of people who refuse personalization.
+//! The same pass of the leader removes erased values that are stored under other people.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +10,11 @@ use tagma_core::{
     schema::Name,
 };
 
-use super::{purge::by_manifest, recount::Recount, rewrite::rewrite_versions};
+use super::{
+    purge::{by_manifest, drop_values_of_former_holders},
+    recount::Recount,
+    rewrite::rewrite_versions,
+};
 use crate::{
     clock::now_micros,
     error::Result,
@@ -37,6 +42,7 @@ impl ScoreRemoval {
     /// Those of finding the people, and of rewriting.
     #[tagma_macros::boxed]
     pub(crate) async fn pass(&mut self, context: &Context) -> Result<()> {
+        drop_values_of_former_holders(context).await?;
         let index = *context.served.watch().borrow();
         let catalog = context.catalog();
         let now = Some((index, now_micros() / RECHECK_MICROS));
