@@ -42,6 +42,7 @@ fn what_another_backup_needs_stays_and_the_rest_goes() -> Result<()> {
     let third = client.ask(&["backup", "create", &shown, "--max-age", "1d"])?;
     ensure!(third["pruned"]["deleted_backups"] == json!([]), "{third}");
     ensure!(prune("1d")?["overdue_backup"].is_null());
+    ensure!(prune("6m").is_err(), "minutes could be meant as months");
     let pruned = prune("1ms")?;
     ensure!(pruned["deleted_backups"] == json!([indexes[1]]), "{pruned}");
     ensure!(pruned["overdue_backup"] == third["index"], "{pruned}");

@@ -88,3 +88,35 @@ fn no_identity_operation_brings_an_erased_person_back() -> Result<()> {
     assert_eq!(client.count("TRUE")?, 1);
     Ok(())
 }
+
+#[test]
+fn erasing_a_reassigned_identifier_spares_its_previous_owner() -> Result<()> {
+    let outside = tempfile::tempdir()?;
+    let place = outside.path().display();
+    let server = Server::start()?;
+    let rules = file(&server, "rules.yaml", RULES)?;
+    ask(&server, &format!("apply -f {rules}"))?;
+    load(&server, "1.csv", "ann,d1,p1\n,d2,p2\n")?;
+    let backup = ask(&server, &format!("backup create {place}"))?["index"].take();
+    load(&server, "2.csv", "cat,,p3\n")?;
+    let unrelated = ask(&server, "load list")?["loads"][0]["id"].take();
+    ask(&server, &format!("load undo {unrelated}"))?;
+    ask(&server, "identity unbind device:d1")?;
+    ask(&server, "identity unbind device:d2")?;
+    let unowned = rejection(&server, "privacy erase --yes device:d2")?;
+    assert_eq!(unowned, "not_found");
+    load(&server, "3.csv", "bob,d1,p4\n")?;
+    ask(&server, "privacy erase --yes member:bob")?;
+    assert_eq!(stored(&server)?, "p1 p2");
+
+    // The later backup brings the erasure log with it.
+    ask(&server, &format!("backup create {place}"))?;
+    let key = server.data().join("identity.key");
+    let restored = Server::start_on(|data| {
+        let into = format!("--key {} --data {}", key.display(), data.display());
+        let command = format!("backup restore {place} --at {backup} {into}");
+        ask(&server, &command).map(drop)
+    })?;
+    assert_eq!(restored.client().count("TRUE")?, 2);
+    ask(&restored, "profile member:ann").map(drop)
+}

@@ -32,7 +32,7 @@ identifiers: {member: member}
 key: [number]
 version: revision
 time: day
-columns: {revision: int, day: date, note: text}
+columns: {number: text, revision: int, day: date, note: text}
 ---
 table: cards
 kind: attributes
@@ -94,6 +94,10 @@ fn run(client: &Client, command: &str) -> Result<Value> {
     client.ask(&Vec::from_iter(command.split(' ')))
 }
 
+fn last_load(client: &Client) -> Result<String> {
+    Ok(run(client, "load list")?["loads"][0]["id"].to_string())
+}
+
 fn ago(days: i64) -> String {
     let time = Utc::now() - Duration::days(days);
     time.format("%Y-%m-%dT%H:%M:%SZ").to_string()
@@ -105,17 +109,15 @@ fn visit(member: &str, device: &str, days: i64, amount: i64) -> String {
 }
 
 fn is_one_person(client: &Client, member: &str, device: &str) -> Result<bool> {
-    let sql = format!(
-        "SELECT count(DISTINCT oneid) AS people, count(*) AS found FROM identities \
-         WHERE value IN ('{member}', '{device}')"
-    );
-    Ok(client.ask(&["sql", &sql])?["rows"][0] == json!({"people": 1, "found": 2}))
+    let member = run(client, &format!("profile member:{member}"))?["oneid"].clone();
+    let device = run(client, &format!("profile device:{device}"))?["oneid"].clone();
+    Ok(!member.is_null() && member == device)
 }
 
 /// Waits until the server stores the marker `kept` and not the marker `gone`.
 fn wait_for_removal(server: &Server, gone: &str, kept: &str) -> Result<()> {
     wait_until("expired values are removed", || {
-        let found = find_markers(&server.data().join("store"))?;
+        let found = find_markers(&server.data().join("objects"))?;
         ensure!(found.contains_key(kept), "{found:?}");
         Ok(found.get(gone).map_or(Ok(()), |at| Err(format!("{at:?}"))))
     })
@@ -170,20 +172,36 @@ fn check_counts(client: &Client, spent: &BTreeMap<usize, i64>, old_index: u64) -
     Ok(())
 }
 
+/// A limit of one device takes the second one from `m7`, and lifting it gives that back.
+fn check_re_resolution(server: &Server) -> Result<()> {
+    let client = server.client();
+    for (limit, has_spare) in [("limit: {per_person: 1}\n", false), ("", true)] {
+        let rule = format!("identifier: device\npriority: 2\n{limit}");
+        client.ask(&["apply", "-f", &write(server, "rule.yaml", &rule)?])?;
+        assert_eq!(run(client, "identity re-resolve")?["people_changed"], 1);
+        let spare = client.attempt(&["profile", "device:spare"])?;
+        assert_eq!(spare.is_ok(), has_spare);
+    }
+    Ok(())
+}
+
 #[test]
 fn after_rows_expire_people_stay_joined_and_counts_are_those_of_the_remaining_rows() -> Result<()> {
     let mut server = start()?;
     let client = server.client().clone();
     let (spent, old_index, [expired, rows]) = load_history(&server)?;
+    load(&server, "visits", VISITS, &[visit("m7", "spare", 300, 0)])?;
     let everyone = Vec::from_iter((0..MEMBERS).map(|n| visit(&format!("m{n}"), "", 100, 0)));
-    let harmless = load(&server, "visits", VISITS, &everyone)?["id"].to_string();
+    load(&server, "visits", VISITS, &everyone)?;
+    let harmless = last_load(&client)?;
     let wrong = [visit("m1", "d2", 300, 0)];
-    let wrong = load(&server, "visits", VISITS, &wrong)?["id"].to_string();
+    load(&server, "visits", VISITS, &wrong)?;
+    let wrong = last_load(&client)?;
     run(&client, "tag run")?;
     assert_eq!(client.count("spent_live >= 1000")?, MEMBERS as u64 - 1);
 
     let planned = run(&client, "max-age table visits 90d --dry-run")?["warnings"].to_string();
-    let deleted = format!("deletes {} of the {} rows", expired + 21, rows + 21);
+    let deleted = format!("deletes {} of the {} rows", expired + 22, rows + 22);
     for part in [&deleted, "rows: spent, spent_live\"", "rows: this_year\""] {
         ensure!(planned.contains(part), "{part}: {planned}");
     }
@@ -199,7 +217,7 @@ fn after_rows_expire_people_stay_joined_and_counts_are_those_of_the_remaining_ro
     run(&client, &format!("load undo {wrong}"))?;
     check_counts(&client, &spent, old_index)?;
     run(&client, &format!("load undo {harmless}"))?;
-    assert_eq!(run(&client, "identity re-resolve")?["people_changed"], 0);
+    check_re_resolution(&server)?;
     let late = load(&server, "visits", VISITS, &[visit("m3", "", 95, 5_000)])?.to_string();
     ensure!(late.contains("do not appear"), "{late}");
     server.restart()?;
@@ -231,7 +249,8 @@ fn an_expired_version_brings_no_older_one_back() -> Result<()> {
     ];
     load(&server, "bookings", header, &first)?;
     let second = [booking("corrected", 2, 40), booking("postponed", 2, 3)];
-    let second = load(&server, "bookings", header, &second)?["id"].to_string();
+    load(&server, "bookings", header, &second)?;
+    let second = last_load(client)?;
     let warnings = run(client, "max-age table bookings 30d --yes")?["warnings"].to_string();
     ensure!(warnings.contains("deletes 2 of the 3 rows"), "{warnings}");
     ensure!(!warnings.contains("booked"), "{warnings}");
@@ -253,6 +272,28 @@ fn an_expired_version_brings_no_older_one_back() -> Result<()> {
 }
 
 #[test]
+fn an_undo_revives_no_version_that_another_persons_expired_row_replaced() -> Result<()> {
+    let server = start()?;
+    let (client, header) = (server.client(), "member,number,revision,day,note");
+    run(client, "table convert bookings --key-scope table")?;
+    let (recent, old) = (&ago(5)[..10], &ago(50)[..10]);
+    for row in [
+        format!("m,moved,1,{recent},"),
+        format!("n,moved,2,{old},{}", marker("old")),
+        format!("m,changed,1,{recent},{}", marker("new")),
+        format!("n,changed,2,{recent},"),
+    ] {
+        load(&server, "bookings", header, &[row])?;
+    }
+    run(client, "max-age table bookings 30d --yes")?;
+    wait_for_removal(&server, "old", "new")?;
+    run(client, &format!("load undo {}", last_load(client)?))?;
+    let rows = client.ask(&["sql", "SELECT number, revision FROM bookings"])?;
+    assert_eq!(rows["rows"], json!([{"number": "changed", "revision": 1}]));
+    Ok(())
+}
+
+#[test]
 fn undated_rows_dead_letters_and_anonymous_people_expire_by_arrival() -> Result<()> {
     let server = start()?;
     let client = server.client();
@@ -264,7 +305,7 @@ fn undated_rows_dead_letters_and_anonymous_people_expire_by_arrival() -> Result<
     load(&server, "visits", VISITS, &visits)?;
     let cards = format!("device,note\nknown,{0}\n,{0}\n", marker("card"));
     let cards = write(&server, "cards.csv", &cards)?;
-    let loaded = client.load_even_if_rejected(&["load", &cards, "--table", "cards"])?;
+    client.load_even_if_rejected(&["load", &cards, "--table", "cards"])?;
     let letters = || -> Result<bool> {
         let listed = run(client, "dead-letter list")?.to_string();
         Ok(listed.contains(&marker("card")))
@@ -287,7 +328,7 @@ fn undated_rows_dead_letters_and_anonymous_people_expire_by_arrival() -> Result<
     wait_for_removal(&server, "card", "new")?;
     assert_eq!(client.count("EXISTS (SELECT 1 FROM cards)")?, 0);
     assert!(!letters()?);
-    let id = loaded["loads"][0]["id"].to_string();
+    let id = last_load(client)?;
     let refused = client.refused(&["load", "undo", &id])?.message;
     ensure!(refused.contains("older than the maximum age"), "{refused}");
 
@@ -311,5 +352,28 @@ fn undated_rows_dead_letters_and_anonymous_people_expire_by_arrival() -> Result<
     // Nothing is suppressed: the device starts a new person.
     load(&server, "visits", VISITS, &[visit("", "gone", 2, 16)])?;
     assert_eq!(client.count("(SELECT sum(amount) FROM visits) = 16")?, 1);
+    Ok(())
+}
+
+#[test]
+fn a_document_cannot_delete_rows_unannounced() -> Result<()> {
+    let server = start()?;
+    let client = server.client();
+    let document = |keys: &str| {
+        let table = "table: notes, kind: events, identifiers: {member: member}";
+        let text = format!("{{{table}, columns: {{at: timestamp}}, {keys}}}");
+        write(&server, "notes.yaml", &text)
+    };
+    client.ask(&["apply", "-f", &document("max_age: 400d")?])?;
+    for (keys, advice) in [
+        ("max_age: 30d", "confirm the shorter limit"),
+        ("max_age: 400d, time: at", "remove `max_age`"),
+    ] {
+        let refused = client.refused(&["apply", "-f", &document(keys)?])?.message;
+        ensure!(refused.contains(advice), "{keys}: {refused}");
+    }
+    assert_eq!(run(&client, "table show notes")?["max_age"], "400d");
+    run(&client, "max-age table notes 30d --yes")?;
+    assert_eq!(run(&client, "table show notes")?["max_age"], "30d");
     Ok(())
 }

@@ -5,6 +5,9 @@ export default {
   time_after_expiry:
     "数据表“{table}”的数据已开始按导入时间过期，不能再指定时间列，请将数据导入新的数据表",
   load_expired: "导入记录 {number}（{file}）已超过数据表“{table}”的保存期限，无法撤销",
+  time_with_max_age:
+    "更换数据表“{table}”的时间列可能使数据过期：请先取消保存期限，更换时间列后再重新设置",
+  max_age_unplanned: "{warning}。请在数据表页面确认缩短保存期限",
   max_age_removed:
     "数据表“{table}”将取消 {max_age:age}的保存期限，今后的数据会永久保存；已过期的数据不会恢复",
   max_age_by_arrival: "数据表“{table}”没有时间列，导入超过 {max_age:age}的数据将被永久删除",

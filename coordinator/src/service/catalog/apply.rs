@@ -110,6 +110,7 @@ impl CatalogService {
         }
         keep_added_columns(view.whole(), &mut documents);
         documents.checked = Some(view.whole().applied);
+        let is_unplanned = purpose == Purpose::Apply && documents.planned.is_none();
         let mut warnings = self
             .stage_life_cycle(&view, &mut documents, operations)
             .await?;
@@ -130,7 +131,11 @@ impl CatalogService {
         let converted = self.check_table_changes(&view, &documents, purpose);
         warnings.extend(converted.await?);
         warnings.extend(self.check(&view, &documents).await?);
-        warnings.extend(self.check_max_ages(&view, &documents).boxed().await?);
+        warnings.extend(
+            self.check_max_ages(&view, &documents, is_unplanned)
+                .boxed()
+                .await?,
+        );
         warnings.extend(self.capture_warning(view.visible(), &documents).await);
         warnings.extend(priority_warning(view.visible(), &documents));
         warnings.extend(self.event_warnings(&view, &documents).boxed().await);

@@ -7,11 +7,11 @@ use std::{
 };
 
 use tagma_core::{
-    AsOf, Message, Value,
+    AsOf, ErrorKind, Message, Value,
     access::Permission,
     catalog::{ApplyDocuments, Catalog},
     message,
-    schema::{ColumnType, MaxAge, Name, TableSchema, TagDefinition},
+    schema::{ColumnType, MaxAge, Name, TableKind, TableSchema, TagDefinition},
     segment::{CompareOp, Expr, Node, NodeKind, RowSource, bind},
     sql_text::{count_in, quoted},
     time::{MICROS_PER_DAY, print_date, print_timestamp},
@@ -20,7 +20,7 @@ use tagma_core::{
 use super::definitions::CatalogService;
 use crate::{
     clock::now_micros,
-    error::Result,
+    error::{Error, Result},
     service::{
         authz::View,
         read::{internal_sql::select, point::ReadPoint},
@@ -52,23 +52,45 @@ impl CatalogService {
     /// Checks the maximum ages that `documents` change or depend on. Returns warnings.
     ///
     /// # Errors
-    /// PermissionDenied if they delete rows, and the caller may not delete a table.
+    /// PermissionDenied if they delete rows, and the caller may not delete a table. Conflict if
+    /// they would delete rows that the caller has not been told of.
     pub(super) async fn check_max_ages(
         &self,
         view: &View,
         documents: &ApplyDocuments,
+        is_unplanned: bool,
     ) -> Result<Vec<Message>> {
         let (catalog, mut warnings, mut shortened) = (view.visible(), Vec::new(), BTreeSet::new());
         for new in &documents.tables {
             let Some(old) = catalog.table_at(new.name.as_str(), catalog.applied) else {
                 continue;
             };
+            if old.max_age.is_some() && new.max_age.is_some() && old.time != new.time {
+                let message = message!(
+                    "time_with_max_age",
+                    "changing the time column of table `{table}` could make its rows expire: \
+                     remove `max_age`, change the column, and set the limit again",
+                    table = new.name
+                );
+                return Err(Error::new(ErrorKind::Conflict, message));
+            }
             if let Some(max_age) = new.max_age
                 && MaxAge::is_shortened(old.max_age, new.max_age)
             {
                 self.context.caller.require(Permission::Load)?;
                 shortened.insert(&new.name);
-                warnings.push(self.deletion_warning(view, new, max_age).await);
+                let warning = self.deletion_warning(view, new, max_age).await;
+                // An outdated document must not undo a limit that was raised elsewhere.
+                if is_unplanned && old.max_age.is_some() {
+                    let message = message!(
+                        "max_age_unplanned",
+                        "{warning}: confirm the shorter limit with `tagma max-age table`, or \
+                         apply a saved plan",
+                        warning
+                    );
+                    return Err(Error::new(ErrorKind::Conflict, message));
+                }
+                warnings.push(warning);
             } else if let (Some(max_age), None) = (old.max_age, new.max_age) {
                 warnings.push(message!(
                     "max_age_removed",
@@ -120,6 +142,10 @@ impl CatalogService {
 
     /// The number of rows whose time is beyond the new limit, and of all rows.
     async fn count_expiring(&self, view: &View, new: &TableSchema) -> Option<(u64, u64)> {
+        // A query sees each person's latest time, but older values expire by their own.
+        if new.kind == TableKind::Attributes {
+            return None;
+        }
         let (context, index, now_us) = (&self.context, view.whole().applied, now_micros());
         let time = new.column(new.time.as_ref()?.as_str())?;
         let due = view.whole().due_cutoffs(std::slice::from_ref(new), now_us);

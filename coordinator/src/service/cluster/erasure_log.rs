@@ -122,6 +122,7 @@ pub(crate) async fn replay(context: &Context) -> Result<()> {
         erase(context, erasure, request("dead-letters")).await?;
     }
     for (key, entry) in &entries {
+        let entry = &without_reassigned(context, entry).await?;
         for (part, erasure) in erasures_of(entry).into_iter().enumerate() {
             let erased = erase(context, erasure, request(&format!("{key}/{part}"))).await?;
             warn_of_other_people(entry, erased.people);
@@ -137,11 +138,42 @@ pub(crate) async fn replay(context: &Context) -> Result<()> {
     Ok(())
 }
 
+/// Omits the identifiers that belong to somebody else in the backup, as a reassigned phone number
+/// does: a person with none of the logged OneIDs, and with an identifier that is not logged.
+async fn without_reassigned(context: &Context, entry: &LoggedErasure) -> Result<LoggedErasure> {
+    let applied = context.catalog().applied;
+    context.directory.reached_soon(applied).await?;
+    let map = context.directory.snapshot();
+    let unreadable = |error: tagma_identity::map::Error| Error::wrap(error.kind(), &error);
+    let (forest, people) = (map.forest(), BTreeSet::from_iter(&entry.people));
+    let logged = BTreeSet::from_iter(&entry.identifiers);
+    let is_foreign =
+        |hash: IdentifierHash| !logged.contains(&hash.0) && !forest.is_quarantined(hash);
+    let mut kept = entry.clone();
+    kept.identifiers.clear();
+    for hash in &entry.identifiers {
+        if let Some(origin) = map.lookup(IdentifierHash(*hash)).map_err(unreadable)? {
+            let owner = forest.root(origin.oneid);
+            let is_logged = forest.subtree(owner).iter().any(|one| people.contains(one));
+            let own = map.identifiers_of(owner).map_err(unreadable)?;
+            if !is_logged && own.iter().any(|one| is_foreign(one.hash)) {
+                warn!(
+                    oneid = owner.get(),
+                    "an erased identifier belongs to another person in this backup, who is kept"
+                );
+                continue;
+            }
+        }
+        kept.identifiers.push(*hash);
+    }
+    Ok(kept)
+}
+
 /// The backup can have a merge that was undone before the erasure.
 fn warn_of_other_people(entry: &LoggedErasure, mut erased: Vec<OneId>) {
     let logged = BTreeSet::from_iter(&entry.people);
     erased.retain(|person| !logged.contains(person));
-    if !logged.is_empty() && !erased.is_empty() {
+    if !erased.is_empty() {
         warn!(
             oneids = ?Vec::from_iter(erased.iter().map(|person| person.get())),
             "a repeated erasure also erased OneIDs that the original one did not, because they \

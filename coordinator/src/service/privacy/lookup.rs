@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap, HashSet, hash_map::Entry};
 
 use futures::future::try_join_all;
-use tagma_core::{ErrorKind, OneId, ToMessage, catalog::Catalog, message};
+use tagma_core::{ErrorKind, LogIndex, OneId, ToMessage, catalog::Catalog, message};
 use tagma_identity::{IdentifierHash, IdentityMap, Normalized, TypeRule};
 use tagma_privacy::{Lookup, Person, quoted_literals};
 
@@ -16,6 +16,9 @@ use crate::{
         read::point::{ReadPoint, ReadRequest},
     },
 };
+
+/// Number of recent undos in which an identifier of no person is searched.
+const UNDOS_MAX: usize = 64;
 
 /// The identity map with everything that was acknowledged before the call.
 pub(super) async fn current_map(context: &Context) -> Result<IdentityMap> {
@@ -30,6 +33,7 @@ pub(super) async fn look_up(context: &Context, names: Vec<String>) -> Result<Vec
     let (map, context) = (current_map(context).await?, context.clone());
     let lookups = tokio::task::spawn_blocking(move || {
         let (catalog, mut rules) = (context.catalog(), HashMap::new());
+        let before_undos = before_undos(&catalog, map.index());
         let lookups = names.iter().map(|name| match PersonName::parse(name) {
             Ok(PersonName::OneId(oneid)) => by_oneid(&map, &catalog, oneid),
             Ok(PersonName::Identifier(kind, raw)) => {
@@ -41,7 +45,7 @@ pub(super) async fn look_up(context: &Context, names: Vec<String>) -> Result<Vec
                 let identity = || IdentityService::new(context.clone());
                 let checked = || identity().identifier(&kind, &raw).map(|known| known.hash);
                 match hash_of(&context, rule, &raw).map_or_else(checked, Ok) {
-                    Ok(hash) => by_identifier(&map, hash),
+                    Ok(hash) => by_identifier(&map, hash, &before_undos),
                     Err(error) => Ok(Lookup::Invalid(error.to_message())),
                 }
             }
@@ -73,7 +77,20 @@ fn by_oneid(map: &IdentityMap, catalog: &Catalog, oneid: OneId) -> Result<Lookup
     person(map, oneid).map(Lookup::Person)
 }
 
-fn by_identifier(map: &IdentityMap, hash: IdentifierHash) -> Result<Lookup> {
+/// The indexes just before the newest undos up to `through`, newest first.
+fn before_undos(catalog: &Catalog, through: LogIndex) -> Vec<LogIndex> {
+    let undos = catalog.producers.values();
+    let undos = undos.filter_map(|producer| Some(producer.load.as_ref()?.undone?.index));
+    let undos = BTreeSet::from_iter(undos.filter(|index| *index <= through));
+    let newest = undos.into_iter().rev().take(UNDOS_MAX);
+    newest.map(|index| LogIndex(index.0 - 1)).collect()
+}
+
+fn by_identifier(
+    map: &IdentityMap,
+    hash: IdentifierHash,
+    before_undos: &[LogIndex],
+) -> Result<Lookup> {
     if is_shared(map, hash) {
         return Ok(Lookup::Invalid(message!(
             "erasure_identifier_shared",
@@ -81,10 +98,23 @@ fn by_identifier(map: &IdentityMap, hash: IdentifierHash) -> Result<Lookup> {
         )));
     }
     let origin = map.lookup(hash);
-    match origin.map_err(|error| Error::wrap(error.kind(), &error))? {
-        Some(origin) => person(map, origin.oneid).map(Lookup::Person),
-        None => Ok(Lookup::Unowned(hash, map.suppression(hash))),
+    if let Some(origin) = origin.map_err(|error| Error::wrap(error.kind(), &error))? {
+        return person(map, origin.oneid).map(Lookup::Person);
     }
+    let unbound = map.unbound_as_said(hash);
+    let unbound = unbound.map_err(|error| Error::wrap(error.kind(), &error))?;
+    // An identifier that was unbound since no longer means the person who had it.
+    for index in before_undos.iter().filter(|index| unbound <= Some(**index)) {
+        let origin = map.lookup_at(hash, *index);
+        if let Some(origin) = origin.map_err(|error| Error::wrap(error.kind(), &error))? {
+            // With other identifiers, it is another person, whom the load gave a wrong one.
+            let former = person(map, origin.oneid)?;
+            if former.identifiers.is_empty() {
+                return Ok(Lookup::Undone(former, hash));
+            }
+        }
+    }
+    Ok(Lookup::Unowned(hash, map.suppression(hash)))
 }
 
 fn is_shared(map: &IdentityMap, hash: IdentifierHash) -> bool {

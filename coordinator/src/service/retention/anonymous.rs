@@ -147,12 +147,24 @@ pub(crate) async fn count(context: &Context, expiry: &AnonymousExpiry) -> Result
     Ok(find(context, expiry).await?.1.len() as u64)
 }
 
+/// Whether rows may have moved to a split person, whom an earlier scan then took for inactive.
+fn may_have_split(before: &Catalog, now: &Catalog) -> bool {
+    let loads = now.producers.values().filter_map(|one| one.load.as_ref());
+    let mut undos = loads.filter_map(|load| load.undone);
+    now.rows_returned != before.rows_returned
+        || now.reresolution != before.reresolution
+        || now.table_deletions != before.table_deletions
+        || !before.pending_undos.is_empty()
+        || undos.any(|undo| undo.index > before.applied)
+}
+
 /// Erases the people who have expired, while `expiry` is in force. Returns their number.
 ///
 /// # Errors
 /// Unavailable if a shard cannot be read, or identities are being repaired.
 #[tagma_macros::boxed]
 pub(crate) async fn expire(context: &Context, expiry: &AnonymousExpiry) -> Result<u64> {
+    let before = context.catalog();
     let (mut check, found) = find(context, expiry).await?;
     let mut erased = 0;
     for candidates in found.chunks(PEOPLE_PER_ENTRY) {
@@ -162,6 +174,10 @@ pub(crate) async fn expire(context: &Context, expiry: &AnonymousExpiry) -> Resul
         let catalog = check.catch_up(context).await?;
         if catalog.retention().anonymous.as_ref() != Some(expiry) {
             break;
+        }
+        if may_have_split(&before, &catalog) {
+            let message = "people were split during the search for anonymous people";
+            return Err(Error::new(ErrorKind::Unavailable, message));
         }
         let candidates = Vec::from(candidates);
         let people = check.select(Box::new(candidates.into_iter())).await?;

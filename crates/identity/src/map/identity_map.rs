@@ -369,7 +369,7 @@ impl IdentityMap {
     ///
     /// # Errors
     /// [`Error::File`] where the checkpoint is damaged.
-    pub(crate) fn unbound_as_said(&self, hash: IdentifierHash) -> Result<Option<LogIndex>, Error> {
+    pub fn unbound_as_said(&self, hash: IdentifierHash) -> Result<Option<LogIndex>, Error> {
         let unbound = self.history_of(hash)?.into_iter().find(Entry::is_said);
         // A purge drops the entries of an erased identifier, but not its suppression.
         let suppressed = self.forest().erased().suppression(hash);

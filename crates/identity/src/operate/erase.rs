@@ -224,8 +224,8 @@ fn erase_identifiers(
     Ok(())
 }
 
-/// Lists the holders for whom a tag may have values of that time, and drops those of purged
-/// erasures.
+/// Lists the holders, whose tags and deliveries may have data of the erased, and drops those of
+/// purged erasures.
 fn list_former_holders(
     map: &IdentityMap,
     catalog: &Catalog,
@@ -238,14 +238,8 @@ fn list_former_holders(
             layer.change(ForestChange::FormerHolder { person, until });
         }
     }
-    let versions = catalog.tags.values().flat_map(|tag| &tag.versions);
-    let computed_at = versions.map(|version| version.source_index);
-    let running = catalog.jobs.values().map(|job| job.index);
-    let oldest = computed_at.chain(running).min();
     for (&person, &until) in holders {
-        if oldest.is_some_and(|oldest| oldest < until) {
-            layer.change(ForestChange::FormerHolder { person, until });
-        }
+        layer.change(ForestChange::FormerHolder { person, until });
     }
 }
 

@@ -1,13 +1,10 @@
 //! Erasures by example; random histories with them are among the resolver's tests.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
-use tagma_core::catalog::{
-    Catalog, Job, JobId, PendingUnmerge, PeopleList, ProducerId, Reresolution,
-};
-use tagma_core::{AsOf, ErrorKind, LogIndex, OneId};
+use tagma_core::catalog::{Catalog, PendingUnmerge, PeopleList, ProducerId, Reresolution};
+use tagma_core::{ErrorKind, LogIndex, OneId};
 
 use super::tests::{four, hash, land, person, push};
 use super::*;
@@ -223,17 +220,7 @@ fn identifiers_are_blocked_unless_another_person_has_them_and_can_be_lifted() {
 
 #[test]
 fn former_holders_are_found_by_cut_merges_and_by_moved_identifiers() {
-    let mut catalog = Catalog::default();
-    let job = Job {
-        index: LogIndex(1),
-        as_of: AsOf(0),
-        tags: Vec::new(),
-        is_due: false,
-        opened: 0,
-        spans_erasure: false,
-        replaced_jobs: BTreeSet::new(),
-    };
-    catalog.jobs.insert(JobId(1), job);
+    let catalog = Catalog::default();
     let holders = |map: &IdentityMap, catalog: &Catalog, ordinal| {
         let planned = erase(map, catalog, &of(ordinal), LogIndex::ZERO).expect("planned");
         let mut map = map.clone();
@@ -247,11 +234,6 @@ fn former_holders_are_found_by_cut_merges_and_by_moved_identifiers() {
     join(&mut map, 1, 0);
     separate(&mut map, 2);
     assert_eq!(holders(&map, &catalog, 2), (6, vec![(0, 6), (1, 6)]));
-    assert_eq!(
-        holders(&map, &Catalog::default(), 2),
-        (6, vec![]),
-        "no tags"
-    );
     assert_eq!(holders(&map, &catalog, 0), (0, vec![]));
 
     let mut map = four();

@@ -23,10 +23,18 @@ pub(crate) struct PruneArgs {
     #[arg(value_name = "DIR|URL", value_parser = parse_store)]
     place: StorePlace,
     /// Maximum age of a backup, such as 30d
-    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    #[arg(long, value_name = "TIME", value_parser = parse_backup_age)]
     max_age: Duration,
     #[command(flatten)]
     bucket: BucketArgs,
+}
+
+/// A duration without the unit `m`: minutes that were meant as months would delete backups.
+pub(super) fn parse_backup_age(text: &str) -> Result<Duration, String> {
+    if text.ends_with('m') {
+        return Err("`m` is ambiguous: write days or hours, such as 180d or 12h".to_owned());
+    }
+    parse_duration(text)
 }
 
 pub(crate) async fn run(args: &PruneArgs, console: &mut Console) -> Result<(), Failure> {
