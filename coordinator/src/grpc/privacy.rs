@@ -1,5 +1,7 @@
 //! PrivacyService.
 
+use std::time::Duration;
+
 use tagma_core::{OneId, catalog::RequestId};
 use tagma_privacy::{
     Entry, EraseOptions, ErasureView, ExportFormat, PurgeStatus, SuppressionMode, Target,
@@ -21,6 +23,9 @@ use crate::{
         privacy::{PrivacyHost, export_person, set_request_id},
     },
 };
+
+/// How long the response to an erasure waits for all shards to apply it.
+const SERVED_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     let server = PrivacyServiceServer::new(Privacy {
@@ -79,8 +84,10 @@ impl PrivacyService for Privacy {
             context.caller.note("suppression", &erasure.suppression);
             context.caller.note("log_index", erasure.log_index);
         }
-        // The people must be absent from the next read through this coordinator.
-        context.read_index().await.map_err(status)?;
+        // The people must be absent from the next read through this coordinator. A read waits for
+        // the erasure by itself, so a lagging shard is no error here.
+        let index = context.read_index().await.map_err(status)?;
+        let _is_served = context.served_at(index, SERVED_TIMEOUT).await;
         Ok(response)
     }
 

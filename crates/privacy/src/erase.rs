@@ -97,7 +97,7 @@ async fn hide(
     host: &dyn Host,
     id: String,
     resolved: &ResolvedTarget,
-    blocked: Vec<IdentifierHash>,
+    mut blocked: Vec<IdentifierHash>,
     options: &EraseOptions,
 ) -> Result<Request> {
     let is_confirmed = !options.confirmation.is_empty();
@@ -112,6 +112,7 @@ async fn hide(
     let people = resolved.people();
     let oneids: Vec<OneId> = people.iter().map(|person| person.oneid).collect();
     let mut identifiers = identifiers_of(&people);
+    blocked.extend(resolved.undone());
     identifiers.extend(&blocked);
     let dead_letters = host.dead_letters(&identifiers).await?;
     let copies = host.copies_of(&oneids, &identifiers).await?;

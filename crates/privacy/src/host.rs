@@ -27,6 +27,9 @@ pub struct Person {
 pub enum Lookup {
     /// A person.
     Person(Person),
+    /// An identifier of a person whose only loads were undone. The person has no identifier any
+    /// more, but their rows are still stored.
+    Undone(Person, IdentifierHash),
     /// An identifier of no person, and how an earlier erasure suppresses it.
     Unowned(IdentifierHash, Option<Suppression>),
     /// The OneID of an erased person.

@@ -1,6 +1,9 @@
 //! The people that a request names, and the preview of their erasure.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use tagma_core::{ErrorKind, Message, OneId, message};
 use tagma_identity::{IdentifierHash, Suppression};
@@ -126,10 +129,19 @@ impl ResolvedTarget {
     /// The distinct people, ascending.
     pub(crate) fn people(&self) -> Vec<&Person> {
         let people = self.lookups.iter().filter_map(|lookup| match lookup {
-            Lookup::Person(person) => Some((person.oneid, person)),
+            Lookup::Person(person) | Lookup::Undone(person, _) => Some((person.oneid, person)),
             _ => None,
         });
         BTreeMap::from_iter(people).into_values().collect()
+    }
+
+    /// The distinct identifiers by which undone people were named.
+    pub(crate) fn undone(&self) -> Vec<IdentifierHash> {
+        let undone = self.lookups.iter().filter_map(|lookup| match lookup {
+            Lookup::Undone(_, hash) => Some(*hash),
+            _ => None,
+        });
+        BTreeSet::from_iter(undone).into_iter().collect()
     }
 
     /// The distinct identifiers of no person whose suppression passes `test`.
@@ -141,17 +153,16 @@ impl ResolvedTarget {
             Lookup::Unowned(hash, suppression) if test(*suppression) => Some(*hash),
             _ => None,
         });
-        let mut hashes: Vec<IdentifierHash> = unowned.collect();
-        hashes.sort_unstable();
-        hashes.dedup();
-        hashes
+        BTreeSet::from_iter(unowned).into_iter().collect()
     }
 
     /// The result of each entry, given the outcome for people and the ascending `blocked` hashes.
     pub(crate) fn entries(&self, found: Outcome, blocked: &[IdentifierHash]) -> Vec<Entry> {
         let entry = |lookup: &Lookup| {
             let (outcome, oneid, problem) = match lookup {
-                Lookup::Person(person) => (found, Some(person.oneid), None),
+                Lookup::Person(person) | Lookup::Undone(person, _) => {
+                    (found, Some(person.oneid), None)
+                }
                 Lookup::Unowned(hash, _) if blocked.binary_search(hash).is_ok() => {
                     (Outcome::Blocked, None, None)
                 }
@@ -197,7 +208,8 @@ pub(crate) fn identifiers_of(people: &[&Person]) -> Vec<IdentifierHash> {
 pub async fn preview(host: &dyn Host, target: &Target) -> Result<Preview> {
     let resolved = ResolvedTarget::new(host, target).await?;
     let mut people = resolved.people();
-    let (people_count, identifiers) = (people.len(), identifiers_of(&people));
+    let (people_count, mut identifiers) = (people.len(), identifiers_of(&people));
+    identifiers.extend(resolved.undone());
     let unknown = resolved.unowned(&|suppression| suppression.is_none());
     let mut dead_letters = host.dead_letters(&identifiers).await?;
     dead_letters.sort_unstable();

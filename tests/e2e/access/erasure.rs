@@ -121,6 +121,26 @@ fn erase_list(store: &Store, officer: &Session) -> Result<String> {
     Ok(erasure["id"].as_str().context("no ID")?.to_owned())
 }
 
+/// An undone load's people are still readable at older indexes, so they must be erasable.
+fn check_undone_person(store: &Store, officer: &Session) -> Result<()> {
+    let (admin, count) = (&store.admin, population(store)?);
+    let file = store.file("wrong.csv", "mobile,store\n13900000077,west\n")?;
+    admin.ask(&["load", &file, "--table", "members"])?;
+    let ids = each(&admin.ask(&words("load list"))?["loads"], "id");
+    let ids = ids.as_array().into_iter().flatten();
+    let newest = ids.filter_map(Value::as_u64).max().context("no load")?;
+    let index = admin.ask(&words("count TRUE --linearizable"))?["index"].to_string();
+    admin.ask(&["load", "undo", &newest.to_string()])?;
+    let earlier = ["count", "TRUE", "--at", &index];
+    assert_eq!(admin.ask(&earlier)?["count"], count + 1);
+    for outcome in ["erased", "already_erased"] {
+        let erased = privacy(officer, "erase phone:13900000077 --yes")?;
+        assert_eq!(erased["entries"][0]["outcome"], outcome);
+        assert_eq!(admin.ask(&earlier)?["count"], count);
+    }
+    Ok(())
+}
+
 #[test]
 fn an_officer_exports_and_erases_people_and_gets_a_receipt() -> Result<()> {
     let store = Store::open(&[])?;
@@ -152,6 +172,7 @@ fn an_officer_exports_and_erases_people_and_gets_a_receipt() -> Result<()> {
         let unblocked = officer.run(&["privacy", "unblock", PHONE])?.error;
         assert_eq!(unblocked.is_none(), name == "suppressed");
     }
+    check_undone_person(&store, &officer)?;
     let audited = admin.run(&words("audit list --limit 1000"))?.stdout;
     assert!(audited.contains(&id) && audited.contains("PrivacyService/ExportPerson"));
     assert!(!audited.contains(RAW_PHONE) && !receipt.to_string().contains(RAW_PHONE));

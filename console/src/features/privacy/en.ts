@@ -4,7 +4,7 @@ export const en = {
   about: "Erase customers on request, give them a copy of their data, and limit its use.",
   "tab.erasures": "Erasures",
   "tab.purposes": "Refusals",
-  "tab.retention": "Retention",
+  "tab.retention": "Data retention",
   empty: "No erasures yet",
   "empty.hint": "An erased customer disappears immediately, and is purged from storage later.",
   id: "Erasure",
@@ -65,7 +65,7 @@ export const en = {
   "reference.hint":
     "A ticket number, for example. It stays on the receipt: enter no personal data.",
   mode: "Later imports",
-  "mode.older_rows": "Drop rows dated before now",
+  "mode.older_rows": "Drop rows dated before the request",
   "mode.older_rows.hint": "Old files do not bring the person back. A new purchase does.",
   "mode.permanent": "Drop all rows",
   "mode.permanent.hint": "The identifiers stay blocked until you unblock them.",

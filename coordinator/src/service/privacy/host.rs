@@ -7,7 +7,6 @@ use futures::FutureExt;
 use tagma_core::{
     ErrorKind, LogIndex, OneId, Term,
     catalog::{Catalog, Command, JobId, ObjectRef, Outcome, PurgeProgress, RequestId},
-    schema::Name,
     segment::Expr,
 };
 use tagma_identity::IdentifierHash;
@@ -102,13 +101,15 @@ impl Host for PrivacyHost {
     }
 
     async fn list_members(&self, list: &str) -> Result<Vec<OneId>> {
-        let name = Name::new(list).map_err(|_| Error::unknown("list", list, None))?;
         let read = ReadRequest {
             linearizable: true,
             ..ReadRequest::default()
         };
         let point = ReadPoint::resolve(&self.context, &read).await?;
-        let bound = point.bind(&[&Expr::List(name)])?;
+        let mut names = point.catalog.list_names_at(point.index).into_iter();
+        let name = names.find(|name| name.as_str() == list.to_lowercase());
+        let name = name.ok_or_else(|| Error::unknown("list", list, None))?;
+        let bound = point.bind(&[&Expr::List(name.clone())])?;
         members_of(&self.context, &point, &bound).await
     }
 

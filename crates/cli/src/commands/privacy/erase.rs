@@ -164,9 +164,6 @@ pub(super) async fn erase(
     let response = connection.erase(request).await?;
     print_skipped(&target, &response.entries, console);
     let mut erasure = response.erasure;
-    if let Some(hidden) = &erasure {
-        connection.wait_served(hidden.log_index).await?;
-    }
     if args.purge {
         let through = connection.purge(PurgeRequest {}).await?.through_log_index;
         match &mut erasure {
@@ -264,7 +261,7 @@ fn print_preview(
     }
     print_skipped(target, &preview.entries, console);
     console.note(&format!(
-        "to be erased: {} people, {} identifiers, {} dead letters",
+        "people: {}, identifiers: {}, dead letters: {}",
         thousands(preview.people_count),
         thousands(preview.identifier_count),
         thousands(preview.dead_letters),

@@ -208,7 +208,7 @@ const FAILED: &str = "the request was interrupted before it erased anything: mak
 pub(super) fn print(erasure: &Erasure, console: &mut Console) -> Result<(), Failure> {
     let time = |unix_us| Instant::new(unix_us).0;
     let erased = format!(
-        "{} people, {} identifiers, {} dead letters",
+        "people: {}, identifiers: {}, dead letters: {}",
         thousands(erasure.people),
         thousands(erasure.identifiers),
         thousands(erasure.dead_letters),
