@@ -8,15 +8,17 @@ use tagma_tests::harness::{Client, Cluster, Flags, Server, has_crash_points, wai
 
 use super::{files, number};
 
-const HEADER: &str = "email,paid_at,amount\n";
-
 /// Ann also has a dead letter.
 const DUMP: &str = "ann@example.com,2024-01-01,1\nbob@example.com,2024-01-02,2\n\
                     cat@example.com,2024-01-03,4\nann@example.com,never,8\n";
 
 fn load(client: &Client, folder: &Path, name: &str, rows: &str) -> Result<Value> {
     let path = folder.join(format!("{name}.csv"));
-    fs::write(&path, format!("{HEADER}{rows}"))?;
+    let mut csv = "buyer,email,paid_at,amount\n".to_owned();
+    for row in rows.lines() {
+        csv.extend(["by-", &row[..3], ",", row, "\n"]);
+    }
+    fs::write(&path, csv)?;
     let path = path.to_string_lossy();
     let mut arguments = vec!["load", &path, "--table", "orders"];
     if name == "first" {
@@ -39,12 +41,13 @@ fn erase(client: &Client, name: &str, flags: &[&str]) -> Result<Value> {
 
 /// Checks who has rows, that nobody else is counted, and that no dead letter names Ann.
 fn check(client: &Client, names: &[&str]) -> Result<()> {
-    let rows = client.ask(&["sql", "SELECT DISTINCT email FROM orders"])?;
+    let rows = client.ask(&["sql", "SELECT DISTINCT buyer FROM orders"])?;
     let rows = rows.to_string();
     for name in ["ann", "bob", "cat", "dan", "eve", "zoe"] {
         let email = format!("{name}@example.com");
         let expected = names.contains(&name);
-        ensure!(rows.contains(&email) == expected, "{name}: {rows}");
+        let has_rows = rows.contains(&format!("by-{name}"));
+        ensure!(has_rows == expected, "{name}: {rows}");
         let found = client.attempt(&["profile", &format!("email:{email}")])?;
         ensure!(found.is_ok() == expected, "{name}: {found:?}");
     }
@@ -55,6 +58,27 @@ fn check(client: &Client, names: &[&str]) -> Result<()> {
         "{letters}"
     );
     Ok(())
+}
+
+/// An erasure that cannot be mirrored hides the person, but is acknowledged only afterwards.
+fn erase_during_outage(client: &Client, mirror: &Path, name: &str) -> Result<()> {
+    let (log, aside) = (mirror.join("erasures"), mirror.join("aside"));
+    fs::rename(&log, &aside)?;
+    fs::write(&log, "not a directory")?;
+    let before = client.count("TRUE")?;
+    ensure!(erase(&client.with_timeout("2s"), name, &[]).is_err());
+    wait_until("the person is hidden", || {
+        let count = client.count("TRUE")?;
+        Ok((count == before - 1).then_some(()).ok_or(count.to_string()))
+    })?;
+    fs::remove_file(&log)?;
+    // The leader's retry may create the directory first, so the entries move one by one.
+    for file in files(&aside)? {
+        let target = log.join(file.strip_prefix(&aside)?);
+        fs::create_dir_all(target.parent().unwrap_or(&log))?;
+        fs::rename(file, target)?;
+    }
+    erase(client, name, &[]).map(drop)
 }
 
 fn text(path: &Path) -> String {
@@ -89,7 +113,7 @@ fn an_erased_person_stays_absent_after_a_reload_an_undo_and_a_restore() -> Resul
     // The additional row keeps the file from being recognized by its content.
     let dump = format!("{DUMP}dan@example.com,2024-01-04,64\n");
     let again = load(client, folder, "renamed", &dump)?;
-    ensure!(again["suppressed"] == 2, "{again}");
+    ensure!(again["loads"][0]["suppressed"] == 2, "{again}");
     check(client, &["bob", "cat", "dan", "zoe"])?;
     let loads = client.ask(&["load", "list"])?;
     let ids = loads["loads"].as_array().into_iter().flatten();
@@ -98,9 +122,8 @@ fn an_erased_person_stays_absent_after_a_reload_an_undo_and_a_restore() -> Resul
     check(client, &["bob", "cat", "dan"])?;
     let latest = client.ask(&["backup", "create", &place])?;
     // Only the mirror knows these. Dan is newer than the oldest backup, and Cat is let back in.
-    for name in ["dan", "cat"] {
-        erase(client, name, &["--suppress", "permanent"])?;
-    }
+    erase_during_outage(client, Path::new(&mirror), "dan")?;
+    erase(client, "cat", &["--suppress", "permanent"])?;
     client.ask(&["privacy", "unblock", "email:cat@example.com"])?;
 
     let (partial, output) = restore(&old, &place, &["--at", &oldest])?;
