@@ -66,7 +66,7 @@ export const KEYS: Terms = {
   expires: "有效期",
   decimal_mark: "小数点",
   date_order: "日期顺序",
-  max_age: "保存期限",
+  max_age: "保留期限",
   text: "正文",
   title: "标题",
   subject: "主题",

@@ -265,7 +265,7 @@ export const zh: Translation<typeof en> = {
   "table.actions": "数据表操作",
   rename: "重命名",
   "rename.help": "控制台各处都会显示此名称；SQL 和 API 中仍使用 {{name}}。",
-  maxAge: "保存期限",
+  maxAge: "保留期限",
   convert: "更改每行的含义",
   "convert.title": "更改“{{table}}”每行的含义",
   "convert.confirm": "转换",

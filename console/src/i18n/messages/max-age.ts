@@ -1,20 +1,20 @@
 // Chinese texts for the message IDs of maximum ages.
 export default {
-  invalid_max_age: "保存期限“{text}”无效：请填写 1 到 {days:number} 天，例如 730d",
-  reference_max_age: "参考数据表的行不属于任何客户，不能设置保存期限",
+  invalid_max_age: "保留期限“{text}”无效：请填写 1 到 {days:number} 天，例如 730d",
+  reference_max_age: "参考数据表的行不属于任何客户，不能设置保留期限",
   time_after_expiry:
     "数据表“{table}”的数据已开始按导入时间过期，不能再指定时间列，请将数据导入新的数据表",
-  load_expired: "导入记录 {number}（{file}）已超过数据表“{table}”的保存期限，无法撤销",
+  load_expired: "导入记录 {number}（{file}）已超过数据表“{table}”的保留期限，无法撤销",
   time_with_max_age:
-    "更换数据表“{table}”的时间列可能使数据过期：请先取消保存期限，更换时间列后再重新设置",
-  max_age_unplanned: "{warning}。请在数据表页面确认缩短保存期限",
+    "更换数据表“{table}”的时间列可能使数据过期：请先取消保留期限，更换时间列后再重新设置",
+  max_age_unplanned: "{warning}。请在数据表页面确认缩短保留期限",
   max_age_removed:
-    "数据表“{table}”将取消 {max_age:age}的保存期限，今后的数据会永久保存；已过期的数据不会恢复",
+    "数据表“{table}”将取消 {max_age:age}的保留期限，今后的数据会永久保留；已过期的数据不会恢复",
   max_age_by_arrival: "数据表“{table}”没有时间列，导入超过 {max_age:age}的数据将被永久删除",
   max_age_deletes_rows:
-    "保存期限为 {max_age:age}：数据表“{table}”的 {rows:number} 行中，将按“{time}”永久删除 {expired:number} 行",
+    "保留期限为 {max_age:age}：数据表“{table}”的 {rows:number} 行中，将按“{time}”永久删除 {expired:number} 行",
   max_age_deletes_uncounted: "数据表“{table}”中“{time}”早于 {max_age:age}前的数据将被永久删除",
   reads_beyond_max_age:
-    "数据表“{table}”只保存 {max_age:age}的数据，以下{kind:kind}可能用到更早的数据，今后只按剩余数据计算：{names:list}",
-  anonymous_expiry_incomplete: "清理匿名访客需要同时设置保存期限和视为匿名的标识",
+    "数据表“{table}”只保留 {max_age:age}的数据，以下{kind:kind}可能用到更早的数据，今后只按剩余数据计算：{names:list}",
+  anonymous_expiry_incomplete: "清理匿名访客需要同时设置保留期限和视为匿名的标识",
 };

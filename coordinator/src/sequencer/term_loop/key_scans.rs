@@ -349,6 +349,14 @@ async fn rebuild(
         if let Some(undone) = plan.undone {
             let end = catalog.table_keys_end(&name).unwrap_or(LogIndex::ZERO);
             reader = reader.with_outranked(undone, RowSeq::end_of(end).0);
+            let current = catalog.table_at(name.as_str(), catalog.applied);
+            let keeps_ranking = current.is_some_and(|old| {
+                old.has_table_keys() && old.ranking_rule() == plan.table.ranking_rule()
+            });
+            let has_expired = catalog.row_cutoffs.contains_key(&name);
+            if has_expired && keeps_ranking && plan.table.has_table_keys() {
+                reader = reader.after_expiry(catalog.replaced_before(&name, None));
+            }
         }
         let reader = router.read_keys(&catalog, &shards, reader).await?;
         info!(table = %name, bytes = reader.bytes(), "read the keys of a table");

@@ -95,6 +95,11 @@ pub struct KeyRebuild {
     /// Set if keys are per person now: the first `_seq` after they stopped being table-wide.
     /// Table-wide deletions still outrank the rows before it, and nothing else does.
     table_keys_end: Option<i64>,
+    /// Set for a table with expired rows: the `_seq` below which its rows are replaced now, and the
+    /// keys that have a winner or a deletion from there on.
+    ranked: Option<(i64, ByKey<()>)>,
+    /// Whether the current scan collects those keys.
+    is_collecting: bool,
     bytes_max: usize,
     scans: usize,
 }
@@ -109,6 +114,8 @@ impl KeyRebuild {
             rows: ScannedRows::NotOutranked,
             undone: Vec::new(),
             table_keys_end: None,
+            ranked: None,
+            is_collecting: false,
             bytes_max,
             scans: 0,
         }
@@ -126,6 +133,14 @@ impl KeyRebuild {
         }
     }
 
+    /// Keeps the rows outranked whose winner has expired and was removed. Rows with a `_seq` below
+    /// `from` are replaced before the change.
+    #[must_use]
+    pub fn after_expiry(self, from: i64) -> Self {
+        let ranked = Some((from, ByKey::default()));
+        Self { ranked, ..self }
+    }
+
     /// The estimated memory of the map.
     pub fn bytes(&self) -> usize {
         self.map.bytes()
@@ -140,6 +155,12 @@ impl KeyRebuild {
 impl KeyReader for KeyRebuild {
     /// Resets come first, then the other deletions, then the rows.
     fn next_scan(&mut self) -> Option<KeyScan> {
+        self.is_collecting = self.ranked.is_some() && self.scans == 0 && !self.is_collecting;
+        if let Some((from, _)) = self.ranked.as_ref().filter(|_| self.is_collecting) {
+            let mut winners = scan(&self.map, ScannedRows::NotOutranked);
+            winners.from = *from;
+            return Some(winners);
+        }
         self.scans += 1;
         let rows = match self.scans {
             1 | 2 => ScannedRows::Deletions,
@@ -150,8 +171,14 @@ impl KeyReader for KeyRebuild {
     }
 
     fn add(&mut self, rows: Bytes) -> Result<()> {
+        if let Some((_, keys)) = self.ranked.as_mut().filter(|_| self.is_collecting) {
+            visit_rows(&mut self.map, rows, &mut |_, scanned| {
+                keys.insert(scanned.candidate.key, ());
+            })?;
+            return Ok(());
+        }
         let (undone, outranked) = (&self.undone, &mut self.outranked);
-        let (number, end) = (self.scans, self.table_keys_end);
+        let (number, end, ranked) = (self.scans, self.table_keys_end, self.ranked.as_ref());
         visit_rows(&mut self.map, rows, &mut |map, scanned| {
             let row = &scanned.candidate;
             let next = undone.partition_point(|(_, end)| *end <= row.seq);
@@ -166,7 +193,11 @@ impl KeyReader for KeyRebuild {
                 return;
             }
             let is_early = end.is_some_and(|end| row.seq < end);
-            let loser = if competes {
+            let has_lost_winner =
+                ranked.is_some_and(|(from, keys)| row.seq >= *from && !keys.contains_key(&row.key));
+            let loser = if has_lost_winner {
+                Some(row.seq)
+            } else if competes {
                 map.offer(row)
             } else {
                 (is_early && !row.is_deletion && map.outranks(row)).then_some(row.seq)
