@@ -38,7 +38,7 @@ impl Alone {
         node.propose(Command::CreateCluster(CreateCluster {
             cluster_id: "alone".to_owned(),
             shard_count: 2,
-            key_fingerprint: String::new(),
+            key_fingerprint: "test".to_owned(),
             zone: "UTC".to_owned(),
         }))
         .await;

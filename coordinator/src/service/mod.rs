@@ -4,8 +4,8 @@
 //! alone adds methods to [`Context`], is `authn`, `area_states`, `context`, `staging` and `authz`.
 //! Then come `approval`, `read`, `identity`, `ingest`, `segment`, `delivery`, `insight`, `partner`,
 //! `lookalike`, `manual`, `tag`, `tag_health`, `connector`, `catalog`, `events`, `access`,
-//! `cluster`, `privacy` and `project`. Of the re-exports below, the areas themselves use only
-//! `Context`.
+//! `cluster`, `retention`, `privacy` and `project`. Of the re-exports below, the areas themselves
+//! use only `Context`.
 
 pub(crate) mod access;
 mod approval;

@@ -101,7 +101,7 @@ const DENIED_WITH: Partial<Record<Permission, Permission[]>> = {
   set_tags: ["lookup", "tasks", "define_tags", "define", "load"],
   collect: ["load"],
   manage_connectors: ["load", "define"],
-  privacy: ["lookup", "edit_identity"],
+  privacy: ["lookup", "edit_identity", "load", "export"],
 };
 
 function isFromRole({ role, deny }: Rights, permission: Permission): boolean {

@@ -162,7 +162,7 @@ impl Permission {
             ],
             Self::Collect => &[Self::Load],
             Self::ManageConnectors => &[Self::Load, Self::Define],
-            Self::Privacy => &[Self::Lookup, Self::EditIdentity],
+            Self::Privacy => &[Self::Lookup, Self::EditIdentity, Self::Load, Self::Export],
             _ => &[],
         }
     }

@@ -78,6 +78,7 @@ impl Sql {
             rules: Vec::new(),
             given: Vec::new(),
             filtered_tables: Default::default(),
+            rewrites: Vec::new(),
         };
         let alive = snapshot.state.people.at(snapshot.index).expect("readable");
         let at = ShardAt {

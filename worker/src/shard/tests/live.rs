@@ -301,6 +301,7 @@ impl Life {
             rules: Vec::new(),
             given: Vec::new(),
             filtered_tables: Default::default(),
+            rewrites: Vec::new(),
         }
     }
 

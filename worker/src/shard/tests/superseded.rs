@@ -361,10 +361,13 @@ async fn removing_expired_rows_changes_no_result_at_any_index() {
         let again = remove_expired(&mut twins.upkeep, &mut RemovalProgress::default()).await;
         assert!(!again.expect("has nothing to do"), "seed {seed}");
         let runs = twins.upkeep.shard.state().tables["orders"].clone();
-        assert!(
-            runs.rows() < stored * 3 / 4,
-            "seed {seed}: links are merged"
-        );
+        // Expired rows of a keyed table that outrank others stay as tombstones.
+        let limit = match kind {
+            TableKind::Keyed => stored,
+            _ => stored * 3 / 4,
+        };
+        let rows = runs.rows();
+        assert!(rows < limit, "seed {seed}: {rows} of {stored} rows remain");
         assert!(runs.runs.iter().any(|run| run.links_removal.is_some()));
         if kind == TableKind::Events {
             // Links move with their person, and stay expired there.

@@ -93,10 +93,12 @@ impl Catalog {
 
     /// Lists objects that lost a reference, so that they can be deleted before their term is over.
     pub(super) fn drop_objects(&mut self, keys: impl IntoIterator<Item = String>) {
+        // A purge must find the objects that it has replaced, however long it takes.
+        let may_forget = !self.erasures.has_unpurged();
         let (now, listed) = (self.stamp, &mut self.dropped_objects);
         listed.extend(keys.into_iter().map(|key| (now, key)));
         let is_old = |(stamp, _): &(i64, String)| now.saturating_sub(*stamp) > DROPPED_MICROS;
-        while listed.len() > DROPPED_MAX || listed.front().is_some_and(is_old) {
+        while listed.len() > DROPPED_MAX || (may_forget && listed.front().is_some_and(is_old)) {
             listed.pop_front();
         }
     }
