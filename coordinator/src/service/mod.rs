@@ -80,7 +80,7 @@ pub(crate) use self::segment::person;
 pub(crate) use self::segment::purposes::{PurposeService, RefusalChange};
 pub(crate) use self::segment::queries::{MembersQuery, SegmentService};
 pub(crate) use self::segment::{count_many::COUNTED_SEGMENTS_MAX, list_draft::ListDraft};
-pub(crate) use self::tag::{ScoreRemoval, active_runs::ActiveRuns};
 pub(crate) use self::tag::{
     DueTags, ListedTag, OpenRun, OpenTagRun, PublishedVersion, TagRunService, TagService,
 };
+pub(crate) use self::tag::{ScoreRemoval, active_runs::ActiveRuns};

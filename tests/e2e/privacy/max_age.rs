@@ -372,8 +372,8 @@ fn a_document_cannot_delete_rows_unannounced() -> Result<()> {
         let refused = client.refused(&["apply", "-f", &document(keys)?])?.message;
         ensure!(refused.contains(advice), "{keys}: {refused}");
     }
-    assert_eq!(run(&client, "table show notes")?["max_age"], "400d");
-    run(&client, "max-age table notes 30d --yes")?;
-    assert_eq!(run(&client, "table show notes")?["max_age"], "30d");
+    assert_eq!(run(client, "table show notes")?["max_age"], "400d");
+    run(client, "max-age table notes 30d --yes")?;
+    assert_eq!(run(client, "table show notes")?["max_age"], "30d");
     Ok(())
 }

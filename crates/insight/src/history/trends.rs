@@ -115,7 +115,7 @@ pub async fn trend(host: &dyn Host, mut subject: TrendSubject, days: u32) -> Res
     if let (TrendSubject::Tag(tag), true) = (&subject, point.catalog().erasures.has_unpurged()) {
         let (tag, mut current) = (tag_name(point, tag)?, CurrentValues::new(point));
         for day in &mut points {
-            current.drop_rare(&tag, &mut day.figures).await?;
+            current.drop_rare(tag, &mut day.figures).await?;
         }
     }
     points.push(TrendPoint {
