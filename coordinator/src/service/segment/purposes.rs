@@ -340,7 +340,7 @@ impl PurposeService {
 
     fn purpose(&self, name: &str) -> Result<Purpose> {
         let purpose = Purpose::from_name(name).ok_or_else(|| {
-            let near = nearest(name, Purpose::ALL.map(Purpose::name).into_iter());
+            let near = nearest(name, Purpose::ALL.map(Purpose::name));
             Error::unknown("purpose", name, near)
         })?;
         self.context.caller.note("purpose", name);
