@@ -26,7 +26,8 @@ test.each(languages)("an admin sees why a new connector fails (%s)", async (lang
   await field(t("key.password")).fill("env:TAGMA_SECRET_UNSET");
   expect(await tab.axe()).toEqual([]);
   await button(common("save")).click();
-  await page.getByRole("alert").getByText("TAGMA_SECRET_UNSET is not set").waitFor();
+  const unset = { en: "TAGMA_SECRET_UNSET is not set", zh: "没有设置环境变量 TAGMA_SECRET_UNSET" };
+  await page.getByRole("alert").getByText(unset[language]).waitFor();
   expect(await tab.axe()).toEqual([]);
 
   await button(t("action.pause")).click();

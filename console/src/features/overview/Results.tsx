@@ -52,10 +52,9 @@ function Reports({ sent }: { sent: Sent[] }) {
       header: common("name"),
       cell: ({ title, to, simulated }) => (
         <Group gap="xs" wrap="nowrap">
-          <Text lineClamp={1} title={title}>
-            <Link plain to={to}>
-              {title}
-            </Link>
+          {/* The link itself is clamped, or its hidden lines would overlap the next row's link. */}
+          <Text component={Link} className="link-plain" to={to} lineClamp={1} title={title}>
+            {title}
           </Text>
           <Simulated if={simulated} />
         </Group>
