@@ -87,18 +87,18 @@ impl ExpiredRemoval {
         let (rank, ranks) = comparable(rows, &Vec::from_iter(names))?;
         let (oneids, seqs) = (numbers(rows, ONEID)?, numbers(rows, SEQ)?.values());
         let expired = expired_rows(&self.cutoff, rows)?;
-        // The lowest rank and the first arrival among the unexpired rows of each key.
+        // The lowest rank among the unexpired rows of each key.
         let mut lowest = HashMap::new();
         for row in (0..rows.num_rows()).filter(|row| !expired[*row]) {
-            let own = (ranks.row(row), seqs[row]);
-            let known = lowest.entry(keys.row(row)).or_insert(own);
-            *known = (known.0.min(own.0), known.1.min(own.1));
+            let known = lowest.entry(keys.row(row)).or_insert(ranks.row(row));
+            *known = ranks.row(row).min(*known);
         }
         let outranks = |row: usize| {
+            // A deletion without a version also ends the effect of earlier tombstones.
             let is_reset = rank[0].is_null(row) && deletions.contains(seqs[row]);
             lowest
                 .get(&keys.row(row))
-                .is_some_and(|(rank, seq)| ranks.row(row) > *rank || (is_reset && seqs[row] > *seq))
+                .is_some_and(|rank| is_reset || ranks.row(row) > *rank)
         };
         let is_partial = rows.num_rows() > WHOLE_PERSON_ROWS;
         let stays = (0..rows.num_rows()).map(|row| {
