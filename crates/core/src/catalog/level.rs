@@ -37,6 +37,10 @@ pub const ANALYSIS_LEVEL: u32 = 6;
 /// support it too.
 pub const PRIVACY_LEVEL: u32 = 6;
 
+/// The level from which campaigns may branch, start on events and have versions, and messages may
+/// have coupons, tracked links, a send time or an approval.
+pub const JOURNEYS_LEVEL: u32 = 6;
+
 /// The level from which tag governance, tag history, model tags and connectors may be used.
 pub const GOVERNANCE_LEVEL: u32 = 5;
 

@@ -58,7 +58,7 @@ pub use self::erasures::{Erase, Erasures, PurgeProgress};
 pub use self::history::History;
 pub use self::level::{
     ANALYSIS_LEVEL, COMPACT_SECTIONS_LEVEL, COMPRESSED_JOURNAL_LEVEL, FEATURE_LEVEL,
-    GOVERNANCE_LEVEL, GUARDS_LEVEL, PRIVACY_LEVEL, ROW_CHANGES_LEVEL, UNBIND_LEVEL,
+    GOVERNANCE_LEVEL, GUARDS_LEVEL, JOURNEYS_LEVEL, PRIVACY_LEVEL, ROW_CHANGES_LEVEL, UNBIND_LEVEL,
     WORKER_FORMATS_LEVEL,
 };
 pub use self::lineage::{DataObject, Lineage};
