@@ -14,7 +14,8 @@ import { useT as useFormT } from "../src/features/delivery-form/texts";
 import { useT as useTaskT } from "../src/features/tasks/texts";
 import { useCommon } from "../src/i18n";
 import { api, count, HOSTILE, languages, open, unique } from "./harness";
-import { expectExact } from "./harness/people";
+import { canvasOf } from "./harness/journey";
+import { countsIn, expectExact } from "./harness/people";
 
 const PHONE = { width: 360, height: 740 };
 const AUDIENCE = "lifecycle = '沉睡' AND city = '上海'";
@@ -149,22 +150,20 @@ test("a marketer builds, starts, pauses, ends and deletes a campaign", async () 
     path: withFragment(paths.campaignEditor(), { draft }),
   });
   const { page } = tab;
-  const step = (number: number) => page.getByRole("group", { name: editor("step", { number }) });
+  const canvas = canvasOf(page, "en");
+  const { panel, card } = canvas;
   await page.getByLabel(common("name"), { exact: true }).fill(name);
-  for (const kind of ["wait", "send", "condition"] as const)
-    await button(page, t(`step.${kind}`)).click();
-  await button(step(2), editor("step.up")).click();
+  await canvas.add("wait");
+  await canvas.add("send", canvas.name(1, "wait"));
+  await button(panel, editor("step.up")).click();
+  await canvas.add("condition", canvas.name(2, "wait"));
   await button(page, editor("save")).click();
-  await page.getByText(editor("incomplete", { missing: "Step 1, Step 3" })).waitFor();
+  await page.getByText(editor("incomplete", { missing: "1. Message, 3. Filter" })).waitFor();
 
-  await step(1)
-    .getByRole("combobox", { name: editor("channel") })
-    .click();
-  await page.getByRole("option", { name: "沙盒 Sandbox" }).click();
-  await step(1)
-    .getByRole("textbox", { name: useDeliveryT.in("en")("field.text") })
-    .fill("Hello");
-  await button(step(3), form("editField", { label: editor("condition") })).click();
+  await canvas.choose(editor("channel"), "沙盒 Sandbox");
+  await panel.getByRole("textbox", { name: useDeliveryT.in("en")("field.text") }).fill("Hello");
+  await canvas.select("condition_1");
+  await button(panel, form("editField", { label: editor("condition") })).click();
   await page.getByRole("dialog").getByRole("button", { name: "Add condition" }).first().click();
   await page.keyboard.insertText("杭州");
   await page
@@ -172,15 +171,15 @@ test("a marketer builds, starts, pauses, ends and deletes a campaign", async () 
     .first()
     .click();
   await button(page, common("apply")).click();
-  await step(3).getByText(/杭州/).waitFor();
+  await card("condition_1").getByText(/杭州/).waitFor();
   expect(await tab.axe()).toEqual([]);
   await button(page, editor("save")).click();
   await page.waitForURL(paths.campaign(name));
   const { campaign } = await api(CampaignService).getCampaign({ name });
   expect(JSON.parse(campaign?.json ?? "").steps).toEqual([
-    { send: { channel: "sandbox", content: { text: "Hello" } } },
-    { wait: "3d" },
-    { condition: expect.stringContaining("杭州") },
+    { id: "send_1", send: { channel: "sandbox", content: { text: "Hello" } } },
+    { id: "wait_1", wait: "3d" },
+    { id: "condition_1", condition: expect.stringContaining("杭州") },
   ]);
 
   async function confirm(action: "start" | "end" | "delete") {
@@ -192,7 +191,9 @@ test("a marketer builds, starts, pauses, ends and deletes a campaign", async () 
     await page.getByRole("dialog").waitFor({ state: "detached" });
   }
   await confirm("start");
-  await page.getByText(t("waiting", { count: await count(AUDIENCE) })).waitFor();
+  await expect
+    .poll(() => countsIn(card("wait_1").getByTestId("waiting")))
+    .toEqual([await count(AUDIENCE)]);
   await button(page, t("action.pause")).click();
   await button(page, t("action.resume")).waitFor();
   await confirm("end");
@@ -225,6 +226,7 @@ test("a saved draft gets a start time, a goal's condition and message values", a
   await page
     .getByLabel(editor("start.time", { zone: "China Standard Time, UTC+8" }))
     .fill("2099-01-02T10:30");
+  await button(page, editor("rules")).click();
   await button(page, form("editField", { label: form("goal.rows") })).click();
   await page
     .getByRole("dialog")
@@ -232,6 +234,7 @@ test("a saved draft gets a start time, a goal's condition and message values", a
     .click();
   await page.getByRole("option").last().click();
   await button(page, common("apply")).click();
+  await canvasOf(page, "en").select("1");
   await button(page, form("moreFields")).click();
   await button(page, form("pair.add")).click();
   await page.getByLabel(form("pair.key"), { exact: true }).fill("city");
@@ -250,7 +253,7 @@ test("a saved draft gets a start time, a goal's condition and message values", a
 
 test("the demo's report is marked as simulated, and every number opens its people", async () => {
   const t = useDeliveryT.in("zh");
-  const tab = await open({ path: paths.campaign("wake_up") });
+  const tab = await open({ path: withFragment(paths.campaign("wake_up"), { tab: "report" }) });
   const { total } = await api(DeliveryService).getReport({ campaign: "wake_up" });
   const points = (Math.abs(total?.uplift?.difference ?? Number.NaN) * 100).toFixed(1);
   await tab.page.getByTestId("uplift").getByText(points).first().waitFor();

@@ -19,6 +19,8 @@ interface Props {
   table?: string;
   /** Offers only tables that have a time column. */
   timed?: boolean;
+  /** Offers only tables of these kinds. */
+  kinds?: readonly string[];
 }
 
 export function EventPicker(props: Props) {
@@ -36,11 +38,11 @@ export function EventPicker(props: Props) {
   );
 }
 
-function EventList({ value, onChange, table, timed, onDone }: Props & { onDone(): void }) {
+function EventList({ value, onChange, table, timed, kinds, onDone }: Props & { onDone(): void }) {
   const v = useVocabulary();
   const [several, setSeveral] = useState(value.events.length > 1);
   const tables = [...v.tables.values()].filter((each) =>
-    table ? each.name === table : !timed || each.time,
+    table ? each.name === table : (!timed || each.time) && (!kinds || kinds.includes(each.kind)),
   );
   const described = useDescriptions(tables.filter((each) => each.event).map((each) => each.name));
   const options = eventOptions(v, tables, described.data).map((option) => {

@@ -66,26 +66,30 @@ export function readDraft(json: string): Draft | undefined {
   }
 }
 
-export interface History {
-  past: Draft[];
-  present: Draft;
-  future: Draft[];
+export interface History<D = Draft> {
+  past: D[];
+  present: D;
+  future: D[];
   /** The input that made the last change, if it was typed. */
   typing?: string;
 }
 
 const UNDO_STEPS = 200;
 
-export const startHistory = (present: Draft): History => ({ past: [], present, future: [] });
+export const startHistory = <D>(present: D): History<D> => ({ past: [], present, future: [] });
 
-export function record(history: History, next: Draft, { typing, amend }: Change = {}): History {
+export function record<D>(
+  history: History<D>,
+  next: D,
+  { typing, amend }: Change = {},
+): History<D> {
   if (amend) return { ...history, present: next };
   const continues = typing !== undefined && typing === history.typing;
   const past = continues ? history.past : [...history.past, history.present].slice(-UNDO_STEPS);
   return { past, present: next, future: [], typing };
 }
 
-export function undo(history: History): History {
+export function undo<D>(history: History<D>): History<D> {
   const previous = history.past.at(-1);
   return previous
     ? {
@@ -96,7 +100,7 @@ export function undo(history: History): History {
     : history;
 }
 
-export function redo(history: History): History {
+export function redo<D>(history: History<D>): History<D> {
   const [next, ...future] = history.future;
   return next ? { past: [...history.past, history.present], present: next, future } : history;
 }

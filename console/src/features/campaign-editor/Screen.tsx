@@ -1,249 +1,264 @@
-// The editor of a draft campaign: who enters and when, the steps, and how the effect is measured.
-import {
-  Button,
-  Checkbox,
-  Group,
-  NumberInput,
-  SimpleGrid,
-  Stack,
-  Text,
-  TextInput,
-} from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
-import { Plus } from "lucide-react";
+// The editor of a campaign: the canvas of its journey, and a panel for what is selected.
+import { ActionIcon, Button, List, Stack, Text } from "@mantine/core";
+import { useHotkeys } from "@mantine/hooks";
+import { Redo2, Target, Undo2 } from "lucide-react";
 import { useState } from "react";
-import { useRpc, write } from "@/api";
+import { useRpc } from "@/api";
 import { type Campaign, CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
-import { go, useFragment, useFragmentValue } from "@/app/navigation";
+import { Link, useFragmentValue } from "@/app/navigation";
 import { paths } from "@/app/paths";
-import { type CampaignSpec, isCampaign, STEP_KINDS, startKind } from "@/features/campaigns/spec";
+import { focusCard } from "@/features/campaigns/canvas/Canvas";
+import { focusPanel, Workspace } from "@/features/campaigns/canvas/Workspace";
+import {
+  allEdges,
+  documentOf,
+  ENTRY,
+  type Journey,
+  type LinkedStep,
+} from "@/features/campaigns/graph";
+import { isTriggered } from "@/features/campaigns/spec";
+import { useStepNames } from "@/features/campaigns/stepNames";
+import { TrialButton, TrialPanel, useTrial } from "@/features/campaigns/Trial";
 import { useT as useCampaignT } from "@/features/campaigns/texts";
-import classes from "@/features/deliveries/Deliveries.module.css";
+import { StateBadge } from "@/features/campaigns/Words";
 import { useChannelOptions } from "@/features/deliveries/queries";
-import { DEFAULT_HOLDOUT } from "@/features/deliveries/spec";
 import { ConsentNotice } from "@/features/delivery-form/ConsentNotice";
 import { mediumOf } from "@/features/delivery-form/consent";
-import { ExpressionInput } from "@/features/delivery-form/ExpressionInput";
-import { MeasurementFields } from "@/features/delivery-form/MeasurementFields";
-import { LayerInput } from "@/features/delivery-form/MessageEditor";
-import { SpanInput } from "@/features/delivery-form/SpanInput";
-import { useDraft } from "@/features/delivery-form/useDraft";
-import { isName, nameFromTitle } from "@/features/tag-builder/names";
+import { nameFromTitle } from "@/features/tag-builder/names";
 import { useCommon } from "@/i18n";
+import { useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
+import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Loaded } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
-import { Section } from "@/ui/Section";
-import { gapsOf, NEW_STEPS, withLayer } from "./edits";
-import { StartFields } from "./StartFields";
-import { StepCard } from "./StepCard";
-import { standingSegment } from "./standing";
+import { EntryPanel, RulesPanel } from "./CampaignPanels";
+import { EditCanvas } from "./EditCanvas";
+import { EditDialog } from "./EditDialog";
+import { remove } from "./edits";
+import { gapsOf } from "./gaps";
+import { StepPanel } from "./StepPanel";
 import { useT } from "./texts";
+import { useJourney } from "./useJourney";
+import { stepProblem, useSave } from "./useSave";
 
-const NEW_CAMPAIGN: CampaignSpec = {
-  campaign: "",
-  start: { once: true },
-  holdout: DEFAULT_HOLDOUT,
-  steps: [NEW_STEPS.send],
-};
-
-interface PartProps {
-  spec: CampaignSpec;
-  set(part: Partial<CampaignSpec>): void;
-  checked: boolean;
+function UndoButtons({ undo, redo }: { undo?(): void; redo?(): void }) {
+  const [t, common] = [useT(), useCommon()];
+  // Inside a text field these keys undo the typing, so `useHotkeys` leaves them alone there.
+  useHotkeys([
+    ["mod+z", () => undo?.()],
+    ["mod+shift+z", () => redo?.()],
+  ]);
+  const buttons = [
+    [common("undo"), Undo2, undo],
+    [t("redo"), Redo2, redo],
+  ] as const;
+  return buttons.map(([label, Icon, act]) => (
+    <ActionIcon
+      key={label}
+      aria-label={label}
+      title={label}
+      disabled={!act}
+      bg={act ? undefined : "none"}
+      onClick={act}
+    >
+      <Icon size={16} />
+    </ActionIcon>
+  ));
 }
 
-function StepList({ spec, set, checked }: PartProps) {
-  const [t, names] = [useT(), useCampaignT()];
-  const { steps } = spec;
-  return (
-    <>
-      {steps.map((step, index) => (
-        <StepCard
-          key={index}
-          {...{ spec, checked, index }}
-          value={step}
-          onChange={(next) => set({ steps: steps.with(index, next) })}
-          onMove={(to) => set({ steps: steps.toSpliced(index, 1).toSpliced(to, 0, step) })}
-          onRemove={() => set({ steps: steps.toSpliced(index, 1) })}
-        />
-      ))}
-      <Group gap="xs" role="group" aria-label={t("step.add")}>
-        <Text c="dimmed">{t("step.add")}</Text>
-        {STEP_KINDS.map((kind) => (
-          <Button
-            key={kind}
-            variant="default"
-            leftSection={<Plus size={16} />}
-            onClick={() => set({ steps: [...steps, NEW_STEPS[kind]] })}
-          >
-            {names(`step.${kind}`)}
-          </Button>
-        ))}
-      </Group>
-    </>
-  );
-}
-
-function Rules({ spec, set }: PartProps) {
-  const t = useT();
-  const { reentry = "never" } = spec;
-  return (
-    <Stack>
-      <ExpressionInput
-        label={t("exit")}
-        description={t("exit.note")}
-        placeholder={t("notSet")}
-        value={spec.exit}
-        onChange={(exit) => set({ exit })}
-      />
-      <Checkbox
-        label={t("reentry")}
-        checked={reentry !== "never"}
-        onChange={({ target }) => set({ reentry: target.checked ? "30d" : undefined })}
-      />
-      {reentry !== "never" && (
-        <SpanInput
-          label={t("reentry.after")}
-          value={reentry}
-          onChange={(span) => set({ reentry: span })}
-        />
-      )}
-      <NumberInput
-        label={t("confirmAbove")}
-        description={t("confirmAbove.note")}
-        placeholder={t("confirmAbove.auto")}
-        styles={{ wrapper: { width: 160 } }}
-        allowNegative={false}
-        allowDecimal={false}
-        value={spec.confirm_above ?? ""}
-        onChange={(limit) => set({ confirm_above: limit === "" ? undefined : Number(limit) })}
-      />
-    </Stack>
-  );
-}
-
-function Editor({ saved }: { saved?: Campaign }) {
-  const [t, names, common, f, channels] = [
-    useT(),
-    useCampaignT(),
-    useCommon(),
-    useFormat(),
-    useChannelOptions(),
-  ];
-  const [typed, setTyped] = useDraft<CampaignSpec>(
-    saved ? JSON.parse(saved.json) : NEW_CAMPAIGN,
-    isCampaign,
-  );
-  // A draft keeps the revision that it began with, so that it cannot overwrite a newer change.
-  const [revision, setRevision] = useFragment("revision");
-  const [checked, setChecked] = useState(false);
-  const save = useMutation({
-    async mutationFn({ spec, revision }: { spec: CampaignSpec; revision?: bigint }) {
-      const { enters } = spec.start;
-      const start = enters ? { enters: await standingSegment(enters) } : spec.start;
-      const json = JSON.stringify({ ...spec, start });
-      await write(CampaignService.method.saveCampaign, { json, revision });
-    },
-  });
-  function set(part: Partial<CampaignSpec>) {
-    if (saved && !revision) setRevision(String(saved.revision));
-    setTyped({ ...typed, ...part });
-  }
-  const spec = {
-    ...typed,
-    campaign: saved?.name ?? (typed.campaign || nameFromTitle(typed.title ?? "")),
-  };
-  const gaps = gapsOf(spec, (name) => channels.find(({ value }) => value === name)?.kind?.content);
-  const missing = f.list(
-    gaps.map((gap) => (typeof gap === "number" ? t("step", { number: gap }) : t(`gap.${gap}`))),
-  );
-  function submit() {
-    setChecked(true);
-    if (gaps.length > 0) return;
-    const request = {
-      spec,
-      revision: saved && (/^\d+$/.test(revision) ? BigInt(revision) : saved.revision),
-    };
-    save.mutate(request, { onSuccess: () => go(paths.campaign(spec.campaign), { replace: true }) });
-  }
-  const triggered = startKind(spec.start) === "enters";
+function Consent({ journey, onChange }: { journey: Journey; onChange(audience: string): void }) {
+  const [channels, { audience, start, steps }] = [useChannelOptions(), journey];
   // An alert goes to staff. For a task, staff choose the medium.
-  const media = spec.steps.flatMap(({ send, task }) => {
+  const media = steps.flatMap(({ send, task }) => {
     if (task) return [undefined];
     return [send, send?.fallback].flatMap((message) =>
       message ? [mediumOf(channels.find(({ value }) => value === message.channel)?.kind)] : [],
     );
   });
-  const error = checked && missing ? t("incomplete", { missing }) : save.error;
+  if (!audience && !isTriggered(start)) return null;
+  return <ConsentNotice {...{ audience, media, onChange }} />;
+}
+
+/** A change that cuts off other steps, and waits for the user's confirmation. */
+interface Cut {
+  steps: LinkedStep[];
+  lost: string[];
+}
+
+interface CutProps {
+  cut: Cut;
+  journey: Journey;
+  onConfirm(): void;
+  onClose(): void;
+}
+
+function CutDialog({ cut: { lost }, journey, ...actions }: CutProps) {
+  const [t, common, names] = [useT(), useCommon(), useStepNames(journey)];
+  const title = t("cut", { count: lost.length });
+  return (
+    <ConfirmDialog opened danger title={title} confirmLabel={common("delete")} {...actions}>
+      <Stack gap="xs">
+        <Text>{t("cut.note")}</Text>
+        <List>
+          {lost.map((id) => (
+            <List.Item key={id}>{names.full(id)}</List.Item>
+          ))}
+        </List>
+      </Stack>
+    </ConfirmDialog>
+  );
+}
+
+function Editor({ saved }: { saved?: Campaign }) {
+  const [t, words, common, f] = [useT(), useCampaignT(), useCommon(), useFormat()];
+  const [channels, messageText] = [useChannelOptions(), useMessageText()];
+  const { journey: typed, revision, set, undo, redo } = useJourney(saved);
+  const name = saved?.name ?? (typed.campaign || nameFromTitle(typed.title ?? ""));
+  const journey = { ...typed, campaign: name };
+  const names = useStepNames(journey);
+  // `undefined`: the goal and the rules, which have no card.
+  const [selected, setSelected] = useState<string | undefined>(useFragmentValue("step") ?? ENTRY);
+  const [[checked, setChecked], [cut, setCut]] = [useState(false), useState<Cut>()];
+  const { save, commit } = useSave(saved, revision);
+  const trial = useTrial(JSON.stringify(documentOf(journey)));
+  const gaps = gapsOf(journey, (to) => channels.find(({ value }) => value === to)?.kind?.content);
+  // The server's error is about the journey that was sent.
+  const isCurrent = JSON.stringify(save.variables) === JSON.stringify(journey);
+  const failure = isCurrent ? save.error : null;
+  const rejected = stepProblem(failure);
+
+  function select(id: string | undefined, byKeyboard?: boolean) {
+    trial.close();
+    setSelected(id);
+    if (byKeyboard) focusPanel();
+  }
+  function setSteps(steps: LinkedStep[], removed?: string) {
+    const isLost = (id: string) => id !== removed && !steps.some((step) => step.id === id);
+    const lost = journey.steps.map(({ id }) => id).filter(isLost);
+    if (lost.length > 0) setCut({ steps, lost });
+    else set({ steps });
+  }
+  function removeStep(id: string) {
+    focusCard(allEdges(journey.steps).find(({ to }) => to === id)?.from ?? ENTRY);
+    setSteps(remove(journey.steps, id), id);
+  }
+  /** Does it if nothing is missing, and otherwise shows the first gap. */
+  function whenComplete(action: () => void) {
+    const [card] = gaps.cards.keys();
+    const isComplete = card === undefined && gaps.others.length === 0;
+    setChecked(!isComplete);
+    if (isComplete) action();
+    else if (card !== undefined || gaps.others.includes("rules")) select(card);
+  }
+  function submit() {
+    save.mutate(journey, { onError: (error) => select(stepProblem(error)?.id ?? selected) });
+  }
+  function problemOf(id: string) {
+    const gap = checked && gaps.cards.get(id);
+    if (gap) return t(`gap.${gap}`);
+    return rejected?.id === id ? messageText(rejected.text, rejected.detail) : undefined;
+  }
+  function errorOf() {
+    const missing = [
+      ...[...gaps.cards.keys()].map(names.full),
+      ...gaps.others.map((gap) => t(gap)),
+    ];
+    if (checked && missing.length > 0) return t("incomplete", { missing: f.list(missing) });
+    if (!rejected) return failure;
+    return t("rejected", { step: names.full(rejected.id), problem: problemOf(rejected.id) });
+  }
+
+  const step = journey.steps.find(({ id }) => id === selected);
+  const shared = { journey: typed, set, saved, checked };
+  function panel() {
+    if (trial.isOpen) return <TrialPanel trial={trial} journey={journey} />;
+    if (selected === undefined) return <RulesPanel {...shared} onClose={() => select(ENTRY)} />;
+    if (!step) return <EntryPanel {...shared} name={name} />;
+    return (
+      <StepPanel
+        key={step.id}
+        {...{ step, journey, checked }}
+        onSteps={setSteps}
+        onRemove={() => removeStep(step.id)}
+        onClose={() => {
+          select(ENTRY);
+          focusCard(step.id);
+        }}
+      />
+    );
+  }
+  const hasStarted = Boolean(saved?.version);
   return (
     <Page
-      title={saved ? saved.title || saved.name : names("new")}
-      parent={{ label: names("title"), to: paths.campaigns() }}
-      description={error ? <ErrorNotice error={error} /> : undefined}
+      fill
+      readPoint={false}
+      title={saved ? saved.title || saved.name : words("new")}
+      parent={{ label: words("title"), to: paths.campaigns() }}
+      badges={saved && <StateBadge campaign={saved} />}
+      description={hasStarted ? t("running") : undefined}
       actions={
-        <Button loading={save.isPending} onClick={submit}>
-          {t("save")}
-        </Button>
+        <>
+          <UndoButtons undo={undo} redo={redo} />
+          {saved && (
+            <Button variant="default" component={Link} to={paths.campaign(saved.name)}>
+              {common("cancel")}
+            </Button>
+          )}
+          <Button loading={save.isPending} onClick={() => whenComplete(submit)}>
+            {t(hasStarted ? "saveChanges" : "save")}
+          </Button>
+        </>
       }
     >
-      <div className={classes.columns} style={{ maxWidth: 1160 }}>
-        <Stack>
-          <Section>
-            <Stack>
-              <SimpleGrid cols={2}>
-                <TextInput
-                  label={common("name")}
-                  autoFocus={!saved}
-                  error={checked && !spec.campaign && t("required")}
-                  value={typed.title ?? ""}
-                  onChange={({ target }) => set({ title: target.value })}
-                />
-                <TextInput
-                  label={t("id")}
-                  disabled={Boolean(saved)}
-                  placeholder={spec.campaign}
-                  error={spec.campaign !== "" && !isName(spec.campaign) && t("id.rule")}
-                  value={typed.campaign}
-                  onChange={({ target }) => set({ campaign: target.value.trim().toLowerCase() })}
-                />
-              </SimpleGrid>
-              <StartFields
-                value={spec.start}
-                onChange={(start) => set({ start })}
-                checked={checked}
-              />
-              <ExpressionInput
-                label={t(triggered ? "filter" : "audience")}
-                placeholder={t(triggered ? "if.none" : "notSet")}
-                error={checked && gaps.includes("audience") && t("required")}
-                value={spec.audience}
-                onChange={(audience) => set({ audience })}
-              />
-              {(triggered || spec.audience) && (
-                <ConsentNotice
-                  audience={spec.audience}
-                  media={media}
-                  onChange={(audience) => set({ audience })}
-                />
-              )}
-            </Stack>
-          </Section>
-          <StepList {...{ spec, set, checked }} />
-        </Stack>
-        <Stack>
-          <Section>
-            <Stack>
-              <MeasurementFields value={spec} onChange={set} />
-              <LayerInput value={spec.layer} onChange={(layer) => set(withLayer(typed, layer))} />
-            </Stack>
-          </Section>
-          <Section>
-            <Rules {...{ spec, set, checked }} />
-          </Section>
-        </Stack>
-      </div>
+      <Workspace
+        journey={journey}
+        notices={
+          <>
+            <ErrorNotice error={errorOf()} />
+            <Consent journey={journey} onChange={(audience) => set({ audience })} />
+          </>
+        }
+      >
+        <EditCanvas
+          {...{ journey, problemOf }}
+          version={saved?.version ?? 0}
+          selected={trial.isOpen || selected === undefined ? undefined : (step?.id ?? ENTRY)}
+          path={trial.path}
+          onSelect={(id, byKeyboard) => id !== undefined && select(id, byKeyboard)}
+          onSteps={setSteps}
+          onDelete={removeStep}
+          tools={
+            <>
+              <Button
+                variant="default"
+                size="xs"
+                leftSection={<Target size={14} />}
+                onClick={() => select(undefined, true)}
+              >
+                {t("rules")}
+              </Button>
+              <TrialButton onClick={() => whenComplete(trial.open)} />
+            </>
+          }
+        />
+        {panel()}
+      </Workspace>
+      {cut && (
+        <CutDialog
+          {...{ cut, journey }}
+          onConfirm={() => set({ steps: cut.steps })}
+          onClose={() => setCut(undefined)}
+        />
+      )}
+      {saved && save.data && isCurrent && (
+        <EditDialog
+          {...{ saved, journey }}
+          plan={save.data}
+          onConfirm={() => commit(journey)}
+          onClose={save.reset}
+        />
+      )}
     </Page>
   );
 }

@@ -1,21 +1,17 @@
-// One campaign: its controls, its report, its rules and its steps.
+// One campaign: its controls, its journey and its report.
 import { ActionIcon, Button, Menu, Stack } from "@mantine/core";
-import { Ellipsis, SearchX } from "lucide-react";
-import { useState } from "react";
+import { ChartColumn, Ellipsis, SearchX } from "lucide-react";
+import { useMemo, useState } from "react";
 import { useRead, useRpc, useWrite, write } from "@/api";
 import { type Campaign, CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
-import { go, Link } from "@/app/navigation";
+import { go, Link, useFragment } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
-import { ExpressionWords } from "@/conditions";
-import { tagName, useVocabulary } from "@/conditions/vocabulary";
 import { PinButton } from "@/features/dashboards/PinButton";
+import { CampaignApproval } from "@/features/deliveries/Approval";
 import { ReportedProblem, Simulated } from "@/features/deliveries/Badges";
-import classes from "@/features/deliveries/Deliveries.module.css";
-import { GoalWords } from "@/features/deliveries/MessageView";
 import { POLL_MS } from "@/features/deliveries/queries";
 import { Report } from "@/features/deliveries/Report";
-import { useWords } from "@/features/deliveries/words";
 import { useCommon } from "@/i18n";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { Empty } from "@/ui/Empty";
@@ -23,18 +19,22 @@ import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
 import { notifyError } from "@/ui/notify";
 import { Page } from "@/ui/Page";
-import { Section } from "@/ui/Section";
+import { PageTabs } from "@/ui/PageTabs";
+import { linked } from "./graph";
 import { HeldEntries } from "./HeldEntries";
-import { Steps } from "./Steps";
-import type { CampaignSpec } from "./spec";
+import { JourneyView } from "./JourneyView";
+import { type CampaignSpec, isTriggered } from "./spec";
+import { useStepNames } from "./stepNames";
 import { useT } from "./texts";
 import { StartWords, StateBadge } from "./Words";
+
+const isEditable = ({ state, origin }: Campaign) => state !== "ended" && origin !== "repository";
 
 function StartFacts({ spec: { start, audience } }: { spec: CampaignSpec }) {
   const [t, common] = [useT(), useCommon()];
   const size = useRead(
     SegmentService.method.count,
-    audience && !start.enters ? { expression: { case: "expr", value: audience } } : undefined,
+    audience && !isTriggered(start) ? { expression: { case: "expr", value: audience } } : undefined,
   ).data;
   return (
     <Facts
@@ -84,7 +84,7 @@ function Controls({ campaign, spec }: { campaign: Campaign; spec: CampaignSpec }
           </Menu.Item>
         </Menu.Dropdown>
       </Menu>
-      {state === "draft" && origin !== "repository" && (
+      {isEditable(campaign) && (
         <Button variant="default" component={Link} to={paths.campaignEditor(name)}>
           {common("edit")}
         </Button>
@@ -118,46 +118,37 @@ function Controls({ campaign, spec }: { campaign: Campaign; spec: CampaignSpec }
   );
 }
 
-function Rules({ campaign, spec }: { campaign: Campaign; spec: CampaignSpec }) {
-  const [t, v, words] = [useT(), useVocabulary(), useWords()];
-  const { audience, layer, exit, reentry = "never" } = spec;
-  const started = campaign.state !== "draft";
-  const { f } = v;
+function Notices({ campaign }: { campaign: Campaign }) {
+  const { name, approval, heldEntries, problemDetail } = campaign;
+  // Held entries and approvals have their own panels.
+  const isExplained =
+    problemDetail?.id === "entries_held" || ["pending", "rejected"].includes(approval?.state ?? "");
   return (
-    <Section>
-      <Facts
-        items={[
-          started && { label: t("entered"), value: f.number(campaign.entered) },
-          started && { label: t("active"), value: f.number(campaign.active) },
-          { label: t("start"), value: <StartWords start={spec.start} /> },
-          campaign.nextStartUnixUs !== undefined && {
-            label: t("next"),
-            value: f.time(campaign.nextStartUnixUs),
-          },
-          audience !== undefined && {
-            label: t("audience"),
-            value: <ExpressionWords text={audience} />,
-          },
-          { label: t("holdout"), value: f.percent((spec.holdout ?? 0) / 100) },
-          { label: t("goal"), value: <GoalWords goal={spec.goal} /> },
-          layer !== undefined && { label: t("layer"), value: tagName(v, layer) },
-          exit !== undefined && { label: t("exit"), value: <ExpressionWords text={exit} /> },
-          {
-            label: t("reentry"),
-            value:
-              reentry === "never"
-                ? t("reentry.never")
-                : t("reentry.after", { span: words.span(reentry) }),
-          },
-          spec.confirm_above !== undefined && {
-            label: t("confirmAbove"),
-            value: f.number(spec.confirm_above),
-          },
-          started && { label: t("author"), value: campaign.author },
-          started && { label: t("started"), value: f.time(campaign.startedUnixUs) },
-        ]}
-      />
-    </Section>
+    <>
+      {!isExplained && <ReportedProblem of={campaign} />}
+      <CampaignApproval campaign={campaign} />
+      {heldEntries && <HeldEntries name={name} held={heldEntries} />}
+    </>
+  );
+}
+
+function ReportView({ campaign, spec }: { campaign: Campaign; spec: CampaignSpec }) {
+  const [t, names] = [useT(), useStepNames(linked(spec))];
+  const { name, title, state, entered, steps } = campaign;
+  return (
+    <Stack>
+      <Notices campaign={campaign} />
+      {entered > 0n ? (
+        <Report
+          of={{ campaign: name }}
+          title={title || name}
+          version={`${state} ${Boolean(steps[0]?.waiting)}`}
+          stepName={names.full}
+        />
+      ) : (
+        <Empty icon={ChartColumn} title={t("report.empty")} description={t("report.empty.note")} />
+      )}
+    </Stack>
   );
 }
 
@@ -173,12 +164,29 @@ export function CampaignPage({ name }: { name: string }) {
     },
   );
   const campaign = query.data?.campaign;
-  const shown = campaign && { campaign, spec: JSON.parse(campaign.json) as CampaignSpec };
+  const json = campaign?.json;
+  const spec = useMemo(() => json && (JSON.parse(json) as CampaignSpec), [json]);
+  const shown = campaign && spec ? { campaign, spec } : undefined;
+  const [chosen, setTab] = useFragment("tab");
+  const tab = chosen === "report" ? "report" : "journey";
   const title = campaign?.title || name;
   return (
     <Page
       title={title}
       parent={{ label: t("title"), to: paths.campaigns() }}
+      fill={tab === "journey"}
+      tabs={
+        campaign && (
+          <PageTabs
+            value={tab}
+            onChange={setTab}
+            tabs={[
+              { value: "journey", label: t("journey") },
+              { value: "report", label: t("report") },
+            ]}
+          />
+        )
+      }
       badges={
         campaign && (
           <>
@@ -198,26 +206,16 @@ export function CampaignPage({ name }: { name: string }) {
     >
       <Loaded query={query} height={320} empty={<Empty icon={SearchX} title={t("missing")} />}>
         {() =>
-          shown && (
-            <Stack>
-              {/* Held entries have their own panel. */}
-              {campaign.problemDetail?.id !== "entries_held" && <ReportedProblem of={campaign} />}
-              {campaign.heldEntries && <HeldEntries name={name} held={campaign.heldEntries} />}
-              {campaign.entered > 0n && (
-                <Report
-                  of={{ campaign: name }}
-                  title={title}
-                  version={`${campaign.state} ${Boolean(campaign.steps[0]?.waiting)}`}
-                />
-              )}
-              <div className={classes.columns}>
-                <Section title={t("steps")}>
-                  <Steps campaign={campaign} steps={shown.spec.steps} />
-                </Section>
-                <Rules {...shown} />
-              </div>
-            </Stack>
-          )
+          shown &&
+          (tab === "report" ? (
+            <ReportView {...shown} />
+          ) : (
+            <JourneyView
+              campaign={shown.campaign}
+              editable={isEditable(shown.campaign)}
+              notices={<Notices campaign={shown.campaign} />}
+            />
+          ))
         }
       </Loaded>
     </Page>

@@ -15,7 +15,7 @@ import { Loaded } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
 import { Section } from "@/ui/Section";
 import { CampaignPage } from "./CampaignPage";
-import { type CampaignSpec, stepKind } from "./spec";
+import type { CampaignSpec } from "./spec";
 import { useT } from "./texts";
 import { StartWords, StateBadge } from "./Words";
 
@@ -52,10 +52,8 @@ function CampaignList() {
     {
       key: "steps",
       header: t("steps"),
-      cell: (row) =>
-        specOf(row)
-          .steps.map((step) => t(`step.${stepKind(step)}`))
-          .join(" → "),
+      align: "right",
+      cell: (row) => f.number(specOf(row).steps.length),
     },
     ...(["entered", "active"] as const).map(
       (key): Column<Campaign> => ({

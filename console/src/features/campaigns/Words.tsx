@@ -1,7 +1,8 @@
 // The state of a campaign, and its start in words.
 import { Badge } from "@mantine/core";
 import type { Campaign } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
-import { segmentName, useVocabulary } from "@/conditions/vocabulary";
+import { columnName, segmentName, useVocabulary } from "@/conditions/vocabulary";
+import { GoalRows } from "@/features/deliveries/MessageView";
 import { useWords } from "@/features/deliveries/words";
 import { readSchedule, weekdayName } from "@/features/tags/schedule";
 import { localeOf } from "@/i18n";
@@ -24,12 +25,18 @@ export function StateBadge({ campaign }: { campaign: Campaign }) {
   );
 }
 
-export function StartWords({ start: { at, schedule, enters } }: { start: Start }) {
+export function StartWords({ start: { at, schedule, enters, event } }: { start: Start }) {
   const [t, v] = [useT(), useVocabulary()];
   const zone = zoneOffset(v.f.zone);
   if (at) return t("start.at", { time: `${v.f.value("timestamp", at)} (${zone})` });
   if (enters) return t("start.enters", { name: segmentName(v, enters) });
-  if (!schedule) return t("start.once");
+  if (event?.table)
+    return t.rich(event.key ? "start.eventWithKey" : "start.event", {
+      rows: <GoalRows goal={event} />,
+      key: event.key && columnName(v, event.table, event.key),
+    });
+  if (!schedule)
+    return t((at ?? enters ?? event ?? schedule) === undefined ? "start.once" : "notSet");
   const { repeat, time, weekday, day } = readSchedule(schedule);
   return t(`start.${repeat === "manual" ? "cron" : repeat}`, {
     time: `${time} (${zone})`,

@@ -21,19 +21,87 @@ export interface TaskSpec {
   due?: string;
 }
 
-export const STEP_KINDS = ["send", "wait", "condition", "task", "alert"] as const;
-export const START_KINDS = ["once", "at", "schedule", "enters"] as const;
+/** The rows of a table that match a condition. */
+export interface Rows {
+  table: string;
+  where?: string;
+}
+
+/** Has either `table` or `click`. */
+export interface WaitFor extends Partial<Rows> {
+  key?: string;
+  click?: string;
+  timeout: string;
+  then?: string;
+}
+
+export interface WaitUntil {
+  time?: string;
+  tag?: string;
+  before?: string;
+  after?: string;
+  yearly?: boolean;
+  missing?: string;
+}
+
+export interface Branch {
+  name: string;
+  if?: string;
+  event?: string;
+  then: string;
+}
+
+export interface Arm {
+  name: string;
+  weight?: number;
+  then: string;
+}
+
+export interface SetTag {
+  tag: string;
+  /** Of a set tag, the element to add. `null` clears the tag. */
+  value?: string | number | boolean | null;
+}
+
+export const STEP_KINDS = [
+  "send",
+  "task",
+  "alert",
+  "set_tag",
+  "wait",
+  "wait_for",
+  "wait_until",
+  "branch",
+  "split",
+  "condition",
+] as const;
+export const START_KINDS = ["once", "at", "schedule", "enters", "event"] as const;
 
 export type StepKind = (typeof STEP_KINDS)[number];
 
-/** Exactly one key other than `if` is set. */
+/** Exactly one key of `STEP_KINDS` is set. */
 export interface Step {
+  id?: string;
+  title?: string;
   send?: StepMessage;
-  wait?: string;
-  condition?: string;
   task?: TaskSpec;
   alert?: StepMessage;
+  set_tag?: SetTag;
+  wait?: string;
+  wait_for?: WaitFor;
+  wait_until?: WaitUntil;
+  branch?: Branch[];
+  split?: Arm[];
+  condition?: string;
   if?: string;
+  next?: string;
+}
+
+export const DEFAULT_MAX_AGE = "1d";
+
+export interface StartEvent extends Rows {
+  key?: string;
+  max_age?: string;
 }
 
 /** Exactly one key is set. */
@@ -42,6 +110,7 @@ export interface Start {
   at?: string;
   schedule?: string;
   enters?: string;
+  event?: StartEvent;
 }
 
 export interface CampaignSpec extends Measurement {
@@ -61,18 +130,32 @@ export const stepKind = (step: Step) =>
 export const startKind = (start: Start) =>
   START_KINDS.find((kind) => start[kind] !== undefined) ?? "once";
 
+/** People enter one by one, and `audience` is only a filter. */
+export const isTriggered = (start: Start) => ["enters", "event"].includes(startKind(start));
+
 const message: Check = (value) => isMessage(value) && shape({}, { fallback: isMessage })(value);
 const count: Check = (value) => Number.isSafeInteger(value);
-const task = shape({ assignee: text, reason: text }, { text, due: text });
+const texts = (...keys: string[]) => Object.fromEntries(keys.map((key) => [key, text]));
 const step = shape(
   {},
-  { send: message, alert: message, wait: text, condition: text, task, if: text },
+  {
+    ...texts("id", "title", "wait", "condition", "if", "next"),
+    send: message,
+    alert: message,
+    task: shape(texts("assignee", "reason"), texts("text", "due")),
+    set_tag: shape(texts("tag")),
+    wait_for: shape(texts("timeout"), texts("table", "where", "key", "click", "then")),
+    wait_until: shape({}, texts("time", "tag", "before", "after", "missing")),
+    branch: listOf(shape(texts("name", "then"), texts("if", "event"))),
+    split: listOf(shape(texts("name", "then"), { weight: count })),
+  },
 );
+const event = shape(texts("table"), texts("where", "key", "max_age"));
 
 export const isCampaign = shape(
   {
     campaign: text,
-    start: shape({}, { at: text, schedule: text, enters: text }),
+    start: shape({}, { ...texts("at", "schedule", "enters"), event }),
     steps: listOf(step),
   },
   { ...SHARED_KEYS, exit: text, reentry: text, confirm_above: count },

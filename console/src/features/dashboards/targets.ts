@@ -51,7 +51,8 @@ export function useTargets(withDeliveries: boolean) {
     targets.push({ subject, type: "tag_trend", title: f.name(tag), to, tag });
   }
   for (const { name, title, state } of campaigns.data?.campaigns ?? []) {
-    const [subject, to, isDraft] = [{ campaign: name }, paths.campaign(name), state === "draft"];
+    const [subject, isDraft] = [{ campaign: name }, state === "draft"];
+    const to = withFragment(paths.campaign(name), { tab: "report" });
     targets.push({ subject, type: "campaign", title: title || name, to, isDraft });
   }
   for (const { id, title, mode } of deliveries.data?.deliveries ?? []) {

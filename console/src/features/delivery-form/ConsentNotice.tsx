@@ -1,5 +1,5 @@
 // Warns of the people in an audience whose tags say that they have not agreed to marketing.
-import { Button, Stack } from "@mantine/core";
+import { Box, Button, Group } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { TriangleAlert } from "lucide-react";
 import { call, useLoad } from "@/api";
@@ -93,8 +93,10 @@ export function ConsentNotice({ audience, media, onChange }: Props) {
   return (
     <div role="status" className={ui.notice} data-warning data-testid="consent">
       <TriangleAlert size={16} />
-      <Stack gap="xs" align="flex-start" className={ui.noticeText}>
-        {t("consent.refused", { count, reasons: reasons.join(t("consent.or")) })}
+      <Group gap="xs" align="flex-start" className={ui.noticeText}>
+        <Box flex="1 1 360px">
+          {t("consent.refused", { count, reasons: reasons.join(t("consent.or")) })}
+        </Box>
         <Button
           variant="default"
           loading={fix.isPending || found.isPlaceholderData}
@@ -103,7 +105,7 @@ export function ConsentNotice({ audience, media, onChange }: Props) {
           {t("consent.leaveOut", { count })}
         </Button>
         <ErrorNotice error={fix.error} />
-      </Stack>
+      </Group>
     </div>
   );
 }

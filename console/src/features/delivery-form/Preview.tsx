@@ -29,7 +29,7 @@ const submitting = (action: () => void) => (event: FormEvent) => {
   action();
 };
 
-function PersonInput({ onFound }: { onFound(oneid: bigint): void }) {
+export function PersonInput({ onFound }: { onFound(oneid: bigint): void }) {
   const t = useT();
   // An identifier never goes into the URL.
   const [value, setValue] = useState("");

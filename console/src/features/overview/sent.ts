@@ -3,7 +3,7 @@ import { useRpc } from "@/api";
 import { CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { DeliveryService } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
 import { useSession } from "@/api/session";
-import { paths } from "@/app/paths";
+import { paths, withFragment } from "@/app/paths";
 
 const DELIVERIES_READ = 50;
 
@@ -26,7 +26,7 @@ export function useSent() {
   const sent: Sent[] = [];
   for (const { name, title, simulated, startedUnixUs } of campaigns.data?.campaigns ?? []) {
     if (startedUnixUs === undefined) continue;
-    const to = paths.campaign(name);
+    const to = withFragment(paths.campaign(name), { tab: "report" });
     sent.push({ of: { campaign: name }, title: title || name, to, simulated, startedUnixUs });
   }
   for (const { id, title, simulated, mode, createdUnixUs } of deliveries.data?.deliveries ?? []) {
