@@ -113,6 +113,63 @@ pub struct GoalRow {
     pub value: f64,
 }
 
+/// Maximum number of rows that one call of [`Host::new_events`] returns.
+pub const NEW_EVENTS_MAX: usize = 100_000;
+
+/// Rows of an `events` or `keyed` table, and what to read of each.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct EventQuery {
+    /// The table.
+    pub table: String,
+    /// A condition on the row, in the segment language.
+    pub filter: Option<String>,
+    /// Rows with an earlier [`EventRow::time`] are omitted. `None`: no row is.
+    pub since: Option<i64>,
+    /// The column to return as [`EventRow::key`].
+    pub key: Option<String>,
+    /// Further conditions on the row, whose results are returned.
+    pub conditions: Vec<String>,
+    /// The columns whose values are returned, as the author may see them.
+    pub properties: Vec<String>,
+    /// Whether [`Host::new_events`] omits a row if its person already had a matching one with the
+    /// same time and keys, as after a dump is loaded again.
+    pub omits_repeats: bool,
+}
+
+/// A row that an [`EventQuery`] selects.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EventRow {
+    /// The person who has the row. During a merge, this can be an alias.
+    pub oneid: OneId,
+    /// The row's place in the order of arrival.
+    pub arrival: i64,
+    /// As [`GoalRow::time`]. For a row without a time, when it arrived.
+    pub time: i64,
+    /// As [`GoalRow::earliest`]. For a row without a time, when it arrived.
+    pub earliest: i64,
+    /// The value of the key column, or `Value::Null`.
+    pub key: Value,
+    /// Whether each of the query's conditions holds.
+    pub conditions: Vec<bool>,
+    /// The value of each of the query's properties.
+    pub properties: Vec<Value>,
+}
+
+/// A change of a manual tag that a campaign makes.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct TagChange {
+    /// The tag's name.
+    pub tag: String,
+    /// The value, or the elements to add to a set. Empty: the value is removed.
+    pub values: Vec<String>,
+    /// The time of the change. A change with a later time wins, so a retry overrides none.
+    pub time: i64,
+    /// The reason that the tag's history shows.
+    pub note: String,
+    /// The expressions that select the people. They must not be more sensitive than the tag.
+    pub reads: Vec<String>,
+}
+
 /// Why a wave of entries into a campaign is unusual.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -171,6 +228,11 @@ pub trait Host: Send + Sync + 'static {
 
     /// The URL under which recipients reach the HTTP API, if the operator has set one.
     fn public_url(&self) -> Option<String>;
+
+    /// The same for tracked links, which can have a domain of their own.
+    fn link_url(&self) -> Option<String> {
+        self.public_url()
+    }
 
     /// Opens a channel within what the operator allows.
     fn open_channel(
@@ -266,6 +328,29 @@ pub trait Host: Send + Sync + 'static {
         segment: &str,
         after: Option<&str>,
     ) -> Result<(Vec<OneId>, String)>;
+
+    /// The first [`NEW_EVENTS_MAX`] rows that arrived after a position, in that order, and the new
+    /// position. A row that moves or returns does not arrive again. Without `after`: no rows, and
+    /// the current position. Does not wait, and must be cheap while the table is unchanged.
+    async fn new_events(
+        &self,
+        author: &str,
+        query: &EventQuery,
+        after: Option<&str>,
+    ) -> Result<(Vec<EventRow>, String)>;
+
+    /// The current rows that the ascending `people` have, or that anyone has, in no order. An
+    /// invalid query fails the call itself.
+    async fn events(
+        &self,
+        author: &str,
+        query: &EventQuery,
+        people: Option<&[OneId]>,
+    ) -> Result<Pages<EventRow>>;
+
+    /// Changes a manual tag of up to [`READ_PEOPLE_MAX`] people, and returns when reads show the
+    /// change. After an error it may have been stored. Without people, it only validates.
+    async fn set_tag(&self, author: &str, change: &TagChange, people: &[OneId]) -> Result<()>;
 
     /// A change of what `expr` reads that took effect after a position, and the current position.
     /// Positions are those of [`Self::entered`]. Without `after`: no change.

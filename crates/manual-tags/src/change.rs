@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, time::Duration};
 use futures::TryStreamExt;
 use tagma_core::{
     Diagnostic, ErrorKind, LogIndex, Message, OneId,
-    access::Permission,
+    access::{Label, Permission},
     message,
     schema::{ManualForm, Name, Sensitivity, TagDefinition, TagKind},
     segment::nearest,
@@ -29,6 +29,15 @@ pub enum ManualTarget {
     Person(String),
     /// A segment expression.
     Audience(String),
+    /// The people at a step of a campaign. The change fails unless the tag includes it in time.
+    Step {
+        /// People who exist and are in the caller's row scope. Without any, nothing is stored.
+        people: Vec<OneId>,
+        /// The expressions that have selected them.
+        reads: Vec<String>,
+        /// The time of the change, so that a repetition overrides no later change.
+        time: i64,
+    },
 }
 
 /// A change as a user requests it.
@@ -87,8 +96,13 @@ pub async fn set_value(host: &dyn Host, update: ManualUpdate) -> Result<StoredUp
         )));
     }
     let zone = tag.timezone.as_ref().unwrap_or(&point.cluster_zone);
+    let time = match update.target {
+        ManualTarget::Step { time, .. } => Some(time),
+        _ => None,
+    };
     let rows = ChangeRows {
         table,
+        time,
         values: values(tag, form, &update)?,
         remove: update.remove,
         expires: expiry(form, &update, zone, host.now())?,
@@ -105,6 +119,11 @@ pub async fn set_value(host: &dyn Host, update: ManualUpdate) -> Result<StoredUp
         stored.index = rows.write(host, people).await?;
         match timeout_at(deadline, published(host, &tag.name, stored.index)).await {
             Ok(Some(index)) => stored.index = index,
+            Ok(None) if time.is_some() => return Err(run_failed(&name)),
+            Err(_) if time.is_some() => {
+                let message = format!("the run of tag `{name}` has not finished yet");
+                return Err(Error::new(ErrorKind::Unavailable, message));
+            }
             Ok(None) => {
                 stored.unpublished = Some(format!("its run failed: see `tagma tag show {name}`"));
             }
@@ -112,6 +131,14 @@ pub async fn set_value(host: &dyn Host, update: ManualUpdate) -> Result<StoredUp
         }
     }
     Ok(stored)
+}
+
+fn run_failed(tag: &str) -> Error {
+    invalid(message!(
+        "manual_run_failed",
+        "tag `{tag}` cannot be changed, because its run fails: see `tagma tag show {tag}`",
+        tag
+    ))
 }
 
 /// The value of each of a person's rows. `None` removes the value of a tag that is not a set.
@@ -189,9 +216,34 @@ async fn people(
             host.require(Permission::Lookup)?;
             return Ok(vec![point.reader.person(&text).await?]);
         }
+        ManualTarget::Step { people, reads, .. } => {
+            host.require(Permission::SetTags)?;
+            for expr in &reads {
+                check_label(tag, point.reader.audience(expr).await?.label)?;
+            }
+            return Ok(people);
+        }
     };
     host.require(Permission::Count)?;
     let Audience { label, mut members } = point.reader.audience(&text).await?;
+    check_label(tag, label)?;
+    let mut people = Vec::new();
+    while let Some(page) = members.try_next().await? {
+        people.extend(page);
+        if people.len() > limit {
+            return Err(invalid(message!(
+                "manual_audience_too_large",
+                "nothing was changed: the audience has more than {limit} people, the limit for \
+                 this change; split it with bucket(), or define a tag with `rules`",
+                limit
+            )));
+        }
+    }
+    Ok(people)
+}
+
+/// Rejects an audience with `label` if the tag would disclose it.
+fn check_label(tag: &TagDefinition, label: Label) -> Result<()> {
     if label.identifying {
         return Err(invalid(message!(
             "manual_identifying_audience",
@@ -210,19 +262,7 @@ async fn people(
             tag = tag.name
         )));
     }
-    let mut people = Vec::new();
-    while let Some(page) = members.try_next().await? {
-        people.extend(page);
-        if people.len() > limit {
-            return Err(invalid(message!(
-                "manual_audience_too_large",
-                "nothing was changed: the audience has more than {limit} people, the limit for \
-                 this change; split it with bucket(), or define a tag with `rules`",
-                limit
-            )));
-        }
-    }
-    Ok(people)
+    Ok(())
 }
 
 /// The served index of the first version that includes `written`; `None` if its run fails.

@@ -23,6 +23,8 @@ pub(crate) struct ChangeRows {
     pub(crate) expires: Option<i64>,
     pub(crate) author: Option<String>,
     pub(crate) note: Option<String>,
+    /// The time of a change that can be repeated. `None`: now.
+    pub(crate) time: Option<i64>,
 }
 
 impl ChangeRows {
@@ -50,7 +52,8 @@ impl ChangeRows {
         let position = host.open_producer(PRODUCER).await?;
         // The newest change wins, so times must increase even if this leader's clock is behind.
         *last_time = host.now().max(host.catalog().stamp.max(*last_time) + 1);
-        let rows = self.values.iter().map(|value| self.row(*last_time, value));
+        let time = self.time.unwrap_or(*last_time);
+        let rows = self.values.iter().map(|value| self.row(time, value));
         let batch = ChangeBatch {
             rows: rows.collect(),
             table: self.table,

@@ -3,6 +3,7 @@
 mod authors;
 mod campaigns;
 mod erasure;
+mod events;
 mod faults;
 mod outcome_rows;
 mod sends;

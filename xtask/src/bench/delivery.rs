@@ -18,13 +18,13 @@ use crate::random::Random;
 /// The default size of the audience.
 pub(crate) const PEOPLE: u64 = 5_000_000;
 const PEOPLE_PER_SECOND: f64 = 20_000.0;
-const EXTRA_MIB: f64 = 512.0;
+pub(super) const EXTRA_MIB: f64 = 512.0;
 const TRIGGER_SECONDS: f64 = 3.0;
 const EVENTS_MAX: u64 = 100;
 
-const TIMEOUT: Duration = Duration::from_secs(600);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(600);
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
-const MIB: f64 = 1_048_576.0;
+pub(super) const MIB: f64 = 1_048_576.0;
 
 const SECRET: &str = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
 const CONTENT: &str = "text=Hello from {{ city | default('us') }}";
@@ -45,7 +45,8 @@ standing: true
 campaign: triggered
 start: {enters: alerted}
 steps: [{send: {channel: hook, content: {text: Hello}}}]
----
+";
+const CHANNEL: &str = "---
 channel: hook
 kind: webhook
 batch_size: 1000
@@ -55,7 +56,8 @@ batch_size: 1000
 pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> Result<()> {
     println!("\n==> delivery: {} people", scale.people);
     let webhook = Webhook::start()?;
-    let cluster = prepare(subject, &webhook, scale)?;
+    let cluster = prepare(subject, &webhook, scale, DOCUMENTS)?;
+    cluster.client.ask_quietly(&["tag", "run"])?;
     // Memory that the allocator has kept from the load would hide what the send needs.
     let cluster = subject.restart(cluster)?;
     let process = cluster.server_process();
@@ -82,7 +84,13 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
     cluster.stop()
 }
 
-fn prepare(subject: &Subject, webhook: &Webhook, scale: &Scale) -> Result<Cluster> {
+/// Starts a server with customers, the channel `hook`, and further `documents`.
+pub(super) fn prepare(
+    subject: &Subject,
+    webhook: &Webhook,
+    scale: &Scale,
+    documents: &str,
+) -> Result<Cluster> {
     let secrets = subject.file("secrets");
     fs::create_dir_all(&secrets)?;
     fs::write(secrets.join("hook"), SECRET)?;
@@ -96,9 +104,9 @@ fn prepare(subject: &Subject, webhook: &Webhook, scale: &Scale) -> Result<Cluste
     cluster.client.ask_quietly(&load)?;
     fs::remove_file(file)?;
     let settings = format!("settings: {{url: 'http://{host}/', secret: 'file:{secrets}/hook'}}");
-    fs::write(subject.file("send.yaml"), format!("{DOCUMENTS}{settings}"))?;
+    let documents = format!("{documents}{CHANNEL}{settings}");
+    fs::write(subject.file("send.yaml"), documents)?;
     cluster.client.ask_quietly(&["apply", "-f", "send.yaml"])?;
-    cluster.client.ask_quietly(&["tag", "run"])?;
     Ok(cluster)
 }
 
@@ -139,21 +147,37 @@ fn check_received(webhook: &Webhook, people: u64) -> Result<()> {
     Ok(())
 }
 
-/// The time from starting `tagma load` with one event to the arrival of that person's message.
 fn trigger(subject: &Subject, client: &Client, webhook: &Webhook, scale: &Scale) -> Result<Figure> {
     client.ask_quietly(&["campaign", "start", "triggered"])?;
+    let what = "delay from an event to its triggered webhook";
+    message_delay(subject, client, webhook, scale, what, &|id, _| {
+        ("alerts", format!("crm_id,at\n{id},2026-01-01T00:00:00Z\n"))
+    })
+}
+
+/// The time from starting `tagma load` with one event to the arrival of that person's message.
+/// `file` returns the table and the CSV for a customer's ID and number.
+pub(super) fn message_delay(
+    subject: &Subject,
+    client: &Client,
+    webhook: &Webhook,
+    scale: &Scale,
+    what: &str,
+    file: &dyn Fn(&str, u64) -> (&'static str, String),
+) -> Result<Figure> {
     let events = EVENTS_MAX.min(scale.calls.into()).min(scale.people);
     let (mut random, mut delays) = (Random::new(scale.seed), Vec::new());
     for event in 1..=events {
-        let id = format!("C{:09}", event * (scale.people / events));
+        let customer = event * (scale.people / events);
+        let id = format!("C{customer:09}");
         let person = client.ask_quietly(&["identity", "resolve", &format!("crm_id:{id}")])?;
         let oneid = i64::try_from(number(&person, &["oneid"])?)?;
-        let row = format!("crm_id,at\n{id},2026-01-01T00:00:00Z\n");
-        fs::write(subject.file("alert.csv"), row)?;
-        // Keeps the events out of step with the evaluations of the standing segment.
+        let (table, rows) = file(&id, customer);
+        fs::write(subject.file("event.csv"), rows)?;
+        // Keeps the events out of step with the campaign's polls.
         thread::park_timeout(Duration::from_millis(random.below(1_000).into()));
         let started = Instant::now();
-        client.ask_quietly(&["load", "alert.csv", "--table", "alerts"])?;
+        client.ask_quietly(&["load", "event.csv", "--table", table])?;
         let call = webhook.calls.recv_timeout(Duration::from_secs(60));
         let call = call.context("no message arrived within a minute of the event")?;
         ensure!(call.oneids == [oneid], "the wrong people got a message");
@@ -161,7 +185,6 @@ fn trigger(subject: &Subject, client: &Client, webhook: &Webhook, scale: &Scale)
     }
     delays.sort_by(f64::total_cmp);
     let percentile = |percent: usize| delays[(delays.len() * percent).div_ceil(100) - 1];
-    let what = "delay from an event to its triggered webhook";
     Ok(
         Figure::new(what, percentile(95), format!("s, p95 of {events}"))
             .target(Target::AtMost(TRIGGER_SECONDS))

@@ -11,6 +11,7 @@ pub(crate) mod delivery;
 pub(crate) mod erasure;
 pub(crate) mod events;
 pub(crate) mod identity;
+pub(crate) mod journey;
 pub(crate) mod live;
 pub(crate) mod load;
 mod machine;

@@ -6,8 +6,8 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::ValueEnum;
 
 use crate::bench::{
-    Report, Scale, Subject, changes, cluster, console, delivery, erasure, identity, live, load,
-    peers, security, segment, sql_limits, world,
+    Report, Scale, Subject, changes, cluster, console, delivery, erasure, identity, journey, live,
+    load, peers, security, segment, sql_limits, world,
 };
 use crate::cargo::Workspace;
 use crate::stage::Stage;
@@ -29,8 +29,8 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", default_value_t = 3,
         value_parser = clap::value_parser!(u32).range(1..=100))]
     runs: u32,
-    /// Timed calls per query; for `peers`, the maximum per round; for `delivery`, triggering
-    /// events, of which at most 100 are sent
+    /// Timed calls per query; for `peers`, the maximum per round; for `delivery` and `journey`,
+    /// triggering events, of which at most 100 are sent
     #[arg(long, value_name = "N", default_value_t = 2_000,
         value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     calls: u32,
@@ -79,6 +79,8 @@ enum What {
     Security,
     /// Rate and memory of a send to a local webhook, and the delay of a triggered campaign
     Delivery,
+    /// Memory of people who wait in a journey, and the delay from an event to its webhook
+    Journey,
     /// Throughput of identity resolution alone
     Identity,
     /// Queries and tag runs compared with ClickHouse and DuckDB; needs Python, and installs them
@@ -232,6 +234,9 @@ fn measure(
     if arguments.what.has(What::Delivery) {
         let people = arguments.people.unwrap_or(delivery::PEOPLE);
         delivery::measure(subject, &Scale { people, ..scale }, report)?;
+    }
+    if arguments.what.has(What::Journey) {
+        journey::measure(subject, &scale, report)?;
     }
     if arguments.what.has(What::Console) {
         console::measure(workspace, subject, &scale, report)?;

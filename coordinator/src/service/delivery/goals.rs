@@ -31,11 +31,11 @@ use super::{
 use crate::error::{Error, Result};
 
 /// The first and last microsecond that a timestamp literal can express in every time zone.
-const TIME_MIN: i64 = -62_135_000_000_000_000;
-const TIME_MAX: i64 = 253_402_000_000_000_000;
+pub(super) const TIME_MIN: i64 = -62_135_000_000_000_000;
+pub(super) const TIME_MAX: i64 = 253_402_000_000_000_000;
 
 /// The stored column that has a row's arrival number.
-const SEQ: &str = "_seq";
+pub(super) const SEQ: &str = "_seq";
 
 impl PeopleReader {
     /// The rows of a goal whose event can have happened in `from..until`.

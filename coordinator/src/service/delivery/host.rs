@@ -12,13 +12,15 @@ use tagma_core::{
     time::{Zone, zone},
 };
 use tagma_delivery::{
-    ErasedPeople, Field, GoalRow, Host, InputChange, OutcomeRow, Pages, Person, Result, spec::Goal,
+    ErasedPeople, EventQuery, EventRow, Field, GoalRow, Host, InputChange, OutcomeRow, Pages,
+    Person, Result, TagChange, spec::Goal,
 };
 use tagma_store::{Nonce, ObjectKind, decode_single, encode_single};
 
 use super::{
     entries::EntryPolls,
     erased::erased_people,
+    events::new_events,
     input_changes::input_change,
     outcomes::{OutcomeWriter, read_outcomes},
     people::{PeopleReader, parsed},
@@ -125,6 +127,10 @@ impl Host for ClusterHost {
 
     fn public_url(&self) -> Option<String> {
         self.settings.public_url.clone()
+    }
+
+    fn link_url(&self) -> Option<String> {
+        self.settings.link_url.clone().or_else(|| self.public_url())
     }
 
     fn open_channel(
@@ -313,6 +319,30 @@ impl Host for ClusterHost {
             .entered(context, segment, after)
             .await
             .map_err(Into::into)
+    }
+
+    async fn new_events(
+        &self,
+        author: &str,
+        query: &EventQuery,
+        after: Option<&str>,
+    ) -> Result<(Vec<EventRow>, String)> {
+        let context = self.context.acting_for_author(author)?;
+        Ok(new_events(context, query, after).await?)
+    }
+
+    async fn events(
+        &self,
+        author: &str,
+        query: &EventQuery,
+        people: Option<&[OneId]>,
+    ) -> Result<Pages<EventRow>> {
+        let pages = self.reader(author).await?.events(query, people).await?;
+        Ok(pages.map_err(Into::into).boxed())
+    }
+
+    async fn set_tag(&self, author: &str, change: &TagChange, people: &[OneId]) -> Result<()> {
+        Ok(self.reader(author).await?.set_tag(change, people).await?)
     }
 
     async fn input_change(

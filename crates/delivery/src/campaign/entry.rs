@@ -1,28 +1,45 @@
 //! How people enter a campaign: its audience at a due time, or the arrivals in a standing segment.
+//!
+//! Entries that rows start are found in `events`, and follow the same rules from there on.
 
-use std::{collections::HashSet, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    time::Duration,
+};
 
 use futures::TryStreamExt;
 use tagma_core::{ErrorKind, OneId, Value, catalog::Expected, message};
 
 use super::{
     Start,
-    runner::{Changes, Event, Runner},
-    state::{Member, Phase, Run},
-    waves::{Batch, SMALL_BATCH_MAX, held_key},
+    entry_event::{EntryEvent, EntryKey},
+    runner::{Changes, Runner},
+    state::{Member, Run},
+    waves::{Batch, HeldEntry, SMALL_BATCH_MAX, held_key},
 };
 use crate::{Field, Person, READ_PEOPLE_MAX, Result, WaveCause, codec::delete_record};
 
-/// How often the position in a segment is stored while no one enters, so that it stays readable.
-const POSITION_INTERVAL: Duration = Duration::from_secs(60);
+/// How often the position is stored while no one enters, so that it stays readable.
+pub(super) const POSITION_INTERVAL: Duration = Duration::from_secs(60);
 /// Further values of the layer tag are recorded as `other`, which bounds the size of a report.
 const LAYERS_MAX: usize = 1_000;
 
 /// A person who may enter.
-struct Newcomer {
-    oneid: OneId,
+pub(super) struct Newcomer {
+    pub(super) oneid: OneId,
     /// The value of the layer tag, or empty.
-    layer: String,
+    pub(super) layer: String,
+    pub(super) event: EntryEvent,
+}
+
+impl Newcomer {
+    pub(super) fn of(oneid: OneId) -> Self {
+        Self {
+            oneid,
+            layer: String::new(),
+            event: EntryEvent::default(),
+        }
+    }
 }
 
 fn oneids(people: &[Newcomer]) -> Vec<OneId> {
@@ -44,6 +61,8 @@ impl Runner {
         }
         if let Start::Enters(segment) = self.run.spec.start.clone() {
             self.enter_from_segment(&segment).await
+        } else if self.run.spec.event_start().is_some() {
+            self.enter_from_events().await
         } else if self.run.next_start.is_some_and(|time| time <= self.now()) {
             self.enter_audience().await
         } else {
@@ -72,12 +91,13 @@ impl Runner {
         let (mut people, mut population) = (Vec::new(), 0);
         while let Some(page) = pages.try_next().await? {
             population += page.len() as u64;
-            people.extend(self.newcomers(&page, i64::MAX).await?);
+            let page = page.iter().map(|person| self.newcomer(person));
+            people.extend(self.may_enter(page.collect(), i64::MAX).await?);
         }
         // The people of a held wave are still in the audience, and wait for its decision.
         if run.waves.held.is_some() {
             let held = self.held_people().await?;
-            let held: HashSet<&OneId> = held.items().iter().collect();
+            let held: HashSet<OneId> = held.items().iter().map(HeldEntry::oneid).collect();
             people.retain(|person| !held.contains(&person.oneid));
         }
         // Times that were missed while the campaign could not run count as one.
@@ -92,7 +112,7 @@ impl Runner {
             population: Some(population),
         };
         if let Some(cause) = self.judge(&batch)?.filter(|_| !people.is_empty()) {
-            return self.hold(run, oneids(&people), cause).await;
+            return self.hold(run, &people, cause).await;
         }
         if self.is_first_audience() && run.waves.audience_position.is_some() {
             run.waves.accepted = people.len();
@@ -118,14 +138,15 @@ impl Runner {
             self.idle_position = Some(position);
             return Ok(());
         }
-        let people = self.read_newcomers(&entered, None, i64::MAX).await?;
+        let entered = entered.into_iter().map(Newcomer::of).collect();
+        let people = self.read_newcomers(entered, None, i64::MAX).await?;
         let cause = self.judge_arrivals(segment, after, people.len()).await?;
         let run = Run {
             position: Some(position),
             ..self.run.clone()
         };
         if let Some(cause) = cause {
-            return self.hold(run, oneids(&people), cause).await;
+            return self.hold(run, &people, cause).await;
         }
         let changes = self.add_members(people).await?;
         self.commit(run, changes).await
@@ -167,7 +188,13 @@ impl Runner {
             _ => None,
         };
         let held = self.held_people().await?;
-        let people = self.read_newcomers(held.items(), segment, since).await?;
+        let arrivals = if self.run.spec.event_start().is_some() {
+            self.held_events(held.items()).await?
+        } else {
+            let people = held.items().iter().map(HeldEntry::oneid);
+            people.map(Newcomer::of).collect()
+        };
+        let people = self.read_newcomers(arrivals, segment, since).await?;
         let (mut run, mut changes) = (self.run.clone(), self.add_members(people).await?);
         let members = self.roster.members().len() + changes.members.len();
         run.waves.finish_admission(changes.time, members);
@@ -196,10 +223,11 @@ impl Runner {
         self.commit(run, Changes::default()).await
     }
 
-    /// As [`Self::newcomers`], for those of `oneids` who are in the audience and match `condition`.
-    async fn read_newcomers(
+    /// As [`Self::may_enter`], for those of `arrivals` who are in the audience and match
+    /// `condition`. Of several with the same person and key, the first enters.
+    pub(super) async fn read_newcomers(
         &self,
-        oneids: &[OneId],
+        arrivals: Vec<Newcomer>,
         condition: Option<String>,
         since: i64,
     ) -> Result<Vec<Newcomer>> {
@@ -209,53 +237,84 @@ impl Runner {
         let conditions = spec.audience.clone().into_iter().chain(condition);
         fields.extend(conditions.map(Field::Condition));
         let (mut newcomers, mut seen) = (Vec::new(), HashSet::new());
-        for chunk in oneids.chunks(READ_PEOPLE_MAX) {
-            let people = host.read(author, chunk, &fields).await?;
-            let people = people.into_iter().flatten().filter(|person| {
-                let mut conditions = person.values.iter().skip(first_condition);
-                conditions.all(|value| *value == Value::Bool(true)) && seen.insert(person.oneid)
-            });
-            let people = Vec::from_iter(people);
-            newcomers.extend(self.newcomers(&people, since).await?);
+        let mut arrivals = arrivals.into_iter();
+        while arrivals.len() > 0 {
+            let chunk = Vec::from_iter(arrivals.by_ref().take(READ_PEOPLE_MAX));
+            let people = host.read(author, &oneids(&chunk), &fields).await?;
+            let people = people
+                .into_iter()
+                .zip(chunk)
+                .filter_map(|(person, arrival)| {
+                    let person = person?;
+                    let mut conditions = person.values.iter().skip(first_condition);
+                    let qualifies = conditions.all(|value| *value == Value::Bool(true));
+                    qualifies.then(|| Newcomer {
+                        event: arrival.event,
+                        ..self.newcomer(&person)
+                    })
+                });
+            let people = self.may_enter(people.collect(), since).await?.into_iter();
+            newcomers.extend(people.filter(|one| seen.insert((one.oneid, one.event.entry_key()))));
         }
         Ok(newcomers)
     }
 
-    /// Those of `people` whom the re-entry rule admits, and who have not entered `since`. The first
-    /// value of a person is the layer, if there is one.
-    async fn newcomers(&self, people: &[Person], since: i64) -> Result<Vec<Newcomer>> {
-        let (spec, now) = (&self.run.spec, self.now());
-        let aliases = if self.roster.members().is_empty() {
-            vec![Vec::new(); people.len()]
-        } else {
-            self.engine.aliases_of(people).await?
-        };
-        let mut newcomers = Vec::new();
-        for (person, aliases) in people.iter().zip(aliases) {
-            let mut earlier = self.roster.members_of(person.oneid, &aliases).into_iter();
-            let may_enter = earlier.all(|index| {
-                let member = &self.roster.members()[index];
-                !member.is_active()
-                    && member.entered_at < since
-                    && spec.allows_reentry(now - member.entered_at)
-            });
-            let layer = person.values.first();
-            let layer = layer.filter(|value| spec.layer.is_some() && !value.is_null());
-            newcomers.extend(may_enter.then(|| Newcomer {
-                oneid: person.oneid,
-                layer: layer.map(Value::to_text).unwrap_or_default(),
-            }));
+    /// The first value of `person` is the layer, if there is one.
+    fn newcomer(&self, person: &Person) -> Newcomer {
+        let layer = person.values.first();
+        let layer = layer.filter(|value| self.run.spec.layer.is_some() && !value.is_null());
+        Newcomer {
+            layer: layer.map(Value::to_text).unwrap_or_default(),
+            ..Newcomer::of(person.oneid)
         }
-        Ok(newcomers)
+    }
+
+    /// Those of `people` whom the re-entry rule admits, and who have not entered `since`. Only the
+    /// entries with the same key count, and an event must be later than theirs.
+    async fn may_enter(&self, mut people: Vec<Newcomer>, since: i64) -> Result<Vec<Newcomer>> {
+        let (spec, now) = (&self.run.spec, self.now());
+        if self.roster.members().is_empty() {
+            return Ok(people);
+        }
+        let mut distinct = oneids(&people);
+        distinct.sort_unstable();
+        distinct.dedup();
+        // By person and key: the time that the event of a further entry must exceed.
+        let mut limits: HashMap<(OneId, EntryKey), i64> = HashMap::new();
+        for chunk in distinct.chunks(READ_PEOPLE_MAX) {
+            for (&oneid, aliases) in chunk.iter().zip(self.engine.host.aliases(chunk).await?) {
+                for index in self.roster.members_of(oneid, &aliases) {
+                    let member = &self.roster.members()[index];
+                    let is_over = !member.is_active()
+                        && member.entered_at < since
+                        && spec.allows_reentry(now - member.entered_at);
+                    let time = match spec.event_start() {
+                        _ if !is_over => i64::MAX,
+                        Some(_) => member.event.time(),
+                        None => continue,
+                    };
+                    let limit = limits.entry((oneid, member.event.entry_key()));
+                    limit
+                        .and_modify(|old| *old = time.max(*old))
+                        .or_insert(time);
+                }
+            }
+        }
+        people.retain(|one| {
+            let limit = limits.get(&(one.oneid, one.event.entry_key()));
+            limit.is_none_or(|&limit| one.event.time() > limit)
+        });
+        Ok(people)
     }
 
     /// The changes that make `people` members.
-    async fn add_members(&self, people: Vec<Newcomer>) -> Result<Changes> {
+    pub(super) async fn add_members(&self, people: Vec<Newcomer>) -> Result<Changes> {
         let mut changes = Changes::at(self.now());
         let assignments = self.assign_groups(&oneids(&people)).await?;
         let (layers, stores_draws) = (&self.roster.layers, self.has_guards_level());
         let mut new_layers = HashSet::new();
-        for (Newcomer { oneid, mut layer }, assignment) in people.into_iter().zip(assignments) {
+        for (newcomer, assignment) in people.into_iter().zip(assignments) {
+            let mut layer = newcomer.layer;
             if !layers.contains(&layer) && !new_layers.contains(&layer) {
                 if layers.len() + new_layers.len() < LAYERS_MAX {
                     new_layers.insert(layer.clone());
@@ -263,28 +322,14 @@ impl Runner {
                     layer = "other".to_owned();
                 }
             }
-            let held_out = assignment.held_out;
-            let event = Event {
-                name: if held_out { "held_out" } else { "entered" },
-                layer: layer.clone(),
-                ..Event::default()
-            };
-            changes.add_row(oneid, event);
+            let mut member = Member::new(&self.run, newcomer.oneid, changes.time);
+            (member.held_out, member.layer) = (assignment.held_out, layer.into());
+            member.event = newcomer.event;
+            if stores_draws {
+                member.draws = assignment.draws;
+            }
             let index = self.roster.members().len() + changes.members.len();
-            let member = Member {
-                oneid,
-                entered_at: changes.time,
-                held_out,
-                layer,
-                step: 0,
-                phase: Phase::Ready,
-                draws: if stores_draws {
-                    assignment.draws
-                } else {
-                    Box::default()
-                },
-            };
-            changes.members.push((index, member));
+            changes.enter(index, member);
         }
         Ok(changes)
     }

@@ -15,7 +15,8 @@ use tokio::sync::Mutex;
 use super::{
     addresses::AddressReader,
     journal::Journal,
-    state::{Member, Phase, Run},
+    person_index::PersonIndex,
+    state::{Member, Run},
 };
 use crate::{Engine, Error, Field, Host, READ_PEOPLE_MAX, Result, storage::AddressHash};
 
@@ -31,8 +32,9 @@ pub(super) struct Entry {
     pub(super) oneid: OneId,
     pub(super) entered_at: i64,
     pub(super) held_out: bool,
-    /// The number of steps that were taken or skipped.
-    pub(super) steps_taken: u8,
+    pub(super) version: u16,
+    /// As [`Member::path`].
+    pub(super) path: u64,
     /// As [`Member::draws`].
     pub(super) draws: Box<[OneId]>,
 }
@@ -43,7 +45,8 @@ impl From<Member> for Entry {
             oneid: member.oneid,
             entered_at: member.entered_at,
             held_out: member.held_out,
-            steps_taken: member.step as u8 + u8::from(matches!(member.phase, Phase::Sending(_))),
+            version: member.version,
+            path: member.path(),
             draws: member.draws,
         }
     }
@@ -52,8 +55,7 @@ impl From<Member> for Entry {
 #[derive(Debug, Default)]
 pub(super) struct EntryIndex {
     journal: Journal<Entry>,
-    /// (OneID at entry, entry).
-    by_oneid: BTreeSet<(OneId, usize)>,
+    by_oneid: PersonIndex,
     /// What the addresses below were read from.
     fields: Vec<Field>,
     /// The addresses of treated people, each with one of their entries. Only new entries need it.
@@ -80,32 +82,6 @@ impl Engine {
     }
 }
 
-/// The positions that `index` has for a OneID and its aliases, ascending.
-pub(super) fn positions_of(
-    index: &BTreeSet<(OneId, usize)>,
-    oneid: OneId,
-    aliases: &[OneId],
-) -> Vec<usize> {
-    let of = |&oneid: &OneId| index.range((oneid, 0)..=(oneid, usize::MAX));
-    let found = aliases.iter().chain([&oneid]).flat_map(of);
-    let mut positions = Vec::from_iter(found.map(|pair| pair.1));
-    positions.sort_unstable();
-    positions
-}
-
-/// Follows the replacement of an erased member's OneID.
-pub(super) fn reindex_person(
-    index: &mut BTreeSet<(OneId, usize)>,
-    position: usize,
-    old: OneId,
-    new: OneId,
-) {
-    if old != new {
-        index.remove(&(old, position));
-        index.insert((new, position));
-    }
-}
-
 impl EntryIndex {
     pub(super) fn entries(&self) -> &[Entry] {
         self.journal.items()
@@ -113,15 +89,13 @@ impl EntryIndex {
 
     /// The entries of one person, oldest first.
     pub(super) fn entries_of(&self, oneid: OneId, aliases: &[OneId]) -> Vec<usize> {
-        positions_of(&self.by_oneid, oneid, aliases)
+        let oneid_at = |entry: usize| self.entries()[entry].oneid;
+        self.by_oneid.positions(oneid, aliases, oneid_at)
     }
 
     /// The last entry under each OneID of a person. It has inherited the draws of the earlier ones.
     pub(super) fn last_entries_of(&self, oneid: OneId, aliases: &[OneId]) -> Vec<usize> {
-        let last = |&oneid: &OneId| {
-            let mut entries = self.by_oneid.range((oneid, 0)..=(oneid, usize::MAX));
-            entries.next_back().map(|pair| pair.1)
-        };
+        let last = |&oneid: &OneId| self.entries_of(oneid, &[]).pop();
         aliases.iter().chain([&oneid]).filter_map(last).collect()
     }
 
@@ -130,12 +104,11 @@ impl EntryIndex {
         let current = Run::read(host, &run.spec.name)?.filter(|(now, _)| now.id == run.id);
         let (_, record) =
             current.ok_or_else(|| Error::conflict("the campaign has been deleted"))?;
-        let by_oneid = &mut self.by_oneid;
-        let add = |index: usize, old: Option<&Entry>, new: &Entry| match old {
-            Some(old) => reindex_person(by_oneid, index, old.oneid, new.oneid),
-            None => drop(by_oneid.insert((new.oneid, index))),
-        };
-        self.journal.load_with(host, Some(&record), add).await
+        self.journal.load(host, Some(&record)).await?;
+        let entries = self.journal.items();
+        self.by_oneid
+            .catch_up(entries.len(), |entry| entries[entry].oneid);
+        Ok(())
     }
 
     /// Brings the addresses of the hold-out group up to date.

@@ -2,15 +2,12 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use tagma_core::{
-    OneId,
-    catalog::{Expected, RecordChange},
-};
+use tagma_core::catalog::{Expected, RecordChange};
 
 use super::{
     journal::{Journal, unchanged},
     state::{CONVERSIONS_PREFIX, Member, Phase, RUN_PREFIX, Run, run_key},
-    waves::held_key,
+    waves::{HeldEntry, held_key},
 };
 use crate::{
     Engine, ErasedPeople, Result,
@@ -64,7 +61,7 @@ impl Engine {
         for (&index, new) in &replaced {
             let old = &members.items()[index];
             if old.is_active() && !new.is_active() && !run.has_ended() {
-                run.waiting[old.step] -= 1;
+                run.count_exit(old);
             }
         }
         let objects = members.rewrite(host, &replaced).await?;
@@ -79,9 +76,10 @@ impl Engine {
         run: &mut Run,
         erased: &dyn ErasedPeople,
     ) -> Result<Option<RecordChange>> {
-        let (host, key, mut held) = (&*self.host, held_key(run), Journal::<OneId>::default());
+        let (host, key, mut held) = (&*self.host, held_key(run), Journal::<HeldEntry>::default());
         held.load(host, host.record(&key).as_ref()).await?;
-        let kept = held.items().iter().filter(|one| !erased.contains(**one));
+        let kept = held.items().iter();
+        let kept = kept.filter(|one| !erased.contains(one.oneid()));
         let kept = Vec::from_iter(kept.copied().enumerate());
         if kept.len() == held.items().len() {
             return Ok(None);
@@ -132,7 +130,8 @@ impl Engine {
 }
 
 /// The new state of the members who are erased, or whose group an erased person's draw decided.
-/// A OneID has the same placeholder everywhere, so people who shared a draw still do.
+/// A OneID has the same placeholder everywhere, so people who shared a draw still do. An event of a
+/// former holder can have been the erased person's, so its properties are dropped.
 fn replace_erased(members: &[Member], erased: &dyn ErasedPeople) -> BTreeMap<usize, Member> {
     let mut placeholders = HashMap::new();
     for (index, member) in members.iter().enumerate() {
@@ -141,13 +140,20 @@ fn replace_erased(members: &[Member], erased: &dyn ErasedPeople) -> BTreeMap<usi
             first.or_insert_with(|| placeholder(index));
         }
     }
-    let mut replaced = BTreeMap::new();
+    let (mut replaced, holders) = (BTreeMap::new(), erased.former_holders());
     for (index, member) in members.iter().enumerate() {
         let own = placeholders.get(&member.oneid);
-        if own.is_none() && !member.draws.iter().any(|one| erased.contains(*one)) {
+        // Even without properties, because an earlier version of the member can have them.
+        let until = holders.get(&member.oneid);
+        let was_held =
+            until.is_some_and(|&until| member.event.time() != i64::MAX && member.since() < until);
+        if own.is_none() && !was_held && !member.draws.iter().any(|one| erased.contains(*one)) {
             continue;
         }
         let mut member = member.clone();
+        if was_held {
+            member.event.drop_properties();
+        }
         for draw in member.draws.iter_mut().filter(|one| erased.contains(**one)) {
             *draw = placeholders
                 .get(&*draw)
@@ -155,7 +161,8 @@ fn replace_erased(members: &[Member], erased: &dyn ErasedPeople) -> BTreeMap<usi
         }
         member.draws.sort_unstable();
         if let Some(&oneid) = own {
-            (member.oneid, member.layer) = (oneid, String::new());
+            (member.oneid, member.layer) = (oneid, String::new().into());
+            member.event = member.event.erased();
             member.phase = member.phase.max(Phase::Left);
         }
         replaced.insert(index, member);

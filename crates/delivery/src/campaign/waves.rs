@@ -16,6 +16,7 @@ use tagma_core::{
 use super::{
     CampaignInfo, CampaignState, Start,
     documents::CampaignRecords,
+    entry::Newcomer,
     journal::{Journal, unchanged},
     runner::{Changes, Event, Runner},
     state::{Run, run_key},
@@ -63,6 +64,15 @@ pub(super) struct HeldWave {
     pub(super) is_admitted: bool,
 }
 
+/// An item of the record [`held_key`].
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[serde(untagged)]
+pub(super) enum HeldEntry {
+    Person(OneId),
+    /// The person, the hash of the key, and the time of an event. Needs `JOURNEYS_LEVEL`.
+    Event(OneId, u64, i64),
+}
+
 /// A batch of people who are about to enter.
 pub(super) struct Batch {
     pub(super) people: u64,
@@ -107,6 +117,29 @@ impl Waves {
             self.unusual_hours.remove(&hour_of(now));
         } else {
             self.unusual_hours.insert(hour_of(now));
+        }
+    }
+}
+
+impl HeldEntry {
+    fn of(newcomer: &Newcomer) -> Self {
+        let Newcomer { oneid, event, .. } = newcomer;
+        if event.is_empty() {
+            Self::Person(*oneid)
+        } else {
+            Self::Event(*oneid, u64::from_le_bytes(event.entry_key()), event.time())
+        }
+    }
+
+    pub(super) fn oneid(&self) -> OneId {
+        self.identity().0
+    }
+
+    /// A wave holds one entry for each person and key.
+    fn identity(&self) -> (OneId, u64) {
+        match *self {
+            Self::Person(oneid) => (oneid, 0),
+            Self::Event(oneid, key, _) => (oneid, key),
         }
     }
 }
@@ -207,7 +240,7 @@ impl Runner {
     }
 
     /// The people who are held.
-    pub(super) async fn held_people(&self) -> Result<Journal<OneId>> {
+    pub(super) async fn held_people(&self) -> Result<Journal<HeldEntry>> {
         let (host, mut held) = (&*self.engine.host, Journal::default());
         let record = host.record(&held_key(&self.run));
         held.load(host, record.as_ref()).await?;
@@ -218,7 +251,7 @@ impl Runner {
     pub(super) async fn hold(
         &mut self,
         mut run: Run,
-        mut people: Vec<OneId>,
+        people: &[Newcomer],
         cause: WaveCause,
     ) -> Result<()> {
         if !self.has_guards_level() {
@@ -230,8 +263,9 @@ impl Runner {
         }
         let (host, now) = (self.engine.host.clone(), self.now());
         let held = self.held_people().await?;
-        let known: HashSet<&OneId> = held.items().iter().collect();
-        people.retain(|oneid| !known.contains(oneid));
+        let known: HashSet<_> = held.items().iter().map(HeldEntry::identity).collect();
+        let mut people = Vec::from_iter(people.iter().map(HeldEntry::of));
+        people.retain(|entry| !known.contains(&entry.identity()));
         let wave = run.waves.held.get_or_insert(HeldWave {
             people: 0,
             since: now,
@@ -252,13 +286,13 @@ impl Runner {
         run.waves.unusual_hours.retain(|&hour| hour >= oldest);
         run.waves.unusual_hours.insert(hour_of(now));
         let mut changes = Changes::at(now);
-        for &oneid in &people {
+        for entry in &people {
             let event = Event {
                 name: "entry_held",
                 reason: cause.name(),
                 ..Event::default()
             };
-            changes.add_row(oneid, event);
+            changes.add_row(entry.oneid(), event);
         }
         let people = Vec::from_iter((held.items().len()..).zip(people));
         let objects = held.stage(&*host, &people).await?;

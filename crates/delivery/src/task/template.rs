@@ -1,6 +1,8 @@
 //! `TaskTemplate`: turns a campaign's task step and a person's tags into a task.
 
-use tagma_channels::{ContentTemplate, kind};
+use std::collections::HashSet;
+
+use tagma_channels::{ContentTemplate, EventProperties, kind};
 use tagma_core::{OneId, Value, catalog::Purpose, message, time::Zone};
 
 use super::Task;
@@ -32,8 +34,13 @@ fn plain_text(key: &str, source: &str, zone: Zone) -> Result<ContentTemplate> {
         })
 }
 
-fn render(template: &ContentTemplate, values: &[Value]) -> Option<String> {
-    Some(template.render(values, None).ok()?.text("text").to_owned())
+fn render(
+    template: &ContentTemplate,
+    values: &[Value],
+    event: &[(String, Value)],
+) -> Option<String> {
+    let rendered = template.render_with(values, &EventProperties(event)).ok()?;
+    Some(rendered.content.text("text").to_owned())
 }
 
 impl TaskTemplate {
@@ -57,6 +64,15 @@ impl TaskTemplate {
         }
         ContentTemplate::check("task.reason", &spec.reason)?;
         ContentTemplate::check("task.text", &spec.text)?;
+        for source in [&spec.reason, &spec.text] {
+            let inputs = ContentTemplate::inputs_of(source);
+            if !inputs.coupons.is_empty() || !inputs.links.is_empty() {
+                return Err(Error::invalid(message!(
+                    "task_with_coupon_or_link",
+                    "a task cannot use `coupon()` or `link()`: use them in a `send` step"
+                )));
+            }
+        }
         Self::compile(spec, Zone::UTC).map(drop)
     }
 
@@ -79,15 +95,15 @@ impl TaskTemplate {
     }
 
     /// Keeps the tags of those who refuse personalization out of the text that staff say to them.
-    /// The values of `people` end with [`Self::tags`].
+    /// The values of `people` end with [`Self::tags`]. Returns those who refuse, if it matters.
     pub(crate) async fn apply_purposes(
         &self,
         host: &dyn Host,
         people: &mut [Option<Person>],
-    ) -> Result<()> {
+    ) -> Result<HashSet<OneId>> {
         let tags = self.text.as_ref().map_or(0, |text| text.tags().len());
-        if tags == 0 {
-            return Ok(());
+        if tags == 0 && ContentTemplate::inputs_of(&self.spec.text).is_empty() {
+            return Ok(HashSet::new());
         }
         let oneids = Vec::from_iter(people.iter().flatten().map(|person| person.oneid));
         let refusing = host.refusing(Purpose::Personalization, &oneids).await?;
@@ -97,40 +113,52 @@ impl TaskTemplate {
                 person.values[first..].fill(Value::Null);
             }
         }
-        Ok(())
+        Ok(refusing)
+    }
+
+    /// The assignee, the reason and the suggested text, from the values of [`Self::tags`].
+    ///
+    /// A missing value never drops a follow-up: the reason is then shown as written, and there is
+    /// no suggested text. If the person `refuses` personalization, the text lacks the `event` too.
+    pub(crate) fn texts(
+        &self,
+        values: &[Value],
+        event: &[(String, Value)],
+        refuses: bool,
+    ) -> [String; 3] {
+        let assignee = Some(&values[0]).filter(|value| !value.is_null());
+        let (for_reason, for_text) = values[1..].split_at(self.reason.tags().len());
+        let reason = render(&self.reason, for_reason, event);
+        let event = if refuses { &[] } else { event };
+        let text = self.text.as_ref();
+        let text = text.and_then(|text| render(text, for_text, event));
+        [
+            assignee.map(Value::to_text).unwrap_or_default(),
+            reason.unwrap_or_else(|| self.spec.reason.clone()),
+            text.unwrap_or_default(),
+        ]
     }
 
     /// The task that a step (from 0) assigns at `now`, without an ID.
-    ///
-    /// A missing value never drops a follow-up: the reason is then shown as written, and there is
-    /// no suggested text.
     pub(crate) fn render(
         &self,
         run: &Run,
         step: usize,
-        oneid: OneId,
+        person: &Person,
         now: i64,
-        values: &[Value],
+        event: &[(String, Value)],
+        refuses: bool,
     ) -> Task {
-        let (assignee, values) = (&values[0], &values[1..]);
-        let (for_reason, for_text) = values.split_at(self.reason.tags().len());
+        let [assignee, reason, text] = self.texts(&person.values, event, refuses);
         Task {
             id: String::new(),
             campaign: run.spec.name.clone(),
             step: Some(step as u32 + 1),
             simulated: run.simulated,
-            oneid,
-            assignee: if assignee.is_null() {
-                String::new()
-            } else {
-                assignee.to_text()
-            },
-            reason: render(&self.reason, for_reason).unwrap_or_else(|| self.spec.reason.clone()),
-            text: self
-                .text
-                .as_ref()
-                .and_then(|text| render(text, for_text))
-                .unwrap_or_default(),
+            oneid: person.oneid,
+            assignee,
+            reason,
+            text,
             created: now,
             due: self.spec.due.map(|due| now + due.micros()),
             outcome: String::new(),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::predicate::ColumnRanges;
 use super::table_at::TableAt;
-use crate::arrow_types::ONEID;
+use crate::arrow_types::{ONEID, SEQ};
 use crate::run::{Bounds, RunMeta, SectionMeta};
 
 /// A section: a run and a number in it.
@@ -29,6 +29,7 @@ pub(super) fn needed_sections(
         event.is_none_or(|(event, wanted)| wanted.contains(event))
             && may_overlap(oneids, Some(section.oneid))
             && may_overlap(times, section.time)
+            && may_overlap(ranges.get(SEQ), Some(section.seq))
             && at.may_show(section)
     };
     let mut needed = Vec::new();

@@ -58,6 +58,14 @@ impl RowSelection {
         self.source(false, None)
     }
 
+    /// The row filter as an operand in SQL, if there is one.
+    ///
+    /// # Errors
+    /// What is wrong with the row filter.
+    pub fn filter_sql(&self) -> Result<Option<String>, String> {
+        self.filtered()?.filter.as_ref().map(operand).transpose()
+    }
+
     /// `FROM … WHERE …`. With `until_now`, later rows are excluded even without a window.
     pub(super) fn source(
         &self,
@@ -86,9 +94,7 @@ impl RowSelection {
             conditions.push("ts <= now()".to_owned());
         }
         conditions.extend(condition);
-        if let Some(filter) = self.filtered()?.filter {
-            conditions.push(operand(&filter)?);
-        }
+        conditions.extend(self.filter_sql()?);
         let mut sql = format!("FROM {}", quoted(&self.table));
         if !conditions.is_empty() {
             sql += &format!("\nWHERE {}", conditions.join(" AND "));

@@ -55,6 +55,12 @@ pub(crate) struct People {
     pub(crate) feature_level: Option<u32>,
     /// Who entered any standing segment, in order.
     pub(crate) entered: Vec<OneId>,
+    /// The rows of all events tables, in the order of their arrival.
+    pub(crate) events: Vec<super::events::Event>,
+    /// The tags that campaigns can set, the changes that had an effect, and their last times.
+    pub(crate) manual_tags: BTreeSet<String>,
+    pub(crate) tag_writes: Vec<(OneId, String, Value)>,
+    pub(super) tag_times: BTreeMap<(OneId, String), i64>,
     /// Users who may no longer read.
     pub(crate) disabled: BTreeSet<String>,
     /// The erased OneIDs, and the index of the last erasure.

@@ -13,8 +13,8 @@ use tagma_core::{
     time::{Zone, local_date, local_midnight, zone},
 };
 use tagma_delivery::{
-    ErasedPeople, Error, Field, GoalRow, Host, InputChange, OutcomeRow, Pages, Person,
-    READ_PEOPLE_MAX, Result, spec::Goal,
+    ErasedPeople, Error, EventQuery, EventRow, Field, GoalRow, Host, InputChange, OutcomeRow,
+    Pages, Person, READ_PEOPLE_MAX, Result, TagChange, spec::Goal,
 };
 
 use super::{
@@ -363,6 +363,44 @@ impl Host for Term {
             ))
         });
         entered.await
+    }
+
+    async fn new_events(
+        &self,
+        author: &str,
+        query: &EventQuery,
+        after: Option<&str>,
+    ) -> Result<(Vec<EventRow>, String)> {
+        let from: Option<usize> = after.map(|position| position.parse().unwrap());
+        if let Some(from) = from.filter(|&at| at == self.world.state.lock().people.events.len()) {
+            return Ok((Vec::new(), from.to_string()));
+        }
+        self.call(|state| state.people.new_events(author, query, from))
+            .await
+    }
+
+    async fn events(
+        &self,
+        author: &str,
+        query: &EventQuery,
+        people: Option<&[OneId]>,
+    ) -> Result<Pages<EventRow>> {
+        assert!(people.is_none_or(<[OneId]>::is_sorted));
+        let events = self.call(|state| {
+            let mut rows = state.people.select(author, query, 0)?;
+            rows.retain(|row| people.is_none_or(|all| all.binary_search(&row.oneid).is_ok()));
+            Ok(pages(&rows))
+        });
+        events.await
+    }
+
+    async fn set_tag(&self, author: &str, change: &TagChange, oneids: &[OneId]) -> Result<()> {
+        assert!(oneids.len() <= READ_PEOPLE_MAX);
+        let set = self.call(|State { people, .. }| {
+            people.authorize(author)?;
+            people.set_tag(change, oneids)
+        });
+        set.await
     }
 
     async fn input_change(

@@ -1,0 +1,7 @@
+// Chinese texts for the message IDs of events in campaigns.
+export default {
+  event_table_kind: "数据表“{table}”是属性表，其中的记录不是事件，请改用事件表或主键表",
+  invalid_event_condition: "数据表“{table}”的筛选条件有误：{problem}",
+  manual_run_failed: "标签“{tag}”计算失败，暂时无法修改，请在标签详情中查看原因",
+  task_with_coupon_or_link: "跟进任务中不能使用优惠券或跟踪链接，请改在“发送消息”步骤中使用",
+};

@@ -1,0 +1,440 @@
+//! Reads the rows on which campaigns start, and for which they wait.
+//!
+//! A row keeps its arrival number when it moves to another person, or returns after an undo. The
+//! new rows are therefore those above a number, at any later snapshot and under any leader.
+
+use std::{
+    collections::HashSet,
+    fmt,
+    hash::{DefaultHasher, Hash, Hasher},
+    sync::Arc,
+};
+
+use arrow::array::RecordBatch;
+use futures::{StreamExt, TryStreamExt, stream::BoxStream};
+use tagma_core::{
+    ErrorKind, LogIndex, Message, OneId, RowSeq, Value,
+    catalog::Catalog,
+    message,
+    schema::{Column, ColumnType, Name, RowSelection, TableKind, TableSchema},
+    segment::{Expr, Scalar},
+    sql_text::quoted,
+    time::{TimeError, Zone, local_date, local_midnight, print_date, print_timestamp, zone},
+};
+use tagma_delivery::{EventQuery, EventRow, NEW_EVENTS_MAX};
+
+use super::{
+    goals::{SEQ, TIME_MAX, TIME_MIN},
+    people::PeopleReader,
+    table_rows::{ranges, stored_column},
+    values::{cell, oneids},
+};
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    service::{Context, read::point::ReadRequest},
+};
+
+/// A position in the rows of a table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Position {
+    /// All rows up to this index have been returned.
+    index: LogIndex,
+    /// When that index was read.
+    time: i64,
+    /// The first arrival number that has not been returned.
+    next: i64,
+}
+
+/// A valid query as SQL.
+struct Selection {
+    /// With the arrival number as a column.
+    table: TableSchema,
+    filter: Option<String>,
+    /// The time, the key, the conditions, the properties, and the rest of a row's identity.
+    columns: Vec<String>,
+    conditions: usize,
+    properties: usize,
+    zone: Zone,
+    catalog: Arc<Catalog>,
+}
+
+/// A row, and a hash that is equal for the same row in a later load.
+type Identified = (EventRow, u64);
+
+impl Position {
+    fn after(index: LogIndex) -> Self {
+        Self {
+            index,
+            time: now_micros(),
+            next: RowSeq::end_of(index).0,
+        }
+    }
+
+    fn parse(text: &str) -> Result<Self> {
+        let numbers = Vec::from_iter(text.split('@').map(|part| part.parse::<i64>().ok()));
+        let [Some(index), Some(time), Some(next)] = numbers[..] else {
+            let message = format!("`{text}` is not a position in a table");
+            return Err(Error::new(ErrorKind::Corrupt, message));
+        };
+        let index = LogIndex(index.cast_unsigned());
+        Ok(Self { index, time, next })
+    }
+}
+
+impl fmt::Display for Position {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}@{}@{}", self.index.0, self.time, self.next)
+    }
+}
+
+/// As [`tagma_delivery::Host::new_events`].
+pub(super) async fn new_events(
+    context: Context,
+    query: &EventQuery,
+    after: Option<&str>,
+) -> Result<(Vec<EventRow>, String)> {
+    let after = after.map(Position::parse).transpose()?;
+    if let Some(same) = after.and_then(|after| unchanged(&context, query, after)) {
+        return Ok((Vec::new(), same.to_string()));
+    }
+    let reader = PeopleReader::latest(context).await?;
+    let selection = Arc::new(Selection::new(&reader, query)?);
+    let mut position = Position::after(reader.point.index);
+    let Some(after) = after else {
+        return Ok((Vec::new(), position.to_string()));
+    };
+    let is_new = format!("{SEQ} >= {}", after.next);
+    let mut pages = selection.read(&reader, query.since, &[is_new]).await?;
+    let (mut rows, mut end) = (Vec::new(), position.next);
+    while let Some(page) = pages.try_next().await? {
+        rows.extend(page.into_iter().filter(|row| row.0.arrival < end));
+        if rows.len() > 2 * NEW_EVENTS_MAX {
+            end = keep_first(&mut rows).unwrap_or(end);
+        }
+    }
+    let next = keep_first(&mut rows).unwrap_or(end);
+    if next < position.next {
+        position = Position { next, ..after };
+    }
+    if query.omits_repeats && !rows.is_empty() {
+        selection.omit_repeats(&reader, after, &mut rows).await?;
+    }
+    let rows = rows.into_iter().map(|row| row.0).collect();
+    Ok((rows, position.to_string()))
+}
+
+/// The next position, if the catalog shows that the table has no rows after this one.
+fn unchanged(context: &Context, query: &EventQuery, after: Position) -> Option<Position> {
+    let (served, catalog) = (*context.served.watch().borrow(), context.catalog());
+    let table = catalog.table_at(&query.table.to_lowercase(), catalog.applied)?;
+    if catalog.input_changes.last_of_rows([&table.name]) > after.index {
+        return None;
+    }
+    // The index must stay readable, because the next rows are compared with that snapshot.
+    let index = served.min(catalog.applied);
+    let must_move = query.omits_repeats && table.kind == TableKind::Keyed && index > after.index;
+    Some(if must_move {
+        Position::after(index)
+    } else {
+        after
+    })
+}
+
+/// Sorts rows by arrival and keeps one call's. Returns the arrival of the first that it dropped.
+fn keep_first(rows: &mut Vec<Identified>) -> Option<i64> {
+    rows.sort_unstable_by_key(|row| row.0.arrival);
+    let next = rows.get(NEW_EVENTS_MAX)?.0.arrival;
+    rows.truncate(NEW_EVENTS_MAX);
+    Some(next)
+}
+
+impl PeopleReader {
+    /// As [`tagma_delivery::Host::events`].
+    pub(super) async fn events(
+        &self,
+        query: &EventQuery,
+        people: Option<&[OneId]>,
+    ) -> Result<BoxStream<'static, Result<Vec<EventRow>>>> {
+        let selection = Arc::new(Selection::new(self, query)?);
+        let among = people.map(|people| match people {
+            [] => "FALSE".to_owned(),
+            _ => format!("({})", ranges(people)),
+        });
+        let pages = selection.read(self, query.since, among.as_slice()).await?;
+        let people = people.map(<[OneId]>::to_vec);
+        let pages = pages.map_ok(move |page| {
+            let is_wanted = |row: &EventRow| {
+                let people = people.as_ref();
+                people.is_none_or(|people| people.binary_search(&row.oneid).is_ok())
+            };
+            let rows = page.into_iter().map(|row| row.0);
+            rows.filter(is_wanted).collect()
+        });
+        Ok(pages.boxed())
+    }
+}
+
+impl Selection {
+    /// Checks every name against what the reader's caller may see.
+    fn new(reader: &PeopleReader, query: &EventQuery) -> Result<Self> {
+        let mut table = reader.people_table(&query.table)?;
+        if table.kind == TableKind::Attributes {
+            return Err(invalid(message!(
+                "event_table_kind",
+                "table `{table}` is of kind attributes, whose rows are not events: use a table of \
+                 kind events or keyed",
+                table = table.name
+            )));
+        }
+        let column = |name: &String| stored_column(&table, name).map(|name| quoted(&name));
+        let or_null = |sql: Option<String>| sql.unwrap_or_else(|| "CAST(NULL AS INT)".to_owned());
+        let mut columns = vec![
+            or_null(table.time.as_ref().map(|time| quoted(time))),
+            or_null(query.key.as_ref().map(column).transpose()?),
+        ];
+        for condition in &query.conditions {
+            columns.push(or_null(condition_sql(reader, &table, Some(condition))?));
+        }
+        for property in &query.properties {
+            columns.push(column(property)?);
+        }
+        // A timestamp tells a person's events apart, which a date does not.
+        if query.omits_repeats && table.kind == TableKind::Keyed {
+            columns.extend(table.key.iter().map(|name| quoted(name)));
+        } else if query.omits_repeats && time_type(&table) != Some(ColumnType::Timestamp) {
+            columns.extend(table.columns.iter().map(|column| quoted(&column.name)));
+        }
+        let filter = condition_sql(reader, &table, query.filter.as_ref())?;
+        let zone_name = table.timezone.as_ref();
+        let zone = zone(zone_name.unwrap_or(&reader.point.cluster_zone)).map_err(time_error)?;
+        // Shards read the columns of the schema in the query by name, including hidden ones.
+        table.columns.push(Column {
+            name: Name::new(SEQ).expect("a valid name"),
+            column_type: ColumnType::Int,
+        });
+        Ok(Self {
+            table,
+            filter,
+            columns,
+            conditions: query.conditions.len(),
+            properties: query.properties.len(),
+            zone,
+            catalog: reader.context.catalog(),
+        })
+    }
+
+    /// The rows from the time `since` on, for which the SQL `conditions` hold too.
+    async fn read(
+        self: &Arc<Self>,
+        reader: &PeopleReader,
+        since: Option<i64>,
+        conditions: &[String],
+    ) -> Result<BoxStream<'static, Result<Vec<Identified>>>> {
+        let mut sql = format!("SELECT oneid, {SEQ} AS event_arrival");
+        for (number, column) in self.columns.iter().enumerate() {
+            sql += &format!(", {column} AS event_column_{number}");
+        }
+        sql += &format!(" FROM {} WHERE TRUE", quoted(&self.table.name));
+        let recent = since.map(|since| self.since_sql(since)).transpose()?;
+        for condition in conditions.iter().chain(&recent).chain(&self.filter) {
+            sql += &format!(" AND {condition}");
+        }
+        let (batches, selection) = (reader.select(&self.table, &sql).await?, Arc::clone(self));
+        let pages = batches.map(move |batch| {
+            let mut rows = selection.decode(&batch?)?;
+            rows.retain(|row| since.is_none_or(|since| row.0.time >= since));
+            Ok(rows)
+        });
+        Ok(pages.boxed())
+    }
+
+    /// A condition that is true for the rows from a time on, and for few others.
+    fn since_sql(&self, since: i64) -> Result<String> {
+        let (since, time) = (since.clamp(TIME_MIN, TIME_MAX), &self.columns[0]);
+        let condition = match time_type(&self.table) {
+            None => return Ok(format!("{SEQ} >= {}", self.catalog.arrived_before(since))),
+            Some(ColumnType::Date) => {
+                let day = local_date(since, self.zone).map_err(time_error)?;
+                format!("{time} >= DATE '{}'", print_date(day))
+            }
+            Some(_) => format!("{time} >= TIMESTAMP '{}'", print_timestamp(since)),
+        };
+        // A keyed row can get its time in a later version. An event without one does not count,
+        // which lets the scan skip old rows.
+        Ok(match self.table.kind {
+            TableKind::Keyed => format!("({condition} OR {time} IS NULL)"),
+            _ => condition,
+        })
+    }
+
+    fn decode(&self, batch: &RecordBatch) -> Result<Vec<Identified>> {
+        let mut rows = Vec::with_capacity(batch.num_rows());
+        for (row, oneid) in oneids(batch)?.into_iter().enumerate() {
+            let cells = batch.columns()[1..].iter().map(|column| cell(column, row));
+            let mut cells = cells.collect::<Result<Vec<Value>>>()?.into_iter();
+            let (Some(Value::Int(arrival)), Some(time), Some(key)) =
+                (cells.next(), cells.next(), cells.next())
+            else {
+                return Err(Error::new(ErrorKind::Internal, "a row has no arrival"));
+            };
+            let arrival = arrival as i64;
+            let conditions = cells.by_ref().take(self.conditions);
+            let conditions = conditions.map(|one| one == Value::Bool(true)).collect();
+            let properties = cells.by_ref().take(self.properties).collect();
+            let mut identity = DefaultHasher::new();
+            (&time, &key, cells.as_slice()).hash(&mut identity);
+            let (earliest, time) = self.times(&time, arrival)?;
+            let event = EventRow {
+                oneid,
+                arrival,
+                time,
+                earliest,
+                key,
+                conditions,
+                properties,
+            };
+            rows.push((event, identity.finish()));
+        }
+        Ok(rows)
+    }
+
+    /// The earliest and the latest time at which a row's event can have happened.
+    fn times(&self, time: &Value, arrival: i64) -> Result<(i64, i64)> {
+        let arrived = || self.catalog.arrival_time(RowSeq(arrival).index());
+        Ok(match *time {
+            Value::Timestamp(time) => (time, time),
+            Value::Date(day) => {
+                let midnight = |day| local_midnight(day, self.zone).map_err(time_error);
+                let (start, end) = (midnight(day)?, midnight(day + 1)?);
+                let arrived = arrived().map_or(end, |time| time.0);
+                (start, arrived.min(end - 1).max(start))
+            }
+            _ => arrived().map_or((TIME_MIN, TIME_MIN), |time| (time.0, time.0)),
+        })
+    }
+
+    /// Removes the rows that their people already had at a position.
+    async fn omit_repeats(
+        self: &Arc<Self>,
+        reader: &PeopleReader,
+        before: Position,
+        rows: &mut Vec<Identified>,
+    ) -> Result<()> {
+        let (context, point) = (&reader.context, &reader.point);
+        let mut read = ReadRequest {
+            index: Some(point.index),
+            as_of: Some(point.as_of),
+            ..ReadRequest::default()
+        };
+        let mut since = None;
+        if self.table.kind == TableKind::Keyed {
+            // The new rows have replaced the earlier ones, which only the old snapshot shows.
+            read.index = Some(before.index);
+        } else if self.table.time.is_some() {
+            since = rows.iter().map(|row| row.0.earliest).min();
+        }
+        let earlier = match PeopleReader::at(context.unrestricted(), &read).await {
+            Err(error) if error.kind() == ErrorKind::Expired => {
+                rows.retain(|row| row.0.time >= before.time);
+                return Ok(());
+            }
+            other => other?,
+        };
+        context.directory.reached_soon(point.index).await?;
+        let map = context.directory.snapshot();
+        let person = |row: &Identified| (map.forest().root(row.0.oneid), row.1);
+        let mut new: HashSet<(OneId, u64)> = rows.iter().map(person).collect();
+        let people = new.iter().flat_map(|one| map.forest().subtree(one.0));
+        let mut people = Vec::from_iter(people);
+        people.sort_unstable();
+        people.dedup();
+        let conditions = [
+            format!("{SEQ} < {}", before.next),
+            format!("({})", ranges(&people)),
+        ];
+        let mut pages = self.read(&earlier, since, &conditions).await?;
+        while let Some(page) = pages.try_next().await? {
+            for row in &page {
+                new.remove(&person(row));
+            }
+        }
+        rows.retain(|row| new.contains(&person(row)));
+        Ok(())
+    }
+}
+
+fn time_type(table: &TableSchema) -> Option<ColumnType> {
+    Some(table.column(table.time.as_ref()?.as_str())?.column_type)
+}
+
+/// A row condition as SQL. Binding reports unknown names and wrong types as it does for a segment.
+fn condition_sql(
+    reader: &PeopleReader,
+    table: &TableSchema,
+    condition: Option<&String>,
+) -> Result<Option<String>> {
+    let selection = RowSelection {
+        table: table.name.clone(),
+        events: Vec::new(),
+        filter: condition.cloned(),
+        days: None,
+    };
+    let wrong = |problem: String| {
+        invalid(message!(
+            "invalid_event_condition",
+            "invalid condition on table `{table}`: {problem}",
+            table = table.name,
+            problem
+        ))
+    };
+    let rows = Box::new(selection.filtered().map_err(wrong)?);
+    let exists = Expr::Leaf(Scalar::Exists(rows));
+    reader.point.bind_saved(&[&exists])?;
+    selection.filter_sql().map_err(wrong)
+}
+
+fn time_error(error: TimeError) -> Error {
+    Error::wrap(ErrorKind::Invalid, &error)
+}
+
+fn invalid(message: Message) -> Error {
+    Error::new(ErrorKind::Invalid, message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_large_batch_is_cut_at_an_arrival() {
+        let row = |arrival: usize| {
+            let event = EventRow {
+                oneid: OneId::from_i64(1 << 32).expect("a OneID"),
+                arrival: 2 * arrival as i64,
+                time: 0,
+                earliest: 0,
+                key: Value::Null,
+                conditions: Vec::new(),
+                properties: Vec::new(),
+            };
+            (event, 0)
+        };
+        let mut rows = Vec::from_iter((0..NEW_EVENTS_MAX + 5).rev().map(row));
+        assert_eq!(keep_first(&mut rows), Some(2 * NEW_EVENTS_MAX as i64));
+        assert_eq!((rows.len(), rows[1].0.arrival), (NEW_EVENTS_MAX, 2));
+        assert_eq!(keep_first(&mut rows), None);
+    }
+
+    #[test]
+    fn a_position_is_read_as_it_was_written() {
+        let position = Position {
+            index: LogIndex(7),
+            time: 1_000,
+            next: 8 << 23,
+        };
+        assert_eq!(position.to_string(), "7@1000@67108864");
+        assert_eq!(Position::parse("7@1000@67108864").ok(), Some(position));
+        assert!(Position::parse("7@1000").is_err());
+    }
+}

@@ -1,0 +1,123 @@
+//! Entries that rows of a table start.
+
+use std::collections::HashMap;
+
+use futures::TryStreamExt;
+use tagma_core::{OneId, time::MICROS_PER_DAY};
+use tokio::time::Instant;
+
+use super::queries::{hash_key, start_query};
+use crate::{
+    Error, EventQuery, EventRow, Host, READ_PEOPLE_MAX, Result,
+    campaign::{
+        entry::{Newcomer, POSITION_INTERVAL},
+        entry_event::{EntryEvent, EntryKey},
+        runner::Runner,
+        state::Run,
+        waves::{Batch, HeldEntry},
+    },
+    spec::Span,
+};
+
+/// Older rows are a backfill, unless the campaign sets `max_age`.
+const MAX_AGE_DEFAULT: i64 = MICROS_PER_DAY;
+
+impl Runner {
+    /// The rows that start entries, with what the current version stores of them.
+    fn entry_query(&self) -> Result<EventQuery> {
+        let query = start_query(&self.run.spec);
+        let query = query.ok_or_else(|| Error::corrupt("the campaign has no starting event"))?;
+        let journey = self.run.journey(self.run.version())?;
+        Ok(EventQuery {
+            conditions: journey.conditions.iter().map(|&one| one.into()).collect(),
+            properties: journey.properties.to_vec(),
+            ..query
+        })
+    }
+
+    /// Lets in the people of the rows that have arrived since the campaign's position.
+    pub(in crate::campaign) async fn enter_from_events(&mut self) -> Result<()> {
+        let (host, started) = (self.engine.host.clone(), Instant::now());
+        if self.events.next_start_poll.is_some_and(|at| started < at) {
+            return Ok(());
+        }
+        let max_age = self.run.spec.event_start().and_then(|start| start.max_age);
+        let query = EventQuery {
+            since: Some(self.now() - max_age.map_or(MAX_AGE_DEFAULT, Span::micros)),
+            ..self.entry_query()?
+        };
+        let after = self.idle_position.as_ref().or(self.run.position.as_ref());
+        let read = host.new_events(&self.run.author, &query, after.map(String::as_str));
+        let (rows, position) = read.await?;
+        // The table is read during at most half of the time.
+        self.events.next_start_poll = Some(Instant::now() + started.elapsed());
+        let is_stored = self.run.position.as_ref() == Some(&position);
+        if rows.is_empty() && (is_stored || self.committed_at.elapsed() < POSITION_INTERVAL) {
+            self.idle_position = Some(position);
+            return Ok(());
+        }
+        let arrivals = rows.into_iter();
+        let arrivals = Vec::from_iter(arrivals.filter_map(|row| newcomer(&*host, &query, &row)));
+        let people = self.read_newcomers(arrivals, None, i64::MAX).await?;
+        let run = Run {
+            position: Some(position),
+            ..self.run.clone()
+        };
+        let batch = Batch {
+            people: people.len() as u64,
+            change: None,
+            population: None,
+        };
+        if let Some(cause) = self.judge(&batch)?.filter(|_| !people.is_empty()) {
+            return self.hold(run, &people, cause).await;
+        }
+        let changes = self.add_members(people).await?;
+        self.commit(run, changes).await
+    }
+
+    /// Reads the rows of held entries again, because they can have been undone or changed, and the
+    /// campaign can have a new version.
+    pub(in crate::campaign) async fn held_events(
+        &self,
+        held: &[HeldEntry],
+    ) -> Result<Vec<Newcomer>> {
+        let (host, mut query, mut all) = (&*self.engine.host, self.entry_query()?, Vec::new());
+        for chunk in held.chunks(READ_PEOPLE_MAX) {
+            let oneids = Vec::from_iter(chunk.iter().map(HeldEntry::oneid));
+            let mut times: HashMap<(OneId, EntryKey), i64> = HashMap::new();
+            for (entry, aliases) in chunk.iter().zip(host.aliases(&oneids).await?) {
+                if let HeldEntry::Event(oneid, key, time) = *entry {
+                    let same = aliases.into_iter().chain([oneid]);
+                    times.extend(same.map(|oneid| ((oneid, key.to_le_bytes()), time)));
+                }
+            }
+            let mut people = Vec::from_iter(times.keys().map(|entry| entry.0));
+            people.sort_unstable();
+            people.dedup();
+            query.since = times.values().copied().min();
+            let mut pages = host.events(&self.run.author, &query, Some(&people)).await?;
+            let mut rows = Vec::new();
+            while let Some(page) = pages.try_next().await? {
+                rows.extend(page.into_iter().filter(|row| {
+                    let held = times.get(&(row.oneid, hash_key(host, &row.key)));
+                    held.is_some_and(|&time| row.earliest >= time)
+                }));
+            }
+            rows.sort_unstable_by_key(|row| (row.earliest, row.arrival));
+            all.extend(rows.iter().filter_map(|row| newcomer(host, &query, row)));
+        }
+        Ok(all)
+    }
+}
+
+/// `None` if the row lacks its key.
+fn newcomer(host: &dyn Host, query: &EventQuery, row: &EventRow) -> Option<Newcomer> {
+    if query.key.is_some() && row.key.is_null() {
+        return None;
+    }
+    let key = hash_key(host, &row.key);
+    Some(Newcomer {
+        event: EntryEvent::new(row.earliest, key, &row.conditions, &row.properties),
+        ..Newcomer::of(row.oneid)
+    })
+}
