@@ -55,8 +55,8 @@ impl Error {
             .and_then(|(before, _)| before.rsplit('"').next());
         Self::invalid(match key.filter(|_| !problem.contains(" field `")) {
             Some("start") => {
-                "invalid `start`: write a map with one of `once`, `at`, `schedule` and `enters`, \
-                 such as {once: true}"
+                "invalid `start`: write a map with one of `once`, `at`, `schedule`, `enters` and \
+                 `event`, such as {once: true}"
                     .to_owned()
             }
             Some(key) => format!("invalid {kind}: `{key}`: {problem}"),

@@ -1,7 +1,7 @@
 // Chinese texts for the message IDs of campaigns.
 export default {
   campaign_state: "活动“{name}”的状态已改变，不能再执行此操作，请刷新{state:omit}{verb:omit}",
-  campaign_started: "活动“{name}”已经启动，只能修改名称和拦截人数。请另存为新的活动",
+  campaign_started: "活动“{name}”已经结束，只能修改名称。请另存为新的活动",
   campaign_not_ended: "请先结束活动“{name}”，再删除它{state:omit}",
   entries_missed: "活动停止期间进入人群“{segment}”的客户已无法追溯，没有进入活动",
   campaign_restored: "集群已从备份恢复，继续运行可能重复执行此后的步骤。请核实后再继续，或结束活动",
@@ -11,7 +11,7 @@ export default {
   admit_while_paused: "活动“{name}”已暂停，请先继续运行，再放行",
   step_count: "活动须有 1 到 50 个步骤",
   nested_fallback: "备用渠道不能再设置备用渠道",
-  in_step: "第 {step} 步：{error}",
+  in_step: "步骤 {step}：{error}",
   invalid_start: "开始方式有误，请检查时间、周期或人群（{problem}）",
   invalid_task_outcome: "请选择一个跟进结果{allowed:omit}",
   task_completed: "该任务已经完成{id:omit}{recorded:omit}",

@@ -1,83 +1,216 @@
 //! One advance of a campaign: members who are due take steps until they must wait, or leave.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
-use tagma_core::{OneId, Value, time::MICROS_PER_SECOND};
+use tagma_core::time::MICROS_PER_SECOND;
 
 use super::{
-    Step,
-    runner::{Changes, Event, Runner},
-    state::{Member, Phase, Run},
+    dates::due_time,
+    events,
+    runner::{Changes, Runner},
+    state::{Member, Phase},
     step_rules::have_reached_goal,
+    take::{Numbered, Walk},
 };
-use crate::{
-    Field, Host, LedgerEntry, Outcome, Person, READ_PEOPLE_MAX, Result, reason, spec::Span,
-    task::TaskTemplate,
-};
+use crate::{Field, Outcome, READ_PEOPLE_MAX, Result, reason};
 
-/// Maximum number of members who are due, and of members who await an outcome, in one advance.
+/// Maximum number of members in one advance who are due, await an outcome, or are woken. Together
+/// they are at most `READ_PEOPLE_MAX`.
 const WINDOW: usize = 20_000;
+const WOKEN_MAX: usize = READ_PEOPLE_MAX - 2 * WINDOW;
 /// For this long after entering, a step does not look for the goal. Saves a query on the path from
-/// an event to its first message, which is checked when it leaves.
+/// an event to its first message, which is checked when it leaves. It does not apply if the goal
+/// counts from an earlier event.
 const GOAL_GRACE: i64 = 10 * MICROS_PER_SECOND;
+/// The dates of waiting members are read again after this time, or after `SWEEP_FACTOR` times as
+/// long as reading them took if that is longer.
+const SWEEP_INTERVAL: i64 = 60 * MICROS_PER_SECOND;
+const SWEEP_FACTOR: i64 = 50;
 
-/// A member's index and state.
-type Numbered = (usize, Member);
+/// The progress of a pass over the members who wait for a date, which may have moved forward.
+#[derive(Debug, Default)]
+pub(super) struct DateSweep {
+    /// The first member who has not been looked at.
+    next_member: usize,
+    started_at: i64,
+    due_at: i64,
+}
 
 impl Runner {
     /// Advances one window of members in one commit. Returns whether more may be due already.
     pub(super) async fn advance(&mut self) -> Result<bool> {
         let now = self.now();
         let mut indexes = self.roster.due(now, WINDOW);
-        let mut is_full = indexes.len() == WINDOW;
-        let decided = self.decided_messages().await?;
-        is_full |= decided.len() == WINDOW;
+        let (decided, woken) = (self.decided_messages().await?, self.events.woken(WOKEN_MAX));
+        let is_full = indexes.len().max(decided.len()) == WINDOW || woken.len() == WOKEN_MAX;
+        let due: HashSet<usize> = indexes.iter().copied().collect();
+        // For each member whose wait is over: whether to send the fallback, or to follow `then`.
+        let mut results: HashMap<usize, bool> = decided.iter().copied().collect();
         indexes.extend(decided.iter().map(|decided| decided.0));
+        let only_woken = Vec::from_iter(woken.iter().copied().filter(|one| !due.contains(one)));
+        let happened = self.decided_waits(indexes.iter().chain(&only_woken)).await?;
+        indexes.extend(only_woken.iter().filter(|one| happened.contains(one)));
+        results.extend(happened.into_iter().map(|index| (index, true)));
         if indexes.is_empty() {
-            return Ok(false);
+            self.events.forget(&woken);
+            return Ok(is_full);
         }
         let host = self.engine.host.clone();
         let merged = self.roster.merged_groups(&*host, &indexes).await?;
         if self.remove_merged(&merged).await? {
             return Ok(true);
         }
-        let members = indexes
-            .iter()
-            .map(|&index| (index, self.roster.members()[index].clone()));
-        let members = members.collect();
-        let mut advance = Advance {
-            host: &*host,
-            now,
-            ready: vec![Vec::new(); self.run.spec.steps.len()],
-            run: self.run.clone(),
-            changes: Changes::at(now),
-            alerted: self.roster.steps_taken_in_holdout(&self.run.spec, &merged),
-        };
-        let decided: HashMap<usize, bool> = decided.into_iter().collect();
-        for (index, member) in advance.exit_converted(members).await? {
-            // A member who needs the fallback stays at the step, in the phase `Sending`.
-            if member.phase == Phase::Ready || decided.get(&index) == Some(&true) {
-                advance.ready[member.step].push((index, member));
-            } else {
-                advance.next_step((index, member));
-            }
+        let (mut run, mut changes) = (self.run.clone(), Changes::at(now));
+        let twins = self.roster.twins(&self.run, &merged);
+        let mut versions: BTreeMap<u16, Vec<Numbered>> = BTreeMap::new();
+        for member in self.exit_converted(&indexes, &mut changes).await? {
+            versions.entry(member.1.version).or_default().push(member);
         }
-        for step in 0..advance.ready.len() {
-            advance.take_step(step).await?;
+        for (version, members) in versions {
+            let walk = Walk {
+                engine: &self.engine,
+                before: &self.run,
+                roster: &self.roster,
+                journey: &self.run.journey(version)?,
+                results: &results,
+                twins: &twins,
+                run: &mut run,
+                changes: &mut changes,
+                ready: Vec::new(),
+            };
+            walk.take_steps(members).await?;
         }
         // People who were merged during the reads would take their steps twice.
         let merged = self.roster.merged_groups(&*host, &indexes).await?;
         if self.remove_merged(&merged).await? {
             return Ok(true);
         }
-        self.commit(advance.run, advance.changes).await?;
-        Ok(is_full)
+        self.commit(run, changes).await?;
+        self.events.forget(&woken);
+        Ok(is_full || self.roster.next_due().is_some_and(|time| time <= now))
+    }
+
+    /// Those of the members at `indexes` who wait for an event that has happened.
+    async fn decided_waits(
+        &self,
+        indexes: impl Iterator<Item = &usize> + Send,
+    ) -> Result<HashSet<usize>> {
+        let (members, mut happened) = (self.roster.members(), HashSet::new());
+        for ((version, number), indexes) in self.waiting_by_step(indexes.copied()) {
+            let journey = self.run.journey(version)?;
+            let Some(wait) = &journey.node(number)?.step.wait_for else {
+                continue;
+            };
+            let waiting = Vec::from_iter(indexes.iter().map(|&index| &members[index]));
+            let (engine, run, roster) = (&self.engine, &self.run, &self.roster);
+            let found = events::have_happened(engine, run, roster, &journey, wait, &waiting);
+            let found = indexes.iter().zip(found.await?);
+            happened.extend(found.filter_map(|(&index, is_over)| is_over.then_some(index)));
+        }
+        Ok(happened)
+    }
+
+    /// Those of the members at `indexes` who are waiting, by version and step.
+    fn waiting_by_step(
+        &self,
+        indexes: impl Iterator<Item = usize>,
+    ) -> BTreeMap<(u16, usize), Vec<usize>> {
+        let mut steps: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        for index in indexes {
+            let member = &self.roster.members()[index];
+            if matches!(member.phase, Phase::Waiting(_)) {
+                let step = (member.version, member.step());
+                steps.entry(step).or_default().push(index);
+            }
+        }
+        steps
+    }
+
+    /// Makes the members leave who have reached the goal since they entered. Returns the others.
+    async fn exit_converted(
+        &self,
+        indexes: &[usize],
+        changes: &mut Changes,
+    ) -> Result<Vec<Numbered>> {
+        let (host, spec) = (&*self.engine.host, &self.run.spec);
+        let numbered = |&index: &usize| (index, self.roster.members()[index].clone());
+        let members = Vec::from_iter(indexes.iter().map(numbered));
+        let is_new = |member: &Member| {
+            member.phase == Phase::Ready
+                && changes.time - member.entered_at < GOAL_GRACE
+                && events::goal_since(spec, member) == member.entered_at
+        };
+        if spec.goal.is_none() || members.iter().all(|member| is_new(&member.1)) {
+            return Ok(members);
+        }
+        let oneids = Vec::from_iter(members.iter().map(|(_, member)| member.oneid));
+        let people = host.survivors(&oneids).await?.into_iter().zip(&members);
+        let people = people.map(|(now, member)| Some((now?, events::goal_since(spec, &member.1))));
+        let people = Vec::from_iter(people);
+        let converted = have_reached_goal(host, &self.run, &people).await?;
+        let mut others = Vec::new();
+        for (member, has_converted) in members.into_iter().zip(converted) {
+            if has_converted {
+                changes.exit(member, reason::GOAL);
+            } else {
+                others.push(member);
+            }
+        }
+        Ok(others)
+    }
+
+    /// Shortens the waits of one window of members whose date is now earlier. A later date is found
+    /// when the wait ends. Returns whether the next turn should follow at once.
+    pub(super) async fn sweep_dates(&mut self) -> Result<bool> {
+        let (host, now, first) = (&*self.engine.host, self.now(), self.date_sweep.next_member);
+        let has_date = |number: usize| self.run.step(number).and_then(|step| step.date_tag());
+        let steps = self.run.waiting.iter().enumerate();
+        let is_swept = |(number, &waiting): (usize, &u64)| waiting > 0 && has_date(number).is_some();
+        if now < self.date_sweep.due_at {
+            return Ok(false);
+        }
+        let (is_swept, members) = (Vec::from_iter(steps.map(is_swept)), self.roster.members());
+        let end = usize::from(is_swept.contains(&true)) * members.len();
+        let is_listed = |&one: &usize| members[one].is_active() && is_swept[members[one].step()];
+        let window = Vec::from_iter((first..end).filter(is_listed).take(WINDOW));
+        let mut changes = Changes::at(now);
+        for ((version, number), indexes) in self.waiting_by_step(window.iter().copied()) {
+            let step = self.run.journey(version)?.node(number)?.step;
+            let (Some(wait), Some(tag)) = (&step.wait_until, step.date_tag()) else {
+                continue;
+            };
+            let oneids = Vec::from_iter(indexes.iter().map(|&index| members[index].oneid));
+            let fields = [Field::Tag(tag.clone())];
+            let people = host.read(&self.run.author, &oneids, &fields).await?;
+            for (index, person) in indexes.into_iter().zip(people) {
+                let time = person.and_then(|one| due_time(wait, &one.values[0], now, host.zone()));
+                let phase = time.map(|time| Phase::Waiting(time.max(now)));
+                if let Some(phase) = phase.filter(|&phase| phase < members[index].phase) {
+                    let member = members[index].clone();
+                    changes.members.push((index, Member { phase, ..member }));
+                }
+            }
+        }
+        let has_changes = !changes.members.is_empty();
+        if has_changes {
+            self.commit(self.run.clone(), changes).await?;
+        }
+        let (ended_at, sweep) = (self.now(), &mut self.date_sweep);
+        if first == 0 {
+            sweep.started_at = now;
+        }
+        sweep.next_member = window.get(WINDOW - 1).map_or(0, |last| last + 1);
+        if sweep.next_member == 0 {
+            let interval = SWEEP_INTERVAL.max(SWEEP_FACTOR * (ended_at - sweep.started_at));
+            sweep.due_at = ended_at + interval;
+        }
+        Ok(has_changes || sweep.next_member > 0)
     }
 
     /// The members whose message now has an outcome, and whether each needs the fallback.
     async fn decided_messages(&self) -> Result<Vec<(usize, bool)>> {
         let mut decided = Vec::new();
-        for step in 0..self.run.spec.steps.len() {
+        for step in 0..self.run.waiting.len() {
             let members = self.roster.sending(step, WINDOW - decided.len());
             let (Some(&(first, _)), Some(&(last, _))) = (members.first(), members.last()) else {
                 continue;
@@ -89,7 +222,8 @@ impl Runner {
             for (position, index) in members {
                 let entry = entries.get(position - first);
                 if is_cancelled || entry.is_some_and(|entry| entry.outcome != Outcome::Pending) {
-                    decided.push((index, entry.is_some_and(needs_fallback)));
+                    let failed = entry.is_some_and(|one| needs_fallback(one.outcome, &one.reason));
+                    decided.push((index, failed));
                 }
             }
         }
@@ -99,9 +233,9 @@ impl Runner {
 
 /// Whether a message certainly did not reach a person who may be contacted. After an opt-out or a
 /// frequency cap, another channel would defeat the rule.
-fn needs_fallback(entry: &LedgerEntry) -> bool {
+pub(super) fn needs_fallback(outcome: Outcome, cause: &str) -> bool {
     use reason::{MISSING_VALUE, NO_ADDRESS, NO_OPT_IN, TEMPLATE_ERROR, TOO_LONG};
-    match entry.outcome {
+    match outcome {
         Outcome::Failed => true,
         Outcome::Skipped => [
             NO_ADDRESS,
@@ -114,166 +248,7 @@ fn needs_fallback(entry: &LedgerEntry) -> bool {
             TOO_LONG,
             TEMPLATE_ERROR,
         ]
-        .contains(&entry.reason.as_str()),
+        .contains(&cause),
         _ => false,
-    }
-}
-
-/// A long wait ends on a whole minute, so that people who entered one by one advance together: each
-/// advance reads the goal's rows.
-fn end_of_wait(now: i64, span: Span) -> i64 {
-    const MINUTE: i64 = 60 * MICROS_PER_SECOND;
-    let end = now + span.micros();
-    if span.micros() < 60 * MINUTE {
-        end
-    } else {
-        end + (-end).rem_euclid(MINUTE)
-    }
-}
-
-struct Advance<'a> {
-    host: &'a dyn Host,
-    now: i64,
-    /// For each step, the members who are about to take it.
-    ready: Vec<Vec<Numbered>>,
-    run: Run,
-    changes: Changes,
-    /// By member: staff have had the alerts before this step, for a merged person's other entry.
-    alerted: BTreeMap<usize, usize>,
-}
-
-impl Advance<'_> {
-    fn next_step(&mut self, (index, mut member): Numbered) {
-        member.step += 1;
-        if let Some(ready) = self.ready.get_mut(member.step) {
-            ready.push((
-                index,
-                Member {
-                    phase: Phase::Ready,
-                    ..member
-                },
-            ));
-        } else {
-            self.changes.members.push((
-                index,
-                Member {
-                    phase: Phase::Left,
-                    ..member
-                },
-            ));
-        }
-    }
-
-    /// Makes the members leave who have reached the goal since they entered. Returns the others.
-    async fn exit_converted(&mut self, members: Vec<Numbered>) -> Result<Vec<Numbered>> {
-        let is_new = |member: &Member| {
-            member.phase == Phase::Ready && self.now - member.entered_at < GOAL_GRACE
-        };
-        if self.run.spec.goal.is_none() || members.iter().all(|member| is_new(&member.1)) {
-            return Ok(members);
-        }
-        let oneids = Vec::from_iter(members.iter().map(|(_, member)| member.oneid));
-        let people = self.host.survivors(&oneids).await?.into_iter();
-        let people = people.zip(&members);
-        let people = Vec::from_iter(people.map(|(now, member)| Some((now?, member.1.entered_at))));
-        let converted = have_reached_goal(self.host, &self.run, &people).await?;
-        let mut others = Vec::new();
-        for (member, has_converted) in members.into_iter().zip(converted) {
-            if has_converted {
-                self.changes.exit(member, reason::GOAL);
-            } else {
-                others.push(member);
-            }
-        }
-        Ok(others)
-    }
-
-    async fn take_step(&mut self, number: usize) -> Result<()> {
-        let members = std::mem::take(&mut self.ready[number]);
-        if members.is_empty() {
-            return Ok(());
-        }
-        let step = self.run.spec.steps[number].clone();
-        let compile = |task| TaskTemplate::compile(task, self.host.zone());
-        let template = step.task.as_ref().map(compile).transpose()?;
-        let conditions = [&self.run.spec.exit, &step.only_if, &step.condition];
-        let is_present = conditions.map(Option::is_some);
-        let mut fields: Vec<_> = conditions
-            .into_iter()
-            .flatten()
-            .cloned()
-            .map(Field::Condition)
-            .collect();
-        fields.extend(template.iter().flat_map(TaskTemplate::tags).map(Field::Tag));
-        let oneids = Vec::from_iter(members.iter().map(|(_, member)| member.oneid));
-        let mut people = self.host.read(&self.run.author, &oneids, &fields).await?;
-        if let Some(template) = &template {
-            template.apply_purposes(self.host, &mut people).await?;
-        }
-        for (member, person) in members.into_iter().zip(people) {
-            let Some(Person { oneid, values }) = person else {
-                self.changes.exit(member, reason::GONE);
-                continue;
-            };
-            let mut values = values.iter();
-            let [exits, applies, passes] = is_present
-                .map(|present| present.then(|| values.next() == Some(&Value::Bool(true))));
-            let is_withheld = if step.alert.is_some() {
-                self.alerted.get(&member.0).is_some_and(|&end| number < end)
-            } else {
-                member.1.held_out && (step.send.is_some() || step.task.is_some())
-            };
-            if exits == Some(true) {
-                self.changes.exit(member, reason::EXIT);
-            } else if matches!(member.1.phase, Phase::Sending(_)) {
-                let id = self.run.delivery_id(number, true);
-                self.changes.messages.entry(id).or_default().push(oneid);
-                self.next_step(member);
-            } else if applies == Some(false) || is_withheld {
-                self.next_step(member);
-            } else if passes == Some(false) {
-                self.changes.exit(member, "condition");
-            } else if let Some(template) = &template {
-                self.assign(template, oneid, number, values.as_slice());
-                self.next_step(member);
-            } else {
-                self.wait_or_send(&step, oneid, member);
-            }
-        }
-        Ok(())
-    }
-
-    fn assign(&mut self, template: &TaskTemplate, oneid: OneId, number: usize, tags: &[Value]) {
-        let task = template.render(&self.run, number, oneid, self.now, tags);
-        self.changes.tasks.push(task);
-        let event = Event {
-            name: "task_assigned",
-            step: Some(number),
-            ..Event::default()
-        };
-        self.changes.add_row(oneid, event);
-    }
-
-    fn wait_or_send(&mut self, step: &Step, oneid: OneId, (index, member): Numbered) {
-        let mut phase = step
-            .wait
-            .map(|span| Phase::Waiting(end_of_wait(self.now, span)));
-        if let Some(message) = step.messages().next() {
-            let id = self.run.delivery_id(member.step, false);
-            self.changes.messages.entry(id).or_default().push(oneid);
-            let appended = &mut self.run.appended[member.step];
-            phase = message
-                .fallback
-                .is_some()
-                .then_some(Phase::Sending(*appended));
-            *appended += 1;
-        }
-        match phase {
-            Some(phase) => self
-                .changes
-                .members
-                .push((index, Member { phase, ..member })),
-            None => self.next_step((index, member)),
-        }
     }
 }

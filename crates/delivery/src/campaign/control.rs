@@ -4,21 +4,22 @@ use std::time::Duration;
 
 use tagma_core::{
     ErrorKind,
-    catalog::{Creator, Expected, RecordChange},
+    catalog::{Creator, Expected, JOURNEYS_LEVEL, RecordChange},
     message,
     time::MICROS_PER_SECOND,
 };
 
 use super::{
-    CampaignInfo, CampaignSpec, CampaignState, Start,
-    documents::{CampaignRecords, Document, document_key},
+    CampaignEdit, CampaignInfo, CampaignSpec, CampaignState, Start,
+    documents::{CampaignRecords, Document, Saver, document_key},
+    events,
     journal::unchanged,
-    spec::in_step,
     state::{Run, run_key},
+    version::Version,
     waves::{Waves, held_key},
 };
 use crate::{
-    Action, CampaignStep, DeliveryState, Engine, Error, Field, Result,
+    Action, DeliveryState, Engine, Error, Result,
     codec::{delete_record, from_record, put_record},
 };
 
@@ -35,10 +36,12 @@ impl Engine {
         json: &str,
         revision: u64,
     ) -> Result<CampaignInfo> {
-        self.save_campaign_as(author, None, json, revision).await
+        let saved = self.save_campaign_as(author, None, json, revision).await?;
+        Ok(saved.0)
     }
 
-    /// As [`Engine::save_campaign`], and records `creator` if the campaign is new.
+    /// As [`Engine::save_campaign`], and records `creator` if the campaign is new. Also returns
+    /// what the edit did.
     #[tagma_macros::boxed]
     pub async fn save_campaign_as(
         &self,
@@ -46,35 +49,56 @@ impl Engine {
         creator: Option<Creator>,
         json: &str,
         revision: u64,
-    ) -> Result<CampaignInfo> {
-        let spec = CampaignSpec::parse(json)?;
-        let name = spec.name.clone();
-        self.check_campaign(author, &spec).await?;
-        let records = CampaignRecords::read(&*self.host, &name);
-        let current = records
-            .document
-            .as_ref()
-            .map_or(0, |record| record.revision.0);
-        if let Some(change) = records.stage_save(spec, "console", creator)? {
-            if current != revision {
-                return Err(Error::conflict(match revision {
-                    0 => message!(
-                        "name_in_use",
-                        "campaign `{name}` already exists: choose another name",
-                        name,
-                        kind = "campaign"
-                    ),
-                    _ => message!(
-                        "changed_meanwhile",
-                        "campaign `{name}` has changed since it was read: read it again",
-                        name,
-                        kind = "campaign"
-                    ),
-                }));
+    ) -> Result<(CampaignInfo, CampaignEdit)> {
+        let spec = self.check_edit(author, json).await?;
+        let (name, saver) = (&spec.name, self.saver(author, creator));
+        let mut attempt = 0;
+        loop {
+            attempt += 1;
+            let records = CampaignRecords::read(&*self.host, name);
+            let (document, edit) = records.plan_save(spec.clone(), &saver)?;
+            let mut changes = Vec::new();
+            if let Some(document) = document {
+                check_revision(&records, name, revision)?;
+                changes = self.stage_adoption(&records, &document)?;
+                changes.push(records.stage_put(&document));
             }
-            self.host.commit(vec![change]).await?;
+            if self.attempt_control(name, changes, attempt).await? {
+                return Ok((self.campaign(name)?, edit));
+            }
         }
-        self.campaign(&name)
+    }
+
+    /// Checks a document as [`Engine::save_campaign`] does, and returns what saving it would do.
+    #[tagma_macros::boxed]
+    pub async fn plan_campaign(&self, author: &str, json: &str) -> Result<CampaignEdit> {
+        let spec = self.check_edit(author, json).await?;
+        let records = CampaignRecords::read(&*self.host, &spec.name);
+        Ok(records.plan_save(spec, &self.saver(author, None))?.1)
+    }
+
+    fn saver<'a>(&self, editor: &'a str, creator: Option<Creator>) -> Saver<'a> {
+        Saver {
+            origin: "console",
+            creator,
+            editor,
+            level: self.host.feature_level(),
+        }
+    }
+
+    /// An edit must be within the rights of both its editor and the user who runs the campaign.
+    async fn check_edit(&self, editor: &str, json: &str) -> Result<CampaignSpec> {
+        let spec = CampaignSpec::parse(json)?;
+        self.check_campaign(editor, &spec).await?;
+        if let Some((run, _)) = Run::read(&*self.host, &spec.name)?
+            && !run.has_ended()
+            && run.author != editor
+            && spec.is_edit_of(&run.spec)
+        {
+            let checked = self.check_campaign(&run.author, &spec).await;
+            checked.map_err(|error| beyond_author(&run.author, &error))?;
+        }
+        Ok(spec)
     }
 
     /// Deletes a draft or an ended campaign, with its tasks.
@@ -103,6 +127,10 @@ impl Engine {
                 ));
             }
         };
+        if action == Some(Action::Resume) {
+            // No queued message may leave with a text that has been replaced.
+            self.adopt_edit(name).await?;
+        }
         for attempt in 1.. {
             let changes = match action {
                 None => self.stage_start(author, name).await?,
@@ -147,33 +175,6 @@ impl Engine {
         Ok(())
     }
 
-    /// Checks that the channels, expressions, tags and goal are usable by `author`.
-    async fn check_campaign(&self, author: &str, spec: &CampaignSpec) -> Result<()> {
-        for (index, step) in spec.steps.iter().enumerate() {
-            let deliveries: Vec<_> = step
-                .messages()
-                .map(|message| spec.delivery(message))
-                .collect();
-            for delivery in deliveries {
-                let checked = self.check_step(author, &delivery).await;
-                checked.map_err(|error| in_step(index, &error))?;
-            }
-        }
-        let mut fields = Vec::from_iter(spec.tags().into_iter().map(Field::Tag));
-        fields.extend(
-            spec.expressions()
-                .into_iter()
-                .map(|expr| Field::Condition(expr.to_owned())),
-        );
-        let audience = spec.audience.as_deref().unwrap_or("FALSE");
-        drop(self.host.scan(author, audience, &fields).await?);
-        if let Some(goal) = &spec.goal {
-            let now = self.host.now();
-            drop(self.host.goal_events(author, goal, now, now).await?);
-        }
-        Ok(())
-    }
-
     async fn stage_start(&self, author: &str, name: &str) -> Result<Vec<RecordChange>> {
         let records = CampaignRecords::read(&*self.host, name);
         let stored = records.stored(name)?;
@@ -201,26 +202,18 @@ impl Engine {
                 Vec::new(),
             ));
         }
-        for (index, step) in run.spec.steps.iter().enumerate() {
-            for (message, id) in step.messages().zip(run.step_deliveries(index)) {
-                let step = CampaignStep {
-                    campaign: name.to_owned(),
-                    step: index as u32 + 1,
-                    is_alert: step.alert.is_some(),
-                    repeat_after: run.spec.reentry_span(),
-                };
-                changes.push(self.stage_open(&id, author, run.spec.delivery(message), step)?);
-            }
-        }
+        changes.extend(self.stage_deliveries(&run, 0)?);
         Ok(changes)
     }
 
     async fn new_run(&self, author: &str, spec: CampaignSpec) -> Result<Run> {
         let position = match &spec.start {
             Start::Enters(segment) => Some(self.host.entered(author, segment, None).await?.1),
-            _ => None,
+            _ => events::first_position(&*self.host, author, &spec).await?,
         };
-        let now = self.host.now();
+        let (now, numbers) = (self.host.now(), Vec::from_iter(0..spec.steps.len()));
+        let has_versions = self.host.feature_level() >= JOURNEYS_LEVEL;
+        let version = has_versions.then(|| Version::new(1, now, &spec, &numbers));
         Ok(Run {
             id: format!("{}_{}", spec.name, now / MICROS_PER_SECOND),
             state: CampaignState::Running,
@@ -237,6 +230,8 @@ impl Engine {
             waves: Waves::default(),
             ended_at: None,
             is_expired: false,
+            versions: version.transpose()?.into_iter().collect(),
+            editor: String::new(),
             spec,
         })
     }
@@ -280,7 +275,7 @@ impl Engine {
             run.cluster = self.host.cluster_id();
         } else if state == CampaignState::Ended {
             run.next_start = None;
-            run.waiting.fill(0);
+            run.count_end();
             if run.waves.held.take().is_some() {
                 changes.push(delete_record(held_key(&run), Expected::Any));
             }
@@ -294,6 +289,37 @@ impl Engine {
         ));
         Ok(changes)
     }
+}
+
+fn check_revision(records: &CampaignRecords, name: &str, revision: u64) -> Result<()> {
+    let current = records.document.as_ref().map(|record| record.revision.0);
+    match revision {
+        _ if revision == current.unwrap_or(0) => Ok(()),
+        0 => Err(Error::conflict(message!(
+            "name_in_use",
+            "campaign `{name}` already exists: choose another name",
+            name,
+            kind = "campaign"
+        ))),
+        _ => Err(Error::conflict(message!(
+            "changed_meanwhile",
+            "campaign `{name}` has changed since it was read: read it again",
+            name,
+            kind = "campaign"
+        ))),
+    }
+}
+
+/// The error for an edit that the user who started the campaign could not run.
+pub fn beyond_author(author: &str, error: &Error) -> Error {
+    let message = message!(
+        "edit_beyond_author",
+        "the campaign runs with the rights of `{author}`, who started it, and they do not cover \
+         this edit: {error}",
+        author,
+        error
+    );
+    Error::new(error.kind(), message)
 }
 
 fn wrong_state(name: &str, state: CampaignState, verb: &str) -> Error {

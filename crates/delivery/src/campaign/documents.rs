@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    Message,
-    catalog::{Creator, Expected, Record, RecordChange},
+    ErrorKind, Message,
+    catalog::{Creator, Expected, JOURNEYS_LEVEL, Record, RecordChange},
     message,
 };
 
 use super::{
-    CampaignSpec, CampaignState,
+    CampaignEdit, CampaignSpec, CampaignState, EditEffect,
     journal::unchanged,
     state::{CONVERSIONS_PREFIX, DOCUMENT_PREFIX, RUN_PREFIX, Run, TASKS_PREFIX, run_key},
 };
@@ -24,6 +24,9 @@ use crate::{
 pub struct StoredCampaign {
     /// The document.
     pub spec: CampaignSpec,
+    /// The document, with the steps of the earlier versions that still have people: all that the
+    /// campaign reads and sends. Its steps are not a graph.
+    pub live_spec: CampaignSpec,
     /// The document as a JSON object.
     pub json: String,
     /// `repository` or `console`.
@@ -44,6 +47,22 @@ pub(super) struct Document {
     origin: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     creator: Option<Creator>,
+    /// The user who last edited it after its start, or empty.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(super) editor: String,
+}
+
+/// Who saves a document, and from where.
+#[derive(Debug, Clone)]
+pub struct Saver<'a> {
+    /// `repository` or `console`.
+    pub origin: &'a str,
+    /// Recorded if the campaign is new.
+    pub creator: Option<Creator>,
+    /// The user's name, or empty if authentication is off.
+    pub editor: &'a str,
+    /// The feature level of the cluster.
+    pub level: u32,
 }
 
 /// The two records of one campaign.
@@ -68,21 +87,22 @@ pub fn list<'a>(
         .collect()
 }
 
-/// The change that saves a document, or `None` if it is saved already.
+/// The change that saves a document, unless it is saved already, and what it does. A started
+/// campaign adopts it on [`crate::Engine::adopt_edits`], or in its next turn.
 ///
 /// # Errors
-/// `Invalid` for a wrong document; `Conflict` if it changes more than the title and
-/// `confirm_above` of a started campaign.
+/// `Invalid` for a wrong document; `Conflict` if it changes what is fixed since the campaign was
+/// started; `Incompatible` if it needs a higher feature level.
 pub fn stage_document<'a>(
     records: impl IntoIterator<Item = (&'a String, &'a Record)>,
     json: &str,
-    origin: &str,
-    creator: Option<Creator>,
-) -> Result<Option<RecordChange>> {
+    saver: &Saver<'_>,
+) -> Result<(Option<RecordChange>, CampaignEdit)> {
     let spec = CampaignSpec::parse(json)?;
     let records = by_name(records).remove(spec.name.as_str());
     let records = records.unwrap_or_default();
-    records.stage_save(spec, origin, creator)
+    let (document, edit) = records.plan_save(spec, saver)?;
+    Ok((document.map(|one| records.stage_put(&one)), edit))
 }
 
 /// The changes that delete a campaign and its tasks. Its deliveries and outcome rows stay.
@@ -97,6 +117,18 @@ pub fn stage_delete<'a>(
         .remove(name)
         .unwrap_or_default()
         .stage_delete(name)
+}
+
+fn upgrade_required(name: &str, level: u32) -> Error {
+    let message = message!(
+        "journey_upgrade_required",
+        "campaign `{name}` needs feature level {needed} for its new keys, or to be edited after \
+         its start, and the cluster is at level {level}: upgrade all nodes",
+        name,
+        needed = JOURNEYS_LEVEL,
+        level
+    );
+    Error::new(ErrorKind::Incompatible, message)
 }
 
 fn by_name<'a>(
@@ -129,7 +161,12 @@ impl CampaignRecords {
         let missing = || Error::not_found(Message::unknown("campaign", &name));
         let record = self.document.as_ref().ok_or_else(missing)?;
         let (document, run): (Document, _) = (from_record(record)?, self.decode_run()?);
+        let mut live_spec = document.spec.clone();
+        if let Some(run) = run.as_ref().filter(|run| !run.has_ended()) {
+            live_spec.steps.extend(run.earlier_steps().cloned());
+        }
         Ok(StoredCampaign {
+            live_spec,
             json: to_json(&document.spec),
             spec: document.spec,
             origin: document.origin,
@@ -140,34 +177,61 @@ impl CampaignRecords {
         })
     }
 
-    pub(super) fn stage_save(
+    /// The document to store, unless it is stored already, and what storing it does.
+    pub(super) fn plan_save(
         &self,
         spec: CampaignSpec,
-        origin: &str,
-        creator: Option<Creator>,
-    ) -> Result<Option<RecordChange>> {
-        if let Some(mut run) = self.decode_run()? {
-            run.spec.title.clone_from(&spec.title);
-            run.spec.confirm_above = spec.confirm_above;
-            if run.spec != spec {
+        saver: &Saver<'_>,
+    ) -> Result<(Option<Document>, CampaignEdit)> {
+        let saved: Option<Document> = self.document.as_ref().map(from_record).transpose()?;
+        let run = self.decode_run()?;
+        let is_edit = run.is_some() && saved.as_ref().is_some_and(|old| spec.is_edit_of(&old.spec));
+        if saver.level < JOURNEYS_LEVEL && (is_edit || spec.needs_journeys_level()) {
+            return Err(upgrade_required(&spec.name, saver.level));
+        }
+        let mut edit = match &run {
+            None => CampaignEdit {
+                effect: EditEffect::Draft,
+                ..CampaignEdit::default()
+            },
+            Some(run) if run.has_ended() && is_edit => {
                 return Err(Error::conflict(message!(
                     "campaign_started",
-                    "campaign `{name}` has been started, so only its title can change, and \
-                     `confirm_above`: save the new version under another name",
+                    "campaign `{name}` has ended, so only its title can change: save a copy under \
+                     another name",
                     name = spec.name
                 )));
             }
-        }
-        let key = document_key(&spec.name);
-        let saved: Option<Document> = self.document.as_ref().map(from_record).transpose()?;
+            Some(run) if is_edit => run.edited(&spec, run.started_at)?.1,
+            Some(run) => CampaignEdit {
+                effect: EditEffect::Content,
+                version: run.version(),
+                people_in_earlier_versions: run.people_in_earlier_versions(),
+                ..CampaignEdit::default()
+            },
+        };
+        let (creator, editor) = match &saved {
+            Some(old) if is_edit => (&old.creator, saver.editor),
+            Some(old) => (&old.creator, old.editor.as_str()),
+            None => (&saver.creator, ""),
+        };
         let document = Document {
             spec,
-            origin: origin.to_owned(),
-            creator: saved.as_ref().map_or(creator, |old| old.creator.clone()),
+            origin: saver.origin.to_owned(),
+            creator: creator.clone(),
+            editor: editor.to_owned(),
         };
-        let expected = unchanged(self.document.as_ref());
         let is_changed = saved.as_ref() != Some(&document);
-        Ok(is_changed.then(|| put_record(key, expected, &document, Vec::new())))
+        if !is_changed {
+            edit.effect = EditEffect::None;
+        }
+        Ok((is_changed.then_some(document), edit))
+    }
+
+    /// The change that stores a document, if the stored one is still as it was read.
+    pub(super) fn stage_put(&self, document: &Document) -> RecordChange {
+        let (key, expected) = (document_key(&document.spec.name), self.document.as_ref());
+        put_record(key, unchanged(expected), document, Vec::new())
     }
 
     pub(super) fn stage_delete(&self, name: &str) -> Result<Vec<RecordChange>> {

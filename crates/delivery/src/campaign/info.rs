@@ -1,12 +1,19 @@
 //! The progress of campaigns, read from their records alone.
 
+use std::collections::HashMap;
+
 use tagma_core::{Message, catalog::Creator, time::print_timestamp};
 
-use super::{CampaignState, documents::CampaignRecords, state::DOCUMENT_PREFIX};
-use crate::{DeliveryState, Engine, Result, WaveCause};
+use super::{
+    CampaignSpec, CampaignState, StepProgress,
+    documents::CampaignRecords,
+    progress::{Counter, uncounted_steps},
+    state::{DOCUMENT_PREFIX, Run},
+};
+use crate::{DeliveryState, Engine, Result, WaveCause, codec::to_json};
 
 /// A campaign and its progress.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct CampaignInfo {
     /// Name of the campaign.
     pub name: String,
@@ -14,6 +21,8 @@ pub struct CampaignInfo {
     pub title: String,
     /// The document as a JSON object.
     pub json: String,
+    /// The document with the steps of the earlier versions that still have people.
+    pub live_spec: CampaignSpec,
     /// Log index at which the document was last changed, or the campaign was started.
     pub revision: u64,
     /// `repository` or `console`.
@@ -34,8 +43,14 @@ pub struct CampaignInfo {
     pub entered: u64,
     /// Number of people who are in it now.
     pub active: u64,
-    /// The progress of each step.
+    /// Segment expression for the people who have entered; empty for a draft.
+    pub entered_expr: String,
+    /// The progress of each step of the current version, with the entries of all versions.
     pub steps: Vec<StepProgress>,
+    /// The number of the version that new entries take; 0 for a draft.
+    pub version: u16,
+    /// The current version and the earlier ones that had entries, oldest first.
+    pub versions: Vec<VersionProgress>,
     /// Whether a step uses a channel that sends nothing to real people.
     pub simulated: bool,
     /// An unusual wave of entries that waits for a decision.
@@ -55,15 +70,23 @@ pub struct HeldEntries {
     pub cause: WaveCause,
 }
 
-/// The progress of one step of a campaign.
+/// One version of a campaign's steps, and the progress of its entries.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StepProgress {
-    /// `send`, `wait`, `condition`, `task` or `alert`.
-    pub kind: &'static str,
-    /// Number of people who are at the step now.
-    pub waiting: u64,
-    /// IDs of the step's delivery and of its fallback's.
-    pub deliveries: Vec<String>,
+pub struct VersionProgress {
+    /// From 1.
+    pub number: u16,
+    /// The document with its steps. One that everyone has left has no texts.
+    pub json: String,
+    /// From when new entries took it.
+    pub created: i64,
+    /// Number of its entries.
+    pub entered: u64,
+    /// Segment expression for their people.
+    pub entered_expr: String,
+    /// Number of its entries that are in the campaign now.
+    pub active: u64,
+    /// The progress of each step, in the order of `json`.
+    pub steps: Vec<StepProgress>,
 }
 
 impl Engine {
@@ -80,17 +103,13 @@ impl Engine {
     pub fn campaign(&self, name: &str) -> Result<CampaignInfo> {
         let records = CampaignRecords::read(&*self.host, name);
         let stored = records.stored(name)?;
-        let steps = stored.spec.steps.iter().map(|step| StepProgress {
-            kind: step.kind(),
-            waiting: 0,
-            deliveries: Vec::new(),
-        });
         let mut info = CampaignInfo {
-            steps: steps.collect(),
+            steps: uncounted_steps(&stored.spec)?,
             simulated: self.any_channel_is_simulated(&stored.spec.channels()),
             name: stored.spec.name,
             title: stored.spec.title,
             json: stored.json,
+            live_spec: stored.live_spec,
             revision: stored.revision,
             origin: stored.origin,
             state: stored.state,
@@ -101,22 +120,17 @@ impl Engine {
             next_start: None,
             entered: 0,
             active: 0,
+            entered_expr: String::new(),
+            version: 0,
+            versions: Vec::new(),
             held_entries: None,
         };
         let Some(run) = records.decode_run()? else {
             return Ok(info);
         };
         info.problem = tagma_core::Message::from_stored(&run.problem);
-        for (index, step) in info.steps.iter_mut().enumerate() {
-            step.waiting = run.waiting[index];
-            step.deliveries = run.step_deliveries(index);
-        }
-        for id in run.deliveries() {
-            let delivery = self.delivery(&id)?;
-            if info.problem.is_empty() && delivery.state == DeliveryState::Paused {
-                info.problem = delivery.problem;
-            }
-        }
+        self.add_progress(&mut info, &run)?;
+        self.add_problems(&mut info, &run)?;
         if let Some(wave) = run.waves.undecided() {
             if info.problem.is_empty() {
                 info.problem = wave.problem();
@@ -142,6 +156,55 @@ impl Engine {
             author: run.author,
             ..info
         })
+    }
+
+    fn add_progress(&self, info: &mut CampaignInfo, run: &Run) -> Result<()> {
+        let versions = run.all_versions();
+        let counter = Counter::new(&self.host.outcomes_table(), run, &versions)?;
+        (info.version, info.entered_expr) = (run.version(), counter.entered_expr(None));
+        for version in versions.iter() {
+            if version.number == info.version {
+                info.steps = counter.steps(version, &run.spec, true)?;
+            } else if version.entered == 0 {
+                continue;
+            }
+            let spec = CampaignSpec {
+                steps: run.steps_of(version.number).to_vec(),
+                ..run.spec.clone()
+            };
+            info.versions.push(VersionProgress {
+                number: version.number,
+                json: to_json(&spec),
+                created: version.created_at,
+                entered: version.entered,
+                entered_expr: counter.entered_expr(Some(version.number)),
+                active: version.active(),
+                steps: counter.steps(version, &spec, false)?,
+            });
+        }
+        Ok(())
+    }
+
+    /// A step shows why its messages wait. The campaign shows only what needs a user.
+    fn add_problems(&self, info: &mut CampaignInfo, run: &Run) -> Result<()> {
+        let mut problems = HashMap::new();
+        for id in run.deliveries() {
+            let delivery = self.delivery(&id)?;
+            let cause: &str = &delivery.problem.diagnostic.id;
+            let needs_user = delivery.state == DeliveryState::Paused || cause.starts_with("coupons_");
+            if info.problem.is_empty() && needs_user {
+                info.problem = delivery.problem.clone();
+            }
+            if !delivery.problem.is_empty() && cause != "rate_limited" {
+                problems.insert(id, delivery.problem);
+            }
+        }
+        let earlier = info.versions.iter_mut().flat_map(|one| &mut one.steps);
+        for step in info.steps.iter_mut().chain(earlier) {
+            let problem = step.deliveries.iter().find_map(|id| problems.get(id));
+            step.problem = problem.cloned().unwrap_or_default();
+        }
+        Ok(())
     }
 
     pub(super) fn any_channel_is_simulated(&self, channels: &[&str]) -> bool {

@@ -24,7 +24,7 @@ const SMALL_OBJECTS_MAX: usize = 24;
 pub(crate) struct Journal<T> {
     items: Vec<T>,
     /// Each object, with the indexes that it sets.
-    objects: Vec<(ObjectRef, Vec<usize>)>,
+    objects: Vec<(ObjectRef, Vec<u32>)>,
 }
 
 impl<T> Default for Journal<T> {
@@ -41,6 +41,24 @@ pub(crate) fn unchanged(record: Option<&Record>) -> Expected {
     record.map_or(Expected::Absent, |record| {
         Expected::Revision(record.revision)
     })
+}
+
+fn corrupt(object: &ObjectRef, problem: &str) -> Error {
+    Error::corrupt(format!("cannot decode `{}`: {problem}", object.key))
+}
+
+/// The indexes and items in one object of a journal.
+pub(super) async fn read_object<T: DeserializeOwned>(
+    host: &dyn Host,
+    object: &ObjectRef,
+) -> Result<Vec<(usize, T)>> {
+    let bytes = host.get(object).await.map_err(|error| match error.kind() {
+        // A concurrent compaction has dropped the object: the next attempt succeeds.
+        ErrorKind::NotFound => Error::new(ErrorKind::Unavailable, error.to_string()),
+        _ => error,
+    })?;
+    // Structs are stored as arrays here, which `tagma_core::msgpack` does not decode.
+    rmp_serde::from_slice(&bytes).map_err(|error| corrupt(object, &error.to_string()))
 }
 
 impl<T: DeserializeOwned + Send + Sync> Journal<T> {
@@ -60,6 +78,17 @@ impl<T: DeserializeOwned + Send + Sync> Journal<T> {
         record: Option<&Record>,
         mut on_change: impl FnMut(usize, Option<&T>, &T) + Send,
     ) -> Result<()> {
+        let on_change = |index, old: Option<&T>, new: &mut T| on_change(index, old, new);
+        self.load_with_mut(host, record, on_change).await
+    }
+
+    /// Like `load_with`, and `on_change` may change how the new item is kept in memory.
+    pub(crate) async fn load_with_mut(
+        &mut self,
+        host: &dyn Host,
+        record: Option<&Record>,
+        mut on_change: impl FnMut(usize, Option<&T>, &mut T) + Send,
+    ) -> Result<()> {
         let mut objects: Vec<ObjectRef> = Vec::new();
         objects.extend(
             record
@@ -73,26 +102,14 @@ impl<T: DeserializeOwned + Send + Sync> Journal<T> {
         // A compacted object has the newest items of those that it replaces.
         self.objects.truncate(common);
         for object in objects.split_off(common) {
-            let corrupt = |problem: String| {
-                Error::corrupt(format!("cannot decode `{}`: {problem}", object.key))
-            };
-            let bytes = host
-                .get(&object)
-                .await
-                .map_err(|error| match error.kind() {
-                    // A concurrent compaction has dropped the object: the next attempt succeeds.
-                    ErrorKind::NotFound => Error::new(ErrorKind::Unavailable, error.to_string()),
-                    _ => error,
-                })?;
-            // Structs are stored as arrays here, which `tagma_core::msgpack` does not decode.
-            let pairs: Vec<(usize, T)> =
-                rmp_serde::from_slice(&bytes).map_err(|error| corrupt(error.to_string()))?;
-            let indexes = pairs.iter().map(|pair| pair.0).collect();
-            for (index, item) in pairs {
+            let pairs = read_object::<T>(host, &object).await?;
+            let indexes = pairs.iter().map(|pair| pair.0 as u32).collect();
+            for (index, mut item) in pairs {
                 if index > self.items.len() {
-                    return Err(corrupt(format!("the items before {index} are missing")));
+                    let problem = format!("the items before {index} are missing");
+                    return Err(corrupt(&object, &problem));
                 }
-                on_change(index, self.items.get(index), &item);
+                on_change(index, self.items.get(index), &mut item);
                 match self.items.get_mut(index) {
                     Some(slot) => *slot = item,
                     None => self.items.push(item),
@@ -113,12 +130,16 @@ impl<T: Serialize + Send + Sync> Journal<T> {
         changes: &[(usize, T)],
     ) -> Result<Vec<ObjectRef>> {
         let (kept, compacted) = self.objects.split_at(self.objects_to_keep());
-        let mut pairs: BTreeMap<usize, &T> = BTreeMap::new();
-        for (_, indexes) in compacted {
-            pairs.extend(indexes.iter().map(|&index| (index, &self.items[index])));
+        let mut pairs = Vec::from_iter(changes.iter().rev().map(|(index, item)| (*index, item)));
+        let mut is_listed = vec![false; self.items.len() * usize::from(!compacted.is_empty())];
+        for &index in compacted.iter().flat_map(|(_, indexes)| indexes) {
+            if !std::mem::replace(&mut is_listed[index as usize], true) {
+                pairs.push((index as usize, &self.items[index as usize]));
+            }
         }
-        pairs.extend(changes.iter().map(|(index, item)| (*index, item)));
-        let pairs = Vec::from_iter(pairs);
+        // The sort is stable, so the newest item of each index remains.
+        pairs.sort_by_key(|pair| pair.0);
+        pairs.dedup_by_key(|pair| pair.0);
         let mut objects = Vec::from_iter(kept.iter().map(|(object, _)| object.clone()));
         for chunk in pairs.chunks(OBJECT_ITEMS_MAX) {
             let bytes = rmp_serde::to_vec(chunk).expect("stored types have no fallible fields");
@@ -136,6 +157,7 @@ impl<T: Serialize + Send + Sync> Journal<T> {
     ) -> Result<Vec<ObjectRef>> {
         let mut objects = Vec::new();
         for (object, indexes) in &self.objects {
+            let indexes = Vec::from_iter(indexes.iter().map(|&index| index as usize));
             if !indexes.iter().any(|index| replaced.contains_key(index)) {
                 objects.push(object.clone());
                 continue;

@@ -1,4 +1,4 @@
-//! Campaigns: people enter, and go through messages, waits, conditions and staff tasks.
+//! Campaigns: people enter, and follow a graph of messages, waits, branches and staff tasks.
 //!
 //! Every change of a campaign is one commit that expects the revision of its state record, and
 //! that also holds the people appended to deliveries, the new tasks and the outcome rows. A commit
@@ -6,24 +6,44 @@
 
 mod addresses;
 mod advance;
+mod checks;
 mod control;
+mod dates;
 mod documents;
+mod edit;
 mod entry;
+mod entry_event;
 mod entry_index;
 mod erase;
+mod events;
+mod graph;
 mod holdout;
 mod info;
 pub(crate) mod journal;
+mod matching;
+mod person_index;
+mod progress;
 mod roster;
 mod runner;
 mod spec;
 pub(crate) mod state;
+mod step;
 mod step_rules;
+mod take;
+mod trial;
+mod version;
 mod waves;
 
-pub use self::documents::{StoredCampaign, list, stage_delete, stage_document};
-pub use self::info::{CampaignInfo, HeldEntries, StepProgress};
+pub use self::control::beyond_author;
+pub use self::documents::{Saver, StoredCampaign, list, stage_delete, stage_document};
+pub use self::edit::{CampaignEdit, EditEffect};
+pub(crate) use self::events::StepEvents;
+pub use self::graph::{END, Edge, Graph, in_step, step_id};
+pub use self::info::{CampaignInfo, HeldEntries, VersionProgress};
+pub use self::progress::{EdgeProgress, StepProgress};
 pub(crate) use self::runner::{Shared, run};
-pub use self::spec::{CampaignSpec, Message, Reentry, Start, Step, TaskSpec};
+pub use self::spec::{CampaignSpec, EventStart, Reentry, RowRead, Start};
 pub use self::state::CampaignState;
+pub use self::step::{Arm, Branch, Message, SetTag, Step, TaskSpec, WaitFor, WaitUntil};
 pub(crate) use self::step_rules::StepRules;
+pub use self::trial::{Trial, TrialInput, TrialStep, TrialTask};

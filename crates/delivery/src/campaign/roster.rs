@@ -1,32 +1,35 @@
 //! `Roster`: the members of one campaign, indexed by due time and by person.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashSet, VecDeque},
+    sync::Arc,
+};
 
 use tagma_core::{OneId, catalog::Record};
 
 use super::{
-    CampaignSpec,
-    entry_index::{positions_of, reindex_person},
     journal::Journal,
-    state::{Member, Phase},
+    person_index::PersonIndex,
+    state::{Member, Phase, Run},
     waves::hour_of,
 };
 use crate::{Host, Result};
 
-/// For each merged person, their members in ascending order.
+/// For each merged person and each key of their entries, the members in ascending order.
 pub(super) type MergedGroups = BTreeSet<Vec<usize>>;
 
 #[derive(Debug, Default)]
 pub(super) struct Roster {
     pub(super) journal: Journal<Member>,
-    /// (time, member) of those who are ready or waiting.
-    due: BTreeSet<(i64, usize)>,
+    /// The members who are ready or waiting, by time. A member who has moved on is dropped only
+    /// when that time is the earliest.
+    due: BTreeMap<i64, VecDeque<u32>>,
     /// (step, ledger position, member) of those who may need a fallback.
-    sending: BTreeSet<(usize, usize, usize)>,
-    /// (OneID at entry, member).
-    by_oneid: BTreeSet<(OneId, usize)>,
+    sending: BTreeSet<(u16, u32, u32)>,
+    /// By the OneID at entry.
+    by_oneid: PersonIndex,
     /// The layers of all members.
-    pub(super) layers: HashSet<String>,
+    pub(super) layers: HashSet<Arc<String>>,
     /// The number of members by the clock hour of their entry.
     pub(super) entries_by_hour: BTreeMap<i64, u64>,
 }
@@ -54,54 +57,81 @@ impl Roster {
             layers,
             entries_by_hour,
         } = self;
-        let reindex = |index: usize, old: Option<&Member>, new: &Member| {
-            if let Some(old) = old {
-                reindex_person(by_oneid, index, old.oneid, new.oneid);
-                if let Some(time) = due_time(old) {
-                    due.remove(&(time, index));
-                } else if let Phase::Sending(position) = old.phase {
-                    sending.remove(&(old.step, position, index));
-                }
-            } else {
-                by_oneid.insert((new.oneid, index));
-                *entries_by_hour.entry(hour_of(new.entered_at)).or_default() += 1;
-                if !layers.contains(&new.layer) {
-                    layers.insert(new.layer.clone());
-                }
+        let reindex = |index: usize, old: Option<&Member>, new: &mut Member| {
+            let index = index as u32;
+            match layers.get(&new.layer.to_string()) {
+                Some(known) if !known.is_empty() => new.layer.0 = Some(known.clone()),
+                Some(_) => {}
+                None => drop(layers.insert(new.layer.0.clone().unwrap_or_default())),
             }
-            due.extend(due_time(new).map(|time| (time, index)));
-            if let Phase::Sending(position) = new.phase {
-                sending.insert((new.step, position, index));
+            match old.map(|old| (old.step, old.phase)) {
+                None => *entries_by_hour.entry(hour_of(new.entered_at)).or_default() += 1,
+                Some((step, Phase::Sending(position))) => {
+                    sending.remove(&(step, position as u32, index));
+                }
+                Some(_) => {}
+            }
+            if let Some(time) = due_time(new).filter(|&time| old.and_then(due_time) != Some(time)) {
+                due.entry(time).or_default().push_back(index);
+            } else if let Phase::Sending(position) = new.phase {
+                sending.insert((new.step, position as u32, index));
             }
         };
-        journal.load_with(host, Some(record), reindex).await
+        journal.load_with_mut(host, Some(record), reindex).await?;
+        let members = journal.items();
+        by_oneid.catch_up(members.len(), |index| members[index].oneid);
+        self.drop_moved();
+        Ok(())
+    }
+
+    /// Makes the first member in `due` one who is still due at that time.
+    fn drop_moved(&mut self) {
+        let members = self.journal.items();
+        while let Some(mut first) = self.due.first_entry() {
+            let time = Some(*first.key());
+            let is_due = |&index: &u32| due_time(&members[index as usize]) == time;
+            if let Some(moved) = first.get().iter().position(is_due) {
+                first.get_mut().drain(..moved);
+                return;
+            }
+            first.remove();
+        }
     }
 
     /// Up to `limit` members who can advance at `now`.
     pub(super) fn due(&self, now: i64, limit: usize) -> Vec<usize> {
-        self.due
-            .range(..=(now, usize::MAX))
-            .take(limit)
-            .map(|due| due.1)
-            .collect()
+        let (members, mut seen) = (self.members(), HashSet::new());
+        let listed = self.due.range(..=now).flat_map(|(&time, indexes)| {
+            let indexes = indexes.iter().map(|&index| index as usize);
+            indexes.filter(move |&index| due_time(&members[index]) == Some(time))
+        });
+        let distinct = listed.filter(|&index| seen.insert(index));
+        distinct.take(limit).collect()
     }
 
     pub(super) fn next_due(&self) -> Option<i64> {
-        self.due.first().map(|due| due.0)
+        self.due.keys().next().copied()
+    }
+
+    /// Whether any member awaits the outcome of a message.
+    pub(super) fn is_sending(&self) -> bool {
+        !self.sending.is_empty()
     }
 
     /// (ledger position, member) of the first `limit` members who await a step's outcome.
     pub(super) fn sending(&self, step: usize, limit: usize) -> Vec<(usize, usize)> {
+        let step = step as u16;
         let members = self.sending.range((step, 0, 0)..(step + 1, 0, 0));
         members
             .take(limit)
-            .map(|&(_, position, index)| (position, index))
+            .map(|&(_, position, index)| (position as usize, index as usize))
             .collect()
     }
 
     /// The members of one person, oldest first.
     pub(super) fn members_of(&self, oneid: OneId, aliases: &[OneId]) -> Vec<usize> {
-        positions_of(&self.by_oneid, oneid, aliases)
+        let oneid_at = |index: usize| self.members()[index].oneid;
+        self.by_oneid.positions(oneid, aliases, oneid_at)
     }
 
     /// The merged people among the members at `indexes`. The cost does not depend on the size of
@@ -113,17 +143,25 @@ impl Roster {
     ) -> Result<MergedGroups> {
         let oneids = Vec::from_iter(indexes.iter().map(|&index| self.members()[index].oneid));
         let aliases = host.aliases(&oneids).await?;
-        let merged = oneids.iter().zip(&aliases).filter(|one| !one.1.is_empty());
-        let groups = merged.map(|(&oneid, aliases)| self.members_of(oneid, aliases));
-        Ok(groups.filter(|group| group.len() > 1).collect())
+        let (mut groups, key) = (MergedGroups::new(), |one: usize| {
+            self.members()[one].event.key()
+        });
+        for ((&index, &oneid), aliases) in indexes.iter().zip(&oneids).zip(&aliases) {
+            if !aliases.is_empty() {
+                let mut group = self.members_of(oneid, aliases);
+                group.retain(|&other| key(other) == key(index));
+                groups.extend((group.len() > 1).then_some(group));
+            }
+        }
+        Ok(groups)
     }
 
     /// The members of one person who must leave, so that at most one is active.
-    pub(super) fn redundant(&self, spec: &CampaignSpec, group: &[usize]) -> Vec<usize> {
+    pub(super) fn redundant(&self, run: &Run, group: &[usize]) -> Vec<usize> {
         let members = self.members();
         let choose = |one: usize, other: usize| {
             let (earlier, later) = (one.min(other), one.max(other));
-            if replaces(spec, &members[later], &members[earlier]) {
+            if replaces(run, &members[later], &members[earlier]) {
                 later
             } else {
                 earlier
@@ -142,41 +180,33 @@ impl Roster {
         group.iter().copied().filter(is_redundant).collect()
     }
 
-    /// For treated members who were merged with held-out ones: the number of steps that those have
-    /// taken, including their alerts.
-    pub(super) fn steps_taken_in_holdout(
-        &self,
-        spec: &CampaignSpec,
-        groups: &MergedGroups,
-    ) -> BTreeMap<usize, usize> {
-        let (members, mut taken) = (self.members(), BTreeMap::new());
+    /// For each active member of a merged person: the other entries whose steps it must not repeat.
+    pub(super) fn twins(&self, run: &Run, groups: &MergedGroups) -> BTreeMap<usize, Vec<Member>> {
+        let (members, mut twins) = (self.members(), BTreeMap::new());
         for group in groups {
             for &index in group.iter().filter(|&&one| members[one].is_active()) {
-                let others = group.iter().map(|&other| &members[other]).filter(|other| {
+                let others = group.iter().filter(|&&other| other != index);
+                let others = others.map(|&other| &members[other]).filter(|other| {
                     let apart = (other.entered_at - members[index].entered_at).abs();
-                    other.held_out && !members[index].held_out && !spec.allows_reentry(apart)
+                    !run.spec.allows_reentry(apart)
                 });
-                taken.extend(
-                    others
-                        .map(|other| other.step)
-                        .max()
-                        .map(|most| (index, most)),
-                );
+                twins.insert(index, others.cloned().collect());
             }
         }
-        taken
+        twins
     }
 }
 
 /// Whether `later`, rather than `earlier`, stands for a person who has both entries.
-fn replaces(spec: &CampaignSpec, later: &Member, earlier: &Member) -> bool {
+fn replaces(run: &Run, later: &Member, earlier: &Member) -> bool {
     if later.phase == Phase::Merged || earlier.phase == Phase::Merged {
         return earlier.phase == Phase::Merged;
     }
-    let is_reentry = spec.allows_reentry(later.entered_at - earlier.entered_at);
+    let is_reentry = run.spec.allows_reentry(later.entered_at - earlier.entered_at);
+    let place = |one: &Member| (run.rank(one.version, one.step()), one.phase);
     match (later.is_active(), earlier.is_active()) {
-        // The one who is behind would repeat the other's steps.
-        (true, true) => (later.step, later.phase) > (earlier.step, earlier.phase),
+        // The one who is behind would repeat the other's steps. Versions cannot be compared.
+        (true, true) => later.version == earlier.version && place(later) > place(earlier),
         (true, false) => is_reentry,
         (false, true) => !is_reentry,
         (false, false) => true,

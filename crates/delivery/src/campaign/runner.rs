@@ -7,7 +7,7 @@ use std::{
 };
 
 use tagma_core::{
-    ErrorKind, OneId, ToMessage,
+    ErrorKind, LogIndex, OneId, ToMessage,
     catalog::{GUARDS_LEVEL, Record, RecordChange},
     message,
 };
@@ -19,10 +19,13 @@ use tokio::{
 
 use super::{
     CampaignState,
+    advance::DateSweep,
     entry_index::EntryIndex,
+    events::{self, EventState},
     journal::{Journal, unchanged},
     roster::{MergedGroups, Roster},
     state::{Member, Phase, RUN_PREFIX, Run, run_key},
+    version::version_label,
 };
 use crate::{
     Action, Engine, Error, Outcome, OutcomeRow, Result,
@@ -93,6 +96,23 @@ pub(super) struct Event {
     /// From 0.
     pub(super) step: Option<usize>,
     pub(super) layer: String,
+    /// The name of the edge that was taken, which replaces `reason`.
+    pub(super) edge: String,
+    /// The version of the entry, or 0.
+    pub(super) version: u16,
+}
+
+impl Event {
+    /// An event of an entry at its current step.
+    pub(super) fn of(member: &Member, name: &'static str) -> Self {
+        Self {
+            name,
+            step: Some(member.step()),
+            layer: member.layer.to_string(),
+            version: member.version,
+            ..Self::default()
+        }
+    }
 }
 
 /// Everything that one commit changes, apart from the counters and times in [`Run`].
@@ -101,8 +121,8 @@ pub(super) struct Changes {
     /// When the changes happen.
     pub(super) time: i64,
     pub(super) members: Vec<(usize, Member)>,
-    /// The people to append, by delivery.
-    pub(super) messages: BTreeMap<String, Vec<OneId>>,
+    /// The members and the current OneIDs to append, by delivery.
+    pub(super) messages: BTreeMap<String, Vec<(usize, OneId)>>,
     pub(super) tasks: Vec<Task>,
     /// Changes of other records.
     pub(super) records: Vec<RecordChange>,
@@ -121,18 +141,28 @@ impl Changes {
         self.rows.entry(event).or_default().push(oneid);
     }
 
+    /// Adds a new member, with a row that gives the group.
+    pub(super) fn enter(&mut self, index: usize, member: Member) {
+        let name = if member.held_out {
+            "held_out"
+        } else {
+            "entered"
+        };
+        let event = Event {
+            step: None,
+            ..Event::of(&member, name)
+        };
+        self.add_row(member.oneid, event);
+        self.members.push((index, member));
+    }
+
     /// Makes a member leave before the last step, with a row that gives the reason.
     pub(super) fn exit(&mut self, (index, member): (usize, Member), reason: &'static str) {
-        let (step, layer) = (Some(member.step), member.layer.clone());
-        self.add_row(
-            member.oneid,
-            Event {
-                name: "exited",
-                reason,
-                step,
-                layer,
-            },
-        );
+        let event = Event {
+            reason,
+            ..Event::of(&member, "exited")
+        };
+        self.add_row(member.oneid, event);
         let phase = if reason == reason::MERGED {
             Phase::Merged
         } else {
@@ -152,6 +182,10 @@ pub(super) struct Runner {
     /// A position after `run.position` up to which no one has entered the segment.
     pub(super) idle_position: Option<String>,
     pub(super) committed_at: Instant,
+    pub(super) date_sweep: DateSweep,
+    pub(super) events: EventState,
+    /// The revision of the document when it was last found to have no edit to adopt.
+    pub(super) adopted: Option<LogIndex>,
 }
 
 impl Runner {
@@ -164,6 +198,9 @@ impl Runner {
             roster: Roster::default(),
             idle_position: None,
             committed_at: Instant::now(),
+            date_sweep: DateSweep::default(),
+            events: EventState::default(),
+            adopted: None,
         }
     }
 
@@ -212,6 +249,9 @@ impl Runner {
             );
             return self.pause(problem).await;
         }
+        if self.update_versions().await? {
+            return Ok(Some(Duration::ZERO));
+        }
         // A wave that waits for the cluster's upgrade must not stop the members.
         let entered = match self.enter().await {
             Err(error) if self.has_guards_level() || error.kind() != ErrorKind::Unavailable => {
@@ -219,9 +259,14 @@ impl Runner {
             }
             other => other,
         };
+        self.watch_events().await?;
         while self.advance().await? {}
         entered?;
-        if self.run.position.is_some() {
+        if self.sweep_dates().await? {
+            return Ok(Some(Duration::ZERO));
+        } else if self.run.spec.event_start().is_some() {
+            return Ok(Some(events::POLL_INTERVAL));
+        } else if self.run.position.is_some() {
             return Ok(Some(FOLLOW_DELAY));
         }
         let next = self
@@ -230,13 +275,14 @@ impl Runner {
             .into_iter()
             .chain(self.run.next_start)
             .min();
-        let steps = self.run.spec.steps.len();
-        let is_sending = (0..steps).any(|step| !self.roster.sending(step, 1).is_empty());
+        let is_sending = self.roster.is_sending();
         match next {
             Some(time) => {
                 let delay = Duration::from_micros((time - self.now()).max(0).cast_unsigned());
                 Ok(Some(delay.min(if is_sending {
                     OUTCOME_DELAY
+                } else if self.is_watching() {
+                    events::POLL_INTERVAL
                 } else {
                     POLL_INTERVAL
                 })))
@@ -264,14 +310,18 @@ impl Runner {
     /// Reads what has been committed. Returns whether the campaign is still running.
     async fn reload(&mut self) -> Result<bool> {
         let host = &*self.engine.host;
-        let current = Run::read(host, &self.run.spec.name)?;
-        let Some((run, record)) = current.filter(|(run, _)| run.id == self.run.id) else {
+        let Some(record) = host.record(&run_key(&self.run.spec.name)) else {
             return Ok(false);
         };
-        if run.position != self.run.position {
-            self.idle_position = None;
+        if record.revision != self.record.revision {
+            let run: Run = from_record(&record)?;
+            if run.id != self.run.id {
+                return Ok(false);
+            } else if run.position != self.run.position {
+                self.idle_position = None;
+            }
+            (self.run, self.record) = (run, record);
         }
-        (self.run, self.record) = (run, record);
         if self.run.state != CampaignState::Running {
             return Ok(false);
         }
@@ -303,7 +353,7 @@ impl Runner {
 
     /// Makes all but one member of each group leave. Returns whether any did.
     pub(super) async fn remove_merged(&mut self, groups: &MergedGroups) -> Result<bool> {
-        let redundant = |group: &Vec<usize>| self.roster.redundant(&self.run.spec, group);
+        let redundant = |group: &Vec<usize>| self.roster.redundant(&self.run, group);
         let merged = BTreeSet::from_iter(groups.iter().flat_map(redundant));
         if merged.is_empty() {
             return Ok(false);
@@ -318,15 +368,17 @@ impl Runner {
     }
 
     /// Commits `run` and `changes` atomically, if the campaign has not changed since it was read.
-    pub(super) async fn commit(&mut self, mut run: Run, changes: Changes) -> Result<()> {
+    pub(super) async fn commit(&mut self, mut run: Run, mut changes: Changes) -> Result<()> {
+        self.record_messages(&mut changes).await?;
         let engine = self.engine.clone();
         for (index, member) in &changes.members {
             match self.roster.members().get(*index) {
-                Some(old) => run.waiting[old.step] -= 1,
-                None => run.entered += 1,
+                Some(old) if old.is_active() => run.count_exit(old),
+                Some(_) => {}
+                None => run.count_entry(member),
             }
             if member.is_active() {
-                run.waiting[member.step] += 1;
+                run.count_arrival(member);
             }
         }
         let objects = self
@@ -334,15 +386,19 @@ impl Runner {
             .journal
             .stage(&*engine.host, &changes.members)
             .await?;
+        // The roster is about to load its own copy, of possibly millions.
+        drop(changes.members);
         let expected = unchanged(Some(&self.record));
         let mut records = vec![put_record(run_key(&run.spec.name), expected, &run, objects)];
         records.extend(changes.records);
-        for (id, people) in &changes.messages {
-            records.push(engine.stage_append(id, people).await?);
+        for (id, queued) in &changes.messages {
+            let people = Vec::from_iter(queued.iter().map(|one| one.1));
+            records.push(engine.stage_append(id, &people).await?);
         }
         let groups = changes.rows.into_iter().map(|(event, people)| {
             let row = OutcomeRow {
-                reason: event.reason.to_owned(),
+                reason: event.edge + event.reason,
+                variant: version_label(event.version),
                 step: event.step.map(|step| step as u32 + 1),
                 layer: event.layer,
                 ..run.row(people[0], changes.time, event.name)

@@ -1,6 +1,7 @@
 //! The campaign document, and the validation that needs no cluster.
 
 use serde::{Deserialize, Serialize};
+use tagma_channels::{ContentTemplate, TemplateInputs};
 use tagma_core::{
     Diagnostic, message,
     schedule::Schedule,
@@ -8,13 +9,19 @@ use tagma_core::{
     time::{MICROS_PER_SECOND, TimestampText, Zone, local_to_utc, parse_timestamp},
 };
 
+use super::{
+    Message, Step,
+    graph::{Graph, in_step, step_id},
+};
 use crate::{
     Error, Result,
-    spec::{Content, DeliverySpec, Goal, Span, Variant},
+    spec::{DeliverySpec, Goal, Span},
     task::TaskTemplate,
 };
 
 const STEPS_MAX: usize = 50;
+/// A member has one bit for each.
+const EVENT_CONDITIONS_MAX: usize = 32;
 const JSON_BYTES_MAX: usize = 256 << 10;
 
 /// A campaign document.
@@ -27,7 +34,7 @@ pub struct CampaignSpec {
     /// Name to show to users.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub title: String,
-    /// Segment expression for the people who enter. With `start.enters`, an optional filter.
+    /// Segment expression for the people who enter. With `enters` or `event`, an optional filter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audience: Option<String>,
     /// When people enter.
@@ -51,7 +58,7 @@ pub struct CampaignSpec {
     /// `None`: derived from the campaign's history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub confirm_above: Option<u64>,
-    /// The steps, in order.
+    /// The steps. People start at the first.
     pub steps: Vec<Step>,
 }
 
@@ -67,6 +74,36 @@ pub enum Start {
     Schedule(String),
     /// Each person, on entering this standing segment.
     Enters(String),
+    /// Each person, on a new row of a table.
+    Event(EventStart),
+}
+
+/// The rows that start entries.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct EventStart {
+    /// An `events` or `keyed` table.
+    pub table: String,
+    /// Condition on its rows. `None`: every row counts.
+    #[serde(default, rename = "where", skip_serializing_if = "Option::is_none")]
+    pub filter: Option<String>,
+    /// The column with one entry for each of its values. `None`: one entry at a time per person.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// A row whose time is older than this starts nothing. `None`: one day.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_age: Option<Span>,
+}
+
+/// What a campaign reads of the rows of one table, other than through its goal or an expression.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RowRead<'s> {
+    /// Name of the table.
+    pub table: &'s str,
+    /// Conditions on a row.
+    pub conditions: Vec<&'s str>,
+    /// Names of columns.
+    pub columns: Vec<String>,
 }
 
 /// The minimum time between two entries of one person.
@@ -79,78 +116,49 @@ pub enum Reentry {
     After(Span),
 }
 
-/// One step. Exactly one field other than `only_if` is set.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Step {
-    /// Sends a message to the person.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub send: Option<Message>,
-    /// Waits.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub wait: Option<Span>,
-    /// Segment expression for the people who continue. The others leave.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub condition: Option<String>,
-    /// Assigns a follow-up to staff.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub task: Option<TaskSpec>,
-    /// Sends a message about the person to staff, also for the hold-out group.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub alert: Option<Message>,
-    /// Segment expression for the people to whom the step applies. The others skip it.
-    #[serde(default, rename = "if", skip_serializing_if = "Option::is_none")]
-    pub only_if: Option<String>,
-}
-
-/// The message of a step.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Message {
-    /// Name of the channel.
-    pub channel: String,
-    /// The templates, as in a delivery.
-    #[serde(default, skip_serializing_if = "Content::is_empty")]
-    pub content: Content,
-    /// Alternative messages, as in a delivery.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub variants: Vec<Variant>,
-    /// The message for people whom this one cannot reach. It cannot have a fallback itself.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fallback: Option<Box<Message>>,
-}
-
-/// The follow-up that a step assigns.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct TaskSpec {
-    /// The tag that holds a user name or a store.
-    pub assignee: String,
-    /// Template: why the person should be contacted.
-    pub reason: String,
-    /// Template: the suggested text.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub text: String,
-    /// Time from assignment until the task is due.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub due: Option<Span>,
-}
-
 impl CampaignSpec {
     /// Parses and validates a campaign document that is about to be saved.
     pub fn parse(json: &str) -> Result<Self> {
         let spec = Self::parse_stored(json)?;
-        for (index, step) in spec.steps.iter().enumerate() {
-            spec.check_templates(step)
-                .map_err(|error| in_step(index, &error))?;
-        }
+        spec.try_each_step(|step| spec.check_templates(step))?;
+        spec.check_clicks()?;
         Ok(spec)
+    }
+
+    fn try_each_step(&self, check: impl Fn(&Step) -> Result<()>) -> Result<()> {
+        let mut steps = self.steps.iter().enumerate();
+        steps.try_for_each(|(position, step)| {
+            check(step).map_err(|error| in_step(&step_id(&self.steps, position), &error))
+        })
     }
 
     fn check_templates(&self, step: &Step) -> Result<()> {
         step.task.iter().try_for_each(TaskTemplate::check)?;
         step.messages()
-            .try_for_each(|message| self.delivery(message).check_templates())
+            .try_for_each(|message| self.delivery(message).check_templates())?;
+        if self.event_start().is_none() && !self.inputs_of(step).event.is_empty() {
+            return Err(needs_event_start());
+        }
+        Ok(())
+    }
+
+    /// A wait for a click on a message without a link could only time out.
+    fn check_clicks(&self) -> Result<()> {
+        let graph = Graph::of(&self.steps)?;
+        self.try_each_step(|step| {
+            let click = step.wait_for.as_ref().and_then(|wait| wait.click.as_ref());
+            match click.and_then(|id| graph.position(id)) {
+                Some(sender) if self.inputs_of(&self.steps[sender]).links.is_empty() => {
+                    Err(Error::invalid(message!(
+                        "click_without_link",
+                        "the message of step {id} has no tracked link to click: add one with \
+                         link('https://…')",
+                        id = graph.ids[sender]
+                    )))
+                }
+                _ => Ok(()),
+            }
+        })
     }
 
     /// As [`Self::parse`], but accepts the templates that an earlier version has accepted.
@@ -175,10 +183,10 @@ impl CampaignSpec {
 
     fn validate(&self) -> Result<()> {
         self.start.first_time(0, Zone::UTC)?;
-        if self.audience.is_none() && !matches!(self.start, Start::Enters(_)) {
+        if self.audience.is_none() && !matches!(self.start, Start::Enters(_) | Start::Event(_)) {
             return Err(Error::invalid(message!(
                 "audience_required",
-                "`audience` is required, unless `start` is `enters`"
+                "`audience` is required, unless `start` is `enters` or `event`"
             )));
         }
         if self
@@ -196,23 +204,29 @@ impl CampaignSpec {
                 "a campaign needs 1 to 50 steps"
             )));
         }
-        for (index, step) in self.steps.iter().enumerate() {
-            self.validate_step(step)
-                .map_err(|error| in_step(index, &error))?;
+        self.try_each_step(|step| self.validate_step(step))?;
+        Graph::of(&self.steps)?;
+        if self.event_conditions().len() > EVENT_CONDITIONS_MAX {
+            return Err(Error::invalid(message!(
+                "too_many_event_conditions",
+                "a campaign can have at most {limit} different conditions on its starting event",
+                limit = EVENT_CONDITIONS_MAX
+            )));
         }
         Ok(())
     }
 
     fn validate_step(&self, step: &Step) -> Result<()> {
-        if step.kinds().count() != 1 {
-            return Err(Error::invalid(
-                "write exactly one of `send`, `wait`, `condition`, `task` and `alert`",
-            ));
+        step.validate()?;
+        let start = self.event_start();
+        if start.is_none() && step.branch.iter().any(|one| one.event.is_some()) {
+            return Err(needs_event_start());
         }
-        if step.messages().count() > 2 {
+        let has_key = start.is_some_and(|start| start.key.is_some());
+        if !has_key && step.wait_for.iter().any(|wait| wait.key.is_some()) {
             return Err(Error::invalid(message!(
-                "nested_fallback",
-                "a fallback cannot have a fallback"
+                "wait_key_without_start_key",
+                "`wait_for` can have a `key` only if `start` is an `event` with a `key`"
             )));
         }
         step.messages()
@@ -220,7 +234,7 @@ impl CampaignSpec {
     }
 
     /// The delivery that sends a step's message. The campaign holds people out when they enter.
-    pub(crate) fn delivery(&self, message: &Message) -> DeliverySpec {
+    pub fn delivery(&self, message: &Message) -> DeliverySpec {
         DeliverySpec {
             channel: message.channel.clone(),
             content: message.content.clone(),
@@ -234,12 +248,85 @@ impl CampaignSpec {
 
     /// All segment expressions of the campaign.
     pub fn expressions(&self) -> Vec<&str> {
-        let steps = self
-            .steps
-            .iter()
-            .flat_map(|step| [&step.only_if, &step.condition]);
-        let all = [&self.audience, &self.exit].into_iter().chain(steps);
-        all.filter_map(Option::as_deref).collect()
+        let own = [&self.audience, &self.exit].map(Option::as_deref);
+        let steps = self.steps.iter().flat_map(Step::expressions);
+        own.into_iter().flatten().chain(steps).collect()
+    }
+
+    /// The event that starts entries, if one does.
+    pub fn event_start(&self) -> Option<&EventStart> {
+        match &self.start {
+            Start::Event(start) => Some(start),
+            _ => None,
+        }
+    }
+
+    /// The conditions that are evaluated on the starting event, sorted.
+    pub fn event_conditions(&self) -> Vec<&str> {
+        event_conditions(&self.start, &self.steps)
+    }
+
+    /// The properties of the starting event that the templates read, sorted.
+    pub fn event_properties(&self) -> Vec<String> {
+        self.inputs().event.into_iter().collect()
+    }
+
+    /// The coupon pools, links and event properties of all templates.
+    pub fn inputs(&self) -> TemplateInputs {
+        let mut all = TemplateInputs::default();
+        for step in &self.steps {
+            all.extend(self.inputs_of(step));
+        }
+        all
+    }
+
+    /// The coupon pools, links and event properties of one step's templates.
+    pub fn inputs_of(&self, step: &Step) -> TemplateInputs {
+        let mut all = TemplateInputs::default();
+        for message in step.messages() {
+            all.extend(self.delivery(message).inputs());
+        }
+        for source in step.task.iter().flat_map(|task| [&task.reason, &task.text]) {
+            all.extend(ContentTemplate::inputs_of(source));
+        }
+        all
+    }
+
+    /// The rows that the start and the steps read.
+    pub fn row_reads(&self) -> Vec<RowRead<'_>> {
+        let start = self.event_start().map(|start| RowRead {
+            table: &start.table,
+            conditions: start.filter.as_deref().into_iter().collect(),
+            columns: start.key.clone().into_iter().collect(),
+        });
+        let steps = self.steps.iter().flat_map(|step| self.row_reads_of(step));
+        start.into_iter().chain(steps).collect()
+    }
+
+    /// The rows that one step reads: of the starting event, and those that it waits for.
+    pub fn row_reads_of<'s>(&'s self, step: &'s Step) -> Vec<RowRead<'s>> {
+        let conditions = step.branch.iter().filter_map(|one| one.event.as_deref());
+        let start = self.event_start().map(|start| RowRead {
+            table: &start.table,
+            conditions: conditions.collect(),
+            columns: self.inputs_of(step).event.into_iter().collect(),
+        });
+        let start = start.filter(|read| !read.conditions.is_empty() || !read.columns.is_empty());
+        let awaited = step.wait_for.iter().filter_map(|wait| {
+            Some(RowRead {
+                table: wait.table.as_deref()?,
+                conditions: wait.filter.as_deref().into_iter().collect(),
+                columns: wait.key.clone().into_iter().collect(),
+            })
+        });
+        start.into_iter().chain(awaited).collect()
+    }
+
+    /// Whether a node below `JOURNEYS_LEVEL` would reject or misread the document.
+    pub(super) fn needs_journeys_level(&self) -> bool {
+        self.event_start().is_some()
+            || self.steps.iter().any(Step::has_journey_keys)
+            || !self.inputs().is_empty()
     }
 
     /// The channels of all steps and fallbacks.
@@ -248,18 +335,21 @@ impl CampaignSpec {
         messages.map(|message| message.channel.as_str()).collect()
     }
 
-    /// The tags that the layer, the templates and the tasks read, sorted.
+    /// The tags that the layer and the steps name outside of expressions, sorted.
     pub fn tags(&self) -> Vec<String> {
         let mut tags = Vec::from_iter(self.layer.clone());
-        for step in &self.steps {
-            tags.extend(
-                step.messages()
-                    .flat_map(|message| self.delivery(message).tags()),
-            );
-            tags.extend(step.task.iter().flat_map(TaskTemplate::tags_of));
-        }
+        tags.extend(self.steps.iter().flat_map(|step| self.tags_of(step)));
         tags.sort();
         tags.dedup();
+        tags
+    }
+
+    /// The tags that one step reads or sets, outside of expressions.
+    pub fn tags_of(&self, step: &Step) -> Vec<String> {
+        let mut tags = Vec::from_iter(step.date_tag().cloned());
+        tags.extend(step.set_tag.iter().map(|change| change.tag.clone()));
+        tags.extend(step.messages().flat_map(|one| self.delivery(one).tags()));
+        tags.extend(step.task.iter().flat_map(TaskTemplate::tags_of));
         tags
     }
 
@@ -280,12 +370,30 @@ impl CampaignSpec {
     }
 }
 
-/// Adds the number of a step to an error.
-pub(super) fn in_step(index: usize, error: &Error) -> Error {
-    Error::new(
-        error.kind(),
-        message!("in_step", "step {step}: {error}", step = index + 1, error),
-    )
+/// The conditions of branches on the starting event, and those of waits for rows of its table,
+/// which must not mistake that event for the one that they await. Sorted.
+pub(super) fn event_conditions<'s>(start: &Start, steps: &'s [Step]) -> Vec<&'s str> {
+    let Start::Event(start) = start else {
+        return Vec::new();
+    };
+    let branches = steps.iter().flat_map(|step| &step.branch);
+    let mut conditions = Vec::from_iter(branches.filter_map(|one| one.event.as_deref()));
+    for wait in steps.iter().filter_map(|step| step.wait_for.as_ref()) {
+        let table = wait.table.as_deref().unwrap_or_default();
+        if table.to_lowercase() == start.table.to_lowercase() {
+            conditions.push(wait.filter.as_deref().unwrap_or("TRUE"));
+        }
+    }
+    conditions.sort_unstable();
+    conditions.dedup();
+    conditions
+}
+
+fn needs_event_start() -> Error {
+    Error::invalid(message!(
+        "event_without_start",
+        "a step can read `event` only if `start` is an `event`"
+    ))
 }
 
 impl Start {
@@ -313,31 +421,11 @@ impl Start {
                 Name::new(segment).map_err(|error| invalid(error.to_string()))?;
                 Ok(None)
             }
+            Self::Event(start) => {
+                Name::new(&start.table).map_err(|error| invalid(error.to_string()))?;
+                Ok(None)
+            }
         }
-    }
-}
-
-impl Step {
-    /// `send`, `wait`, `condition`, `task` or `alert`.
-    pub fn kind(&self) -> &'static str {
-        self.kinds().next().unwrap_or_default()
-    }
-
-    fn kinds(&self) -> impl Iterator<Item = &'static str> {
-        let kinds = [
-            self.send.is_some().then_some("send"),
-            self.wait.is_some().then_some("wait"),
-            self.condition.is_some().then_some("condition"),
-            self.task.is_some().then_some("task"),
-            self.alert.is_some().then_some("alert"),
-        ];
-        kinds.into_iter().flatten()
-    }
-
-    /// The step's message, and then its fallback.
-    pub(crate) fn messages(&self) -> impl Iterator<Item = &Message> {
-        let first = self.send.as_ref().or(self.alert.as_ref());
-        std::iter::successors(first, |message| message.fallback.as_deref())
     }
 }
 

@@ -84,7 +84,7 @@ pub(super) fn changing(
         let activity = run.map(|run| Activity {
             started_at: run.started_at,
             is_active: run.state != CampaignState::Ended,
-            inputs: describe(SourceSpec::Campaign(&run.spec), &run.author),
+            inputs: describe(SourceSpec::Campaign(&run.live_spec()), &run.author),
         });
         found.push((source, activity));
     }

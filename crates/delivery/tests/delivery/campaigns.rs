@@ -1,5 +1,8 @@
 //! Campaigns: entry, steps, merges, control, and crashes.
 
+mod edits;
+mod graph;
+
 use std::time::Duration;
 
 use serde_json::{Value as Json, json};
@@ -324,7 +327,7 @@ async fn users_errors_and_restores_pause_a_campaign() {
     let retitled = document(&json!({"steps": steps, "title": "New"}));
     let rejected = [
         engine
-            .save_campaign("ann", &document(&json!({})), revision)
+            .save_campaign("ann", &document(&json!({"holdout": 5})), revision)
             .await
             .map(drop),
         engine
