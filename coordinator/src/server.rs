@@ -316,6 +316,9 @@ impl Coordinator {
         if let Some(mirror) = &settings.erasure_log_mirror {
             erasure_log::set_mirror(&context, mirror.clone());
         }
+        if let Some(are_erased) = settings.erases_mixed_people {
+            crate::service::mixed_people::set_erases_mixed_people(&context, are_erased);
+        }
         self.tasks
             .spawn(tasks::maintain_erasure_log(context.clone(), stop.clone()));
         self.tasks

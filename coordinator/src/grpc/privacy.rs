@@ -250,7 +250,8 @@ fn erasure_message(view: ErasureView) -> pb::Erasure {
 fn status_message(status: PurgeStatus) -> pb::PurgeStatus {
     pb::PurgeStatus {
         step: status.step.map_or("", |step| step.name()).to_owned(),
-        problem: status.problem.unwrap_or_default(),
+        problem_detail: status.problem.as_ref().and_then(message_detail),
+        problem: status.problem.map_or_else(String::new, |one| one.text),
         next_start_unix_us: status.next_start,
         purged_log_index: status.purged_through.0,
         deadline_seconds: status.deadline.as_secs(),

@@ -114,9 +114,10 @@ impl Holders {
 /// The error of shards that nobody can answer for.
 pub(super) fn homeless(shards: &[ShardId]) -> Error {
     let names: Vec<String> = shards.iter().take(8).map(ToString::to_string).collect();
-    let message = format!(
-        "no worker is serving shard {}: see `tagma cluster status`",
-        names.join(", ")
+    let message = tagma_core::message!(
+        "shard_has_no_worker",
+        "no worker is serving shard {shards}: see `tagma cluster status`",
+        shards = names.join(", ")
     );
     Error::new(ErrorKind::Unavailable, message)
 }

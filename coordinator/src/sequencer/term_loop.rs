@@ -295,7 +295,7 @@ impl<'a> TermLoop<'a> {
             Ok(ground) => ground,
             Err(error) => return Ok(Err(error)),
         };
-        let day = ground.day;
+        let day = utc_day(ground.now_us);
         let mut maps = std::mem::take(&mut self.keys.maps);
         let committed = std::mem::take(&mut self.keys.committed);
         let build = move || {
@@ -369,7 +369,7 @@ impl<'a> TermLoop<'a> {
             map,
             placement,
             rules: Rules::new(catalog.identifiers.values()),
-            day: self.today(),
+            now_us: now_micros().max(catalog.stamp),
             type_names: types.collect(),
             term: self.term,
             chain: self.chain + 1,

@@ -2,8 +2,8 @@
 //!
 //! An area imports only from earlier areas, as the tidy rule `service-area` checks. The base, which
 //! alone adds methods to [`Context`], is `authn`, `area_states`, `context`, `staging` and `authz`.
-//! Then come `approval`, `read`, `identity`, `ingest`, `segment`, `delivery`, `insight`, `partner`,
-//! `lookalike`, `manual`, `tag`, `tag_health`, `connector`, `catalog`, `events`, `access`,
+//! Then come `approval`, `read`, `identity`, `ingest`, `segment`, `manual`, `delivery`, `insight`,
+//! `partner`, `lookalike`, `tag`, `tag_health`, `connector`, `catalog`, `events`, `access`,
 //! `cluster`, `retention`, `privacy` and `project`. Of the re-exports below, the areas themselves
 //! use only `Context`.
 
@@ -44,15 +44,11 @@ pub(crate) use self::catalog::table_deletion::DeletionProgress;
 pub(crate) use self::catalog::{changes, documents, policy, tag_preview};
 pub(crate) use self::cluster::auto_join::relay_targets;
 pub(crate) use self::cluster::backup::BackupService;
-pub(crate) use self::cluster::coordinators::{
-    Admission, AdmissionClient, CoordinatorService, JoinApplication, hand_over, removal_notice,
-};
+pub(crate) use self::cluster::coordinators::*;
 pub(crate) use self::cluster::forward::{Leader, LeaderService};
-pub(crate) use self::cluster::registry::{
-    AssignedShard, RegistryService, WorkerHeartbeat, WorkerRegistration,
-};
+pub(crate) use self::cluster::registry::*;
 pub(crate) use self::cluster::status::{COORDINATOR, ClusterService, NodeStatus, ShardStatus};
-pub(crate) use self::cluster::{erasure_log, log_purge};
+pub(crate) use self::cluster::{erasure_log, log_purge, mixed_people};
 pub(crate) use self::context::Context;
 pub(crate) use self::identity::erase::MapPurge;
 pub(crate) use self::identity::evidence::{Evidence, KnownIdentifier, KnownMerge};
@@ -60,14 +56,10 @@ pub(crate) use self::identity::history_scan::{Groups, HistoryScan, halve};
 pub(crate) use self::identity::lookup::{IdentityService, PersonName};
 pub(crate) use self::identity::merge_waiters::MergeWaiters;
 pub(crate) use self::identity::operations::{AppliedChange, Operation};
-pub(crate) use self::identity::reresolve::{
-    ReresolveBacklog, ReresolvePreview, ReresolveProgress, population,
-};
+pub(crate) use self::identity::reresolve::*;
 pub(crate) use self::identity::{search::LookupOutcome, shared_values::SplitProgress};
 pub(crate) use self::ingest::dead_letters::{DeadLetter, DeadLetterFilter, DeadLetterService};
-pub(crate) use self::ingest::loads::{
-    IngestService, Load, MergeProgress, MergeWait, OpenedProducer,
-};
+pub(crate) use self::ingest::loads::*;
 pub(crate) use self::ingest::quality::{EvaluatedLoad, QualityService};
 pub(crate) use self::ingest::undo::UndoProgress;
 pub(crate) use self::insight::InsightHost;
@@ -83,4 +75,4 @@ pub(crate) use self::segment::{count_many::COUNTED_SEGMENTS_MAX, list_draft::Lis
 pub(crate) use self::tag::{
     DueTags, ListedTag, OpenRun, OpenTagRun, PublishedVersion, TagRunService, TagService,
 };
-pub(crate) use self::tag::{ScoreRemoval, active_runs::ActiveRuns};
+pub(crate) use self::tag::{ScoreRemoval, active_runs::ActiveRuns, purge::drop_expired_versions};

@@ -1,4 +1,4 @@
-//! Expires the rows of tables and anonymous people while this node leads.
+//! Expires the rows of tables, their tag versions and anonymous people while this node leads.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::{
     backup::replay::is_replay_pending,
     clock::now_micros,
     service::{
-        Context,
+        Context, drop_expired_versions,
         retention::{anonymous, settings::move_cutoffs},
     },
 };
@@ -27,6 +27,7 @@ pub(crate) async fn enforce_retention(context: Context, stop: CancellationToken)
         () = stop.cancelled() => {}
         () = expire_rows(&context) => {}
         () = expire_people(&context) => {}
+        () = expire_tag_versions(&context) => {}
     }
 }
 
@@ -46,6 +47,23 @@ async fn expire_rows(context: &Context) {
         next_turn(context).await;
         if let Err(error) = move_cutoffs(context).await {
             warn!(%error, "failed to expire rows");
+        }
+    }
+}
+
+async fn expire_tag_versions(context: &Context) {
+    // A version expires when a cutoff or the floor moves.
+    let mut checked = None;
+    loop {
+        next_turn(context).await;
+        let catalog = context.catalog();
+        let now = Some((catalog.last_expiry(), catalog.oldest_kept()));
+        if catalog.row_cutoffs.is_empty() || checked == now {
+            continue;
+        }
+        checked = now;
+        if let Err(error) = drop_expired_versions(context).await {
+            warn!(%error, "failed to drop the tag versions of expired rows");
         }
     }
 }

@@ -36,6 +36,7 @@ pub use self::write::build::{BatchContext, BuiltBatch, ObjectDraft, build_batch}
 pub use self::write::dead_letter_rows::{ReplayedLetters, StoredDeadLetter};
 pub use self::write::dead_row::DeadRow;
 pub use self::write::identifier_scanner::IdentifierScanner;
+pub use self::write::planned_rows::{PlannedRows, PlannedSearch};
 pub use self::write::prepare::Preparer;
 pub use self::write::request::{PreparedWrite, RawWrite};
 pub use self::write::single_rows::{RowValue, SingleRow};

@@ -40,6 +40,10 @@ pub struct LoadReport {
     /// What was detected about the file, as sentences. Omitted: nothing.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub detected: Vec<String>,
+    /// The day before which its rows do not appear, because of the table's maximum age. Omitted:
+    /// it has no such rows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expired_before: Option<String>,
     /// By column, the number of values such as `N/A` that were read as null. Omitted: none.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub null_markers: BTreeMap<String, u64>,

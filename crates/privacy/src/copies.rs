@@ -3,13 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use tagma_core::{catalog::Catalog, segment::print};
+use tagma_core::{
+    catalog::{Catalog, ObjectReplacement},
+    schema::TemplateDefinition,
+    segment::{Expr, SegmentDefinition, parse, print},
+};
 
 /// Length from which a literal counts as an identifier. Shorter ones match by chance.
 const LITERAL_BYTES_MIN: usize = 5;
 
 /// The kinds of records whose bodies contain expressions that users wrote.
-const RECORD_KINDS: [&str; 4] = ["campaign", "change", "connector", "delivery"];
+const RECORD_KINDS: [&str; 5] = ["campaign", "change", "connector", "delivery", "message"];
 
 /// The kind of a [`RemainingCopy`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -74,6 +78,22 @@ impl RemainingCopy {
     }
 }
 
+/// `copies`, and channels with their numbers of people.
+pub(crate) fn with_channels(
+    copies: &[RemainingCopy],
+    channels: impl IntoIterator<Item = (String, u64)>,
+) -> Vec<RemainingCopy> {
+    let (mut copies, kind) = (copies.to_vec(), CopyKind::Channel);
+    for (name, people) in channels {
+        let mut known = copies.iter_mut();
+        match known.find(|copy| copy.kind == kind && copy.name == name) {
+            Some(known) => known.people = known.people.max(people),
+            None => copies.push(RemainingCopy { kind, name, people }),
+        }
+    }
+    copies
+}
+
 /// A request's own copies and those that every erasure leaves, in the order of a receipt.
 pub(crate) fn with_common_copies(own: &[RemainingCopy], catalog: &Catalog) -> Vec<RemainingCopy> {
     let mut copies = own.to_vec();
@@ -99,30 +119,29 @@ pub(crate) fn with_common_copies(own: &[RemainingCopy], catalog: &Catalog) -> Ve
 }
 
 /// Each literal of the stored definitions that could be an identifier, with the definitions that
-/// contain it, such as `segment vip`. Earlier versions count for as long as they are stored.
+/// contain it, such as `segment vip`. Earlier versions count for as long as they are stored, except
+/// those that [`redacted_definitions`] will replace.
 pub fn quoted_literals(catalog: &Catalog) -> BTreeMap<String, BTreeSet<String>> {
     let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     let mut add = |kind: &str, name: &str, text: &str, has_numbers: bool| {
-        let strings = text.split('\'').skip(1).step_by(2);
-        let numbers = text.split(|char: char| !char.is_ascii_digit());
-        let literals = strings.chain(numbers.take_while(|_| has_numbers));
-        for literal in literals.filter(|literal| literal.len() >= LITERAL_BYTES_MIN) {
+        for literal in literals(text, has_numbers) {
             let definitions = found.entry(literal.to_owned()).or_default();
             definitions.insert(format!("{kind} {name}"));
         }
     };
     for (name, history) in &catalog.segments {
-        for segment in history.values() {
+        if let Some(segment) = history.current() {
             add("segment", name.as_str(), &print(&segment.expr), true);
         }
     }
     for (name, history) in &catalog.templates {
-        for template in history.values() {
+        if let Some(template) = history.current() {
             add("template", name.as_str(), &print(&template.expr), true);
         }
     }
     for (name, state) in &catalog.tags {
-        for tag in state.definitions.values() {
+        let computed = state.versions.iter().map(|version| &version.definition);
+        for tag in state.definitions.values().chain(computed) {
             add("tag", name.as_str(), &tag.sql, true);
             for condition in tag.conditions() {
                 add("tag", name.as_str(), &print(condition), true);
@@ -146,4 +165,53 @@ pub fn quoted_literals(catalog: &Catalog) -> BTreeMap<String, BTreeSet<String>> 
         }
     }
     found
+}
+
+fn literals(text: &str, has_numbers: bool) -> impl Iterator<Item = &str> {
+    let strings = text.split('\'').skip(1).step_by(2);
+    let numbers = text.split(|char: char| !char.is_ascii_digit());
+    let literals = strings.chain(numbers.take_while(move |_| has_numbers));
+    literals.filter(|literal| literal.len() >= LITERAL_BYTES_MIN)
+}
+
+/// The unreadable versions of segments and templates that quote an erased identifier, with 0 in its
+/// place. They are not dropped, because retained tag versions inherit their sensitivity.
+pub fn redacted_definitions(
+    catalog: &Catalog,
+    is_erased: &dyn Fn(&str) -> bool,
+) -> Option<ObjectReplacement> {
+    let redact = |expr: &Expr| {
+        let printed = print(expr);
+        let erased = literals(&printed, true).filter(|literal| is_erased(literal));
+        let text = erased.fold(printed.clone(), |text, literal| text.replace(literal, "0"));
+        let expr = (text != printed).then(|| parse(&text).unwrap_or(Expr::All))?;
+        Some((text, expr))
+    };
+    let floor = catalog.oldest_kept();
+    let segments = catalog.segments.values();
+    let segments = segments.flat_map(|history| history.unreadable(floor));
+    let segments = Vec::from_iter(segments.filter_map(|(from, old)| {
+        let (text, expr) = redact(&old.expr)?;
+        let new = SegmentDefinition {
+            text,
+            expr,
+            ..old.clone()
+        };
+        Some((from, new))
+    }));
+    let templates = catalog.templates.values();
+    let templates = templates.flat_map(|history| history.unreadable(floor));
+    let templates = Vec::from_iter(templates.filter_map(|(from, old)| {
+        let (text, expr) = redact(&old.expr)?;
+        let new = TemplateDefinition {
+            when: Some(text),
+            expr,
+            ..old.clone()
+        };
+        Some((from, new))
+    }));
+    (!segments.is_empty() || !templates.is_empty()).then_some(ObjectReplacement::Definitions {
+        segments,
+        templates,
+    })
 }

@@ -9,6 +9,7 @@ use tagma_identity::{IdentifierHash, Suppression};
 
 use crate::{
     Entry, ErasureView, Error, Hide, Host, Outcome, Request, Result, SuppressionMode, Target,
+    copies::with_channels,
     request::REQUEST_PREFIX,
     state::open_request,
     status::view,
@@ -116,6 +117,7 @@ async fn hide(
     identifiers.extend(&blocked);
     let dead_letters = host.dead_letters(&identifiers).await?;
     let copies = host.copies_of(&oneids, &identifiers).await?;
+    let sets = host.set_search(&people).await?;
     let now = host.now();
     let mut request = Request {
         id,
@@ -127,7 +129,8 @@ async fn hide(
         dead_letters: dead_letters.len() as u64,
         requested: now,
         deadline: now + host.state().deadline_micros(),
-        copies,
+        // Until the sets are searched, and if that fails, any of them may have the people.
+        copies: with_channels(&copies, sets.channels.into_iter().map(|name| (name, 0))),
         ..Request::default()
     };
     let hide = Hide {
@@ -147,6 +150,10 @@ async fn hide(
             }
             return Err(error);
         }
+    }
+    match sets.recipients.await {
+        Ok(channels) => request.copies = with_channels(&copies, channels),
+        Err(error) => tracing::warn!(%error, "cannot search the synced sets for erased people"),
     }
     request.store(host).await?;
     Ok(request)

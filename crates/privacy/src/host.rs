@@ -1,6 +1,6 @@
 //! What erasure needs from the cluster.
 
-use std::sync::Arc;
+use std::{pin::Pin, sync::Arc};
 
 use async_trait::async_trait;
 use tagma_core::{
@@ -55,6 +55,15 @@ pub struct Hide {
     pub dead_letters: Vec<i64>,
 }
 
+/// A search for people in the synced sets as they were before an erasure. It reads and decrypts
+/// every member, so it runs after the people are hidden.
+pub struct SetSearch {
+    /// The channels that have a set.
+    pub channels: Vec<String>,
+    /// Those whose sets have some of the people, with the number of these people.
+    pub recipients: Pin<Box<dyn Future<Output = Result<Vec<(String, u64)>>> + Send>>,
+}
+
 /// The arguments of a purge step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StepInput {
@@ -99,13 +108,16 @@ pub trait Host: Send + Sync {
     /// The arrival numbers of the dead letters that contain one of the identifiers.
     async fn dead_letters(&self, identifiers: &[IdentifierHash]) -> Result<Vec<i64>>;
 
-    /// The channels that received data of the people, and the definitions that quote one of the
-    /// identifiers.
+    /// The channels that were given messages to the people, and the definitions that quote one of
+    /// the identifiers.
     async fn copies_of(
         &self,
         people: &[OneId],
         identifiers: &[IdentifierHash],
     ) -> Result<Vec<RemainingCopy>>;
+
+    /// Notes the current state of the synced sets, without reading them.
+    async fn set_search(&self, people: &[&Person]) -> Result<SetSearch>;
 
     /// The channels with a synced set that may still contain people of the erasure at `index`.
     async fn unreachable_channels(&self, index: LogIndex) -> Result<Vec<String>>;

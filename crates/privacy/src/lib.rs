@@ -20,12 +20,12 @@ mod tests;
 
 pub use tagma_core::error::{ServiceError as Error, ServiceResult as Result};
 
-pub use self::copies::{CopyKind, RemainingCopy, quoted_literals};
+pub use self::copies::{CopyKind, RemainingCopy, quoted_literals, redacted_definitions};
 pub use self::erase::{EraseOptions, Erased, erase, unblock};
 pub use self::export::{
     CONTENT_BYTES_MAX, ExportFormat, PersonData, TableRows, TagValue, export_too_large, render,
 };
-pub use self::host::{Hide, Host, Lookup, Person, StepInput};
+pub use self::host::{Hide, Host, Lookup, Person, SetSearch, StepInput};
 pub use self::purge::{PurgeDriver, Step, request_purge};
 pub use self::request::{Request, SuppressionMode};
 pub use self::state::PrivacyState;

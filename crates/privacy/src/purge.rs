@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    LogIndex,
+    LogIndex, ToMessage,
     catalog::{Catalog, Command, PurgeProgress},
 };
 
@@ -158,7 +158,7 @@ impl PurgeDriver {
     #[tagma_macros::boxed]
     pub async fn poll(&mut self, host: &dyn Host) -> bool {
         let advanced = self.advance(host).await;
-        let problem = advanced.as_ref().err().map(ToString::to_string);
+        let problem = advanced.as_ref().err().map(ToMessage::to_message);
         let state = host.state();
         let before = std::mem::replace(&mut *state.problem.lock(), problem.clone());
         if let Some(error) = problem.filter(|now| Some(now) != before.as_ref()) {

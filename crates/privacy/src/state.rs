@@ -10,7 +10,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use tagma_core::{ErrorKind, LogIndex, catalog::Catalog};
+use tagma_core::{ErrorKind, LogIndex, Message, catalog::Catalog};
 
 use crate::{
     Error, Request, Result,
@@ -26,7 +26,7 @@ pub struct PrivacyState {
     /// The IDs of the requests whose records are being written.
     claimed: Mutex<BTreeSet<String>>,
     /// Why the current purge step last failed.
-    pub(crate) problem: Mutex<Option<String>>,
+    pub(crate) problem: Mutex<Option<Message>>,
 }
 
 /// The exclusive right to write one request's record, until it is dropped.

@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, time::Duration};
 
-use tagma_core::{ErrorKind, LogIndex, catalog::Catalog, message};
+use tagma_core::{ErrorKind, LogIndex, Message, catalog::Catalog, message};
 
 use crate::{
     Error, Host, Request, Result, Step, archive,
@@ -41,7 +41,7 @@ pub struct PurgeStatus {
     /// The step that is running.
     pub step: Option<Step>,
     /// Why it last failed.
-    pub problem: Option<String>,
+    pub problem: Option<Message>,
     /// When the next purge starts, in UTC microseconds, unless one is running.
     pub next_start: Option<i64>,
     /// All erasures up to this index are purged.

@@ -74,6 +74,9 @@ pub const CRASH_POINTS: &[&str] = &[
     // The erasure log.
     "erasure_log.before_append", // an erasure is committed and not logged
     "erasure_log.after_replay",  // a restored cluster has replayed one more entry
+    // Tag versions that are rewritten without erased people.
+    "rewrite.before_propose", // the new packs and manifest are durable
+    "rewrite.after_propose",  // the versions name them
 ];
 
 /// Kills the process if the point `name`, one of [`CRASH_POINTS`], is set to `return`. Set to

@@ -159,6 +159,60 @@ fn an_erased_person_stays_absent_after_a_reload_an_undo_and_a_restore() -> Resul
 }
 
 #[test]
+fn a_restore_spares_the_people_whom_the_backup_links_to_an_erased_one() -> Result<()> {
+    let old = Server::start_with(&["--shards", "2"])?;
+    let (client, source) = (old.client(), text(&old.data()));
+    let identity = |words: &str| client.ask(&Vec::from_iter(words.split(' '))).map(drop);
+    load_both(client, old.folder())?;
+    // Ann is the loser of one wrong merge, and the survivor of another.
+    identity("identity merge email:ann@example.com email:bob@example.com")?;
+    identity("identity merge email:zoe@example.com email:ann@example.com")?;
+    let place = text(&old.folder().join("backups"));
+    let merged = client.ask(&["backup", "create", &place])?["index"].to_string();
+    identity("identity unmerge email:bob@example.com")?;
+    identity("identity unmerge email:ann@example.com")?;
+    erase(client, "ann", &[])?;
+    let (new, _) = restore(&old, &place, &["--erasures", &source])?;
+    check(new.client(), &["bob", "cat", "zoe"])?;
+    drop(new);
+
+    // In a later backup, Cat has an address that is taken from her before her erasure.
+    load(
+        client,
+        old.folder(),
+        "dan",
+        "dan@example.com,2024-01-04,64\n",
+    )?;
+    identity("identity merge email:cat@example.com email:dan@example.com")?;
+    client.ask(&["backup", "create", &place])?;
+    identity("identity unbind email:dan@example.com")?;
+    erase(client, "cat", &[])?;
+    let (mut new, _) = restore(&old, &place, &["--at", &merged])?;
+    let (key, data) = (text(&old.data().join("identity.key")), text(&new.data()));
+    for (decision, people) in [("keep", 3), ("erase", 2)] {
+        new.process().kill()?;
+        fs::remove_dir_all(&data)?;
+        let restore = ["backup", "restore", &place, "--key", &key];
+        client.ask(&[&restore[..], &["--erasures", &source, "--data", &data]].concat())?;
+        new.set_flags(&[]);
+        new.relaunch(None)?;
+        wait_until("the cluster asks the operator", || {
+            let refused = new
+                .client()
+                .with_timeout("1s")
+                .refused(&["count", "TRUE"])?;
+            let asks =
+                refused.kind == "conflict" && refused.message.contains("--restore-conflicts");
+            Ok(asks.then_some(()).ok_or(refused.message))
+        })?;
+        new.set_flags(&["--restore-conflicts", decision]);
+        new.restart()?;
+        ensure!(new.client().count("TRUE")? == people, "{decision}");
+    }
+    Ok(())
+}
+
+#[test]
 fn kills_lose_no_erasure_and_never_expose_a_restored_person() -> Result<()> {
     if !has_crash_points()? {
         println!("skipped: needs the binary with feature failpoints");

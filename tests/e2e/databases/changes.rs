@@ -129,6 +129,48 @@ fn check_comparisons(shop: &Shop<'_>) -> Result<()> {
 }
 
 #[test]
+fn a_comparison_does_not_miss_or_repeat_erased_and_expired_rows() -> Result<()> {
+    Shop::with_each_database(&|shop| {
+        let day = |days| (chrono::Utc::now() + chrono::Duration::days(days)).format("'%F'");
+        let (old, recent, future) = (day(-400), day(-5), day(9));
+        shop.execute(&format!(
+            "CREATE TABLE orders (id INT, customer VARCHAR(9), amount INT, at DATETIME);
+             INSERT INTO orders VALUES (10, 'ann', 1, {recent}), (11, 'ann', 2, {future}),
+             (20, 'bob', 3, {old}), (21, 'bob', 4, {recent}), (22, 'bob', 5, {recent})"
+        ))?;
+        let connector = shop.connector("orders", "cursor: id, query: orders, missing: delete");
+        let keyed = "kind: keyed\nkey: [id]\nkey_scope: table\ntime: at\n";
+        shop.apply(&format!("{TABLE}{keyed}{connector}"))?;
+        check(shop, &[], "10:1 11:2 20:3 21:4 22:5", 5)?;
+        let client = &shop.client;
+        client.ask(&["privacy", "erase", "customer:ann", "--yes"])?;
+        client.ask(&["max-age", "table", "orders", "90d", "--yes"])?;
+        let compare = |expected, written, suppressed: u64| {
+            let status = check(shop, &["--compare"], expected, written)?;
+            let dropped = status["suppressed"].as_u64().unwrap_or_default();
+            let is_quiet = status["held_deletions"] == 0 && dropped == suppressed;
+            ensure!(is_quiet, "not {suppressed} dropped rows: {status}");
+            Ok(())
+        };
+        compare("21:4 22:5", 5, 0)?;
+        client.ask(&["privacy", "purge", "--wait"])?;
+        compare("21:4 22:5", 5, 0)?;
+
+        // A moved appointment is sent once, and a row that becomes too old replaces its version.
+        shop.execute(&format!(
+            "UPDATE orders SET at = {} WHERE id = 11; UPDATE orders SET at = {old} WHERE id = 21",
+            day(10)
+        ))?;
+        compare("22:5", 6, 1)?;
+        compare("22:5", 6, 1)?;
+        shop.execute(&format!("UPDATE orders SET at = {recent} WHERE id = 20"))?;
+        compare("20:3 22:5", 7, 1)?;
+        ensure!(client.count("TRUE")? == 1);
+        Ok(())
+    })
+}
+
+#[test]
 fn an_events_table_gets_late_rows_and_never_a_second_copy() -> Result<()> {
     Shop::with_each_database(&|shop| {
         shop.execute(SOURCE)?;

@@ -62,6 +62,9 @@ fn run(shop: &Shop) -> Result<()> {
         copies.contains(&"hook") && copies.contains(&"partner"),
         "{receipt}"
     );
+    let mut copies = items(&receipt["copies"]).iter();
+    let partner = copies.find(|copy| copy["name"] == "partner");
+    assert!(partner.is_some_and(|copy| copy["people"] == 1), "{receipt}");
     let shown = shop.run("delivery show", &[id])?;
     assert_eq!(people(&shown["outcomes"], "accepted"), 9, "{shown}");
     let report = shop.run("delivery report", &[id])?;
@@ -74,5 +77,37 @@ fn run(shop: &Shop) -> Result<()> {
         let list = shop.run("delivery list", &[])?;
         let is_empty = list["deliveries"].as_array().is_some_and(Vec::is_empty);
         Ok(is_empty.then_some(()).ok_or(list.to_string()))
+    })?;
+    outcome_rows_expire(shop)
+}
+
+/// They outlive their delivery, and take no person and no opt-out with them.
+fn outcome_rows_expire(shop: &Shop) -> Result<()> {
+    let accepted = "EXISTS (SELECT 1 FROM delivery_outcomes WHERE event = 'accepted')";
+    let before = shop.run("count --linearizable", &[accepted])?;
+    assert_eq!(before["count"], 8);
+    shop.run("max-age set --deliveries off --outcomes 1s --yes", &[])?;
+    wait_until("the outcome rows expire", || {
+        let left = shop
+            .client
+            .count("EXISTS (SELECT 1 FROM delivery_outcomes)")?;
+        Ok((left == 0).then_some(()).ok_or(left.to_string()))
+    })?;
+    let earlier = shop.run("count --at", &[&before["index"].to_string(), accepted])?;
+    assert!(
+        earlier["count"] == 0 && earlier["population"] == 9,
+        "{earlier}"
+    );
+    let consent = shop.run("consent show hook", &[&phone(3)])?;
+    assert_eq!(consent["status"], "opted_out", "{consent}");
+
+    shop.run("max-age set --outcomes off", &[])?;
+    shop.run(
+        "deliver --wait --channel hook --content text=Hi",
+        &["n < 2"],
+    )?;
+    wait_until("only the new rows appear", || {
+        let people = shop.client.count(accepted)?;
+        Ok((people == 2).then_some(()).ok_or(people.to_string()))
     })
 }

@@ -72,5 +72,15 @@ fn contacts_are_tagged(shop: &Shop) -> Result<()> {
     let state = wecom.state();
     let tagged: Vec<String> = state.tags.keys().flat_map(|id| state.tagged(id)).collect();
     assert_eq!(tagged, ["007/wm1", "li/wm1"]);
+    drop(state);
+
+    // WeCom still has an erased contact.
+    shop.run("privacy erase external_userid:wm7 --yes", &[])?;
+    let third = shop.run("channel import-contacts wecom", &[])?;
+    let load = &shop.run("load list", &[])?["loads"][0];
+    assert!(
+        third["rows"] == 150 && load["suppressed"].as_u64() < Some(1),
+        "{load}"
+    );
     Ok(())
 }

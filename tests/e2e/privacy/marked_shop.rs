@@ -4,10 +4,11 @@ use std::{collections::BTreeSet, fmt::Write, fs};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
+use tagma_core::schema::{TableKind, TagKind};
 use tagma_tests::harness::{Client, wait_until};
 use tempfile::TempDir;
 
-use super::decode::marker;
+use super::{decode::marker, oracle::Remaining};
 use crate::uploads::api::Files;
 
 /// The customers other than the marked one, numbered from 1.
@@ -134,6 +135,11 @@ pub(super) fn dump(name: &str) -> String {
     let row = |n| format!("M{n},u{n}@example.com,{n},Name {n},c{},usual\n", n % 5);
     rows.extend((1..=OTHERS).map(row));
     rows
+}
+
+/// The `member` of each other customer, with a value.
+fn of_others<T>(value: &dyn Fn(u64) -> T) -> Vec<(String, T)> {
+    (1..=OTHERS).map(|n| (format!("M{n}"), value(n))).collect()
 }
 
 impl MarkedShop {
@@ -284,6 +290,43 @@ impl MarkedShop {
         let visits = self.values("SELECT count(*) AS v FROM visits")?;
         ensure!(visits == [(2 * rounds).to_string()].into(), "{visits:?}");
         Ok(())
+    }
+
+    /// Compares with an oracle that has never heard of the marked customer.
+    pub(super) fn check_oracle(&self, rounds: u64) -> Result<()> {
+        use tagma_core::Value::{Int, Set, Text, Timestamp};
+        let index = self.run("count TRUE --linearizable", &[])?["index"].as_u64();
+        let members = (1..=OTHERS).map(|n| format!("M{n}")).collect();
+        let mut remaining = Remaining::new(&self.client, index.context("no index")?, members)?;
+        let at = || Timestamp(1_577_836_800_000_000);
+        let city = |n: u64| Text(format!("c{}", n % 5));
+        let name = |n: u64| Text(format!("Name {n}"));
+        let item = |n: u64| format!("item{}", n % 7);
+        let (int, text, time) = (TagKind::Int, TagKind::Text, TagKind::Timestamp);
+        remaining.table(
+            ("customers", TableKind::Attributes),
+            &[("n", int), ("name", text), ("city", text)],
+            of_others(&|n| vec![Int(n.into()), name(n), city(n)]),
+        );
+        remaining.table(
+            ("orders", TableKind::Keyed),
+            &[("id", int), ("at", time), ("amount", int), ("item", text)],
+            of_others(&|n| vec![Int(n.into()), at(), Int(n.into()), Text(item(n))]),
+        );
+        let visits = (0..rounds).flat_map(|round| {
+            let member = format!("M{}", round % OTHERS + 1);
+            ["a", "b"].map(|page| (member.clone(), vec![at(), Text(page.to_owned())]))
+        });
+        let columns = [("at", time), ("page", text)];
+        remaining.table(("visits", TableKind::Events), &columns, visits.collect());
+        remaining.tag("n", int, of_others(&|n| Int(n.into())));
+        remaining.tag("spent", int, of_others(&|n| Int(n.into())));
+        remaining.tag("name", text, of_others(&name));
+        remaining.tag("city", TagKind::Category, of_others(&city));
+        remaining.tag("items", TagKind::Set, of_others(&|n| Set(vec![item(n)])));
+        remaining.tag("remark", text, vec![("M1".into(), Text("fine".into()))]);
+        remaining.list("staff", &["M1", "M2"]);
+        remaining.check(rounds)
     }
 
     /// The content of all dead letters.

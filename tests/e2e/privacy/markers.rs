@@ -57,6 +57,7 @@ fn erase_under_faults(cluster: &mut Cluster) -> Result<()> {
     })?;
     check_clean(&folder)?;
     shop.check_others(rounds)?;
+    shop.check_oracle(rounds)?;
     let letters = shop.dead_letters(&[])?;
     ensure!(letters.len() == 1, "{letters:?}");
 
@@ -69,6 +70,7 @@ fn erase_under_faults(cluster: &mut Cluster) -> Result<()> {
     shop.run("dead-letter replay", &[])?;
     shop.run("tag run", &[])?;
     shop.check_others(rounds)?;
+    shop.check_oracle(rounds)?;
     check_clean(&folder)
 }
 

@@ -1,19 +1,24 @@
 //! Rows and anonymous people expire, and the people who remain stay linked.
 
-use std::{collections::BTreeMap, fs};
+use std::{collections::BTreeMap, fs, path::Path};
 
 use anyhow::{Context, Result, ensure};
-use chrono::{Duration, Utc};
+use chrono::{DateTime, Duration, Utc};
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use serde_json::{Value, json};
+use tagma_core::schema::{TableKind, TagKind};
 use tagma_tests::harness::{Client, Server, wait_until};
 
-use super::decode::{find_markers, marker};
+use super::{
+    decode::{find_markers, marker},
+    oracle::Remaining,
+};
 
-const FLAGS: &str = "--shards 2 --flush-interval 50ms --keep-journal 200ms --clean-interval 200ms \
-                     --clean-window 200ms --clean-shard-interval 200ms --clean-shard-window 200ms";
+pub(super) const FLAGS: &str = "--shards 2 --flush-interval 50ms --keep-journal 200ms \
+    --clean-interval 200ms --clean-window 200ms --clean-shard-interval 200ms \
+    --clean-shard-window 200ms";
 
-const DEFINITIONS: &str = "identifier: member
+pub(super) const DEFINITIONS: &str = "identifier: member
 priority: 1
 ---
 identifier: device
@@ -63,24 +68,24 @@ segment: this_year
 expr: EXISTS (SELECT 1 FROM visits WHERE at >= now() - INTERVAL '365 days')
 ";
 
-const VISITS: &str = "member,device,at,action,amount,note";
+pub(super) const VISITS: &str = "member,device,at,action,amount,note";
 const MEMBERS: usize = 20;
 
-fn start() -> Result<Server> {
+pub(super) fn start() -> Result<Server> {
     let server = Server::start_with(&Vec::from_iter(FLAGS.split_whitespace()))?;
     let path = write(&server, "definitions.yaml", DEFINITIONS)?;
     server.client().ask(&["apply", "-f", &path])?;
     Ok(server)
 }
 
-fn write(server: &Server, file: &str, text: &str) -> Result<String> {
+pub(super) fn write(server: &Server, file: &str, text: &str) -> Result<String> {
     let path = server.folder().join(file);
     fs::write(&path, text)?;
     Ok(path.to_string_lossy().into_owned())
 }
 
 /// Returns the load's report.
-fn load(server: &Server, table: &str, header: &str, rows: &[String]) -> Result<Value> {
+pub(super) fn load(server: &Server, table: &str, header: &str, rows: &[String]) -> Result<Value> {
     let path = write(
         server,
         "rows.csv",
@@ -90,11 +95,11 @@ fn load(server: &Server, table: &str, header: &str, rows: &[String]) -> Result<V
     Ok(report["loads"][0].clone())
 }
 
-fn run(client: &Client, command: &str) -> Result<Value> {
+pub(super) fn run(client: &Client, command: &str) -> Result<Value> {
     client.ask(&Vec::from_iter(command.split(' ')))
 }
 
-fn last_load(client: &Client) -> Result<String> {
+pub(super) fn last_load(client: &Client) -> Result<String> {
     Ok(run(client, "load list")?["loads"][0]["id"].to_string())
 }
 
@@ -103,7 +108,7 @@ fn ago(days: i64) -> String {
     time.format("%Y-%m-%dT%H:%M:%SZ").to_string()
 }
 
-fn visit(member: &str, device: &str, days: i64, amount: i64) -> String {
+pub(super) fn visit(member: &str, device: &str, days: i64, amount: i64) -> String {
     let note = marker(if days > 90 { "old" } else { "new" });
     format!("{member},{device},{},buy,{amount},{note}", ago(days))
 }
@@ -115,7 +120,7 @@ fn is_one_person(client: &Client, member: &str, device: &str) -> Result<bool> {
 }
 
 /// Waits until the server stores the marker `kept` and not the marker `gone`.
-fn wait_for_removal(server: &Server, gone: &str, kept: &str) -> Result<()> {
+pub(super) fn wait_for_removal(server: &Server, gone: &str, kept: &str) -> Result<()> {
     wait_until("expired values are removed", || {
         let found = find_markers(&server.data().join("objects"))?;
         ensure!(found.contains_key(kept), "{found:?}");
@@ -123,32 +128,84 @@ fn wait_for_removal(server: &Server, gone: &str, kept: &str) -> Result<()> {
     })
 }
 
-/// Loads visits in which only expired rows link a member to a device. Returns the amount of each
-/// member's remaining rows, the load's index, and the number of expired rows and of all rows.
-fn load_history(server: &Server) -> Result<(BTreeMap<usize, i64>, u64, [usize; 2])> {
+/// The visits of [`load_history`].
+pub(super) struct History {
+    /// The index of their load.
+    index: u64,
+    /// The number of rows that are older than 90 days, and of all rows.
+    sizes: [usize; 2],
+    /// The member, time and amount of the other rows.
+    remaining: Vec<(usize, i64, i64)>,
+}
+
+impl History {
+    /// The amount of each member's remaining rows.
+    fn spent(&self) -> BTreeMap<usize, i64> {
+        let mut spent = BTreeMap::new();
+        for (member, _, amount) in &self.remaining {
+            *spent.entry(*member).or_default() += amount;
+        }
+        spent
+    }
+
+    /// Compares the current index and that of the load with the oracle.
+    pub(super) fn check_oracle(&self, client: &Client, seed: u64) -> Result<()> {
+        use tagma_core::Value::{Int, Text, Timestamp};
+        let now = client.until_done(&["count", "TRUE", "--linearizable"])?["index"].as_u64();
+        for index in [now.context("no index")?, self.index] {
+            let members = (0..MEMBERS).map(|n| format!("m{n}")).collect();
+            let mut remaining = Remaining::new(client, index, members)?;
+            let rows = self.remaining.iter().map(|(n, time, amount)| {
+                let values = vec![Timestamp(*time), Text("buy".into()), Int((*amount).into())];
+                (format!("m{n}"), values)
+            });
+            let (int, time) = (TagKind::Int, TagKind::Timestamp);
+            let columns = [("at", time), ("action", TagKind::Text), ("amount", int)];
+            remaining.table(("visits", TableKind::Events), &columns, rows.collect());
+            if index != self.index {
+                let spent = self.spent().into_iter();
+                let spent = spent.map(|(n, sum)| (format!("m{n}"), Int(sum.into())));
+                remaining.tag("spent_live", int, spent.collect());
+            }
+            remaining.check(seed + index)?;
+        }
+        Ok(())
+    }
+}
+
+/// Loads visits in which only expired rows link a member to a device.
+pub(super) fn load_history(client: &Client, folder: &Path) -> Result<History> {
     let mut random = StdRng::seed_from_u64(7);
-    let (mut rows, mut spent, mut expired) = (Vec::new(), BTreeMap::new(), 0);
+    let (mut rows, mut remaining) = (Vec::new(), Vec::new());
     for number in 0..MEMBERS {
         let (member, device) = (format!("m{number}"), format!("d{number}"));
         rows.push(visit(&member, &device, 400, 1_000));
-        expired += 1;
         for _ in 0..number % 5 * 2 {
             let days = [1, 20, 89, 91, 200][random.random_range(0..5)];
             let amount = random.random_range(1..100);
-            rows.push(if random.random_bool(0.5) {
+            let row = if random.random_bool(0.5) {
                 visit(&member, "", days, amount)
             } else {
                 visit("", &device, days, amount)
-            });
-            if days > 90 {
-                expired += 1;
-            } else {
-                *spent.entry(number).or_default() += amount;
+            };
+            if days <= 90 {
+                let time = DateTime::parse_from_rfc3339(row.split(',').nth(2).unwrap_or(""))?;
+                remaining.push((number, time.timestamp_micros(), amount));
             }
+            rows.push(row);
         }
     }
-    let index = load(server, "visits", VISITS, &rows)?["index"].as_u64();
-    Ok((spent, index.context("an index")?, [expired, rows.len()]))
+    let path = folder.join("history.csv");
+    fs::write(&path, format!("{VISITS}\n{}\n", rows.join("\n")))?;
+    let loaded = client.until_done(&["load", &path.to_string_lossy(), "--table", "visits"])?;
+    fs::remove_file(path)?;
+    let merged = client.until_done(&["count", "TRUE", "--linearizable"])?["index"].as_u64();
+    ensure!(loaded["loads"][0]["rows"] == rows.len(), "{loaded}");
+    Ok(History {
+        index: merged.context("an index")?,
+        sizes: [rows.len() - remaining.len(), rows.len()],
+        remaining,
+    })
 }
 
 fn check_counts(client: &Client, spent: &BTreeMap<usize, i64>, old_index: u64) -> Result<()> {
@@ -189,7 +246,8 @@ fn check_re_resolution(server: &Server) -> Result<()> {
 fn after_rows_expire_people_stay_joined_and_counts_are_those_of_the_remaining_rows() -> Result<()> {
     let mut server = start()?;
     let client = server.client().clone();
-    let (spent, old_index, [expired, rows]) = load_history(&server)?;
+    let history = load_history(&client, server.folder())?;
+    let (spent, old_index, [expired, rows]) = (history.spent(), history.index, history.sizes);
     load(&server, "visits", VISITS, &[visit("m7", "spare", 300, 0)])?;
     let everyone = Vec::from_iter((0..MEMBERS).map(|n| visit(&format!("m{n}"), "", 100, 0)));
     load(&server, "visits", VISITS, &everyone)?;
@@ -216,12 +274,17 @@ fn after_rows_expire_people_stay_joined_and_counts_are_those_of_the_remaining_ro
     // Only expired rows show which links a load has made, and which others remain.
     run(&client, &format!("load undo {wrong}"))?;
     check_counts(&client, &spent, old_index)?;
+    history.check_oracle(&client, 0)?;
     run(&client, &format!("load undo {harmless}"))?;
     check_re_resolution(&server)?;
     let late = load(&server, "visits", VISITS, &[visit("m3", "", 95, 5_000)])?.to_string();
-    ensure!(late.contains("do not appear"), "{late}");
+    ensure!(
+        late.contains("do not appear") && late.contains("expired_before"),
+        "{late}"
+    );
     server.restart()?;
     check_counts(&client, &spent, old_index)?;
+    history.check_oracle(&client, 1_000)?;
     run(&client, "tag run")?;
     assert_eq!(client.count("spent > 0")?, spent.len() as u64);
 

@@ -1,10 +1,13 @@
 //! Erasure, suppression and the other rights of a person.
 
 mod decode;
+mod faults;
 mod identity;
 mod marked_shop;
 mod markers;
 mod max_age;
+mod oracle;
 mod purposes;
+mod remainders;
 mod suppression;
 mod tag_values;

@@ -1,6 +1,7 @@
 //! Rows that arrive after an erasure: files, SDK events, and a load that resumes.
 
 use anyhow::{Context, Result, ensure};
+use chrono::{Duration, Utc};
 use serde_json::{Value, json};
 use tagma_core::time::print_timestamp;
 use tagma_proto::{
@@ -9,11 +10,12 @@ use tagma_proto::{
         DeadLetter, OpenLoadRequest, WriteRequest, ingest_service_client::IngestServiceClient,
     },
 };
-use tagma_tests::harness::{Server, free_address};
+use tagma_tests::harness::{Server, free_address, wait_until};
 
 use super::{
     decode::marker,
     marked_shop::{MarkedShop, OTHERS, dump, marked},
+    max_age::{VISITS, load, run, start},
 };
 
 #[test]
@@ -133,5 +135,42 @@ fn the_person_returns(shop: &MarkedShop) -> Result<()> {
     assert_eq!(counts(&shop.visits("back", &rows)?), json!([1, 0, 1, 1]));
     let visitors = "EXISTS (SELECT 1 FROM visits) AND NOT EXISTS (SELECT 1 FROM orders)";
     assert_eq!(shop.count(visitors, &["--linearizable"])?, 1);
+    Ok(())
+}
+
+#[test]
+fn an_appointment_does_not_bring_a_person_back_after_its_date() -> Result<()> {
+    let server = start()?;
+    let client = server.client();
+    // A few minutes ahead count as the present, so these rows would be new visits if Tagma did not
+    // know them.
+    let at = |minutes| (Utc::now() + Duration::minutes(minutes)).to_rfc3339();
+    let (soon, later) = (at(3), at(4));
+    let booked = |member: &str, device: &str, at: &str| format!("{member},{device},{at},book,1,");
+    let dump = [booked("ann", "", &soon), booked("bob", "", &soon)];
+    load(&server, "visits", VISITS, &dump)?;
+    let flushed = "the rows are in a run";
+    wait_until(flushed, || {
+        let runs = server.metric("tagma_worker_flush_seconds_count")?;
+        Ok((runs > 0.0).then_some(()).ok_or(String::new()))
+    })?;
+    load(&server, "visits", VISITS, &[booked("", "phone", &later)])?;
+    run(client, "identity merge member:ann device:phone")?;
+    run(client, "privacy erase member:ann --yes --purge")?;
+
+    let again = [
+        booked("ann", "", &soon),
+        booked("", "phone", &soon),
+        booked("ann", "", &later),
+        booked("cat", "", &soon),
+    ];
+    let loaded = load(&server, "visits", VISITS, &again)?;
+    assert_eq!(counts(&loaded), json!([1, 0, 3, 1]));
+    let tomorrow = [booked("ann", "", &at(24 * 60))];
+    let loaded = load(&server, "visits", VISITS, &tomorrow)?;
+    assert_eq!(counts(&loaded), json!([0, 0, 1, 0]));
+    let came = [format!("ann,,{soon},visit,1,"), booked("ann", "", &soon)];
+    let loaded = load(&server, "visits", VISITS, &came)?;
+    assert_eq!(counts(&loaded), json!([1, 0, 1, 1]));
     Ok(())
 }

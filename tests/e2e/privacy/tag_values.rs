@@ -53,7 +53,7 @@ pub(super) fn wait_for_count(server: &Server, expr: &str, expected: u64) -> Resu
 
 /// 30 people with `n` from 1 to 30, and `gone`, whose values are markers and extremes. Version 1 of
 /// each tag is from while `gone` was merged into `c1`, and version 3 shares the values of 2.
-fn shop() -> Result<Server> {
+pub(super) fn shop() -> Result<Server> {
     let server = Server::start_with(&["--shards", "2"])?;
     let (mut members, mut orders) = ("id,n,city,note\n".to_owned(), "id,at,item\n".to_owned());
     for n in 1..=30 {
@@ -91,7 +91,7 @@ fn shop() -> Result<Server> {
 }
 
 /// Nothing that describes tags shows a value of `gone`, and the statistics are those of the others.
-fn check_hidden(server: &Server) -> Result<()> {
+pub(super) fn check_hidden(server: &Server) -> Result<()> {
     let tags = ["n", "city", "note", "likes", "last_item", "checked"];
     let commands = tags.map(|tag| format!("tag history {tag}"));
     let others = ["tag show checked", "tag list", "tag runs", "trend tag city"];

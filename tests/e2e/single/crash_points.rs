@@ -59,7 +59,14 @@ const WAYS: [Way; 7] = [
 ];
 
 /// Ways that have tests of their own.
-const ELSEWHERE: [&str; 5] = ["clean.", "undo.", "reresolve.", "backup.", "erasure_log."];
+const ELSEWHERE: [&str; 6] = [
+    "clean.",
+    "undo.",
+    "reresolve.",
+    "backup.",
+    "erasure_log.",
+    "rewrite.",
+];
 
 /// Where a crash fell, and after how many passes.
 type Fired = (&'static str, u64);

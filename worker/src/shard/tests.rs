@@ -18,6 +18,7 @@ use crate::testing::{CLUSTER, FakeHome, Order, dead_letter_stream, entry, name, 
 mod dead_letters;
 mod deleted;
 mod erased;
+mod expiry_model;
 mod keyed;
 mod live;
 mod memory;

@@ -67,6 +67,7 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
     ("e2e", "event_analysis::duckdb::", Suite::Duckdb),
     ("e2e", "python::stubs::", Suite::Stubs),
     ("e2e", "people::random::", Suite::LongE2e),
+    ("e2e", "privacy::faults::", Suite::LongE2e),
     ("e2e", "privacy::markers::no_marker_", Suite::LongE2e),
     ("e2e", "project_templates::clinic_", Suite::LongE2e),
     ("e2e", "template_mapping::long_", Suite::LongE2e),

@@ -10,6 +10,7 @@ import {
 } from "@/api/gen/tagma/privacy/v1/privacy_service_pb";
 import { Link, useFragment } from "@/app/navigation";
 import { paths } from "@/app/paths";
+import { useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { DataTable } from "@/ui/DataTable";
@@ -101,7 +102,8 @@ export function Erasures() {
 function Purge({ status }: { status: PurgeStatus }) {
   const [t, f] = [useT(), useFormat()];
   const [asking, setAsking] = useState(false);
-  const { step, problem, overdue, nextStartUnixUs } = status;
+  const { step, overdue, nextStartUnixUs } = status;
+  const problem = useMessageText()(status.problem, status.problemDetail);
   if (!step && nextStartUnixUs === undefined) {
     return status.purgedLogIndex > 0n && <Text c="dimmed">{t("purge.none")}</Text>;
   }

@@ -87,7 +87,7 @@ function Details({ erasure }: { erasure: Erasure }) {
       <Title order={3}>{t("copies")}</Title>
       <List>
         {erasure.copies.map(({ kind, name, people }) => {
-          const key = keyOf("copy", kind);
+          const key = keyOf("copy", kind === "channel" && people === 0n ? "unsearched" : kind);
           const values = { name, people: common("people", { count: Number(people) }) };
           return (
             <List.Item key={`${kind} ${name}`}>

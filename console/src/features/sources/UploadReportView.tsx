@@ -35,9 +35,10 @@ function RejectedByLoad({ load }: { load: bigint }) {
   );
 }
 
-function useWarnings({ duplicates, duplicatesUnchecked, keyScope }: UploadReport) {
+function useWarnings({ duplicates, duplicatesUnchecked, keyScope, expiredBefore }: UploadReport) {
   const [t, f] = [useT(), useFormat()];
   const warnings = keyScope === "person" ? [t("key.perPerson")] : [];
+  if (expiredBefore) warnings.push(t("expired", { day: expiredBefore }));
   if (duplicatesUnchecked) warnings.push(t("duplicates.unchecked"));
   if (duplicates) {
     const { estimated, key } = duplicates;

@@ -182,6 +182,8 @@ export const en = {
   "duplicates.identical":
     "They have the same person and values. Undo this load under Loads, or choose the order number on the table’s page, under “Change what a row is”.",
   "duplicates.unchecked": "The file could not be checked for rows that the table already has.",
+  expired:
+    "Rows from before {{day}} do not appear, because they are older than the table’s maximum age.",
   "map.title": "Columns and first rows",
   "map.help": "Choose what each column is used for.",
   "map.use": "Use of {{column}}",

@@ -175,6 +175,7 @@ export const zh: Translation<typeof en> = {
   "duplicates.identical":
     "这些行的客户和取值完全相同。可在“导入记录”中撤销本次导入，或在数据表页面选择“更改每行的含义”并指定订单号。",
   "duplicates.unchecked": "未能检查文件中是否有表中已存在的行。",
+  expired: "{{day}} 之前的记录已超过数据表的保留期限，不会显示。",
   "map.title": "字段对应与数据预览",
   "map.help": "请确认每一列的用途。",
   "map.use": "{{column}}的用途",

@@ -4,6 +4,8 @@ export default {
     "删除日志暂时无法写入镜像位置，此时从备份恢复可能遗漏最近的删除；系统会自动重试：{problem}",
   purge_awaits_coordinator:
     "无法连接协调节点 {node}，其文件中可能仍有已删除的数据。请启动该节点，或将其移出集群并删除其数据目录",
+  restore_conflict:
+    "恢复的集群无法重新删除 {people:number} 位客户：他们在备份中还有未被删除的身份标识，可能属于其他客户。请恢复更新的备份，或使用 --restore-conflicts keep 或 --restore-conflicts erase 重启协调节点；主节点日志中列有相关 OneID",
   replaying_erasures:
     "集群刚从备份恢复，正在重新执行备份之后的删除，请稍后重试；若长时间未完成，请联系管理员",
 };

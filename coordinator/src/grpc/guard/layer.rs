@@ -213,6 +213,9 @@ impl Guard {
         if is_exempt || !is_replay_pending(&self.context.catalog()) {
             return Ok(());
         }
+        if let Some(conflict) = crate::service::mixed_people::replay_conflict(&self.context) {
+            return Err(conflict);
+        }
         let replayed = wait_for_replay(&self.context.raft);
         let _timed_out = tokio::time::timeout(REPLAY_TIMEOUT, replayed).await;
         if !is_replay_pending(&self.context.catalog()) {

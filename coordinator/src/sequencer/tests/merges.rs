@@ -1,7 +1,7 @@
 //! Merges that a batch decides.
 
 use tagma_core::{OneId, ShardId, Term, catalog::PeopleList, journal::decode_section};
-use tagma_identity::{Rules, utc_day};
+use tagma_identity::Rules;
 use tagma_journal::{BatchContext, KeyMaps, PreparedWrite, build_batch};
 
 use super::{
@@ -43,7 +43,7 @@ async fn who_is_merged_away_lives_until_the_rows_have_moved() {
         placement: map.placement(2).expect("two shards"),
         map,
         rules: Rules::new(types()),
-        day: utc_day(catalog.stamp),
+        now_us: catalog.stamp,
         type_names: types().map(|t| (t.number, t.name.clone())).collect(),
         term: Term(1),
         chain: catalog.chain + 1,

@@ -4,7 +4,7 @@
 use std::{collections::BTreeSet, sync::OnceLock};
 
 use tagma_core::{
-    ErrorKind, LogIndex, OneId,
+    ErrorKind, LogIndex,
     catalog::{Catalog, Command, PRIVACY_LEVEL, RequestId},
     message,
 };
@@ -14,6 +14,7 @@ use tagma_store::{Store, crash_point};
 use tokio::sync::Mutex;
 use tracing::{info, warn};
 
+use super::mixed_people::{replay_conflict, spare_other_people};
 use crate::{
     backup::{
         ErasureLog,
@@ -105,10 +106,16 @@ async fn update_mirror(
 /// Unavailable while shards or the feature level are missing; those of the store and of proposing.
 #[tagma_macros::boxed]
 pub(crate) async fn replay(context: &Context) -> Result<()> {
+    if replay_conflict(context).is_some() {
+        return Ok(());
+    }
     context.reaches(PRIVACY_LEVEL).await;
     let catalog = context.catalog();
     let log = ErasureLog::new(&context.store, &catalog);
-    let entries = entries_to_replay(&catalog, &log).await?;
+    let mut entries = entries_to_replay(&catalog, &log).await?;
+    if !spare_other_people(context, &mut entries).await? {
+        return Ok(());
+    }
     // One scan of the dead letters serves all entries.
     let identifiers = entries.iter().flat_map(|(_, entry)| &entry.identifiers);
     let identifiers: Vec<_> = identifiers.copied().map(IdentifierHash).collect();
@@ -124,8 +131,7 @@ pub(crate) async fn replay(context: &Context) -> Result<()> {
     for (key, entry) in &entries {
         let entry = &without_reassigned(context, entry).await?;
         for (part, erasure) in erasures_of(entry).into_iter().enumerate() {
-            let erased = erase(context, erasure, request(&format!("{key}/{part}"))).await?;
-            warn_of_other_people(entry, erased.people);
+            erase(context, erasure, request(&format!("{key}/{part}"))).await?;
         }
         if !entry.lifted.is_empty() {
             lift_suppression(context, hashes(&entry.lifted), request(key)).await?;
@@ -167,19 +173,6 @@ async fn without_reassigned(context: &Context, entry: &LoggedErasure) -> Result<
         kept.identifiers.push(*hash);
     }
     Ok(kept)
-}
-
-/// The backup can have a merge that was undone before the erasure.
-fn warn_of_other_people(entry: &LoggedErasure, mut erased: Vec<OneId>) {
-    let logged = BTreeSet::from_iter(&entry.people);
-    erased.retain(|person| !logged.contains(person));
-    if !erased.is_empty() {
-        warn!(
-            oneids = ?Vec::from_iter(erased.iter().map(|person| person.get())),
-            "a repeated erasure also erased OneIDs that the original one did not, because they \
-             are linked in this backup: restore a later backup to keep them"
-        );
-    }
 }
 
 /// The calls that repeat a logged erasure. One is enough unless it is very large.

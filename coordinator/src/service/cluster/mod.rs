@@ -6,6 +6,7 @@ pub(super) mod coordinators;
 pub(crate) mod erasure_log;
 pub(super) mod forward;
 pub(crate) mod log_purge;
+pub(crate) mod mixed_people;
 pub(super) mod registry;
 mod scale;
 pub(super) mod status;

@@ -14,7 +14,7 @@ use tagma_core::{
     schema::{Name, TableSchema},
     time::{self, Zone},
 };
-use tagma_identity::{Normalized, utc_day};
+use tagma_identity::Normalized;
 use tagma_journal::SuppressionFilter;
 use tagma_load::connector::{ConnectorHost, ConnectorJob, IdentifierMatch};
 use tokio_util::sync::CancellationToken;
@@ -101,7 +101,7 @@ impl ConnectorHost for CoordinatorHost {
         rows: &RecordBatch,
     ) -> Result<(RecordBatch, Vec<bool>), Failure> {
         let (catalog, map) = (self.0.catalog(), self.0.directory.snapshot());
-        let filter = SuppressionFilter::new(&map, utc_day(now_micros()));
+        let filter = SuppressionFilter::new(&map, now_micros());
         let filtered = filter.preview(&catalog, self.0.directory.key(), table, rows);
         filtered.map_err(failure)
     }

@@ -1,10 +1,15 @@
 //! The part of deliveries in an erasure, a purge and the export of a person. Leader only.
 
+use std::collections::HashMap;
+
+use tagma_channels::ContactPage;
 use tagma_core::{LogIndex, OneId, catalog::PurgeProgress};
 use tagma_delivery::UnreachableSet;
+use tagma_journal::{IdentifierScanner, SuppressionFilter};
+use tagma_privacy::SetSearch;
 
 use super::LeaderEngine;
-use crate::{error::Result, service::Context};
+use crate::{clock::now_micros, error::Result, service::Context};
 
 /// Removes what deliveries, campaigns and tasks store about the people erased up to `through`.
 ///
@@ -27,8 +32,8 @@ pub(in crate::service) async fn unreachable(
     Ok(LeaderEngine::get(context).await?.unreachable_sets(index)?)
 }
 
-/// The channels that have received data of `people`, each with a number of people. An erasure hides
-/// this, so call it first.
+/// The channels that were given messages to `people`, each with a number of people. An erasure
+/// hides this, so call it first.
 pub(in crate::service) async fn recipients(
     context: &Context,
     people: &[OneId],
@@ -37,6 +42,54 @@ pub(in crate::service) async fn recipients(
         return Ok(Vec::new());
     }
     Ok(LeaderEngine::get(context).await?.recipients(people).await?)
+}
+
+/// Notes the state of the synced sets, for a search after an erasure. `people` maps each OneID of
+/// some people to its person.
+pub(in crate::service) async fn set_search(
+    context: &Context,
+    people: HashMap<OneId, OneId>,
+) -> Result<SetSearch> {
+    if context.catalog().outcomes_table.is_none() {
+        return Ok(SetSearch {
+            channels: Vec::new(),
+            recipients: Box::pin(async { Ok(Vec::new()) }),
+        });
+    }
+    let engine = LeaderEngine::get(context).await?;
+    let sets = engine.stored_sets();
+    Ok(SetSearch {
+        channels: sets.channels(),
+        recipients: Box::pin(async move { Ok(engine.set_recipients(&sets, &people).await?) }),
+    })
+}
+
+/// A page of a channel's contacts, without those whose ID an erasure suppresses.
+///
+/// # Errors
+/// Those of the channel.
+pub(crate) async fn list_contacts(
+    context: &Context,
+    channel: &str,
+    cursor: Option<&str>,
+) -> Result<ContactPage> {
+    let engine = LeaderEngine::get(context).await?;
+    let mut page = engine.list_contacts(channel, cursor).await?;
+    let catalog = context.catalog();
+    context.directory.reached_soon(catalog.applied).await?;
+    let map = context.directory.snapshot();
+    if map.has_suppressions() {
+        let scanner = IdentifierScanner::new(&catalog.identifiers, context.directory.key());
+        let filter = SuppressionFilter::new(&map, now_micros());
+        for contact in std::mem::take(&mut page.contacts) {
+            let unionid = contact.unionid.as_deref().unwrap_or_default();
+            let ids = [contact.external_userid.as_str(), unionid];
+            if !filter.blocks_values(&scanner, &ids, contact.added_at_us)? {
+                page.contacts.push(contact);
+            }
+        }
+    }
+    Ok(page)
 }
 
 /// A person's `consent`, `messages`, `tasks` and `channels`, whatever the caller may see.

@@ -9,7 +9,7 @@ use tagma_core::{
     catalog::{Catalog, PurgeProgress, RequestId},
     known_bug,
 };
-use tagma_identity::{IdentifierHash, utc_day};
+use tagma_identity::IdentifierHash;
 use tagma_journal::{Erasure, IdentifierScanner, SuppressionFilter};
 
 use super::dead_letters::{
@@ -54,10 +54,10 @@ pub(in crate::service) async fn purge(
     through: LogIndex,
 ) -> Result<PurgeProgress> {
     context.directory.reached_soon(through).await?;
-    let (map, today) = (context.directory.snapshot(), utc_day(now_micros()));
+    let (map, now_us) = (context.directory.snapshot(), now_micros());
     if map.has_suppressions() {
         let is_blocked = move |catalog: &Catalog, scanner: &IdentifierScanner, one: &DeadLetter| {
-            let filter = SuppressionFilter::new(&map, today);
+            let filter = SuppressionFilter::new(&map, now_us);
             filter.blocks_dead_letter(catalog, scanner, &one.table, &one.original)
         };
         let found = search(context, through, Arc::new(is_blocked)).await?;

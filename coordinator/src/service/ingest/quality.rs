@@ -115,7 +115,7 @@ pub(in crate::service) fn admitted(
     let info = catalog.producers.get(&load)?.load.as_ref()?;
     let table = catalog.table_at(info.table.as_str(), catalog.applied)?;
     let mut profile = profile.admitted(table);
-    if catalog.may_describe_erased(load) {
+    if catalog.may_describe_removed(load, &profile) {
         profile.clear_personal_values();
     }
     Some(profile)

@@ -10,9 +10,8 @@ use tagma_core::{
     segment::Expr,
 };
 use tagma_identity::IdentifierHash;
-use tagma_journal::{Erasure, ErasureTarget};
 use tagma_privacy::{
-    CopyKind, Hide, Host, Lookup, Person, PrivacyState, RemainingCopy, Step, StepInput,
+    CopyKind, Hide, Host, Lookup, Person, PrivacyState, RemainingCopy, SetSearch, Step, StepInput,
 };
 use tagma_store::{Nonce, ObjectKind, decode_single, encode_single};
 
@@ -142,6 +141,14 @@ impl Host for PrivacyHost {
         Ok(channels.chain(definitions).collect())
     }
 
+    async fn set_search(&self, people: &[&Person]) -> Result<SetSearch> {
+        let aliases = people.iter().flat_map(|person| {
+            let oneids = person.merged.iter().chain([&person.oneid]);
+            oneids.map(|oneid| (*oneid, person.oneid))
+        });
+        delivery::erasure::set_search(&self.unrestricted, aliases.collect()).await
+    }
+
     async fn unreachable_channels(&self, index: LogIndex) -> Result<Vec<String>> {
         let sets = delivery::erasure::unreachable(&self.unrestricted, index).await?;
         let channels = BTreeSet::from_iter(sets.iter().map(|set| set.channel.to_string()));
@@ -149,19 +156,7 @@ impl Host for PrivacyHost {
     }
 
     async fn hide(&self, hide: Hide, request: RequestId) -> Result<LogIndex> {
-        let people = hide.people.into_iter().map(|person| ErasureTarget {
-            person: person.oneid,
-            previewed: hide.is_confirmed.then_some(person.identifiers),
-        });
-        let erasure = Erasure {
-            people: people.collect(),
-            blocked: hide.blocked,
-            suppression: hide.suppression,
-            dead_letters: hide.dead_letters,
-            ..Erasure::default()
-        };
-        let erased = erase::erase(&self.unrestricted, erasure, request).await?;
-        Ok(erased.index)
+        super::hide::hide(&self.unrestricted, hide, request).await
     }
 
     fn hidden_at(&self, request: &RequestId) -> Option<LogIndex> {
@@ -234,7 +229,10 @@ impl Host for PrivacyHost {
         let is_out_of_time = input.is_out_of_time;
         let purge = match step {
             Step::Ingestion => ingest::erasure::purge(context, through).boxed(),
-            Step::Lists => list_purge::purge(context, through).boxed(),
+            Step::Lists => {
+                lookup::redact_earlier_definitions(context).await?;
+                list_purge::purge(context, through).boxed()
+            }
             Step::Deliveries => delivery::erasure::purge(context, through, is_out_of_time).boxed(),
             Step::Shards => storage::purge_shards(context, through).boxed(),
             Step::Tags => tag::purge::purge(context, through).boxed(),

@@ -3,12 +3,18 @@
 use std::collections::{BTreeSet, HashMap, HashSet, hash_map::Entry};
 
 use futures::future::try_join_all;
-use tagma_core::{ErrorKind, LogIndex, OneId, ToMessage, catalog::Catalog, message};
+use tagma_core::{
+    ErrorKind, LogIndex, OneId, ToMessage,
+    catalog::{Catalog, Command},
+    message,
+};
 use tagma_identity::{IdentifierHash, IdentityMap, Normalized, TypeRule};
-use tagma_privacy::{Lookup, Person, quoted_literals};
+use tagma_journal::IdentifierScanner;
+use tagma_privacy::{Lookup, Person, quoted_literals, redacted_definitions};
 
 use crate::{
     error::{Error, Result},
+    proposal::propose_accepted,
     service::{
         Context,
         identity::lookup::{IdentityService, PersonName, type_rule},
@@ -205,4 +211,25 @@ pub(super) async fn definitions_quoting(
     });
     let definitions = definitions.await;
     definitions.map_err(|error| Error::wrap(ErrorKind::Internal, &error))
+}
+
+/// Removes erased identifiers from the versions of segments and templates that no index reads.
+pub(super) async fn redact_earlier_definitions(context: &Context) -> Result<()> {
+    let (map, blocking) = (current_map(context).await?, context.clone());
+    let replacement = tokio::task::spawn_blocking(move || {
+        let catalog = blocking.catalog();
+        let scanner = IdentifierScanner::new(&catalog.identifiers, blocking.directory.key());
+        // An unreadable map fails the later steps.
+        let is_erased = |hash| map.is_erased_identifier(hash).unwrap_or(false);
+        redacted_definitions(&catalog, &|literal| {
+            scanner.in_value(literal).into_iter().any(is_erased)
+        })
+    });
+    let replacement = replacement.await;
+    let replacement = replacement.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
+    if let Some(replacement) = replacement {
+        let command = Command::ReplaceObjects(Box::new(replacement));
+        propose_accepted(&context.raft, command, None).await?;
+    }
+    Ok(())
 }

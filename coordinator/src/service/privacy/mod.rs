@@ -1,6 +1,7 @@
 //! Erasure and the export of one person. The logic is in `tagma_privacy`.
 
 mod export;
+mod hide;
 mod host;
 mod lookup;
 mod storage;

@@ -3,17 +3,19 @@
 //! Packs also hold the sections of expired and unpublished versions, so even a version in which no
 //! erased person has a value is copied. That leaves all older `tag/` objects unreferenced.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
-    LogIndex,
-    catalog::{Catalog, Published, PurgeProgress},
+    LogIndex, RowSeq,
+    catalog::{Catalog, Command, ObjectReplacement, Published, PurgeProgress},
     id::PeopleList,
+    row_changes::RowCutoff,
 };
 
 use super::rewrite::{former_holders, rewrite_versions};
 use crate::{
     error::Result,
+    proposal::propose_accepted,
     service::{Context, insight::InsightHost},
 };
 
@@ -51,7 +53,9 @@ pub(super) async fn drop_values_of_former_holders(context: &Context) -> Result<(
     if !catalog.erasures.has_unpurged() {
         return Ok(());
     }
-    let map = context.directory.snapshot();
+    let directory = &context.directory;
+    directory.reached_soon(catalog.erasures.last).await?;
+    let map = directory.snapshot();
     if map.forest().erased().former_holders().next().is_none() {
         return Ok(());
     }
@@ -59,6 +63,49 @@ pub(super) async fn drop_values_of_former_holders(context: &Context) -> Result<(
     for versions in by_manifest(&catalog, &has_holders) {
         rewrite_versions(context, &versions, &PeopleList::default()).await?;
     }
+    Ok(())
+}
+
+/// Drops the unused versions that were computed longer ago than the maximum age of a table that
+/// their tag reads. Versions that share their packs are copied first, so that the packs are freed.
+///
+/// # Errors
+/// As [`purge`].
+#[tagma_macros::boxed]
+pub(crate) async fn drop_expired_versions(context: &Context) -> Result<()> {
+    let catalog = context.catalog();
+    let cutoffs = catalog.row_cutoffs.iter();
+    let cutoffs = Vec::from_iter(cutoffs.filter(|(_, cutoff)| cutoff.max_age.is_some()));
+    let is_before = |version: &Published, cutoff: &RowCutoff| {
+        RowSeq::end_of(version.source_index).0 <= cutoff.arrived_before
+    };
+    let mut expired = catalog.unused_versions();
+    expired.retain(|one| cutoffs.iter().any(|(_, cutoff)| is_before(one, cutoff)));
+    if expired.is_empty() {
+        return Ok(());
+    }
+    let lineage = context.lineage_of(&catalog).await;
+    let readers = cutoffs.iter();
+    let readers = readers.map(|(table, cutoff)| (lineage.tags_reading(table), *cutoff));
+    let readers = Vec::from_iter(readers);
+    expired.retain(|one| {
+        let mut readers = readers.iter();
+        readers.any(|(tags, at)| tags.contains_key(&one.definition.name) && is_before(one, at))
+    });
+    if expired.is_empty() {
+        return Ok(());
+    }
+    let name = |one: &Published| (one.definition.name.clone(), one.version);
+    let jobs = BTreeSet::from_iter(expired.iter().map(|one| one.stored_by()));
+    let names = BTreeSet::from_iter(expired.into_iter().map(name));
+    let shares_packs =
+        |one: &Published| jobs.contains(&one.stored_by()) && !names.contains(&name(one));
+    for versions in by_manifest(&catalog, &shares_packs) {
+        rewrite_versions(context, &versions, &PeopleList::default()).await?;
+    }
+    let dropped = ObjectReplacement::ExpiredVersions(names.into_iter().collect());
+    let command = Command::ReplaceObjects(Box::new(dropped));
+    propose_accepted(&context.raft, command, None).await?;
     Ok(())
 }
 

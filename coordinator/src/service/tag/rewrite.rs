@@ -9,13 +9,14 @@ use bytes::Bytes;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, OneId, ShardId,
     catalog::{
-        Command, JobEnd, JobId, ObjectRef, ObjectReplacement, Published, PublishedTag, codec,
-        rewritten_manifest_key,
+        Catalog, Command, JobEnd, JobId, ObjectRef, ObjectReplacement, Published, PublishedTag,
+        codec, rewritten_manifest_key,
     },
     id::PeopleList,
     job::{SectionRewrite, ShardJobResult, TagJobSpec, TagManifest, TagManifestEntry, TagStats},
+    schema::OnMissing,
 };
-use tagma_store::{Nonce, ObjectKind, encode_single};
+use tagma_store::{Nonce, ObjectKind, crash_point, encode_single};
 
 use super::{active_runs::ActiveRuns, manifests::ManifestReader, recount::Recount};
 use crate::{
@@ -120,7 +121,9 @@ async fn rewrite(
         tags: tags.collect(),
     };
     let command = Command::ReplaceObjects(Box::new(replacement));
+    crash_point("rewrite.before_propose");
     propose_accepted(&context.raft, command, None).await?;
+    crash_point("rewrite.after_propose");
     Ok(bytes)
 }
 
@@ -128,10 +131,23 @@ async fn rewrite(
 /// split from them and erased. Empty once the version is rewritten.
 pub(super) fn former_holders(context: &Context, version: &Published) -> PeopleList {
     let map = context.directory.snapshot();
-    let holders = map.forest().erased().former_holders().filter(|holder| {
-        version.computed_by().0 < holder.until.0 && version.stored_by().0 < holder.erased_at.0
-    });
+    let since = oldest_value(&context.catalog(), version);
+    let holders = map.forest().erased().former_holders();
+    let holders =
+        holders.filter(|holder| since < holder.until && version.stored_by().0 < holder.erased_at.0);
     PeopleList::new(holders.map(|holder| holder.person))
+}
+
+/// An index no later than the runs that computed a version's values. With `keep_last`, they can
+/// come from the tag's first run.
+fn oldest_value(catalog: &Catalog, version: &Published) -> LogIndex {
+    if version.definition.on_missing != OnMissing::KeepLast {
+        return LogIndex(version.computed_by().0);
+    }
+    let tag = catalog.tags.get(&version.definition.name);
+    let first = tag.and_then(|tag| tag.versions_at(version.index).next());
+    let first = first.filter(|first| first.version.0 == 1);
+    LogIndex(first.map_or(0, |first| first.computed_by().0))
 }
 
 fn by_shard(people: impl Iterator<Item = OneId>) -> BTreeMap<ShardId, PeopleList> {

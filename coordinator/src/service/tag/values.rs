@@ -130,9 +130,11 @@ impl TagService {
         self.context.store_outcome_labels().await?;
         let opening = ActiveRuns::shared(&self.context).opening();
         let opened = propose_accepted(&self.context.raft, command, None).await?;
-        let catalog = self.context.catalog();
         let job = JobId(opened.index.0);
         let running = opening.opened(job);
+        // The run would copy them, or compute from them.
+        super::purge::drop_values_of_former_holders(&self.context).await?;
+        let catalog = self.context.catalog();
         let tags = catalog
             .jobs
             .get(&job)

@@ -107,6 +107,7 @@ impl Catalog {
             let mut cutoff = cutoff.clone();
             cutoff.index = index;
             self.row_cutoffs.insert(table.clone(), cutoff);
+            self.clear_expired_load_values(table);
         }
     }
 

@@ -47,6 +47,23 @@ impl<T: Clone> History<T> {
         }
     }
 
+    /// The values that no index from `floor` on can read, each with its first index.
+    pub fn unreadable(&self, floor: LogIndex) -> impl Iterator<Item = (LogIndex, &T)> {
+        let pairs = self.iter().zip(self.iter().skip(1));
+        let ended = pairs.take_while(move |(_, (next, _))| *next <= floor);
+        ended.filter_map(|((from, value), _)| Some((from, value?)))
+    }
+
+    /// Replaces the value that began at `from`, unless an index from `floor` on can read it.
+    pub(super) fn replace_unreadable(&mut self, floor: LogIndex, from: LogIndex, new: &T) {
+        if self.unreadable(floor).any(|(index, _)| index == from) {
+            let mut versions = self.versions.iter_mut();
+            if let Some((_, value)) = versions.find(|(index, _)| *index == from) {
+                *value = Some(new.clone());
+            }
+        }
+    }
+
     /// The same history with every value changed.
     pub(super) fn map(&self, change: impl Fn(&T) -> T) -> Self {
         let versions = self.iter().map(|(from, value)| (from, value.map(&change)));

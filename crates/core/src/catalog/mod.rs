@@ -46,21 +46,13 @@ pub use self::arrival_times::{ArrivalTimes, Expired};
 pub use self::authorship::{AUTHORSHIP_LEVEL, Author, LastChange, Origin};
 pub use self::backed_up::{NamedObject, Names};
 pub use self::change_people::{ChangePeople, PeopleOperation};
-pub use self::command::{
-    ApplyDocuments, Batch, BatchRequest, Command, CommitManifest, CreateCluster, CreatedPeople,
-    DueTag, Entry, FailedTag, JobEnd, LetterReplay, OpenLoad, PublishTags, PublishedTag, RequestId,
-    RuleCounts, TableRows,
-};
+pub use self::command::*;
 pub use self::coordinator::{AddCoordinator, Coordinator};
 pub use self::creator::Creator;
 pub use self::data_retention::{AnonymousExpiry, RETENTION_KEY, RetentionSettings};
 pub use self::erasures::{Erase, Erasures, PurgeProgress};
 pub use self::history::History;
-pub use self::level::{
-    ANALYSIS_LEVEL, COMPACT_SECTIONS_LEVEL, COMPRESSED_JOURNAL_LEVEL, FEATURE_LEVEL,
-    GOVERNANCE_LEVEL, GUARDS_LEVEL, JOURNEYS_LEVEL, PRIVACY_LEVEL, ROW_CHANGES_LEVEL, UNBIND_LEVEL,
-    WORKER_FORMATS_LEVEL,
-};
+pub use self::level::*;
 pub use self::lineage::{DataObject, Lineage};
 pub use self::membership::{Member, MemberStep, Membership};
 pub use self::needed::Needed;
@@ -76,11 +68,7 @@ pub use self::replacement::Replacement;
 pub use self::rewrites::{ObjectReplacement, rewritten_manifest_key};
 pub use self::scaling::{AdmitCoordinator, ClusterSize, ScalingChange, pod_ordinal};
 pub use self::skipped::{Instead, SkipEntry, Skipped};
-pub use self::state::{
-    Catalog, ClusterInfo, Due, EndedRun, FailedTest, FailureReason, Job, JobId, JournalRef,
-    LoadInfo, Owed, PendingUnmerge, PeopleCounters, Pin, Producer, ProducerId, Published, Recorded,
-    Reresolution, ReresolvedPeople, RowCount, RunEnd, SettledPeople, TagFailure, TagState, Undone,
-};
+pub use self::state::*;
 pub use self::static_list::{Frozen, KeepList, KeptList, PartnerImport};
 pub use self::table_deletion::{DeleteTable, DropTable, TableDeletion};
 pub use self::tag_reuse::{InputChanges, ReusedValues, TAG_REUSE_LEVEL};

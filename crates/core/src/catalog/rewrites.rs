@@ -1,5 +1,6 @@
 //! Stored tag values and lists that are rewritten without some people, after an erasure or a
 //! refusal of personalization. Versions keep their numbers and indexes; only their objects change.
+//! The same entry removes erased and expired data from versions that are no longer current.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,11 +9,16 @@ use super::{
     objects::ObjectRef,
     state::{JobId, Published},
 };
+use crate::{
+    id::{LogIndex, TagVersion},
+    schema::{Name, TemplateDefinition},
+    segment::SegmentDefinition,
+};
 
 /// Starts the name of a manifest that replaces another one.
 const REWRITTEN_NAME: &str = "rewritten-";
 
-/// Replaces one object in every retained version that names it.
+/// Replaces one object in every retained version that names it, or whole earlier versions.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum ObjectReplacement {
     /// A tag manifest. This closes the job.
@@ -37,6 +43,16 @@ pub enum ObjectReplacement {
         /// The number of OneIDs in them.
         people: u64,
     },
+    /// Earlier versions of definitions, without the erased identifiers that they quoted. Each has
+    /// the index at which it began. A version that an index still reads stays as it is.
+    Definitions {
+        /// Versions of segments.
+        segments: Vec<(LogIndex, SegmentDefinition)>,
+        /// Versions of profile templates.
+        templates: Vec<(LogIndex, TemplateDefinition)>,
+    },
+    /// Versions of tags that are dropped, unless they have come into use.
+    ExpiredVersions(Vec<(Name, TagVersion)>),
 }
 
 /// The key of a manifest that `job` writes in place of an older one.

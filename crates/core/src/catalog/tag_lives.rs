@@ -10,7 +10,7 @@ use super::{
     state::{Catalog, Published, TagFailure, TagState},
 };
 use crate::{
-    id::LogIndex,
+    id::{LogIndex, TagVersion},
     job::EARLIER_VERSION_PREFIX,
     schema::Name,
     segment::{TagSlot, VersionChoice},
@@ -18,6 +18,19 @@ use crate::{
 
 /// By tag, the versions that definitions read with `previous()` and `at_version()`.
 pub(super) type VersionsInUse = BTreeMap<Name, Vec<VersionChoice>>;
+
+/// Whether one of `choices` can mean `version` at a readable index. `at_floor` is the newest
+/// version at the oldest of them.
+fn is_selected(
+    version: TagVersion,
+    choices: &[VersionChoice],
+    at_floor: Option<TagVersion>,
+) -> bool {
+    choices.iter().any(|choice| match choice {
+        VersionChoice::Back(_) => choice.resolve(at_floor) <= Some(version),
+        VersionChoice::Number(number) => *number == version.0,
+    })
+}
 
 impl TagState {
     /// Kept versions of the tag that has the name at `index`, published until then, oldest first.
@@ -69,12 +82,7 @@ impl TagState {
                 .get(oldest + 1)
                 .is_some_and(|next| next.index <= floor)
         {
-            let version = self.versions[oldest].version;
-            let is_read = in_use.iter().any(|choice| match choice {
-                VersionChoice::Back(_) => choice.resolve(at_floor) <= Some(version),
-                VersionChoice::Number(number) => *number == version.0,
-            });
-            if is_read {
+            if is_selected(self.versions[oldest].version, in_use, at_floor) {
                 oldest += 1;
             } else {
                 self.versions.remove(oldest);
@@ -124,6 +132,32 @@ impl Catalog {
             }
         }
         in_use
+    }
+
+    /// The versions that are retained only for their tag's `history`: they are not the newest one
+    /// at any readable index, and no definition selects them.
+    pub fn unused_versions(&self) -> Vec<&Published> {
+        let (floor, in_use) = (self.oldest_kept(), self.versions_in_use());
+        let mut unused = Vec::new();
+        for (name, tag) in &self.tags {
+            let choices = in_use.get(name).map_or(&[][..], Vec::as_slice);
+            let mut versions = tag.versions_at(floor);
+            let at_floor = versions.next_back().map(|one| one.version);
+            unused.extend(versions.filter(|one| !is_selected(one.version, choices, at_floor)));
+        }
+        unused
+    }
+
+    /// Drops those of `versions` that are unused.
+    pub(super) fn drop_unused_versions(&mut self, versions: &[(Name, TagVersion)]) {
+        let unused = self.unused_versions().into_iter();
+        let unused = unused.map(|one| ((one.definition.name.clone(), one.version), one.index));
+        let unused = BTreeMap::from_iter(unused);
+        for named in versions {
+            if let Some((index, tag)) = unused.get(named).zip(self.tags.get_mut(&named.0)) {
+                tag.versions.retain(|one| one.index != *index);
+            }
+        }
     }
 
     /// Whether the tag that had a name at `index` still has it. `index` must be kept.

@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::schema::TableSchema;
+use super::RowSet;
+use crate::schema::{Column, ColumnType, TableSchema};
 
 /// The boolean column of a scan's result that is true for deletion markers. No table can declare
 /// this name.
@@ -22,7 +23,7 @@ pub struct KeyScan {
 }
 
 /// The rows that a [`KeyScan`] returns.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ScannedRows {
     /// Every version and deletion marker.
     All,
@@ -36,9 +37,25 @@ pub enum ScannedRows {
     People,
     /// The rows of people who are erased and not purged yet.
     Erased,
+    /// Every stored version of the rows of some people, erased or not, that is dated late. The
+    /// result has only `oneid`, [`TableSchema::dating_column`] and the event column.
+    Planned {
+        /// The OneIDs.
+        people: RowSet,
+        /// The earliest date, in the column's unit: microseconds, or days.
+        earliest: i64,
+    },
     /// The rows in effect whose keys are in a hash sample.
     Sample {
         /// The sample has one key in this many.
         one_in: u64,
     },
+}
+
+impl TableSchema {
+    /// The column that dates a row: the time, or else a version that is a date or timestamp.
+    pub fn dating_column(&self) -> Option<&Column> {
+        let column = self.column(self.time.as_ref().or(self.version.as_ref())?.as_str())?;
+        matches!(column.column_type, ColumnType::Date | ColumnType::Timestamp).then_some(column)
+    }
 }

@@ -14,3 +14,4 @@ pub(crate) use self::people::{is_placeholder, placeholder};
 pub(crate) use self::purge::PurgeState;
 pub use self::purge::UnreachableSet;
 pub(crate) use self::watch::watch;
+pub use crate::sync::StoredSets;

@@ -27,7 +27,7 @@ struct Traces {
 
 impl Engine {
     /// In the result, each person has the OneID under which `people` first names them.
-    async fn traces(&self, people: &[OneId]) -> Result<Traces> {
+    async fn traces(&self, people: &[OneId], sets: Vec<SetName>) -> Result<Traces> {
         let mut named = HashMap::new();
         for chunk in people.chunks(READ_PEOPLE_MAX) {
             for (&person, aliases) in chunk.iter().zip(self.host.aliases(chunk).await?) {
@@ -44,7 +44,7 @@ impl Engine {
         }
         rows.sort_by_key(|row| row.time);
         let mut memberships = BTreeSet::new();
-        for set in self.set_names() {
+        for set in sets {
             let members = self.set_people(&set).await?.into_iter();
             let found = members.filter_map(|oneid| named.get(&oneid));
             memberships.extend(found.map(|person| (set.clone(), *person)));
@@ -52,29 +52,28 @@ impl Engine {
         Ok(Traces { rows, memberships })
     }
 
-    /// The channels that were given a message to some of `people`, or have them in a set now, each
-    /// with the number of those people. An erasure hides this, so call it first.
+    /// The channels that were given a message to some of `people`, each with the number of those
+    /// people. An erasure hides this, so call it first. [`Engine::set_recipients`] covers the sets.
     #[tagma_macros::boxed]
     pub async fn recipients(&self, people: &[OneId]) -> Result<Vec<(String, u64)>> {
-        let Traces { rows, memberships } = self.traces(people).await?;
+        let rows = self.traces(people, Vec::new()).await?.rows;
         let sent = rows.into_iter().filter(is_disclosure);
         let sent = sent.map(|row| (row.channel, row.oneid));
-        let synced = memberships.into_iter();
-        let synced = synced.map(|(set, person)| (set.channel, person));
         let mut counts = BTreeMap::new();
-        for (channel, _) in BTreeSet::from_iter(sent.chain(synced)) {
+        for (channel, _) in BTreeSet::from_iter(sent) {
             *counts.entry(channel).or_default() += 1;
         }
         Ok(counts.into_iter().collect())
     }
 
-    /// A person's `consent`, `messages`, `tasks` and `channels`, each an array of flat objects.
-    /// The caller must be allowed to see everything about the person.
+    /// A person's `consent`, `messages`, `tasks`, `coupons` and `channels`, each an array of flat
+    /// objects. The caller must be allowed to see everything about the person.
     #[tagma_macros::boxed]
     pub async fn person_data(&self, person: OneId) -> Result<Json> {
-        let traces = self.traces(&[person]).await?;
+        let traces = self.traces(&[person], self.set_names()).await?;
         let messages = traces.rows.iter();
-        let messages = messages.filter(|row| message_outcome(row).is_some());
+        let is_click = |row: &OutcomeRow| row.event == crate::link::CLICKED;
+        let messages = messages.filter(|row| message_outcome(row).is_some() || is_click(row));
         let messages = messages.map(|row| {
             let title = self.load_delivery(&row.delivery);
             json!({
@@ -107,6 +106,7 @@ impl Engine {
             "consent": consent,
             "messages": messages,
             "tasks": tasks,
+            "coupons": self.coupon_data(person).await?,
             "channels": self.channel_data(&traces),
         }))
     }

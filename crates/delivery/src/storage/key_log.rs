@@ -63,6 +63,15 @@ struct Stored {
 impl<V: Serialize + DeserializeOwned> KeyLog<V> {
     pub(crate) async fn load(host: &dyn Host, key: String) -> Result<Self> {
         let record = host.record(&key);
+        Self::load_record(host, key, record).await
+    }
+
+    /// The map as `record`, which may have been replaced since, describes it.
+    pub(crate) async fn load_record(
+        host: &dyn Host,
+        key: String,
+        record: Option<tagma_core::catalog::Record>,
+    ) -> Result<Self> {
         let body: Option<Body> = record.as_ref().map(codec::from_record).transpose()?;
         let base = body.unwrap_or_default().base;
         let writer = RecordWriter::new(key, record.as_ref());

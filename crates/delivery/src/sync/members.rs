@@ -10,7 +10,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD_NO_PAD};
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use serde::{Deserialize, Serialize};
 use tagma_channels::Member;
-use tagma_core::LogIndex;
+use tagma_core::{LogIndex, catalog::Record};
 
 use crate::{
     Engine, Error, Host, Result,
@@ -78,7 +78,16 @@ impl Engine {
 impl Members {
     /// `set` is `CHANNEL/NAME`.
     pub(super) async fn load(host: &dyn Host, set: &str) -> Result<Self> {
-        let log = KeyLog::load(host, format!("{MEMBERS_PREFIX}{set}")).await?;
+        Self::load_record(host, set, host.record(&format!("{MEMBERS_PREFIX}{set}"))).await
+    }
+
+    /// The members as `record`, which may have been replaced since, describes them.
+    pub(super) async fn load_record(
+        host: &dyn Host,
+        set: &str,
+        record: Option<Record>,
+    ) -> Result<Self> {
+        let log = KeyLog::load_record(host, format!("{MEMBERS_PREFIX}{set}"), record).await?;
         let key = host.keyed_hash("delivery.seal", set.as_bytes());
         let key = UnboundKey::new(&CHACHA20_POLY1305, &key).expect("the key has 32 bytes");
         let target_key = format!("set-id/{set}");

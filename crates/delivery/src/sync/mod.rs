@@ -11,5 +11,6 @@ mod withdraw;
 pub(crate) use self::difference::{Verdict, scan_people};
 pub(crate) use self::members::SetSlot;
 pub(crate) use self::sets::SetName;
+pub use self::sets::StoredSets;
 pub(crate) use self::syncer::Syncer;
 pub(crate) use self::withdraw::SetWithdrawal;

@@ -1,8 +1,11 @@
 //! The stored members of all outside sets, whether or not a sync is running.
 
-use std::sync::{Arc, atomic::Ordering::Relaxed};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    sync::{Arc, atomic::Ordering::Relaxed},
+};
 
-use tagma_core::{LogIndex, OneId};
+use tagma_core::{LogIndex, OneId, catalog::Record};
 use tokio::sync::{OwnedMappedMutexGuard, OwnedMutexGuard};
 
 use super::members::{MEMBERS_PREFIX, Members, Presence};
@@ -22,6 +25,16 @@ const MEMBERS_PER_YIELD: usize = 4_096;
 pub(crate) struct SetName {
     pub(crate) channel: String,
     pub(crate) name: String,
+}
+
+/// The sets as they were stored at one moment. A member is stored before a service is given it.
+pub struct StoredSets(Vec<(Record, SetName)>);
+
+impl StoredSets {
+    /// The channel of each set.
+    pub fn channels(&self) -> Vec<String> {
+        self.0.iter().map(|(_, set)| set.channel.clone()).collect()
+    }
 }
 
 pub(super) type MembersGuard = OwnedMappedMutexGuard<Option<Members>, Members>;
@@ -51,6 +64,13 @@ impl Members {
             tokio::task::yield_now().await;
         }
         Ok(people)
+    }
+
+    /// The people who are, or may be, in the set.
+    async fn disclosed(&self) -> Result<Vec<OneId>> {
+        let people = self.people().await?.into_iter();
+        let people = people.filter(|one| !matches!(one.2, Presence::AddRejected(_)));
+        Ok(people.map(|one| one.1).collect())
     }
 }
 
@@ -82,9 +102,37 @@ impl Engine {
 
     /// The people who are, or may be, in a set.
     pub(crate) async fn set_people(&self, set: &SetName) -> Result<Vec<OneId>> {
-        let people = self.lock_members(set).await?.people().await?.into_iter();
-        let people = people.filter(|one| !matches!(one.2, Presence::AddRejected(_)));
-        Ok(people.map(|one| one.1).collect())
+        self.lock_members(set).await?.disclosed().await
+    }
+
+    /// Notes the stored state of all sets. It reads no object.
+    pub fn stored_sets(&self) -> StoredSets {
+        let sets = self.set_names().into_iter();
+        let sets = sets.filter_map(|set| Some((self.host.record(&set.members_key())?, set)));
+        StoredSets(sets.collect())
+    }
+
+    /// The channels that had some people in `sets`, each with the number of those people. `people`
+    /// maps each of their OneIDs to its person. It fails once the objects have been deleted.
+    #[tagma_macros::boxed]
+    pub async fn set_recipients(
+        &self,
+        sets: &StoredSets,
+        people: &HashMap<OneId, OneId>,
+    ) -> Result<Vec<(String, u64)>> {
+        let mut found = BTreeMap::<&str, BTreeSet<OneId>>::new();
+        for (record, set) in sets.0.iter().filter(|_| !people.is_empty()) {
+            let (path, record) = (set.path(), Some(record.clone()));
+            let members = Members::load_record(&*self.host, &path, record).await?;
+            for oneid in members.disclosed().await? {
+                if let Some(person) = people.get(&oneid) {
+                    found.entry(&set.channel).or_default().insert(*person);
+                }
+            }
+        }
+        let counts = found.into_iter();
+        let counts = counts.map(|(channel, people)| (channel.to_owned(), people.len() as u64));
+        Ok(counts.collect())
     }
 
     pub(super) fn syncs_of(&self, set: &SetName) -> Result<Vec<Delivery>> {

@@ -284,6 +284,26 @@ async fn erased_people_leave_the_sets_of_completed_and_running_syncs_despite_fau
 }
 
 #[tokio::test(start_paused = true)]
+async fn sets_are_searched_as_they_were_before_the_erased_members_left() {
+    let cluster = sync_cluster(0, 10).await;
+    let id = cluster.deliver(spec(None)).await;
+    cluster.finished(&id).await;
+    let (engine, before) = (cluster.engine(), cluster.engine().stored_sets());
+    assert_eq!(before.channels(), ["main"]);
+    cluster.people().erase(3);
+    cluster.people().erase(4);
+    until(|| outside(&cluster).len() == 8).await;
+    sleep(SETTLE).await;
+    // 4 is an alias of 3, and 77 was in no set.
+    let people = [(3, 3), (4, 3), (77, 77)].map(|(alias, person)| (oneid(alias), oneid(person)));
+    let people = people.into();
+    let found = engine.set_recipients(&before, &people).await.unwrap();
+    assert_eq!(found, [("main".to_owned(), 1)]);
+    let now = engine.stored_sets();
+    assert_eq!(engine.set_recipients(&now, &people).await.unwrap(), []);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_set_that_cannot_be_changed_is_reported_and_listed_after_the_deadline() {
     let cluster = sync_cluster(0, 10).await;
     let id = cluster.deliver(spec(Some("1h"))).await;

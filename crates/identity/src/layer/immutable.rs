@@ -58,6 +58,15 @@ impl Layer {
         &self.changes
     }
 
+    /// Also suppresses `hashes`, which no person has.
+    pub fn suppress(&mut self, hashes: &[IdentifierHash], suppression: Suppression) {
+        let changes = hashes.iter().map(|hash| ForestChange::IdentifierErased {
+            identifier: *hash,
+            suppression: Some(suppression),
+        });
+        self.changes.extend(changes);
+    }
+
     /// The OneIDs that it erases, aliases included, ascending.
     pub fn erased(&self) -> impl Iterator<Item = OneId> + '_ {
         self.changes.iter().filter_map(|change| match change {

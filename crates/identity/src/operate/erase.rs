@@ -25,6 +25,9 @@ pub struct Erasure {
     pub owners_of: Vec<IdentifierHash>,
     /// More identifiers to suppress. No person who is not being erased may have them.
     pub blocked: Vec<IdentifierHash>,
+    /// The hashes of the people's rows that are dated in the future. They are suppressed like
+    /// identifiers.
+    pub planned_rows: Vec<IdentifierHash>,
     /// How all these identifiers are suppressed; `None`: later rows may bring them back.
     pub suppression: Option<Suppression>,
     /// The `_seq` of dead letters to hide.
@@ -201,6 +204,7 @@ fn erase_identifiers(
 ) -> Result<(), Error> {
     let forest = map.forest();
     let mut hashes = BTreeSet::from_iter(erasure.owners_of.iter().copied());
+    hashes.extend(&erasure.planned_rows);
     for hash in &erasure.blocked {
         let owner = map.lookup(*hash)?.map(|origin| forest.root(origin.oneid));
         let owner = owner.filter(|owner| !people.contains(owner) && !forest.is_quarantined(*hash));

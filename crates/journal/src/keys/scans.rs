@@ -164,7 +164,7 @@ impl KeyReader for KeyRebuild {
         self.scans += 1;
         let rows = match self.scans {
             1 | 2 => ScannedRows::Deletions,
-            3 if self.table_keys_end.is_none() || self.map.bytes() > 0 => self.rows,
+            3 if self.table_keys_end.is_none() || self.map.bytes() > 0 => self.rows.clone(),
             _ => return None,
         };
         Some(scan(&self.map, rows))
@@ -251,7 +251,7 @@ impl KeyReader for ReplacedKeys {
     fn next_scan(&mut self) -> Option<KeyScan> {
         self.scans += 1;
         let rows = [ScannedRows::Deletions, ScannedRows::Unexpired];
-        Some(scan(&self.old, *rows.get(self.scans - 1)?))
+        Some(scan(&self.old, rows.get(self.scans - 1)?.clone()))
     }
 
     fn add(&mut self, rows: Bytes) -> Result<()> {

@@ -16,11 +16,17 @@ use tagma_core::{
     quality::LoadCounts,
     schema::Name,
 };
-use tagma_identity::{IdentityMap, Layer, Merge, Placement, Records, Resolved, Resolver, Rules};
+use tagma_identity::{
+    IdentityMap, Layer, Merge, Placement, Records, Resolved, Resolver, Rules, utc_day,
+};
 
 use super::{
-    batch_rows::BatchRows, built_in_rows::MergeRow, deletions, request::PreparedWrite,
-    suppression::SuppressionFilter, tally,
+    batch_rows::BatchRows,
+    built_in_rows::MergeRow,
+    deletions,
+    request::PreparedWrite,
+    suppression::{ARRIVED_EARLY, SuppressionFilter},
+    tally,
 };
 use crate::{
     Error, Result,
@@ -95,8 +101,8 @@ pub struct BatchContext {
     pub placement: Placement,
     /// What keeps people apart.
     pub rules: Rules,
-    /// UTC days since 1970 of the batch.
-    pub day: i32,
+    /// The time of the batch, UTC microseconds.
+    pub now_us: i64,
     /// Names of identifier types by number.
     pub type_names: BTreeMap<u16, Name>,
     /// Part of the object's key.
@@ -114,11 +120,12 @@ pub fn build_batch(
     ground: &mut BatchContext,
     keys: &mut KeyMaps,
 ) -> Result<(BuiltBatch, ObjectDraft)> {
-    let suppressed = SuppressionFilter::new(&ground.map, ground.day).apply(writes)?;
+    let filtered = SuppressionFilter::new(&ground.map, ground.now_us).apply(writes)?;
     deletions::skip_unknown_people(writes, &ground.map)?;
     let writes = &*writes;
     let mut changes = BatchChanges::new(ground.chain);
-    let resolved = resolve(writes, ground)?;
+    let mut resolved = resolve(writes, ground)?;
+    resolved.layer.suppress(&filtered.early_rows, ARRIVED_EARLY);
     let mut batch = BatchRows::new(
         ground.placement.shard_count,
         ground.chain,
@@ -169,7 +176,7 @@ pub fn build_batch(
         positions: positions(writes),
         counts: counts.into_iter().collect(),
         replays: replays(writes),
-        suppressed,
+        suppressed: filtered.dropped,
     };
     let draft = ObjectDraft {
         place: (ground.term, ground.chain),
@@ -217,8 +224,9 @@ fn resolve(writes: &[PreparedWrite], ground: &mut BatchContext) -> Result<Resolv
         }
     }
     let (map, placement) = (&ground.map, &mut ground.placement);
+    let day = utc_day(ground.now_us);
     Resolver::new()
-        .resolve(map, placement, &ground.rules, ground.day, &records)
+        .resolve(map, placement, &ground.rules, day, &records)
         .map_err(|error| Error::wrap(error.kind(), &error))
 }
 

@@ -15,6 +15,7 @@ pub(crate) mod fixture;
 mod hidden_columns;
 pub(crate) mod identifier_scanner;
 mod original;
+pub(crate) mod planned_rows;
 pub(crate) mod prepare;
 mod repeated;
 mod replayed_ranges;

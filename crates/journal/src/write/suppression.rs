@@ -7,14 +7,14 @@
 //! | is rejected | dropped |
 //!
 //! A permanently suppressed identifier is blocked in every row. Any other is blocked in rows that
-//! are older than its cutoff, and in undated rows until a newer row has brought it back.
+//! are older than its cutoff or were stored at the erasure, and in undated rows until a newer row
+//! has brought it back. A row that was dated in the future when it first arrived counts as undated.
 
 use std::collections::HashMap;
 
 use arrow::{
-    array::{Array, AsArray, BooleanArray, RecordBatch},
+    array::{BooleanArray, RecordBatch},
     compute::filter_record_batch,
-    datatypes::{DataType, Date32Type, TimestampMicrosecondType},
 };
 use imbl::OrdMap;
 use tagma_cells::{CellRules, ColumnBuilder, Spelling};
@@ -22,17 +22,25 @@ use tagma_core::{
     ErrorKind,
     catalog::Catalog,
     schema::{IdentifierType, Name, TableSchema},
-    time::{self, MICROS_PER_DAY, Zone},
+    time::{MICROS_PER_SECOND, Zone},
 };
 use tagma_identity::{HashKey, IdentifierHash, IdentityMap, RecordIdentifier, Suppression};
 
 use super::{
     identifier_scanner::{IdentifierScanner, letter_cells},
+    planned_rows::{DatedRow, instant},
     prepare::table_zone,
     request::PreparedWrite,
     stored_columns::with_nulls,
 };
 use crate::{Error, Result};
+
+/// How far a source's clock may be ahead.
+const CLOCK_SKEW_US: i64 = 300 * MICROS_PER_SECOND;
+
+/// Marks the hash of a row that arrived after an erasure, and before its own date. The hash of a
+/// row that was stored at the erasure has the erasure's suppression, which is stronger.
+pub(super) const ARRIVED_EARLY: Suppression = Suppression::Before(0);
 
 /// Decides which rows an identity map's suppressions keep out.
 pub struct SuppressionFilter<'a> {
@@ -41,13 +49,26 @@ pub struct SuppressionFilter<'a> {
     horizon_us: i64,
     /// For the identifiers of rows that name a suppressed one: whether a kept row has named it.
     named_in_batch: HashMap<[u8; 16], bool>,
+    /// The hashes of the rows that have arrived before their date for the first time.
+    early_rows: Vec<IdentifierHash>,
+}
+
+/// What the filter did to a batch.
+#[derive(Default)]
+pub(super) struct FilteredBatch {
+    /// The position of each write that lost rows, and how many.
+    pub(super) dropped: Vec<(u32, u64)>,
+    /// The hashes to mark with [`ARRIVED_EARLY`], ascending.
+    pub(super) early_rows: Vec<IdentifierHash>,
 }
 
 /// What a row says about when it was made.
 #[derive(Clone, Copy)]
-struct RowAge {
+struct RowAge<'r> {
     /// The earliest of its dates.
     time_us: Option<i64>,
+    /// How it is remembered, with the key of that hash. `None` for a rejected row.
+    dated: Option<(DatedRow<'r>, &'r HashKey)>,
     /// False for a deletion or a rejected row, which never brings a person back.
     can_return: bool,
 }
@@ -67,22 +88,23 @@ struct IdentifierColumns<'t> {
 }
 
 impl<'a> SuppressionFilter<'a> {
-    /// `today` is in UTC days since 1970.
-    pub fn new(map: &'a IdentityMap, today: i32) -> Self {
+    /// `now_us` is in UTC microseconds.
+    pub fn new(map: &'a IdentityMap, now_us: i64) -> Self {
         Self {
             map,
-            horizon_us: (i64::from(today) + 2).saturating_mul(MICROS_PER_DAY),
+            horizon_us: now_us.saturating_add(CLOCK_SKEW_US),
             named_in_batch: HashMap::new(),
+            early_rows: Vec::new(),
         }
     }
 
-    /// Filters the writes of a batch. Returns the position of each that lost rows, and how many.
+    /// Filters the writes of a batch.
     ///
     /// # Errors
     /// Corrupt if the identity map is.
-    pub(super) fn apply(mut self, writes: &mut [PreparedWrite]) -> Result<Vec<(u32, u64)>> {
+    pub(super) fn apply(mut self, writes: &mut [PreparedWrite]) -> Result<FilteredBatch> {
         if !self.map.has_erased() && !self.map.has_suppressions() {
-            return Ok(Vec::new());
+            return Ok(FilteredBatch::default());
         }
         for write in writes.iter() {
             self.watch(write);
@@ -99,10 +121,16 @@ impl<'a> SuppressionFilter<'a> {
                 counts.push((position, write.suppressed));
             }
         }
-        Ok(counts)
+        self.early_rows.sort_unstable();
+        self.early_rows.dedup();
+        Ok(FilteredBatch {
+            dropped: counts,
+            early_rows: self.early_rows,
+        })
     }
 
-    /// Rows of a source as a write would store them, and whether each would be dropped.
+    /// Rows of a source as a write would store them, and whether each need not be sent. A dropped
+    /// row with a date in the future must be sent once, so that it is remembered.
     ///
     /// # Errors
     /// Corrupt if the identity map is.
@@ -119,14 +147,38 @@ impl<'a> SuppressionFilter<'a> {
         let scanner = IdentifierScanner::new(&catalog.identifiers, key);
         let columns = IdentifierColumns::of(table, &catalog.identifiers);
         let zone = table_zone(catalog, table)?;
-        let mut verdicts = Vec::with_capacity(rows.num_rows());
+        let (mut verdicts, mut dropped) = (Vec::with_capacity(rows.num_rows()), Vec::new());
         for row in 0..rows.num_rows() {
             let named = scanner.in_row(table, rows, row);
-            let age = RowAge::of_row(table, zone, rows, row);
-            verdicts.push(self.verdict(&named, age, &columns)?);
+            let age = RowAge::of_row(table, zone, key, rows, row);
+            let verdict = self.verdict(&named, age, &columns)?;
+            dropped.push(verdict == Verdict::Drop && self.new_early_rows(&named, age)?.is_empty());
+            verdicts.push(verdict);
         }
-        let dropped = verdicts.iter().map(|verdict| *verdict == Verdict::Drop);
-        Ok((columns.strip(rows, &verdicts)?, dropped.collect()))
+        Ok((columns.strip(rows, &verdicts)?, dropped))
+    }
+
+    /// Whether something that was created at `time_us` has a blocked identifier among `values`.
+    ///
+    /// # Errors
+    /// Corrupt if the identity map is.
+    pub fn blocks_values(
+        &self,
+        scanner: &IdentifierScanner,
+        values: &[&str],
+        time_us: Option<i64>,
+    ) -> Result<bool> {
+        let age = RowAge {
+            time_us,
+            dated: None,
+            can_return: true,
+        };
+        for hash in values.iter().flat_map(|value| scanner.in_value(value)) {
+            if self.is_blocked(hash, age)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Whether a stored dead letter of `table` would be dropped if it arrived now.
@@ -198,8 +250,10 @@ impl<'a> SuppressionFilter<'a> {
             }
             let is_suppressed = |one: &RecordIdentifier| self.map.suppression(one.hash).is_some();
             let verdict = if named.iter().any(is_suppressed) {
-                let mut age = RowAge::of_row(table, write.zone, &write.columns, row);
+                let mut age = RowAge::of_row(table, write.zone, &write.key, &write.columns, row);
                 age.can_return = !is_deletion;
+                let early_rows = self.new_early_rows(&named, age)?;
+                self.early_rows.extend(early_rows);
                 self.verdict(&named, age, &columns)?
             } else {
                 Verdict::Keep
@@ -243,6 +297,7 @@ impl<'a> SuppressionFilter<'a> {
         for hash in named {
             let age = RowAge {
                 time_us: table.and_then(|table| letter_time(table, zone, original)),
+                dated: None,
                 can_return: false,
             };
             if self.is_blocked(hash, age)? {
@@ -255,7 +310,7 @@ impl<'a> SuppressionFilter<'a> {
     fn verdict(
         &self,
         named: &[RecordIdentifier],
-        age: RowAge,
+        age: RowAge<'_>,
         columns: &IdentifierColumns<'_>,
     ) -> Result<Verdict> {
         let (mut blocked, mut others) = (Vec::new(), Vec::new());
@@ -283,14 +338,41 @@ impl<'a> SuppressionFilter<'a> {
         Ok(Verdict::Drop)
     }
 
-    fn is_blocked(&self, hash: IdentifierHash, age: RowAge) -> Result<bool> {
-        Ok(match (self.map.suppression(hash), age.time_us) {
-            (None, _) => false,
-            (Some(Suppression::Permanent), _) => true,
-            (Some(Suppression::Before(cutoff)), Some(time)) if time < cutoff => true,
-            (Some(_), Some(time)) if age.can_return && time < self.horizon_us => false,
-            (Some(_), _) => !self.has_owner(hash)?,
-        })
+    fn is_blocked(&self, hash: IdentifierHash, age: RowAge<'_>) -> Result<bool> {
+        match self.map.suppression(hash) {
+            None => return Ok(false),
+            Some(Suppression::Permanent) => return Ok(true),
+            Some(Suppression::Before(cutoff)) if age.is_before(cutoff) => return Ok(true),
+            Some(Suppression::Before(_)) => {}
+        }
+        let is_new = match age.hash(hash).and_then(|row| self.map.suppression(row)) {
+            Some(ARRIVED_EARLY) => false,
+            Some(_) => return Ok(true),
+            None => age.can_return && age.time_us.is_some() && !self.is_early(age),
+        };
+        Ok(!is_new && !self.has_owner(hash)?)
+    }
+
+    fn is_early(&self, age: RowAge<'_>) -> bool {
+        let time_us = age.dated.map(|(row, _)| row.time_us).or(age.time_us);
+        time_us > Some(self.horizon_us)
+    }
+
+    /// The hashes that must be remembered, so that a row is still blocked after its date.
+    fn new_early_rows(
+        &self,
+        named: &[RecordIdentifier],
+        age: RowAge<'_>,
+    ) -> Result<Vec<IdentifierHash>> {
+        let mut hashes = Vec::new();
+        for one in named.iter().filter(|_| self.is_early(age)) {
+            let can_return = matches!(self.map.suppression(one.hash), Some(Suppression::Before(_)));
+            if can_return && !self.has_owner(one.hash)? {
+                let hash = age.hash(one.hash);
+                hashes.extend(hash.filter(|hash| self.map.suppression(*hash).is_none()));
+            }
+        }
+        Ok(hashes)
     }
 
     /// Whether a living person has the identifier, or gets it from an earlier row of the batch.
@@ -313,14 +395,29 @@ impl Verdict {
     }
 }
 
-impl RowAge {
-    fn of_row(table: &TableSchema, zone: Zone, rows: &RecordBatch, row: usize) -> Self {
+impl<'r> RowAge<'r> {
+    fn of_row(
+        table: &'r TableSchema,
+        zone: Zone,
+        key: &'r HashKey,
+        rows: &'r RecordBatch,
+        row: usize,
+    ) -> Self {
         let columns = table.time.iter().chain(&table.version);
         let columns = columns.filter_map(|name| rows.column_by_name(name.as_str()));
         Self {
             time_us: columns.filter_map(|one| instant(one, row, zone)).min(),
+            dated: DatedRow::of(table, zone, rows, row).map(|dated| (dated, key)),
             can_return: true,
         }
+    }
+
+    fn is_before(&self, cutoff_us: i64) -> bool {
+        self.time_us.is_some_and(|time| time < cutoff_us)
+    }
+
+    fn hash(&self, identifier: IdentifierHash) -> Option<IdentifierHash> {
+        self.dated.map(|(row, key)| row.hash(key, identifier))
     }
 }
 
@@ -388,21 +485,6 @@ fn count_dropped(write: &mut PreparedWrite, source_row: u64) {
 fn retain<T>(values: &mut Vec<T>, kept: &[bool]) {
     let mut kept = kept.iter();
     values.retain(|_| kept.next() == Some(&true));
-}
-
-/// A timestamp, or the start of a date. `None` for a null and for other types.
-fn instant(column: &dyn Array, row: usize, zone: Zone) -> Option<i64> {
-    match column.data_type() {
-        _ if column.is_null(row) => None,
-        DataType::Date32 => {
-            time::local_midnight(column.as_primitive::<Date32Type>().value(row), zone).ok()
-        }
-        _ => Some(
-            column
-                .as_primitive_opt::<TimestampMicrosecondType>()?
-                .value(row),
-        ),
-    }
 }
 
 /// The earliest date of a rejected row that can be read.

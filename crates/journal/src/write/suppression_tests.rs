@@ -2,19 +2,21 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use arrow::array::{ArrayRef, StringArray};
+use arrow::array::{ArrayRef, AsArray, Int64Array, StringArray, TimestampMicrosecondArray};
 use tagma_core::{
     LogIndex, OneId, RowSeq, ShardId, Term,
     catalog::{ApplyDocuments, Command, CreateCluster, Entry, PRIVACY_LEVEL, ProducerId},
     document::{Document, parse_documents},
     journal::decode_section,
+    row_changes::{RowSet, ScannedRows},
+    time::MICROS_PER_DAY,
 };
 use tagma_identity::{Rules, operate};
 
 use super::*;
 use crate::{
-    BatchContext, BuiltBatch, DeadRow, KeyMap, KeyMaps, Preparer, RawWrite, ReplayedLetters,
-    RowValue, SingleRow, StoredDeadLetter, build_batch,
+    BatchContext, BuiltBatch, DeadRow, KeyMap, KeyMaps, KeyReader, PlannedSearch, Preparer,
+    RawWrite, ReplayedLetters, RowValue, SingleRow, StoredDeadLetter, build_batch,
 };
 
 const DOCUMENTS: &str = "
@@ -28,9 +30,10 @@ priority: 2
 table: visits
 kind: events
 time: at
+event: action
 keep_ids: true
 identifiers: {member: member, email: email}
-columns: {at: timestamp, member: text, email: text, note: text}
+columns: {at: timestamp, action: text, member: text, email: text, note: text}
 ---
 table: profiles
 kind: attributes
@@ -57,7 +60,8 @@ columns: {member: text, note: text}
 
 /// 2024-10-04, whose noon in UTC is the cutoff.
 const TODAY: i32 = 20_000;
-const OLDER: Suppression = Suppression::Before((TODAY as i64 * 2 + 1) * MICROS_PER_DAY / 2);
+const NOON: i64 = (TODAY as i64 * 2 + 1) * MICROS_PER_DAY / 2;
+const OLDER: Suppression = Suppression::Before(NOON);
 const OLD: &str = "at=2024-10-04T11:59:59Z";
 const NEW: &str = "at=2024-10-04T12:00:00Z";
 
@@ -65,6 +69,8 @@ struct Cluster {
     catalog: Catalog,
     key: HashKey,
     map: IdentityMap,
+    /// It starts at midnight after the cutoff.
+    now_us: i64,
 }
 
 /// What a batch did, and its object's bytes as text.
@@ -145,7 +151,12 @@ impl Cluster {
         }
         let key = HashKey::from_bytes(&[3; 32]).expect("a key");
         let map = IdentityMap::empty(key.fingerprint());
-        let mut cluster = Self { catalog, key, map };
+        let mut cluster = Self {
+            catalog,
+            key,
+            map,
+            now_us: NOON + MICROS_PER_DAY / 2,
+        };
         let people = ["member=ann email=ann@x.cn", "member=bob email=bob@x.cn"];
         assert_eq!(cluster.write("profiles", &people).counts(), [2, 0, 0, 2]);
         cluster
@@ -168,7 +179,12 @@ impl Cluster {
     }
 
     fn erase_ann(&mut self, suppression: Option<Suppression>) {
+        self.erase_ann_with(suppression, Vec::new());
+    }
+
+    fn erase_ann_with(&mut self, suppression: Option<Suppression>, rows: Vec<IdentifierHash>) {
         let erasure = operate::Erasure {
+            planned_rows: rows,
             owners_of: vec![self.hash("member", "ann")],
             suppression,
             ..operate::Erasure::default()
@@ -193,7 +209,7 @@ impl Cluster {
             placement: self.map.placement(1).expect("a shard"),
             map: self.map.clone(),
             rules: Rules::new(types()),
-            day: TODAY,
+            now_us: self.now_us,
             type_names: types().map(|one| (one.number, one.name.clone())).collect(),
             term: Term(1),
             chain: 2,
@@ -253,6 +269,95 @@ fn a_newer_row_brings_a_person_back_and_older_rows_stay_out() {
         undated.counts(),
         [1, 0, 1, 0],
         "only one identifier is back"
+    );
+}
+
+/// Ann's visits with one action at one time, as a shard or a source has them.
+fn visit_of_ann(cluster: &Cluster, action: &str, time_us: i64) -> RecordBatch {
+    let ann = cluster.person("member", "ann").map_or(0, OneId::get);
+    let at = TimestampMicrosecondArray::from(vec![time_us]).with_timezone("UTC");
+    let columns: [(&str, ArrayRef); 4] = [
+        ("oneid", Arc::new(Int64Array::from(vec![ann]))),
+        ("at", Arc::new(at)),
+        ("action", Arc::new(StringArray::from(vec![action]))),
+        ("member", Arc::new(StringArray::from(vec!["ann"]))),
+    ];
+    RecordBatch::try_from_iter(columns).expect("rows")
+}
+
+#[test]
+fn a_stored_appointment_stays_out_after_its_date_and_a_visit_at_that_time_counts() {
+    let mut cluster = Cluster::new();
+    let search = PlannedSearch {
+        people: RowSet::default(),
+        map: cluster.map.clone(),
+        key: cluster.key.clone(),
+        cutoff_us: NOON,
+        from: 0,
+    };
+    let mut readers = search.readers(&cluster.catalog).expect("readers");
+    let scans = readers.iter_mut().filter_map(|reader| reader.next_scan());
+    let starts = Vec::from_iter(scans.map(|scan| match scan.rows {
+        ScannedRows::Planned { earliest, .. } => (scan.table.name.to_string(), earliest),
+        other => panic!("{other:?}"),
+    }));
+    let tomorrow = i64::from(TODAY) + 1;
+    assert_eq!(
+        starts,
+        [("orders".into(), tomorrow), ("visits".into(), NOON)]
+    );
+    let stored = visit_of_ann(&cluster, "book", NOON + 10 * MICROS_PER_DAY);
+    let mut visits = readers.pop().expect("a reader");
+    let stored = tagma_cells::to_ipc(&stored).expect("encoded");
+    visits.add(stored).expect("read");
+    cluster.erase_ann_with(Some(OLDER), visits.finish().into_iter().collect());
+
+    cluster.now_us += 20 * MICROS_PER_DAY;
+    let at = "at=2024-10-14T12:00:00Z";
+    let booked = [
+        "member=ann action=book",
+        "email=ann@x.cn action=book note=no_show",
+    ];
+    for row in booked {
+        assert_eq!(cluster.visit(at, row).counts(), [0, 0, 1, 0], "{row}");
+    }
+    let came = cluster.visit(at, "member=ann action=visit");
+    assert_eq!(came.counts(), [1, 0, 0, 1]);
+    assert_eq!(cluster.visit(at, booked[0]).counts(), [0, 0, 1, 0]);
+}
+
+#[test]
+fn a_row_that_arrived_before_its_date_never_brings_a_person_back() {
+    let mut cluster = Cluster::without_ann(OLDER);
+    let (in_an_hour, time_us) = ("at=2024-10-05T01:00:00Z", cluster.now_us + 3_600_000_000);
+    let is_skipped = |cluster: &Cluster| {
+        let table = cluster.catalog.table_at("visits", cluster.catalog.applied);
+        let (table, rows) = (
+            table.expect("a table"),
+            visit_of_ann(cluster, "book", time_us),
+        );
+        let filter = SuppressionFilter::new(&cluster.map, cluster.now_us);
+        let previewed = filter.preview(&cluster.catalog, &cluster.key, table, &rows);
+        previewed.expect("previewed").1[0]
+    };
+    assert!(!is_skipped(&cluster), "a connector sends it once");
+    // The first date is in the future, and the version is after the erasure.
+    let order = ["id=1 member=ann day=2024-10-06 changed=2024-10-04T13:00:00Z"];
+    for _day in 0..3 {
+        let written = cluster.visit(in_an_hour, "member=ann action=book");
+        assert_eq!(written.counts(), [0, 0, 1, 0]);
+        assert_eq!(cluster.write("orders", &order).counts(), [0, 0, 1, 0]);
+        assert!(is_skipped(&cluster));
+        cluster.now_us += MICROS_PER_DAY;
+    }
+    // The source's clock is a minute ahead.
+    let came = cluster.visit("at=2024-10-08T00:01:00Z", "member=ann action=book");
+    assert_eq!(came.counts(), [1, 0, 0, 1]);
+    let written = cluster.visit(in_an_hour, "member=ann action=book");
+    assert_eq!(
+        written.counts(),
+        [1, 0, 0, 0],
+        "it is a row of the new person"
     );
 }
 
@@ -397,7 +502,7 @@ fn a_comparison_sees_the_rows_that_a_write_would_store() {
     ]);
     let table = cluster.catalog.table_at("visits", cluster.catalog.applied);
     let (table, rows) = (table.expect("a table"), rows.expect("rows"));
-    let filter = SuppressionFilter::new(&cluster.map, TODAY);
+    let filter = SuppressionFilter::new(&cluster.map, cluster.now_us);
     let previewed = filter.preview(&cluster.catalog, &cluster.key, table, &rows);
     let (rows, dropped) = previewed.expect("previewed");
     assert_eq!(dropped, [true, false, false]);

@@ -3,8 +3,22 @@
 use tagma_core::{schema::TableSchema, time::print_timestamp};
 use tagma_proto::pb::ingest::v1::LoadQuality;
 
-/// The note, if the earliest time in a loaded file is beyond the table's maximum age.
-pub(super) fn note(table: &TableSchema, quality: Option<&LoadQuality>) -> Option<String> {
+use crate::LoadReport;
+
+/// Notes in `report` if the file has rows beyond the table's maximum age.
+pub(super) fn add_note(
+    report: &mut LoadReport,
+    table: &TableSchema,
+    quality: Option<&LoadQuality>,
+) {
+    if let Some(day) = expired_before(table, quality) {
+        report.detected.extend(note(table, &day));
+        report.expired_before = Some(day);
+    }
+}
+
+/// The day on which the table's maximum age ends, if a loaded file has an earlier time.
+fn expired_before(table: &TableSchema, quality: Option<&LoadQuality>) -> Option<String> {
     let (max_age, time, quality) = (table.max_age?, table.time.as_ref()?, quality?);
     let mut columns = quality.profile.as_ref()?.columns.iter();
     let earliest = columns
@@ -14,11 +28,15 @@ pub(super) fn note(table: &TableSchema, quality: Option<&LoadQuality>) -> Option
     let cutoff = print_timestamp(quality.finished_unix_us - max_age.micros());
     // Printed dates and instants have the order of their values.
     let day = cutoff.split('T').next()?;
-    (earliest.as_str() < day).then(|| {
-        format!(
-            "the rows whose `{time}` is before {day} do not appear, because table `{}` has \
-             `max_age: {max_age}`",
-            table.name
-        )
-    })
+    (earliest.as_str() < day).then(|| day.to_owned())
+}
+
+/// The note about the rows before `day`.
+fn note(table: &TableSchema, day: &str) -> Option<String> {
+    Some(format!(
+        "the rows whose `{}` is before {day} do not appear, because table `{}` has `max_age: {}`",
+        table.time.as_ref()?,
+        table.name,
+        table.max_age?
+    ))
 }

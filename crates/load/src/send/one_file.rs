@@ -115,14 +115,14 @@ impl OneFile<'_> {
         };
         let done = sending.send(&load, chunks).await?;
         let (load, wrong) = (done.load, done.wrong);
-        detected.extend(super::expired::note(table, done.quality.as_ref()));
-        let report = LoadReport {
+        let mut report = LoadReport {
             drift: done.quality.as_ref().and_then(LoadDrift::of),
             detected,
             null_markers: done.null_markers,
             advice: earlier.map(advice),
             ..self.report(&load, false, begin)
         };
+        super::expired::add_note(&mut report, table, done.quality.as_ref());
         let outline = done.outline.filter(|_| load.rows > 0);
         let sent = outline.map(|outline| SentFile {
             producer: load.producer,

@@ -167,6 +167,7 @@ impl LoadJob {
             rows: report.rows,
             rejected: report.rejected,
             suppressed: report.suppressed,
+            expired_before: report.expired_before.unwrap_or_default(),
             created: report.created,
             log_index: report.index,
             already_loaded: report.already_loaded,

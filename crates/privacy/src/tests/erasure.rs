@@ -9,8 +9,8 @@ use tagma_identity::Suppression;
 
 use super::fake_host::{DAY, FakeHost, hash, oneid, options, target};
 use crate::{
-    Entry, EraseOptions, Host, SuppressionMode, Target, erase, list, preview, quoted_literals,
-    unblock,
+    CopyKind, Entry, EraseOptions, Host, Request, SuppressionMode, Target, erase, list, preview,
+    quoted_literals, unblock,
 };
 
 fn outcomes(entries: &[Entry]) -> Vec<&'static str> {
@@ -220,4 +220,38 @@ fn literals_are_found_in_every_stored_version() {
     let found = quoted_literals(&catalog);
     assert_eq!(Vec::from_iter(found.keys()), ["1234567", "li@x.cn"]);
     assert_eq!(Vec::from_iter(&found["li@x.cn"]), ["tag vip"]);
+}
+
+#[tokio::test]
+async fn people_are_hidden_before_the_synced_sets_are_searched() {
+    let host = FakeHost::new(2);
+    let channels = |request: &Request| {
+        let copies = request.copies.iter();
+        let copies = copies.filter(|copy| copy.kind == CopyKind::Channel);
+        Vec::from_iter(copies.map(|copy| format!("{} {}", copy.name, copy.people)))
+    };
+    for (person, result, expected) in [
+        (1, Some("ads"), vec!["ads 1", "sms 1"]),
+        (2, None, vec!["ads 0", "sms 1", "wecom 0"]),
+    ] {
+        let (finish, search) = tokio::sync::oneshot::channel();
+        host.world.lock().set_search = Some((vec!["ads".into(), "wecom".into()], search));
+        let searching = async {
+            while host.people().contains(&oneid(person)) {
+                tokio::task::yield_now().await;
+            }
+            let open = list(&host, 0, "", true).await.expect("listed").erasures;
+            assert!(open.iter().all(|view| view.state == "hidden"));
+            if let Some(channel) = result {
+                finish.send(vec![(channel.into(), 1)]).expect("awaited");
+            } else {
+                drop(finish);
+            }
+        };
+        let name = format!("phone:{person}");
+        let names = [name.as_str()];
+        let (erased, ()) = tokio::join!(host.erase(&names), searching);
+        let erasure = erased.expect("erased").erasure.expect("an erasure");
+        assert_eq!(channels(&erasure.request), expected);
+    }
 }

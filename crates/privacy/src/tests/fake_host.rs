@@ -47,7 +47,11 @@ pub(super) struct World {
     pub(super) commits_left: Option<usize>,
     pub(super) hide_error: Option<ErrorKind>,
     pub(super) cancelled: Vec<JobId>,
+    /// The channels with a set, and the result of the next search in them.
+    pub(super) set_search: Option<(Vec<String>, SetRecipients)>,
 }
+
+type SetRecipients = tokio::sync::oneshot::Receiver<Vec<(String, u64)>>;
 
 impl World {
     pub(super) fn apply(&mut self, command: Command, request: Option<RequestId>) -> Outcome {
@@ -235,6 +239,20 @@ impl Host for FakeHost {
             name: "sms".to_owned(),
             people: people.len() as u64,
         }])
+    }
+
+    async fn set_search(&self, _: &[&Person]) -> Result<crate::SetSearch> {
+        let (channels, recipients) = self.world.lock().set_search.take().unzip();
+        Ok(crate::SetSearch {
+            channels: channels.unwrap_or_default(),
+            recipients: Box::pin(async move {
+                let Some(recipients) = recipients else {
+                    return Ok(Vec::new());
+                };
+                let recipients = recipients.await;
+                recipients.map_err(|_| Error::new(ErrorKind::NotFound, "an object is gone"))
+            }),
+        })
     }
 
     async fn unreachable_channels(&self, _: LogIndex) -> Result<Vec<String>> {

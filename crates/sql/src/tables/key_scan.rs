@@ -41,6 +41,9 @@ pub fn scan_keys(
     if scan.rows == ScannedRows::People {
         return super::expired::scan_people(runtime, table, scan);
     }
+    if let ScannedRows::Planned { people, earliest } = &scan.rows {
+        return super::planned::scan_planned(runtime, table, &scan, people.clone(), *earliest);
+    }
     let deletions = table.hidden.deletions().clone();
     let mut hidden = HiddenAt::default();
     let erased = Arc::clone(&table.erased);
@@ -98,7 +101,7 @@ impl KeyFilter {
         let mut wanted = match self.scan.rows {
             ScannedRows::All | ScannedRows::NotOutranked => self.hidden.shows_each(seqs),
             ScannedRows::Unexpired | ScannedRows::People => self.hidden.shows_each(seqs),
-            ScannedRows::Deletions => vec![false; seqs.len()],
+            ScannedRows::Deletions | ScannedRows::Planned { .. } => vec![false; seqs.len()],
             ScannedRows::Erased => {
                 let people = &self.erased.unpurged().people;
                 people.contains_each(numbers(batch, ONEID)?.values())

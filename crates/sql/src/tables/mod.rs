@@ -33,6 +33,7 @@ mod outcome_filter;
 mod pages;
 mod people;
 mod people_exec;
+mod planned;
 mod predicate;
 mod retracted;
 mod scan;

@@ -10,6 +10,7 @@ use tagma_core::row_changes::{CutoffMove, RowChange, RowCutoff, RowSet};
 use tagma_core::schema::{CLEAR_COLUMN, Column, ColumnType, TableKind, TableSchema};
 use tagma_core::time::Zone;
 
+use super::expiry_model::{StoredRow, remainder};
 use super::keyed::Sql;
 use super::moved_rows::{moved_to, person};
 use super::undone::{retraction, seq, tail_entry};
@@ -149,7 +150,13 @@ impl Twins {
     }
 }
 
-fn random_rows(random: &mut StdRng, index: u64, kind: TableKind, alive: &[u32]) -> TailEntry {
+/// Returns the entry, and its rows for the model.
+fn random_rows(
+    random: &mut StdRng,
+    index: u64,
+    kind: TableKind,
+    alive: &[u32],
+) -> (TailEntry, Vec<StoredRow>) {
     let rows = || 0..random_len(index);
     let people = Vec::from_iter(rows().map(|_| alive[random.random_range(0..alive.len())]));
     let mut maybe = |share: f64, values: std::ops::Range<i64>| -> Vec<Option<i64>> {
@@ -164,21 +171,37 @@ fn random_rows(random: &mut StdRng, index: u64, kind: TableKind, alive: &[u32]) 
         Arc::new(StringArray::from_iter(texts))
     };
     let day = (index / STEP).cast_signed();
-    let times = TimestampMicrosecondArray::from(maybe(0.8, day / 3..day / 3 + 3));
+    let times = maybe(0.8, day / 3..day / 3 + 3);
     let keys = maybe(if kind == TableKind::Keyed { 1.0 } else { 0.8 }, 0..2);
+    let amounts = maybe(0.6, 1..100_000);
+    let paid_at = TimestampMicrosecondArray::from(times.clone()).with_timezone("UTC");
     let mut columns: Vec<(&str, ArrayRef)> = vec![
-        ("oneid", ids(shard_id(1), people.into_iter())),
-        ("paid_at", Arc::new(times.with_timezone("UTC"))),
-        ("what", texts(keys, ["pay", "refund"])),
-        ("amount", Arc::new(Int64Array::from(maybe(0.6, 1..100_000)))),
+        ("oneid", ids(shard_id(1), people.iter().copied())),
+        ("paid_at", Arc::new(paid_at)),
+        ("what", texts(keys.clone(), ["pay", "refund"])),
+        ("amount", Arc::new(Int64Array::from(amounts.clone()))),
     ];
     if kind == TableKind::Attributes {
         columns.push((CLEAR_COLUMN, texts(maybe(0.2, 0..2), ["amount", "what"])));
     }
     let flags = (0..).zip(maybe(0.12, 0..1));
     let deletions = flags.filter(|(_, flag)| flag.is_some() && kind != TableKind::Events);
+    let deletions = RowSet::of(&Vec::from_iter(deletions.map(|(row, _)| row)));
+    let stored = Vec::from_iter(
+        rows()
+            .zip(0..)
+            .map(|(number, row): (u32, usize)| StoredRow {
+                seq: seq(index, number),
+                person: people[row],
+                has_moved: false,
+                time: times[row],
+                key: keys[row],
+                version: amounts[row],
+                is_deletion: deletions.contains(number.into()),
+            }),
+    );
     let change = RowChange {
-        deletions: RowSet::of(&Vec::from_iter(deletions.map(|(row, _)| row))),
+        deletions,
         ..RowChange::new(name("orders"))
     };
     let parts = SectionParts {
@@ -186,7 +209,7 @@ fn random_rows(random: &mut StdRng, index: u64, kind: TableKind, alive: &[u32]) 
         row_changes: vec![change],
         ..SectionParts::default()
     };
-    tail_entry(index, &parts)
+    (tail_entry(index, &parts), stored)
 }
 
 /// Hides exactly the rows of the entries before `end`, as replaced or as outranked.
@@ -250,7 +273,7 @@ async fn a_split_table_equals_an_unsplit_one_through_conversion_undo_unmerge_and
                     twins.append(hiding(&mut random, index, end)).await;
                 }
                 _ => {
-                    let entry = random_rows(&mut random, index, kind, &alive);
+                    let (entry, _) = random_rows(&mut random, index, kind, &alive);
                     twins.append(entry).await;
                     loads.push(index);
                 }
@@ -339,16 +362,22 @@ async fn removing_expired_rows_changes_no_result_at_any_index() {
         let (mut twins, mut random) = (Twins::new(PEOPLE).await, StdRng::seed_from_u64(seed));
         twins.world.home.declare(schema.clone());
         let (sql, mut alive) = (Sql::new(&twins.world), Vec::from_iter(0..PEOPLE));
+        let mut model = Vec::new();
         for step in 0..14 {
-            let entry = random_rows(&mut random, twins.index + STEP, kind, &alive);
+            let (entry, rows) = random_rows(&mut random, twins.index + STEP, kind, &alive);
             twins.append(entry).await;
+            model.extend(rows);
             if step == 5 {
+                // Older indexes still read the rows where they were.
+                let moved = model.iter().filter(|row| row.person == 1);
+                model.extend(Vec::from_iter(moved.map(|row| row.moved_to(0))));
                 twins.merge_or_unmerge(1, false).await;
                 alive.retain(|ordinal| *ordinal != 1);
             }
             twins.maintain().await;
         }
         let stored = twins.upkeep.shard.state().tables["orders"].rows();
+        assert_eq!(stored, model.len() as u64, "seed {seed}");
         let early = sql
             .ask(&twins.unsplit, &schema, 4 * STEP, FINGERPRINT)
             .await;
@@ -361,14 +390,13 @@ async fn removing_expired_rows_changes_no_result_at_any_index() {
         let again = remove_expired(&mut twins.upkeep, &mut RemovalProgress::default()).await;
         assert!(!again.expect("has nothing to do"), "seed {seed}");
         let runs = twins.upkeep.shard.state().tables["orders"].clone();
-        // Expired rows of a keyed table that outrank others stay as tombstones.
-        let limit = match kind {
-            TableKind::Keyed => stored,
-            _ => stored * 3 / 4,
-        };
-        let rows = runs.rows();
-        assert!(rows < limit, "seed {seed}: {rows} of {stored} rows remain");
-        assert!(runs.runs.iter().any(|run| run.links_removal.is_some()));
+        let links = runs.runs.iter().filter(|run| run.links_removal.is_some());
+        let links: u64 = links.map(|run| run.rows).sum();
+        let left = remainder(&model, kind, 4, seq(10 * STEP, 0));
+        let expected = (left.rows + left.tombstones, left.links);
+        assert_eq!((runs.rows() - links, links), expected, "seed {seed}");
+        assert_eq!(left.tombstones > 0, kind != TableKind::Events, "{left:?}");
+        assert!(left.links > 0 && runs.rows() < stored, "{left:?}");
         if kind == TableKind::Events {
             // Links move with their person, and stay expired there.
             twins.merge_or_unmerge(1, true).await;

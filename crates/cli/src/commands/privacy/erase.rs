@@ -74,7 +74,7 @@ pub(crate) struct UnblockArgs {
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 enum Suppress {
-    /// Rows dated before the erasure; the person can return with newer ones
+    /// Rows from before the erasure, and appointments; the person can return with a new visit
     OlderRows,
     /// All rows, until `tagma privacy unblock`
     Permanent,
@@ -106,6 +106,9 @@ impl TargetArgs {
             people.extend(values.map(|value| format!("{}:{value}", column.kind)));
         }
         let list = self.list.as_ref().map(Name::to_string).unwrap_or_default();
+        if people.is_empty() && list.is_empty() {
+            return Err(Failure::invalid("the file has no identifiers"));
+        }
         Ok(ErasureTarget { people, list })
     }
 }

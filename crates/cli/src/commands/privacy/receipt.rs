@@ -248,6 +248,9 @@ pub(super) fn print(erasure: &Erasure, console: &mut Console) -> Result<(), Fail
 fn describe(copy: &RemainingCopy) -> String {
     let name = &copy.name;
     match copy.kind.as_str() {
+        "channel" if copy.people == 0 => {
+            format!("channel `{name}` has a synced set that may have had the people")
+        }
         "channel" => {
             let people = thousands(copy.people);
             format!("channel `{name}` received data of {people} of the people")
@@ -278,8 +281,13 @@ fn print_status(status: &PurgeStatus, console: &mut Console) {
     } else if !step.is_empty() {
         console.note(&format!("purging: {step}"));
     } else if let Some(start) = status.next_start_unix_us {
-        let start = Instant::new(start).0;
-        console.note(&format!("the next purge starts at {start}"));
+        let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+        if u128::try_from(start).is_ok_and(|start| start > now.as_micros()) {
+            let start = Instant::new(start).0;
+            console.note(&format!("the next purge starts at {start}"));
+        } else {
+            console.note("the purge is starting");
+        }
     }
 }
 

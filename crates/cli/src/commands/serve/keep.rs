@@ -44,6 +44,12 @@ pub(super) struct KeepArgs {
     /// restore needs no further option. Use the same value on all coordinators.
     #[arg(long, value_name = "DIR|URL", value_parser = parse_store)]
     erasure_log_mirror: Option<StorePlace>,
+    /// What a restored cluster does with an erased person who has further identifiers in the backup
+    ///
+    /// They may be another customer's. `keep` keeps these people and logs their OneIDs for review,
+    /// and `erase` erases them. Without this flag, such a cluster serves no request.
+    #[arg(long, value_name = "ACTION", value_parser = ["keep", "erase"])]
+    restore_conflicts: Option<String>,
     /// Age at which journal entries are flushed and checkpointed, so that they can be deleted
     ///
     /// This does not limit --at, which reads older indexes from the flushed rows.
@@ -72,6 +78,7 @@ impl KeepArgs {
     pub(super) fn set(&self, sql_time: Duration, settings: &mut tagma_coordinator::Settings) {
         warn_if_short("--clean-window", self.clean_window, sql_time);
         settings.retention = self.keep_history;
+        settings.erases_mixed_people = self.restore_conflicts.as_ref().map(|one| one == "erase");
         settings.letter_retention = self.keep_dead_letters;
         settings.erasure_deadline = self.erasure_deadline;
         settings.keep_journal = self.keep_journal;

@@ -3,12 +3,14 @@
 use super::super::{
     command::Batch,
     outcome::{LoadState, Outcome},
-    state::{Catalog, ProducerId},
+    state::{Catalog, LoadInfo, ProducerId},
 };
 use crate::{
     id::LogIndex,
     limits::QUALITY_LOADS_MAX,
     quality::{FileProfile, LoadQuality},
+    schema::Name,
+    time::{MICROS_PER_DAY, print_timestamp},
 };
 
 impl Catalog {
@@ -37,13 +39,43 @@ impl Catalog {
         }
     }
 
-    /// Whether the profile of a load's file may describe rows of erased people: it had such rows,
+    /// Whether the profile of a load's file may describe erased or expired rows: it had such rows,
     /// or an erasure has followed its first batch.
-    pub fn may_describe_erased(&self, load: ProducerId) -> bool {
+    pub fn may_describe_removed(&self, load: ProducerId, profile: &FileProfile) -> bool {
         self.producers.get(&load).is_some_and(|load| {
             let has_begun = load.first_index > LogIndex::ZERO;
-            load.suppressed > 0 || (has_begun && load.first_index < self.erasures.last)
+            let has_expired = |info: &LoadInfo| self.has_expired(&info.table, self.stamp, profile);
+            load.suppressed > 0
+                || (has_begun && load.first_index < self.erasures.last)
+                || load.load.as_ref().is_some_and(has_expired)
         })
+    }
+
+    /// Whether a file that was loaded at `loaded_us` may have rows that have expired.
+    fn has_expired(&self, table: &Name, loaded_us: i64, profile: &FileProfile) -> bool {
+        let cutoff = self.row_cutoffs.get(table);
+        let Some(cutoff) = cutoff.filter(|cutoff| cutoff.max_age.is_some()) else {
+            return false;
+        };
+        let time = cutoff.column.as_ref();
+        let time = time.and_then(|name| profile.column(name.as_str()));
+        // Printed dates and instants have the order of their values. A day allows for time zones.
+        let limit = print_timestamp(cutoff.before_us.saturating_add(MICROS_PER_DAY));
+        let earliest = time.and_then(|column| column.min.as_ref());
+        loaded_us < cutoff.before_us || earliest.is_some_and(|earliest| *earliest < limit)
+    }
+
+    /// Removes the values that could be an expired row's from the statistics of a table's loads.
+    pub(in crate::catalog) fn clear_expired_load_values(&mut self, table: &Name) {
+        let Some(mut loads) = self.load_quality.get(table).cloned() else {
+            return;
+        };
+        for load in loads.iter_mut() {
+            if self.has_expired(table, load.at, &load.profile) {
+                load.profile.clear_personal_values();
+            }
+        }
+        self.load_quality.insert(table.clone(), loads);
     }
 
     /// Removes the values that could be an erased person's from the statistics of all loads. The
@@ -84,7 +116,7 @@ impl Catalog {
             profile: profile.clone(),
             counts,
         };
-        if self.may_describe_erased(state.producer) {
+        if self.may_describe_removed(state.producer, profile) {
             quality.profile.clear_personal_values();
         }
         let mut kept = self

@@ -72,6 +72,27 @@ impl Catalog {
                 identifiers,
                 people,
             } => self.replace_entries(old, new, *identifiers, *people),
+            ObjectReplacement::Definitions {
+                segments,
+                templates,
+            } => {
+                let floor = self.oldest_kept();
+                for (from, new) in segments {
+                    if let Some(history) = self.segments.get_mut(&new.name) {
+                        history.replace_unreadable(floor, *from, new);
+                    }
+                }
+                for (from, new) in templates {
+                    if let Some(history) = self.templates.get_mut(&new.name) {
+                        history.replace_unreadable(floor, *from, new);
+                    }
+                }
+                Outcome::Done
+            }
+            ObjectReplacement::ExpiredVersions(versions) => {
+                self.drop_unused_versions(versions);
+                Outcome::Done
+            }
         }
     }
 

@@ -1,0 +1,162 @@
+//! Erased and expired values in earlier versions and statistics, and unusual lists of people.
+
+use std::fmt::Write;
+
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+use tagma_tests::harness::{Server, wait_until};
+
+use super::{
+    decode::{find_markers, marker},
+    max_age::{DEFINITIONS, FLAGS, VISITS, load, run, start, visit, wait_for_removal, write},
+    tag_values::wait_for_count,
+};
+
+fn apply(server: &Server, documents: &str) -> Result<Value> {
+    let path = write(server, "documents.yaml", documents)?;
+    server.client().ask(&["apply", "-f", &path])
+}
+
+#[test]
+fn a_purge_leaves_nothing_in_kept_values_and_earlier_definitions() -> Result<()> {
+    let server = start()?;
+    let (client, gone) = (server.client(), marker("member"));
+    let rows = [
+        "stays,,2024-01-01T00:00:00Z,buy,1,".to_owned(),
+        format!("{gone},,2024-01-02T00:00:00Z,buy,2,{}", marker("note")),
+        "other,,2024-01-03T00:00:00Z,buy,4,fine".to_owned(),
+    ];
+    load(&server, "visits", VISITS, &rows)?;
+    let segment = |name: &str, text: &str| {
+        let expr = format!("EXISTS (SELECT 1 FROM visits WHERE note = '{text}' OR amount = 4)");
+        format!("---\nsegment: {name}\nexpr: {expr}\n")
+    };
+    let tag = "tag: last_note\nkind: text\non_missing: keep_last\n\
+               sql: SELECT oneid, max(note) AS value FROM visits GROUP BY oneid\n";
+    let quoting = ["edited", "deleted", "current"].map(|name| segment(name, &gone));
+    apply(&server, &format!("{tag}{}", quoting.concat()))?;
+    apply(&server, &segment("edited", "x"))?;
+    run(client, "segment delete deleted")?;
+    run(
+        client,
+        &format!("identity merge member:stays member:{gone}"),
+    )?;
+    run(client, "tag run last_note")?;
+    run(client, &format!("identity unmerge member:{gone}"))?;
+    run(client, "tag run last_note")?;
+    let has_note = format!("last_note = '{}'", marker("note"));
+    assert_eq!(client.count(&has_note)?, 2, "the survivor has kept it");
+
+    let erased = run(client, &format!("privacy erase member:{gone} --yes"))?;
+    let copies = erased["erasure"]["copies"].as_array().context("copies")?;
+    let listed = copies.iter().filter(|copy| copy["kind"] == "definition");
+    let listed = Value::from_iter(listed.map(|copy| copy["name"].clone()));
+    assert_eq!(listed, json!(["segment current"]));
+    // This run must not copy the value again.
+    run(client, "tag run last_note")?;
+    assert_eq!(client.count(&has_note)?, 0);
+    wait_for_count(&server, "previous(last_note) IS NOT NULL", 1)?;
+
+    // The user follows the receipt, and the next purge removes that version too.
+    apply(&server, &segment("current", "x"))?;
+    run(
+        client,
+        "privacy erase member:nobody --block-unknown --yes --purge",
+    )?;
+    assert_eq!(find_markers(&server.data())?, Default::default());
+    assert_eq!(client.count("segment('edited') AND last_note = 'fine'")?, 1);
+    Ok(())
+}
+
+#[test]
+fn expired_values_leave_load_statistics_and_earlier_tag_versions() -> Result<()> {
+    let mut flags = Vec::from_iter(FLAGS.split_whitespace());
+    flags.push("--keep-history=1s");
+    let server = Server::start_with(&flags)?;
+    let client = server.client();
+    apply(&server, DEFINITIONS)?;
+    let tags = "{tag: card, kind: text, source: cards.note}\n---\n\
+                {tag: pinned, kind: bool, sql: 'SELECT oneid, true AS value FROM cards'}";
+    apply(&server, tags)?;
+    let describes = |table: &str, label: &str| {
+        let shown = run(client, &format!("table show {table}"))?.to_string();
+        anyhow::Ok(shown.contains(&marker(label)))
+    };
+    load(&server, "visits", VISITS, &[visit("m", "d", 400, 1)])?;
+    assert!(describes("visits", "old")?);
+    run(client, "max-age table visits 90d --yes")?;
+    assert!(!describes("visits", "old")?);
+    load(&server, "visits", VISITS, &[visit("m", "d", 300, 2)])?;
+    assert!(
+        !describes("visits", "old")?,
+        "it had expired when it arrived"
+    );
+    load(&server, "visits", VISITS, &[visit("m", "d", 3, 4)])?;
+    assert!(describes("visits", "new")?);
+
+    load(
+        &server,
+        "cards",
+        "device,note",
+        &[format!("d,{}", marker("card"))],
+    )?;
+    run(client, "tag run")?;
+    apply(&server, "{segment: earlier, expr: 'at_version(pinned, 1)'}")?;
+    assert!(describes("cards", "card")?);
+    run(client, "max-age table cards 1s --yes")?;
+    wait_for_count(&server, "EXISTS (SELECT 1 FROM cards)", 0)?;
+    assert!(!describes("cards", "card")?);
+    run(client, "tag run")?;
+    let versions = |tag: &str| {
+        let history = run(client, &format!("tag history {tag}"))?;
+        let versions = history["versions"].as_array().context("no versions")?;
+        anyhow::Ok(versions.len())
+    };
+    wait_until("the first version is dropped", || {
+        let count = versions("card")?;
+        Ok((count == 1).then_some(()).ok_or(count.to_string()))
+    })?;
+    wait_for_removal(&server, "card", "new")?;
+    assert_eq!((versions("pinned")?, versions("spent")?), (2, 2));
+    assert_eq!(
+        client.count("segment('earlier') AND previous(spent) = 4")?,
+        1
+    );
+    Ok(())
+}
+
+#[test]
+fn an_empty_or_overlong_list_erases_nobody() -> Result<()> {
+    let server = start()?;
+    let client = server.client();
+    let rows = [visit("m0", "", 1, 1), visit("m100000", "", 1, 1)];
+    load(&server, "visits", VISITS, &rows)?;
+    let mut long = "member\n".to_owned();
+    (0..=100_000).try_for_each(|number| writeln!(long, "m{number}"))?;
+    let erase = |text: &str| {
+        let path = write(&server, "people.csv", text)?;
+        client.attempt(&[
+            "privacy", "erase", "--yes", "--id", "member", "--file", &path,
+        ])
+    };
+    for (text, problem) in [
+        ("", "empty"),
+        ("member\n", "no data rows"),
+        ("member,note\n,a\n", "has no identifiers"),
+        (&long, "at most 100000 entries"),
+    ] {
+        let refused = erase(text)?.err().context(problem)?;
+        let is_clear = refused.kind == "invalid" && refused.message.contains(problem);
+        ensure!(is_clear, "{problem}: {refused:?}");
+    }
+    assert_eq!(client.count("TRUE")?, 2);
+    assert_eq!(run(client, "privacy list")?["erasures"], json!([]));
+    let erased = erase(long.trim_end_matches("m100000\n"))?;
+    let erased = erased.map_err(|refused| anyhow::anyhow!("{refused:?}"))?;
+    assert_eq!(erased["entries"].as_array().map(Vec::len), Some(100_000));
+    assert_eq!(
+        (&erased["erasure"]["people"], client.count("TRUE")?),
+        (&json!(1), 1)
+    );
+    Ok(())
+}
