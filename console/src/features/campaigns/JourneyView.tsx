@@ -18,6 +18,10 @@ import { useT } from "./texts";
 
 const ALL = "all";
 
+/** The document has an edit that does not run yet, so the numbers are not about its steps. */
+const hasUnapprovedEdit = ({ approval }: Campaign) =>
+  approval?.cause === "edit" && approval.state !== "approved";
+
 function StepCounts({ step, title }: { step: CampaignStep; title: string }) {
   const t = useT();
   const counts = [
@@ -39,9 +43,9 @@ interface VersionProps {
   onChange(version: string): void;
 }
 
-function VersionSelect({ campaign: { versions }, value, onChange }: VersionProps) {
-  const t = useT();
-  if (versions.length < 2) return null;
+function VersionSelect({ campaign, value, onChange }: VersionProps) {
+  const [t, { versions }, isEdited] = [useT(), campaign, hasUnapprovedEdit(campaign)];
+  if (versions.length < 2 && !isEdited) return null;
   const each = versions.toReversed().map(({ number, active }) => ({
     value: String(number),
     label: t("version.option", { number, count: active }),
@@ -52,7 +56,7 @@ function VersionSelect({ campaign: { versions }, value, onChange }: VersionProps
       w={208}
       aria-label={t("version")}
       allowDeselect={false}
-      data={[{ value: ALL, label: t("version.all") }, ...each]}
+      data={[{ value: ALL, label: t(isEdited ? "version.unapproved" : "version.all") }, ...each]}
       value={value}
       onChange={(version) => onChange(version ?? ALL)}
     />
@@ -90,7 +94,8 @@ export function JourneyView({ campaign, editable, notices }: Props) {
   const shown = version ?? campaign;
   const journey = useMemo(() => linked(JSON.parse(shown.json)), [shown.json]);
   const names = useStepNames(journey);
-  const hasCounts = campaign.state !== "draft" && !trial.isOpen;
+  const isRunning = version !== undefined || !hasUnapprovedEdit(campaign);
+  const hasCounts = campaign.state !== "draft" && isRunning && !trial.isOpen;
   const progressOf = (id: string) =>
     hasCounts ? shown.steps.find((each) => each.id === id) : undefined;
   const titled = (name: string) => `${campaign.title || campaign.name} · ${name}`;

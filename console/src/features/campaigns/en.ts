@@ -120,6 +120,7 @@ export const en = {
   "count.none": "This campaign was started before Tagma counted the people who pass each step.",
   version: "Version",
   "version.all": "All versions",
+  "version.unapproved": "Edit, not approved",
   "version.option": "Version {{number}} · {{count}} in progress",
   "version.since": "The canvas shows version {{number}}, which began at {{time}}.",
   "version.finishing_one": "{{count}} person is finishing version {{number}}",

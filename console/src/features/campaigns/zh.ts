@@ -117,6 +117,7 @@ export const zh: Translation<typeof en> = {
   "count.none": "该活动启动较早，没有记录经过各步骤的人次。",
   version: "版本",
   "version.all": "全部版本",
+  "version.unapproved": "尚未批准的修改",
   "version.option": "版本 {{number}} · {{count}} 人进行中",
   "version.since": "画布显示的是版本 {{number}}，自 {{time}} 起生效。",
   "version.finishing_other": "{{count}} 人仍在版本 {{number}} 中",
