@@ -49,6 +49,8 @@ export function screens(oneid: string): Record<string, string> {
     "campaign-editor": paths.campaignEditor(),
     tasks: paths.tasks(),
     channels: paths.channels(),
+    coupons: paths.coupons(),
+    "sending-rules": paths.sendingRules(),
     inbox: withFragment(paths.channels(), { inbox: "sandbox" }),
     sources: paths.sources(),
     table: paths.table("visits"),

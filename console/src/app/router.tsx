@@ -39,6 +39,8 @@ const screens: [paths: string[], permission: Permission | undefined, load: Load]
   [["/campaigns", "/campaigns/$name"], "deliver", () => import("@/features/campaigns/Screen")],
   [["/campaign-editor"], "deliver", () => import("@/features/campaign-editor/Screen")],
   [["/channels"], "deliver", () => import("@/features/channels/Screen")],
+  [["/coupons", "/coupons/$name"], "deliver", () => import("@/features/coupons/Screen")],
+  [["/sending-rules"], "deliver", () => import("@/features/channels/SendingRules")],
   [["/tasks"], "tasks", () => import("@/features/tasks/Screen")],
   [["/sources"], "browse", () => import("@/features/sources/Screen")],
   [["/sql"], "sql", () => import("@/features/sql/Screen")],

@@ -16,6 +16,7 @@ export const KINDS: Terms = {
   campaign: "活动",
   set: "同步目标",
   channel: "渠道",
+  "coupon pool": "券池",
   delivery: "触达",
   task: "任务",
   dashboard: "看板",

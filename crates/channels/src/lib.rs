@@ -29,11 +29,13 @@ mod http;
 mod kind_info;
 mod kinds;
 mod oauth;
+mod redirect;
 mod registry;
 mod secret;
 mod secret_record;
 mod settings;
 pub mod signature;
+mod sms;
 mod template;
 mod token;
 mod token_store;
@@ -51,8 +53,13 @@ pub use error::ChannelError;
 pub use kind_info::{AddressType, Escape, FieldInfo, FieldType, KindInfo, Mode};
 pub use kinds::kafka::keep_kafka_partitioner;
 pub use oauth::renews_token;
+pub use redirect::redirect_url;
 pub use registry::{kind, kinds, open, validate_settings};
 pub use secret::{Secret, SecretCipher};
 pub use secret_record::{SecretOwner, SecretValues, StagedSecrets};
-pub use template::{ContentTemplate, RenderError};
+pub use sms::{Sms, SmsEncoding, sends_sms};
+pub use template::{
+    ContentTemplate, EventProperties, LinkBuilder, MessageValues, RenderError, Rendered,
+    TemplateInputs,
+};
 pub use token_store::{GrantId, Grants, StoredSecrets, TokenStore};

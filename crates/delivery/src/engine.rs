@@ -19,7 +19,8 @@ use tokio::{
 
 use crate::{
     DeliveryState, Host, Person, Result, campaign,
-    channel::{AccountOptOuts, ChannelState, OpenChannel, keep_tokens_alive},
+    channel::{AccountOptOuts, ChannelState, OpenChannel, SharedCaps, keep_tokens_alive},
+    coupon::Coupons,
     delivery::progress_key,
     erasure::{self, PurgeState},
     job::{self, Handle},
@@ -37,6 +38,11 @@ pub struct Engine {
     pub(crate) campaigns: campaign::Shared,
     /// Serializes changes of deliveries' headers with the checks that precede them.
     pub(crate) changing: tokio::sync::Mutex<()>,
+    /// Held while people are checked against the caps across channels, or get coupon codes, and are
+    /// then reserved. Taken after a channel's lock of that name, and before the lock of a ledger.
+    pub(crate) reserving: tokio::sync::Mutex<()>,
+    pub(crate) shared_caps: Arc<SharedCaps>,
+    pub(crate) coupons: Coupons,
     pub(crate) channel_states: Mutex<HashMap<String, Arc<ChannelState>>>,
     pub(crate) open_channels: Mutex<HashMap<String, Arc<OpenChannel>>>,
     pub(crate) grants: Arc<Grants>,
@@ -68,6 +74,9 @@ impl Engine {
             host,
             campaigns: campaign::Shared::default(),
             changing: tokio::sync::Mutex::default(),
+            reserving: tokio::sync::Mutex::default(),
+            shared_caps: Arc::default(),
+            coupons: Coupons::default(),
             channel_states: Mutex::default(),
             open_channels: Mutex::default(),
             grants: Arc::default(),
@@ -215,8 +224,9 @@ impl Drop for StateGauges {
 }
 
 fn report_states(deliveries: &HashMap<String, Supervised>) {
-    use DeliveryState::{Held, Paused, Preparing, Running};
-    let mut counts = BTreeMap::from([Preparing, Running, Paused, Held].map(|one| (one.name(), 0)));
+    use DeliveryState::{AwaitingApproval, Held, Paused, Preparing, Running};
+    let states = [AwaitingApproval, Preparing, Running, Paused, Held];
+    let mut counts = BTreeMap::from(states.map(|one| (one.name(), 0)));
     for state in deliveries.values().filter_map(|known| known.state) {
         counts
             .entry(state.name())

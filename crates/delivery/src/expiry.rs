@@ -75,6 +75,12 @@ impl Engine {
             ages.extend(channel.document.caps.iter().map(|cap| cap.per.micros()));
             ages.extend(channel.document.rate.iter().map(|rate| rate.per.micros()));
         }
+        let Ok(policy) = self.delivery_policy() else {
+            return false;
+        };
+        if policy.caps_apply_to(&header.spec.channel) {
+            ages.extend(policy.caps.iter().map(|cap| cap.per.micros()));
+        }
         let last_change = [progress.advanced_at, progress.last_sent_at];
         let last_change = last_change.into_iter().chain(header.cancelled_at);
         let age = self.host.now() - last_change.fold(header.created_at, i64::max);
@@ -91,9 +97,10 @@ impl Engine {
         deliveries: &[Delivery],
         mut changes: Vec<RecordChange>,
     ) -> Result<()> {
-        let mut ledgers = Vec::new();
+        let (mut ledgers, mut clicks) = (Vec::new(), Vec::new());
         for delivery in deliveries {
             let id = &delivery.id;
+            changes.extend(self.stage_expired_coupons(id).await?);
             ledgers.push(self.unload_ledger(id).await?);
             let current = self.load_delivery(id)?;
             if current.revision != delivery.revision || current.progress != delivery.progress {
@@ -104,6 +111,7 @@ impl Engine {
                 let expected = unchanged(self.host.record(&key).as_ref());
                 changes.push(delete_record(key, expected));
             }
+            clicks.push(self.stage_link_deletion(id, &mut changes).await?);
             let expected = Expected::Revision(delivery.revision);
             changes.push(delete_record(header_key(id), expected));
         }

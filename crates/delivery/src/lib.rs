@@ -13,9 +13,11 @@
 //! # Ok::<(), tagma_delivery::Error>(())
 //! ```
 
+mod approval;
 pub mod campaign;
 pub mod channel;
 mod codec;
+pub mod coupon;
 mod delivery;
 mod engine;
 mod erasure;
@@ -25,7 +27,10 @@ mod host;
 mod isolation;
 mod job;
 mod ledger;
+pub mod library;
+pub mod link;
 mod outcome;
+mod policy;
 pub mod report;
 mod send;
 pub mod spec;
@@ -36,15 +41,19 @@ pub mod task;
 mod view;
 pub mod visibility;
 
+pub use self::approval::{
+    Approval, ApprovalCause, Decision, Review, nothing_to_review, own_request,
+};
 pub use self::delivery::{RunnableDelivery, find_single_delivery, list_runnable, list_specs};
 pub use self::engine::Engine;
-pub use self::erasure::{ErasedPeople, UnreachableSet};
+pub use self::erasure::{ErasedPeople, StoredSets, UnreachableSet};
 pub use self::error::{Error, Result};
 pub use self::host::{
-    Author, Field, GoalRow, Host, InputChange, OutcomeRow, Pages, Person, READ_PEOPLE_MAX,
-    WaveCause,
+    Author, EventQuery, EventRow, Field, GoalRow, Host, InputChange, NEW_EVENTS_MAX, OutcomeRow,
+    Pages, Person, READ_PEOPLE_MAX, TagChange, WaveCause,
 };
 pub use self::outcome::{LedgerEntry, Outcome, bucket, is_held_out, reason};
+pub use self::policy::{DELIVERY_POLICY_KEY, DeliveryPolicy};
 pub use self::tag_alerts::TagAlert;
 pub use self::view::{
     Action, CampaignStep, ChannelView, Consent, ConsentCounts, DeliveryPlan, DeliveryState,

@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use tagma_core::OneId;
 
+use crate::spec::Cost;
+
 /// The state of one person's message. Every person in a delivery has exactly one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -89,8 +91,10 @@ pub mod reason {
     pub const TOO_LONG: &str = "too_long";
     /// A template failed for the person's values.
     pub const TEMPLATE_ERROR: &str = "template_error";
-    /// The person has reached a frequency cap of the channel.
+    /// The person has reached a frequency cap of the channel, or one across channels.
     pub const FREQUENCY_CAP: &str = "frequency_cap";
+    /// In a retry: the coupon code of the failed message has expired.
+    pub const COUPON_EXPIRED: &str = "coupon_expired";
     /// In a campaign: the person has reached the goal since entering.
     pub const GOAL: &str = "goal";
     /// In a campaign: the person matches the exit condition.
@@ -138,6 +142,8 @@ pub struct LedgerEntry {
     pub layer: String,
     /// When the message was sent, or the person was skipped or held out. 0 before that.
     pub time: i64,
+    /// The price of the message when it was sent.
+    pub cost: Cost,
 }
 
 /// A number from 0 to `buckets - 1` that depends only on `salt` and the person.

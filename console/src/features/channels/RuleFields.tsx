@@ -21,8 +21,12 @@ interface Limit {
   per: string;
 }
 
-const FIRST_LIMITS = { caps: { amount: 2, per: "7d" }, rate: { amount: 600, per: "1m" } };
-const WHOLE = { hideControls: true, allowDecimal: false, allowNegative: false, min: 1 };
+const FIRST_LIMITS = {
+  caps: { amount: 2, per: "7d" },
+  sharedCaps: { amount: 3, per: "7d" },
+  rate: { amount: 600, per: "1m" },
+};
+export const WHOLE = { hideControls: true, allowDecimal: false, allowNegative: false, min: 1 };
 
 interface LimitProps {
   name: keyof typeof FIRST_LIMITS;
@@ -30,7 +34,7 @@ interface LimitProps {
   onChange(limits: Limit[]): void;
 }
 
-function Limits({ name, limits, onChange }: LimitProps) {
+export function Limits({ name, limits, onChange }: LimitProps) {
   const [t, common] = [useT(), useCommon()];
   return (
     <Input.Wrapper label={t(name)} description={t(`${name}.note`)} labelElement="div">
@@ -77,6 +81,24 @@ interface Props {
   set(part: Partial<ChannelDocument>): void;
   /** A sync has neither quiet hours nor caps. */
   sends: boolean;
+}
+
+function PriceInput({ document, set }: Omit<Props, "sends">) {
+  const t = useT();
+  return (
+    <NumberInput
+      hideControls
+      allowNegative={false}
+      decimalScale={6}
+      max={100_000}
+      styles={{ wrapper: { width: 128 } }}
+      label={t("cost")}
+      description={t("cost.note")}
+      // Uncontrolled, so that the zeros of "0.0" stay while "0.045" is typed.
+      defaultValue={document.cost}
+      onChange={(price) => set({ cost: price === "" ? undefined : Number(price) })}
+    />
+  );
 }
 
 export function RuleFields({ document, set, sends }: Props) {
@@ -129,6 +151,7 @@ export function RuleFields({ document, set, sends }: Props) {
           }
         />
       )}
+      {sends && <PriceInput {...{ document, set }} />}
       <Limits
         name="rate"
         limits={rate.map(({ people, per }) => ({ amount: people, per }))}

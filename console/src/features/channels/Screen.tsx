@@ -25,6 +25,7 @@ import { Section } from "@/ui/Section";
 import { zoneOffset } from "@/ui/zoneLabel";
 import { useAddressLabels } from "./AddressFields";
 import { ChannelPanel } from "./ChannelPanel";
+import { ChannelTabs } from "./ChannelTabs";
 import { FailedTestNotice } from "./ConnectionProblem";
 import { ConsentPanel } from "./Consent";
 import { type ChannelDocument, isThirdParty } from "./document";
@@ -205,7 +206,12 @@ export default function Screen() {
     />
   );
   return (
-    <Page title={t("title")} readPoint={false} actions={create}>
+    <Page
+      title={t("title")}
+      readPoint={false}
+      actions={create}
+      tabs={<ChannelTabs value="channels" />}
+    >
       <Stack>
         {all.map((channel) => (
           <FailedTestNotice key={channel.name} channel={channel} />

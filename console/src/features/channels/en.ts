@@ -1,6 +1,27 @@
 // English texts of channels and consent.
 export const en = {
   title: "Channels",
+  "tab.channels": "Channels",
+  "tab.coupons": "Coupons",
+  "tab.sendingRules": "Sending rules",
+  "policy.caps": "Frequency caps across channels",
+  "policy.caps.note":
+    "Customers who have reached a cap are skipped. Messages to staff do not count, and sandbox messages count separately.",
+  sharedCaps: "Caps",
+  "sharedCaps.note": "Per person, on all channels together. Each channel's own caps apply as well.",
+  "sharedCaps.amount": "Messages",
+  "sharedCaps.add": "Add a cap",
+  "policy.exempt": "Exempt channels",
+  "policy.exempt.note":
+    "Their messages are neither limited nor counted, as for receipts and reminders of appointments.",
+  "policy.approval": "Approval",
+  "policy.approval.on": "Large sends and campaigns need a second user's approval",
+  "policy.approval.note": "They wait until a user who may approve has reviewed them.",
+  "policy.approval.noAuth": "This needs a second user, so the server must run with sign-in.",
+  "policy.approval.limit": "Above this many people",
+  "policy.approval.limit.note": "With 0, everything needs approval.",
+  "policy.saved": "The sending rules are saved",
+  "policy.readOnly": "Ask an administrator to change these rules.",
   channel: "Channel",
   "new": "New channel",
   empty: "No channel is connected",
@@ -51,6 +72,9 @@ export const en = {
   "quiet.to": "Until",
   "quiet.words": "Quiet {{from}}–{{to}} ({{zone}})",
   per: "Per",
+  cost: "Price per message",
+  "cost.note":
+    "For an SMS, per part. Reports use the price at the time of sending, in the currency of your revenue.",
   caps: "Frequency caps",
   "caps.note": "Per person, across all deliveries and campaigns on this channel.",
   "caps.amount": "Messages",

@@ -3,7 +3,10 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
 };
 
 use minijinja::{Environment, ErrorKind as JinjaErrorKind, Value};
@@ -11,12 +14,13 @@ use serde_json::Map;
 use tagma_core::{ErrorKind, Value as TagValue, message, time::Zone};
 
 use super::{
-    calls, formats, jinja,
+    calls, formats,
+    inputs::{MessageValues, Rendered, Source, TemplateInputs, UnsubscribeUrl},
+    jinja, links,
     scan::{Scan, Variable, scan},
 };
 use crate::{ChannelError, Content, Escape, FieldInfo, KindInfo, settings};
 
-const UNSUBSCRIBE_URL: &str = "unsubscribe_url";
 const MAX_SOURCE_BYTES: usize = 256 << 10;
 const MAX_FIELDS: usize = 64;
 /// Names, literals and signs in the `{{ }}` and `{% %}` of all fields.
@@ -72,9 +76,8 @@ pub struct ContentTemplate {
     tags: Vec<String>,
     /// The names of the variables, sorted.
     names: Arc<[String]>,
-    /// For each name, its index in `tags` or `None` for the unsubscribe link, and whether its value
-    /// is exact.
-    variables: Vec<(Option<usize>, bool)>,
+    /// For each name, what it stands for, and its index in `tags` if it is a tag.
+    variables: Vec<(Variable, Option<usize>)>,
     zone: Zone,
     /// The content, if it is the same for all people.
     constant: Option<Content>,
@@ -129,7 +132,10 @@ impl ContentTemplate {
             });
         }
         let tags = tag_names(&variables);
-        let bind = |one: &Variable| (tags.binary_search(&one.tag).ok(), one.is_exact);
+        let bind = |one: &Variable| match &one.source {
+            Source::Tag(tag) => (one.clone(), tags.binary_search(tag).ok()),
+            _ => (one.clone(), None),
+        };
         let mut template = Self {
             engine,
             fields,
@@ -164,6 +170,16 @@ impl ContentTemplate {
         tag_names(&scan(source).variables)
     }
 
+    /// The per-message values that a template reads, even if it cannot be compiled.
+    pub fn inputs_of(source: &str) -> TemplateInputs {
+        TemplateInputs::of(scan(source).variables.values().map(|one| &one.source))
+    }
+
+    /// The per-message values that the templates read.
+    pub fn inputs(&self) -> TemplateInputs {
+        TemplateInputs::of(self.variables.iter().map(|(one, _)| &one.source))
+    }
+
     /// Shows timestamps in `zone` instead of UTC.
     #[must_use]
     pub fn in_zone(mut self, zone: Zone) -> Self {
@@ -182,7 +198,8 @@ impl ContentTemplate {
 
     /// Whether a template reads the variable `unsubscribe_url`.
     pub fn uses_unsubscribe_url(&self) -> bool {
-        self.variables.iter().any(|(tag, _)| tag.is_none())
+        let mut variables = self.variables.iter();
+        variables.any(|(one, _)| one.source == Source::UnsubscribeUrl)
     }
 
     /// Renders the content for a person whose `values` are those of [`Self::tags`], in order.
@@ -191,37 +208,80 @@ impl ContentTemplate {
         values: &[TagValue],
         unsubscribe_url: Option<&str>,
     ) -> Result<Content, RenderError> {
-        if let Some(constant) = &self.constant {
-            return Ok(constant.clone());
+        let rendered = self.render_with(values, &UnsubscribeUrl(unsubscribe_url))?;
+        Ok(rendered.content)
+    }
+
+    /// As [`Self::render`], with the values of [`Self::inputs`].
+    pub fn render_with(
+        &self,
+        tags: &[TagValue],
+        message: &dyn MessageValues,
+    ) -> Result<Rendered, RenderError> {
+        if let Some(content) = self.constant.clone() {
+            let coupons = Vec::new();
+            return Ok(Rendered { content, coupons });
         }
-        let link = unsubscribe_url.map_or(Value::UNDEFINED, |url| {
-            let needs_escaping = url.contains(['<', '>', '"', '\'', '&']);
-            if needs_escaping {
-                Value::from(url)
-            } else {
-                Value::from_safe_string(url.to_owned())
-            }
-        });
         let mut lacks_value = false;
-        let value = |&(tag, is_exact): &(Option<usize>, bool)| {
-            let Some(tag) = tag else {
-                return link.clone();
-            };
-            let value = values.get(tag).unwrap_or(&TagValue::Null);
-            let value = jinja::value(value, self.zone, is_exact);
-            lacks_value |= value.is_undefined();
-            value
+        let value = |(variable, tag): &(Variable, Option<usize>)| {
+            let tag = tag.and_then(|tag| tags.get(tag)).unwrap_or(&TagValue::Null);
+            let value = self.value(variable, tag, message);
+            lacks_value |= value.is_undefined() && variable.source != Source::UnsubscribeUrl;
+            (value, AtomicBool::new(false))
         };
         let values = self.variables.iter().map(value).collect();
         let names = Arc::clone(&self.names);
-        let variables = Value::from_object(jinja::Variables { names, values });
+        let state = Arc::new(jinja::Variables { names, values });
+        let variables = Value::from_dyn_object(Arc::clone(&state));
         let render = |field: &Field| {
             let template = self.engine.get_template(&field.template);
             let text = template.and_then(|template| template.render(variables.clone()));
             let text = text.map_err(|error| field.error(error.kind(), lacks_value))?;
             Ok((Arc::clone(&field.name), field.finish(text)?))
         };
-        self.fields.iter().map(render).collect()
+        let content = self.fields.iter().map(render).collect::<Result<_, _>>()?;
+        let mut coupons = Vec::new();
+        for ((variable, _), (_, is_read)) in self.variables.iter().zip(&state.values) {
+            if let Source::Coupon(pool) = &variable.source
+                && is_read.load(Relaxed)
+                && !coupons.contains(pool)
+            {
+                coupons.push(pool.clone());
+            }
+        }
+        Ok(Rendered { content, coupons })
+    }
+
+    /// The value of a variable. `tag` is the person's value, if the variable is a tag.
+    fn value(&self, variable: &Variable, tag: &TagValue, message: &dyn MessageValues) -> Value {
+        let value = match &variable.source {
+            Source::Tag(_) => Some(jinja::value(tag, self.zone, variable.is_exact)),
+            Source::Event(name) if message.lacks_event() => Some(match variable {
+                Variable {
+                    is_amount: true, ..
+                } => Value::from("0"),
+                Variable { is_exact: true, .. } => Value::from("2000-01-01 00:00:00"),
+                _ => Value::from(format!("[{name}]")),
+            }),
+            Source::Event(name) => {
+                let property = message.event(name);
+                Some(jinja::value(&property, self.zone, variable.is_exact))
+            }
+            Source::Coupon(pool) => message.coupon(pool).map(Value::from),
+            Source::Link(url) => {
+                let link = message.link(url).map(|build| build(&[]));
+                link.map(Value::from_safe_string)
+            }
+            Source::LinkFunction(url) => message.link(url).map(links::function),
+            Source::UnsubscribeUrl => message.unsubscribe_url().map(|url| {
+                if url.contains(['<', '>', '"', '\'', '&']) {
+                    Value::from(url)
+                } else {
+                    Value::from_safe_string(url)
+                }
+            }),
+        };
+        value.unwrap_or(Value::UNDEFINED)
     }
 }
 
@@ -289,9 +349,11 @@ fn error_at(name: &str, source: &str, offset: usize, problem: &str) -> ChannelEr
 
 /// The tags of `variables`, sorted.
 fn tag_names(variables: &BTreeMap<String, Variable>) -> Vec<String> {
-    let tags = variables.values().map(|variable| variable.tag.clone());
-    let tags = BTreeSet::from_iter(tags.filter(|tag| tag != UNSUBSCRIBE_URL));
-    Vec::from_iter(tags)
+    let tags = variables.values().filter_map(|one| match &one.source {
+        Source::Tag(tag) => Some(tag.clone()),
+        _ => None,
+    });
+    Vec::from_iter(BTreeSet::from_iter(tags))
 }
 
 /// The name, source and description of each field and of each entry of a map field.

@@ -1,6 +1,9 @@
 //! The configuration of the template engine: limits, escaping, and how tags become its values.
 
-use std::sync::Arc;
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering::Relaxed},
+};
 
 use minijinja::{
     AutoEscape, Environment, Error, Output, State, UndefinedBehavior, Value, value::Object,
@@ -94,7 +97,8 @@ pub(super) fn value(tag: &TagValue, zone: Zone, is_exact: bool) -> Value {
 pub(super) struct Variables {
     /// Sorted, and in the order of `values`.
     pub(super) names: Arc<[String]>,
-    pub(super) values: Vec<Value>,
+    /// Each with whether it has been read.
+    pub(super) values: Vec<(Value, AtomicBool)>,
 }
 
 impl Object for Variables {
@@ -104,9 +108,8 @@ impl Object for Variables {
 
     fn get_value_by_str(self: &Arc<Self>, key: &str) -> Option<Value> {
         let index = self.names.binary_search_by(|name| name.as_str().cmp(key));
-        self.values
-            .get(index.ok()?)
-            .filter(|value| !value.is_undefined())
-            .cloned()
+        let (value, is_read) = self.values.get(index.ok()?)?;
+        is_read.store(true, Relaxed);
+        (!value.is_undefined()).then(|| value.clone())
     }
 }

@@ -4,9 +4,13 @@ mod calls;
 mod content_template;
 mod formats;
 mod guards;
+mod inputs;
 mod jinja;
 mod lexer;
+mod links;
 mod scan;
 mod scopes;
 
 pub use content_template::{ContentTemplate, RenderError};
+pub use inputs::{EventProperties, MessageValues, Rendered, TemplateInputs};
+pub use links::LinkBuilder;

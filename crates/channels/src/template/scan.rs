@@ -10,6 +10,7 @@ use std::{collections::BTreeMap, ops::Range};
 use super::{
     formats,
     guards::{FACTOR, READ, READ_DEFINED},
+    inputs::Source,
     lexer::{Kind, Token, plain_string, tokens},
     scopes::Scopes,
 };
@@ -20,7 +21,10 @@ const MAX_OPERATORS: usize = 256;
 const MAX_DEPTH: usize = 32;
 /// The `elif` branches around any position, each of which is a level for MiniJinja.
 const MAX_BRANCHES: usize = 500;
+/// Tokens in the parameters of a link. The bound keeps the look-ahead linear.
+const MAX_LINK_TOKENS: usize = 256;
 
+const UNSUBSCRIBE_URL: &str = "unsubscribe_url";
 const KEYWORDS: [&str; 8] = ["and", "or", "not", "in", "is", "if", "else", "recursive"];
 const CONSTANTS: [&str; 8] = [
     "true", "True", "false", "False", "none", "None", "loop", "self",
@@ -31,7 +35,7 @@ const CONSTANTS: [&str; 8] = [
 pub(super) struct Scan<'s> {
     /// The source with guards, and with ASCII aliases for names such as `姓名`.
     pub(super) rewritten: String,
-    /// The variables of `rewritten` that stand for tags.
+    /// The variables of `rewritten` that the template does not define.
     pub(super) variables: BTreeMap<String, Variable>,
     pub(super) calls: Vec<Call<'s>>,
     pub(super) tokens: usize,
@@ -39,13 +43,14 @@ pub(super) struct Scan<'s> {
     pub(super) excess: Option<(usize, String)>,
 }
 
-/// A variable that stands for a tag.
+/// A variable that the template does not define.
 #[derive(Debug, Clone)]
 pub(super) struct Variable {
-    /// In lower case.
-    pub(super) tag: String,
-    /// Only formatting filters read it, so it has the tag's exact value as a string.
+    pub(super) source: Source,
+    /// Only formatting filters read it, so it has its exact value as a string.
     pub(super) is_exact: bool,
+    /// It is a property of an event that only `money` reads.
+    pub(super) is_amount: bool,
 }
 
 /// The use of a filter, test, function or method.
@@ -64,6 +69,8 @@ pub(super) enum CallKind {
     Filter,
     Test,
     Function,
+    /// The name is the URL of a `link()`.
+    Link,
 }
 
 /// What the next name is.
@@ -94,6 +101,8 @@ struct Scanner<'s, 't> {
     scan: Scan<'s>,
     /// Bytes of `source` that are in `scan.rewritten`.
     copied: usize,
+    /// The tokens before this index are part of an input that has been replaced.
+    replaced: usize,
     scopes: Scopes<'s>,
     /// The keyword of the current `{% %}`.
     statement: &'s str,
@@ -114,6 +123,7 @@ pub(super) fn scan(source: &str) -> Scan<'_> {
         tokens: &tokens,
         scan: Scan::default(),
         copied: 0,
+        replaced: 0,
         scopes: Scopes::default(),
         statement: "",
         targets: Vec::new(),
@@ -124,6 +134,7 @@ pub(super) fn scan(source: &str) -> Scan<'_> {
     };
     for (index, token) in tokens.iter().enumerate() {
         match token.kind {
+            _ if index < scanner.replaced => {}
             Kind::Start => scanner.start(token),
             Kind::End => scanner.end(token),
             Kind::Name => scanner.name(index),
@@ -228,7 +239,105 @@ impl<'s> Scanner<'s, '_> {
         }
     }
 
+    /// The per-message value that starts at `index`, if one does, and the index of its last token.
+    fn input(&self, index: usize) -> Option<(Source, usize)> {
+        let argument = self.tokens.get(index + 2)?;
+        let literal = plain_string(argument).filter(|_| self.text(index + 3) == ")");
+        let is_property = argument.kind == Kind::Name && self.text(index + 3) != "(";
+        match (self.text(index), self.text(index + 1)) {
+            _ if self.expected != Expected::Operand => None,
+            ("coupon", "(") => Some((Source::Coupon(literal?.to_lowercase()), index + 3)),
+            ("link", "(") => Some((Source::Link(literal?.to_owned()), index + 3)),
+            ("event", ".") if is_property && !self.scopes.is_local("event") => {
+                Some((Source::Event(argument.text.to_lowercase()), index + 2))
+            }
+            _ => None,
+        }
+    }
+
+    /// Replaces the tokens from `first` to `last` by a variable that stands for `source`.
+    fn replace_input(&mut self, source: Source, first: usize, last: usize) {
+        let (start, end, argument) = (
+            self.tokens[first],
+            self.tokens[last],
+            self.tokens[first + 2],
+        );
+        let format = self.format(first, last).filter(|_| start.text == "event");
+        let (filter, name) = (format.unwrap_or_default(), hex::encode(argument.text));
+        let alias = format!("_{}_{filter}_{name}", start.text);
+        let guard = if self.text(last + 1) == "[" {
+            READ_DEFINED
+        } else {
+            READ
+        };
+        if let Source::Link(_) = source {
+            self.scan.calls.push(Call {
+                kind: CallKind::Link,
+                name: plain_string(&argument).unwrap_or_default(),
+                offset: start.offset,
+                literal_arguments: None,
+            });
+        }
+        self.insert(start.offset, &format!(" {guard}({alias})"));
+        let variable = Variable {
+            source,
+            is_exact: format.is_some(),
+            is_amount: format == Some("money"),
+        };
+        self.scan.variables.insert(alias, variable);
+        (self.copied, self.replaced) = (end.offset + end.text.len(), last + 1);
+        self.expected = Expected::Operator;
+    }
+
+    /// The URL of a `link('URL', NAME=VALUE, …)` that starts at `index`, if one does.
+    fn link_with_parameters(&self, index: usize) -> Option<&'s str> {
+        let texts = [0, 1, 3].map(|ahead| self.text(index + ahead));
+        if self.expected != Expected::Operand || texts != ["link", "(", ","] {
+            return None;
+        }
+        let is_named = |at: usize| self.text(at).is_ascii() && self.text(at + 1) == "=";
+        let mut depth = 0;
+        for at in (index + 3..self.tokens.len()).take(MAX_LINK_TOKENS) {
+            match self.text(at) {
+                ")" if depth == 0 => return plain_string(&self.tokens[index + 2]),
+                "(" | "[" | "{" => depth += 1,
+                ")" | "]" | "}" => depth -= 1,
+                "," if depth == 0 && !is_named(at + 1) => return None,
+                _ => {}
+            }
+        }
+        None
+    }
+
+    /// Replaces `link('URL',` by the start of a call of a variable that stands for the URL.
+    fn replace_link(&mut self, url: &'s str, index: usize) {
+        let (start, comma) = (self.tokens[index], self.tokens[index + 3]);
+        let alias = format!("_link_function_{}", hex::encode(url));
+        self.scan.calls.push(Call {
+            kind: CallKind::Link,
+            name: url,
+            offset: start.offset,
+            literal_arguments: None,
+        });
+        self.insert(start.offset, &format!(" {alias}("));
+        let variable = Variable {
+            source: Source::LinkFunction(url.to_owned()),
+            is_exact: false,
+            is_amount: false,
+        };
+        self.scan.variables.insert(alias, variable);
+        (self.copied, self.replaced) = (comma.offset + 1, index + 4);
+        self.levels.push(Level::default());
+        self.operators += 1;
+    }
+
     fn name(&mut self, index: usize) {
+        if let Some(url) = self.link_with_parameters(index) {
+            return self.replace_link(url, index);
+        }
+        if let Some((source, last)) = self.input(index) {
+            return self.replace_input(source, index, last);
+        }
         let token = self.tokens[index];
         let (name, next) = (token.text, self.text(index + 1));
         let mut replacement = ascii_name(name);
@@ -286,31 +395,37 @@ impl<'s> Scanner<'s, '_> {
     /// Notes the variable at `index` if it is a tag, and returns its name in the new source.
     fn variable(&mut self, index: usize) -> String {
         let name = self.text(index);
-        let is_exact = !self.scopes.may_be_local(name) && self.is_formatted(index);
+        let is_exact = !self.scopes.may_be_local(name) && self.format(index, index).is_some();
         let alias = format!(
             "{}{}",
             if is_exact { "_exact_" } else { "" },
             ascii_name(name)
         );
         if !self.scopes.is_local(name) {
-            let tag = name.to_lowercase();
-            let variable = Variable { tag, is_exact };
+            let source = match name.to_lowercase() {
+                name if name == UNSUBSCRIBE_URL => Source::UnsubscribeUrl,
+                name => Source::Tag(name),
+            };
+            let variable = Variable {
+                source,
+                is_exact,
+                is_amount: false,
+            };
             self.scan.variables.insert(alias.clone(), variable);
         }
         alias
     }
 
-    /// Whether the variable at `index` goes to a formatting filter, directly or through `default`.
-    fn is_formatted(&self, index: usize) -> bool {
-        let filter = match [1, 2, 3].map(|ahead| self.text(index + ahead)) {
-            ["|", "default" | "d", "("] => self.literals_end(index + 3).map(|end| end + 1),
-            _ => Some(index + 1),
+    /// The formatting filter to which the value from `first` to `last` goes, directly or through
+    /// `default`.
+    fn format(&self, first: usize, last: usize) -> Option<&'s str> {
+        let filter = match [1, 2, 3].map(|ahead| self.text(last + ahead)) {
+            ["|", "default" | "d", "("] => self.literals_end(last + 3).map(|end| end + 1),
+            _ => Some(last + 1),
         };
         // A sign is applied before the filter, and needs a number.
-        self.text(index - 1) != "-"
-            && filter.is_some_and(|bar| {
-                self.text(bar) == "|" && formats::FILTERS.contains(&self.text(bar + 1))
-            })
+        let bar = filter.filter(|&bar| self.text(first - 1) != "-" && self.text(bar) == "|")?;
+        Some(self.text(bar + 1)).filter(|name| formats::FILTERS.contains(name))
     }
 
     /// The index of the `)` that matches the `(` at `open`, if only literals are between them.

@@ -48,7 +48,7 @@ pub enum Permission {
     ManageChannels,
     /// List and complete staff tasks.
     Tasks,
-    /// Change the tag policy.
+    /// Change the tag policy and the delivery policy.
     ManagePolicy,
     /// Approve and reject the change requests of other users.
     Approve,

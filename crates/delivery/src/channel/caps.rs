@@ -10,9 +10,9 @@ use tagma_core::{OneId, time::MICROS_PER_SECOND};
 use super::{Identity, OpenChannel};
 use crate::{Engine, Result, spec::Cap};
 
-const PRUNE_INTERVAL: i64 = 3_600 * MICROS_PER_SECOND;
+pub(super) const PRUNE_INTERVAL: i64 = 3_600 * MICROS_PER_SECOND;
 
-/// The messages on one channel that have arrived or still may.
+/// The messages that have arrived or still may.
 #[derive(Default)]
 pub(crate) struct RecentMessages {
     /// Person and time. No two batches have the same time.
@@ -25,6 +25,19 @@ pub(crate) struct RecentMessages {
 }
 
 impl RecentMessages {
+    /// An empty index to which ledgers report their messages.
+    pub(super) fn tracking() -> Self {
+        Self {
+            is_tracking: true,
+            ..Self::default()
+        }
+    }
+
+    /// Drops the messages up to `time`.
+    pub(super) fn prune(&mut self, time: i64) {
+        self.messages.retain(|message| message.1 > time);
+    }
+
     pub(crate) fn insert(&mut self, oneid: OneId, time: i64) {
         if self.is_tracking {
             self.messages.insert((oneid, time));
@@ -64,7 +77,7 @@ impl Engine {
             let mut recent = recent.lock();
             recent.is_tracking = horizon > 0;
             if horizon < recent.horizon || now - recent.pruned_at > PRUNE_INTERVAL {
-                recent.messages.retain(|message| message.1 > now - horizon);
+                recent.prune(now - horizon);
                 (recent.horizon, recent.pruned_at) = (horizon.min(recent.horizon), now);
             }
             if horizon == recent.horizon {

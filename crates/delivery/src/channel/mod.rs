@@ -10,6 +10,7 @@ mod keep_alive;
 mod last_test;
 mod open;
 mod secrets;
+mod shared_caps;
 mod suppression;
 mod token_records;
 mod unsubscribe;
@@ -22,5 +23,6 @@ pub use self::documents::{
 };
 pub(crate) use self::keep_alive::keep_tokens_alive;
 pub(crate) use self::open::{ChannelState, OpenChannel, Recipient};
+pub(crate) use self::shared_caps::SharedCaps;
 pub(crate) use self::token_records::are_restored as has_restored_tokens;
 pub(crate) use self::unsubscribe::UnsubscribeLinks;

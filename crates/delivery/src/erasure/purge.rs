@@ -91,6 +91,7 @@ impl Engine {
         purge.campaigns().await?;
         let mut done = purge.ledgers().await?;
         if done {
+            self.save_clicks().await?;
             purge.consent().await?;
             purge.sets(is_overdue).await?;
             done = purge.is_outbox_drained() && self.delete_leftovers(through).await?;
@@ -117,7 +118,9 @@ impl Engine {
         // Each sequence of storing and committing holds one of these locks, and a writer that
         // repeats an unconfirmed commit does so here. No later commit names one of `objects` first.
         self.await_campaign_writes().await;
+        drop(self.coupons.changing.lock().await);
         self.save_loaded_ledgers().await?;
+        self.save_clicks().await?;
         self.save_consent().await?;
         let erasure = through.min(self.host.unpurged_erasure().unwrap_or_default());
         Ok(self.save_sets(erasure).await? && self.host.delete_unnamed(objects).await?)

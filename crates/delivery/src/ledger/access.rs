@@ -127,6 +127,7 @@ impl Engine {
             variant: ledger.variant_name(entry.variant).to_owned(),
             layer: ledger.text(entry.layer).to_owned(),
             time: entry.time,
+            cost: entry.cost,
         });
         Ok(entries.collect())
     }

@@ -13,15 +13,16 @@
 //! | 6 | Number of the variant, from 1; or 0 |
 //! | 7 | Number of retries |
 //! | 8 | Whether the message is in flight |
+//! | 9 | Its [`Cost`], only if the channel had a price. Needs `JOURNEYS_LEVEL`. |
 
 use serde::{Deserialize, Serialize};
 use tagma_core::OneId;
 
-use crate::{Outcome, storage::AddressHash};
+use crate::{Outcome, coupon::CodeNumber, spec::Cost, storage::AddressHash};
 
 pub(super) const PAGE_ENTRIES: usize = 65_536;
 
-/// One person's state. 32 bytes, because a ledger of millions is held in memory.
+/// One person's state. 40 bytes, because a ledger of millions is held in memory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "StoredEntry", into = "StoredEntry")]
 pub(crate) struct Entry {
@@ -36,9 +37,23 @@ pub(crate) struct Entry {
     pub(crate) attempt: u8,
     /// Whether the intent to send is recorded, but no result. The outcome is then `Pending`.
     pub(crate) in_flight: bool,
+    /// The price of the message when its batch was recorded.
+    pub(crate) cost: Cost,
 }
 
-type StoredEntry = (OneId, AddressHash, i64, u8, u16, u16, u8, u8, bool);
+#[derive(Serialize, Deserialize)]
+struct StoredEntry(
+    OneId,
+    AddressHash,
+    i64,
+    u8,
+    u16,
+    u16,
+    u8,
+    u8,
+    bool,
+    #[serde(default, skip_serializing_if = "Cost::is_unpriced")] Cost,
+);
 
 impl Entry {
     pub(crate) fn pending(oneid: OneId, attempt: u8) -> Self {
@@ -52,6 +67,7 @@ impl Entry {
             variant: 0,
             attempt,
             in_flight: false,
+            cost: Cost::default(),
         }
     }
 
@@ -71,27 +87,17 @@ impl Entry {
 
 impl From<Entry> for StoredEntry {
     fn from(entry: Entry) -> Self {
-        let Entry {
-            oneid,
-            address,
-            time,
-            reason,
-            layer,
-            variant,
-            attempt,
-            in_flight,
-            ..
-        } = entry;
-        (
-            oneid,
-            address,
-            time,
+        Self(
+            entry.oneid,
+            entry.address,
+            entry.time,
             entry.outcome as u8,
-            reason,
-            layer,
-            variant,
-            attempt,
-            in_flight,
+            entry.reason,
+            entry.layer,
+            entry.variant,
+            entry.attempt,
+            entry.in_flight,
+            entry.cost,
         )
     }
 }
@@ -100,7 +106,18 @@ impl TryFrom<StoredEntry> for Entry {
     type Error = &'static str;
 
     fn try_from(stored: StoredEntry) -> Result<Self, Self::Error> {
-        let (oneid, address, time, code, reason, layer, variant, attempt, in_flight) = stored;
+        let StoredEntry(
+            oneid,
+            address,
+            time,
+            code,
+            reason,
+            layer,
+            variant,
+            attempt,
+            in_flight,
+            cost,
+        ) = stored;
         let outcome = *Outcome::ALL
             .get(usize::from(code))
             .ok_or("unknown outcome")?;
@@ -114,6 +131,7 @@ impl TryFrom<StoredEntry> for Entry {
             variant,
             attempt,
             in_flight,
+            cost,
         })
     }
 }
@@ -128,7 +146,11 @@ pub(crate) struct SentBatch {
     pub(crate) is_polled: bool,
 }
 
-/// The changes of consecutive commits. The first delta after the pages has all texts and batches.
+/// For each coupon pool's ID, positions and their codes.
+pub(super) type StoredCodes = Vec<(String, Vec<(u32, CodeNumber)>)>;
+
+/// The changes of consecutive commits. The first delta after the pages has all texts, batches and
+/// codes.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Delta {
     /// Texts to append.
@@ -137,4 +159,7 @@ pub(super) struct Delta {
     pub(super) entries: Vec<(u32, Entry)>,
     /// Batches by time. Nil removes one.
     pub(super) batches: Vec<(i64, Option<SentBatch>)>,
+    /// The coupon codes of `entries`. Needs `JOURNEYS_LEVEL`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) codes: StoredCodes,
 }

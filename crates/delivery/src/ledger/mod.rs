@@ -2,6 +2,7 @@
 //! what, and holds OneIDs and keyed hashes but no address.
 
 mod access;
+mod codes;
 mod deltas;
 mod erase;
 mod format;
@@ -9,6 +10,6 @@ mod state;
 mod store;
 mod takers;
 
-pub(crate) use self::access::LedgerSlot;
+pub(crate) use self::access::{LedgerGuard, LedgerSlot};
 pub(crate) use self::format::{Entry, SentBatch};
 pub(crate) use self::state::{Ledger, outcome_of};

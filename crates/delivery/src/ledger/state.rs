@@ -8,10 +8,12 @@ use std::{
 use tagma_channels::Status;
 use tagma_core::OneId;
 
-use super::{Entry, SentBatch, deltas::DeltaKeys, format::PAGE_ENTRIES, takers::Takers};
+use super::{
+    Entry, SentBatch, codes::HeldCodes, deltas::DeltaKeys, format::PAGE_ENTRIES, takers::Takers,
+};
 use crate::{
     Outcome,
-    channel::ChannelState,
+    channel::{ChannelState, SharedCaps},
     delivery::{Header, Progress},
     erasure::is_placeholder,
     reason,
@@ -36,12 +38,15 @@ pub(crate) struct Ledger {
     pub(super) texts: Vec<String>,
     pub(super) batches: BTreeMap<i64, SentBatch>,
     pub(super) counts: BTreeMap<(Outcome, u16), u64>,
+    pub(super) codes: HeldCodes,
     pub(super) unsaved: Unsaved,
     /// The keys of each stored delta.
     pub(super) deltas: Vec<DeltaKeys>,
     /// Pages that deltas or unsaved changes have made outdated.
     pub(super) outdated_pages: BTreeSet<usize>,
     channel: Arc<ChannelState>,
+    /// Absent if the messages go to staff.
+    pub(super) shared_caps: Option<Arc<SharedCaps>>,
     pub(super) text_numbers: HashMap<String, u16>,
     references: HashMap<String, i64>,
     /// The entry that last took each address.
@@ -86,10 +91,12 @@ impl Ledger {
             texts: vec![String::new()],
             batches: BTreeMap::new(),
             counts: BTreeMap::new(),
+            codes: HeldCodes::default(),
             unsaved: Unsaved::default(),
             deltas: Vec::new(),
             outdated_pages: BTreeSet::new(),
             channel,
+            shared_caps: None,
             text_numbers: HashMap::from([(String::new(), 0)]),
             references: HashMap::new(),
             addresses: Takers::new(|entry| entry.address),
@@ -114,6 +121,11 @@ impl Ledger {
 
     pub(crate) fn variant_name(&self, number: u8) -> &str {
         self.header.spec.variant_name(number)
+    }
+
+    /// Whether the messages can count toward the caps across channels.
+    pub(crate) fn is_to_customers(&self) -> bool {
+        self.shared_caps.is_some()
     }
 
     /// The number of one of the engine's own texts.
@@ -178,6 +190,13 @@ impl Ledger {
             } else {
                 recent.remove(old.oneid, old.time);
             }
+            if let Some(caps) = &self.shared_caps {
+                caps.update(&self.header, &old, &entry);
+            }
+        }
+        let is_unsent = matches!(entry.outcome, Outcome::Skipped | Outcome::HeldOut);
+        if is_unsent && old.outcome == Outcome::Pending && old.attempt == 0 {
+            self.codes.set(position, &[], false);
         }
         if entry.in_flight {
             self.progress.last_sent_at = entry.time;
@@ -198,7 +217,7 @@ impl Ledger {
         self.mark_changed(position);
     }
 
-    fn mark_changed(&mut self, position: u32) {
+    pub(super) fn mark_changed(&mut self, position: u32) {
         self.unsaved.positions.push(position);
         self.outdated_pages.insert(position as usize / PAGE_ENTRIES);
     }

@@ -38,7 +38,9 @@ impl Ledger {
         let writer = RecordWriter::new(progress_key(id), record.as_ref());
         let objects = writer.objects().to_vec();
         let channel = engine.channel_state(&header.spec.channel)?;
+        let shared_caps = engine.shared_caps_of(&header);
         let mut ledger = Self::new(id.to_owned(), header, writer, channel);
+        ledger.shared_caps = shared_caps;
         ledger.progress = progress.unwrap_or_default();
         ledger.reserve(
             ledger
@@ -66,7 +68,9 @@ impl Ledger {
     }
 
     fn replay(&mut self, delta: Delta) {
-        self.deltas.push(DeltaKeys::of(&delta, self.texts.len()));
+        let keys = DeltaKeys::of(&delta, self.texts.len());
+        self.codes.replay(&keys.positions, delta.codes);
+        self.deltas.push(keys);
         for text in &delta.texts {
             self.intern(text);
         }
@@ -109,7 +113,8 @@ impl Ledger {
             ..
         } = &self.unsaved;
         let is_unchanged = positions.is_empty() && batches.is_empty() && dequeued.is_empty();
-        is_unchanged && *old_progress == self.progress && self.writer.is_confirmed()
+        let is_confirmed = self.writer.is_confirmed() && !self.codes.has_returned();
+        is_unchanged && *old_progress == self.progress && is_confirmed
     }
 
     fn mark_saved(&mut self) {
@@ -125,6 +130,7 @@ impl Ledger {
     pub(crate) async fn save(&mut self, engine: &Engine) -> Result<()> {
         let host = &*engine.host;
         self.writer.flush(host).await?;
+        self.codes.confirm(engine);
         if self.is_saved() {
             return Ok(());
         }
@@ -136,7 +142,7 @@ impl Ledger {
             .min(self.outdated_pages.len() * PAGE_ENTRIES);
         let compacts = self.unsaved.must_compact
             || self.unsaved.positions.len() > PAGE_ENTRIES
-            || is_compaction_due(&self.deltas, cost + self.batches.len());
+            || is_compaction_due(&self.deltas, cost + self.batches.len() + self.codes.count());
         let (kept, keys) = self.plan_delta(compacts);
         let rows = outbox::stage(host, self.row_groups());
         let objects = self.put_objects(host, compacts, kept, &keys);
@@ -145,6 +151,7 @@ impl Ledger {
         self.deltas.push(keys);
         let dequeued = self.unsaved.dequeued.iter();
         changes.extend(dequeued.map(|key| codec::delete_record(key.clone(), Expected::Any)));
+        changes.extend(self.codes.prepare(&self.id));
         if compacts {
             self.progress.pages = objects.len() - 1;
             self.outdated_pages.clear();
@@ -162,6 +169,7 @@ impl Ledger {
         }
         self.mark_saved();
         self.writer.flush(host).await?;
+        self.codes.confirm(engine);
         engine.outbox_wake.notify_one();
         Ok(())
     }
@@ -211,6 +219,9 @@ impl Ledger {
             texts: self.texts[keys.first_text..].to_vec(),
             entries: keys.positions.iter().map(entry).collect(),
             batches: keys.batches.iter().map(batch).collect(),
+            codes: self
+                .codes
+                .stored((kept_deltas > 0).then_some(&keys.positions[..])),
         };
         objects.push(host.put(codec::encode(&delta)).await?);
         Ok(objects)

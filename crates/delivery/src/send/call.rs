@@ -152,6 +152,7 @@ impl Round {
         let Admitted {
             mut message,
             identity,
+            ..
         } = admitted;
         self.people_left = self.people_left.checked_sub(1)?;
         let limit = isolation.batch_limit(position.into());

@@ -2,12 +2,15 @@
 
 use std::{collections::HashSet, sync::Arc};
 
-use tagma_channels::{Content, ContentTemplate};
+use tagma_channels::{ContentTemplate, Rendered, TemplateInputs};
 use tagma_core::{OneId, Value, catalog::Purpose, message};
 
+use super::values::{PerMessage, Values};
 use crate::{
     Error, Field, Host, Person, Result, bucket,
     channel::{OpenChannel, UnsubscribeLinks},
+    coupon::{MessageCodes, sample_code},
+    link::TrackedLinks,
     reason,
     spec::{DeliverySpec, Variant},
     storage::AddressHash,
@@ -24,11 +27,16 @@ pub(crate) struct Composer {
     address_fields: usize,
     /// Whether messages go to staff, so that a refusal of personalization does not apply.
     pub(super) is_alert: bool,
+    /// What the templates read apart from tags.
+    pub(crate) inputs: TemplateInputs,
+    /// The stand-ins for the codes of those pools.
+    pub(super) sample_codes: MessageCodes,
     layer_field: Option<usize>,
     variants: Vec<Variant>,
     /// By number of the variant. 0 is the delivery's own content, if that is a whole message.
     templates: Vec<Option<Template>>,
     links: Option<UnsubscribeLinks>,
+    tracked_links: Option<TrackedLinks>,
     split_salt: String,
 }
 
@@ -49,6 +57,31 @@ fn tag_field(fields: &mut Vec<Field>, tag: &str) -> usize {
         })
 }
 
+/// The content of each variant, by its number.
+fn compile(channel: &OpenChannel, spec: &DeliverySpec) -> Result<Vec<Option<ContentTemplate>>> {
+    let mut contents = vec![
+        match ContentTemplate::compile(channel.kind, &spec.content) {
+            Ok(content) => Some(content),
+            Err(error) if spec.variants.is_empty() => return Err(error.into()),
+            Err(_) => None,
+        },
+    ];
+    for variant in &spec.variants {
+        let mut content = spec.content.clone();
+        content.extend(variant.content.clone());
+        let content = ContentTemplate::compile(channel.kind, &content).map_err(|error| {
+            Error::invalid(message!(
+                "in_variant",
+                "variant `{name}`: {error}",
+                name = variant.name,
+                error
+            ))
+        })?;
+        contents.push(Some(content));
+    }
+    Ok(contents)
+}
+
 impl Composer {
     pub(crate) fn new(
         host: &dyn Host,
@@ -56,26 +89,7 @@ impl Composer {
         spec: &DeliverySpec,
         channel: Arc<OpenChannel>,
     ) -> Result<Self> {
-        let mut contents = vec![
-            match ContentTemplate::compile(channel.kind, &spec.content) {
-                Ok(content) => Some(content),
-                Err(error) if spec.variants.is_empty() => return Err(error.into()),
-                Err(_) => None,
-            },
-        ];
-        for variant in &spec.variants {
-            let mut content = spec.content.clone();
-            content.extend(variant.content.clone());
-            let content = ContentTemplate::compile(channel.kind, &content).map_err(|error| {
-                Error::invalid(message!(
-                    "in_variant",
-                    "variant `{name}`: {error}",
-                    name = variant.name,
-                    error
-                ))
-            })?;
-            contents.push(Some(content));
-        }
+        let contents = compile(&channel, spec)?;
         let needs_links = channel.kind.needs_unsubscribe_url()
             || contents
                 .iter()
@@ -99,7 +113,12 @@ impl Composer {
             .into_iter()
             .map(|content| content.map(&mut bind))
             .collect();
+        let inputs = spec.inputs();
+        let sample = |pool: &String| (pool.clone(), sample_code(host, pool));
         Ok(Self {
+            tracked_links: TrackedLinks::new(host, id, &inputs.links, channel.kind)?,
+            sample_codes: inputs.coupons.iter().map(sample).collect(),
+            inputs,
             is_alert: channel.kind.addresses_staff(),
             channel,
             fields,
@@ -113,18 +132,21 @@ impl Composer {
     }
 
     /// Removes the tags of those of `people` who refuse personalization, so that they get the
-    /// default variant and each template's fallbacks. Returns those whom the channel must not get.
+    /// default variant and each template's fallbacks. One value more than there are fields marks
+    /// them. Returns those whom the channel must not get.
     pub(super) async fn apply_purposes(
         &self,
         host: &dyn Host,
         people: Vec<&mut Person>,
     ) -> Result<HashSet<OneId>> {
         let oneids = Vec::from_iter(people.iter().map(|person| person.oneid));
-        if self.fields.len() > self.address_fields && !self.is_alert {
+        let is_personal = self.fields.len() > self.address_fields || !self.inputs.event.is_empty();
+        if is_personal && !self.is_alert {
             let refusing = host.refusing(Purpose::Personalization, &oneids).await?;
             for person in people {
                 if refusing.contains(&person.oneid) {
                     person.values.truncate(self.address_fields);
+                    person.values.resize(self.fields.len() + 1, Value::Null);
                 }
             }
         }
@@ -176,6 +198,24 @@ impl Composer {
         index.map_or(0, |index| index as u8 + 1)
     }
 
+    /// The tracked links, if the messages have any. Those of alerts are not tracked.
+    pub(super) fn tracked_links(&self) -> Option<&TrackedLinks> {
+        self.tracked_links.as_ref().filter(|_| !self.is_alert)
+    }
+
+    /// Stores the URLs of the tracked links. It must succeed before a message leaves.
+    pub(super) async fn store_links(&self, host: &dyn Host) -> Result<()> {
+        match self.tracked_links() {
+            Some(links) => links.store(host).await,
+            None => Ok(()),
+        }
+    }
+
+    /// The SMS with this content, if the channel sends one whose text is known.
+    pub(super) fn sms(&self, content: &tagma_channels::Content) -> Option<tagma_channels::Sms> {
+        tagma_channels::Sms::of(self.channel.kind, &self.channel.document.settings, content)
+    }
+
     /// The unsubscribe link, if the messages have one.
     pub(super) fn link(&self, address: AddressHash, oneid: Option<OneId>) -> Option<String> {
         self.links.as_ref().map(|links| links.url(address, oneid))
@@ -186,12 +226,12 @@ impl Composer {
         &self,
         variant: u8,
         person: &Person,
-        link: Option<&str>,
-    ) -> Result<Content, &'static str> {
+        unsubscribe_url: Option<&str>,
+        message: &PerMessage<'_>,
+    ) -> Result<Rendered, &'static str> {
+        let is_refusing = person.values.len() > self.fields.len();
         let explain = |reason: &'static str| match reason {
-            reason::NO_VARIANT | reason::MISSING_VALUE
-                if person.values.len() < self.fields.len() =>
-            {
+            reason::NO_VARIANT | reason::MISSING_VALUE if is_refusing => {
                 reason::PERSONALIZATION_REFUSED
             }
             other => other,
@@ -202,10 +242,16 @@ impl Composer {
             .and_then(Option::as_ref);
         let template = template.ok_or_else(|| explain(reason::NO_VARIANT))?;
         let value = |&field: &usize| person.values.get(field).cloned().unwrap_or(Value::Null);
-        let values = Vec::from_iter(template.tag_fields.iter().map(value));
-        template
-            .content
-            .render(&values, link)
-            .map_err(|error| explain(error.reason()))
+        let tags = Vec::from_iter(template.tag_fields.iter().map(value));
+        let mut values = Values {
+            composer: self,
+            message: *message,
+            unsubscribe_url,
+        };
+        if is_refusing {
+            values.message.event = Some(&[]);
+        }
+        let rendered = template.content.render_with(&tags, &values);
+        rendered.map_err(|error| explain(error.reason()))
     }
 }

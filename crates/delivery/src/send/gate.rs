@@ -7,10 +7,10 @@ use std::collections::HashSet;
 use tagma_channels::Message;
 use tagma_core::OneId;
 
-use super::Composer;
+use super::{Composer, PerMessage};
 use crate::{
     Outcome, Person,
-    channel::{ConsentBook, Identity},
+    channel::{ConsentBook, Identity, SharedCaps},
     is_held_out, reason,
     storage::AddressHash,
 };
@@ -25,6 +25,7 @@ pub(super) fn sharing_veto(unshared: &HashSet<OneId>, person: &Person) -> Option
 pub(super) struct Gate<'a> {
     pub(super) composer: &'a Composer,
     pub(super) consent: &'a ConsentBook,
+    pub(super) shared_caps: &'a SharedCaps,
     /// The delivery's ID, which determines its hold-out group.
     pub(super) id: &'a str,
     pub(super) holdout: f64,
@@ -43,6 +44,8 @@ pub(super) trait Earlier {
 pub(super) struct Admitted {
     pub(super) message: Message,
     pub(super) identity: Identity,
+    /// The pools whose codes it has.
+    pub(super) coupons: Vec<String>,
 }
 
 /// What the gate decided for one person.
@@ -82,13 +85,15 @@ impl Gate<'_> {
         person: Option<&Person>,
         aliases: &[OneId],
         earlier: &impl Earlier,
+        message: &PerMessage<'_>,
     ) -> Decision {
         let layer = person
             .map(|person| self.composer.layer(person))
             .unwrap_or_default();
         let variant = person.map_or(0, |_| self.composer.variant(listed, &layer));
         let person = person.ok_or(reason::GONE);
-        let admitted = person.and_then(|person| self.admit(person, aliases, variant, earlier));
+        let admit = |person| self.admit(person, aliases, variant, earlier, message);
+        let admitted = person.and_then(admit);
         let address = admitted
             .as_ref()
             .map(|one| one.identity.address)
@@ -112,6 +117,7 @@ impl Gate<'_> {
         aliases: &[OneId],
         variant: u8,
         earlier: &impl Earlier,
+        message: &PerMessage<'_>,
     ) -> Result<Admitted, &'static str> {
         let channel = &self.composer.channel;
         if !self.is_alert && earlier.has_person(person.oneid, aliases) {
@@ -122,13 +128,12 @@ impl Gate<'_> {
             return Err(reason::DUPLICATE_ADDRESS);
         }
         let link = self.composer.link(identity.address, Some(person.oneid));
-        let content = self.composer.render(variant, person, link.as_deref())?;
-        let caps = &channel.document.caps;
-        if channel
-            .state
-            .recent
-            .lock()
-            .is_capped(caps, &identity, self.now)
+        let rendered = self
+            .composer
+            .render(variant, person, link.as_deref(), message)?;
+        let (caps, recent) = (&channel.document.caps, &channel.state.recent);
+        let is_capped = recent.lock().is_capped(caps, &identity, self.now);
+        if is_capped || (!self.is_alert && self.shared_caps.is_capped(channel, &identity, self.now))
         {
             return Err(reason::FREQUENCY_CAP);
         }
@@ -137,10 +142,14 @@ impl Gate<'_> {
             oneid: person.oneid,
             address: recipient.address,
             staff: recipient.staff,
-            content,
+            content: rendered.content,
             unsubscribe_url: link,
         };
-        Ok(Admitted { message, identity })
+        Ok(Admitted {
+            message,
+            identity,
+            coupons: rendered.coupons,
+        })
     }
 
     /// The reason for which consent forbids the message, if it does.

@@ -8,9 +8,12 @@ mod ids;
 mod plan;
 mod preview;
 mod receipts;
+mod reserve;
 mod sender;
+mod values;
 mod withdraw;
 
 pub(crate) use self::compose::Composer;
 pub(crate) use self::receipts::ReceiptPoller;
 pub(crate) use self::sender::Sender;
+pub(crate) use self::values::PerMessage;

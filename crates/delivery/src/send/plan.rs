@@ -10,12 +10,12 @@ use tagma_core::{
 };
 
 use super::{
-    Composer,
+    Composer, PerMessage,
     gate::{Earlier, Gate, sharing_veto},
 };
 use crate::{
-    DeliveryPlan, Engine, Outcome, OutcomeCount, Result, channel::OpenChannel, reason,
-    spec::DeliverySpec, storage::AddressHash, sync,
+    DeliveryPlan, Engine, Outcome, OutcomeCount, Result, channel::OpenChannel, coupon::CouponNeed,
+    reason, spec::DeliverySpec, storage::AddressHash, sync,
 };
 
 /// The speed that is assumed where no rate limit is lower.
@@ -29,6 +29,12 @@ const ESTIMATE_MAX: i64 = 366 * MICROS_PER_DAY;
 struct Tally {
     removed: BTreeMap<(Outcome, &'static str), u64>,
     groups: HashMap<u64, u64>,
+    /// The recipients whose message has its own code or link, and cannot share such a call.
+    singles: u64,
+    /// The codes that are needed, by pool.
+    coupons: BTreeMap<String, u64>,
+    /// The cost of the messages, in millionths.
+    cost: u64,
 }
 
 /// One snapshot lists each person once, so only addresses can repeat.
@@ -48,7 +54,7 @@ impl Engine {
     #[tagma_macros::boxed]
     pub async fn plan_delivery(&self, author: &str, spec: &DeliverySpec) -> Result<DeliveryPlan> {
         let channel = self.check_delivery(author, spec).await?;
-        let mut tally = Tally::default();
+        let (mut tally, send_at) = (Tally::default(), self.send_time(spec)?);
         if channel.kind.mode == Mode::Sync {
             let mut addresses = HashSet::new();
             let visit = |verdict: sync::Verdict| {
@@ -64,13 +70,18 @@ impl Engine {
             let composer = Composer::new(&*self.host, "", spec, channel.clone())?;
             self.tally_send(author, spec, &composer, &mut tally).await?;
         }
-        let recipients: u64 = tally.groups.values().sum();
+        let recipients: u64 = tally.singles + tally.groups.values().sum::<u64>();
         let per_call = channel.limits.people_per_call as u64;
-        let calls = tally
-            .groups
-            .values()
-            .map(|people| people.div_ceil(per_call))
-            .sum();
+        let shared = tally.groups.values();
+        let calls = tally.singles + shared.map(|people| people.div_ceil(per_call)).sum::<u64>();
+        let mut coupons = Vec::new();
+        for (pool, needed) in tally.coupons {
+            coupons.push(CouponNeed {
+                available: self.coupon_pool(&pool)?.counts.available,
+                pool,
+                needed,
+            });
+        }
         let mut removed = Vec::from_iter(tally.removed);
         let order = |own: &str| reason::RULES.iter().position(|rule| *rule == own);
         removed.sort_by_key(|((outcome, reason), _)| (*outcome, order(reason)));
@@ -83,11 +94,19 @@ impl Engine {
                 expr: String::new(),
             });
         let removed = Vec::from_iter(removed);
+        let audience = recipients + removed.iter().map(|count| count.people).sum::<u64>();
+        let limit = self.delivery_policy()?.approve_above;
+        let is_large = limit.is_some_and(|limit| audience > limit);
+        let start = self.host.now().max(send_at.unwrap_or(i64::MIN));
         Ok(DeliveryPlan {
-            audience: recipients + removed.iter().map(|count| count.people).sum::<u64>(),
+            audience,
+            cost: (channel.document.cost).map(|_| crate::spec::amount_of(tally.cost)),
+            needs_approval: is_large && channel.kind.mode == Mode::Send,
+            send_at,
             removed,
             recipients,
-            ends_at: self.estimate_end(&channel, recipients, calls),
+            coupons,
+            ends_at: self.estimate_end(&channel, start, recipients, calls),
             simulated: channel.kind.is_simulated(),
         })
     }
@@ -103,12 +122,13 @@ impl Engine {
         let gate = Gate {
             composer,
             consent: &consent,
+            shared_caps: &self.shared_caps,
             id: "",
             holdout: spec.holdout.unwrap_or(0.0),
             is_alert: composer.channel.kind.addresses_staff(),
             now: self.host.now(),
         };
-        let mut addresses = HashSet::new();
+        let (mut addresses, message) = (HashSet::new(), PerMessage::default());
         let mut pages = self
             .host
             .scan(author, &spec.audience, &composer.fields)
@@ -118,14 +138,25 @@ impl Engine {
             let unshared = composer.apply_purposes(&*self.host, page).await?;
             let aliases = self.aliases_of(&people).await?;
             for (person, aliases) in people.iter().zip(&aliases) {
-                let decision = gate.decide(person.oneid, Some(person), aliases, &addresses);
+                let decision =
+                    gate.decide(person.oneid, Some(person), aliases, &addresses, &message);
                 let decision = decision.unless(sharing_veto(&unshared, person));
                 addresses.insert(decision.address);
+                for pool in decision.verdict.iter().flat_map(|one| &one.coupons) {
+                    *tally.coupons.entry(pool.clone()).or_default() += 1;
+                }
+                if let Ok(one) = &decision.verdict {
+                    let (document, kind) = (&composer.channel.document, composer.channel.kind);
+                    tally.cost += document.cost_of(kind, &one.message.content).millionths();
+                }
                 *match decision.verdict {
-                    Ok(one) if composer.channel.limits.same_content => {
+                    Ok(_) if !composer.channel.limits.same_content => {
+                        tally.groups.entry(0).or_default()
+                    }
+                    Ok(one) if one.coupons.is_empty() && composer.inputs.links.is_empty() => {
                         tally.groups.entry(one.group()).or_default()
                     }
-                    Ok(_) => tally.groups.entry(0).or_default(),
+                    Ok(_) => &mut tally.singles,
                     Err(key) => tally.removed.entry(key).or_default(),
                 } += 1;
             }
@@ -133,9 +164,15 @@ impl Engine {
         Ok(())
     }
 
-    /// When the last call would be made, if no other delivery used the channel meanwhile.
-    fn estimate_end(&self, channel: &OpenChannel, people: u64, calls: u64) -> Option<i64> {
-        let (now, zone) = (self.host.now(), self.host.zone());
+    /// When the last call would be made from `start` on, if no other delivery used the channel.
+    fn estimate_end(
+        &self,
+        channel: &OpenChannel,
+        start: i64,
+        people: u64,
+        calls: u64,
+    ) -> Option<i64> {
+        let zone = self.host.zone();
         let hours = channel.document.quiet_hours.as_ref();
         let after_quiet = |time| {
             hours
@@ -147,7 +184,7 @@ impl Engine {
         // A window of a day or more also refills during quiet hours.
         let mut elapsed = 0;
         for &window in &channel.windows {
-            let used = channel.state.usage.lock().used(window, now);
+            let used = channel.state.usage.lock().used(window, start);
             let needed = if window.counts_calls { calls } else { people };
             let periods = (used + needed).saturating_sub(1) / window.limit.max(1);
             let time = if window.per < MICROS_PER_DAY {
@@ -160,7 +197,7 @@ impl Engine {
         if sending.max(elapsed) > ESTIMATE_MAX {
             return None;
         }
-        let mut end = after_quiet(now);
+        let mut end = after_quiet(start);
         let earliest = after_quiet(end + elapsed);
         while sending > 0 {
             let step = sending.min(60 * MICROS_PER_SECOND);

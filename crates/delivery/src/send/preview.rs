@@ -4,10 +4,10 @@ use std::{cmp::Reverse, collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures::TryStreamExt;
 use tagma_channels::{Batch, ChannelError, Content, Message, Mode, Status};
-use tagma_core::{Diagnostic, OneId, ToMessage, message};
+use tagma_core::{Diagnostic, OneId, ToMessage, Value, message};
 
 use super::{
-    Composer,
+    Composer, PerMessage,
     gate::{Gate, sharing_veto},
     ids,
 };
@@ -47,9 +47,15 @@ fn fields_of(content: &Content) -> BTreeMap<String, String> {
 }
 
 /// Renders for display. The link is a dummy, which unsubscribes nobody.
-fn display(composer: &Composer, variant: u8, person: &Person) -> Result<Content, &'static str> {
+fn display(
+    composer: &Composer,
+    variant: u8,
+    person: &Person,
+    message: &PerMessage<'_>,
+) -> Result<Content, &'static str> {
     let link = composer.link(AddressHash::default(), None);
-    composer.render(variant, person, link.as_deref())
+    let rendered = composer.render(variant, person, link.as_deref(), message)?;
+    Ok(rendered.content)
 }
 
 async fn send_one(channel: Arc<OpenChannel>, batch: Batch) -> (Outcome, tagma_core::Message) {
@@ -76,6 +82,7 @@ impl Engine {
     pub(super) async fn current_rules(&self, channel: &OpenChannel) -> Result<Arc<ConsentBook>> {
         let _reserving = channel.state.reserving.lock().await;
         self.load_caps(channel).await?;
+        drop(self.lock_shared_limits(channel, false).await?);
         self.consent(channel.name()).await
     }
 
@@ -144,7 +151,7 @@ impl Engine {
         };
         let renders = |person: &&Person| {
             let variant = composer.variant(person.oneid, &composer.layer(person));
-            display(composer, variant, person).is_ok()
+            display(composer, variant, person, &PerMessage::default()).is_ok()
         };
         let mut pages = self.host.scan(author, audience, &composer.fields).await?;
         while let Some(mut people) = pages.try_next().await? {
@@ -170,6 +177,22 @@ impl Engine {
         oneid: Option<OneId>,
         variant: Option<&str>,
     ) -> Result<Preview> {
+        self.preview_with(author, spec, oneid, variant, &[]).await
+    }
+
+    /// As [`Self::preview`], with the properties of an `event`. If it is empty: placeholders.
+    pub(crate) async fn preview_with(
+        &self,
+        author: &str,
+        spec: &DeliverySpec,
+        oneid: Option<OneId>,
+        variant: Option<&str>,
+        event: &[(String, Value)],
+    ) -> Result<Preview> {
+        let message = PerMessage {
+            event: (!event.is_empty()).then_some(event),
+            ..PerMessage::default()
+        };
         let Sample {
             composer,
             person,
@@ -186,17 +209,18 @@ impl Engine {
         let gate = Gate {
             composer: &composer,
             consent: &consent,
+            shared_caps: &self.shared_caps,
             id: "",
             holdout: 0.0,
             is_alert: composer.channel.kind.addresses_staff(),
             now: self.host.now(),
         };
         let skipped = gate
-            .decide(person.oneid, Some(&person), &aliases, &())
+            .decide(person.oneid, Some(&person), &aliases, &(), &message)
             .unless(veto)
             .verdict
             .err();
-        let content = display(&composer, variant, &person);
+        let content = display(&composer, variant, &person, &message);
         let skip_reason = content
             .as_ref()
             .err()
@@ -207,6 +231,7 @@ impl Engine {
             variant: spec.variant_name(variant).to_owned(),
             content: content.as_ref().map(fields_of).unwrap_or_default(),
             skip_reason: skip_reason.unwrap_or_default().to_owned(),
+            sms: content.ok().and_then(|content| composer.sms(&content)),
         })
     }
 
@@ -237,13 +262,13 @@ impl Engine {
             return skipped(reason::OPTED_OUT);
         }
         let link = sample.composer.link(hash, None);
-        let content = match sample
-            .composer
-            .render(sample.variant, &sample.person, link.as_deref())
-        {
-            Ok(content) => content,
-            Err(reason) => return skipped(reason),
-        };
+        let (composer, values) = (&sample.composer, PerMessage::default());
+        let content =
+            match composer.render(sample.variant, &sample.person, link.as_deref(), &values) {
+                Ok(rendered) => rendered.content,
+                Err(reason) => return skipped(reason),
+            };
+        composer.store_links(&*self.host).await?;
         let now = self.tick();
         if channel.allowance(now, 1).is_err() {
             return Ok((
@@ -348,27 +373,39 @@ impl Engine {
         composer.is_alert |= delivery.header.is_alert();
         let erased = self.host.erased().await?;
         let is_gone = |oneid| is_placeholder(oneid) || erased.contains(oneid);
-        let entries = {
+        let (positions, entries): (Vec<u32>, Vec<_>) = {
             let ledger = self.lock_ledger(id).await?;
-            let sent = ledger
-                .entries()
-                .iter()
-                .rev()
-                .filter(|entry| entry.outcome.may_arrive() && !is_gone(entry.oneid));
-            Vec::from_iter(sent.take(limit).copied())
+            let all = (0..ledger.entries().len() as u32).rev();
+            let all = all.map(|position| (position, ledger.entry(position)));
+            let sent = all.filter(|(_, entry)| entry.outcome.may_arrive() && !is_gone(entry.oneid));
+            sent.take(limit).unzip()
         };
+        let codes = self.sent_codes(id, &positions).await?;
+        let clicks = self.click_states(id, &positions).await?;
         let oneids = Vec::from_iter(entries.iter().map(|entry| entry.oneid));
         let (people, _) = composer.read(&*self.host, viewer, &oneids).await?;
-        let messages = entries.iter().zip(people).filter_map(|(entry, person)| {
-            let person = person?;
-            Some(InboxMessage {
-                delivery: id.clone(),
-                oneid: person.oneid,
-                variant: spec.variant_name(entry.variant).to_owned(),
-                content: fields_of(&display(&composer, entry.variant, &person).unwrap_or_default()),
-                sent_at: entry.time,
-            })
-        });
+        let messages = people
+            .into_iter()
+            .enumerate()
+            .filter_map(|(index, person)| {
+                let (entry, person) = (&entries[index], person?);
+                let message = PerMessage {
+                    position: Some(positions[index]),
+                    event: None,
+                    codes: &codes[index],
+                };
+                let content = display(&composer, entry.variant, &person, &message);
+                Some(InboxMessage {
+                    delivery: id.clone(),
+                    oneid: person.oneid,
+                    variant: spec.variant_name(entry.variant).to_owned(),
+                    sms: content.as_ref().ok().and_then(|one| composer.sms(one)),
+                content: fields_of(&content.unwrap_or_default()),
+                link_token: clicks[index].0.clone(),
+                is_clicked: clicks[index].1,
+                    sent_at: entry.time,
+                })
+            });
         Ok(messages.collect())
     }
 }

@@ -6,29 +6,29 @@
 use std::{collections::VecDeque, sync::Arc};
 
 use async_trait::async_trait;
-use futures::TryStreamExt;
 use tagma_core::{
-    OneId, known_bug, message,
+    OneId, Value, known_bug, message,
     time::{MICROS_PER_DAY, MICROS_PER_SECOND},
 };
 
 use super::{
-    Composer,
-    call::{Health, Round},
-    gate::{Earlier, Gate, sharing_veto},
+    Composer, PerMessage,
+    call::Health,
+    gate::{Gate, sharing_veto},
     withdraw::Withdrawal,
 };
 use crate::{
     Engine, Outcome, Person, READ_PEOPLE_MAX, Result,
-    campaign::StepRules,
+    campaign::{StepEvents, StepRules},
     channel::OpenChannel,
+    coupon::Supply,
     delivery::{Delivery, Header},
     erasure::is_placeholder,
     isolation::{Isolation, Remainder},
     job::{Job, Next, rate_limited},
     ledger::{Entry, Ledger},
     reason,
-    storage::AddressHash,
+    spec::DeliverySpec,
 };
 
 /// How long addresses, tags and permissions are used before they are read again.
@@ -40,14 +40,16 @@ const SUSPECT_WAIT: i64 = 3_600 * MICROS_PER_SECOND;
 const ENTRANT_WAIT: i64 = 7 * MICROS_PER_DAY;
 
 /// A waiting entry, and its person's values.
-struct Candidate {
-    position: u32,
-    listed: OneId,
-    person: Option<Person>,
+pub(super) struct Candidate {
+    pub(super) position: u32,
+    pub(super) listed: OneId,
+    pub(super) person: Option<Person>,
+    /// The properties of the event that started the person's entry into the campaign.
+    pub(super) event: Vec<(String, Value)>,
     /// The number of the person's other OneIDs before the read.
-    aliases: usize,
+    pub(super) aliases: usize,
     /// The reason for which the delivery's campaign or a refusal forbids the message.
-    veto: Option<&'static str>,
+    pub(super) veto: Option<&'static str>,
 }
 
 #[derive(Default)]
@@ -55,15 +57,20 @@ pub(crate) struct Sender {
     has_recovered: bool,
     /// When the audience was first due to be frozen.
     freeze_due: Option<i64>,
-    composer: Option<Arc<Composer>>,
-    candidates: VecDeque<Candidate>,
+    /// With the description that it was made from.
+    composer: Option<(Arc<Composer>, DeliverySpec)>,
+    pub(super) candidates: VecDeque<Candidate>,
     /// The candidates of the last read that are in the current round, or are suspects.
-    taken: Vec<Candidate>,
+    pub(super) taken: Vec<Candidate>,
     read_at: i64,
-    read_people: usize,
+    pub(super) read_people: usize,
     step_rules: StepRules,
-    health: Health,
-    isolation: Isolation,
+    pub(super) step_events: StepEvents,
+    pub(super) health: Health,
+    pub(super) isolation: Isolation,
+    pub(super) supply: Supply,
+    /// The coupon pool that had no code for the next candidate.
+    pub(super) empty_pool: Option<String>,
     withdrawal: Withdrawal,
 }
 
@@ -103,10 +110,15 @@ impl Sender {
             (self.health, self.freeze_due) = (Health::default(), None);
             return Ok(Next::Idle);
         } else if !is_frozen {
+            if let Some(wait) = header.wait_for_time(engine.host.now()) {
+                return Ok(wait);
+            }
             let due = *self.freeze_due.get_or_insert(engine.host.now());
-            return freeze(engine, id, &header, due).await;
+            return engine.freeze(id, &header, due).await;
+        } else if header.start.awaits_approval() {
+            return Ok(Next::Idle);
         } else if waiting == 0 {
-            self.isolation.suspected_since = None;
+            (self.isolation.suspected_since, self.empty_pool) = (None, None);
             return Ok(Next::Idle);
         } else if waiting <= self.isolation.suspects() {
             return self.resolve_suspects(engine, id, &header).await;
@@ -123,16 +135,31 @@ impl Sender {
         if let Err(until) = channel.allowance(now, 1) {
             return Ok(Next::Wait(until, rate_limited()));
         }
-        let composer = self.composer(engine, id, &header, channel)?;
+        let composer = self.composer(engine, id, &header, channel).await?;
+        self.send_round(engine, id, &header, &composer).await
+    }
+
+    async fn send_round(
+        &mut self,
+        engine: &Engine,
+        id: &str,
+        header: &Header,
+        composer: &Composer,
+    ) -> Result<Next> {
+        let now = engine.host.now();
         let consent = engine.consent(composer.channel.name()).await?;
         let mut gate = Gate {
-            composer: &composer,
+            composer,
             consent: &consent,
+            shared_caps: &engine.shared_caps,
             id,
             holdout: header.spec.holdout.unwrap_or(0.0),
             is_alert: header.is_alert() || composer.channel.kind.addresses_staff(),
             now,
         };
+        if let Some(problem) = self.coupon_problem(engine, &gate).await? {
+            return Ok(Next::Wait(now + MICROS_PER_SECOND, problem));
+        }
         if self.candidates.is_empty() || now - self.read_at > READ_LIFETIME {
             self.read(engine, &header.author, &gate).await?;
         }
@@ -248,7 +275,7 @@ impl Sender {
                     self.isolation.allow_last_try(position.into());
                     ledger.set(
                         position,
-                        Entry::pending(oneid, attempt.wrapping_add(1)),
+                        Entry::pending(oneid, attempt.wrapping_add(1).max(1)),
                         Some(now),
                     );
                 }
@@ -256,27 +283,32 @@ impl Sender {
         }
     }
 
-    fn composer(
+    async fn composer(
         &mut self,
         engine: &Engine,
         id: &str,
         header: &Header,
         channel: Arc<OpenChannel>,
     ) -> Result<Arc<Composer>> {
-        if let Some(old) = self
-            .composer
-            .as_ref()
-            .filter(|old| Arc::ptr_eq(&old.channel, &channel))
+        if let Some((old, spec)) = &self.composer
+            && Arc::ptr_eq(&old.channel, &channel)
+            && *spec == header.spec
         {
             return Ok(old.clone());
         }
+        // Their values are those of the old fields.
         self.candidates.clear();
+        self.taken.clear();
+        self.empty_pool = None;
         if header.is_alert() {
             channel.document.check_alerts()?;
         }
         let mut composer = Composer::new(&*engine.host, id, &header.spec, channel)?;
         composer.is_alert |= header.is_alert();
-        Ok(self.composer.insert(Arc::new(composer)).clone())
+        composer.store_links(&*engine.host).await?;
+        let composer = Arc::new(composer);
+        self.composer = Some((composer.clone(), header.spec.clone()));
+        Ok(composer)
     }
 
     /// Reads the next waiting people: twice as many as were used since the last read.
@@ -305,8 +337,11 @@ impl Sender {
         };
         let aliases = engine.host.aliases(&listed).await?;
         let (people, unshared) = gate.composer.read(&*engine.host, author, &listed).await?;
+        let events = self.step_events.read(engine, gate.id, &positions, &aliases);
+        let mut events = events.await?;
         let (rules, channel) = (&mut self.step_rules, &gate.composer.channel);
-        let vetoes = rules.check(engine, gate.id, channel, &people).await?;
+        let vetoes = rules.check(engine, gate.id, channel, &people, &events);
+        let vetoes = vetoes.await?;
         let candidates = people.into_iter().zip(aliases).enumerate();
         let mut candidates =
             Vec::from_iter(candidates.map(|(index, (person, aliases))| Candidate {
@@ -314,105 +349,22 @@ impl Sender {
                 listed: listed[index],
                 veto: vetoes[index].or_else(|| sharing_veto(&unshared, person.as_ref()?)),
                 person,
+                event: std::mem::take(&mut events[index].properties),
                 aliases: aliases.len(),
             }));
         if limits.same_content {
             candidates.sort_by_cached_key(|one| {
-                let decision = gate.decide(one.listed, one.person.as_ref(), &[], &());
+                let message = PerMessage {
+                    event: Some(&one.event),
+                    ..PerMessage::default()
+                };
+                let decision = gate.decide(one.listed, one.person.as_ref(), &[], &(), &message);
                 decision.verdict.ok().map(|admitted| admitted.group())
             });
         }
         (self.read_at, self.read_people) = (engine.host.now(), candidates.len());
         self.candidates = candidates.into();
         Ok(())
-    }
-
-    /// The other OneIDs of the next candidates. If one was merged or split since the read, its
-    /// addresses are outdated, and all candidates are dropped.
-    async fn current_aliases(&mut self, engine: &Engine, count: usize) -> Result<Vec<Vec<OneId>>> {
-        let current = |one: &Candidate| one.person.as_ref().map_or(one.listed, |it| it.oneid);
-        let oneids = Vec::from_iter(self.candidates.iter().take(count).map(current));
-        let aliases = engine.host.aliases(&oneids).await?;
-        if self
-            .candidates
-            .iter()
-            .zip(&aliases)
-            .any(|(one, now)| one.aliases != now.len())
-        {
-            self.read_people = self.read_people.saturating_sub(self.candidates.len());
-            self.candidates.clear();
-            self.taken.clear();
-        }
-        Ok(aliases)
-    }
-
-    /// Passes candidates through the gate, and commits the intent to send to those who pass.
-    async fn reserve(&mut self, engine: &Engine, gate: &mut Gate<'_>) -> Result<Round> {
-        let channel = &gate.composer.channel;
-        let calls = self.health.concurrency(channel.limits.concurrent_calls);
-        // Twice the round's size, so that skipped people rarely leave a batch short.
-        let examined = channel
-            .limits
-            .people_per_call
-            .saturating_mul(2 * calls)
-            .max(100);
-        let aliases = self.current_aliases(engine, examined).await?;
-        let reserving = channel.state.reserving.lock().await;
-        engine.load_caps(channel).await?;
-        let mut ledger = engine.lock_ledger(gate.id).await?;
-        gate.now = engine.tick();
-        let (people, calls) = channel.allowance(gate.now, calls).unwrap_or((0, 0));
-        let mut round = Round::new(gate.id, people, calls);
-        for aliases in &aliases {
-            let Some(candidate) = self.candidates.front() else {
-                break;
-            };
-            let (position, now) = (candidate.position, gate.now);
-            if !ledger.entry(position).is_waiting() {
-                // The person has been erased since the read.
-                self.candidates.pop_front();
-                continue;
-            }
-            let earlier = InLedger(&ledger, position, now);
-            let decision = gate.decide(
-                candidate.listed,
-                candidate.person.as_ref(),
-                aliases,
-                &earlier,
-            );
-            let decision = decision.unless(candidate.veto);
-            let mut entry = Entry {
-                address: decision.address,
-                layer: ledger.intern_layer(&decision.layer),
-                variant: decision.variant,
-                ..ledger.entry(position)
-            };
-            match decision.verdict {
-                Ok(admitted) => {
-                    let (limits, attempt) = (&channel.limits, entry.attempt);
-                    let added =
-                        round.add(engine, limits, &self.isolation, position, attempt, admitted);
-                    let Some(time) = added else { break };
-                    (entry.time, entry.in_flight) = (time, true);
-                }
-                Err((outcome, reason)) => {
-                    (entry.time, entry.outcome) = (now, outcome);
-                    entry.reason = ledger.intern(reason);
-                }
-            }
-            ledger.set(position, entry, (!entry.in_flight).then_some(now));
-            self.taken.extend(self.candidates.pop_front());
-        }
-        round.record(&mut ledger, channel, gate.now);
-        drop(reserving);
-        if known_bug("bug.sends_before_commit") {
-            return Ok(round);
-        }
-        if let Err(error) = ledger.save(engine).await {
-            round.release(&mut ledger);
-            return Err(error);
-        }
-        Ok(round)
     }
 }
 
@@ -427,46 +379,4 @@ pub(super) fn quiet_wait(engine: &Engine, channel: &OpenChannel) -> Option<Next>
             until = hours.to
         ),
     ))
-}
-
-/// Fixes the audience, once the tags that were being refreshed at `due` are current.
-async fn freeze(engine: &Engine, id: &str, header: &Header, due: i64) -> Result<Next> {
-    let (host, audience) = (&engine.host, &header.spec.audience);
-    if host.awaits_refresh(audience, due).await? {
-        let reason = message!(
-            "waiting_for_tags",
-            "waiting for the tags of the audience to be refreshed"
-        );
-        return Ok(Next::Wait(host.now() + MICROS_PER_SECOND, reason));
-    }
-    let mut pages = host.scan(&header.author, audience, &[]).await?;
-    let mut people = Vec::new();
-    while let Some(page) = pages.try_next().await? {
-        people.extend(page.iter().map(|person| person.oneid));
-    }
-    people.sort_unstable();
-    people.dedup();
-    let mut ledger = engine.lock_ledger(id).await?;
-    // A purge that has passed this ledger must not miss the people of an earlier scan.
-    let erased = host.erased().await?;
-    people.retain(|oneid| !erased.contains(*oneid));
-    ledger.append(&people);
-    ledger.progress.is_frozen = true;
-    ledger.progress.advanced_at = engine.host.now();
-    ledger.save(engine).await?;
-    Ok(Next::Continue)
-}
-
-/// The other entries of a ledger, from the view of the entry at a position, at a time.
-struct InLedger<'a>(&'a Ledger, u32, i64);
-
-impl Earlier for InLedger<'_> {
-    fn has_person(&self, oneid: OneId, aliases: &[OneId]) -> bool {
-        let oneids = aliases.iter().copied().chain([oneid]);
-        self.0.has_person(self.1, oneids, self.2)
-    }
-
-    fn has_address(&self, address: AddressHash) -> bool {
-        self.0.has_address(self.1, address, self.2)
-    }
 }

@@ -221,6 +221,14 @@ async fn read(args: &LoadArgs, console: &mut Console) -> Result<Vec<String>, Fai
         sheet: args.sheet.clone(),
         text: args.text.options(),
     };
+    read_column(file, console).await
+}
+
+/// The values of the one column that `file` names, which the user chose with `--column`.
+pub(crate) async fn read_column(
+    file: IdentifierFile,
+    console: &mut Console,
+) -> Result<Vec<String>, Failure> {
     let read = tokio::task::spawn_blocking(move || file.read(&Progress::hidden())).await;
     let found = read.map_err(|error| Failure::internal("reading the file", error))?;
     // The reader's message names the flag of `tagma list create`.

@@ -6,5 +6,5 @@ mod inbox;
 mod list;
 mod verb;
 
-pub(crate) use self::consent::{ConsentVerb, run as run_consent};
+pub(crate) use self::consent::{ConsentVerb, read_column, run as run_consent};
 pub(crate) use self::verb::{ChannelVerb, run};
