@@ -28,6 +28,7 @@ Auth | | WhoAmI | Login Logout ChangePassword
 Backup | backup | | BeginBackup ExtendBackup ReadObject EndBackup
 Callback | | | Receive Unsubscribe
 Campaign | deliver | ListCampaigns GetCampaign | SaveCampaign ControlCampaign DeleteCampaign
+Campaign | deliver lookup | TestCampaign |
 Catalog | browse | ListTables ListIdentifierTypes ListSegments | Apply
 Catalog | browse count | DescribeTable Plan |
 Catalog | load | | AddColumns
@@ -43,10 +44,15 @@ Cluster | operate | | AddCoordinator RemoveCoordinator DrainWorker RemoveWorker
 Cluster | operate | | SetReplication SetTimezone SkipEntry Scale
 Connector | load | ListConnectors | ControlConnector
 Connector | manage_connectors | | SaveConnector DeleteConnector
+Coupon | deliver | ListCouponPools | CreateCouponPool AddCoupons SetCouponExpiry ReleaseCoupons
+Coupon | deliver | | DeleteCouponPool
+Coupon | deliver lookup list_members | ListCouponHolders |
 DeadLetter | load reveal | ListDeadLetters | ReplayDeadLetters
 Delivery | deliver | ListDeliveries GetDelivery | CreateDelivery ControlDelivery
 Delivery | deliver count | PlanDelivery GetReport |
 Delivery | deliver lookup | PreviewMessage | SendTest
+DeliveryPolicy | browse | GetDeliveryPolicy |
+DeliveryPolicy | manage_policy | | SetDeliveryPolicy
 Document | browse | GetDocuments |
 Document | browse count | PreviewTag |
 Document | define_segments | | DeleteView
@@ -61,6 +67,7 @@ Identity | edit_identity | ListQuarantined | Merge Unmerge Lift Unbind Release R
 Ingest | load | ListLoads ListProducers | OpenLoad CloseLoad OpenProducer Write Stream
 Ingest | load | | AwaitMerges UndoLoad ReplaceTable
 Insight | count | Distribution Tgi Compare Funnel Retention SuggestValues |
+Link | | | ResolveLink RecordClick
 List | browse | ListLists |
 List | define_segments | | WriteList DeleteList
 List | define_segments count | | FreezeSegment
@@ -68,6 +75,7 @@ Lookalike | count | Lookalike |
 Lookalike | define_segments count | | SaveLookalike
 ManualTag | browse | ListManualTags |
 ManualTag | browse set_tags | | SetManualValue
+Message | deliver | ListSavedMessages | SaveMessage DeleteSavedMessage
 Purpose | count | ListPurposes |
 Purpose | lookup | GetRefusals |
 Purpose | deliver lookup | | SetRefusals

@@ -214,15 +214,33 @@ const RULES: &[Rule] = rules! {
     }
     "tagma.delivery.v1.CampaignService" {
         ListCampaigns GetCampaign => Needs(&[Deliver]), None;
+        TestCampaign => Needs(&[Deliver, Lookup]), Some(Category::View);
         SaveCampaign ControlCampaign DeleteCampaign => Needs(&[Deliver]), Some(Category::Change);
+    }
+    "tagma.delivery.v1.CouponService" {
+        ListCouponPools => Needs(&[Deliver]), None;
+        ListCouponHolders => Needs(&[Deliver, Lookup]), Some(Category::View);
+        CreateCouponPool AddCoupons SetCouponExpiry ReleaseCoupons DeleteCouponPool
+            => Needs(&[Deliver]), Some(Category::Change);
+    }
+    "tagma.delivery.v1.DeliveryPolicyService" {
+        GetDeliveryPolicy => Needs(&[Browse]), None;
+        SetDeliveryPolicy => Needs(&[Permission::ManagePolicy]), Some(Category::Change);
     }
     "tagma.delivery.v1.TaskService" {
         ListTasks => Needs(&[Tasks]), Some(Category::View);
         RevealTaskPhone => Needs(&[Tasks]), Some(Category::Reveal);
         CompleteTask => Needs(&[Tasks]), Some(Category::Change);
     }
+    "tagma.delivery.v1.MessageService" {
+        ListSavedMessages => Needs(&[Deliver]), None;
+        SaveMessage DeleteSavedMessage => Needs(&[Deliver]), Some(Category::Change);
+    }
     "tagma.delivery.v1.CallbackService" {
         Receive Unsubscribe => Anyone, None;
+    }
+    "tagma.delivery.v1.LinkService" {
+        ResolveLink RecordClick => Anyone, None;
     }
     "tagma.cluster.v1.ClusterService" {
         Status => Needs(&[]), None;
@@ -296,13 +314,15 @@ mod tests {
     }
 
     #[test]
-    fn only_logins_and_callbacks_need_no_credentials() {
+    fn only_logins_callbacks_and_links_need_no_credentials() {
         let open = RULES.iter().filter(|rule| rule.requirement == Anyone);
         let open: Vec<&str> = open.map(Rule::action).collect();
         let expected = [
             "FlightService/Handshake",
             "CallbackService/Receive",
             "CallbackService/Unsubscribe",
+            "LinkService/ResolveLink",
+            "LinkService/RecordClick",
             "AuthService/Login",
         ];
         assert_eq!(open, expected);

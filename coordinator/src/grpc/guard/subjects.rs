@@ -122,21 +122,31 @@ fn note_secrets(caller: &Caller, count: usize) {
 /// Addresses and message texts are never noted.
 fn note_delivery(caller: &Caller, message: &dyn Any) {
     note_fields! { caller, message;
+        delivery::AddCouponsRequest => pool expires;
+        delivery::AddCouponsResponse => added duplicates;
         delivery::CompleteTaskRequest => id outcome;
         delivery::ControlCampaignRequest => name action;
         delivery::ControlDeliveryRequest => id action;
+        delivery::CreateCouponPoolRequest => name;
         delivery::DeleteCampaignRequest => name;
         delivery::DeleteChannelRequest => name;
+        delivery::DeleteCouponPoolRequest => pool;
+        delivery::DeleteSavedMessageRequest => name;
         delivery::GetConsentRequest => channel oneid;
         delivery::GetReportRequest => delivery campaign;
         delivery::ListContactsRequest => channel;
+        delivery::ListCouponHoldersRequest => pool oneid;
         delivery::ListInboxRequest => channel;
         delivery::PreviewMessageResponse => oneid;
+        delivery::ReleaseCouponsRequest => pool;
         delivery::RevealTaskPhoneRequest => id;
         delivery::RevealTaskPhoneResponse => oneid;
         delivery::SendTestRequest => oneid;
         delivery::SetConsentRequest => channel status;
         delivery::SetConsentResponse => recorded;
+        delivery::SetCouponExpiryRequest => pool expires;
+        delivery::TestCampaignRequest => name;
+        delivery::TestCampaignResponse => oneid;
         delivery::TestChannelRequest => name;
     }
     let plan = message.downcast_ref::<delivery::PlanDeliveryRequest>();
@@ -158,6 +168,10 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
     let channel = message.downcast_ref::<delivery::SaveChannelResponse>();
     if let Some(channel) = channel.and_then(|one| one.channel.as_ref()) {
         caller.note("name", &channel.name);
+    }
+    let saved = message.downcast_ref::<delivery::SaveMessageResponse>();
+    if let Some(saved) = saved.and_then(|one| one.saved.as_ref()) {
+        caller.note("name", &saved.name);
     }
     let campaign = message.downcast_ref::<delivery::SaveCampaignResponse>();
     if let Some(campaign) = campaign.and_then(|one| one.campaign.as_ref()) {

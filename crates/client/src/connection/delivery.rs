@@ -41,10 +41,39 @@ calls! { Freely;
     get_campaign(delivery::GetCampaignRequest) -> delivery::GetCampaignResponse;
     /// Creates or changes a campaign. If a response is lost, the retry fails with a conflict.
     save_campaign(delivery::SaveCampaignRequest) -> delivery::SaveCampaignResponse;
+    /// Returns the path that one person would take through a campaign.
+    test_campaign(delivery::TestCampaignRequest) -> delivery::TestCampaignResponse;
     /// Starts, pauses, resumes or ends a campaign.
     control_campaign(delivery::ControlCampaignRequest) -> delivery::ControlCampaignResponse;
     /// Deletes a campaign. If a response is lost, the retry does not find the campaign.
     delete_campaign(delivery::DeleteCampaignRequest) -> delivery::DeleteCampaignResponse;
+    /// Lists the saved messages.
+    list_saved_messages(delivery::ListSavedMessagesRequest) -> delivery::ListSavedMessagesResponse;
+    /// Creates or changes a saved message. If a response is lost, the retry fails with a conflict.
+    save_message(delivery::SaveMessageRequest) -> delivery::SaveMessageResponse;
+    /// Deletes a saved message. If a response is lost, the retry does not find the message.
+    delete_saved_message(delivery::DeleteSavedMessageRequest)
+        -> delivery::DeleteSavedMessageResponse;
+    /// Records a click on a tracked link.
+    record_click(delivery::RecordClickRequest) -> delivery::RecordClickResponse;
+    /// Lists the coupon pools.
+    list_coupon_pools(delivery::ListCouponPoolsRequest) -> delivery::ListCouponPoolsResponse;
+    /// Creates a coupon pool. If a response is lost, the retry finds that it exists.
+    create_coupon_pool(delivery::CreateCouponPoolRequest) -> delivery::CreateCouponPoolResponse;
+    /// Adds codes to a pool. If a response is lost, the retry counts them as duplicates.
+    add_coupons(delivery::AddCouponsRequest) -> delivery::AddCouponsResponse;
+    /// Changes the last day on which codes are sent.
+    set_coupon_expiry(delivery::SetCouponExpiryRequest) -> delivery::SetCouponExpiryResponse;
+    /// Makes the codes available that are withheld since a restore.
+    release_coupons(delivery::ReleaseCouponsRequest) -> delivery::ReleaseCouponsResponse;
+    /// Deletes a coupon pool. If a response is lost, the retry does not find the pool.
+    delete_coupon_pool(delivery::DeleteCouponPoolRequest) -> delivery::DeleteCouponPoolResponse;
+    /// Returns one page of who has which code.
+    list_coupon_holders(delivery::ListCouponHoldersRequest) -> delivery::ListCouponHoldersResponse;
+    /// Returns the rules for all sends and campaigns.
+    get_delivery_policy(delivery::GetDeliveryPolicyRequest) -> delivery::GetDeliveryPolicyResponse;
+    /// Replaces those rules. If a response is lost, a retry with a revision fails with a conflict.
+    set_delivery_policy(delivery::SetDeliveryPolicyRequest) -> delivery::SetDeliveryPolicyResponse;
     /// Lists staff tasks.
     list_tasks(delivery::ListTasksRequest) -> delivery::ListTasksResponse;
     /// Records the outcome of a staff task.
