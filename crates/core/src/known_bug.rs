@@ -66,6 +66,12 @@ pub const COMPONENT_BUGS: &[&str] = &[
     "bug.resends_messages_in_flight",
     // A batch of messages leaves before the intent to send it is committed.
     "bug.sends_before_commit",
+    // Both entries of two merged people continue in a campaign.
+    "bug.keeps_merged_entries",
+    // A wait for an event ignores the rows from before the person entered the campaign.
+    "bug.waits_only_for_later_rows",
+    // The coupon code of a message with an unknown outcome is given to another person.
+    "bug.reuses_unknown_coupons",
     // An erasure leaves the person's dead letters in the shards' runs.
     "bug.keeps_erased_dead_letters",
 ];

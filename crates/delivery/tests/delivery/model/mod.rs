@@ -1,0 +1,12 @@
+//! Compares the engine with a second implementation of `docs/journeys.md`, on random journeys.
+//!
+//! `journey`, `world`, `rules` and `messages` are the model. They share only the hash function with
+//! the engine.
+
+mod generate;
+mod journey;
+mod messages;
+mod observe;
+mod rules;
+mod run;
+mod world;
