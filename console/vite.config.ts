@@ -27,8 +27,14 @@ export default defineConfig({
         entryFileNames: "[name].js",
         chunkFileNames: ({ facadeModuleId }) =>
           `${/features\/([\w-]+)\/Screen/.exec(facadeModuleId ?? "")?.[1] ?? "[name]"}.js`,
-        // Otherwise every icon is a request of its own.
-        codeSplitting: { groups: [{ name: "icons", test: /node_modules.lucide-react/ }] },
+        codeSplitting: {
+          groups: [
+            // The libraries that every page needs compress better as one file.
+            { name: "vendor", test: /node_modules/, tags: ["$initial"] },
+            // Otherwise every icon is a request of its own.
+            { name: "icons", test: /node_modules.lucide-react/ },
+          ],
+        },
         assetFileNames: "[name][extname]",
       },
     },
