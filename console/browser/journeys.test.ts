@@ -212,7 +212,8 @@ test.each(languages)(
     }
     await edit("send_1", reword, editor("edit.content"));
     await card("send_1").getByText("Come back").waitFor();
-    expect((await campaigns.getCampaign({ name })).campaign?.version).toBe(1);
+    const version = async () => (await campaigns.getCampaign({ name })).campaign?.version;
+    expect(await version()).toBe(1);
 
     // Shorter waits make versions, in which new customers need not wait for days.
     async function shorten() {
@@ -223,7 +224,7 @@ test.each(languages)(
     await edit("wait_for_1", shorten, editor("edit.version", { version: 2 }));
     await page.getByText(t("version.finishing", { number: 1, count: 1 })).waitFor();
     await shop.record([2, "booked"]);
-    await card("send_1").getByText(name).nth(1).waitFor();
+    await card("send_1").and(page.locator("[data-problem]")).waitFor();
     await check("empty-pool");
     expect(await shop.inbox()).toEqual([]);
     await api(CouponService).addCoupons({ pool: name, codes: [`${name}-1`, `${name}-2`] });
@@ -233,7 +234,7 @@ test.each(languages)(
     await api(LinkService).recordClick({ token: message?.linkToken });
     await expect.poll(() => countsIn(edge("click_1 then"))).toEqual([1]);
     await edit("click_1", shorten, editor("edit.version", { version: 3 }));
-    await page.getByText(t("version.finishing", { number: 1, count: 1 })).waitFor();
+    await expect.poll(version).toBe(3);
     await shop.record([3, "booked"]);
     await expect.poll(() => countsIn(edge("task_1 next"))).toEqual([1]);
     const { tasks } = await api(TaskService).listTasks({ limit: 1000 });
