@@ -51,7 +51,7 @@ async function finished(page: Page) {
 }
 
 test.each(languages)(
-  "an audience is read and sent with a hold-out in 6 clicks (%s)",
+  "an audience is read and sent with a hold-out in 7 clicks (%s)",
   async (language) => {
     const [t, wizard, common] = [
       useT.in(language),
@@ -77,10 +77,13 @@ test.each(languages)(
     const recipients = digits(await page.getByTestId("recipients").textContent());
     expect(await tab.axe()).toEqual([]);
     await button(page, wizard("start.about", { count: recipients })).click();
+    await page.getByRole("dialog").getByText(wizard("confirm.recipients")).waitFor();
+    expect(await tab.axe()).toEqual([]);
+    await button(page, wizard("confirm.now")).click();
     const { outcomes, audience } = await finished(page);
     await page.getByText(t("state.completed"), { exact: true }).waitFor();
     await page.getByRole("table", { name: t("column.group") }).waitFor();
-    expect(await tab.clicks()).toBeLessThanOrEqual(6);
+    expect(await tab.clicks()).toBeLessThanOrEqual(7);
 
     expect(Number(audience)).toBe(await count("segment('reachable')"));
     const heldOut = Number(peopleWith(outcomes, "held_out")) / Number(audience);
@@ -135,6 +138,7 @@ test("variants, a tag and a goal survive a reload, and reach the webhook and the
   await page.reload();
   await button(page, common("next")).click();
   await page.getByRole("button", { name: /^Send to/ }).click();
+  await button(page, wizard("confirm.now")).click();
 
   const { outcomes } = await finished(page);
   expect(receiver.accepted.length).toBe(Number(peopleWith(outcomes, "accepted")));

@@ -132,6 +132,7 @@ test.each(languages)(
     await button(common("next")).click();
     const recipients = digits(await page.getByTestId("recipients").textContent());
     await button(wizard("start.about", { count: recipients })).click();
+    await button(wizard("confirm.now")).click();
     await page.getByText(delivery("state.completed"), { exact: true }).waitFor();
     const report = page.getByRole("table", { name: delivery("column.group") });
     const addresses = new Set(webhook.messages.map(({ address }) => address));

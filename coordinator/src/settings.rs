@@ -41,6 +41,9 @@ pub struct Settings {
     pub erasure_deadline: Duration,
     /// A second location of the erasure log, which outlives the loss of the cluster's store.
     pub erasure_log_mirror: Option<tagma_store::Store>,
+    /// Whether a restored cluster erases a person who has more identifiers in the backup than were
+    /// erased later, or keeps them. `None`: it serves no request until that is decided.
+    pub erases_mixed_people: Option<bool>,
     /// Age at which a journal entry causes the flushes and the checkpoint that let it be deleted.
     pub keep_journal: Duration,
     /// When the identity map is written to files.
@@ -86,6 +89,8 @@ pub struct DeliverySettings {
     pub environment: Environment,
     /// The URL under which recipients and services reach the HTTP API, for unsubscribe links.
     pub public_url: Option<String>,
+    /// The base of tracked links. `None`: `public_url`.
+    pub link_url: Option<String>,
 }
 
 /// What SQL over everybody may take on one coordinator: ad-hoc questions, and on the leader tags.
@@ -185,6 +190,7 @@ impl Settings {
             letter_retention: Duration::from_secs(LETTER_RETENTION_SECONDS_DEFAULT),
             erasure_deadline: Duration::from_secs(15 * 86_400),
             erasure_log_mirror: None,
+            erases_mixed_people: None,
             keep_journal: Duration::from_secs(5 * 60),
             checkpoint: CheckpointLimits::default(),
             clean: CleanLimits::default(),

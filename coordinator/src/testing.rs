@@ -161,6 +161,7 @@ pub(crate) fn documents(yaml: &str) -> ApplyDocuments {
             Document::Channel(_)
             | Document::Campaign(_)
             | Document::Policy(_)
+            | Document::Message(_)
             | Document::Connector(_) => panic!("not a definition"),
         }
     }

@@ -224,7 +224,7 @@ def the_public_ingress_serves_only_public_paths() -> None:
     manifests = render(OWN_SECRETS, EVERYTHING)
     paths = [one["path"] for one in find(manifests["Ingress/tagma-public"], "path")]
     events = ["/v1", "/beacon/v1", "/sourceConfig", "/sa", "/sa.gif"]
-    expect_equal(paths, ["/unsubscribe", "/callbacks", *events], "public paths")
+    expect_equal(paths, ["/l", "/unsubscribe", "/callbacks", *events], "public paths")
     flags = arguments(manifests, "StatefulSet/tagma-coordinator")
     expect("--unsubscribe-url=https://t.example.com" in flags, "links use the console's host")
 

@@ -58,6 +58,33 @@ fn check_campaigns(server: &Server) -> Result<()> {
     Ok(())
 }
 
+/// Checks that both journeys have sent coupons, and have clicks, costs and revenue.
+fn check_journeys(server: &Server) -> Result<()> {
+    let client = server.client();
+    for name in ["abandoned_booking", "birthday"] {
+        let report = client.ask(&["campaign", "report", name])?;
+        let total = &report["total"];
+        assert!(total["revenue"].as_f64() > Some(0.0), "{report}");
+        assert!(total["cost"].as_f64() > Some(0.0), "{report}");
+        let clicks = client.count(total["clicked"]["expr"].as_str().context("no clicks")?)?;
+        assert!(
+            clicks > 0 && total["clicked"]["count"] == clicks,
+            "{report}"
+        );
+    }
+    let pools = client.ask(&["coupon", "list"])?;
+    let issued = [0, 1].map(|index| pools["pools"][index]["issued"].as_u64());
+    assert!(issued.iter().all(|codes| *codes > Some(0)), "{pools}");
+    let preview = client.ask(&[
+        "message",
+        "preview",
+        "booking_offer",
+        "--channel=simulated_sms",
+    ])?;
+    assert_eq!(preview["sms"]["parts"], 2, "{preview}");
+    Ok(())
+}
+
 /// Checks that each week was recorded once, from the rows known by then.
 fn check_history(server: &Server) -> Result<()> {
     let client = server.client();
@@ -126,6 +153,7 @@ fn the_demo_ends_yesterday_and_is_loaded_once_even_if_it_was_interrupted() -> Re
                     (SELECT 1 FROM visits WHERE ts >= now() - INTERVAL '90 days')";
     assert!(server.client().count(sleeping)? > 0);
     check_campaigns(&server)?;
+    check_journeys(&server)?;
     check_history(&server)?;
     check_examples(&server)?;
     let before = loads(&server)?;
@@ -133,8 +161,8 @@ fn the_demo_ends_yesterday_and_is_loaded_once_even_if_it_was_interrupted() -> Re
     let count = files.len();
     files.sort_by_key(|file| file.as_str().map(str::to_owned));
     files.dedup();
-    // Two reference tables, four files of each source, and the responses.
-    assert_eq!((count, files.len()), (23, 23), "{before}");
+    // Two reference tables, four files of each source, the bookings and the responses.
+    assert_eq!((count, files.len()), (24, 24), "{before}");
 
     server.set_flags(&["--demo", "--demo-people", "5000"]);
     server.relaunch(None)?;

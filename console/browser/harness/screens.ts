@@ -51,6 +51,7 @@ export function screens(oneid: string): Record<string, string> {
     channels: paths.channels(),
     coupons: paths.coupons(),
     "sending-rules": paths.sendingRules(),
+    "saved-messages": paths.messages(),
     inbox: withFragment(paths.channels(), { inbox: "sandbox" }),
     sources: paths.sources(),
     table: paths.table("visits"),

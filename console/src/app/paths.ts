@@ -43,6 +43,7 @@ export const paths = {
   campaign: (name: string) => `/campaigns/${part(name)}`,
   campaignEditor: (edit?: string) => withFragment("/campaign-editor", { edit }),
   channels: () => "/channels",
+  messages: () => "/messages",
   coupons: () => "/coupons",
   couponPool: (name: string) => `/coupons/${part(name)}`,
   sendingRules: () => "/sending-rules",

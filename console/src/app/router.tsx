@@ -39,6 +39,7 @@ const screens: [paths: string[], permission: Permission | undefined, load: Load]
   [["/campaigns", "/campaigns/$name"], "deliver", () => import("@/features/campaigns/Screen")],
   [["/campaign-editor"], "deliver", () => import("@/features/campaign-editor/Screen")],
   [["/channels"], "deliver", () => import("@/features/channels/Screen")],
+  [["/messages"], "deliver", () => import("@/features/saved-messages/Screen")],
   [["/coupons", "/coupons/$name"], "deliver", () => import("@/features/coupons/Screen")],
   [["/sending-rules"], "deliver", () => import("@/features/channels/SendingRules")],
   [["/tasks"], "tasks", () => import("@/features/tasks/Screen")],

@@ -17,6 +17,7 @@ export const KINDS: Terms = {
   set: "同步目标",
   channel: "渠道",
   "coupon pool": "券池",
+  message: "文案",
   delivery: "触达",
   task: "任务",
   dashboard: "看板",

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tagma_core::{Message, message};
 use tokio::sync::Notify;
 
-use crate::{Engine, Result, ledger::LedgerSlot};
+use crate::{Engine, Result, ledger::LedgerSlot, link::ClickSlot};
 
 /// How often an idle task reads its records again although nothing woke it.
 pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -26,6 +26,7 @@ pub(crate) fn rate_limited() -> Message {
 #[derive(Default)]
 pub(crate) struct Handle {
     pub(crate) ledger: LedgerSlot,
+    pub(crate) clicks: ClickSlot,
     pub(crate) wake: Notify,
     pub(crate) waiting_reason: Mutex<Message>,
     /// Of a sync: the index of the last erasure whose people are in none of its stored calls, and

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use tagma_core::{LogIndex, Message, OneId};
 
 use crate::{
-    Error, Outcome,
+    Approval, Error, Outcome,
     spec::{ChannelDocument, DeliverySpec, Span},
 };
 
@@ -108,6 +108,12 @@ pub struct InboxMessage {
     pub content: BTreeMap<String, String>,
     /// When it was sent.
     pub sent_at: i64,
+    /// The message as an SMS, if it is one.
+    pub sms: Option<tagma_channels::Sms>,
+    /// The token that simulates a click on it; empty if its delivery has no tracked link.
+    pub link_token: String,
+    /// Whether a click on it has been counted.
+    pub is_clicked: bool,
 }
 
 /// The number of people who have one outcome for one reason.
@@ -124,7 +130,7 @@ pub struct OutcomeCount {
 }
 
 /// The result of a dry run.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct DeliveryPlan {
     /// Number of people in the audience.
     pub audience: u64,
@@ -132,6 +138,14 @@ pub struct DeliveryPlan {
     pub removed: Vec<OutcomeCount>,
     /// Number of people who would get a message or be in the set.
     pub recipients: u64,
+    /// The coupon codes that they would get, by pool.
+    pub coupons: Vec<crate::coupon::CouponNeed>,
+    /// Cost of the messages at the channel's current price, if it has one.
+    pub cost: Option<f64>,
+    /// Whether an audience of this size needs a second user's approval.
+    pub needs_approval: bool,
+    /// The time that `send_at` denotes.
+    pub send_at: Option<i64>,
     /// Estimated end, given rate limits and quiet hours.
     pub ends_at: Option<i64>,
     /// Whether the channel sends nothing to real people.
@@ -149,6 +163,8 @@ pub struct Preview {
     pub content: BTreeMap<String, String>,
     /// Reason code for which the person would be skipped, or empty.
     pub skip_reason: String,
+    /// The message as an SMS, if it is one whose text is known.
+    pub sms: Option<tagma_channels::Sms>,
 }
 
 /// A test message.
@@ -169,6 +185,10 @@ pub struct TestSend {
 /// The state of a delivery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DeliveryState {
+    /// A send that waits for a second user's approval.
+    AwaitingApproval,
+    /// A send that waits for its `send_at`.
+    Scheduled,
     /// The audience is being frozen.
     Preparing,
     /// Sending, syncing or waiting to do so.
@@ -187,6 +207,8 @@ impl DeliveryState {
     /// The name in the API.
     pub fn name(self) -> &'static str {
         match self {
+            Self::AwaitingApproval => "awaiting_approval",
+            Self::Scheduled => "scheduled",
             Self::Preparing => "preparing",
             Self::Running => "running",
             Self::Paused => "paused",
@@ -219,6 +241,10 @@ pub struct DeliveryView {
     pub campaign: String,
     /// When it was created.
     pub created_at: i64,
+    /// The time that its `send_at` denotes.
+    pub send_at: Option<i64>,
+    /// Its approval, if it has or needs one.
+    pub approval: Option<Approval>,
     /// When it was completed or cancelled.
     pub finished_at: Option<i64>,
     /// Number of people in the audience.
@@ -278,7 +304,7 @@ impl FromStr for Action {
             "confirm_removals" => Ok(Self::ConfirmRemovals),
             _ => Err(Error::invalid(
                 "the action must be pause, resume, cancel, retry_failed, run_sync or \
-                 confirm_removals",
+                 confirm_removals; or approve or reject",
             )),
         }
     }

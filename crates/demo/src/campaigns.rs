@@ -5,20 +5,21 @@
 
 use std::{fs, path::Path, time::Duration};
 
-use futures::future::{try_join, try_join_all};
+use futures::future::{try_join_all, try_join3};
 use tagma_client::{Connection, Failure, request_id};
 use tagma_core::{ErrorKind, time::print_timestamp};
 use tagma_proto::pb::{
     catalog::v1::{ApplyRequest, SourceFile},
     delivery::v1::{
-        ControlCampaignRequest, CreateDeliveryRequest, GetCampaignRequest, GetDeliveryRequest,
-        GetReportRequest, ListDeliveriesRequest, PeopleNumber,
+        Campaign, ControlCampaignRequest, CreateDeliveryRequest, GetCampaignRequest,
+        GetDeliveryRequest, GetReportRequest, ListDeliveriesRequest, PeopleNumber,
     },
     segment::v1::{CountRequest, MembersRequest, count_request, members_request},
 };
 
 use crate::{
     install::load,
+    journeys,
     random::{Purpose, Random},
     served::documents::json_documents,
 };
@@ -39,8 +40,15 @@ const CAMPAIGNS: [(&str, u32, u32); 4] = [
 /// The same for the goals of [`SEND_DOCUMENTS`], in their order.
 const SENDS: [(&str, u32, u32); 2] = [("member_day", 12, 26), ("second_visit", 8, 19)];
 
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const SEND_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// A group of a campaign's people, and the percentage of them who respond.
+pub(crate) struct Responders {
+    pub(crate) campaign: &'static str,
+    pub(crate) expr: String,
+    pub(crate) percent: u32,
+}
 
 /// Runs the campaigns, and returns once their reports have results. Repeating it completes an
 /// interrupted run. `root` is a directory for the file of responses. Returns false if the caller
@@ -69,9 +77,10 @@ pub(crate) async fn run(
     }
     report("running the demo campaigns with simulated responses");
     let sends = json_documents(SEND_DOCUMENTS)?.into_iter();
-    let started = try_join(
+    let started = try_join3(
         try_join_all(CAMPAIGNS.map(|campaign| send(connection, campaign.0))),
         try_join_all(sends.map(|json| deliver(connection, json))),
+        Box::pin(journeys::run(connection, seed, root)),
     );
     let late = |_| {
         Failure::local(
@@ -79,58 +88,79 @@ pub(crate) async fn run(
             "the demo campaigns did not finish sending",
         )
     };
-    let (campaigns, sends) = tokio::time::timeout(SEND_TIMEOUT, started)
+    let (campaigns, sends, mut responders) = tokio::time::timeout(SEND_TIMEOUT, started)
         .await
         .map_err(late)??;
     if count(connection, &format!("EXISTS (SELECT 1 FROM {TABLE})")).await? == 0 {
-        let mut text = format!("{},campaign,amount,responded_at\n", IDENTIFIERS.join(","));
         let rates = CAMPAIGNS.into_iter().chain(SENDS);
         let groups = campaigns.into_iter().chain(sends);
-        for ((name, base, raised), [held_out, sent]) in rates.zip(groups) {
-            text += &responses(connection, seed, name, &held_out, base).await?;
-            text += &responses(connection, seed, name, &sent, raised).await?;
+        for ((campaign, base, raised), [held_out, sent]) in rates.zip(groups) {
+            let groups = [(held_out, base), (sent, raised)];
+            responders.extend(groups.map(|(expr, percent)| Responders {
+                campaign,
+                expr,
+                percent,
+            }));
         }
-        let name = format!("{TABLE}.csv");
-        let path = root.join(&name);
-        fs::write(&path, text).map_err(|error| Failure::file("cannot write", &path, &error))?;
-        load(connection, TABLE, root, vec![name.into()]).await?;
+        let mut rows = String::new();
+        for group in &responders {
+            rows += &responses(connection, seed, group).await?;
+        }
+        let columns = "campaign,amount,responded_at";
+        load_rows(connection, TABLE, columns, &rows, root).await?;
     }
     Ok(true)
 }
 
-/// Starts a campaign, and waits until its first message is sent and the outcomes can be queried.
-/// Returns the expressions for the hold-out group and for the recipients.
-async fn send(connection: &Connection, name: &str) -> Result<[String; 2], Failure> {
-    let campaign = connection
-        .get_campaign(GetCampaignRequest {
-            name: name.to_owned(),
-        })
-        .await?;
-    if campaign
-        .campaign
-        .is_some_and(|campaign| campaign.state == "draft")
-    {
+/// Loads CSV lines that start with the cells from [`identified`], and then have `columns`.
+pub(crate) async fn load_rows(
+    connection: &Connection,
+    table: &str,
+    columns: &str,
+    rows: &str,
+    root: &Path,
+) -> Result<(), Failure> {
+    let name = format!("{table}.csv");
+    let path = root.join(&name);
+    let text = format!("{},{columns}\n{rows}", IDENTIFIERS.join(","));
+    fs::write(&path, text).map_err(|error| Failure::file("cannot write", &path, &error))?;
+    load(connection, table, root, vec![name.into()]).await
+}
+
+/// A campaign, unless it has a problem.
+pub(crate) async fn state(connection: &Connection, name: &str) -> Result<Campaign, Failure> {
+    let request = GetCampaignRequest {
+        name: name.to_owned(),
+    };
+    let campaign = connection.get_campaign(request).await?.campaign;
+    let campaign = campaign.unwrap_or_default();
+    if !campaign.problem.is_empty() {
+        let what = format!("cannot run the demo campaign `{name}`");
+        return Err(Failure::internal(&what, campaign.problem));
+    }
+    Ok(campaign)
+}
+
+/// Starts a campaign, if it is a draft.
+pub(crate) async fn start(connection: &Connection, name: &str) -> Result<(), Failure> {
+    if state(connection, name).await?.state == "draft" {
         let request = ControlCampaignRequest {
             name: name.to_owned(),
             action: "start".to_owned(),
-            held_people: 0,
+            ..ControlCampaignRequest::default()
         };
         connection.control_campaign(request).await?;
     }
+    Ok(())
+}
+
+/// Starts a campaign, and waits until its first message is sent and the outcomes can be queried.
+/// Returns the expressions for the hold-out group and for the recipients.
+pub(crate) async fn send(connection: &Connection, name: &str) -> Result<[String; 2], Failure> {
+    start(connection, name).await?;
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
-        let request = GetCampaignRequest {
-            name: name.to_owned(),
-        };
-        let campaign = connection
-            .get_campaign(request)
-            .await?
-            .campaign
-            .unwrap_or_default();
-        if !campaign.problem.is_empty() {
-            let what = format!("cannot run the demo campaign `{name}`");
-            return Err(Failure::internal(&what, campaign.problem));
-        }
+        let campaign = state(connection, name).await?;
         let is_at_first_step = campaign.steps.first().is_some_and(|step| step.waiting > 0);
         if campaign.next_start_unix_us.is_some() || is_at_first_step {
             continue;
@@ -152,8 +182,11 @@ async fn deliver(connection: &Connection, json: String) -> Result<[String; 2], F
     let known = known.await?.deliveries;
     let mut delivery = known.into_iter().find(|known| keys["title"] == known.title);
     if delivery.is_none() {
-        let request_id = request_id();
-        let created = connection.create_delivery(CreateDeliveryRequest { json, request_id });
+        let created = connection.create_delivery(CreateDeliveryRequest {
+            json,
+            request_id: request_id(),
+            max_audience: 0,
+        });
         delivery = created.await?.delivery;
     }
     let id = delivery.unwrap_or_default().id;
@@ -199,7 +232,7 @@ async fn groups(
     Ok(Some(groups.map(expr)))
 }
 
-async fn count(connection: &Connection, expr: &str) -> Result<u64, Failure> {
+pub(crate) async fn count(connection: &Connection, expr: &str) -> Result<u64, Failure> {
     let expression = Some(count_request::Expression::Expr(expr.to_owned()));
     Ok(connection
         .count(CountRequest {
@@ -210,43 +243,52 @@ async fn count(connection: &Connection, expr: &str) -> Result<u64, Failure> {
         .count)
 }
 
-/// CSV lines in which about `percent` of the members of `expr` respond now.
+/// CSV lines in which about the group's percentage responds now.
 async fn responses(
     connection: &Connection,
     seed: u64,
-    campaign: &str,
-    expr: &str,
-    percent: u32,
+    group: &Responders,
 ) -> Result<String, Failure> {
-    let expr = format!("{expr} AND sample(percent => {percent}, seed => 21)");
+    let (campaign, percent) = (group.campaign, group.percent);
+    let expr = format!(
+        "{} AND sample(percent => {percent}, seed => 21)",
+        group.expr
+    );
+    let (people, time) = identified(connection, &expr).await?;
+    let mut random = Random::new(seed, Purpose::Response, percent.into());
+    let mut text = String::new();
+    for person in people {
+        let amount = 100 * random.between(2, 12);
+        text += &format!("{person},{campaign},{amount},{time}\n");
+    }
+    Ok(text)
+}
+
+/// For each member of `expr`, CSV cells with one of their identifiers; and the server's time, which
+/// is not before their entry into a campaign.
+pub(crate) async fn identified(
+    connection: &Connection,
+    expr: &str,
+) -> Result<(Vec<String>, String), Failure> {
     let request = MembersRequest {
-        expression: Some(members_request::Expression::Expr(expr)),
+        expression: Some(members_request::Expression::Expr(expr.to_owned())),
         identifiers: IDENTIFIERS.map(str::to_owned).to_vec(),
         as_text: true,
         ..MembersRequest::default()
     };
     let mut messages = connection.members(request).await?;
     let first = messages.next().await?.unwrap_or_default();
-    // The server's clock: a response must not be earlier than the entry into the campaign.
-    let time = print_timestamp(first.as_of_unix_us);
-    let mut random = Random::new(seed, Purpose::Response, percent.into());
-    let mut text = String::new();
+    let mut people = Vec::new();
     while let Some(message) = messages.next().await? {
         for row in &message.rows {
-            let mut values = row
-                .cells
-                .iter()
-                .skip(1)
-                .map(|cell| cell.items.first())
-                .enumerate();
-            let Some((column, Some(value))) = values.find(|(_, value)| value.is_some()) else {
-                continue;
-            };
-            let mut cells = [""; IDENTIFIERS.len()];
-            cells[column] = value.as_str();
-            let amount = 100 * random.between(2, 12);
-            text += &format!("{},{campaign},{amount},{time}\n", cells.join(","));
+            let values = row.cells.iter().skip(1).map(|cell| cell.items.first());
+            let mut values = values.enumerate();
+            if let Some((column, Some(value))) = values.find(|(_, value)| value.is_some()) {
+                let mut cells = [""; IDENTIFIERS.len()];
+                cells[column] = value.as_str();
+                people.push(cells.join(","));
+            }
         }
     }
-    Ok(text)
+    Ok((people, print_timestamp(first.as_of_unix_us)))
 }

@@ -17,6 +17,7 @@
 //! | `install` | the example in a cluster: definitions, rows and tags |
 //! | `served` | its weekly history, editable documents, partner audience and change request |
 //! | `campaigns` | campaigns and sends on a sandbox channel, with simulated responses |
+//! | `journeys` | two journeys with coupons, and simulated clicks |
 //! | `tag_catalog` | up to a thousand further tags |
 //! | `template` | the projects of `tagma init`: the clinic and three smaller ones |
 //! | `score` | precision and recall of an assignment against the truth |
@@ -29,6 +30,7 @@ mod generate;
 mod history;
 mod identifiers;
 mod install;
+mod journeys;
 mod lifecycle;
 mod names;
 mod noise;

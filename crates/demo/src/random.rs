@@ -25,6 +25,8 @@ pub(crate) enum Purpose {
     Response,
     Template,
     Combination,
+    Coupon,
+    Booking,
 }
 
 /// SplitMix64 (Steele, Lea, Flood 2014).

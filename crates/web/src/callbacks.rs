@@ -22,6 +22,8 @@ const UNSUBSCRIBE: &str = "tagma.delivery.v1.CallbackService/Unsubscribe";
 
 const CALLBACK_BYTES_MAX: usize = 1024 * 1024;
 
+const TITLE: &str = "退订 Unsubscribe";
+
 /// The form has no `action`, so it posts to the link itself, as RFC 8058 clients do.
 const CONFIRM: &str = "<h1>退订 <span lang=\"en\">Unsubscribe</span></h1>\
     <p>确认后，您将不再通过此渠道收到我们的消息。</p>\
@@ -65,7 +67,7 @@ pub(crate) async fn receive(
 
 /// The page behind an unsubscribe link. It changes nothing, because mail scanners open links.
 pub(crate) fn confirmation_page() -> Response {
-    page(StatusCode::OK, CONFIRM)
+    page(StatusCode::OK, TITLE, CONFIRM)
 }
 
 /// Opts out. The body is ignored: the page's form and one-click clients encode it differently.
@@ -76,20 +78,20 @@ pub(crate) async fn unsubscribe(backend: &Backend, token: &str) -> Response {
         .unary(UNSUBSCRIBE, UnsubscribeRequest { token })
         .await;
     match called.as_ref().map_err(Error::kind) {
-        Ok(_) => page(StatusCode::OK, DONE),
+        Ok(_) => page(StatusCode::OK, TITLE, DONE),
         Err(Invalid | NotFound | PermissionDenied | Unauthenticated) => {
-            page(StatusCode::NOT_FOUND, INVALID)
+            page(StatusCode::NOT_FOUND, TITLE, INVALID)
         }
-        Err(_) => page(StatusCode::SERVICE_UNAVAILABLE, FAILED),
+        Err(_) => page(StatusCode::SERVICE_UNAVAILABLE, TITLE, FAILED),
     }
 }
 
-/// `content` is constant, so nothing from the request reaches the page.
-fn page(status: StatusCode, content: &'static str) -> Response {
+/// A page for a recipient. Its texts are constant, so nothing from the request reaches it.
+pub(crate) fn page(status: StatusCode, title: &'static str, content: &'static str) -> Response {
     let html = format!(
         "<!doctype html><html lang=\"zh\"><head><meta charset=\"utf-8\">\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\
-         <meta name=\"robots\" content=\"noindex\"><title>退订 Unsubscribe</title>\
+         <meta name=\"robots\" content=\"noindex\"><title>{title}</title>\
          <style>:root{{color-scheme:light dark}}\
          body{{font:1rem/1.5 system-ui,sans-serif;max-width:30rem;margin:3rem auto;padding:1rem}}\
          button{{font:inherit;padding:.75rem 1.5rem}}</style>\

@@ -25,6 +25,7 @@ mod assets;
 mod callbacks;
 mod events;
 mod grpc;
+mod links;
 mod origin;
 mod request;
 mod response;

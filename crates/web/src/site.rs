@@ -1,4 +1,4 @@
-//! Routes each request to the API, events, the sign-in, the callbacks or the console's files.
+//! Routes each request to the API, events, the sign-in, callbacks, links or the console's files.
 
 use std::net::SocketAddr;
 
@@ -11,6 +11,7 @@ use crate::{
     api, assets, callbacks,
     events::{Endpoint, MemoryBudget, allow_any_origin},
     grpc::{Backend, Error, Result},
+    links::Links,
     origin::{check_host, check_origin},
     response::{self, Response},
     settings::Settings,
@@ -22,6 +23,7 @@ pub struct Site {
     routes: ObservedRoutes,
     settings: Settings,
     event_memory: MemoryBudget,
+    links: Links,
 }
 
 impl Site {
@@ -31,6 +33,7 @@ impl Site {
             routes,
             settings,
             event_memory: MemoryBudget::new(),
+            links: Links::new(),
         }
     }
 
@@ -45,6 +48,12 @@ impl Site {
     }
 
     async fn route(&self, head: &Parts, body: Body, peer: Option<SocketAddr>) -> Result<Response> {
+        let is_get = head.method == Method::GET || head.method == Method::HEAD;
+        // Links can have a domain of their own, on which nothing else needs to be served.
+        if let Some(rest) = head.uri.path().strip_prefix("/l/").filter(|_| is_get) {
+            let backend = Backend::new(self.routes.clone(), &head.headers, peer)?;
+            return Ok(self.links.follow(backend, rest, head).await);
+        }
         let host = check_host(&head.headers, &self.settings)?;
         if let Some(endpoint) = Endpoint::of(head.uri.path()) {
             // Without write keys, any page that the user opens could write to a local server.
@@ -58,7 +67,6 @@ impl Site {
             allow_any_origin(&head.headers, &mut response);
             return Ok(response);
         }
-        let is_get = head.method == Method::GET || head.method == Method::HEAD;
         if !is_get && head.method != Method::POST {
             return Ok(wrong_method("GET, HEAD, POST"));
         }

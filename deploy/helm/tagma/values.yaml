@@ -167,8 +167,8 @@ console:
     # A Secret with the certificate that the Ingress presents. Default: the controller's certificate.
     tlsSecret: ""
     annotations: {}
-  # Exposes only what recipients, channel services and event SDKs call: unsubscribe links, callbacks
-  # and event endpoints. Unsubscribe links then use this host. Needs auth.enabled.
+  # Exposes only what recipients, channel services and event SDKs call: tracked and unsubscribe
+  # links, callbacks and event endpoints. Links then use this host. Needs auth.enabled.
   publicIngress:
     enabled: false
     className: ""

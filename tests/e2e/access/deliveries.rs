@@ -131,8 +131,22 @@ fn inputs_of_an_active_campaign_stay(store: &Store) -> Result<()> {
     assert!(!text.contains("later"), "{text}");
     let text = submit(store, admin, "apply --prune", &[CHANNEL], Some("conflict"))?;
     assert!(text.contains("later"), "{text}");
+    an_edit_needs_the_editors_own_clearance(store)?;
     admin.ask(&["campaign", "end", "later"])?;
     admin.ask(&["segment", "delete", "fans"]).map(drop)
+}
+
+/// The campaign runs with the rights of the administrator who started it.
+fn an_edit_needs_the_editors_own_clearance(store: &Store) -> Result<()> {
+    let marketer = store.session(&["--role", "marketer"])?;
+    for tag in ["illness", "rawid_copy"] {
+        let campaign = CAMPAIGN.replace("pastime", tag);
+        submit(store, &marketer, "apply", &[&campaign], Some(DENIED))?;
+    }
+    let campaign = CAMPAIGN.replace("Hi", "Hello");
+    let text = submit(store, &marketer, "apply", &[&campaign], None)?;
+    assert!(text.contains("the new texts of step 1 apply"), "{text}");
+    Ok(())
 }
 
 fn deliveries_are_as_confidential_as_their_inputs(store: &Store, marketer: &Session) -> Result<()> {

@@ -55,6 +55,8 @@ const OF_LEVEL: &str = "
 ---
 {template: mk#_template, when: mk#_tag = 'x', sections: [{heading: A, tags: [store]}]}
 ---
+{message: mk#_message, kind: sandbox, content: {text: '{{ mk#_tag }}'}}
+---
 campaign: mk#_campaign
 audience: mk#_tag IS NOT NULL
 start: {once: true}
@@ -63,6 +65,8 @@ steps:
   - send: {channel: box, variants: [{name: mk#_variant, content: {text: '{{ mk#_tag }}'}}]}
   - task: {assignee: store, reason: 'mk#_reason {{ mk#_tag }}', due: 2d}
 ";
+
+const GIFT: &str = "{{ coupon('gifts') }}";
 
 pub(super) struct Shop {
     pub(super) store: Store,
@@ -99,7 +103,10 @@ impl Shop {
             admin.ask(&["segment", "freeze", &expr, "--as", &list])?;
             admin.ask(&["campaign", "start", &format!("{level}_campaign")])?;
         }
-        shop.delivery = shop.deliver("n < 4 AND mk3_tag IS NOT NULL")?;
+        let codes = shop.store.file("codes.txt", "mk3_first\nmk3_second\n")?;
+        admin.ask(&["coupon", "create", "gifts"])?;
+        admin.ask(&["coupon", "add", "gifts", &codes])?;
+        shop.delivery = shop.deliver_text("n < 4 AND mk3_tag IS NOT NULL", GIFT)?;
         shop.await_rows("event = 'task_assigned'", PEOPLE + PEOPLE / 3)?;
         shop.await_rows("event = 'delivered'", PEOPLE + PEOPLE / 3 + 2)?;
         admin.ask(&["tag", "run", "--force"])?;
@@ -146,7 +153,12 @@ impl Shop {
 
     /// Starts a delivery as the admin, and returns its ID.
     pub(super) fn deliver(&self, audience: &str) -> Result<String> {
-        let arguments = ["deliver", audience, "--channel=box", "--content=text=Hi"];
+        self.deliver_text(audience, "Hi")
+    }
+
+    fn deliver_text(&self, audience: &str, text: &str) -> Result<String> {
+        let content = format!("--content=text={text}");
+        let arguments = ["deliver", audience, "--channel=box", &content];
         let created = self.store.admin.ask(&arguments)?;
         Ok(created["id"].as_str().context("no ID")?.to_owned())
     }

@@ -22,5 +22,6 @@ mod removals;
 mod row_scope;
 mod rpc_table;
 mod rpcs;
+mod send_approval;
 mod store;
 mod tag_health;

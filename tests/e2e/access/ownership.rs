@@ -84,7 +84,11 @@ async fn save_campaign(by: &Session, name: &str, audience: &str, revision: u64) 
     let start = json!({"at": "2099-01-01 00:00:00"});
     let json = json!({"campaign": name, "audience": audience, "start": start, "steps": steps});
     let json = json.to_string();
-    let mut request = Request::new(SaveCampaignRequest { json, revision });
+    let mut request = Request::new(SaveCampaignRequest {
+        json,
+        revision,
+        dry_run: false,
+    });
     let bearer = format!("Bearer {}", by.token).parse()?;
     request.metadata_mut().insert("authorization", bearer);
     let mut client = CampaignServiceClient::new(connect(&by.endpoint)?);

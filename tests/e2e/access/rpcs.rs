@@ -30,12 +30,14 @@ const FLIGHT: [&str; 10] = [
 ];
 
 /// What answers without credentials.
-const OPEN: [&str; 5] = [
+const OPEN: [&str; 7] = [
     "AuthService/Login",
     "CallbackService/Receive",
     "CallbackService/Unsubscribe",
     "FlightService/Handshake",
     "Health/Check",
+    "LinkService/RecordClick",
+    "LinkService/ResolveLink",
 ];
 
 /// What answers any valid token.

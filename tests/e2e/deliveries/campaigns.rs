@@ -1,6 +1,8 @@
 //! Campaigns on one server: a shared frequency cap, entry through a standing segment, held waves,
 //! a goal that is timed by date, and reports after merges.
 
+mod counts;
+
 use std::{collections::BTreeSet, ops::Range};
 
 use anyhow::Result;

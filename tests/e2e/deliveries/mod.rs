@@ -2,9 +2,11 @@
 
 mod authors;
 mod campaigns;
+mod coupons;
 mod erasure;
 mod events;
 mod faults;
+mod journeys;
 mod outcome_rows;
 mod sends;
 mod shop;

@@ -15,7 +15,7 @@ use crate::uploads::api::Files;
 pub(super) const OTHERS: u64 = 300;
 
 /// The labels of all markers, each for one way in which a value is stored.
-pub(super) const LABELS: [&str; 16] = [
+pub(super) const LABELS: [&str; 17] = [
     "alias",
     "city",
     "deleted",
@@ -28,6 +28,7 @@ pub(super) const LABELS: [&str; 16] = [
     "member",
     "name",
     "oldname",
+    "property",
     "replaced",
     "tasknote",
     "undone",
@@ -108,8 +109,14 @@ campaign: call
 audience: n < 4
 start: {once: true}
 steps:
-  - send: {channel: box, content: {text: 'Hello, {{ name }}'}}
+  - send: {channel: box, content: {text: \"Hello, {{ name }}: {{ coupon('gifts') }}\"}}
   - task: {assignee: tier, reason: 'Call {{ name }}'}
+---
+campaign: remind
+start: {event: {table: visits, where: page <> 'a' AND page <> 'b', max_age: 3650d}}
+steps:
+  - wait: 30d
+  - send: {channel: box, content: {text: 'You saw {{ event.page }}'}}
 ";
 
 const AT: &str = "2020-01-01T00:00:00Z";
@@ -191,8 +198,22 @@ impl MarkedShop {
         self.run("tag set remark", &remark)?;
         self.run("tag set remark fine --person member:M1", &[])?;
         self.run("list create staff member:M1 member:M2", &[&marked()])?;
+        let codes = self.file("codes.txt", "A1\nA2\nA3\nA4\n")?;
+        self.run("coupon create gifts", &[])?;
+        self.run("coupon add gifts", &[&codes])?;
         self.run("apply -f", &[&self.file("call.yaml", CAMPAIGN)?])?;
         self.run("campaign start call", &[])?;
+        self.run("campaign start remind", &[])?;
+        let [member, property] = ["member", "property"].map(marker);
+        self.visits(
+            "seen",
+            &format!("{member},,2099-01-01T00:00:00Z,{property}\n"),
+        )?;
+        wait_until("the visit starts an entry", || {
+            let shown = self.run("campaign show remind", &[])?;
+            let has_entered = shown["entered"] == 1;
+            Ok(has_entered.then_some(()).ok_or(shown.to_string()))
+        })?;
         let task = wait_until("the tasks are assigned", || {
             let total = self.run("task list", &[])?["total"].take();
             let own = self.run("task list --assignee vip", &[])?;

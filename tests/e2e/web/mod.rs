@@ -7,6 +7,7 @@ mod console;
 mod event_sources;
 mod events;
 mod input_limits;
+mod links;
 mod message_ids;
 mod nested_message_ids;
 mod oidc;

@@ -7,7 +7,7 @@ export const en = {
   "empty.review": "Nothing is waiting for approval",
   "empty.drafts": "No drafts",
   "empty.closed": "No closed requests",
-  "empty.about": "The tag policy determines which changes need approval.",
+  "empty.about": "The tag policy and the sending rules determine what needs approval.",
   notFound: "This change request does not exist",
   request: "Change request",
   definitions: "Changes",

@@ -10,7 +10,7 @@ export const zh: Translation<typeof en> = {
   "empty.review": "没有待审批的变更",
   "empty.drafts": "暂无草稿",
   "empty.closed": "暂无已结束的申请",
-  "empty.about": "哪些变更需要审批，由标签规范决定。",
+  "empty.about": "哪些事项需要审批，由标签规范和发送规则决定。",
   notFound: "该变更申请不存在",
   request: "变更申请",
   definitions: "变更对象",

@@ -28,6 +28,10 @@ import { WebhookFields } from "./WebhookFields";
 /** The settings that most channels leave as they are. */
 const RARE = /^(endpoint|token_url|timeout_ms|concurrency|idempotent|ehlo_name|partitioner|raw)$/;
 
+/** Only an SMS vendor always needs a signature. */
+const isRare = ({ name: kind }: ChannelKind, name: string) =>
+  RARE.test(name) || name === "sms" || (name === "sign_name" && kind !== "aliyun_sms");
+
 const reveal = (element: HTMLElement | null) => element?.scrollIntoView({ block: "nearest" });
 
 interface Props {
@@ -138,7 +142,10 @@ export function ChannelPanel({ channel, kinds, onTested, onClose }: Props) {
           {isWebhook(kind) ? (
             <WebhookFields {...settings} />
           ) : (
-            <Fields {...settings} fields={kind.settings.filter(({ name }) => !RARE.test(name))} />
+            <Fields
+              {...settings}
+              fields={kind.settings.filter(({ name }) => !isRare(kind, name))}
+            />
           )}
           <AddressFields {...{ document, set, kind, checked }} />
           <Divider label={t("rules")} labelPosition="left" />
@@ -154,7 +161,10 @@ export function ChannelPanel({ channel, kinds, onTested, onClose }: Props) {
                 value={typed.channel}
                 onChange={({ target }) => set({ channel: target.value.trim().toLowerCase() })}
               />
-              <Fields {...settings} fields={kind.settings.filter(({ name }) => RARE.test(name))} />
+              <Fields
+                {...settings}
+                fields={kind.settings.filter(({ name }) => isRare(kind, name))}
+              />
               <BatchInput document={document} set={set} />
               <AlertFields document={document} set={set} />
             </Stack>

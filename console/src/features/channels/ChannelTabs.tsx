@@ -4,7 +4,7 @@ import { paths } from "@/app/paths";
 import { PageTabs } from "@/ui/PageTabs";
 import { useT } from "./texts";
 
-const TABS = ["channels", "coupons", "sendingRules"] as const;
+const TABS = ["channels", "messages", "coupons", "sendingRules"] as const;
 
 export function ChannelTabs({ value }: { value: (typeof TABS)[number] }) {
   const t = useT();

@@ -18,6 +18,7 @@ export interface ChannelDocument {
   quiet_hours?: { from: string; to: string };
   caps?: { messages: number; per: string }[];
   rate?: { people: number; per: string }[];
+  cost?: number;
   batch_size?: number;
   tag_alerts?: { owners?: Record<string, string | undefined>; default?: string; language?: string };
 }

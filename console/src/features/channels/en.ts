@@ -2,6 +2,7 @@
 export const en = {
   title: "Channels",
   "tab.channels": "Channels",
+  "tab.messages": "Saved messages",
   "tab.coupons": "Coupons",
   "tab.sendingRules": "Sending rules",
   "policy.caps": "Frequency caps across channels",

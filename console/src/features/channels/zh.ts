@@ -5,6 +5,7 @@ import type { en } from "./en";
 export const zh: Translation<typeof en> = {
   title: "渠道",
   "tab.channels": "渠道",
+  "tab.messages": "文案库",
   "tab.coupons": "优惠券",
   "tab.sendingRules": "发送规则",
   "policy.caps": "全局频控",

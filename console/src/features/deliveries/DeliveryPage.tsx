@@ -1,5 +1,5 @@
 // One delivery: its progress, its controls, what it sends and its report.
-import { Box, Button, Stack } from "@mantine/core";
+import { Box, Button, Stack, Text } from "@mantine/core";
 import { SearchX } from "lucide-react";
 import { useState } from "react";
 import { useRpc, useWrite, write } from "@/api";
@@ -21,6 +21,7 @@ import { Loaded } from "@/ui/Loaded";
 import { notifyError } from "@/ui/notify";
 import { Page } from "@/ui/Page";
 import { Section } from "@/ui/Section";
+import { DeliveryApproval } from "./Approval";
 import { Problem, ReportedProblem, Simulated, StatusBadge } from "./Badges";
 import classes from "./Deliveries.module.css";
 import { Inbox } from "./Inbox";
@@ -29,7 +30,7 @@ import { OutcomeBar, OutcomeTable } from "./Outcomes";
 import { POLL_MS, useChannel } from "./queries";
 import { Report } from "./Report";
 import type { DeliverySpec } from "./spec";
-import { actionsOf, isActive, peopleWith } from "./status";
+import { actionsOf, isActive, isWaiting, peopleWith } from "./status";
 import { useT } from "./texts";
 import { useWords } from "./words";
 
@@ -108,8 +109,14 @@ function Sync({ sync }: { sync: SyncProgress }) {
   );
 }
 
-function Progress({ delivery: { id, title, outcomes, audience, state } }: { delivery: Delivery }) {
-  const [t, f] = [useT(), useFormat()];
+function Progress({ delivery }: { delivery: Delivery }) {
+  const [t, f, { id, title, outcomes, audience, state }] = [useT(), useFormat(), delivery];
+  if (isWaiting(delivery) && audience === 0n)
+    return (
+      <Section title={t("outcomes")}>
+        <Text c="dimmed">{t("notFrozen")}</Text>
+      </Section>
+    );
   const done = f.number(audience - peopleWith(outcomes, "pending"));
   const progress =
     state === "preparing" ? t("preparing") : t("progress", { done, count: audience });
@@ -130,7 +137,8 @@ function Details({ delivery }: { delivery: Delivery }) {
   const measured = !sync && !campaign;
   return (
     <Stack>
-      <ReportedProblem of={delivery} />
+      {state !== "awaiting_approval" && <ReportedProblem of={delivery} />}
+      <DeliveryApproval delivery={delivery} />
       <Problem text={peopleWith(outcomes, "unknown") > 0n && t("unknownNote")} />
       <div className={classes.columns}>
         {sync ? <Sync sync={sync} /> : <Progress delivery={delivery} />}
@@ -153,12 +161,16 @@ function Details({ delivery }: { delivery: Delivery }) {
               },
               { label: t("author"), value: delivery.author },
               { label: t("created"), value: f.time(delivery.createdUnixUs) },
+              delivery.sendUnixUs !== undefined && {
+                label: t("sendAt"),
+                value: f.time(delivery.sendUnixUs),
+              },
               { label: t("finished"), value: f.time(finishedUnixUs) },
             ]}
           />
         </Section>
       </div>
-      {measured && state !== "preparing" && (
+      {measured && state !== "preparing" && !isWaiting(delivery) && (
         <Report of={{ delivery: id }} title={title || id} version={`${state} ${finishedUnixUs}`} />
       )}
       {!sync && (

@@ -1,22 +1,46 @@
 // Messages and goals, read-only.
 import { Stack, Text } from "@mantine/core";
-import { Fragment } from "react";
+import { Fragment, use } from "react";
 import { call, useLoad } from "@/api";
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { rowsFromScalar } from "@/conditions";
 import { rowsWords } from "@/conditions/sentences";
 import { tableName, tagName, useVocabulary } from "@/conditions/vocabulary";
+import { EventPropertiesContext } from "@/features/delivery-form/eventProperties";
 import classes from "./Deliveries.module.css";
-import { type Content, DEFAULT_WINDOW, type Goal, type Message, templateParts } from "./spec";
+import {
+  type Content,
+  DEFAULT_WINDOW,
+  type Goal,
+  type Message,
+  type TemplatePart,
+  templateParts,
+} from "./spec";
 import { useT } from "./texts";
 import { useWords } from "./words";
 
-/** A template whose placeholders show the names of their tags. */
+function InputChip({ input, name }: Extract<TemplatePart, { input: string }>) {
+  const [t, properties] = [useT(), use(EventPropertiesContext)];
+  const label = {
+    coupon: name,
+    link: /\/\/([^/?#]*)/.exec(name)?.[1] ?? name,
+    event: properties.find((each) => each.name === name)?.label ?? name,
+  }[input];
+  return (
+    <span className={classes.placeholder} title={name}>
+      {t(`chip.${input}`, { name: label })}
+    </span>
+  );
+}
+
+/** A template whose placeholders show the names of their tags, coupons and links. */
 export function Template({ text }: { text: string }) {
   const [t, v] = [useT(), useVocabulary()];
   return templateParts(text).map((part, index) =>
     "text" in part ? (
       <Fragment key={index}>{part.text}</Fragment>
+    ) : "input" in part ? (
+      <InputChip key={index} {...part} />
     ) : (
       <span
         key={index}

@@ -1,4 +1,4 @@
-// The report of a delivery or campaign: conversions by group, and the uplift over the hold-out.
+// The report of a delivery or campaign: results by group, and what they gained over the hold-out.
 import { Box, Group, Stack, Text } from "@mantine/core";
 import { call, useLoad } from "@/api";
 import {
@@ -13,7 +13,9 @@ import { type Column, DataTable } from "@/ui/DataTable";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
 import { Simulated } from "./Badges";
+import { Comparisons } from "./Comparisons";
 import classes from "./Deliveries.module.css";
+import { Channels, MoneyByLayer, MoneyFigures } from "./Money";
 import { LedgerCount } from "./Outcomes";
 import { POLL_MS } from "./queries";
 import { peopleWith, verdictOf } from "./status";
@@ -84,28 +86,32 @@ function Headline({ report: { total, holdout, hasGoal } }: { report: GetReportRe
   );
 }
 
+type Count = "people" | "sent" | "delivered" | "clicked" | "converted";
+
 interface TableProps {
   heading: string;
   rows: readonly ReportRow[];
   report: GetReportResponse;
   title: string;
+  rename?(name: string): string;
 }
 
-function Groups({ heading, rows, report, title }: TableProps) {
+function Groups({ heading, rows, report, title, rename = String }: TableProps) {
   const [t, common, f, words] = [useT(), useCommon(), useFormat(), useWords()];
   const all = [report.total ?? [], report.layers, report.variants].flat();
   const reach = reachOf(all);
   function nameOf(row: ReportRow): string {
     if (row === report.total) return t("report.treated");
-    return row === report.holdout ? t("outcome.held_out") : row.name || common("noValue");
+    if (row === report.holdout) return t("outcome.held_out");
+    return rename(row.name) || common("noValue");
   }
-  const counts = (key: "people" | "sent" | "delivered" | "converted"): Column<ReportRow> => ({
+  const counts = (key: Count): Column<ReportRow> => ({
     key,
     header: t(`column.${key}`),
     align: "right",
-    width: "9%",
+    width: report.hasLinks ? "8%" : "9%",
     cell: (row) =>
-      row === report.holdout && (key === "sent" || key === "delivered") ? (
+      row === report.holdout && key !== "people" && key !== "converted" ? (
         "—"
       ) : (
         <LedgerCount {...row[key]} title={`${title} · ${nameOf(row)} · ${t(`column.${key}`)}`} />
@@ -116,6 +122,7 @@ function Groups({ heading, rows, report, title }: TableProps) {
     counts("people"),
     counts("sent"),
     counts("delivered"),
+    report.hasLinks && counts("clicked"),
     report.hasGoal && counts("converted"),
     report.hasGoal && {
       key: "rate",
@@ -171,9 +178,11 @@ interface Props {
   title: string;
   /** The report is read again when this changes, and slowly while messages are pending. */
   version: string;
+  /** The name to show for the ID of a campaign's step. */
+  stepName?(id: string): string;
 }
 
-export function Report({ of, title, version }: Props) {
+export function Report({ of, title, version, stepName = String }: Props) {
   const [t, f] = [useT(), useFormat()];
   const query = useLoad(
     ["report", of, version],
@@ -199,7 +208,10 @@ export function Report({ of, title, version }: Props) {
     mergedPeople &&
       t("report.merged", { merged: f.number(mergedPeople), removed: f.number(removedFromHoldout) }),
   ];
-  return (
+  // The variants of a campaign are named `STEP/VARIANT`, or `STEP.2/VARIANT` after an edit.
+  const rename = (name: string) =>
+    "campaign" in of ? name.replace(/^[^./]+/, (id) => stepName(id)) : name;
+  const results = (
     <Section
       flush
       title={t("report")}
@@ -209,19 +221,32 @@ export function Report({ of, title, version }: Props) {
       <Loaded query={query} height={200}>
         {(report) => (
           <Stack>
-            <Box px="md">
+            <Stack px="md">
               <Headline report={report} />
-            </Box>
+              <MoneyFigures report={report} />
+            </Stack>
             <Groups
               heading={t("column.group")}
               rows={[report.total ?? [], report.holdout ?? []].flat()}
               {...{ report, title }}
             />
             <Groups heading={t("column.layer")} rows={report.layers} {...{ report, title }} />
-            <Groups heading={t("column.variant")} rows={report.variants} {...{ report, title }} />
+            <MoneyByLayer rows={report.layers} />
+            <Groups
+              heading={t("column.variant")}
+              rows={report.variants}
+              {...{ report, title, rename }}
+            />
+            <Channels {...{ report, title }} />
           </Stack>
         )}
       </Loaded>
     </Section>
+  );
+  return (
+    <Stack>
+      {results}
+      {query.data && <Comparisons report={query.data} {...{ title, stepName }} />}
+    </Stack>
   );
 }

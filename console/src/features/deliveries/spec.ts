@@ -33,6 +33,7 @@ export interface DeliverySpec extends Message, Measurement {
   title?: string;
   audience?: string;
   layer?: string;
+  send_at?: string;
   set?: string;
   every?: string;
 }
@@ -68,7 +69,7 @@ const goal = shape({ table: text }, { where: text, value: text, within: text });
 export const isMessage = shape({ channel: text }, { content, variants: listOf(variant) });
 export const SHARED_KEYS = { title: text, audience: text, layer: text, holdout: number, goal };
 export const isDelivery: Check = (value) =>
-  isMessage(value) && shape({}, { ...SHARED_KEYS, set: text, every: text })(value);
+  isMessage(value) && shape({}, { ...SHARED_KEYS, send_at: text, set: text, every: text })(value);
 
 export const UNITS = ["d", "h", "m", "s"] as const;
 
@@ -80,13 +81,31 @@ export function readSpan(span: string): { amount: string; unit: (typeof UNITS)[n
 
 export const isSpan = (span: string) => /^0*[1-9]\d*[dhms]$/.test(span);
 
-export type TemplatePart = { text: string } | { tag: string; fallback?: string };
+export type TemplatePart =
+  | { text: string }
+  | { tag: string; fallback?: string }
+  /** `name` is that of a pool or of a column, or a URL. */
+  | { input: "coupon" | "link" | "event"; name: string };
+
+const INPUT =
+  /\{\{\s*(?:(coupon|link)\(\s*(["'])([^"'\\]+)\2|event\.([\p{Alphabetic}\p{N}_]+))[^{}]*\}\}/gu;
 
 const PLACEHOLDER =
   /\{\{\s*([\p{Alphabetic}\p{N}_]+)\s*(?:\|\s*default\((?:"([^"\\]*)"|'([^'\\]*)')\)\s*)?\}\}/gu;
 
 /** Finds the plain placeholders of a template. Any other syntax stays text. */
 export function templateParts(template: string): TemplatePart[] {
+  const parts: TemplatePart[] = [];
+  let end = 0;
+  for (const { 0: whole, 1: call, 3: argument, 4: column, index } of template.matchAll(INPUT)) {
+    const input = call === "coupon" || call === "link" ? call : "event";
+    parts.push(...tagParts(template.slice(end, index)), { input, name: argument ?? column ?? "" });
+    end = index + whole.length;
+  }
+  return [...parts, ...tagParts(template.slice(end))];
+}
+
+function tagParts(template: string): TemplatePart[] {
   const parts: TemplatePart[] = [];
   let end = 0;
   for (const { 0: whole, 1: tag = "", 2: double, 3: single, index } of template.matchAll(

@@ -1,9 +1,5 @@
 // What the outcomes of a delivery add up to: its progress, its status and the actions it allows.
-import type {
-  Delivery,
-  OutcomeCount,
-  Uplift,
-} from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
+import type { Delivery, OutcomeCount } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
 
 /** The outcomes in display order, with their colours. */
 export const OUTCOME_COLORS: Record<string, string> = {
@@ -44,6 +40,13 @@ export function inDisplayOrder(outcomes: readonly OutcomeCount[]): OutcomeCount[
     .toSorted((a, b) => order.indexOf(a.outcome) - order.indexOf(b.outcome));
 }
 
+/** A maximum that leaves room for an audience to grow a little before it is frozen. */
+export const withHeadroom = (people: bigint) => people + people / 10n + 10n;
+
+/** Whether it waits for its time or for an approval. */
+export const isWaiting = ({ state }: Delivery) =>
+  state === "scheduled" || state === "awaiting_approval";
+
 export const isActive = ({ state }: Delivery) => state === "preparing" || state === "running";
 
 /** Green means that messages were sent, and that none failed or has an unknown outcome. */
@@ -82,7 +85,7 @@ export function actionsOf(delivery: Delivery): Action[] {
     // A campaign's step ends with the campaign, and has its fallback in place of a retry.
     // Once it is complete, cancelling withdraws the messages that await staff.
     ["cancel", state === "completed" ? peopleWith(outcomes, "awaiting_staff") > 0n : !campaign],
-    ["pause", isActive(delivery)],
+    ["pause", isActive(delivery) || state === "scheduled"],
     ["retry_failed", !campaign && peopleWith(outcomes, "failed") > 0n],
     ["run_sync", mode === "sync" && (state === "running" || state === "completed")],
     ["resume", state === "paused"],
@@ -92,7 +95,13 @@ export function actionsOf(delivery: Delivery): Action[] {
 }
 
 /** An effect is claimed only if its whole interval is on one side of zero. */
-export function verdictOf({ low, high }: Uplift): "higher" | "lower" | "inconclusive" {
+export function verdictOf({
+  low,
+  high,
+}: {
+  low: number;
+  high: number;
+}): "higher" | "lower" | "inconclusive" {
   if (low > 0) return "higher";
   return high < 0 ? "lower" : "inconclusive";
 }

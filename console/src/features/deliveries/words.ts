@@ -8,6 +8,8 @@ type Family = "kind" | "field" | "outcome" | "reason" | "state";
 
 export function useWords() {
   const [t, f] = [useT(), useFormat()];
+  const signed = (value: number, decimals: number) =>
+    `${value < 0 ? "−" : value > 0 ? "+" : ""}${f.number(Math.abs(value).toFixed(decimals))}`;
   return {
     name(family: Family, name: string): string {
       const key = `${family}.${name}`;
@@ -18,9 +20,10 @@ export function useWords() {
       return t(`span.${unit}`, { count: Number(amount) });
     },
     /** A difference of two rates, in percentage points with its sign. */
-    points(difference: number): string {
-      const size = f.number(Math.abs(difference * 100).toFixed(1));
-      return `${difference < 0 ? "−" : difference > 0 ? "+" : ""}${size}`;
-    },
+    points: (difference: number) => signed(difference * 100, 1),
+    /** An estimated amount of money, with its sign. */
+    amount: (value: number) => signed(value, Math.abs(value) < 100 ? 2 : 0),
+    cost: (value: number) => f.number(value.toFixed(value > 0 && value < 0.1 ? 4 : 2)),
+    multiple: (value: number) => `${signed(value, 1).replace("+", "")}×`,
   };
 }

@@ -114,8 +114,13 @@ function Field({ field, value, onChange, templates, missing, autoFocus }: FieldP
       </Input.Wrapper>
     );
   }
-  if (choices.length > 0)
-    return <Select {...shared} data={choices} value={text || null} onChange={setText} />;
+  if (choices.length > 0) {
+    const data = choices.map((value) => ({
+      value,
+      label: name === "sms" ? words.name("field", `sms.${value}`) : value,
+    }));
+    return <Select {...shared} data={data} value={text || null} onChange={setText} />;
+  }
   if (templates && type !== "integer") {
     return (
       <TemplateInput
@@ -163,7 +168,7 @@ export function Fields({
   const t = useT();
   const [expanded, setExpanded] = useState(false);
   const isUsual = ({ name, required }: ChannelField) =>
-    required || name in value || ["text", "params"].includes(name);
+    required || name in value || ["text", "params", "template_text"].includes(name);
   const shown = templates && !expanded && fields.some(isUsual) ? fields.filter(isUsual) : fields;
   const first = fields.find(({ required }) => required) ?? fields[0];
   return (

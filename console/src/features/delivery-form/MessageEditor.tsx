@@ -15,10 +15,12 @@ import { useRead } from "@/api";
 import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { useChannel } from "@/features/deliveries/queries";
 import { DEFAULT_WEIGHT, type Message, type Variant } from "@/features/deliveries/spec";
+import { LibraryButtons } from "@/features/saved-messages/LibraryButtons";
 import { useTagValues } from "@/features/tags/values";
 import { useFormat } from "@/i18n/format";
 import { hasOwnName, shareOf, withoutVariant, withVariant } from "./edits";
 import { Fields } from "./Fields";
+import { MessageKindContext } from "./InsertButtons";
 import { TagInput } from "./TagInput";
 import { useT } from "./texts";
 
@@ -113,19 +115,25 @@ interface Props<M extends Message> {
   layer?: string;
   checked: boolean;
   autoFocus?: boolean;
+  /** The message goes to staff, so it has no coupons or tracked links. */
+  isAlert?: boolean;
 }
 
-export function MessageEditor<M extends Message>({
-  value,
-  onChange,
-  layer,
-  checked,
-  autoFocus,
-}: Props<M>) {
-  const t = useT();
-  const fields = useChannel(value.channel).kind?.content;
+export function MessageEditor<M extends Message>(props: Props<M>) {
+  const { kind } = useChannel(props.value.channel);
+  const toStaff = props.isAlert || kind?.addressType === "staff";
+  return (
+    <MessageKindContext value={toStaff ? undefined : kind?.name}>
+      <Contents {...props} />
+    </MessageKindContext>
+  );
+}
+
+function Contents<M extends Message>({ value, onChange, layer, checked, autoFocus }: Props<M>) {
+  const [t, { kind }] = [useT(), useChannel(value.channel)];
   const { content, variants = [] } = value;
-  if (!fields) return null;
+  if (!kind) return null;
+  const fields = kind.content;
   const plain = variants.length === 0;
   return (
     <Stack gap="sm">
@@ -137,6 +145,13 @@ export function MessageEditor<M extends Message>({
           onChange={(next) => onChange({ ...value, content: next })}
           checked={checked && plain}
           autoFocus={autoFocus}
+        />
+      )}
+      {plain && (
+        <LibraryButtons
+          kind={kind}
+          content={content ?? {}}
+          onUse={(next) => onChange({ ...value, content: next })}
         />
       )}
       {variants.map((variant, index) => {
@@ -165,6 +180,11 @@ export function MessageEditor<M extends Message>({
                 inherited={content}
                 onChange={(next) => set({ content: next })}
                 checked={checked}
+              />
+              <LibraryButtons
+                kind={kind}
+                content={{ ...content, ...variant.content }}
+                onUse={(next) => set({ content: next })}
               />
             </Stack>
           </Paper>

@@ -11,7 +11,7 @@ import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { Problem } from "@/features/deliveries/Badges";
-import { ContentView } from "@/features/deliveries/MessageView";
+import { ChannelPreview } from "@/features/deliveries/ChannelPreview";
 import { useChannel } from "@/features/deliveries/queries";
 import type { DeliverySpec } from "@/features/deliveries/spec";
 import { useWords } from "@/features/deliveries/words";
@@ -156,7 +156,7 @@ export function Preview({ spec }: { spec: DeliverySpec }) {
               </Link>
               {message.variant && t("variant", { name: message.variant })}
             </Group>
-            <ContentView content={message.content} rendered />
+            <ChannelPreview kind={kind?.name} content={message.content} sms={message.sms} />
             <Problem
               text={
                 message.skipReason &&

@@ -1,4 +1,4 @@
-// A text that can hold a person's tags, with a button that inserts one at the cursor.
+// A text that can hold a person's tags, with buttons that insert one, a coupon or a link.
 import {
   ActionIcon,
   Button,
@@ -11,6 +11,7 @@ import {
 import { Tags } from "lucide-react";
 import { useRef, useState } from "react";
 import { placeholder } from "@/features/deliveries/spec";
+import { InsertButtons } from "./InsertButtons";
 import { TagInput } from "./TagInput";
 import { useT } from "./texts";
 
@@ -53,12 +54,14 @@ export function TemplateInput({ value, onChange, ...rest }: Props) {
   const t = useT();
   const input = useRef<HTMLTextAreaElement>(null);
   const [opened, setOpened] = useState(false);
-  const hasCursor = useRef(false);
+  const [hasCursor, setHasCursor] = useState(false);
+  // The buttons of a short field stay once they appear, so that nothing moves under a click.
+  const hasButtons = hasCursor || (rest.minRows ?? 1) > 1;
   function insert(text: string) {
     const area = input.current;
     setOpened(false);
     if (!area) return;
-    if (!hasCursor.current) area.setSelectionRange(value.length, value.length);
+    if (!hasCursor) area.setSelectionRange(value.length, value.length);
     area.setRangeText(text, area.selectionStart, area.selectionEnd, "end");
     onChange(area.value);
     area.focus();
@@ -78,9 +81,13 @@ export function TemplateInput({ value, onChange, ...rest }: Props) {
   return (
     <Textarea
       ref={input}
-      onFocus={() => {
-        hasCursor.current = true;
-      }}
+      onFocus={() => setHasCursor(true)}
+      inputContainer={(field) => (
+        <>
+          {field}
+          {hasButtons && <InsertButtons onInsert={insert} />}
+        </>
+      )}
       autosize
       maxRows={16}
       rightSection={button}

@@ -1,30 +1,40 @@
-// The last step: the dry run, and the button that starts the delivery.
+// The last step: the dry run, the send time, and the button that starts the delivery.
 import { Button, Group, Stack, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import type { ReactNode } from "react";
+import { type ReactNode, useState } from "react";
 import { newId, useRpc, write } from "@/api";
-import { DeliveryService } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
+import {
+  DeliveryService,
+  type PlanDeliveryResponse,
+} from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
 import { go } from "@/app/navigation";
 import { paths } from "@/app/paths";
+import { CouponNeeds } from "@/features/coupons/CouponNeeds";
 import { Problem } from "@/features/deliveries/Badges";
 import { GoalWords } from "@/features/deliveries/MessageView";
 import type { DeliverySpec } from "@/features/deliveries/spec";
+import { useWords } from "@/features/deliveries/words";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
+import { Confirmation } from "./Confirmation";
 import { DryRun } from "./DryRun";
+import { SendTime } from "./SendTime";
 import { useT } from "./texts";
 
 const UNCONFIRMED = "tagma.unconfirmedDelivery";
 
 /** Until a request is confirmed, the same delivery keeps its ID, even across a reload. */
-async function create(json: string) {
+async function create(json: string, maxAudience: bigint) {
   const earlier: { json: string; requestId: string } | null = JSON.parse(
     sessionStorage.getItem(UNCONFIRMED) ?? "null",
   );
   const request = earlier?.json === json ? earlier : { json, requestId: newId() };
   sessionStorage.setItem(UNCONFIRMED, JSON.stringify(request));
-  const { delivery } = await write(DeliveryService.method.createDelivery, request);
+  const { delivery } = await write(DeliveryService.method.createDelivery, {
+    ...request,
+    maxAudience,
+  });
   sessionStorage.removeItem(UNCONFIRMED);
   return delivery;
 }
@@ -32,51 +42,71 @@ async function create(json: string) {
 interface Props {
   spec: DeliverySpec;
   mode: "send" | "sync";
-  onTitle(title: string): void;
+  set(part: Partial<DeliverySpec>): void;
   back: ReactNode;
 }
 
-export function Review({ spec, mode, onTitle, back }: Props) {
-  const t = useT();
-  const start = useMutation({ mutationFn: create });
+export function Review({ spec, mode, set, back }: Props) {
+  const [t, words] = [useT(), useWords()];
+  const [confirming, setConfirming] = useState<PlanDeliveryResponse>();
+  const start = useMutation({
+    mutationFn: (maxAudience: bigint) => create(JSON.stringify(spec), maxAudience),
+    onSuccess: (delivery) => delivery && go(paths.delivery(delivery.id), { replace: true }),
+  });
   const plan = useRpc(
     DeliveryService.method.planDelivery,
-    { json: JSON.stringify({ ...spec, title: undefined }) },
+    { json: JSON.stringify({ ...spec, title: undefined, send_at: spec.send_at || undefined }) },
     // Starting refreshes every query, but a dry run of a large audience is expensive.
     { gcTime: 0, enabled: !start.isPending && !start.isSuccess },
   );
-  const count = plan.isSuccess && !plan.isPlaceholderData ? plan.data.recipients : undefined;
+  const current = plan.isSuccess && !plan.isPlaceholderData ? plan.data : undefined;
+  const [count, cost] = [current?.recipients, plan.data?.cost];
   return (
     <Stack>
       <Loaded query={plan} height={200}>
         {(response) => <DryRun plan={response} audience={spec.audience ?? ""} mode={mode} />}
       </Loaded>
-      {spec.goal && <Facts items={[{ label: t("goal"), value: <GoalWords goal={spec.goal} /> }]} />}
+      <CouponNeeds needs={plan.data?.coupons ?? []} />
+      {(spec.goal || cost !== undefined) && (
+        <Facts
+          items={[
+            spec.goal && { label: t("goal"), value: <GoalWords goal={spec.goal} /> },
+            cost !== undefined && { label: t("cost"), value: words.cost(cost) },
+          ]}
+        />
+      )}
       <Problem text={Boolean(spec.holdout) && !spec.goal && t("noGoal")} />
+      <Problem text={plan.data?.needsApproval && t("needsApproval")} />
       <TextInput
         label={t("name")}
         value={spec.title ?? ""}
-        onChange={({ target }) => onTitle(target.value)}
+        onChange={({ target }) => set({ title: target.value })}
       />
-      <ErrorNotice error={start.error} />
+      {mode === "send" && (
+        <SendTime value={spec.send_at} onChange={(time) => set({ send_at: time })} />
+      )}
+      {!confirming && <ErrorNotice error={start.error} />}
       <Group gap="xs" justify="flex-end">
         {back}
         <Button
           // A sync of nobody is useful: people can enter later.
-          disabled={count === undefined || (count === 0n && mode === "send")}
+          disabled={!current || (count === 0n && mode === "send") || spec.send_at === ""}
           loading={start.isPending || start.isSuccess}
-          onClick={() =>
-            start.mutate(JSON.stringify(spec), {
-              onSuccess: (delivery) =>
-                delivery && go(paths.delivery(delivery.id), { replace: true }),
-            })
-          }
+          onClick={() => (mode === "send" ? setConfirming(current) : start.mutate(0n))}
         >
           {mode === "send" && count !== undefined
             ? t(spec.holdout ? "start.about" : "start.count", { count })
             : t(`start.${mode}`)}
         </Button>
       </Group>
+      {confirming && (
+        <Confirmation
+          spec={spec}
+          plan={confirming}
+          onConfirm={start.mutateAsync}
+          onClose={() => setConfirming(undefined)}
+        />
+      )}
     </Stack>
   );
 }

@@ -230,9 +230,7 @@ function Wizard({ initial, channels: listed, kinds }: Props) {
             )}
             {step === "set" && <SetStep {...{ spec, set, checked }} />}
             {step === "measure" && <MeasurementFields value={spec} onChange={set} autoFocus />}
-            {step === "review" && (
-              <Review spec={spec} mode={mode} onTitle={(title) => set({ title })} back={back} />
-            )}
+            {step === "review" && <Review {...{ spec, mode, set, back }} />}
             {step !== "channel" && step !== "review" && (
               <Group gap="xs" justify="flex-end">
                 {back}

@@ -1,11 +1,15 @@
 //! CampaignService.
 
-use tagma_delivery::campaign::{CampaignInfo, CampaignSpec};
+use tagma_delivery::campaign::{CampaignInfo, CampaignSpec, approval_warning};
 use tagma_proto::pb::delivery::v1 as pb;
 
+use super::{approvals, campaign_progress};
 use crate::{
     error::Result,
-    service::{Context, delivery::LeaderEngine, policy::refuse_deprecated_in_campaign},
+    service::{
+        Context, catalog::authorize_running_edit, delivery::LeaderEngine,
+        policy::refuse_deprecated_in_campaign,
+    },
 };
 
 pub(super) async fn list_campaigns(
@@ -16,7 +20,11 @@ pub(super) async fn list_campaigns(
     let access = context.delivery_access().await;
     let all = engine.list_campaigns()?.into_iter();
     let visible = all.filter(|one| access.sees_campaign(one));
-    let campaigns = visible.map(campaign).collect();
+    let campaigns = visible.map(|mut one| {
+        one.versions.clear();
+        campaign(context, one)
+    });
+    let campaigns = campaigns.collect();
     Ok(pb::ListCampaignsResponse { campaigns })
 }
 
@@ -26,7 +34,7 @@ pub(super) async fn get_campaign(
 ) -> Result<pb::GetCampaignResponse> {
     let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
-    let campaign = Some(campaign(access.campaign(&engine, &request.name)?));
+    let campaign = Some(campaign(context, access.campaign(&engine, &request.name)?));
     Ok(pb::GetCampaignResponse { campaign })
 }
 
@@ -40,12 +48,26 @@ pub(super) async fn save_campaign(
     access.authorize_campaign_edit(&engine, &spec.name)?;
     access.check_campaign(&spec)?;
     refuse_deprecated_in_campaign(context, &spec).await?;
-    let author = context.author();
-    let saved = engine
-        .save_campaign_as(&author, context.creator(), &request.json, request.revision)
-        .await?;
-    let campaign = Some(campaign(saved));
-    Ok(pb::SaveCampaignResponse { campaign })
+    authorize_running_edit(context, &spec).await?;
+    let (author, json) = (context.author(), &request.json);
+    let (saved, edit) = if request.dry_run {
+        (None, engine.plan_campaign(&author, json).await?)
+    } else {
+        // The label of its rows must keep what the campaign stops reading.
+        context.store_outcome_labels().await?;
+        let saved = engine.save_campaign_as(&author, context.creator(), json, request.revision);
+        let (saved, edit) = saved.await?;
+        (Some(saved), edit)
+    };
+    let mut warnings = Vec::from_iter(access.task_warning(&spec));
+    warnings.extend(approval_warning(context.catalog().records.iter(), &spec)?);
+    let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
+    Ok(pb::SaveCampaignResponse {
+        campaign: saved.map(|saved| campaign(context, saved)),
+        edit: Some(campaign_progress::edit(edit)),
+        warnings,
+        warning_details,
+    })
 }
 
 pub(super) async fn control_campaign(
@@ -65,9 +87,14 @@ pub(super) async fn control_campaign(
             let admit = action == "admit";
             engine.decide_held_entries(name, admit, people_max).await?
         }
+        action @ ("approve" | "reject") => {
+            let approval = known.approval.as_ref();
+            let review = approvals::review(context, action, request.review, approval)?;
+            engine.review_campaign(name, &review).await?
+        }
         action => engine.control_campaign(&author, name, action).await?,
     };
-    let campaign = Some(campaign(changed));
+    let campaign = Some(campaign(context, changed));
     Ok(pb::ControlCampaignResponse { campaign })
 }
 
@@ -83,12 +110,9 @@ pub(super) async fn delete_campaign(
     Ok(pb::DeleteCampaignResponse {})
 }
 
-fn campaign(info: CampaignInfo) -> pb::Campaign {
-    let steps = info.steps.into_iter().map(|step| pb::CampaignStep {
-        kind: step.kind.to_owned(),
-        waiting: step.waiting,
-        deliveries: step.deliveries,
-    });
+fn campaign(context: &Context, info: CampaignInfo) -> pb::Campaign {
+    let steps = info.steps.into_iter().map(campaign_progress::step);
+    let versions = info.versions.into_iter().map(campaign_progress::version);
     pb::Campaign {
         name: info.name,
         title: info.title,
@@ -104,7 +128,11 @@ fn campaign(info: CampaignInfo) -> pb::Campaign {
         next_start_unix_us: info.next_start,
         entered: info.entered,
         active: info.active,
+        entered_expr: info.entered_expr,
         steps: steps.collect(),
+        version: info.version.into(),
+        versions: versions.collect(),
+        approval: info.approval.map(|one| approvals::approval(context, one)),
         simulated: info.simulated,
         held_entries: info.held_entries.map(|held| pb::HeldEntries {
             people: held.people,

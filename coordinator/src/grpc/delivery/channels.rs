@@ -167,6 +167,9 @@ pub(super) async fn list_inbox(
         variant: message.variant,
         content: message.content.into_iter().collect(),
         sent_unix_us: message.sent_at,
+        sms: message.sms.map(super::messages::sms),
+        link_token: message.link_token,
+        clicked: message.is_clicked,
     });
     let messages = messages.collect();
     Ok(pb::ListInboxResponse { messages })
@@ -176,9 +179,9 @@ pub(super) async fn list_contacts(
     context: &Context,
     request: pb::ListContactsRequest,
 ) -> Result<pb::ListContactsResponse> {
-    let engine = LeaderEngine::get(context).await?;
     let cursor = Some(request.cursor.as_str()).filter(|cursor| !cursor.is_empty());
-    let page = engine.list_contacts(&request.channel, cursor).await?;
+    let page = crate::service::delivery::erasure::list_contacts(context, &request.channel, cursor);
+    let page = page.await?;
     let contacts = page.contacts.into_iter().map(|contact| pb::Contact {
         staff: contact.staff,
         external_userid: contact.external_userid,

@@ -4,7 +4,7 @@ use tagma_core::OneId;
 use tagma_delivery::{Action, DeliveryView, OutcomeCount, TestSend, spec::DeliverySpec};
 use tagma_proto::pb::delivery::v1 as pb;
 
-use super::{channels::mode, leader::person};
+use super::{approvals, channels::mode, leader::person};
 use crate::{
     error::Result,
     service::{Context, delivery::LeaderEngine, policy::refuse_deprecated_in_delivery},
@@ -19,11 +19,20 @@ pub(super) async fn plan_delivery(
     context.delivery_access().await.check_delivery(&spec)?;
     refuse_deprecated_in_delivery(context, &spec).await?;
     let plan = engine.plan_delivery(&context.author(), &spec).await?;
+    let coupons = plan.coupons.into_iter().map(|need| pb::CouponNeed {
+        pool: need.pool,
+        needed: need.needed,
+        available: need.available,
+    });
     Ok(pb::PlanDeliveryResponse {
+        coupons: coupons.collect(),
         audience: plan.audience,
         removed: plan.removed.into_iter().map(outcome_count).collect(),
         recipients: plan.recipients,
         ends_unix_us: plan.ends_at,
+        cost: plan.cost,
+        send_unix_us: plan.send_at,
+        needs_approval: plan.needs_approval,
         simulated: plan.simulated,
     })
 }
@@ -45,6 +54,7 @@ pub(super) async fn preview_message(
         variant: preview.variant,
         content: preview.content.into_iter().collect(),
         skip_reason: preview.skip_reason,
+        sms: preview.sms.map(super::messages::sms),
     })
 }
 
@@ -87,10 +97,11 @@ pub(super) async fn create_delivery(
     context.delivery_access().await.check_delivery(&spec)?;
     refuse_deprecated_in_delivery(context, &spec).await?;
     context.authorize_set(&engine, &spec)?;
+    let max_audience = Some(request.max_audience).filter(|&people| people > 0);
     let created = engine
-        .create_delivery(&author, spec, &request.request_id)
+        .create_confirmed_delivery(&author, spec, &request.request_id, max_audience)
         .await?;
-    let delivery = Some(delivery(created));
+    let delivery = Some(delivery(context, created));
     Ok(pb::CreateDeliveryResponse { delivery })
 }
 
@@ -106,7 +117,8 @@ pub(super) async fn list_deliveries(
     };
     let all = engine.list_deliveries(&request.campaign, 0)?.into_iter();
     let visible = all.filter(|one| access.sees_delivery(&engine, one));
-    let deliveries = visible.take(limit).map(delivery).collect();
+    let deliveries = visible.take(limit).map(|one| delivery(context, one));
+    let deliveries = deliveries.collect();
     Ok(pb::ListDeliveriesResponse { deliveries })
 }
 
@@ -116,7 +128,7 @@ pub(super) async fn get_delivery(
 ) -> Result<pb::GetDeliveryResponse> {
     let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
-    let delivery = Some(delivery(access.delivery(&engine, &request.id)?));
+    let delivery = Some(delivery(context, access.delivery(&engine, &request.id)?));
     Ok(pb::GetDeliveryResponse { delivery })
 }
 
@@ -125,15 +137,26 @@ pub(super) async fn control_delivery(
     request: pb::ControlDeliveryRequest,
 ) -> Result<pb::ControlDeliveryResponse> {
     let engine = LeaderEngine::get(context).await?;
-    let action: Action = request.action.parse()?;
+    let action: Option<Action> = match request.action.as_str() {
+        "approve" | "reject" => None,
+        action => Some(action.parse()?),
+    };
     let access = context.delivery_access().await;
     let known = access.delivery(&engine, &request.id)?;
-    if !matches!(action, Action::Pause | Action::Cancel) {
-        context.authorize_set(&engine, &known.spec)?;
-    }
-    let delivery = Some(delivery(
-        engine.control_delivery(&request.id, action).await?,
-    ));
+    let changed = match action {
+        Some(action) => {
+            if !matches!(action, Action::Pause | Action::Cancel) {
+                context.authorize_set(&engine, &known.spec)?;
+            }
+            engine.control_delivery(&request.id, action).await?
+        }
+        None => {
+            let approval = known.approval.as_ref();
+            let review = approvals::review(context, &request.action, request.review, approval)?;
+            engine.review_delivery(&request.id, &review).await?
+        }
+    };
+    let delivery = Some(delivery(context, changed));
     Ok(pb::ControlDeliveryResponse { delivery })
 }
 
@@ -146,7 +169,7 @@ pub(super) fn outcome_count(count: OutcomeCount) -> pb::OutcomeCount {
     }
 }
 
-fn delivery(view: DeliveryView) -> pb::Delivery {
+fn delivery(context: &Context, view: DeliveryView) -> pb::Delivery {
     let sync = view.sync.map(|progress| pb::SyncProgress {
         members: progress.members,
         added: progress.added,
@@ -167,6 +190,8 @@ fn delivery(view: DeliveryView) -> pb::Delivery {
         campaign: view.campaign,
         created_unix_us: view.created_at,
         finished_unix_us: view.finished_at,
+        send_unix_us: view.send_at,
+        approval: view.approval.map(|one| approvals::approval(context, one)),
         audience: view.audience,
         outcomes: view.outcomes.into_iter().map(outcome_count).collect(),
         sync,

@@ -8,7 +8,11 @@ use tagma_proto::{
         callback_service_server::{CallbackService, CallbackServiceServer},
         campaign_service_server::{CampaignService, CampaignServiceServer},
         channel_service_server::{ChannelService, ChannelServiceServer},
+        coupon_service_server::CouponServiceServer,
+        delivery_policy_service_server::DeliveryPolicyServiceServer,
         delivery_service_server::{DeliveryService, DeliveryServiceServer},
+        link_service_server::LinkServiceServer,
+        message_service_server::MessageServiceServer,
         task_service_server::{TaskService, TaskServiceServer},
     },
 };
@@ -25,17 +29,24 @@ use crate::{
 
 /// Maximum size of a callback: a body of 1 MiB, and its headers.
 const CALLBACK_BYTES_MAX: usize = 2 << 20;
+/// Maximum size of a request with a link's token.
+const LINK_BYTES_MAX: usize = 64 << 10;
 
 /// Adds the services to a coordinator's routes.
 pub(in crate::grpc) fn add_services(routes: Routes, context: &Context) -> Routes {
     let service = || LeaderCalls::new(context);
     let callbacks = CallbackServiceServer::new(service());
     let channels = ChannelServiceServer::new(service());
+    let coupons = CouponServiceServer::new(service());
     routes
         .add_service(callbacks.max_decoding_message_size(CALLBACK_BYTES_MAX))
         .add_service(CampaignServiceServer::new(service()))
         .add_service(channels.max_decoding_message_size(MESSAGE_BYTES_MAX))
+        .add_service(coupons.max_decoding_message_size(MESSAGE_BYTES_MAX))
+        .add_service(DeliveryPolicyServiceServer::new(service()))
         .add_service(DeliveryServiceServer::new(service()))
+        .add_service(LinkServiceServer::new(service()).max_decoding_message_size(LINK_BYTES_MAX))
+        .add_service(MessageServiceServer::new(service()))
         .add_service(TaskServiceServer::new(service()))
 }
 
@@ -72,6 +83,7 @@ served_by_leader! { CampaignService;
     list_campaigns(pb::ListCampaignsRequest) => campaigns::list_campaigns;
     get_campaign(pb::GetCampaignRequest) => campaigns::get_campaign;
     save_campaign(pb::SaveCampaignRequest) => campaigns::save_campaign;
+    test_campaign(pb::TestCampaignRequest) => super::campaign_test::test_campaign;
     control_campaign(pb::ControlCampaignRequest) => campaigns::control_campaign;
     delete_campaign(pb::DeleteCampaignRequest) => campaigns::delete_campaign;
 }

@@ -1,10 +1,17 @@
 //! The services of `tagma.delivery.v1`. The leader serves every call, because it runs the engine.
 
+mod approvals;
 mod callbacks;
+mod campaign_progress;
+mod campaign_test;
 mod campaigns;
 mod channels;
+mod coupons;
 mod deliveries;
 mod leader;
+mod links;
+mod messages;
+mod policy;
 mod reports;
 mod tasks;
 

@@ -1,7 +1,9 @@
 //! `DeliveryService.GetReport`.
 
 use tagma_core::ErrorKind;
-use tagma_delivery::report::{PeopleNumber, ReportRow};
+use tagma_delivery::report::{
+    ChannelResult, Comparison, ComparisonArm, Estimate, PeopleNumber, ReportRow, Verdict,
+};
 use tagma_proto::pb::delivery::v1 as pb;
 
 use super::deliveries::outcome_count;
@@ -33,7 +35,11 @@ pub(super) async fn get_report(
         variants: report.variants.into_iter().map(row).collect(),
         layers: report.layers.into_iter().map(row).collect(),
         outcomes: report.outcomes.into_iter().map(outcome_count).collect(),
+        channels: report.channels.into_iter().map(channel).collect(),
+        comparisons: report.comparisons.into_iter().map(comparison).collect(),
         has_goal: report.has_goal,
+        has_revenue: report.has_revenue,
+        has_links: report.has_links,
         is_final: report.is_final,
         simulated: report.simulated,
         merged_people: report.merged_people,
@@ -41,15 +47,63 @@ pub(super) async fn get_report(
     })
 }
 
+fn number(PeopleNumber { count, expr }: PeopleNumber) -> Option<pb::PeopleNumber> {
+    Some(pb::PeopleNumber { count, expr })
+}
+
+fn estimate(Estimate { value, low, high }: Estimate) -> pb::Estimate {
+    pb::Estimate { value, low, high }
+}
+
+fn channel(result: ChannelResult) -> pb::ChannelResult {
+    pb::ChannelResult {
+        channel: result.channel,
+        messages: result.messages,
+        unpriced_messages: result.unpriced_messages,
+        cost: result.cost,
+        clicked: number(result.clicked),
+    }
+}
+
+fn comparison(comparison: Comparison) -> pb::Comparison {
+    let (winner, metric) = match comparison.verdict {
+        Verdict::Winner { arm, metric } => (comparison.arms[arm].row.name.clone(), metric.name()),
+        _ => (String::new(), ""),
+    };
+    let arm = |arm: ComparisonArm| pb::ComparisonArm {
+        row: Some(row(arm.row)),
+        conversion_difference: arm.conversion_difference.map(estimate),
+        revenue_difference: arm.revenue_difference.map(estimate),
+        click_difference: arm.click_difference.map(estimate),
+    };
+    let step = comparison.step.as_ref();
+    let is_split = step.is_some_and(|step| step.is_split);
+    pb::Comparison {
+        kind: if is_split { "split" } else { "variants" }.to_owned(),
+        step: step.map(|step| step.id.clone()).unwrap_or_default(),
+        generation: step.map_or(1, |step| step.generation),
+        is_fallback: step.is_some_and(|step| step.is_fallback),
+        layer: comparison.layer.unwrap_or_default(),
+        arms: comparison.arms.into_iter().map(arm).collect(),
+        verdict: comparison.verdict.name().to_owned(),
+        winner,
+        metric: metric.to_owned(),
+        holdout_not_comparable: comparison.holdout_not_comparable,
+    }
+}
+
 fn row(row: ReportRow) -> pb::ReportRow {
-    let number = |PeopleNumber { count, expr }| Some(pb::PeopleNumber { count, expr });
     pb::ReportRow {
         name: row.name,
         people: number(row.people),
         sent: number(row.sent),
         delivered: number(row.delivered),
         converted: number(row.converted),
+        clicked: number(row.clicked),
         revenue: row.revenue,
+        cost: row.cost,
+        incremental_revenue: row.incremental_revenue.map(estimate),
+        return_on_cost: row.return_on_cost.map(estimate),
         conversion_rate: row.conversion_rate,
         uplift: row.uplift.map(|uplift| pb::Uplift {
             difference: uplift.difference,

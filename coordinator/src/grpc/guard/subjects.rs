@@ -141,6 +141,7 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
         delivery::ReleaseCouponsRequest => pool;
         delivery::RevealTaskPhoneRequest => id;
         delivery::RevealTaskPhoneResponse => oneid;
+        delivery::SaveCampaignRequest => dry_run;
         delivery::SendTestRequest => oneid;
         delivery::SetConsentRequest => channel status;
         delivery::SetConsentResponse => recorded;

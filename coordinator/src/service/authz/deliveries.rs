@@ -172,7 +172,7 @@ impl DeliveryAccess<'_> {
     }
 
     /// Warns if the default clearance of staff does not cover a campaign that assigns tasks.
-    pub(in crate::service) fn task_warning(&self, spec: &CampaignSpec) -> Option<Message> {
+    pub(crate) fn task_warning(&self, spec: &CampaignSpec) -> Option<Message> {
         let has_tasks = spec.steps.iter().any(|step| step.task.is_some());
         if !has_tasks || self.context.access.is_none() {
             return None;
@@ -258,7 +258,7 @@ impl DeliveryAccess<'_> {
     /// # Errors
     /// PermissionDenied.
     pub(in crate::service) fn authorize_replacing(&self, known: &StoredCampaign) -> Result<()> {
-        if self.sees_spec(&known.spec) {
+        if self.sees_spec(&known.live_spec) {
             return Ok(());
         }
         Err(may_not_define(&known.spec.name))
@@ -327,7 +327,7 @@ impl DeliveryAccess<'_> {
     }
 
     fn sees_document(&self, campaign: &CampaignInfo) -> bool {
-        CampaignSpec::parse_stored(&campaign.json).is_ok_and(|spec| self.sees_spec(&spec))
+        self.sees_spec(&campaign.live_spec)
     }
 
     fn sees_objects(&self, objects: impl IntoIterator<Item = DataObject>) -> bool {
@@ -354,7 +354,7 @@ fn may_not_define(campaign: &str) -> Error {
     Error::new(ErrorKind::PermissionDenied, message)
 }
 
-fn read_only(kind: &str, name: &str) -> Error {
+pub(super) fn read_only(kind: &str, name: &str) -> Error {
     let message = format!(
         "{kind} `{name}` is maintained in a repository: change its file, or save a copy under \
          another name"

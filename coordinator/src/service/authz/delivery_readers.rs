@@ -124,7 +124,7 @@ impl Context {
         let mut readers = Vec::new();
         for stored in campaign::list(catalog.records.iter())? {
             if matches!(stored.state, CampaignState::Running | CampaignState::Paused) {
-                let (spec, name) = (&stored.spec, stored.spec.name.clone());
+                let (spec, name) = (&stored.live_spec, stored.spec.name.clone());
                 let inputs = DeliveryInputs::of_campaign(spec);
                 readers.push(reader(
                     "campaign",

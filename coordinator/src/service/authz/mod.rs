@@ -12,6 +12,7 @@ mod deliveries;
 pub(super) mod delivery_readers;
 mod lineage_cache;
 mod masking;
+mod messages;
 mod outcomes;
 mod ownership;
 mod removals;

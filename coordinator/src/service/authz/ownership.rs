@@ -147,7 +147,12 @@ impl Context {
         self.require_creator(kind, name, last.creator.as_ref())
     }
 
-    fn require_creator(&self, kind: &str, name: &str, creator: Option<&Creator>) -> Result<()> {
+    pub(super) fn require_creator(
+        &self,
+        kind: &str,
+        name: &str,
+        creator: Option<&Creator>,
+    ) -> Result<()> {
         if self.caller.row_scope().is_none() || creator == self.account(&self.catalog()).as_ref() {
             return Ok(());
         }
@@ -259,7 +264,7 @@ fn authored_readers(catalog: &Catalog) -> Result<Vec<AuthoredReader>> {
         if matches!(stored.state, CampaignState::Running | CampaignState::Paused) {
             readers.push(AuthoredReader {
                 kind: "campaign",
-                inputs: DeliveryInputs::of_campaign(&stored.spec),
+                inputs: DeliveryInputs::of_campaign(&stored.live_spec),
                 name: stored.spec.name,
                 author: stored.author,
                 is_active: true,

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use futures::{FutureExt, future::BoxFuture};
 use tagma_core::{
     ErrorKind, LogIndex, Message,
-    catalog::{ApplyDocuments, Change, Outcome, RequestId},
+    catalog::{ApplyDocuments, Change, ChangeKind, Outcome, RequestId},
 };
 
 use super::{
-    add_columns::keep_added_columns, definitions::CatalogService, drafts::Drafts,
-    likely_mistakes::priority_warning,
+    add_columns::keep_added_columns, campaign_checks::adopt_edits, definitions::CatalogService,
+    drafts::Drafts, likely_mistakes::priority_warning,
 };
 use crate::{
     error::Result,
@@ -82,6 +82,9 @@ impl CatalogService {
             .sequencer
             .define(checked.documents, request)
             .await?;
+        if changes.iter().any(is_campaign_edit) {
+            adopt_edits(&self.context).boxed().await;
+        }
         Ok((index, changes, checked.warnings))
     }
 
@@ -150,6 +153,10 @@ impl CatalogService {
             approvals,
         })
     }
+}
+
+fn is_campaign_edit(change: &Change) -> bool {
+    change.document == "campaign" && change.change == ChangeKind::Changed
 }
 
 pub(super) fn random_request() -> RequestId {

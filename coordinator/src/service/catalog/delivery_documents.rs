@@ -5,36 +5,33 @@
 //! repository can hold all documents.
 
 use serde_json::{Map, Value as Json};
-use tagma_channels::ContentTemplate;
 use tagma_core::{
-    AsOf, ErrorKind,
     access::Permission,
     catalog::{
         ApplyDocuments, Catalog, ChangeKind, DataObject, Expected, ObjectChange, Origin, Preview,
-        RecordAction, RecordChange, apply_record_changes,
+        RecordAction, RecordChange,
     },
     document::{KeyChange, OpaqueDocument, TagPolicy},
     message,
-    segment::{Scope, bind, parse},
+    segment::Scope,
 };
 use tagma_delivery::{
-    ChannelView,
-    campaign::{self, CampaignSpec, Message},
+    campaign::{self, CampaignSpec, Saver},
     channel,
     spec::ChannelDocument,
 };
 
-use super::policy::refuse_deprecated_in_campaign;
+use super::{
+    campaign_checks::{authorize_running_edit, check_campaigns},
+    message_documents,
+    policy::refuse_deprecated_in_campaign,
+};
 use crate::{
-    clock::now_micros,
-    error::{Error, Result},
+    error::Result,
     service::{
         Context, connector,
-        read::point::check_feature_level,
         staging::{
-            delivery_inputs::{DeliveryInputs, address_objects},
-            staged::StagedCatalog,
-            takeover::takeover_warning,
+            delivery_inputs::address_objects, staged::StagedCatalog, takeover::takeover_warning,
         },
     },
 };
@@ -70,13 +67,14 @@ pub(super) struct DeliveryDocuments {
     /// Each with its JSON.
     pub(super) campaigns: Vec<(CampaignSpec, String)>,
     pub(super) connectors: Vec<OpaqueDocument>,
+    pub(super) messages: Vec<OpaqueDocument>,
     /// Staged by [`super::policy`].
     pub(super) policies: Vec<TagPolicy>,
 }
 
 impl DeliveryDocuments {
     pub(super) fn is_empty(&self) -> bool {
-        self.channels.is_empty() && self.campaigns.is_empty()
+        self.channels.is_empty() && self.campaigns.is_empty() && self.messages.is_empty()
     }
 
     /// Adds the changes of records to `documents`, which must already name what pruning removes.
@@ -97,6 +95,8 @@ impl DeliveryDocuments {
             return Ok(warnings);
         }
         warnings.extend(self.stage_channels(context, catalog, documents, prunes)?);
+        let staged = message_documents::stage(context, catalog, &self.messages, documents, prunes);
+        warnings.extend(staged.await?);
         let known = campaign::list(catalog.records.iter())?;
         let access = context.delivery_access().await;
         let (origin, mut changed) = (Origin::Repository.name(), Vec::new());
@@ -111,6 +111,7 @@ impl DeliveryDocuments {
             access.authorize_repository_campaigns()?;
             access.check_campaign(spec)?;
             warnings.extend(access.task_warning(spec));
+            warnings.extend(campaign::approval_warning(catalog.records.iter(), spec)?);
             refuse_deprecated_in_campaign(context, spec).await?;
             if let Some(stored) = stored {
                 access.authorize_replacing(stored)?;
@@ -118,8 +119,15 @@ impl DeliveryDocuments {
                     warnings.push(takeover_warning("campaign", &spec.name));
                 }
             }
-            let creator = context.creator();
-            let change = campaign::stage_document(catalog.records.iter(), json, origin, creator)?;
+            authorize_running_edit(context, spec).await?;
+            let saver = Saver {
+                origin,
+                creator: context.creator(),
+                editor: &context.author(),
+                level: catalog.level,
+            };
+            let (change, edit) = campaign::stage_document(catalog.records.iter(), json, &saver)?;
+            warnings.extend(edit.notes(&spec.name));
             documents.records.extend(change);
             changed.push(spec);
         }
@@ -220,69 +228,6 @@ pub(super) fn unchanged(key: String) -> RecordChange {
     }
 }
 
-/// Checks campaigns against the definitions and channels as they will be.
-fn check_campaigns(
-    campaigns: &[&CampaignSpec],
-    catalog: &Catalog,
-    documents: &ApplyDocuments,
-    zone: &str,
-) -> Result<()> {
-    let mut records = catalog.records.clone();
-    apply_record_changes(&mut records, catalog.applied, &documents.records)?;
-    let channels = channel::list(records.iter())?;
-    let rest = catalog.without(&documents.removed);
-    let staged = StagedCatalog::new(&rest, documents, zone);
-    let expression_problem = |text: &String| match parse(text) {
-        Err(error) => Some(error.to_string()),
-        Ok(expr) => {
-            let bound = bind(&expr, &staged, AsOf(now_micros()), zone);
-            bound.err().map(|error| tagma_core::error::chain(&error))
-        }
-    };
-    let mut wrong = Vec::new();
-    for spec in campaigns {
-        let inputs = DeliveryInputs::of_campaign(spec);
-        for expr in inputs.0.iter().filter_map(|text| parse(text).ok()) {
-            check_feature_level(&expr, catalog.level)?;
-        }
-        let messages = spec
-            .steps
-            .iter()
-            .flat_map(|step| step.send.iter().chain(&step.alert));
-        let problems = messages.filter_map(|one| check_message(one, &channels).err());
-        let problems = problems.map(|error| error.to_string());
-        let problems = problems.chain(inputs.0.iter().filter_map(expression_problem));
-        wrong.extend(problems.map(|problem| format!("campaign `{}`: {problem}", spec.name)));
-    }
-    wrong.dedup();
-    if wrong.is_empty() {
-        return Ok(());
-    }
-    Err(Error::new(ErrorKind::Invalid, wrong.join("\n")))
-}
-
-fn check_message(message: &Message, channels: &[ChannelView]) -> tagma_delivery::Result<()> {
-    let name = message.channel.to_lowercase();
-    let channel = channels
-        .iter()
-        .find(|one| one.document.name.as_str() == name);
-    let Some(channel) = channel.filter(|one| !one.is_sync) else {
-        let problem = format!("there is no channel `{name}` that sends messages");
-        return Err(tagma_delivery::Error::invalid(problem));
-    };
-    let kind = channel.document.kind_info()?;
-    if message.variants.is_empty() {
-        ContentTemplate::compile(kind, &message.content)?;
-    }
-    for variant in &message.variants {
-        let mut content = message.content.clone();
-        content.extend(variant.content.clone());
-        ContentTemplate::compile(kind, &content)?;
-    }
-    let fallback = message.fallback.as_deref();
-    fallback.map_or(Ok(()), |fallback| check_message(fallback, channels))
-}
-
 /// Adds the keys that differ to the planned changes of channels and campaigns.
 ///
 /// # Errors
@@ -295,6 +240,9 @@ pub(super) fn add_key_changes(before: &Catalog, preview: &mut Preview) -> Result
         );
         if planned.change.change == ChangeKind::Changed && kind == "connector" {
             planned.keys = connector::key_changes(before, &preview.after, name)?;
+        }
+        if planned.change.change == ChangeKind::Changed && kind == "message" {
+            planned.keys = message_documents::key_changes(before, &preview.after, name)?;
         }
         if planned.change.change != ChangeKind::Changed || !["channel", "campaign"].contains(&kind)
         {

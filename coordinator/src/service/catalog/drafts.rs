@@ -241,6 +241,7 @@ fn add(
                 .policies
                 .push(TagPolicy::from_json(&policy.json).map_err(invalid)?);
         }
+        Document::Message(message) => deliveries.messages.push(message),
         Document::Connector(connector) => deliveries.connectors.push(connector),
         Document::Channel(channel) => {
             let channel = ChannelDocument::from_json(&channel.json)?;
@@ -268,8 +269,10 @@ fn refuse_double_records(deliveries: &DeliveryDocuments) -> Result<()> {
         .campaigns
         .iter()
         .map(|(one, _)| ("campaign", one.name.as_str()));
-    let mut seen = BTreeSet::new();
-    let Some((kind, name)) = channels.chain(campaigns).find(|one| !seen.insert(*one)) else {
+    let messages = deliveries.messages.iter();
+    let messages = messages.map(|one| ("message", one.name.as_str()));
+    let (mut all, mut seen) = (channels.chain(campaigns).chain(messages), BTreeSet::new());
+    let Some((kind, name)) = all.find(|one| !seen.insert(*one)) else {
         return Ok(());
     };
     let message = format!("{kind} `{name}` is defined more than once");

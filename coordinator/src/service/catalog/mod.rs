@@ -2,6 +2,7 @@
 
 mod add_columns;
 mod apply;
+mod campaign_checks;
 pub(crate) mod changes;
 pub(super) mod definitions;
 mod delivery_documents;
@@ -9,6 +10,7 @@ pub(crate) mod documents;
 pub(super) mod drafts;
 mod likely_mistakes;
 mod max_age;
+mod message_documents;
 mod origins;
 pub(super) mod plan;
 pub(crate) mod policy;
@@ -18,3 +20,4 @@ pub(super) mod table_contents;
 pub(super) mod table_deletion;
 pub(crate) mod tag_preview;
 mod templates;
+pub(crate) use self::campaign_checks::authorize_running_edit;

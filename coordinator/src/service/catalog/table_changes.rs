@@ -156,7 +156,7 @@ impl CatalogService {
         };
         let mut found = Vec::new();
         for stored in campaign::list(catalog.records.iter())? {
-            let (spec, inputs) = (&stored.spec, DeliveryInputs::of_campaign(&stored.spec));
+            let (spec, inputs) = (&stored.spec, DeliveryInputs::of_campaign(&stored.live_spec));
             found.extend(dependent(
                 "campaign",
                 &spec.name,

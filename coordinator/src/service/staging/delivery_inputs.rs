@@ -8,7 +8,7 @@ use tagma_core::{
     segment::parse,
 };
 use tagma_delivery::{
-    campaign::{CampaignSpec, Start},
+    campaign::{CampaignSpec, RowRead, Start, Step},
     spec::{DeliverySpec, Goal},
 };
 
@@ -30,6 +30,17 @@ impl DeliveryInputs {
         if let Start::Enters(segment) = &spec.start {
             inputs.0.push(format!("segment('{segment}')"));
         }
+        spec.row_reads()
+            .iter()
+            .for_each(|rows| inputs.add_rows(rows));
+        inputs
+    }
+
+    /// The part of [`Self::of_campaign`] that one step reads.
+    pub(in crate::service) fn of_step(spec: &CampaignSpec, step: &Step) -> Self {
+        let mut inputs = Self::new(step.expressions().collect(), &spec.tags_of(step), None);
+        let reads = spec.row_reads_of(step);
+        reads.iter().for_each(|rows| inputs.add_rows(rows));
         inputs
     }
 
@@ -40,15 +51,25 @@ impl DeliveryInputs {
     fn new(expressions: Vec<&str>, tags: &[String], goal: Option<&Goal>) -> Self {
         let mut all: Vec<String> = expressions.into_iter().map(str::to_owned).collect();
         all.extend(tags.iter().map(|tag| has_value(tag)));
+        let mut inputs = Self(all);
         if let Some(goal) = goal {
-            let rows = format!("SELECT 1 FROM {}", quoted(&goal.table));
-            let value = goal.value.as_deref().map(has_value);
-            let conditions = goal.filter.iter().chain(&value);
-            // The line break ends a trailing comment.
-            all.extend(conditions.map(|one| format!("EXISTS ({rows} WHERE {one}\n)")));
-            all.push(format!("EXISTS ({rows})"));
+            inputs.add_rows(&RowRead {
+                table: &goal.table,
+                conditions: goal.filter.as_deref().into_iter().collect(),
+                columns: goal.value.clone().into_iter().collect(),
+            });
         }
-        Self(all)
+        inputs
+    }
+
+    fn add_rows(&mut self, read: &RowRead<'_>) {
+        let rows = format!("SELECT 1 FROM {}", quoted(read.table));
+        let columns = read.columns.iter().map(|column| has_value(column));
+        let conditions = read.conditions.iter().map(|&one| one.to_owned());
+        // The line break ends a trailing comment.
+        let exists = |one: String| format!("EXISTS ({rows} WHERE {one}\n)");
+        self.0.extend(conditions.chain(columns).map(exists));
+        self.0.push(format!("EXISTS ({rows})"));
     }
 
     /// The tables, columns, tags, segments and lists that are read directly.

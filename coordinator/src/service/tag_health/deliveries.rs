@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use tagma_core::catalog::Lineage;
-use tagma_delivery::{Engine, campaign::CampaignSpec, report};
+use tagma_delivery::{Engine, report};
 use tagma_tag_health::{
     Conversion, Deliveries, DeliveryNode, DeliveryReport, NodeId, PeopleNumber, Result, TagAlert,
 };
@@ -34,10 +34,9 @@ impl Deliveries for LeaderDeliveries<'_> {
             });
         }
         for campaign in engine.list_campaigns()? {
-            let spec = CampaignSpec::parse_stored(&campaign.json)?;
             nodes.push(DeliveryNode {
                 id: NodeId::new("campaign", &campaign.name),
-                inputs: DeliveryInputs::of_campaign(&spec).objects(lineage),
+                inputs: DeliveryInputs::of_campaign(&campaign.live_spec).objects(lineage),
                 is_visible: access.sees_campaign(&campaign),
                 title: campaign.title,
             });

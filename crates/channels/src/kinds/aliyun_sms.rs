@@ -48,6 +48,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
         FieldInfo::new("params", "The template's variables")
             .of_type(FieldType::Map)
             .at_most(1_500),
+        crate::sms::TEMPLATE_TEXT,
     ],
     open,
 };

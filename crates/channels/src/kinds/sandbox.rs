@@ -5,14 +5,14 @@ use std::{sync::Arc, time::Duration};
 use async_trait::async_trait;
 
 use super::webhook;
-use crate::{AddressType, Batch, Channel, ChannelError, KindInfo, Limits, Mode, Sent, Status};
+use crate::{AddressType, Batch, Channel, ChannelError, KindInfo, Limits, Mode, Sent, Status, sms};
 
 pub(crate) static KIND: KindInfo = KindInfo {
     name: "sandbox",
     title: "Sandbox",
     mode: Mode::Send,
     address: AddressType::Any,
-    settings: &[],
+    settings: &[sms::SMS, sms::SIGN_NAME],
     content: webhook::CONTENT,
     open: |_| Ok(Arc::new(Sandbox)),
 };

@@ -14,6 +14,7 @@ use crate::{
     http::Http,
     settings::Settings,
     signature::{WebhookKey, constant_time_eq},
+    sms,
 };
 
 /// How far the timestamp of a callback may be from the coordinator's clock.
@@ -57,6 +58,8 @@ pub(crate) static SEND: KindInfo = KindInfo {
             "Maximum concurrent calls, from 1 to 64; default 4",
         )
         .of_type(FieldType::Integer),
+        sms::SMS,
+        sms::SIGN_NAME,
         FieldInfo::TIMEOUT,
     ],
     content: CONTENT,

@@ -7,6 +7,8 @@ mod environment;
 mod files;
 mod jpush;
 mod kafka;
+mod links;
+mod message_values;
 mod python;
 mod support;
 mod templates;

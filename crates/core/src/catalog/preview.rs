@@ -115,7 +115,7 @@ impl Catalog {
             "template" => current(self.templates.get(name)).map(Definition::said),
             "view" => self.views.get(name).map(Definition::said),
             // The catalog does not interpret their records.
-            "channel" | "campaign" | "policy" | "connector" => None,
+            "channel" | "campaign" | "policy" | "connector" | "message" => None,
             _ => current(self.segments.get(name)).map(Definition::said),
         };
         let mut said = said.unwrap_or_default();

@@ -94,6 +94,7 @@ struct ChannelBody {
 struct ChannelKeys {
     tag_alerts: Option<IgnoredAny>,
     third_party: Option<IgnoredAny>,
+    cost: Option<IgnoredAny>,
 }
 
 /// The settings of each kind of connector at [`GOVERNANCE_LEVEL`].
@@ -117,7 +118,8 @@ const FIRST_CONNECTOR_SETTINGS: [(&str, &str); 3] = [
 
 /// The settings of each kind of channel before [`GUARDS_LEVEL`], by the start of the kind's name,
 /// apart from `endpoint` and `timeout_ms`.
-const FIRST_CHANNEL_SETTINGS: [(&str, &str); 12] = [
+const FIRST_CHANNEL_SETTINGS: [(&str, &str); 13] = [
+    ("sandbox", ""),
     ("webhook", "url secret idempotent concurrency"),
     (
         "email",
@@ -186,7 +188,7 @@ impl RecordChange {
     /// The kind and name of the document, if the key is that of one, such as `channel/NAME`.
     pub fn document(&self) -> Option<(&str, Name)> {
         match self.key.split_once('/')? {
-            (kind @ ("channel" | "campaign" | "policy" | "connector"), name) => {
+            (kind @ ("channel" | "campaign" | "policy" | "connector" | "message"), name) => {
                 Some((kind, Name::new(name).ok()?))
             }
             _ => None,
@@ -214,12 +216,17 @@ impl RecordChange {
             Some(("channel-test", _)) if self.action != RecordAction::Delete => {
                 super::ANALYSIS_LEVEL
             }
+            // Older versions have no saved messages, and cannot serve tracked links.
+            Some(("message" | "link" | "clicks", _)) if self.action != RecordAction::Delete => {
+                super::JOURNEYS_LEVEL
+            }
             // Older versions would never complete these requests.
             Some(("privacy", _)) => super::PRIVACY_LEVEL,
             // Older versions send to these addresses.
             Some(("suppression" | "account-opt-outs", _)) => super::GUARDS_LEVEL,
             // Older versions reject a channel that has an unknown key.
             Some(("channel", _)) if self.sets(|keys| keys.third_party) => super::PRIVACY_LEVEL,
+            Some(("channel", _)) if self.sets(|keys| keys.cost) => super::JOURNEYS_LEVEL,
             Some(("channel", _)) if self.has_later_channel_setting() => GUARDS_LEVEL,
             Some(("channel", _)) if self.sets(|keys| keys.tag_alerts) => GOVERNANCE_LEVEL,
             _ => RECORDS_LEVEL,

@@ -361,6 +361,7 @@ mod tests {
             Document::Channel(_)
             | Document::Campaign(_)
             | Document::Policy(_)
+            | Document::Message(_)
             | Document::Connector(_) => Said::new(),
         }
     }

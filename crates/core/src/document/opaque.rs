@@ -1,4 +1,4 @@
-//! Channels, campaigns, connectors and the policy: converted to JSON and validated elsewhere.
+//! Documents that are converted to JSON and validated elsewhere, such as channels and campaigns.
 
 use serde_json::{Map, Number, Value};
 

@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// The key that a document is known by; exactly one of them is there.
-const KINDS: [&str; 10] = [
+const KINDS: [&str; 11] = [
     "identifier",
     "table",
     "tag",
@@ -31,6 +31,7 @@ const KINDS: [&str; 10] = [
     "campaign",
     "policy",
     "connector",
+    "message",
 ];
 
 /// One declaration.
@@ -56,6 +57,8 @@ pub enum Document {
     Policy(OpaqueDocument),
     /// A connector.
     Connector(OpaqueDocument),
+    /// A saved message.
+    Message(OpaqueDocument),
 }
 
 impl Document {
@@ -72,6 +75,7 @@ impl Document {
             Self::Campaign(_) => KINDS[7],
             Self::Policy(_) => KINDS[8],
             Self::Connector(_) => KINDS[9],
+            Self::Message(_) => KINDS[10],
         }
     }
 
@@ -87,7 +91,8 @@ impl Document {
             Self::Channel(document)
             | Self::Campaign(document)
             | Self::Policy(document)
-            | Self::Connector(document) => &document.name,
+            | Self::Connector(document)
+            | Self::Message(document) => &document.name,
         }
     }
 }
@@ -229,6 +234,7 @@ fn read(kind: &str, mut fields: Fields<'_>, tables: &[TableSchema]) -> Option<Do
         "campaign" => return opaque("campaign", fields).map(Document::Campaign),
         "policy" => return opaque("policy", fields).map(Document::Policy),
         "connector" => return opaque("connector", fields).map(Document::Connector),
+        "message" => return opaque("message", fields).map(Document::Message),
         "identifier" => identifier(&mut fields).map(Document::Identifier),
         "table" => table(&mut fields).map(Document::Table),
         "tag" => tag(&mut fields, tables).map(Document::Tag),

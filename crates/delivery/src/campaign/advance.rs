@@ -48,7 +48,9 @@ impl Runner {
         let mut results: HashMap<usize, bool> = decided.iter().copied().collect();
         indexes.extend(decided.iter().map(|decided| decided.0));
         let only_woken = Vec::from_iter(woken.iter().copied().filter(|one| !due.contains(one)));
-        let happened = self.decided_waits(indexes.iter().chain(&only_woken)).await?;
+        let happened = self
+            .decided_waits(indexes.iter().chain(&only_woken))
+            .await?;
         indexes.extend(only_woken.iter().filter(|one| happened.contains(one)));
         results.extend(happened.into_iter().map(|index| (index, true)));
         if indexes.is_empty() {
@@ -165,7 +167,8 @@ impl Runner {
         let (host, now, first) = (&*self.engine.host, self.now(), self.date_sweep.next_member);
         let has_date = |number: usize| self.run.step(number).and_then(|step| step.date_tag());
         let steps = self.run.waiting.iter().enumerate();
-        let is_swept = |(number, &waiting): (usize, &u64)| waiting > 0 && has_date(number).is_some();
+        let is_swept =
+            |(number, &waiting): (usize, &u64)| waiting > 0 && has_date(number).is_some();
         if now < self.date_sweep.due_at {
             return Ok(false);
         }

@@ -123,7 +123,8 @@ impl Engine {
             "end" => Some(Action::Cancel),
             _ => {
                 return Err(Error::invalid(
-                    "the action must be start, pause, resume or end; or admit or discard",
+                    "the action must be start, pause, resume or end; or admit or discard; or \
+                     approve or reject",
                 ));
             }
         };
@@ -232,6 +233,7 @@ impl Engine {
             is_expired: false,
             versions: version.transpose()?.into_iter().collect(),
             editor: String::new(),
+            approvals: Default::default(),
             spec,
         })
     }

@@ -164,6 +164,9 @@ impl CampaignRecords {
         let mut live_spec = document.spec.clone();
         if let Some(run) = run.as_ref().filter(|run| !run.has_ended()) {
             live_spec.steps.extend(run.earlier_steps().cloned());
+            if document.spec.is_edit_of(&run.spec) {
+                live_spec.steps.extend_from_slice(&run.spec.steps);
+            }
         }
         Ok(StoredCampaign {
             live_spec,

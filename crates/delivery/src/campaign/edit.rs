@@ -168,7 +168,10 @@ impl Run {
             }
         }
         let current = self.journey(self.version())?;
-        let removed = current.nodes.iter().filter(|one| !numbers.contains(&one.number));
+        let removed = current
+            .nodes
+            .iter()
+            .filter(|one| !numbers.contains(&one.number));
         edit.removed_steps = removed.map(|node| node.id.clone()).collect();
         let last = run.versions.len() - 1;
         if let Some(slots) = same_structure(&current, &run.versions[last], spec, &numbers)? {
@@ -178,7 +181,8 @@ impl Run {
             run.versions[last].steps.clone_from(&self.spec.steps);
             let number = self.version().checked_add(1);
             let number = number.ok_or_else(|| too_many_versions(&spec.name))?;
-            run.versions.push(Version::new(number, now, spec, &numbers)?);
+            run.versions
+                .push(Version::new(number, now, spec, &numbers)?);
         }
         run.share_texts(&numbers);
         run.finish_versions();
@@ -194,7 +198,12 @@ impl Run {
     }
 
     pub(super) fn people_in_earlier_versions(&self) -> u64 {
-        self.versions.iter().rev().skip(1).map(Version::active).sum()
+        self.versions
+            .iter()
+            .rev()
+            .skip(1)
+            .map(Version::active)
+            .sum()
     }
 
     /// For each step of `spec`, the number of the step that it continues.
@@ -205,7 +214,10 @@ impl Run {
         };
         let matched = match_steps(&self.spec.steps, &spec.steps).into_iter();
         let mut numbers = Vec::from_iter(matched.map(|position| {
-            let slot = current.slots.iter().find(|one| Some(one.position) == position);
+            let slot = current
+                .slots
+                .iter()
+                .find(|one| Some(one.position) == position);
             slot.map(|slot| slot.number)
         }));
         for (position, step) in spec.steps.iter().enumerate() {
@@ -221,7 +233,10 @@ impl Run {
             // The members of a version have only the properties that it had from the start.
             let properties = spec.inputs_of(step).event;
             let can_render = |version: &Version| {
-                version.entered == 0 || properties.iter().all(|one| version.properties.contains(one))
+                version.entered == 0
+                    || properties
+                        .iter()
+                        .all(|one| version.properties.contains(one))
             };
             numbers[position] = number.filter(|&number| {
                 let mut sharing = versions.iter().filter(|one| one.rank(number).is_some());
@@ -237,7 +252,10 @@ impl Run {
         for version in earlier.filter(|version| !version.is_finished) {
             for slot in &version.slots {
                 if let Some(position) = numbers.iter().position(|&one| one == slot.number) {
-                    let (old, new) = (&mut version.steps[slot.position], &self.spec.steps[position]);
+                    let (old, new) = (
+                        &mut version.steps[slot.position],
+                        &self.spec.steps[position],
+                    );
                     old.copy_texts(new);
                     old.title.clone_from(&new.title);
                 }
@@ -287,7 +305,9 @@ fn same_structure(
     };
     let slots: Option<Vec<Slot>> = version.slots.iter().map(moved).collect();
     let properties = spec.event_properties();
-    let has_properties = properties.iter().all(|one| version.properties.contains(one));
+    let has_properties = properties
+        .iter()
+        .all(|one| version.properties.contains(one));
     let Some(slots) = slots.filter(|slots| slots.len() == numbers.len() && has_properties) else {
         return Ok(None);
     };
@@ -348,7 +368,7 @@ impl Engine {
             return Ok(Vec::new());
         };
         let known = run.waiting.len();
-        if document.spec.is_edit_of(&run.spec) {
+        if document.spec.is_edit_of(&run.spec) && self.held_edit(&run, &document.spec)?.is_none() {
             run = run.edited(&document.spec, self.host.now())?.0;
             run.editor.clone_from(&document.editor);
             run.simulated |= self.any_channel_is_simulated(&run.spec.channels());
@@ -359,7 +379,12 @@ impl Engine {
         }
         let mut changes = self.stage_deliveries(&run, known)?;
         let (key, objects) = (run_key(&run.spec.name), record.objects.iter().cloned());
-        changes.push(put_record(key, unchanged(Some(record)), &run, objects.collect()));
+        changes.push(put_record(
+            key,
+            unchanged(Some(record)),
+            &run,
+            objects.collect(),
+        ));
         Ok(changes)
     }
 
@@ -410,14 +435,17 @@ impl Runner {
             return Ok(false);
         }
         // A conflict here is not a race: it lasts until the document is corrected.
-        let changes = self.engine.stage_saved_edit(name).map_err(|error| {
-            match error.kind() {
+        let changes = self
+            .engine
+            .stage_saved_edit(name)
+            .map_err(|error| match error.kind() {
                 ErrorKind::Conflict => Error::invalid(error.to_message()),
                 _ => error,
-            }
-        })?;
+            })?;
         if changes.is_empty() {
-            self.adopted = revision;
+            // An edit that waits for approval is examined again in every turn.
+            let saved = CampaignRecords::read(&*self.engine.host, name).stored(name)?;
+            self.adopted = revision.filter(|_| !saved.spec.is_edit_of(&self.run.spec));
             return Ok(false);
         }
         self.engine.commit_control(name, changes).await?;

@@ -55,6 +55,8 @@ pub struct CampaignInfo {
     pub simulated: bool,
     /// An unusual wave of entries that waits for a decision.
     pub held_entries: Option<HeldEntries>,
+    /// Its approval, if it has or needs one.
+    pub approval: Option<crate::Approval>,
 }
 
 /// People who would have entered a campaign, and wait until a user admits or discards them.
@@ -124,6 +126,7 @@ impl Engine {
             version: 0,
             versions: Vec::new(),
             held_entries: None,
+            approval: None,
         };
         let Some(run) = records.decode_run()? else {
             return Ok(info);
@@ -131,6 +134,10 @@ impl Engine {
         info.problem = tagma_core::Message::from_stored(&run.problem);
         self.add_progress(&mut info, &run)?;
         self.add_problems(&mut info, &run)?;
+        info.approval = self.campaign_approval(&records, &run)?;
+        if let Some(approval) = info.approval.as_ref().filter(|_| info.problem.is_empty()) {
+            info.problem = approval.problem();
+        }
         if let Some(wave) = run.waves.undecided() {
             if info.problem.is_empty() {
                 info.problem = wave.problem();
@@ -191,7 +198,8 @@ impl Engine {
         for id in run.deliveries() {
             let delivery = self.delivery(&id)?;
             let cause: &str = &delivery.problem.diagnostic.id;
-            let needs_user = delivery.state == DeliveryState::Paused || cause.starts_with("coupons_");
+            let needs_user =
+                delivery.state == DeliveryState::Paused || cause.starts_with("coupons_");
             if info.problem.is_empty() && needs_user {
                 info.problem = delivery.problem.clone();
             }

@@ -6,6 +6,7 @@
 
 mod addresses;
 mod advance;
+mod approval;
 mod checks;
 mod control;
 mod dates;
@@ -34,6 +35,7 @@ mod trial;
 mod version;
 mod waves;
 
+pub use self::approval::approval_warning;
 pub use self::control::beyond_author;
 pub use self::documents::{Saver, StoredCampaign, list, stage_delete, stage_document};
 pub use self::edit::{CampaignEdit, EditEffect};

@@ -176,6 +176,9 @@ impl Roster {
         // A report counts the person as treated, so the treatment must be completed.
         let kept = treated.filter(|&one| members[one].is_active());
         let kept = kept.or_else(|| treated.into_iter().chain(held_out).reduce(choose));
+        if tagma_core::known_bug("bug.keeps_merged_entries") {
+            return Vec::new();
+        }
         let is_redundant = |&one: &usize| Some(one) != kept && members[one].is_active();
         group.iter().copied().filter(is_redundant).collect()
     }
@@ -202,7 +205,9 @@ fn replaces(run: &Run, later: &Member, earlier: &Member) -> bool {
     if later.phase == Phase::Merged || earlier.phase == Phase::Merged {
         return earlier.phase == Phase::Merged;
     }
-    let is_reentry = run.spec.allows_reentry(later.entered_at - earlier.entered_at);
+    let is_reentry = run
+        .spec
+        .allows_reentry(later.entered_at - earlier.entered_at);
     let place = |one: &Member| (run.rank(one.version, one.step()), one.phase);
     match (later.is_active(), earlier.is_active()) {
         // The one who is behind would repeat the other's steps. Versions cannot be compared.

@@ -176,7 +176,7 @@ impl Changes {
 pub(super) struct Runner {
     pub(super) engine: Arc<Engine>,
     pub(super) run: Run,
-    record: Record,
+    pub(super) record: Record,
     pub(super) roster: Roster,
     pub(super) entry_index: Arc<Mutex<EntryIndex>>,
     /// A position after `run.position` up to which no one has entered the segment.
@@ -186,6 +186,8 @@ pub(super) struct Runner {
     pub(super) events: EventState,
     /// The revision of the document when it was last found to have no edit to adopt.
     pub(super) adopted: Option<LogIndex>,
+    /// The content and the policy's limit for which the first audience needs no approval.
+    pub(super) counted_audience: Option<(String, u64)>,
 }
 
 impl Runner {
@@ -201,6 +203,7 @@ impl Runner {
             date_sweep: DateSweep::default(),
             events: EventState::default(),
             adopted: None,
+            counted_audience: None,
         }
     }
 
@@ -252,6 +255,13 @@ impl Runner {
         if self.update_versions().await? {
             return Ok(Some(Duration::ZERO));
         }
+        if self.run.entries_await_approval() {
+            self.watch_events().await?;
+            while self.advance().await? {}
+            self.sweep_dates().await?;
+            return Ok(Some(OUTCOME_DELAY));
+        }
+        self.check_first_audience().await?;
         // A wave that waits for the cluster's upgrade must not stop the members.
         let entered = match self.enter().await {
             Err(error) if self.has_guards_level() || error.kind() != ErrorKind::Unavailable => {
@@ -369,6 +379,7 @@ impl Runner {
 
     /// Commits `run` and `changes` atomically, if the campaign has not changed since it was read.
     pub(super) async fn commit(&mut self, mut run: Run, mut changes: Changes) -> Result<()> {
+        self.check_entries(&changes).await?;
         self.record_messages(&mut changes).await?;
         let engine = self.engine.clone();
         for (index, member) in &changes.members {

@@ -84,6 +84,8 @@ pub(crate) struct Run {
     /// The user who made the last edit that took effect, or empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(super) editor: String,
+    #[serde(default, skip_serializing_if = "super::approval::Approvals::is_empty")]
+    pub(super) approvals: super::approval::Approvals,
 }
 
 impl Run {

@@ -12,6 +12,7 @@ use tokio::sync::Mutex;
 use super::{
     addresses::{AddressReader, has_customer_addresses},
     entry_index::EntryIndex,
+    events::MessageEvent,
     state::Run,
 };
 use crate::{CampaignStep, Engine, Field, Host, Person, Result, channel::OpenChannel, reason};
@@ -59,13 +60,15 @@ impl StepRules {
     }
 
     /// Checks the waiting messages of a delivery, oldest first. `people` have the fields of
-    /// `channel`. Nothing is forbidden in a delivery that belongs to no campaign.
+    /// `channel`, and `events` are their messages'. Nothing is forbidden in a delivery that belongs
+    /// to no campaign.
     pub(crate) async fn check(
         &mut self,
         engine: &Engine,
         id: &str,
         channel: &OpenChannel,
         people: &[Option<Person>],
+        events: &[MessageEvent],
     ) -> Result<Vec<Veto>> {
         let host = &*engine.host;
         let step = engine.load_delivery(id)?.header.step;
@@ -77,6 +80,8 @@ impl StepRules {
             return Ok(vec![None; people.len()]);
         };
         let existing = Vec::from_iter(people.iter().flatten());
+        let events = people.iter().zip(events).filter(|one| one.0.is_some());
+        let events = Vec::from_iter(events.map(|one| one.1));
         let mut vetoes = vec![None; existing.len()];
         if let Some(exit) = run.spec.exit.as_ref().filter(|_| !existing.is_empty()) {
             let oneids = Vec::from_iter(existing.iter().map(|person| person.oneid));
@@ -89,18 +94,27 @@ impl StepRules {
                 };
             }
         }
-        if run.spec.goal.is_some() || run.spec.holdout.is_some() {
+        let started = existing.iter().zip(&events);
+        let started = started.map(|(person, event)| Some((person.oneid, event.goal_since?)));
+        let mut entered = Vec::from_iter(started);
+        if run.spec.holdout.is_some() || (run.spec.goal.is_some() && entered.contains(&None)) {
             let message = StepMessage {
                 run: &run,
                 step: &step,
                 channel,
             };
             let index = self.index.get_or_insert_with(|| engine.entry_index(&run));
-            let entered = message.check(engine, index, &existing, &mut vetoes).await?;
-            let converted = have_reached_goal(host, &run, &entered).await?;
-            for (veto, has_converted) in vetoes.iter_mut().zip(converted) {
-                *veto = has_converted.then_some(reason::GOAL).or(*veto);
+            let found = message.check(engine, index, &existing, &mut vetoes).await?;
+            for (entry, found) in entered.iter_mut().zip(found) {
+                *entry = entry.or(found);
             }
+        }
+        let converted = have_reached_goal(host, &run, &entered).await?;
+        for ((veto, has_converted), event) in vetoes.iter_mut().zip(converted).zip(events) {
+            let duplicate = event.is_duplicate.then_some(reason::MERGED);
+            *veto = duplicate
+                .or(has_converted.then_some(reason::GOAL))
+                .or(*veto);
         }
         let mut vetoes = vetoes.into_iter();
         let veto = |person: &Option<Person>| person.as_ref().and_then(|_| vetoes.next()?);
@@ -166,7 +180,8 @@ impl StepMessage<'_> {
     fn entry_time(&self, index: &EntryIndex, own: &[usize], later: usize) -> Option<i64> {
         let entries = own.iter().map(|&entry| &index.entries()[entry]);
         let mut queued = entries.clone().rev().filter(|entry| {
-            u32::from(entry.steps_taken) >= self.step.step
+            let number = self.step.step as usize - 1;
+            self.run.has_passed(entry.version, entry.path, number)
                 && (self.step.is_alert || !entry.held_out)
         });
         let entry = queued.nth(later).or_else(|| entries.clone().next());

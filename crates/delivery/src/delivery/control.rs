@@ -9,7 +9,7 @@ use tagma_core::{
 use super::record::{Delivery, Header, header_key, restored};
 use crate::{Action, DeliveryState, DeliveryView, Engine, Error, Outcome, Result, codec};
 
-fn replace_header(delivery: &Delivery, header: &Header) -> RecordChange {
+pub(super) fn replace_header(delivery: &Delivery, header: &Header) -> RecordChange {
     let expected = Expected::Revision(delivery.revision);
     codec::put_record(header_key(&delivery.id), expected, header, Vec::new())
 }

@@ -9,7 +9,10 @@ use tagma_core::{
     message,
 };
 
-use super::record::{Header, header_key, queue_prefix};
+use super::{
+    record::{Header, header_key, queue_prefix},
+    start::StartRules,
+};
 use crate::{
     CampaignStep, DeliveryView, Engine, Error, Result, channel::OpenChannel, codec, send::Composer,
     spec::DeliverySpec,
@@ -17,8 +20,11 @@ use crate::{
 
 const SET_NAME_BYTES_MAX: usize = 128;
 /// The kinds and content fields that a leader below [`GUARDS_LEVEL`] could not send.
-const GUARDS_LEVEL_CONTENT: [(&str, &str); 2] =
-    [("jpush", "android_intent"), ("jpush", "hmos_intent")];
+const GUARDS_LEVEL_CONTENT: [(&str, &str); 3] = [
+    ("jpush", "android_intent"),
+    ("jpush", "hmos_intent"),
+    ("aliyun_sms", "template_text"),
+];
 
 impl Engine {
     fn check_content_level(&self, kind: &str, spec: &DeliverySpec) -> Result<()> {
@@ -48,6 +54,7 @@ impl Engine {
     pub(crate) fn check_spec(&self, spec: &DeliverySpec) -> Result<Arc<OpenChannel>> {
         spec.validate()?;
         spec.check_templates()?;
+        self.check_inputs(spec)?;
         let channel = self.open_channel(&spec.channel)?;
         self.check_content_level(channel.kind.name, spec)?;
         let has_message = !spec.content.is_empty() || !spec.variants.is_empty();
@@ -60,6 +67,9 @@ impl Engine {
             Mode::Sync if has_message || has_report => {
                 "syncs a set, so the delivery cannot have `content`, `variants`, `layer`, \
                  `holdout` or `goal`"
+            }
+            Mode::Sync if spec.send_at.is_some() => {
+                "syncs a set, so the delivery cannot have `send_at`"
             }
             Mode::Sync if !(1..=SET_NAME_BYTES_MAX).contains(&set_bytes) => {
                 "syncs a set, so the delivery needs `set`: a name of at most 128 bytes"
@@ -86,6 +96,7 @@ impl Engine {
                 "a delivery needs an `audience`: a segment expression"
             )));
         }
+        spec.check_has_no_event()?;
         let channel = self.check_spec(spec)?;
         let fields = match channel.kind.mode {
             Mode::Send => Composer::new(&*self.host, "", spec, channel.clone())?.fields,
@@ -133,6 +144,7 @@ impl Engine {
             is_open: false,
             requests: channel.is_sync.into(),
             confirmed_removals: 0,
+            start: StartRules::default(),
         })
     }
 
@@ -144,16 +156,34 @@ impl Engine {
         spec: DeliverySpec,
         request_id: &str,
     ) -> Result<DeliveryView> {
+        self.create_confirmed_delivery(author, spec, request_id, None)
+            .await
+    }
+
+    /// As [`Self::create_delivery`], for a send whose audience may have at most `max_audience`
+    /// people. If it has more only when it is frozen, the send pauses before its first message.
+    #[tagma_macros::boxed]
+    pub async fn create_confirmed_delivery(
+        &self,
+        author: &str,
+        spec: DeliverySpec,
+        request_id: &str,
+        max_audience: Option<u64>,
+    ) -> Result<DeliveryView> {
         let seed = match request_id {
             "" => rand::random(),
             _ => *blake3::hash(&codec::encode(&(author, request_id))).as_bytes(),
         };
         let id = format!("d{}", hex::encode(&seed[..6]));
         let key = header_key(&id);
-        if self.host.record(&key).is_none() {
+        let is_new = self.host.record(&key).is_none();
+        if is_new {
             self.check_delivery(author, &spec).await?;
         }
-        let header = self.new_header(author, spec)?;
+        let mut header = self.new_header(author, spec)?;
+        if is_new {
+            header.start = self.start_rules(&header, max_audience).await?;
+        }
         let _serial = self.changing.lock().await;
         if self.host.record(&key).is_none() {
             self.check_set_is_free(&id, &header)?;

@@ -3,6 +3,7 @@
 mod control;
 mod create;
 mod record;
+mod start;
 
 pub(crate) use self::record::{
     Delivery, Header, Progress, active, header_key, progress_key, queue_prefix,

@@ -18,6 +18,7 @@ use tagma_core::{
     message,
 };
 
+use super::start::StartRules;
 use crate::{
     CampaignStep, DeliveryState, DeliveryView, Engine, Error, Outcome, OutcomeCount, Result,
     SyncProgress, channel::Usage, codec, spec::DeliverySpec,
@@ -68,6 +69,8 @@ pub(crate) struct Header {
     pub(crate) requests: u32,
     /// How many removals the requested run may make.
     pub(crate) confirmed_removals: u64,
+    #[serde(default, skip_serializing_if = "StartRules::is_empty")]
+    pub(crate) start: StartRules,
 }
 
 impl Header {
@@ -174,6 +177,8 @@ impl Delivery {
             DeliveryState::Completed
         } else if header.paused.is_some() {
             DeliveryState::Paused
+        } else if header.start.awaits_approval() {
+            DeliveryState::AwaitingApproval
         } else if is_preparing {
             DeliveryState::Preparing
         } else if is_held && !self.is_requested() {
@@ -360,7 +365,14 @@ impl Engine {
     }
 
     fn view(&self, delivery: Delivery) -> DeliveryView {
-        let (state, problem) = (delivery.state(), self.problem(&delivery));
+        let (approval, send_at) = (self.send_approval(&delivery), delivery.header.start.send_at);
+        let (state, problem) = match (delivery.state(), &approval) {
+            (DeliveryState::Preparing, _) if send_at > Some(self.host.now()) => {
+                (DeliveryState::Scheduled, Message::default())
+            }
+            (state @ DeliveryState::AwaitingApproval, Some(one)) => (state, one.problem()),
+            (state, _) => (state, self.problem(&delivery)),
+        };
         let pending = delivery.queued + delivery.count(Outcome::Pending);
         let Delivery {
             id,
@@ -402,6 +414,8 @@ impl Engine {
             sync: header.is_sync.then_some(progress.sync),
             simulated: header.simulated,
             spec: header.spec,
+            send_at,
+            approval,
             id,
         }
     }

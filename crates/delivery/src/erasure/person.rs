@@ -106,6 +106,7 @@ impl Engine {
             "consent": consent,
             "messages": messages,
             "tasks": tasks,
+            "campaign_events": self.event_data(person).await?,
             "coupons": self.coupon_data(person).await?,
             "channels": self.channel_data(&traces),
         }))

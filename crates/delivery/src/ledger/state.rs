@@ -6,7 +6,7 @@ use std::{
 };
 
 use tagma_channels::Status;
-use tagma_core::OneId;
+use tagma_core::{OneId, known_bug};
 
 use super::{
     Entry, SentBatch, codes::HeldCodes, deltas::DeltaKeys, format::PAGE_ENTRIES, takers::Takers,
@@ -194,7 +194,8 @@ impl Ledger {
                 caps.update(&self.header, &old, &entry);
             }
         }
-        let is_unsent = matches!(entry.outcome, Outcome::Skipped | Outcome::HeldOut);
+        let is_unsent = matches!(entry.outcome, Outcome::Skipped | Outcome::HeldOut)
+            || (entry.outcome == Outcome::Unknown && known_bug("bug.reuses_unknown_coupons"));
         if is_unsent && old.outcome == Outcome::Pending && old.attempt == 0 {
             self.codes.set(position, &[], false);
         }

@@ -97,7 +97,9 @@ impl Engine {
                     };
                     let conversion = conversions.entry(oneid).or_insert(first);
                     conversion.first_at = conversion.first_at.min(time);
-                    conversion.revenue += row.value;
+                    if row.value.is_finite() {
+                        conversion.revenue += row.value;
+                    }
                 }
             }
         }

@@ -139,6 +139,13 @@ impl Experiment {
         layers
     }
 
+    /// Whether a person's first window of the goal opens at `time` or earlier.
+    pub(super) fn opens_by(&self, person: OneId, time: i64) -> bool {
+        let first = self.starts.partition_point(|start| start.0 < person);
+        let start = self.starts.get(first);
+        start.is_some_and(|start| start.0 == person && start.1 <= time)
+    }
+
     /// The number of draws that decided a person's group, and the first of them.
     pub(super) fn draws_of(&self, person: OneId) -> (usize, OneId) {
         let rest = &self.draws[self.draws.partition_point(|pair| pair.0 < person)..];

@@ -51,6 +51,15 @@ impl PeopleSet {
         Self { people, terms }
     }
 
+    /// The people who are also in `other`.
+    pub(super) fn within(&self, other: &Self) -> Self {
+        let people = self.people.iter().filter(|&&one| other.contains(one));
+        Self {
+            people: people.copied().collect(),
+            terms: vec![format!("{} AND {}", self.expr(), other.expr())],
+        }
+    }
+
     pub(super) fn expr(&self) -> String {
         match self.terms.as_slice() {
             [] => "FALSE".to_owned(),
@@ -67,7 +76,7 @@ impl PeopleSet {
         }
     }
 
-    /// The people who are also in `other`.
+    /// The number of people who are also in `other`.
     pub(super) fn number_in(&self, other: &Self) -> PeopleNumber {
         PeopleNumber {
             count: self

@@ -1,4 +1,4 @@
-//! Counts each person of a delivery in one variant.
+//! Counts each person in one variant of a message, or in one arm of a split.
 //!
 //! A merged person can have had several. Neither the order of sending nor that of the names may
 //! decide, because both would give all such people to one variant. The person's sampling hash
@@ -11,15 +11,12 @@ use tagma_core::{
     segment::{bucket_lots, lot},
 };
 
-use super::{
-    experiment::Experiment,
-    set::{PeopleSet, quoted},
-};
+use super::set::{PeopleSet, Rows, quoted};
 
 /// The seed of the hash. Changing it moves people between the variants of existing reports.
 const SEED: u32 = 1_917_043;
 
-/// The variants of the entries of one delivery.
+/// The variants or arms of some entries.
 #[derive(Default)]
 pub(super) struct VariantEntries {
     /// By name: (person, whether the entry is held out).
@@ -33,23 +30,33 @@ pub(super) struct VariantPeople {
     pub(super) held_out: Vec<OneId>,
 }
 
+/// Where the outcomes table names the variant or arm of the treated entries.
+pub(super) struct ArmColumn<'a> {
+    pub(super) rows: &'a Rows,
+    /// Selects their rows among `rows`.
+    pub(super) condition: &'a str,
+    pub(super) name: &'static str,
+}
+
 impl VariantEntries {
-    pub(super) fn add(&mut self, variant: String, person: OneId, held_out: bool) {
-        if !variant.is_empty() {
-            let entries = self.entries.entry(variant).or_default();
-            entries.push((person, held_out));
+    pub(super) fn add(&mut self, variant: &str, person: OneId, held_out: bool) {
+        let entry = (person, held_out);
+        match self.entries.get_mut(variant) {
+            Some(entries) => entries.push(entry),
+            None if variant.is_empty() => {}
+            None => drop(self.entries.insert(variant.to_owned(), vec![entry])),
         }
     }
 
     /// The variants that have treated entries, by name.
-    pub(super) fn finish(self, experiment: &Experiment) -> Vec<VariantPeople> {
+    pub(super) fn finish(self, holdout: &PeopleSet, column: &ArmColumn) -> Vec<VariantPeople> {
         let (mut pairs, mut sent) = (Vec::new(), BTreeSet::new());
         for (number, entries) in self.entries.values().enumerate() {
             for &(person, held_out) in entries {
                 if !held_out {
                     sent.insert(number);
                 }
-                if !held_out || experiment.held_out.contains(person) {
+                if !held_out || holdout.contains(person) {
                     pairs.push((person, number));
                 }
             }
@@ -66,10 +73,10 @@ impl VariantEntries {
         let variants = self.entries.into_keys().zip(people).enumerate();
         let variants = variants.filter(|(number, _)| sent.contains(number));
         let variants = variants.map(|(_, (name, people))| {
-            let is_held_out = |person: &OneId| experiment.held_out.contains(*person);
+            let is_held_out = |person: &OneId| holdout.contains(*person);
             let (held_out, treated) = people.into_iter().partition(is_held_out);
             VariantPeople {
-                treated: PeopleSet::new(treated, expr(experiment, &name, has_choice)),
+                treated: PeopleSet::new(treated, expr(column, &name, has_choice)),
                 held_out,
                 name,
             }
@@ -79,15 +86,16 @@ impl VariantEntries {
 }
 
 /// The expression for the treated people of a variant.
-fn expr(experiment: &Experiment, name: &str, has_choice: bool) -> String {
-    let (rows, treated, name) = (&experiment.rows, &experiment.treated_rows, quoted(name));
+fn expr(column: &ArmColumn, name: &str, has_choice: bool) -> String {
+    let (rows, treated, column) = (column.rows, column.condition, column.name);
+    let name = quoted(name);
     if !has_choice {
-        return rows.any(&format!("{treated} AND variant = {name}"));
+        return rows.any(&format!("{treated} AND {column} = {name}"));
     }
     let (table, filter) = (&rows.table, &rows.filter);
     let half = |bucket: u32, function: &str| {
         format!(
-            "bucket({bucket}, 2, {SEED}) AND (SELECT {function}(variant) FROM {table} \
+            "bucket({bucket}, 2, {SEED}) AND (SELECT {function}({column}) FROM {table} \
              WHERE {filter} AND {treated}) = {name}"
         )
     };

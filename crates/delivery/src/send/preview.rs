@@ -400,9 +400,9 @@ impl Engine {
                     oneid: person.oneid,
                     variant: spec.variant_name(entry.variant).to_owned(),
                     sms: content.as_ref().ok().and_then(|one| composer.sms(one)),
-                content: fields_of(&content.unwrap_or_default()),
-                link_token: clicks[index].0.clone(),
-                is_clicked: clicks[index].1,
+                    content: fields_of(&content.unwrap_or_default()),
+                    link_token: clicks[index].0.clone(),
+                    is_clicked: clicks[index].1,
                     sent_at: entry.time,
                 })
             });

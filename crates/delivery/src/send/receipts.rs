@@ -9,7 +9,7 @@ use std::{
 use tagma_channels::{Batch, Message};
 use tagma_core::time::{MICROS_PER_DAY, MICROS_PER_SECOND};
 
-use super::{Composer, ids};
+use super::{Composer, PerMessage, ids};
 use crate::{
     Engine, Outcome, Person, Result,
     delivery::Delivery,
@@ -253,15 +253,28 @@ async fn rebuild_messages(
     let oneids = Vec::from_iter(entries.iter().map(|(_, entry)| entry.oneid));
     let people = composer.read(&*engine.host, &header.author, &oneids);
     let (tag, mut messages) = (ids::delivery_tag(id), Vec::new());
-    for ((position, entry), person) in entries.iter().zip(people.await?.0) {
+    let positions = Vec::from_iter(entries.iter().map(|(position, _)| *position));
+    let codes = engine.sent_codes(id, &positions).await?;
+    for (((position, entry), person), codes) in entries.iter().zip(people.await?.0).zip(&codes) {
         let id = ids::message_id(&tag, *position, entry.attempt);
-        messages.push(person.and_then(|person| rebuild(&composer, id, entry, &person)));
+        let values = PerMessage {
+            position: Some(*position),
+            event: None,
+            codes,
+        };
+        messages.push(person.and_then(|person| rebuild(&composer, id, entry, &person, &values)));
     }
     Ok(messages)
 }
 
 /// The message of an entry, unless the person's address has changed since.
-fn rebuild(composer: &Composer, id: String, entry: &Entry, person: &Person) -> Option<Message> {
+fn rebuild(
+    composer: &Composer,
+    id: String,
+    entry: &Entry,
+    person: &Person,
+    values: &PerMessage<'_>,
+) -> Option<Message> {
     let (identity, recipient) = composer.channel.identify(person, &[]);
     let recipient = recipient?;
     let link = composer.link(entry.address, Some(person.oneid));
@@ -271,7 +284,8 @@ fn rebuild(composer: &Composer, id: String, entry: &Entry, person: &Person) -> O
         address: recipient.address,
         staff: recipient.staff,
         content: composer
-            .render(entry.variant, person, link.as_deref())
+            .render(entry.variant, person, link.as_deref(), values)
+            .map(|rendered| rendered.content)
             .unwrap_or_default(),
         unsubscribe_url: link,
     })

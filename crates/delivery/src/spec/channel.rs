@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use serde::{Deserialize, Serialize};
-use tagma_channels::{KindInfo, Mode};
+use tagma_channels::{Content, KindInfo, Mode, Sms};
 use tagma_core::{
     Message, OneId, ToMessage,
     catalog::Purpose,
@@ -12,7 +12,7 @@ use tagma_core::{
     time::{MICROS_PER_DAY, MICROS_PER_SECOND, Zone, local_to_utc, utc_to_local},
 };
 
-use super::Span;
+use super::{Cost, Price, Span};
 use crate::{Error, Host, READ_PEOPLE_MAX, Result};
 
 /// A channel. Its settings hold references to secrets, never secrets.
@@ -51,6 +51,9 @@ pub struct ChannelDocument {
     /// Rate limits, in addition to the service's own.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rate: Vec<Rate>,
+    /// The price of a message; for an SMS, of each part.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cost: Option<Price>,
     /// Maximum people per call, if lower than the service's limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub batch_size: Option<usize>,
@@ -160,6 +163,13 @@ impl ChannelDocument {
         Ok(tagma_channels::kind(&self.kind)?)
     }
 
+    /// What a message with this content costs now. `kind` is the channel's.
+    pub(crate) fn cost_of(&self, kind: &KindInfo, content: &Content) -> Cost {
+        let parts = || Sms::of(kind, &self.settings, content).map_or(1, |sms| sms.parts);
+        let cost = self.cost.map(|price| price.times(parts()));
+        cost.unwrap_or_default()
+    }
+
     /// Whether it passes people to a partner or an ad platform, and so omits those who refuse that.
     pub fn is_third_party(&self) -> bool {
         self.third_party || self.kind_info().is_ok_and(KindInfo::is_ad_platform)
@@ -228,6 +238,11 @@ impl ChannelDocument {
             message!(
                 "sync_has_no_limits",
                 "a sync sends no messages, so it has no `quiet_hours` or `caps`"
+            )
+        } else if kind.mode == Mode::Sync && self.cost.is_some() {
+            message!(
+                "sync_has_no_cost",
+                "a sync sends no messages, so it has no `cost`"
             )
         } else if self.caps.iter().any(|cap| cap.messages == 0) {
             message!("cap_too_low", "a cap must allow at least 1 message")

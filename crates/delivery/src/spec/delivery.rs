@@ -5,7 +5,10 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value as Json;
 use tagma_channels::ContentTemplate;
-use tagma_core::message;
+use tagma_core::{
+    message,
+    time::{TimestampText, Zone, local_to_utc, parse_timestamp},
+};
 
 use super::Span;
 use crate::{Error, Result};
@@ -43,6 +46,10 @@ pub struct DeliverySpec {
     /// What counts as a conversion.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub goal: Option<Goal>,
+    /// When the audience is frozen and sending begins. Without an offset, it is in the cluster's
+    /// time zone. `None`: immediately.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub send_at: Option<String>,
     /// Sync: name of the outside set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub set: Option<String>,
@@ -129,7 +136,7 @@ impl DeliverySpec {
     }
 
     /// The name and the template of each field, and of each entry of a map, in all variants.
-    fn templates(&self) -> Vec<(String, &str)> {
+    pub(crate) fn templates(&self) -> Vec<(String, &str)> {
         let variants = self.variants.iter().map(|variant| &variant.content);
         let mut templates = Vec::new();
         for (name, field) in variants.chain([&self.content]).flatten() {
@@ -166,8 +173,28 @@ impl DeliverySpec {
             .map_or("", |variant| &variant.name)
     }
 
+    /// The time that `send_at` denotes in `zone`.
+    pub(crate) fn send_time(&self, zone: Zone) -> Result<Option<i64>> {
+        let Some(text) = &self.send_at else {
+            return Ok(None);
+        };
+        let time = parse_timestamp(text).and_then(|time| match time {
+            TimestampText::Instant(time) => Ok(time),
+            TimestampText::Local(time) => local_to_utc(time, zone),
+        });
+        // A date alone would send at midnight.
+        let time = time.ok().filter(|_| text.contains(':'));
+        time.map(Some).ok_or_else(|| {
+            Error::invalid(message!(
+                "invalid_send_time",
+                "`send_at` must be a date and a time, such as \"2027-03-08 10:00\""
+            ))
+        })
+    }
+
     /// Checks everything that depends on neither the channel nor the cluster.
     pub fn validate(&self) -> Result<()> {
+        self.send_time(Zone::UTC)?;
         if self
             .holdout
             .is_some_and(|percent| !(0.0..100.0).contains(&percent))

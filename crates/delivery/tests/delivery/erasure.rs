@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Calls the purge until it is done, and returns the bytes that it rewrote.
-async fn purge(cluster: &Cluster, through: LogIndex, is_overdue: bool) -> u64 {
+pub(crate) async fn purge(cluster: &Cluster, through: LogIndex, is_overdue: bool) -> u64 {
     let mut bytes = 0;
     for _ in 0..2_000 {
         let step = cluster.retry(async |engine| engine.purge(through, is_overdue).await);

@@ -2,19 +2,25 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
+mod approvals;
 mod campaign_formats;
 mod campaign_rules;
 mod campaigns;
 mod checks;
 mod consent;
+mod coupon_faults;
+mod coupons;
 mod crashes;
 mod erasure;
+mod events;
 mod expiry;
 mod formats;
 mod holdout;
 mod host;
 mod limits;
+mod links;
 mod model;
+mod money;
 mod partitioners;
 mod purposes;
 mod receipts;
@@ -22,6 +28,7 @@ mod refresh;
 mod rejections;
 mod reports;
 mod sends;
+mod shared_caps;
 mod syncs;
 mod tasks;
 mod trial;

@@ -11,7 +11,7 @@ const STYLE: &str = "body{font:15px/1.5 system-ui,sans-serif;margin:2rem;color:#
     white-space:pre-wrap}";
 
 /// The key and the English and Chinese titles of each section, in order.
-const SECTIONS: [(&str, &str, &str); 10] = [
+const SECTIONS: [(&str, &str, &str); 12] = [
     ("identifiers", "How we identify you", "身份标识"),
     ("tags", "Tags that describe you", "标签"),
     ("segments", "Audiences that include you", "所属人群"),
@@ -19,6 +19,12 @@ const SECTIONS: [(&str, &str, &str); 10] = [
     ("purposes", "Uses of your data", "数据用途"),
     ("consent", "Consent to messages", "触达授权"),
     ("messages", "Messages", "消息记录"),
+    ("coupons", "Coupon codes sent to you", "已发放的优惠券"),
+    (
+        "campaign_events",
+        "Details of events that campaigns keep",
+        "营销活动保留的事件属性",
+    ),
     ("tasks", "Staff tasks about you", "员工跟进任务"),
     (
         "channels",
@@ -34,8 +40,10 @@ const SECTIONS: [(&str, &str, &str); 10] = [
 
 /// The keys of the sections' objects and their Chinese headings, in the order of columns. Other
 /// keys follow these.
-const COLUMNS: [(&str, &str); 34] = [
+const COLUMNS: [(&str, &str); 36] = [
     ("time", "时间"),
+    ("pool", "券池"),
+    ("code", "券码"),
     ("type", "类型"),
     ("label", "名称"),
     ("name", "标识"),

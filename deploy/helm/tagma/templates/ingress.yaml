@@ -48,6 +48,6 @@ spec:
 {{- include "tagma.ingress" (dict "root" . "name" (printf "%s-console" $fullname) "settings" .Values.console.ingress "port" "console" "protocol" "HTTP") }}
 {{- end }}
 {{- if (.Values.console.publicIngress).enabled }}
-{{- $paths := list "/unsubscribe" "/callbacks" "/v1" "/beacon/v1" "/sourceConfig" "/sa" "/sa.gif" }}
+{{- $paths := list "/l" "/unsubscribe" "/callbacks" "/v1" "/beacon/v1" "/sourceConfig" "/sa" "/sa.gif" }}
 {{- include "tagma.ingress" (dict "root" . "name" (printf "%s-public" $fullname) "settings" .Values.console.publicIngress "port" "console" "protocol" "HTTP" "paths" $paths) }}
 {{- end }}

@@ -1,6 +1,7 @@
 //! Campaigns, and the staff tasks that they assign.
 
 mod response;
+mod steps;
 mod task;
 mod verb;
 

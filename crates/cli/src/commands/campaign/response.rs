@@ -5,7 +5,9 @@ use serde_json::Value;
 use tagma_client::{Failure, thousands};
 use tagma_proto::pb::delivery::v1::Campaign;
 
+use super::steps::{self, StepAnswer, VersionAnswer};
 use crate::{
+    commands::delivery::review::ApprovalAnswer,
     console::Console,
     output::{Grid, Instant, text},
 };
@@ -30,7 +32,10 @@ struct CampaignAnswer {
     entered: u64,
     active: u64,
     held_entries: Option<HeldAnswer>,
+    approval: Option<ApprovalAnswer>,
     steps: Vec<StepAnswer>,
+    version: Option<u32>,
+    versions: Vec<VersionAnswer>,
     simulated: bool,
     document: Value,
 }
@@ -43,20 +48,8 @@ struct HeldAnswer {
     cause: String,
 }
 
-#[derive(Debug, Serialize)]
-struct StepAnswer {
-    kind: String,
-    waiting: u64,
-    deliveries: Vec<String>,
-}
-
 impl From<Campaign> for CampaignAnswer {
     fn from(campaign: Campaign) -> Self {
-        let steps = campaign.steps.into_iter().map(|step| StepAnswer {
-            kind: step.kind,
-            waiting: step.waiting,
-            deliveries: step.deliveries,
-        });
         Self {
             title: text(&campaign.title),
             problem: text(&campaign.problem),
@@ -72,7 +65,10 @@ impl From<Campaign> for CampaignAnswer {
                 since: Instant::new(held.since_unix_us),
                 cause: held.cause,
             }),
-            steps: steps.collect(),
+            steps: campaign.steps.into_iter().map(Into::into).collect(),
+            version: Some(campaign.version).filter(|&number| number > 0),
+            versions: campaign.versions.into_iter().map(Into::into).collect(),
+            approval: campaign.approval.map(ApprovalAnswer::from),
             simulated: campaign.simulated,
             document: serde_json::from_str(&campaign.json).unwrap_or_default(),
             name: campaign.name,
@@ -120,16 +116,7 @@ pub(super) fn print(campaign: Option<Campaign>, console: &mut Console) -> Result
     if console.json(&answer)? {
         return Ok(());
     }
-    let mut grid = Grid::new(&["step", "kind", "people now", "deliveries"]);
-    for (number, step) in (1_u32..).zip(answer.steps) {
-        grid.row([
-            number.to_string(),
-            step.kind,
-            step.waiting.to_string(),
-            step.deliveries.join(", "),
-        ]);
-    }
-    console.grid(&grid)?;
+    steps::print(&answer.steps, &answer.versions, console)?;
     console.note(&format!(
         "campaign {}: {}, {} entered, {} active",
         answer.name,
@@ -145,6 +132,12 @@ pub(super) fn print(campaign: Option<Campaign>, console: &mut Console) -> Result
     }
     if let Some(problem) = answer.problem {
         console.note(&format!("problem: {problem}"));
+    }
+    if let Some(approval) = &answer.approval {
+        if approval.is_pending() {
+            console.note(&format!("under review: {}", answer.document));
+        }
+        approval.print("campaign", &answer.name, console);
     }
     if let Some(held) = answer.held_entries {
         console.note(&format!(

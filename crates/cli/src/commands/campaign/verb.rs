@@ -3,19 +3,24 @@
 use clap::Subcommand;
 use tagma_client::{Connection, Failure};
 use tagma_proto::pb::delivery::v1::{
-    ControlCampaignRequest, DeleteCampaignRequest, GetCampaignRequest, ListCampaignsRequest,
+    ControlCampaignRequest, DeleteCampaignRequest, GetCampaignRequest, ListCampaignsRequest, Review,
 };
 
-use super::response;
-use crate::{commands::delivery::report, console::Console};
+use super::{response, steps};
+use crate::commands::delivery::review::{ApproveArgs, NoteArgs};
+use crate::{
+    commands::delivery::{report, trial},
+    console::Console,
+};
 
 /// Run campaigns of messages, waits and staff tasks; define them with `tagma apply`
 #[derive(Debug, Subcommand)]
 pub(crate) enum CampaignVerb {
     /// List the campaigns
     List,
-    /// Show a campaign's state, and the people at each step
-    Show(NameArgs),
+    /// Show a campaign's state, and the people at each step and on each edge
+    Show(ShowArgs),
+    Test(trial::TestArgs),
     /// Start a draft campaign; it runs with your permissions and row scope
     Start(NameArgs),
     /// Pause a campaign and its deliveries
@@ -28,6 +33,23 @@ pub(crate) enum CampaignVerb {
     Admit(HeldArgs),
     /// Drop the held entries of an unusual wave
     Discard(HeldArgs),
+    /// Approve the entries or the edit of another user's campaign that the delivery policy holds
+    Approve {
+        #[command(flatten)]
+        campaign: NameArgs,
+        /// ID of the content that you have reviewed, as printed by `tagma campaign show`
+        #[arg(long, value_name = "ID")]
+        content_id: String,
+        #[command(flatten)]
+        args: ApproveArgs,
+    },
+    /// Reject the entries or the edit that await approval; they stay on hold
+    Reject {
+        #[command(flatten)]
+        campaign: NameArgs,
+        #[command(flatten)]
+        args: NoteArgs,
+    },
     /// Show conversions, revenue and the uplift against the hold-out group
     Report(NameArgs),
     /// Delete a campaign that is a draft or has ended
@@ -38,6 +60,15 @@ pub(crate) enum CampaignVerb {
 pub(crate) struct NameArgs {
     /// Campaign name
     name: String,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ShowArgs {
+    /// Campaign name
+    name: String,
+    /// Version whose steps and entries to show [default: the current steps, with all entries]
+    #[arg(long, value_name = "N")]
+    of_version: Option<u32>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -63,10 +94,15 @@ pub(crate) async fn run(
             let listed = connection.list_campaigns(ListCampaignsRequest {}).await?;
             return response::print_all(listed.campaigns, console);
         }
-        CampaignVerb::Show(NameArgs { name }) => {
+        CampaignVerb::Show(ShowArgs { name, of_version }) => {
             let request = GetCampaignRequest { name: name.clone() };
-            return response::print(connection.get_campaign(request).await?.campaign, console);
+            let mut campaign = connection.get_campaign(request).await?.campaign;
+            if let (Some(campaign), Some(number)) = (&mut campaign, *of_version) {
+                steps::select_version(campaign, number)?;
+            }
+            return response::print(campaign, console);
         }
+        CampaignVerb::Test(args) => return trial::run(args, connection, console).await,
         CampaignVerb::Report(args) => {
             return report::of_campaign(&args.name, connection, console).await;
         }
@@ -83,11 +119,24 @@ pub(crate) async fn run(
         CampaignVerb::End(args) => ("end", &args.name, None),
         CampaignVerb::Admit(args) => ("admit", &args.name, args.people),
         CampaignVerb::Discard(args) => ("discard", &args.name, args.people),
+        CampaignVerb::Approve { campaign, .. } => ("approve", &campaign.name, None),
+        CampaignVerb::Reject { campaign, .. } => ("reject", &campaign.name, None),
+    };
+    let review = match verb {
+        CampaignVerb::Approve {
+            content_id, args, ..
+        } => Some(Review {
+            content_id: content_id.clone(),
+            ..args.review()
+        }),
+        CampaignVerb::Reject { args, .. } => Some(args.review()),
+        _ => None,
     };
     let request = ControlCampaignRequest {
         name: name.clone(),
         action: action.to_owned(),
         held_people: held_people.unwrap_or(0),
+        review,
     };
     let changed = connection.control_campaign(request).await?;
     response::print(changed.campaign, console)

@@ -1,10 +1,10 @@
-//! `tagma channel inbox`.
+//! `tagma channel inbox` and `tagma channel click`.
 
 use std::collections::BTreeMap;
 
 use serde::Serialize;
 use tagma_client::{Connection, Failure};
-use tagma_proto::pb::delivery::v1::ListInboxRequest;
+use tagma_proto::pb::delivery::v1::{ListInboxRequest, RecordClickRequest};
 
 use crate::{
     commands::delivery::content_text,
@@ -23,6 +23,13 @@ pub(crate) struct InboxArgs {
     limit: u32,
 }
 
+/// Simulate a click on a tracked link from the inbox of a sandbox channel
+#[derive(Debug, clap::Args)]
+pub(crate) struct ClickArgs {
+    /// The link, or its last path segment
+    link: String,
+}
+
 #[derive(Debug, Serialize)]
 struct Answer {
     messages: Vec<MessageAnswer>,
@@ -35,6 +42,8 @@ struct MessageAnswer {
     variant: Option<String>,
     content: BTreeMap<String, String>,
     sent: Instant,
+    link_token: Option<String>,
+    clicked: bool,
 }
 
 pub(super) async fn run(
@@ -53,6 +62,8 @@ pub(super) async fn run(
         sent: Instant::new(message.sent_unix_us),
         content: message.content.into_iter().collect(),
         delivery: message.delivery,
+        link_token: text(&message.link_token),
+        clicked: message.clicked,
     });
     let answer = Answer {
         messages: messages.collect(),
@@ -71,4 +82,18 @@ pub(super) async fn run(
         ]);
     }
     console.grid(&grid)
+}
+
+pub(super) async fn click(
+    args: &ClickArgs,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let token = args.link.rsplit('/').next().unwrap_or_default().to_owned();
+    let request = RecordClickRequest {
+        token: token.clone(),
+    };
+    connection.record_click(request).await?;
+    console.note("clicked the link; only the first click of a message counts");
+    console.json(&serde_json::json!({"token": token})).map(drop)
 }

@@ -20,6 +20,7 @@ pub(crate) enum ChannelVerb {
     /// Delete a channel that no active delivery or campaign uses
     Delete(NameArgs),
     Inbox(inbox::InboxArgs),
+    Click(inbox::ClickArgs),
     ImportContacts(contacts::ImportArgs),
 }
 
@@ -47,6 +48,7 @@ pub(crate) async fn run(
         }
         ChannelVerb::Delete(args) => delete(&args.name, connection, console).await,
         ChannelVerb::Inbox(args) => inbox::run(args, connection, console).await,
+        ChannelVerb::Click(args) => inbox::click(args, connection, console).await,
         ChannelVerb::ImportContacts(args) => contacts::run(args, connection, console).await,
     }
 }

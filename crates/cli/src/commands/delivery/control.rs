@@ -1,7 +1,7 @@
 //! `tagma delivery show`, and the verbs that change a delivery's state.
 
 use tagma_client::{Connection, Failure};
-use tagma_proto::pb::delivery::v1::ControlDeliveryRequest;
+use tagma_proto::pb::delivery::v1::{ControlDeliveryRequest, Review};
 
 use super::{response, wait};
 use crate::console::Console;
@@ -43,6 +43,7 @@ pub(super) async fn run(
     let request = ControlDeliveryRequest {
         id: id.to_owned(),
         action: action.to_owned(),
+        review: None,
     };
     // Read before the action, because a short sync can end before the response arrives.
     let mut last_sync = None;
@@ -54,4 +55,20 @@ pub(super) async fn run(
         delivery = wait::until_done(delivery, last_sync, connection, console).await?;
     }
     response::print(delivery, console)
+}
+
+pub(super) async fn review(
+    action: &str,
+    id: &str,
+    review: Review,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let request = ControlDeliveryRequest {
+        id: id.to_owned(),
+        action: action.to_owned(),
+        review: Some(review),
+    };
+    let delivery = connection.control_delivery(request).await?.delivery;
+    response::print(response::required(delivery)?, console)
 }

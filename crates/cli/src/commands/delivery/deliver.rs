@@ -9,6 +9,7 @@ use tagma_proto::pb::delivery::v1::{
 };
 
 use super::{
+    message::SmsAnswer,
     response::{self, OutcomeAnswer, SIMULATED, content_text},
     spec::SpecArgs,
     wait,
@@ -43,6 +44,10 @@ pub(crate) struct DeliverArgs {
     #[arg(long, value_name = "KEY", conflicts_with_all = ["dry_run", "sample"],
         value_parser = clap::builder::NonEmptyStringValueParser::new())]
     request_id: Option<String>,
+    /// Largest audience to send to; fails if it is larger now, and pauses if it is when frozen
+    #[arg(long, value_name = "N", conflicts_with_all = ["dry_run", "sample"],
+        value_parser = clap::value_parser!(u64).range(1..))]
+    max_audience: Option<u64>,
     /// Count the people that each rule would remove and estimate the end, without sending
     #[arg(long, conflicts_with = "sample")]
     dry_run: bool,
@@ -68,8 +73,19 @@ struct PlanAnswer {
     audience: u64,
     removed: Vec<OutcomeAnswer>,
     recipients: u64,
+    coupons: Vec<CouponAnswer>,
+    cost: Option<f64>,
+    needs_approval: bool,
+    send_at: Option<Instant>,
     ends: Option<Instant>,
     simulated: bool,
+}
+
+#[derive(Debug, Serialize)]
+struct CouponAnswer {
+    pool: String,
+    needed: u64,
+    available: u64,
 }
 
 #[derive(Debug, Serialize)]
@@ -78,6 +94,7 @@ struct PreviewAnswer {
     variant: Option<String>,
     content: BTreeMap<String, String>,
     skip_reason: Option<String>,
+    sms: Option<SmsAnswer>,
 }
 
 #[derive(Debug, Serialize)]
@@ -90,7 +107,7 @@ pub(super) async fn run(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
-    let json = args.spec.to_json()?;
+    let json = args.spec.to_json(connection).await?;
     if args.dry_run {
         return dry_run(json, connection, console).await;
     }
@@ -120,6 +137,7 @@ pub(super) async fn run(
     let request = CreateDeliveryRequest {
         json,
         request_id: args.request_id.clone().unwrap_or_else(request_id),
+        max_audience: args.max_audience.unwrap_or(0),
     };
     let mut delivery = response::required(connection.create_delivery(request).await?.delivery)?;
     if !console.is_json() {
@@ -132,7 +150,12 @@ pub(super) async fn run(
         return response::print(delivery, console);
     }
     let id = &delivery.id;
-    console.note(&format!("started; see `tagma delivery show {id} --wait`"));
+    let state = match (delivery.state.as_str(), delivery.send_unix_us) {
+        ("awaiting_approval", _) => delivery.problem,
+        ("scheduled", Some(time)) => format!("scheduled for {}", Instant::new(time).0),
+        _ => "started".to_owned(),
+    };
+    console.note(&format!("{state}; see `tagma delivery show {id} --wait`"));
     Ok(())
 }
 
@@ -143,10 +166,19 @@ async fn dry_run(
 ) -> Result<(), Failure> {
     let request = PlanDeliveryRequest { json };
     let plan = connection.plan_delivery(request).await?;
+    let coupons = plan.coupons.into_iter().map(|need| CouponAnswer {
+        pool: need.pool,
+        needed: need.needed,
+        available: need.available,
+    });
     let answer = PlanAnswer {
+        coupons: coupons.collect(),
         audience: plan.audience,
         removed: response::outcomes(&plan.removed),
         recipients: plan.recipients,
+        cost: plan.cost,
+        needs_approval: plan.needs_approval,
+        send_at: plan.send_unix_us.map(Instant::new),
         ends: plan.ends_unix_us.map(Instant::new),
         simulated: plan.simulated,
     };
@@ -164,13 +196,29 @@ async fn dry_run(
         thousands(answer.audience),
         ends.unwrap_or_default()
     ));
+    for need in &answer.coupons {
+        if need.needed > need.available {
+            console.note(&format!(
+                "coupon pool {} has {} codes for {} messages: the send pauses when they run out",
+                need.pool,
+                thousands(need.available),
+                thousands(need.needed)
+            ));
+        }
+    }
+    if let Some(cost) = answer.cost {
+        console.note(&format!("the messages would cost about {cost:.2}"));
+    }
+    if answer.needs_approval {
+        console.note("an audience of this size needs a second user's approval");
+    }
     if answer.simulated {
         console.note(SIMULATED);
     }
     Ok(())
 }
 
-async fn preview(
+pub(super) async fn preview(
     request: PreviewMessageRequest,
     connection: &Connection,
     console: &mut Console,
@@ -181,6 +229,7 @@ async fn preview(
         variant: text(&message.variant),
         content: message.content.into_iter().collect(),
         skip_reason: text(&message.skip_reason),
+        sms: message.sms.map(SmsAnswer::from),
     };
     if console.json(&answer)? {
         return Ok(());
@@ -189,6 +238,9 @@ async fn preview(
     let variant = answer.variant.map(|name| format!(", variant {name}"));
     let variant = variant.unwrap_or_default();
     console.note(&format!("preview for oneid:{}{variant}", answer.oneid));
+    if let Some(sms) = &answer.sms {
+        console.note(&sms.summary());
+    }
     if let Some(reason) = answer.skip_reason {
         console.note(&format!("this person would be skipped: {reason}"));
     }

@@ -1,11 +1,17 @@
 //! Deliveries: `tagma deliver` starts one, and `tagma delivery` inspects and controls it.
 
 mod control;
+mod coupon;
+mod coupon_codes;
 mod deliver;
 mod list;
+mod message;
+mod policy;
 pub(crate) mod report;
 mod response;
+pub(crate) mod review;
 mod spec;
+pub(crate) mod trial;
 mod verb;
 mod wait;
 

@@ -2,7 +2,9 @@
 
 use serde::Serialize;
 use tagma_client::{Connection, Failure, thousands};
-use tagma_proto::pb::delivery::v1::{GetReportRequest, PeopleNumber, ReportRow};
+use tagma_proto::pb::delivery::v1::{
+    ChannelResult, Comparison, ComparisonArm, Estimate, GetReportRequest, PeopleNumber, ReportRow,
+};
 
 use super::response::{OutcomeAnswer, outcome_grid, outcomes};
 use crate::{
@@ -17,7 +19,11 @@ struct Answer {
     variants: Vec<RowAnswer>,
     layers: Vec<RowAnswer>,
     outcomes: Vec<OutcomeAnswer>,
+    channels: Vec<ChannelAnswer>,
+    comparisons: Vec<ComparisonAnswer>,
     has_goal: bool,
+    has_revenue: bool,
+    has_links: bool,
     is_final: bool,
     simulated: bool,
     merged_people: u64,
@@ -34,6 +40,48 @@ struct RowAnswer {
     revenue: f64,
     conversion_rate: f64,
     uplift: Option<UpliftAnswer>,
+    clicked: NumberAnswer,
+    cost: f64,
+    incremental_revenue: Option<EstimateAnswer>,
+    return_on_cost: Option<EstimateAnswer>,
+}
+
+#[derive(Debug, Serialize)]
+struct ChannelAnswer {
+    channel: String,
+    messages: u64,
+    unpriced_messages: u64,
+    cost: f64,
+    clicked: NumberAnswer,
+}
+
+#[derive(Debug, Serialize)]
+struct ComparisonAnswer {
+    kind: String,
+    step: Option<String>,
+    generation: u32,
+    is_fallback: bool,
+    layer: Option<String>,
+    arms: Vec<ArmAnswer>,
+    verdict: String,
+    winner: Option<String>,
+    metric: Option<String>,
+    holdout_not_comparable: bool,
+}
+
+#[derive(Debug, Serialize)]
+struct ArmAnswer {
+    row: RowAnswer,
+    conversion_difference: Option<EstimateAnswer>,
+    revenue_difference: Option<EstimateAnswer>,
+    click_difference: Option<EstimateAnswer>,
+}
+
+#[derive(Debug, Clone, Copy, Serialize)]
+struct EstimateAnswer {
+    value: f64,
+    low: f64,
+    high: f64,
 }
 
 /// A number of people, and the segment expression that selects them.
@@ -51,21 +99,65 @@ struct UpliftAnswer {
     holdout_rate: f64,
 }
 
+fn number(number: Option<PeopleNumber>) -> NumberAnswer {
+    let number = number.unwrap_or_default();
+    NumberAnswer {
+        count: number.count,
+        expr: text(&number.expr),
+    }
+}
+
+fn estimate(estimate: Option<Estimate>) -> Option<EstimateAnswer> {
+    estimate.map(|Estimate { value, low, high }| EstimateAnswer { value, low, high })
+}
+
+impl From<ChannelResult> for ChannelAnswer {
+    fn from(result: ChannelResult) -> Self {
+        Self {
+            channel: result.channel,
+            messages: result.messages,
+            unpriced_messages: result.unpriced_messages,
+            cost: result.cost,
+            clicked: number(result.clicked),
+        }
+    }
+}
+
+impl From<Comparison> for ComparisonAnswer {
+    fn from(comparison: Comparison) -> Self {
+        let arm = |arm: ComparisonArm| ArmAnswer {
+            row: arm.row.unwrap_or_default().into(),
+            conversion_difference: estimate(arm.conversion_difference),
+            revenue_difference: estimate(arm.revenue_difference),
+            click_difference: estimate(arm.click_difference),
+        };
+        Self {
+            kind: comparison.kind,
+            step: text(&comparison.step),
+            generation: comparison.generation,
+            is_fallback: comparison.is_fallback,
+            layer: text(&comparison.layer),
+            arms: comparison.arms.into_iter().map(arm).collect(),
+            verdict: comparison.verdict,
+            winner: text(&comparison.winner),
+            metric: text(&comparison.metric),
+            holdout_not_comparable: comparison.holdout_not_comparable,
+        }
+    }
+}
+
 impl From<ReportRow> for RowAnswer {
     fn from(row: ReportRow) -> Self {
-        let number = |number: Option<PeopleNumber>| {
-            let number = number.unwrap_or_default();
-            NumberAnswer {
-                count: number.count,
-                expr: text(&number.expr),
-            }
-        };
         Self {
             name: text(&row.name),
             people: number(row.people),
             sent: number(row.sent),
             delivered: number(row.delivered),
             converted: number(row.converted),
+            clicked: number(row.clicked),
+            cost: row.cost,
+            incremental_revenue: estimate(row.incremental_revenue),
+            return_on_cost: estimate(row.return_on_cost),
             revenue: row.revenue,
             conversion_rate: row.conversion_rate,
             uplift: row.uplift.map(|uplift| UpliftAnswer {
@@ -114,7 +206,11 @@ async fn run(
         variants: report.variants.into_iter().map(RowAnswer::from).collect(),
         layers: report.layers.into_iter().map(RowAnswer::from).collect(),
         outcomes: outcomes(&report.outcomes),
+        channels: report.channels.into_iter().map(Into::into).collect(),
+        comparisons: report.comparisons.into_iter().map(Into::into).collect(),
         has_goal: report.has_goal,
+        has_revenue: report.has_revenue,
+        has_links: report.has_links,
         is_final: report.is_final,
         simulated: report.simulated,
         merged_people: report.merged_people,
@@ -124,7 +220,17 @@ async fn run(
         return Ok(());
     }
     console.grid(&grid(&answer))?;
+    for comparison in &answer.comparisons {
+        console.summary(&comparison_grid(comparison));
+        console.note(&conclusion(comparison));
+    }
+    if answer.has_cost() || answer.has_links {
+        console.summary(&channel_grid(&answer.channels));
+    }
     console.summary(&outcome_grid(&answer.outcomes));
+    if answer.has_cost() && answer.channels.iter().any(|one| one.unpriced_messages > 0) {
+        console.note("some messages were sent without a price, so the cost is too low");
+    }
     if !answer.has_goal {
         console.note("no goal is defined, so conversions are not measured");
     } else if !answer.is_final {
@@ -144,11 +250,125 @@ async fn run(
     Ok(())
 }
 
+impl Answer {
+    fn has_cost(&self) -> bool {
+        self.total.cost > 0.0
+    }
+}
+
+/// An estimate, multiplied by `factor`, and its interval; or nothing.
+fn interval(estimate: Option<EstimateAnswer>, factor: f64, decimals: usize) -> String {
+    let text = estimate.map(|one| {
+        let [value, low, high] = [one.value, one.low, one.high].map(|one| one * factor);
+        format!("{value:+.decimals$} ({low:+.decimals$} to {high:+.decimals$})")
+    });
+    text.unwrap_or_default()
+}
+
+fn uplift(row: &RowAnswer) -> String {
+    let estimate = row.uplift.as_ref().map(|uplift| EstimateAnswer {
+        value: uplift.difference,
+        low: uplift.low,
+        high: uplift.high,
+    });
+    interval(estimate, 100.0, 1)
+}
+
+/// A table of the columns that have a value in any row.
+fn filled_grid<const N: usize>(heading: [&str; N], rows: &[[String; N]]) -> Grid {
+    let is_filled = |&column: &usize| rows.iter().any(|row| !row[column].is_empty());
+    let columns = Vec::from_iter((0..N).filter(is_filled));
+    let mut grid = Grid::new(&Vec::from_iter(columns.iter().map(|&one| heading[one])));
+    for row in rows {
+        grid.row_of(Vec::from_iter(columns.iter().map(|&one| row[one].clone())));
+    }
+    grid
+}
+
+fn comparison_grid(comparison: &ComparisonAnswer) -> Grid {
+    let heading = [
+        "arm",
+        "people",
+        "converted",
+        "rate vs first, points (95% CI)",
+        "revenue per person vs first",
+        "clicks vs first, points",
+        "uplift, points",
+        "incremental revenue",
+    ];
+    let rows = comparison.arms.iter().map(|arm| {
+        [
+            arm.row.name.clone().unwrap_or_default(),
+            arm.row.people.count.to_string(),
+            arm.row.converted.count.to_string(),
+            interval(arm.conversion_difference, 100.0, 1),
+            interval(arm.revenue_difference, 1.0, 2),
+            interval(arm.click_difference, 100.0, 1),
+            uplift(&arm.row),
+            interval(arm.row.incremental_revenue, 1.0, 0),
+        ]
+    });
+    filled_grid(heading, &Vec::from_iter(rows))
+}
+
+fn conclusion(comparison: &ComparisonAnswer) -> String {
+    let mut subject = comparison.kind.clone();
+    if let Some(step) = &comparison.step {
+        subject += &format!(" of step {step}");
+    }
+    if comparison.generation > 1 {
+        subject += &format!(" (test {})", comparison.generation);
+    }
+    if comparison.is_fallback {
+        subject += ", fallback";
+    }
+    if let Some(layer) = &comparison.layer {
+        subject += &format!(", layer {layer}");
+    }
+    let verdict = match (&comparison.winner, &comparison.metric) {
+        (Some(winner), Some(metric)) => &format!("{winner} wins by {metric}"),
+        _ => match comparison.verdict.as_str() {
+            "no_difference" => "no winner: no arm is clearly the best",
+            "no_metric" => "no winner: there is neither a goal nor a link",
+            "unequal_skips" => "not comparable: some variants were rendered for fewer people",
+            _ => "no winner so far",
+        },
+    };
+    let unfair = "; the hold-out at this step may differ, so the arms have no uplift";
+    let unfair = comparison.holdout_not_comparable.then_some(unfair);
+    format!("{subject}: {verdict}{}", unfair.unwrap_or_default())
+}
+
+fn channel_grid(channels: &[ChannelAnswer]) -> Grid {
+    let mut grid = Grid::new(&["channel", "messages", "without a price", "cost", "clicked"]);
+    for one in channels {
+        grid.row([
+            one.channel.clone(),
+            one.messages.to_string(),
+            one.unpriced_messages.to_string(),
+            format!("{:.2}", one.cost),
+            one.clicked.count.to_string(),
+        ]);
+    }
+    grid
+}
+
 fn grid(answer: &Answer) -> Grid {
     let mut heading = vec!["group", "name", "people", "sent", "delivered"];
     if answer.has_goal {
         heading.extend(["converted", "rate", "revenue", "uplift, points (95% CI)"]);
     }
+    let first_columns = heading.len();
+    let later = [
+        ("clicked", answer.has_links),
+        ("cost", answer.has_cost()),
+        (
+            "incremental revenue",
+            answer.total.incremental_revenue.is_some(),
+        ),
+        ("return on cost", answer.total.return_on_cost.is_some()),
+    ];
+    heading.extend(later.iter().filter(|one| one.1).map(|one| one.0));
     let mut grid = Grid::new(&heading);
     let groups = [
         ("total", std::slice::from_ref(&answer.total)),
@@ -158,11 +378,6 @@ fn grid(answer: &Answer) -> Grid {
     ];
     for (group, rows) in groups {
         for row in rows {
-            let uplift = row.uplift.as_ref().map(|uplift| {
-                let [value, low, high] =
-                    [uplift.difference, uplift.low, uplift.high].map(|rate| rate * 100.0);
-                format!("{value:+.1} ({low:+.1} to {high:+.1})")
-            });
             let mut cells = vec![
                 group.to_owned(),
                 row.name.clone().unwrap_or_default(),
@@ -172,9 +387,17 @@ fn grid(answer: &Answer) -> Grid {
                 row.converted.count.to_string(),
                 format!("{:.1}%", row.conversion_rate * 100.0),
                 format!("{:.2}", row.revenue),
-                uplift.unwrap_or_default(),
+                uplift(row),
             ];
-            cells.truncate(heading.len());
+            cells.truncate(first_columns);
+            let values = [
+                row.clicked.count.to_string(),
+                format!("{:.2}", row.cost),
+                interval(row.incremental_revenue, 1.0, 0),
+                interval(row.return_on_cost, 1.0, 1),
+            ];
+            let shown = values.into_iter().zip(later).filter(|(_, column)| column.1);
+            cells.extend(shown.map(|(value, _)| value));
             grid.row_of(cells);
         }
     }

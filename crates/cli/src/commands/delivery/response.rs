@@ -7,6 +7,7 @@ use serde_json::Value;
 use tagma_client::{Failure, thousands};
 use tagma_proto::pb::delivery::v1::{Delivery, OutcomeCount};
 
+use super::review::ApprovalAnswer;
 use crate::{
     console::Console,
     output::{Grid, Instant, text},
@@ -26,6 +27,8 @@ pub(super) struct DeliveryAnswer {
     author: Option<String>,
     campaign: Option<String>,
     pub(super) created: Instant,
+    send_at: Option<Instant>,
+    approval: Option<ApprovalAnswer>,
     finished: Option<Instant>,
     pub(super) audience: u64,
     /// People by outcome, over all reasons.
@@ -66,6 +69,8 @@ impl From<Delivery> for DeliveryAnswer {
             campaign: text(&delivery.campaign),
             created: Instant::new(delivery.created_unix_us),
             finished: delivery.finished_unix_us.map(Instant::new),
+            send_at: delivery.send_unix_us.map(Instant::new),
+            approval: delivery.approval.map(ApprovalAnswer::from),
             audience: delivery.audience,
             counts,
             outcomes: outcomes(&delivery.outcomes),
@@ -142,8 +147,17 @@ pub(super) fn print(delivery: Delivery, console: &mut Console) -> Result<(), Fai
         answer.state,
         thousands(answer.audience)
     ));
+    if let Some(time) = &answer.send_at {
+        console.note(&format!("send time: {}", time.0));
+    }
     if let Some(problem) = &answer.problem {
         console.note(&format!("problem: {problem}"));
+    }
+    if let Some(approval) = &answer.approval {
+        if approval.is_pending() {
+            console.note(&format!("under review: {}", answer.spec));
+        }
+        approval.print("delivery", &answer.id, console);
     }
     if answer.simulated {
         console.note(SIMULATED);

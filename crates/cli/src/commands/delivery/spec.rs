@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value};
-use tagma_client::Failure;
+use tagma_client::{Connection, Failure};
 use tagma_core::document::yaml_to_json;
 
 #[derive(Debug, clap::Args)]
@@ -20,6 +20,9 @@ pub(super) struct SpecArgs {
     /// Title that lists and reports show
     #[arg(long, value_name = "TEXT")]
     title: Option<String>,
+    /// Saved message whose content is copied; --content overrides its fields
+    #[arg(long, value_name = "NAME")]
+    message: Option<String>,
     /// Template of a content field; can be repeated. `tagma channel kinds` lists the fields
     #[arg(long, value_name = "FIELD=TEMPLATE", value_parser = parse_content)]
     content: Vec<(String, String)>,
@@ -41,6 +44,10 @@ pub(super) struct SpecArgs {
     /// Time after the message in which a row of --goal counts, such as 7d
     #[arg(long, value_name = "TIME")]
     goal_within: Option<String>,
+    /// Time at which the audience is frozen and sending begins, such as "2027-03-08 10:00" in the
+    /// cluster's time zone [default: now]
+    #[arg(long, value_name = "TIMESTAMP")]
+    send_at: Option<String>,
     /// For a sync: name of the outside set
     #[arg(long, value_name = "NAME")]
     set: Option<String>,
@@ -51,7 +58,7 @@ pub(super) struct SpecArgs {
 
 impl SpecArgs {
     /// The file's keys, overridden by the flags. The coordinator validates them.
-    pub(super) fn to_json(&self) -> Result<String, Failure> {
+    pub(super) async fn to_json(&self, connection: &Connection) -> Result<String, Failure> {
         let mut spec = match &self.file {
             Some(path) => read(path)?,
             None => Map::new(),
@@ -61,6 +68,7 @@ impl SpecArgs {
             ("channel", &self.channel),
             ("title", &self.title),
             ("layer", &self.layer),
+            ("send_at", &self.send_at),
             ("set", &self.set),
             ("every", &self.every),
         ];
@@ -71,6 +79,10 @@ impl SpecArgs {
         }
         if let Some(holdout) = self.holdout {
             spec.insert("holdout".to_owned(), holdout.into());
+        }
+        if let Some(name) = &self.message {
+            let content = super::message::content(name, connection).await?;
+            spec.insert("content".to_owned(), content.into());
         }
         for (field, template) in &self.content {
             insert_nested(&mut spec, "content", field, template)?;
@@ -104,7 +116,7 @@ fn insert_nested(
     Ok(())
 }
 
-fn read(path: &Path) -> Result<Map<String, Value>, Failure> {
+pub(super) fn read(path: &Path) -> Result<Map<String, Value>, Failure> {
     let text = std::fs::read_to_string(path);
     let text = text.map_err(|error| Failure::file("cannot read", path, &error))?;
     let json = yaml_to_json(&text, &path.display().to_string());

@@ -6,6 +6,7 @@ use tagma_client::{Connection, Failure};
 use super::{
     control::{self, IdArgs, WaitArgs},
     deliver, list, report,
+    review::{ApproveArgs, NoteArgs},
 };
 use crate::{
     commands::{campaign, channel},
@@ -24,6 +25,10 @@ pub(crate) enum DeliveryCommand {
     Consent(channel::ConsentVerb),
     #[command(subcommand)]
     Campaign(campaign::CampaignVerb),
+    #[command(subcommand)]
+    Coupon(super::coupon::CouponVerb),
+    #[command(subcommand)]
+    Message(super::message::MessageVerb),
     #[command(subcommand)]
     Task(campaign::TaskVerb),
 }
@@ -46,8 +51,23 @@ pub(crate) enum DeliveryVerb {
     Sync(WaitArgs),
     /// Let a held sync remove the unusually large share of its set that has left the audience
     ConfirmRemovals(WaitArgs),
-    /// Show conversions, revenue and the uplift against the hold-out group
+    /// Approve another user's send that is larger than the delivery policy allows
+    Approve {
+        #[command(flatten)]
+        delivery: IdArgs,
+        #[command(flatten)]
+        args: ApproveArgs,
+    },
+    /// Reject a send that awaits approval, which cancels it
+    Reject {
+        #[command(flatten)]
+        delivery: IdArgs,
+        #[command(flatten)]
+        args: NoteArgs,
+    },
+    /// Show clicks, conversions, revenue and cost, against the hold-out group and between variants
     Report(IdArgs),
+    Policy(Box<super::policy::PolicyArgs>),
 }
 
 /// Runs one of the commands.
@@ -65,6 +85,8 @@ pub(crate) async fn run(
         DeliveryCommand::Channel(verb) => channel::run(verb, connection, console).await,
         DeliveryCommand::Consent(verb) => channel::run_consent(verb, connection, console).await,
         DeliveryCommand::Campaign(verb) => campaign::run(verb, connection, console).await,
+        DeliveryCommand::Message(verb) => super::message::run(verb, connection, console).await,
+        DeliveryCommand::Coupon(verb) => super::coupon::run(verb, connection, console).await,
         DeliveryCommand::Task(verb) => campaign::run_task(verb, connection, console).await,
     }
 }
@@ -77,8 +99,17 @@ async fn run_verb(
     let (action, id, waits) = match verb {
         DeliveryVerb::List(args) => return list::run(args, connection, console).await,
         DeliveryVerb::Show(args) => return control::show(args, connection, console).await,
+        DeliveryVerb::Policy(args) => return super::policy::run(args, connection, console).await,
         DeliveryVerb::Report(args) => {
             return report::of_delivery(&args.id, connection, console).await;
+        }
+        DeliveryVerb::Approve { delivery, args } => {
+            let review = args.review();
+            return control::review("approve", &delivery.id, review, connection, console).await;
+        }
+        DeliveryVerb::Reject { delivery, args } => {
+            let review = args.review();
+            return control::review("reject", &delivery.id, review, connection, console).await;
         }
         DeliveryVerb::Pause(args) => ("pause", &args.id, false),
         DeliveryVerb::Cancel(args) => ("cancel", &args.id, false),

@@ -15,7 +15,7 @@ use tagma_core::{
         parse, references,
     },
 };
-use tagma_delivery::{campaign::CampaignSpec, spec::ChannelDocument};
+use tagma_delivery::{campaign::CampaignSpec, library::MessageDocument, spec::ChannelDocument};
 use tagma_load::connector::ConnectorDocument;
 use tagma_sql::{analyse::sql_named_tags, guard::check_text, sql_warnings};
 
@@ -56,6 +56,9 @@ pub(super) fn cross_check(documents: &[(String, Document)]) -> Findings {
                 .map(|_| Vec::new())
                 .map_err(|error| error.to_string()),
             Document::Campaign(campaign) => read_campaign(&campaign.json, &defined, &mut found),
+            Document::Message(message) => MessageDocument::from_json(&message.json)
+                .map(|_| Vec::new())
+                .map_err(|error| error.to_string()),
             Document::Connector(connector) => ConnectorDocument::from_json(&connector.json)
                 .map(|_| Vec::new())
                 .map_err(|error| error.to_string()),
@@ -163,6 +166,7 @@ fn expressions(document: &Document) -> Vec<(String, &Expr, Option<&str>)> {
         | Document::View(_)
         | Document::Policy(_)
         | Document::Connector(_)
+        | Document::Message(_)
         | Document::Channel(_)
         | Document::Campaign(_) => Vec::new(),
     }
@@ -214,6 +218,7 @@ impl<'d> Defined<'d> {
                 | Document::Template(_)
                 | Document::Policy(_)
                 | Document::Connector(_)
+                | Document::Message(_)
                 | Document::View(_)
                 | Document::Campaign(_) => {}
             }

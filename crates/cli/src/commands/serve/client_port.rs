@@ -74,6 +74,7 @@ impl ClientPortArgs {
     pub(super) fn set(&self, settings: &mut tagma_coordinator::Settings) -> Result<(), Failure> {
         settings.slow_query = Some(self.slow_query);
         settings.delivery.public_url = self.http.public_url();
+        settings.delivery.link_url = self.http.link_url();
         self.auth.set(settings)
     }
 }

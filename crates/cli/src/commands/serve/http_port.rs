@@ -30,6 +30,10 @@ pub(super) struct HttpPortArgs {
     /// URL at which recipients reach /unsubscribe/, without a path [default: --http-url]
     #[arg(long, value_name = "URL")]
     unsubscribe_url: Option<PublicUrl>,
+    /// URL at which recipients reach tracked links (/l/), without a path [default:
+    /// --unsubscribe-url]
+    #[arg(long, value_name = "URL")]
+    link_url: Option<PublicUrl>,
     /// Host names that requests may use, besides IP addresses, localhost and that of --http-url
     ///
     /// With --auth, a port that listens beyond loopback accepts any name.
@@ -90,6 +94,11 @@ impl HttpPortArgs {
     pub(super) fn public_url(&self) -> Option<String> {
         let url = self.unsubscribe_url.as_ref().or(self.http_url.as_ref());
         url.map(|url| url.origin().to_owned())
+    }
+
+    /// The base of tracked links, if it is not that of unsubscribe links.
+    pub(super) fn link_url(&self) -> Option<String> {
+        self.link_url.as_ref().map(|url| url.origin().to_owned())
     }
 
     fn check_exposure(&self, address: SocketAddr, settings: &Settings) -> Result<(), Failure> {

@@ -71,6 +71,7 @@ fn written(document: &Document) -> Option<Node> {
         | Document::Channel(_)
         | Document::Campaign(_)
         | Document::Policy(_)
+        | Document::Message(_)
         | Document::Connector(_) => None,
         Document::Table(table) => Some(table.to_document()),
         Document::Tag(tag) => Some(tag.to_document()),

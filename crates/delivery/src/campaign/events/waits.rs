@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use futures::TryStreamExt;
-use tagma_core::OneId;
+use tagma_core::{OneId, known_bug};
 
 use super::queries::{hash_key, is_start_table, wait_query};
 use crate::{
@@ -47,6 +47,7 @@ impl RowRule {
         let event = &member.event;
         let is_own_kind = self.own_row.is_some_and(|bit| event.matches(bit));
         row.time >= member.since()
+            && !(row.time < member.entered_at && known_bug("bug.waits_only_for_later_rows"))
             && (!self.is_keyed || event.key() == key)
             && (!is_own_kind || row.earliest > event.time())
     }

@@ -238,7 +238,7 @@ impl Runner {
         let (engine, steps) = (self.engine.clone(), waits.clicks.values());
         let steps = BTreeSet::from_iter(steps.copied()).into_iter();
         for id in Vec::from_iter(steps.flat_map(|step| self.run.step_deliveries(step))) {
-            let record = engine.host.record(&format!("clicks/{id}"));
+            let record = engine.host.record(&crate::link::clicks_key(&id));
             let revision = record.map(|record| record.revision);
             let (seen_revision, seen) = self.events.clicks.entry(id.clone()).or_default();
             if *seen_revision == revision {

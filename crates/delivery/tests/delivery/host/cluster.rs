@@ -137,6 +137,14 @@ impl Cluster {
         self.state().leader.as_ref().unwrap().0.clone()
     }
 
+    /// The host of the current term.
+    pub(crate) fn host(&self) -> impl tagma_delivery::Host {
+        Term {
+            world: self.0.clone(),
+            number: self.state().term,
+        }
+    }
+
     /// Kills the leader. The next one starts at once.
     pub(crate) fn restart(&self) {
         self.0.end_term(&mut self.state());

@@ -1,4 +1,4 @@
-// Campaigns: sequences of messages, waits, conditions and staff tasks.
+// Campaigns: graphs of messages, waits, branches and staff tasks.
 //
 // A campaign document has the same keys in JSON as in YAML.
 
@@ -10,13 +10,17 @@ import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegen
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { Diagnostic } from "../../common/v1/error_pb";
 import { file_tagma_common_v1_error } from "../../common/v1/error_pb";
+import type { Approval, Review } from "./approval_pb";
+import { file_tagma_delivery_v1_approval } from "./approval_pb";
+import type { TestCampaignRequestSchema, TestCampaignResponseSchema } from "./campaign_test_pb";
+import { file_tagma_delivery_v1_campaign_test } from "./campaign_test_pb";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file tagma/delivery/v1/campaign_service.proto.
  */
 export const file_tagma_delivery_v1_campaign_service: GenFile = /*@__PURE__*/
-  fileDesc("Cih0YWdtYS9kZWxpdmVyeS92MS9jYW1wYWlnbl9zZXJ2aWNlLnByb3RvEhF0YWdtYS5kZWxpdmVyeS52MSLRAwoIQ2FtcGFpZ24SDAoEbmFtZRgBIAEoCRINCgV0aXRsZRgCIAEoCRIMCgRqc29uGAMgASgJEhAKCHJldmlzaW9uGAQgASgEEg4KBm9yaWdpbhgFIAEoCRINCgVzdGF0ZRgGIAEoCRIPCgdwcm9ibGVtGAcgASgJEg4KBmF1dGhvchgIIAEoCRIcCg9zdGFydGVkX3VuaXhfdXMYCSABKANIAIgBARIfChJuZXh0X3N0YXJ0X3VuaXhfdXMYCiABKANIAYgBARIPCgdlbnRlcmVkGAsgASgEEg4KBmFjdGl2ZRgMIAEoBBIuCgVzdGVwcxgNIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNhbXBhaWduU3RlcBIRCglzaW11bGF0ZWQYDiABKAgSNAoMaGVsZF9lbnRyaWVzGA8gASgLMh4udGFnbWEuZGVsaXZlcnkudjEuSGVsZEVudHJpZXMSDwoHY3JlYXRvchgQIAEoCRIzCg5wcm9ibGVtX2RldGFpbBgRIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljQhIKEF9zdGFydGVkX3VuaXhfdXNCFQoTX25leHRfc3RhcnRfdW5peF91cyJRCgtIZWxkRW50cmllcxIOCgZwZW9wbGUYASABKAQSDAoEZXhwchgCIAEoCRIVCg1zaW5jZV91bml4X3VzGAMgASgDEg0KBWNhdXNlGAQgASgJIkEKDENhbXBhaWduU3RlcBIMCgRraW5kGAEgASgJEg8KB3dhaXRpbmcYAiABKAQSEgoKZGVsaXZlcmllcxgDIAMoCSIWChRMaXN0Q2FtcGFpZ25zUmVxdWVzdCJHChVMaXN0Q2FtcGFpZ25zUmVzcG9uc2USLgoJY2FtcGFpZ25zGAEgAygLMhsudGFnbWEuZGVsaXZlcnkudjEuQ2FtcGFpZ24iIgoSR2V0Q2FtcGFpZ25SZXF1ZXN0EgwKBG5hbWUYASABKAkiRAoTR2V0Q2FtcGFpZ25SZXNwb25zZRItCghjYW1wYWlnbhgBIAEoCzIbLnRhZ21hLmRlbGl2ZXJ5LnYxLkNhbXBhaWduIjUKE1NhdmVDYW1wYWlnblJlcXVlc3QSDAoEanNvbhgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBCJFChRTYXZlQ2FtcGFpZ25SZXNwb25zZRItCghjYW1wYWlnbhgBIAEoCzIbLnRhZ21hLmRlbGl2ZXJ5LnYxLkNhbXBhaWduIksKFkNvbnRyb2xDYW1wYWlnblJlcXVlc3QSDAoEbmFtZRgBIAEoCRIOCgZhY3Rpb24YAiABKAkSEwoLaGVsZF9wZW9wbGUYAyABKAQiSAoXQ29udHJvbENhbXBhaWduUmVzcG9uc2USLQoIY2FtcGFpZ24YASABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5DYW1wYWlnbiIlChVEZWxldGVDYW1wYWlnblJlcXVlc3QSDAoEbmFtZRgBIAEoCSIYChZEZWxldGVDYW1wYWlnblJlc3BvbnNlMoUECg9DYW1wYWlnblNlcnZpY2USYgoNTGlzdENhbXBhaWducxInLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDYW1wYWlnbnNSZXF1ZXN0GigudGFnbWEuZGVsaXZlcnkudjEuTGlzdENhbXBhaWduc1Jlc3BvbnNlElwKC0dldENhbXBhaWduEiUudGFnbWEuZGVsaXZlcnkudjEuR2V0Q2FtcGFpZ25SZXF1ZXN0GiYudGFnbWEuZGVsaXZlcnkudjEuR2V0Q2FtcGFpZ25SZXNwb25zZRJfCgxTYXZlQ2FtcGFpZ24SJi50YWdtYS5kZWxpdmVyeS52MS5TYXZlQ2FtcGFpZ25SZXF1ZXN0GicudGFnbWEuZGVsaXZlcnkudjEuU2F2ZUNhbXBhaWduUmVzcG9uc2USaAoPQ29udHJvbENhbXBhaWduEikudGFnbWEuZGVsaXZlcnkudjEuQ29udHJvbENhbXBhaWduUmVxdWVzdBoqLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbnRyb2xDYW1wYWlnblJlc3BvbnNlEmUKDkRlbGV0ZUNhbXBhaWduEigudGFnbWEuZGVsaXZlcnkudjEuRGVsZXRlQ2FtcGFpZ25SZXF1ZXN0GikudGFnbWEuZGVsaXZlcnkudjEuRGVsZXRlQ2FtcGFpZ25SZXNwb25zZUJHChVkZXYudGFnbWEuZGVsaXZlcnkudjFQAVosdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2RlbGl2ZXJ5L3YxO2RlbGl2ZXJ5djFiBnByb3RvMw", [file_tagma_common_v1_error]);
+  fileDesc("Cih0YWdtYS9kZWxpdmVyeS92MS9jYW1wYWlnbl9zZXJ2aWNlLnByb3RvEhF0YWdtYS5kZWxpdmVyeS52MSLdBAoIQ2FtcGFpZ24SDAoEbmFtZRgBIAEoCRINCgV0aXRsZRgCIAEoCRIMCgRqc29uGAMgASgJEhAKCHJldmlzaW9uGAQgASgEEg4KBm9yaWdpbhgFIAEoCRINCgVzdGF0ZRgGIAEoCRIPCgdwcm9ibGVtGAcgASgJEg4KBmF1dGhvchgIIAEoCRIcCg9zdGFydGVkX3VuaXhfdXMYCSABKANIAIgBARIfChJuZXh0X3N0YXJ0X3VuaXhfdXMYCiABKANIAYgBARIPCgdlbnRlcmVkGAsgASgEEg4KBmFjdGl2ZRgMIAEoBBIuCgVzdGVwcxgNIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNhbXBhaWduU3RlcBIRCglzaW11bGF0ZWQYDiABKAgSNAoMaGVsZF9lbnRyaWVzGA8gASgLMh4udGFnbWEuZGVsaXZlcnkudjEuSGVsZEVudHJpZXMSDwoHY3JlYXRvchgQIAEoCRIzCg5wcm9ibGVtX2RldGFpbBgRIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEg8KB3ZlcnNpb24YEiABKA0SNAoIdmVyc2lvbnMYEyADKAsyIi50YWdtYS5kZWxpdmVyeS52MS5DYW1wYWlnblZlcnNpb24SFAoMZW50ZXJlZF9leHByGBQgASgJEi0KCGFwcHJvdmFsGBUgASgLMhsudGFnbWEuZGVsaXZlcnkudjEuQXBwcm92YWxCEgoQX3N0YXJ0ZWRfdW5peF91c0IVChNfbmV4dF9zdGFydF91bml4X3VzIq8BCg9DYW1wYWlnblZlcnNpb24SDgoGbnVtYmVyGAEgASgNEgwKBGpzb24YAiABKAkSFwoPY3JlYXRlZF91bml4X3VzGAMgASgDEg8KB2VudGVyZWQYBCABKAQSFAoMZW50ZXJlZF9leHByGAUgASgJEg4KBmFjdGl2ZRgGIAEoBBIuCgVzdGVwcxgHIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNhbXBhaWduU3RlcCJRCgtIZWxkRW50cmllcxIOCgZwZW9wbGUYASABKAQSDAoEZXhwchgCIAEoCRIVCg1zaW5jZV91bml4X3VzGAMgASgDEg0KBWNhdXNlGAQgASgJItUCCgxDYW1wYWlnblN0ZXASDAoEa2luZBgBIAEoCRIPCgd3YWl0aW5nGAIgASgEEhIKCmRlbGl2ZXJpZXMYAyADKAkSCgoCaWQYBCABKAkSDQoFdGl0bGUYBSABKAkSDgoGbnVtYmVyGAYgASgNEg8KB2NvdW50ZWQYByABKAgSFAoMd2FpdGluZ19leHByGAggASgJEg8KB3JlYWNoZWQYCSABKAQSFAoMcmVhY2hlZF9leHByGAogASgJEg4KBmV4aXRlZBgLIAEoBBITCgtleGl0ZWRfZXhwchgMIAEoCRIuCgVlZGdlcxgNIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNhbXBhaWduRWRnZRIPCgdwcm9ibGVtGA4gASgJEjMKDnByb2JsZW1fZGV0YWlsGA8gASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiRgoMQ2FtcGFpZ25FZGdlEgwKBG5hbWUYASABKAkSCgoCdG8YAiABKAkSDgoGcGVvcGxlGAMgASgEEgwKBGV4cHIYBCABKAkilgEKDENhbXBhaWduRWRpdBIOCgZlZmZlY3QYASABKAkSDwoHdmVyc2lvbhgCIAEoDRIVCg1jaGFuZ2VkX3N0ZXBzGAMgAygJEhMKC2FkZGVkX3N0ZXBzGAQgAygJEhUKDXJlbW92ZWRfc3RlcHMYBSADKAkSIgoacGVvcGxlX2luX2VhcmxpZXJfdmVyc2lvbnMYBiABKAQiFgoUTGlzdENhbXBhaWduc1JlcXVlc3QiRwoVTGlzdENhbXBhaWduc1Jlc3BvbnNlEi4KCWNhbXBhaWducxgBIAMoCzIbLnRhZ21hLmRlbGl2ZXJ5LnYxLkNhbXBhaWduIiIKEkdldENhbXBhaWduUmVxdWVzdBIMCgRuYW1lGAEgASgJIkQKE0dldENhbXBhaWduUmVzcG9uc2USLQoIY2FtcGFpZ24YASABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5DYW1wYWlnbiJGChNTYXZlQ2FtcGFpZ25SZXF1ZXN0EgwKBGpzb24YASABKAkSEAoIcmV2aXNpb24YAiABKAQSDwoHZHJ5X3J1bhgDIAEoCCK8AQoUU2F2ZUNhbXBhaWduUmVzcG9uc2USLQoIY2FtcGFpZ24YASABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5DYW1wYWlnbhItCgRlZGl0GAIgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuQ2FtcGFpZ25FZGl0EhAKCHdhcm5pbmdzGAMgAygJEjQKD3dhcm5pbmdfZGV0YWlscxgEIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljInYKFkNvbnRyb2xDYW1wYWlnblJlcXVlc3QSDAoEbmFtZRgBIAEoCRIOCgZhY3Rpb24YAiABKAkSEwoLaGVsZF9wZW9wbGUYAyABKAQSKQoGcmV2aWV3GAQgASgLMhkudGFnbWEuZGVsaXZlcnkudjEuUmV2aWV3IkgKF0NvbnRyb2xDYW1wYWlnblJlc3BvbnNlEi0KCGNhbXBhaWduGAEgASgLMhsudGFnbWEuZGVsaXZlcnkudjEuQ2FtcGFpZ24iJQoVRGVsZXRlQ2FtcGFpZ25SZXF1ZXN0EgwKBG5hbWUYASABKAkiGAoWRGVsZXRlQ2FtcGFpZ25SZXNwb25zZTLmBAoPQ2FtcGFpZ25TZXJ2aWNlEmIKDUxpc3RDYW1wYWlnbnMSJy50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q2FtcGFpZ25zUmVxdWVzdBooLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDYW1wYWlnbnNSZXNwb25zZRJcCgtHZXRDYW1wYWlnbhIlLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldENhbXBhaWduUmVxdWVzdBomLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldENhbXBhaWduUmVzcG9uc2USXwoMU2F2ZUNhbXBhaWduEiYudGFnbWEuZGVsaXZlcnkudjEuU2F2ZUNhbXBhaWduUmVxdWVzdBonLnRhZ21hLmRlbGl2ZXJ5LnYxLlNhdmVDYW1wYWlnblJlc3BvbnNlEl8KDFRlc3RDYW1wYWlnbhImLnRhZ21hLmRlbGl2ZXJ5LnYxLlRlc3RDYW1wYWlnblJlcXVlc3QaJy50YWdtYS5kZWxpdmVyeS52MS5UZXN0Q2FtcGFpZ25SZXNwb25zZRJoCg9Db250cm9sQ2FtcGFpZ24SKS50YWdtYS5kZWxpdmVyeS52MS5Db250cm9sQ2FtcGFpZ25SZXF1ZXN0GioudGFnbWEuZGVsaXZlcnkudjEuQ29udHJvbENhbXBhaWduUmVzcG9uc2USZQoORGVsZXRlQ2FtcGFpZ24SKC50YWdtYS5kZWxpdmVyeS52MS5EZWxldGVDYW1wYWlnblJlcXVlc3QaKS50YWdtYS5kZWxpdmVyeS52MS5EZWxldGVDYW1wYWlnblJlc3BvbnNlQkcKFWRldi50YWdtYS5kZWxpdmVyeS52MVABWix0YWdtYS5kZXYvcHJvdG8vdGFnbWEvZGVsaXZlcnkvdjE7ZGVsaXZlcnl2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_delivery_v1_approval, file_tagma_delivery_v1_campaign_test]);
 
 /**
  * A campaign and its progress.
@@ -112,7 +116,8 @@ export type Campaign = Message<"tagma.delivery.v1.Campaign"> & {
   active: bigint;
 
   /**
-   * Progress of each step, in document order.
+   * Progress of each step of the current version, in document order. The numbers include the
+   * entries of earlier versions that have the step.
    *
    * @generated from field: repeated tagma.delivery.v1.CampaignStep steps = 13;
    */
@@ -146,6 +151,35 @@ export type Campaign = Message<"tagma.delivery.v1.Campaign"> & {
    * @generated from field: tagma.common.v1.Diagnostic problem_detail = 17;
    */
   problemDetail?: Diagnostic | undefined;
+
+  /**
+   * Number of the version that new entries take, from 1. 0: it is a draft.
+   *
+   * @generated from field: uint32 version = 18;
+   */
+  version: number;
+
+  /**
+   * The current version and the earlier ones that had entries, oldest first. Empty: it is a draft,
+   * or this is a response of `ListCampaigns`.
+   *
+   * @generated from field: repeated tagma.delivery.v1.CampaignVersion versions = 19;
+   */
+  versions: CampaignVersion[];
+
+  /**
+   * Segment expression for the people who have entered. Empty: it is a draft.
+   *
+   * @generated from field: string entered_expr = 20;
+   */
+  enteredExpr: string;
+
+  /**
+   * Its approval. Absent: it needs none.
+   *
+   * @generated from field: tagma.delivery.v1.Approval approval = 21;
+   */
+  approval?: Approval | undefined;
 };
 
 /**
@@ -154,6 +188,70 @@ export type Campaign = Message<"tagma.delivery.v1.Campaign"> & {
  */
 export const CampaignSchema: GenMessage<Campaign> = /*@__PURE__*/
   messageDesc(file_tagma_delivery_v1_campaign_service, 0);
+
+/**
+ * The steps that the entries of one period follow.
+ *
+ * @generated from message tagma.delivery.v1.CampaignVersion
+ */
+export type CampaignVersion = Message<"tagma.delivery.v1.CampaignVersion"> & {
+  /**
+   * Its number, from 1.
+   *
+   * @generated from field: uint32 number = 1;
+   */
+  number: number;
+
+  /**
+   * The document with the steps of this version, as a JSON object. An earlier version that has no
+   * people any more lacks the texts of its messages and tasks.
+   *
+   * @generated from field: string json = 2;
+   */
+  json: string;
+
+  /**
+   * Time from which new entries took it, in microseconds since the Unix epoch (UTC).
+   *
+   * @generated from field: int64 created_unix_us = 3;
+   */
+  createdUnixUs: bigint;
+
+  /**
+   * Number of its entries.
+   *
+   * @generated from field: uint64 entered = 4;
+   */
+  entered: bigint;
+
+  /**
+   * Segment expression for the people who have entered it.
+   *
+   * @generated from field: string entered_expr = 5;
+   */
+  enteredExpr: string;
+
+  /**
+   * Number of its entries that are in the campaign now.
+   *
+   * @generated from field: uint64 active = 6;
+   */
+  active: bigint;
+
+  /**
+   * Progress of its entries at each step, in the order of `json`.
+   *
+   * @generated from field: repeated tagma.delivery.v1.CampaignStep steps = 7;
+   */
+  steps: CampaignStep[];
+};
+
+/**
+ * Describes the message tagma.delivery.v1.CampaignVersion.
+ * Use `create(CampaignVersionSchema)` to create a new message.
+ */
+export const CampaignVersionSchema: GenMessage<CampaignVersion> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_campaign_service, 1);
 
 /**
  * People who would have entered a campaign, and wait until a user admits or discards them.
@@ -196,16 +294,21 @@ export type HeldEntries = Message<"tagma.delivery.v1.HeldEntries"> & {
  * Use `create(HeldEntriesSchema)` to create a new message.
  */
 export const HeldEntriesSchema: GenMessage<HeldEntries> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_campaign_service, 1);
+  messageDesc(file_tagma_delivery_v1_campaign_service, 2);
 
 /**
  * The progress of one step of a campaign.
+ *
+ * The numbers count entries, including those of the hold-out group, so a person who entered twice
+ * counts twice. An expression selects their people shortly afterwards. It is empty if its number is
+ * 0, or if `counted` is false.
  *
  * @generated from message tagma.delivery.v1.CampaignStep
  */
 export type CampaignStep = Message<"tagma.delivery.v1.CampaignStep"> & {
   /**
-   * `send`, `wait`, `condition`, `task` or `alert`.
+   * `send`, `wait`, `wait_for`, `wait_until`, `condition`, `branch`, `split`, `set_tag`, `task` or
+   * `alert`.
    *
    * @generated from field: string kind = 1;
    */
@@ -224,6 +327,92 @@ export type CampaignStep = Message<"tagma.delivery.v1.CampaignStep"> & {
    * @generated from field: repeated string deliveries = 3;
    */
   deliveries: string[];
+
+  /**
+   * The step's `id`, or its position in the document, from `1`.
+   *
+   * @generated from field: string id = 4;
+   */
+  id: string;
+
+  /**
+   * Name to show to users. Empty: not set.
+   *
+   * @generated from field: string title = 5;
+   */
+  title: string;
+
+  /**
+   * The value of `step` in its outcome rows and tasks, from 1. 0: the campaign is a draft.
+   *
+   * @generated from field: uint32 number = 6;
+   */
+  number: number;
+
+  /**
+   * True if `reached`, `exited` and the edges count every entry. False in a draft, and if a version
+   * that has the step was started before the cluster recorded these numbers.
+   *
+   * @generated from field: bool counted = 7;
+   */
+  counted: boolean;
+
+  /**
+   * Segment expression for the people who are at this step now.
+   *
+   * @generated from field: string waiting_expr = 8;
+   */
+  waitingExpr: string;
+
+  /**
+   * Number of entries that have arrived at this step.
+   *
+   * @generated from field: uint64 reached = 9;
+   */
+  reached: bigint;
+
+  /**
+   * Segment expression for their people.
+   *
+   * @generated from field: string reached_expr = 10;
+   */
+  reachedExpr: string;
+
+  /**
+   * Number of entries that left the campaign at this step, by no edge. It includes those that were
+   * erased here, or were here when the campaign ended.
+   *
+   * @generated from field: uint64 exited = 11;
+   */
+  exited: bigint;
+
+  /**
+   * Segment expression for their people.
+   *
+   * @generated from field: string exited_expr = 12;
+   */
+  exitedExpr: string;
+
+  /**
+   * The edges that lead from this step.
+   *
+   * @generated from field: repeated tagma.delivery.v1.CampaignEdge edges = 13;
+   */
+  edges: CampaignEdge[];
+
+  /**
+   * Why the step's messages are not leaving, such as an empty coupon pool. Empty: nothing is wrong.
+   *
+   * @generated from field: string problem = 14;
+   */
+  problem: string;
+
+  /**
+   * Translatable form of `problem`. Absent: it has no message ID.
+   *
+   * @generated from field: tagma.common.v1.Diagnostic problem_detail = 15;
+   */
+  problemDetail?: Diagnostic | undefined;
 };
 
 /**
@@ -231,7 +420,107 @@ export type CampaignStep = Message<"tagma.delivery.v1.CampaignStep"> & {
  * Use `create(CampaignStepSchema)` to create a new message.
  */
 export const CampaignStepSchema: GenMessage<CampaignStep> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_campaign_service, 2);
+  messageDesc(file_tagma_delivery_v1_campaign_service, 3);
+
+/**
+ * An edge from a step of a campaign.
+ *
+ * @generated from message tagma.delivery.v1.CampaignEdge
+ */
+export type CampaignEdge = Message<"tagma.delivery.v1.CampaignEdge"> & {
+  /**
+   * `next`, `then`, `missing`, or the name of a branch or of an arm of a split.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * ID of the step that it leads to, or `end`.
+   *
+   * @generated from field: string to = 2;
+   */
+  to: string;
+
+  /**
+   * Number of entries that have taken it.
+   *
+   * @generated from field: uint64 people = 3;
+   */
+  people: bigint;
+
+  /**
+   * Segment expression for their people. Empty: there are none, or they are not counted.
+   *
+   * @generated from field: string expr = 4;
+   */
+  expr: string;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.CampaignEdge.
+ * Use `create(CampaignEdgeSchema)` to create a new message.
+ */
+export const CampaignEdgeSchema: GenMessage<CampaignEdge> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_campaign_service, 4);
+
+/**
+ * What saving a campaign document does.
+ *
+ * @generated from message tagma.delivery.v1.CampaignEdit
+ */
+export type CampaignEdit = Message<"tagma.delivery.v1.CampaignEdit"> & {
+  /**
+   * `none`: nothing changes. `draft`: the campaign has not been started. `content`: only texts,
+   * names or top-level keys change. `new_version`: new entries take a new version of the steps.
+   *
+   * @generated from field: string effect = 1;
+   */
+  effect: string;
+
+  /**
+   * Number of the version that new entries take afterwards. 0: it is a draft.
+   *
+   * @generated from field: uint32 version = 2;
+   */
+  version: number;
+
+  /**
+   * IDs of the steps whose texts change from the next message or task, in every version.
+   *
+   * @generated from field: repeated string changed_steps = 3;
+   */
+  changedSteps: string[];
+
+  /**
+   * IDs of the steps that are new. They have their own counts and deliveries.
+   *
+   * @generated from field: repeated string added_steps = 4;
+   */
+  addedSteps: string[];
+
+  /**
+   * IDs of the current version's steps that the new one lacks. A step that is replaced, such as by
+   * a message on another channel, is both removed and added.
+   *
+   * @generated from field: repeated string removed_steps = 5;
+   */
+  removedSteps: string[];
+
+  /**
+   * Number of entries that finish an earlier version.
+   *
+   * @generated from field: uint64 people_in_earlier_versions = 6;
+   */
+  peopleInEarlierVersions: bigint;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.CampaignEdit.
+ * Use `create(CampaignEditSchema)` to create a new message.
+ */
+export const CampaignEditSchema: GenMessage<CampaignEdit> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_campaign_service, 5);
 
 /**
  * @generated from message tagma.delivery.v1.ListCampaignsRequest
@@ -244,7 +533,7 @@ export type ListCampaignsRequest = Message<"tagma.delivery.v1.ListCampaignsReque
  * Use `create(ListCampaignsRequestSchema)` to create a new message.
  */
 export const ListCampaignsRequestSchema: GenMessage<ListCampaignsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_campaign_service, 3);
+  messageDesc(file_tagma_delivery_v1_campaign_service, 6);
 
 /**
  * @generated from message tagma.delivery.v1.ListCampaignsResponse
@@ -263,7 +552,7 @@ export type ListCampaignsResponse = Message<"tagma.delivery.v1.ListCampaignsResp
  * Use `create(ListCampaignsResponseSchema)` to create a new message.
  */
 export const ListCampaignsResponseSchema: GenMessage<ListCampaignsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_campaign_service, 4);
+  messageDesc(file_tagma_delivery_v1_campaign_service, 7);
 
 /**
  * @generated from message tagma.delivery.v1.GetCampaignRequest
@@ -282,7 +571,7 @@ export type GetCampaignRequest = Message<"tagma.delivery.v1.GetCampaignRequest">
  * Use `create(GetCampaignRequestSchema)` to create a new message.
  */
 export const GetCampaignRequestSchema: GenMessage<GetCampaignRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_campaign_service, 5);
+  messageDesc(file_tagma_delivery_v1_campaign_service, 8);
 
 /**
  * @generated from message tagma.delivery.v1.GetCampaignResponse
@@ -301,7 +590,7 @@ export type GetCampaignResponse = Message<"tagma.delivery.v1.GetCampaignResponse
  * Use `create(GetCampaignResponseSchema)` to create a new message.
  */
 export const GetCampaignResponseSchema: GenMessage<GetCampaignResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_campaign_service, 6);
+  messageDesc(file_tagma_delivery_v1_campaign_service, 9);
 
 /**
  * @generated from message tagma.delivery.v1.SaveCampaignRequest
@@ -321,6 +610,13 @@ export type SaveCampaignRequest = Message<"tagma.delivery.v1.SaveCampaignRequest
    * @generated from field: uint64 revision = 2;
    */
   revision: bigint;
+
+  /**
+   * True: check the document and return `edit`, but save nothing.
+   *
+   * @generated from field: bool dry_run = 3;
+   */
+  dryRun: boolean;
 };
 
 /**
@@ -328,18 +624,39 @@ export type SaveCampaignRequest = Message<"tagma.delivery.v1.SaveCampaignRequest
  * Use `create(SaveCampaignRequestSchema)` to create a new message.
  */
 export const SaveCampaignRequestSchema: GenMessage<SaveCampaignRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_campaign_service, 7);
+  messageDesc(file_tagma_delivery_v1_campaign_service, 10);
 
 /**
  * @generated from message tagma.delivery.v1.SaveCampaignResponse
  */
 export type SaveCampaignResponse = Message<"tagma.delivery.v1.SaveCampaignResponse"> & {
   /**
-   * The saved campaign. Always set.
+   * The saved campaign. Absent: it is a dry run.
    *
    * @generated from field: tagma.delivery.v1.Campaign campaign = 1;
    */
   campaign?: Campaign | undefined;
+
+  /**
+   * What saving does. Always set.
+   *
+   * @generated from field: tagma.delivery.v1.CampaignEdit edit = 2;
+   */
+  edit?: CampaignEdit | undefined;
+
+  /**
+   * What the user should know apart from `edit`, such as that the edit needs approval.
+   *
+   * @generated from field: repeated string warnings = 3;
+   */
+  warnings: string[];
+
+  /**
+   * Translatable form of each of `warnings`.
+   *
+   * @generated from field: repeated tagma.common.v1.Diagnostic warning_details = 4;
+   */
+  warningDetails: Diagnostic[];
 };
 
 /**
@@ -347,7 +664,7 @@ export type SaveCampaignResponse = Message<"tagma.delivery.v1.SaveCampaignRespon
  * Use `create(SaveCampaignResponseSchema)` to create a new message.
  */
 export const SaveCampaignResponseSchema: GenMessage<SaveCampaignResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_campaign_service, 8);
+  messageDesc(file_tagma_delivery_v1_campaign_service, 11);
 
 /**
  * @generated from message tagma.delivery.v1.ControlCampaignRequest
@@ -361,7 +678,8 @@ export type ControlCampaignRequest = Message<"tagma.delivery.v1.ControlCampaignR
   name: string;
 
   /**
-   * `start`, `pause`, `resume` or `end`; or `admit` or `discard` for the held entries. Required.
+   * `start`, `pause`, `resume` or `end`; `admit` or `discard` for the held entries; or `approve` or
+   * `reject`. Required.
    *
    * @generated from field: string action = 2;
    */
@@ -374,6 +692,13 @@ export type ControlCampaignRequest = Message<"tagma.delivery.v1.ControlCampaignR
    * @generated from field: uint64 held_people = 3;
    */
   heldPeople: bigint;
+
+  /**
+   * For `approve` and `reject`. Absent: no note, which only `reject` allows.
+   *
+   * @generated from field: tagma.delivery.v1.Review review = 4;
+   */
+  review?: Review | undefined;
 };
 
 /**
@@ -381,7 +706,7 @@ export type ControlCampaignRequest = Message<"tagma.delivery.v1.ControlCampaignR
  * Use `create(ControlCampaignRequestSchema)` to create a new message.
  */
 export const ControlCampaignRequestSchema: GenMessage<ControlCampaignRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_campaign_service, 9);
+  messageDesc(file_tagma_delivery_v1_campaign_service, 12);
 
 /**
  * @generated from message tagma.delivery.v1.ControlCampaignResponse
@@ -400,7 +725,7 @@ export type ControlCampaignResponse = Message<"tagma.delivery.v1.ControlCampaign
  * Use `create(ControlCampaignResponseSchema)` to create a new message.
  */
 export const ControlCampaignResponseSchema: GenMessage<ControlCampaignResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_campaign_service, 10);
+  messageDesc(file_tagma_delivery_v1_campaign_service, 13);
 
 /**
  * @generated from message tagma.delivery.v1.DeleteCampaignRequest
@@ -419,7 +744,7 @@ export type DeleteCampaignRequest = Message<"tagma.delivery.v1.DeleteCampaignReq
  * Use `create(DeleteCampaignRequestSchema)` to create a new message.
  */
 export const DeleteCampaignRequestSchema: GenMessage<DeleteCampaignRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_campaign_service, 11);
+  messageDesc(file_tagma_delivery_v1_campaign_service, 14);
 
 /**
  * @generated from message tagma.delivery.v1.DeleteCampaignResponse
@@ -432,7 +757,7 @@ export type DeleteCampaignResponse = Message<"tagma.delivery.v1.DeleteCampaignRe
  * Use `create(DeleteCampaignResponseSchema)` to create a new message.
  */
 export const DeleteCampaignResponseSchema: GenMessage<DeleteCampaignResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_campaign_service, 12);
+  messageDesc(file_tagma_delivery_v1_campaign_service, 15);
 
 /**
  * Manages campaigns. `DeliveryService.GetReport` returns their results.
@@ -461,7 +786,8 @@ export const CampaignService: GenService<{
     output: typeof GetCampaignResponseSchema;
   },
   /**
-   * Creates or changes a campaign. A new campaign is a draft until it is started.
+   * Creates or changes a campaign. A new campaign is a draft until it is started. In a started
+   * campaign, new texts apply from the next message, and other changes of the steps make a version.
    *
    * @generated from rpc tagma.delivery.v1.CampaignService.SaveCampaign
    */
@@ -471,7 +797,18 @@ export const CampaignService: GenService<{
     output: typeof SaveCampaignResponseSchema;
   },
   /**
-   * Starts, pauses, resumes or ends a campaign, or admits or discards its held entries.
+   * Returns the path that one person would take, with its messages. Sends and stores nothing.
+   *
+   * @generated from rpc tagma.delivery.v1.CampaignService.TestCampaign
+   */
+  testCampaign: {
+    methodKind: "unary";
+    input: typeof TestCampaignRequestSchema;
+    output: typeof TestCampaignResponseSchema;
+  },
+  /**
+   * Starts, pauses, resumes, ends, approves or rejects a campaign, or admits or discards its held
+   * entries.
    *
    * @generated from rpc tagma.delivery.v1.CampaignService.ControlCampaign
    */

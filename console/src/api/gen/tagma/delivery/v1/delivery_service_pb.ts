@@ -10,13 +10,17 @@ import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegen
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { Diagnostic } from "../../common/v1/error_pb";
 import { file_tagma_common_v1_error } from "../../common/v1/error_pb";
+import type { Approval, Review } from "./approval_pb";
+import { file_tagma_delivery_v1_approval } from "./approval_pb";
+import type { Sms } from "./sms_pb";
+import { file_tagma_delivery_v1_sms } from "./sms_pb";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file tagma/delivery/v1/delivery_service.proto.
  */
 export const file_tagma_delivery_v1_delivery_service: GenFile = /*@__PURE__*/
-  fileDesc("Cih0YWdtYS9kZWxpdmVyeS92MS9kZWxpdmVyeV9zZXJ2aWNlLnByb3RvEhF0YWdtYS5kZWxpdmVyeS52MSIjChNQbGFuRGVsaXZlcnlSZXF1ZXN0EgwKBGpzb24YASABKAkirQEKFFBsYW5EZWxpdmVyeVJlc3BvbnNlEhAKCGF1ZGllbmNlGAEgASgEEjAKB3JlbW92ZWQYAiADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5PdXRjb21lQ291bnQSEgoKcmVjaXBpZW50cxgDIAEoBBIZCgxlbmRzX3VuaXhfdXMYBCABKANIAIgBARIRCglzaW11bGF0ZWQYBSABKAhCDwoNX2VuZHNfdW5peF91cyJNCgxPdXRjb21lQ291bnQSDwoHb3V0Y29tZRgBIAEoCRIOCgZyZWFzb24YAiABKAkSDgoGcGVvcGxlGAMgASgEEgwKBGV4cHIYBCABKAkiRQoVUHJldmlld01lc3NhZ2VSZXF1ZXN0EgwKBGpzb24YASABKAkSDQoFb25laWQYAiABKAMSDwoHdmFyaWFudBgDIAEoCSLGAQoWUHJldmlld01lc3NhZ2VSZXNwb25zZRINCgVvbmVpZBgBIAEoAxIPCgd2YXJpYW50GAIgASgJEkcKB2NvbnRlbnQYAyADKAsyNi50YWdtYS5kZWxpdmVyeS52MS5QcmV2aWV3TWVzc2FnZVJlc3BvbnNlLkNvbnRlbnRFbnRyeRITCgtza2lwX3JlYXNvbhgEIAEoCRouCgxDb250ZW50RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJfCg9TZW5kVGVzdFJlcXVlc3QSDAoEanNvbhgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEg0KBW9uZWlkGAMgASgDEg8KB3ZhcmlhbnQYBCABKAkSDQoFc3RhZmYYBSABKAkiZwoQU2VuZFRlc3RSZXNwb25zZRIPCgdvdXRjb21lGAEgASgJEg4KBnJlYXNvbhgCIAEoCRIyCg1yZWFzb25fZGV0YWlsGAMgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiOQoVQ3JlYXRlRGVsaXZlcnlSZXF1ZXN0EgwKBGpzb24YASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoCSJHChZDcmVhdGVEZWxpdmVyeVJlc3BvbnNlEi0KCGRlbGl2ZXJ5GAEgASgLMhsudGFnbWEuZGVsaXZlcnkudjEuRGVsaXZlcnkinQMKCERlbGl2ZXJ5EgoKAmlkGAEgASgJEg0KBXRpdGxlGAIgASgJEg8KB2NoYW5uZWwYAyABKAkSDAoEbW9kZRgEIAEoCRIMCgRqc29uGAUgASgJEg0KBXN0YXRlGAYgASgJEg8KB3Byb2JsZW0YByABKAkSDgoGYXV0aG9yGAggASgJEhAKCGNhbXBhaWduGAkgASgJEhcKD2NyZWF0ZWRfdW5peF91cxgKIAEoAxIdChBmaW5pc2hlZF91bml4X3VzGAsgASgDSACIAQESEAoIYXVkaWVuY2UYDCABKAQSMQoIb3V0Y29tZXMYDSADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5PdXRjb21lQ291bnQSLQoEc3luYxgOIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlN5bmNQcm9ncmVzcxIRCglzaW11bGF0ZWQYDyABKAgSMwoOcHJvYmxlbV9kZXRhaWwYECABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpY0ITChFfZmluaXNoZWRfdW5peF91cyKGAQoMU3luY1Byb2dyZXNzEg8KB21lbWJlcnMYASABKAQSDQoFYWRkZWQYAiABKAQSDwoHcmVtb3ZlZBgDIAEoBBIVCg1oZWxkX3JlbW92YWxzGAQgASgEEhsKDnN5bmNlZF91bml4X3VzGAUgASgDSACIAQFCEQoPX3N5bmNlZF91bml4X3VzIjgKFUxpc3REZWxpdmVyaWVzUmVxdWVzdBIQCghjYW1wYWlnbhgBIAEoCRINCgVsaW1pdBgCIAEoDSJJChZMaXN0RGVsaXZlcmllc1Jlc3BvbnNlEi8KCmRlbGl2ZXJpZXMYASADKAsyGy50YWdtYS5kZWxpdmVyeS52MS5EZWxpdmVyeSIgChJHZXREZWxpdmVyeVJlcXVlc3QSCgoCaWQYASABKAkiRAoTR2V0RGVsaXZlcnlSZXNwb25zZRItCghkZWxpdmVyeRgBIAEoCzIbLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGl2ZXJ5IjQKFkNvbnRyb2xEZWxpdmVyeVJlcXVlc3QSCgoCaWQYASABKAkSDgoGYWN0aW9uGAIgASgJIkgKF0NvbnRyb2xEZWxpdmVyeVJlc3BvbnNlEi0KCGRlbGl2ZXJ5GAEgASgLMhsudGFnbWEuZGVsaXZlcnkudjEuRGVsaXZlcnkiNgoQR2V0UmVwb3J0UmVxdWVzdBIQCghkZWxpdmVyeRgBIAEoCRIQCghjYW1wYWlnbhgCIAEoCSLsAgoRR2V0UmVwb3J0UmVzcG9uc2USKwoFdG90YWwYASABKAsyHC50YWdtYS5kZWxpdmVyeS52MS5SZXBvcnRSb3cSLQoHaG9sZG91dBgCIAEoCzIcLnRhZ21hLmRlbGl2ZXJ5LnYxLlJlcG9ydFJvdxIuCgh2YXJpYW50cxgDIAMoCzIcLnRhZ21hLmRlbGl2ZXJ5LnYxLlJlcG9ydFJvdxIsCgZsYXllcnMYBCADKAsyHC50YWdtYS5kZWxpdmVyeS52MS5SZXBvcnRSb3cSMQoIb3V0Y29tZXMYBSADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5PdXRjb21lQ291bnQSEAoIaGFzX2dvYWwYBiABKAgSEAoIaXNfZmluYWwYByABKAgSEQoJc2ltdWxhdGVkGAggASgIEhUKDW1lcmdlZF9wZW9wbGUYCSABKAQSHAoUcmVtb3ZlZF9mcm9tX2hvbGRvdXQYCiABKAQitgIKCVJlcG9ydFJvdxIMCgRuYW1lGAEgASgJEi8KBnBlb3BsZRgCIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlBlb3BsZU51bWJlchItCgRzZW50GAMgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuUGVvcGxlTnVtYmVyEjIKCWRlbGl2ZXJlZBgEIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlBlb3BsZU51bWJlchIyCgljb252ZXJ0ZWQYBSABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5QZW9wbGVOdW1iZXISDwoHcmV2ZW51ZRgGIAEoARIXCg9jb252ZXJzaW9uX3JhdGUYByABKAESKQoGdXBsaWZ0GAggASgLMhkudGFnbWEuZGVsaXZlcnkudjEuVXBsaWZ0IisKDFBlb3BsZU51bWJlchINCgVjb3VudBgBIAEoBBIMCgRleHByGAIgASgJIk0KBlVwbGlmdBISCgpkaWZmZXJlbmNlGAEgASgBEgsKA2xvdxgCIAEoARIMCgRoaWdoGAMgASgBEhQKDGhvbGRvdXRfcmF0ZRgEIAEoATKcBgoPRGVsaXZlcnlTZXJ2aWNlEl8KDFBsYW5EZWxpdmVyeRImLnRhZ21hLmRlbGl2ZXJ5LnYxLlBsYW5EZWxpdmVyeVJlcXVlc3QaJy50YWdtYS5kZWxpdmVyeS52MS5QbGFuRGVsaXZlcnlSZXNwb25zZRJlCg5QcmV2aWV3TWVzc2FnZRIoLnRhZ21hLmRlbGl2ZXJ5LnYxLlByZXZpZXdNZXNzYWdlUmVxdWVzdBopLnRhZ21hLmRlbGl2ZXJ5LnYxLlByZXZpZXdNZXNzYWdlUmVzcG9uc2USUwoIU2VuZFRlc3QSIi50YWdtYS5kZWxpdmVyeS52MS5TZW5kVGVzdFJlcXVlc3QaIy50YWdtYS5kZWxpdmVyeS52MS5TZW5kVGVzdFJlc3BvbnNlEmUKDkNyZWF0ZURlbGl2ZXJ5EigudGFnbWEuZGVsaXZlcnkudjEuQ3JlYXRlRGVsaXZlcnlSZXF1ZXN0GikudGFnbWEuZGVsaXZlcnkudjEuQ3JlYXRlRGVsaXZlcnlSZXNwb25zZRJlCg5MaXN0RGVsaXZlcmllcxIoLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3REZWxpdmVyaWVzUmVxdWVzdBopLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3REZWxpdmVyaWVzUmVzcG9uc2USXAoLR2V0RGVsaXZlcnkSJS50YWdtYS5kZWxpdmVyeS52MS5HZXREZWxpdmVyeVJlcXVlc3QaJi50YWdtYS5kZWxpdmVyeS52MS5HZXREZWxpdmVyeVJlc3BvbnNlEmgKD0NvbnRyb2xEZWxpdmVyeRIpLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbnRyb2xEZWxpdmVyeVJlcXVlc3QaKi50YWdtYS5kZWxpdmVyeS52MS5Db250cm9sRGVsaXZlcnlSZXNwb25zZRJWCglHZXRSZXBvcnQSIy50YWdtYS5kZWxpdmVyeS52MS5HZXRSZXBvcnRSZXF1ZXN0GiQudGFnbWEuZGVsaXZlcnkudjEuR2V0UmVwb3J0UmVzcG9uc2VCRwoVZGV2LnRhZ21hLmRlbGl2ZXJ5LnYxUAFaLHRhZ21hLmRldi9wcm90by90YWdtYS9kZWxpdmVyeS92MTtkZWxpdmVyeXYxYgZwcm90bzM", [file_tagma_common_v1_error]);
+  fileDesc("Cih0YWdtYS9kZWxpdmVyeS92MS9kZWxpdmVyeV9zZXJ2aWNlLnByb3RvEhF0YWdtYS5kZWxpdmVyeS52MSIjChNQbGFuRGVsaXZlcnlSZXF1ZXN0EgwKBGpzb24YASABKAkivQIKFFBsYW5EZWxpdmVyeVJlc3BvbnNlEhAKCGF1ZGllbmNlGAEgASgEEjAKB3JlbW92ZWQYAiADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5PdXRjb21lQ291bnQSEgoKcmVjaXBpZW50cxgDIAEoBBIZCgxlbmRzX3VuaXhfdXMYBCABKANIAIgBARIRCglzaW11bGF0ZWQYBSABKAgSEQoEY29zdBgGIAEoAUgBiAEBEhkKDHNlbmRfdW5peF91cxgHIAEoA0gCiAEBEhYKDm5lZWRzX2FwcHJvdmFsGAggASgIEi4KB2NvdXBvbnMYCSADKAsyHS50YWdtYS5kZWxpdmVyeS52MS5Db3Vwb25OZWVkQg8KDV9lbmRzX3VuaXhfdXNCBwoFX2Nvc3RCDwoNX3NlbmRfdW5peF91cyI9CgpDb3Vwb25OZWVkEgwKBHBvb2wYASABKAkSDgoGbmVlZGVkGAIgASgEEhEKCWF2YWlsYWJsZRgDIAEoBCJNCgxPdXRjb21lQ291bnQSDwoHb3V0Y29tZRgBIAEoCRIOCgZyZWFzb24YAiABKAkSDgoGcGVvcGxlGAMgASgEEgwKBGV4cHIYBCABKAkiRQoVUHJldmlld01lc3NhZ2VSZXF1ZXN0EgwKBGpzb24YASABKAkSDQoFb25laWQYAiABKAMSDwoHdmFyaWFudBgDIAEoCSLrAQoWUHJldmlld01lc3NhZ2VSZXNwb25zZRINCgVvbmVpZBgBIAEoAxIPCgd2YXJpYW50GAIgASgJEkcKB2NvbnRlbnQYAyADKAsyNi50YWdtYS5kZWxpdmVyeS52MS5QcmV2aWV3TWVzc2FnZVJlc3BvbnNlLkNvbnRlbnRFbnRyeRITCgtza2lwX3JlYXNvbhgEIAEoCRIjCgNzbXMYCiABKAsyFi50YWdtYS5kZWxpdmVyeS52MS5TbXMaLgoMQ29udGVudEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiXwoPU2VuZFRlc3RSZXF1ZXN0EgwKBGpzb24YASABKAkSDwoHYWRkcmVzcxgCIAEoCRINCgVvbmVpZBgDIAEoAxIPCgd2YXJpYW50GAQgASgJEg0KBXN0YWZmGAUgASgJImcKEFNlbmRUZXN0UmVzcG9uc2USDwoHb3V0Y29tZRgBIAEoCRIOCgZyZWFzb24YAiABKAkSMgoNcmVhc29uX2RldGFpbBgDIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljIk8KFUNyZWF0ZURlbGl2ZXJ5UmVxdWVzdBIMCgRqc29uGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAkSFAoMbWF4X2F1ZGllbmNlGAMgASgEIkcKFkNyZWF0ZURlbGl2ZXJ5UmVzcG9uc2USLQoIZGVsaXZlcnkYASABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5EZWxpdmVyeSL4AwoIRGVsaXZlcnkSCgoCaWQYASABKAkSDQoFdGl0bGUYAiABKAkSDwoHY2hhbm5lbBgDIAEoCRIMCgRtb2RlGAQgASgJEgwKBGpzb24YBSABKAkSDQoFc3RhdGUYBiABKAkSDwoHcHJvYmxlbRgHIAEoCRIOCgZhdXRob3IYCCABKAkSEAoIY2FtcGFpZ24YCSABKAkSFwoPY3JlYXRlZF91bml4X3VzGAogASgDEh0KEGZpbmlzaGVkX3VuaXhfdXMYCyABKANIAIgBARIQCghhdWRpZW5jZRgMIAEoBBIxCghvdXRjb21lcxgNIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLk91dGNvbWVDb3VudBItCgRzeW5jGA4gASgLMh8udGFnbWEuZGVsaXZlcnkudjEuU3luY1Byb2dyZXNzEhEKCXNpbXVsYXRlZBgPIAEoCBIzCg5wcm9ibGVtX2RldGFpbBgQIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEhkKDHNlbmRfdW5peF91cxgRIAEoA0gBiAEBEi0KCGFwcHJvdmFsGBIgASgLMhsudGFnbWEuZGVsaXZlcnkudjEuQXBwcm92YWxCEwoRX2ZpbmlzaGVkX3VuaXhfdXNCDwoNX3NlbmRfdW5peF91cyKGAQoMU3luY1Byb2dyZXNzEg8KB21lbWJlcnMYASABKAQSDQoFYWRkZWQYAiABKAQSDwoHcmVtb3ZlZBgDIAEoBBIVCg1oZWxkX3JlbW92YWxzGAQgASgEEhsKDnN5bmNlZF91bml4X3VzGAUgASgDSACIAQFCEQoPX3N5bmNlZF91bml4X3VzIjgKFUxpc3REZWxpdmVyaWVzUmVxdWVzdBIQCghjYW1wYWlnbhgBIAEoCRINCgVsaW1pdBgCIAEoDSJJChZMaXN0RGVsaXZlcmllc1Jlc3BvbnNlEi8KCmRlbGl2ZXJpZXMYASADKAsyGy50YWdtYS5kZWxpdmVyeS52MS5EZWxpdmVyeSIgChJHZXREZWxpdmVyeVJlcXVlc3QSCgoCaWQYASABKAkiRAoTR2V0RGVsaXZlcnlSZXNwb25zZRItCghkZWxpdmVyeRgBIAEoCzIbLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGl2ZXJ5Il8KFkNvbnRyb2xEZWxpdmVyeVJlcXVlc3QSCgoCaWQYASABKAkSDgoGYWN0aW9uGAIgASgJEikKBnJldmlldxgDIAEoCzIZLnRhZ21hLmRlbGl2ZXJ5LnYxLlJldmlldyJIChdDb250cm9sRGVsaXZlcnlSZXNwb25zZRItCghkZWxpdmVyeRgBIAEoCzIbLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGl2ZXJ5IjYKEEdldFJlcG9ydFJlcXVlc3QSEAoIZGVsaXZlcnkYASABKAkSEAoIY2FtcGFpZ24YAiABKAki/AMKEUdldFJlcG9ydFJlc3BvbnNlEisKBXRvdGFsGAEgASgLMhwudGFnbWEuZGVsaXZlcnkudjEuUmVwb3J0Um93Ei0KB2hvbGRvdXQYAiABKAsyHC50YWdtYS5kZWxpdmVyeS52MS5SZXBvcnRSb3cSLgoIdmFyaWFudHMYAyADKAsyHC50YWdtYS5kZWxpdmVyeS52MS5SZXBvcnRSb3cSLAoGbGF5ZXJzGAQgAygLMhwudGFnbWEuZGVsaXZlcnkudjEuUmVwb3J0Um93EjEKCG91dGNvbWVzGAUgAygLMh8udGFnbWEuZGVsaXZlcnkudjEuT3V0Y29tZUNvdW50EhAKCGhhc19nb2FsGAYgASgIEhAKCGlzX2ZpbmFsGAcgASgIEhEKCXNpbXVsYXRlZBgIIAEoCBIVCg1tZXJnZWRfcGVvcGxlGAkgASgEEhwKFHJlbW92ZWRfZnJvbV9ob2xkb3V0GAogASgEEhMKC2hhc19yZXZlbnVlGAsgASgIEhEKCWhhc19saW5rcxgMIAEoCBIyCghjaGFubmVscxgNIAMoCzIgLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxSZXN1bHQSMgoLY29tcGFyaXNvbnMYDiADKAsyHS50YWdtYS5kZWxpdmVyeS52MS5Db21wYXJpc29uIo0BCg1DaGFubmVsUmVzdWx0Eg8KB2NoYW5uZWwYASABKAkSEAoIbWVzc2FnZXMYAiABKAQSGQoRdW5wcmljZWRfbWVzc2FnZXMYAyABKAQSDAoEY29zdBgEIAEoARIwCgdjbGlja2VkGAUgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuUGVvcGxlTnVtYmVyIuEBCgpDb21wYXJpc29uEgwKBGtpbmQYASABKAkSDAoEc3RlcBgCIAEoCRITCgtpc19mYWxsYmFjaxgDIAEoCBINCgVsYXllchgEIAEoCRIuCgRhcm1zGAUgAygLMiAudGFnbWEuZGVsaXZlcnkudjEuQ29tcGFyaXNvbkFybRIPCgd2ZXJkaWN0GAYgASgJEg4KBndpbm5lchgHIAEoCRIOCgZtZXRyaWMYCCABKAkSHgoWaG9sZG91dF9ub3RfY29tcGFyYWJsZRgJIAEoCBISCgpnZW5lcmF0aW9uGAogASgNIuYBCg1Db21wYXJpc29uQXJtEikKA3JvdxgBIAEoCzIcLnRhZ21hLmRlbGl2ZXJ5LnYxLlJlcG9ydFJvdxI6ChVjb252ZXJzaW9uX2RpZmZlcmVuY2UYAiABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5Fc3RpbWF0ZRI3ChJyZXZlbnVlX2RpZmZlcmVuY2UYAyABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5Fc3RpbWF0ZRI1ChBjbGlja19kaWZmZXJlbmNlGAQgASgLMhsudGFnbWEuZGVsaXZlcnkudjEuRXN0aW1hdGUiNAoIRXN0aW1hdGUSDQoFdmFsdWUYASABKAESCwoDbG93GAIgASgBEgwKBGhpZ2gYAyABKAEi5QMKCVJlcG9ydFJvdxIMCgRuYW1lGAEgASgJEi8KBnBlb3BsZRgCIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlBlb3BsZU51bWJlchItCgRzZW50GAMgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuUGVvcGxlTnVtYmVyEjIKCWRlbGl2ZXJlZBgEIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlBlb3BsZU51bWJlchIyCgljb252ZXJ0ZWQYBSABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5QZW9wbGVOdW1iZXISDwoHcmV2ZW51ZRgGIAEoARIXCg9jb252ZXJzaW9uX3JhdGUYByABKAESKQoGdXBsaWZ0GAggASgLMhkudGFnbWEuZGVsaXZlcnkudjEuVXBsaWZ0EjAKB2NsaWNrZWQYCSABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5QZW9wbGVOdW1iZXISDAoEY29zdBgKIAEoARI4ChNpbmNyZW1lbnRhbF9yZXZlbnVlGAsgASgLMhsudGFnbWEuZGVsaXZlcnkudjEuRXN0aW1hdGUSMwoOcmV0dXJuX29uX2Nvc3QYDCABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5Fc3RpbWF0ZSIrCgxQZW9wbGVOdW1iZXISDQoFY291bnQYASABKAQSDAoEZXhwchgCIAEoCSJNCgZVcGxpZnQSEgoKZGlmZmVyZW5jZRgBIAEoARILCgNsb3cYAiABKAESDAoEaGlnaBgDIAEoARIUCgxob2xkb3V0X3JhdGUYBCABKAEynAYKD0RlbGl2ZXJ5U2VydmljZRJfCgxQbGFuRGVsaXZlcnkSJi50YWdtYS5kZWxpdmVyeS52MS5QbGFuRGVsaXZlcnlSZXF1ZXN0GicudGFnbWEuZGVsaXZlcnkudjEuUGxhbkRlbGl2ZXJ5UmVzcG9uc2USZQoOUHJldmlld01lc3NhZ2USKC50YWdtYS5kZWxpdmVyeS52MS5QcmV2aWV3TWVzc2FnZVJlcXVlc3QaKS50YWdtYS5kZWxpdmVyeS52MS5QcmV2aWV3TWVzc2FnZVJlc3BvbnNlElMKCFNlbmRUZXN0EiIudGFnbWEuZGVsaXZlcnkudjEuU2VuZFRlc3RSZXF1ZXN0GiMudGFnbWEuZGVsaXZlcnkudjEuU2VuZFRlc3RSZXNwb25zZRJlCg5DcmVhdGVEZWxpdmVyeRIoLnRhZ21hLmRlbGl2ZXJ5LnYxLkNyZWF0ZURlbGl2ZXJ5UmVxdWVzdBopLnRhZ21hLmRlbGl2ZXJ5LnYxLkNyZWF0ZURlbGl2ZXJ5UmVzcG9uc2USZQoOTGlzdERlbGl2ZXJpZXMSKC50YWdtYS5kZWxpdmVyeS52MS5MaXN0RGVsaXZlcmllc1JlcXVlc3QaKS50YWdtYS5kZWxpdmVyeS52MS5MaXN0RGVsaXZlcmllc1Jlc3BvbnNlElwKC0dldERlbGl2ZXJ5EiUudGFnbWEuZGVsaXZlcnkudjEuR2V0RGVsaXZlcnlSZXF1ZXN0GiYudGFnbWEuZGVsaXZlcnkudjEuR2V0RGVsaXZlcnlSZXNwb25zZRJoCg9Db250cm9sRGVsaXZlcnkSKS50YWdtYS5kZWxpdmVyeS52MS5Db250cm9sRGVsaXZlcnlSZXF1ZXN0GioudGFnbWEuZGVsaXZlcnkudjEuQ29udHJvbERlbGl2ZXJ5UmVzcG9uc2USVgoJR2V0UmVwb3J0EiMudGFnbWEuZGVsaXZlcnkudjEuR2V0UmVwb3J0UmVxdWVzdBokLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldFJlcG9ydFJlc3BvbnNlQkcKFWRldi50YWdtYS5kZWxpdmVyeS52MVABWix0YWdtYS5kZXYvcHJvdG8vdGFnbWEvZGVsaXZlcnkvdjE7ZGVsaXZlcnl2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_delivery_v1_approval, file_tagma_delivery_v1_sms]);
 
 /**
  * @generated from message tagma.delivery.v1.PlanDeliveryRequest
@@ -76,6 +80,34 @@ export type PlanDeliveryResponse = Message<"tagma.delivery.v1.PlanDeliveryRespon
    * @generated from field: bool simulated = 5;
    */
   simulated: boolean;
+
+  /**
+   * Cost of the messages at the channel's current price. Absent: the channel has no `cost`.
+   *
+   * @generated from field: optional double cost = 6;
+   */
+  cost?: number | undefined;
+
+  /**
+   * The time that `send_at` denotes, in microseconds since the Unix epoch (UTC). Absent: not set.
+   *
+   * @generated from field: optional int64 send_unix_us = 7;
+   */
+  sendUnixUs?: bigint | undefined;
+
+  /**
+   * True if an audience of this size needs the approval of a second user.
+   *
+   * @generated from field: bool needs_approval = 8;
+   */
+  needsApproval: boolean;
+
+  /**
+   * The coupon codes that the recipients would get, by pool.
+   *
+   * @generated from field: repeated tagma.delivery.v1.CouponNeed coupons = 9;
+   */
+  coupons: CouponNeed[];
 };
 
 /**
@@ -84,6 +116,41 @@ export type PlanDeliveryResponse = Message<"tagma.delivery.v1.PlanDeliveryRespon
  */
 export const PlanDeliveryResponseSchema: GenMessage<PlanDeliveryResponse> = /*@__PURE__*/
   messageDesc(file_tagma_delivery_v1_delivery_service, 1);
+
+/**
+ * What a delivery would take from a coupon pool.
+ *
+ * @generated from message tagma.delivery.v1.CouponNeed
+ */
+export type CouponNeed = Message<"tagma.delivery.v1.CouponNeed"> & {
+  /**
+   * Name of the pool.
+   *
+   * @generated from field: string pool = 1;
+   */
+  pool: string;
+
+  /**
+   * Number of messages that would have a code.
+   *
+   * @generated from field: uint64 needed = 2;
+   */
+  needed: bigint;
+
+  /**
+   * Number of codes that can be sent. The delivery pauses when they run out.
+   *
+   * @generated from field: uint64 available = 3;
+   */
+  available: bigint;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.CouponNeed.
+ * Use `create(CouponNeedSchema)` to create a new message.
+ */
+export const CouponNeedSchema: GenMessage<CouponNeed> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 2);
 
 /**
  * The number of people who have one outcome for one reason.
@@ -126,7 +193,7 @@ export type OutcomeCount = Message<"tagma.delivery.v1.OutcomeCount"> & {
  * Use `create(OutcomeCountSchema)` to create a new message.
  */
 export const OutcomeCountSchema: GenMessage<OutcomeCount> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 2);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 3);
 
 /**
  * @generated from message tagma.delivery.v1.PreviewMessageRequest
@@ -159,7 +226,7 @@ export type PreviewMessageRequest = Message<"tagma.delivery.v1.PreviewMessageReq
  * Use `create(PreviewMessageRequestSchema)` to create a new message.
  */
 export const PreviewMessageRequestSchema: GenMessage<PreviewMessageRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 3);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 4);
 
 /**
  * @generated from message tagma.delivery.v1.PreviewMessageResponse
@@ -192,6 +259,13 @@ export type PreviewMessageResponse = Message<"tagma.delivery.v1.PreviewMessageRe
    * @generated from field: string skip_reason = 4;
    */
   skipReason: string;
+
+  /**
+   * The message as an SMS. Absent: it is none, or only the vendor knows its text.
+   *
+   * @generated from field: tagma.delivery.v1.Sms sms = 10;
+   */
+  sms?: Sms | undefined;
 };
 
 /**
@@ -199,7 +273,7 @@ export type PreviewMessageResponse = Message<"tagma.delivery.v1.PreviewMessageRe
  * Use `create(PreviewMessageResponseSchema)` to create a new message.
  */
 export const PreviewMessageResponseSchema: GenMessage<PreviewMessageResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 4);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 5);
 
 /**
  * @generated from message tagma.delivery.v1.SendTestRequest
@@ -246,7 +320,7 @@ export type SendTestRequest = Message<"tagma.delivery.v1.SendTestRequest"> & {
  * Use `create(SendTestRequestSchema)` to create a new message.
  */
 export const SendTestRequestSchema: GenMessage<SendTestRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 5);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 6);
 
 /**
  * @generated from message tagma.delivery.v1.SendTestResponse
@@ -280,7 +354,7 @@ export type SendTestResponse = Message<"tagma.delivery.v1.SendTestResponse"> & {
  * Use `create(SendTestResponseSchema)` to create a new message.
  */
 export const SendTestResponseSchema: GenMessage<SendTestResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 6);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 7);
 
 /**
  * @generated from message tagma.delivery.v1.CreateDeliveryRequest
@@ -300,6 +374,14 @@ export type CreateDeliveryRequest = Message<"tagma.delivery.v1.CreateDeliveryReq
    * @generated from field: string request_id = 2;
    */
   requestId: string;
+
+  /**
+   * The largest audience that the caller has confirmed for a send; `conflict` if it is larger now.
+   * If it is larger when it is frozen, the send pauses before its first message. 0: no limit.
+   *
+   * @generated from field: uint64 max_audience = 3;
+   */
+  maxAudience: bigint;
 };
 
 /**
@@ -307,7 +389,7 @@ export type CreateDeliveryRequest = Message<"tagma.delivery.v1.CreateDeliveryReq
  * Use `create(CreateDeliveryRequestSchema)` to create a new message.
  */
 export const CreateDeliveryRequestSchema: GenMessage<CreateDeliveryRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 7);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 8);
 
 /**
  * @generated from message tagma.delivery.v1.CreateDeliveryResponse
@@ -326,7 +408,7 @@ export type CreateDeliveryResponse = Message<"tagma.delivery.v1.CreateDeliveryRe
  * Use `create(CreateDeliveryResponseSchema)` to create a new message.
  */
 export const CreateDeliveryResponseSchema: GenMessage<CreateDeliveryResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 8);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 9);
 
 /**
  * A send or a sync, and its progress.
@@ -370,8 +452,8 @@ export type Delivery = Message<"tagma.delivery.v1.Delivery"> & {
   json: string;
 
   /**
-   * `preparing`, `running`, `paused`, `held` (a sync awaits `confirm_removals`), `completed` or
-   * `cancelled`.
+   * `awaiting_approval`, `scheduled` (before `send_at`), `preparing`, `running`, `paused`, `held`
+   * (a sync awaits `confirm_removals`), `completed` or `cancelled`.
    *
    * @generated from field: string state = 6;
    */
@@ -447,6 +529,20 @@ export type Delivery = Message<"tagma.delivery.v1.Delivery"> & {
    * @generated from field: tagma.common.v1.Diagnostic problem_detail = 16;
    */
   problemDetail?: Diagnostic | undefined;
+
+  /**
+   * The time that `send_at` denotes, in microseconds since the Unix epoch (UTC). Absent: not set.
+   *
+   * @generated from field: optional int64 send_unix_us = 17;
+   */
+  sendUnixUs?: bigint | undefined;
+
+  /**
+   * Its approval. Absent: it needs none, or is the step of a campaign.
+   *
+   * @generated from field: tagma.delivery.v1.Approval approval = 18;
+   */
+  approval?: Approval | undefined;
 };
 
 /**
@@ -454,7 +550,7 @@ export type Delivery = Message<"tagma.delivery.v1.Delivery"> & {
  * Use `create(DeliverySchema)` to create a new message.
  */
 export const DeliverySchema: GenMessage<Delivery> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 9);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 10);
 
 /**
  * The state of a sync.
@@ -503,7 +599,7 @@ export type SyncProgress = Message<"tagma.delivery.v1.SyncProgress"> & {
  * Use `create(SyncProgressSchema)` to create a new message.
  */
 export const SyncProgressSchema: GenMessage<SyncProgress> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 10);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 11);
 
 /**
  * @generated from message tagma.delivery.v1.ListDeliveriesRequest
@@ -529,7 +625,7 @@ export type ListDeliveriesRequest = Message<"tagma.delivery.v1.ListDeliveriesReq
  * Use `create(ListDeliveriesRequestSchema)` to create a new message.
  */
 export const ListDeliveriesRequestSchema: GenMessage<ListDeliveriesRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 11);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 12);
 
 /**
  * @generated from message tagma.delivery.v1.ListDeliveriesResponse
@@ -548,7 +644,7 @@ export type ListDeliveriesResponse = Message<"tagma.delivery.v1.ListDeliveriesRe
  * Use `create(ListDeliveriesResponseSchema)` to create a new message.
  */
 export const ListDeliveriesResponseSchema: GenMessage<ListDeliveriesResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 12);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 13);
 
 /**
  * @generated from message tagma.delivery.v1.GetDeliveryRequest
@@ -567,7 +663,7 @@ export type GetDeliveryRequest = Message<"tagma.delivery.v1.GetDeliveryRequest">
  * Use `create(GetDeliveryRequestSchema)` to create a new message.
  */
 export const GetDeliveryRequestSchema: GenMessage<GetDeliveryRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 13);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 14);
 
 /**
  * @generated from message tagma.delivery.v1.GetDeliveryResponse
@@ -586,7 +682,7 @@ export type GetDeliveryResponse = Message<"tagma.delivery.v1.GetDeliveryResponse
  * Use `create(GetDeliveryResponseSchema)` to create a new message.
  */
 export const GetDeliveryResponseSchema: GenMessage<GetDeliveryResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 14);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 15);
 
 /**
  * @generated from message tagma.delivery.v1.ControlDeliveryRequest
@@ -600,11 +696,19 @@ export type ControlDeliveryRequest = Message<"tagma.delivery.v1.ControlDeliveryR
   id: string;
 
   /**
-   * `pause`, `resume`, `cancel`, `retry_failed`, `run_sync` or `confirm_removals`. Required.
+   * `pause`, `resume`, `cancel`, `retry_failed`, `run_sync`, `confirm_removals`, `approve` or
+   * `reject`. Required.
    *
    * @generated from field: string action = 2;
    */
   action: string;
+
+  /**
+   * For `approve` and `reject`. Absent: no note, which only `reject` allows.
+   *
+   * @generated from field: tagma.delivery.v1.Review review = 3;
+   */
+  review?: Review | undefined;
 };
 
 /**
@@ -612,7 +716,7 @@ export type ControlDeliveryRequest = Message<"tagma.delivery.v1.ControlDeliveryR
  * Use `create(ControlDeliveryRequestSchema)` to create a new message.
  */
 export const ControlDeliveryRequestSchema: GenMessage<ControlDeliveryRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 15);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 16);
 
 /**
  * @generated from message tagma.delivery.v1.ControlDeliveryResponse
@@ -631,7 +735,7 @@ export type ControlDeliveryResponse = Message<"tagma.delivery.v1.ControlDelivery
  * Use `create(ControlDeliveryResponseSchema)` to create a new message.
  */
 export const ControlDeliveryResponseSchema: GenMessage<ControlDeliveryResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 16);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 17);
 
 /**
  * @generated from message tagma.delivery.v1.GetReportRequest
@@ -657,7 +761,7 @@ export type GetReportRequest = Message<"tagma.delivery.v1.GetReportRequest"> & {
  * Use `create(GetReportRequestSchema)` to create a new message.
  */
 export const GetReportRequestSchema: GenMessage<GetReportRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 17);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 18);
 
 /**
  * @generated from message tagma.delivery.v1.GetReportResponse
@@ -734,6 +838,34 @@ export type GetReportResponse = Message<"tagma.delivery.v1.GetReportResponse"> &
    * @generated from field: uint64 removed_from_holdout = 10;
    */
   removedFromHoldout: bigint;
+
+  /**
+   * True if the goal has a `value`. Otherwise there is no revenue.
+   *
+   * @generated from field: bool has_revenue = 11;
+   */
+  hasRevenue: boolean;
+
+  /**
+   * True if a message had a tracked link. Otherwise nobody counts as having clicked.
+   *
+   * @generated from field: bool has_links = 12;
+   */
+  hasLinks: boolean;
+
+  /**
+   * Messages and cost by channel, sorted by name. Alerts to staff are not included.
+   *
+   * @generated from field: repeated tagma.delivery.v1.ChannelResult channels = 13;
+   */
+  channels: ChannelResult[];
+
+  /**
+   * The random tests: variants that share a layer, and splits. Empty: there are none.
+   *
+   * @generated from field: repeated tagma.delivery.v1.Comparison comparisons = 14;
+   */
+  comparisons: Comparison[];
 };
 
 /**
@@ -741,7 +873,224 @@ export type GetReportResponse = Message<"tagma.delivery.v1.GetReportResponse"> &
  * Use `create(GetReportResponseSchema)` to create a new message.
  */
 export const GetReportResponseSchema: GenMessage<GetReportResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 18);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 19);
+
+/**
+ * What was sent on one channel, and what it cost.
+ *
+ * @generated from message tagma.delivery.v1.ChannelResult
+ */
+export type ChannelResult = Message<"tagma.delivery.v1.ChannelResult"> & {
+  /**
+   * Name of the channel.
+   *
+   * @generated from field: string channel = 1;
+   */
+  channel: string;
+
+  /**
+   * Number of messages that have arrived or may have arrived.
+   *
+   * @generated from field: uint64 messages = 2;
+   */
+  messages: bigint;
+
+  /**
+   * Those of them that were sent while the channel had no `cost`.
+   *
+   * @generated from field: uint64 unpriced_messages = 3;
+   */
+  unpricedMessages: bigint;
+
+  /**
+   * Their cost, at the prices when they were sent.
+   *
+   * @generated from field: double cost = 4;
+   */
+  cost: number;
+
+  /**
+   * People who clicked a link in one of them. Always set.
+   *
+   * @generated from field: tagma.delivery.v1.PeopleNumber clicked = 5;
+   */
+  clicked?: PeopleNumber | undefined;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.ChannelResult.
+ * Use `create(ChannelResultSchema)` to create a new message.
+ */
+export const ChannelResultSchema: GenMessage<ChannelResult> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 20);
+
+/**
+ * The arms of one random test, compared with each other.
+ *
+ * @generated from message tagma.delivery.v1.Comparison
+ */
+export type Comparison = Message<"tagma.delivery.v1.Comparison"> & {
+  /**
+   * `variants` or `split`.
+   *
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * ID of the campaign's step. Empty in a delivery.
+   *
+   * @generated from field: string step = 2;
+   */
+  step: string;
+
+  /**
+   * True if the variants are those of the step's fallback.
+   *
+   * @generated from field: bool is_fallback = 3;
+   */
+  isFallback: boolean;
+
+  /**
+   * The `layer` of the variants. Empty: they have none.
+   *
+   * @generated from field: string layer = 4;
+   */
+  layer: string;
+
+  /**
+   * The arms that have people, at least two. The first is the baseline.
+   *
+   * @generated from field: repeated tagma.delivery.v1.ComparisonArm arms = 5;
+   */
+  arms: ComparisonArm[];
+
+  /**
+   * `winner`; `undecided` (no arm is clearly best so far); `no_difference` (the same, and the
+   * results are final); `no_metric` (there is neither a goal nor a link); or `unequal_skips` (some
+   * variants of a send could be rendered for fewer people, so the arms are not comparable).
+   *
+   * @generated from field: string verdict = 6;
+   */
+  verdict: string;
+
+  /**
+   * Name of the best arm. Empty: the verdict is not `winner`.
+   *
+   * @generated from field: string winner = 7;
+   */
+  winner: string;
+
+  /**
+   * What it is best at: `revenue`, `conversion` or `clicks`. Empty: the verdict is not `winner`.
+   *
+   * @generated from field: string metric = 8;
+   */
+  metric: string;
+
+  /**
+   * True if the arms are not compared with the hold-out group, because that would be unfair: an
+   * earlier message or task may have changed who reaches the step, or the step selects its people
+   * by `if`, by a later value of the layer tag, or as a fallback.
+   *
+   * @generated from field: bool holdout_not_comparable = 9;
+   */
+  holdoutNotComparable: boolean;
+
+  /**
+   * 1, or 2, 3, … for the tests that replaced it when the step's arms were edited.
+   *
+   * @generated from field: uint32 generation = 10;
+   */
+  generation: number;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.Comparison.
+ * Use `create(ComparisonSchema)` to create a new message.
+ */
+export const ComparisonSchema: GenMessage<Comparison> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 21);
+
+/**
+ * A variant, or an arm of a split.
+ *
+ * @generated from message tagma.delivery.v1.ComparisonArm
+ */
+export type ComparisonArm = Message<"tagma.delivery.v1.ComparisonArm"> & {
+  /**
+   * Its results, under the name of the variant or arm. In a campaign, it has everyone who was
+   * assigned to the arm, even if their message was skipped. Always set.
+   *
+   * @generated from field: tagma.delivery.v1.ReportRow row = 1;
+   */
+  row?: ReportRow | undefined;
+
+  /**
+   * Its conversion rate minus the baseline's. Absent: it is the baseline, there is no goal, or the
+   * arms are not comparable.
+   *
+   * @generated from field: tagma.delivery.v1.Estimate conversion_difference = 2;
+   */
+  conversionDifference?: Estimate | undefined;
+
+  /**
+   * Its revenue per person minus the baseline's. Absent: likewise, or neither has any revenue.
+   *
+   * @generated from field: tagma.delivery.v1.Estimate revenue_difference = 3;
+   */
+  revenueDifference?: Estimate | undefined;
+
+  /**
+   * Its share of people who clicked minus the baseline's. Absent: it is the baseline, there are no
+   * links, or the arms are not comparable.
+   *
+   * @generated from field: tagma.delivery.v1.Estimate click_difference = 4;
+   */
+  clickDifference?: Estimate | undefined;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.ComparisonArm.
+ * Use `create(ComparisonArmSchema)` to create a new message.
+ */
+export const ComparisonArmSchema: GenMessage<ComparisonArm> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 22);
+
+/**
+ * An estimate and its 95% confidence interval.
+ *
+ * @generated from message tagma.delivery.v1.Estimate
+ */
+export type Estimate = Message<"tagma.delivery.v1.Estimate"> & {
+  /**
+   * The estimate.
+   *
+   * @generated from field: double value = 1;
+   */
+  value: number;
+
+  /**
+   * Lower bound.
+   *
+   * @generated from field: double low = 2;
+   */
+  low: number;
+
+  /**
+   * Upper bound.
+   *
+   * @generated from field: double high = 3;
+   */
+  high: number;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.Estimate.
+ * Use `create(EstimateSchema)` to create a new message.
+ */
+export const EstimateSchema: GenMessage<Estimate> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 23);
 
 /**
  * The results of one group of people.
@@ -806,6 +1155,35 @@ export type ReportRow = Message<"tagma.delivery.v1.ReportRow"> & {
    * @generated from field: tagma.delivery.v1.Uplift uplift = 8;
    */
   uplift?: Uplift | undefined;
+
+  /**
+   * People who clicked a tracked link. Always set.
+   *
+   * @generated from field: tagma.delivery.v1.PeopleNumber clicked = 9;
+   */
+  clicked?: PeopleNumber | undefined;
+
+  /**
+   * Cost of all messages to the group, at the prices when they were sent.
+   *
+   * @generated from field: double cost = 10;
+   */
+  cost: number;
+
+  /**
+   * `revenue` minus what the group would have brought if it had been held out. Absent: there is no
+   * `uplift`, or neither group has any revenue.
+   *
+   * @generated from field: tagma.delivery.v1.Estimate incremental_revenue = 11;
+   */
+  incrementalRevenue?: Estimate | undefined;
+
+  /**
+   * `incremental_revenue` divided by `cost`. Absent: there is no such revenue, or no cost.
+   *
+   * @generated from field: tagma.delivery.v1.Estimate return_on_cost = 12;
+   */
+  returnOnCost?: Estimate | undefined;
 };
 
 /**
@@ -813,7 +1191,7 @@ export type ReportRow = Message<"tagma.delivery.v1.ReportRow"> & {
  * Use `create(ReportRowSchema)` to create a new message.
  */
 export const ReportRowSchema: GenMessage<ReportRow> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 19);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 24);
 
 /**
  * A number of people, and the expression that selects them.
@@ -841,7 +1219,7 @@ export type PeopleNumber = Message<"tagma.delivery.v1.PeopleNumber"> & {
  * Use `create(PeopleNumberSchema)` to create a new message.
  */
 export const PeopleNumberSchema: GenMessage<PeopleNumber> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 20);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 25);
 
 /**
  * The difference in conversion rate between a group and its hold-out group.
@@ -884,7 +1262,7 @@ export type Uplift = Message<"tagma.delivery.v1.Uplift"> & {
  * Use `create(UpliftSchema)` to create a new message.
  */
 export const UpliftSchema: GenMessage<Uplift> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 21);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 26);
 
 /**
  * Plans, starts, controls and measures deliveries.
@@ -953,7 +1331,7 @@ export const DeliveryService: GenService<{
     output: typeof GetDeliveryResponseSchema;
   },
   /**
-   * Pauses, resumes, cancels or retries a delivery.
+   * Pauses, resumes, cancels, retries, approves or rejects a delivery.
    *
    * @generated from rpc tagma.delivery.v1.DeliveryService.ControlDelivery
    */
@@ -963,7 +1341,7 @@ export const DeliveryService: GenService<{
     output: typeof ControlDeliveryResponseSchema;
   },
   /**
-   * Returns the conversions and the uplift of a delivery or a campaign.
+   * Returns the clicks, conversions, revenue, cost and uplift of a delivery or a campaign.
    *
    * @generated from rpc tagma.delivery.v1.DeliveryService.GetReport
    */

@@ -1,0 +1,47 @@
+//! LinkService. Its callers are anonymous: the link's token is their proof.
+
+use std::future::ready;
+
+use tagma_proto::pb::delivery::v1::{self as pb, link_service_server::LinkService};
+use tonic::{Request, Response, Status};
+
+use super::super::{convert::status, leader_calls::LeaderCalls};
+use crate::service::delivery::{LeaderEngine, resolve_link};
+
+#[tagma_macros::async_impl]
+impl LinkService for LeaderCalls {
+    async fn resolve_link(
+        &self,
+        request: Request<pb::ResolveLinkRequest>,
+    ) -> Result<Response<pb::ResolveLinkResponse>, Status> {
+        let context = &self.context.of(&request)?;
+        let resolve = |token: &str| {
+            let url = resolve_link(context, token);
+            url.map(|url| pb::ResolveLinkResponse { url })
+        };
+        if let Ok(response) = resolve(&request.get_ref().token) {
+            return Ok(Response::new(response));
+        }
+        // Only the leader knows that a link does not exist.
+        let here = |request: pb::ResolveLinkRequest| {
+            let resolved = context.in_touch().and_then(|()| resolve(&request.token));
+            ready(resolved.map_err(status))
+        };
+        self.forwarder.led(request, here).await
+    }
+
+    async fn record_click(
+        &self,
+        request: Request<pb::RecordClickRequest>,
+    ) -> Result<Response<pb::RecordClickResponse>, Status> {
+        let context = &self.context.of(&request)?;
+        let here = |request: pb::RecordClickRequest| async move {
+            context.in_touch().map_err(status)?;
+            let engine = LeaderEngine::get(context).await.map_err(status)?;
+            let recorded = engine.record_click(&request.token).await;
+            recorded.map_err(|error| status(error.into()))?;
+            Ok(pb::RecordClickResponse {})
+        };
+        self.forwarder.led(request, here).await
+    }
+}

@@ -1,0 +1,149 @@
+//! The steps and versions of a campaign, as JSON and as a table. Field names are a promise to
+//! scripts.
+
+use serde::Serialize;
+use tagma_client::{Failure, thousands};
+use tagma_proto::pb::delivery::v1::{Campaign, CampaignStep, CampaignVersion};
+
+use crate::{
+    console::Console,
+    output::{Grid, Instant, text},
+};
+
+/// `None` for a number: the step is not counted.
+#[derive(Debug, Serialize)]
+pub(super) struct StepAnswer {
+    id: String,
+    title: Option<String>,
+    number: Option<u32>,
+    kind: String,
+    waiting: u64,
+    waiting_expr: Option<String>,
+    reached: Option<u64>,
+    reached_expr: Option<String>,
+    exited: Option<u64>,
+    exited_expr: Option<String>,
+    edges: Vec<EdgeAnswer>,
+    deliveries: Vec<String>,
+    problem: Option<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct EdgeAnswer {
+    name: String,
+    to: String,
+    people: Option<u64>,
+    expr: Option<String>,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct VersionAnswer {
+    number: u32,
+    created: Instant,
+    entered: u64,
+    entered_expr: String,
+    active: u64,
+}
+
+impl From<CampaignStep> for StepAnswer {
+    fn from(step: CampaignStep) -> Self {
+        let edges = step.edges.into_iter().map(|edge| EdgeAnswer {
+            people: step.counted.then_some(edge.people),
+            expr: text(&edge.expr),
+            name: edge.name,
+            to: edge.to,
+        });
+        Self {
+            edges: edges.collect(),
+            title: text(&step.title),
+            number: Some(step.number).filter(|&number| number > 0),
+            waiting: step.waiting,
+            waiting_expr: text(&step.waiting_expr),
+            reached: step.counted.then_some(step.reached),
+            reached_expr: text(&step.reached_expr),
+            exited: step.counted.then_some(step.exited),
+            exited_expr: text(&step.exited_expr),
+            problem: text(&step.problem),
+            id: step.id,
+            kind: step.kind,
+            deliveries: step.deliveries,
+        }
+    }
+}
+
+impl From<CampaignVersion> for VersionAnswer {
+    fn from(version: CampaignVersion) -> Self {
+        Self {
+            number: version.number,
+            created: Instant::new(version.created_unix_us),
+            entered: version.entered,
+            entered_expr: version.entered_expr,
+            active: version.active,
+        }
+    }
+}
+
+/// Replaces the campaign's document, steps and numbers with those of one version.
+pub(super) fn select_version(campaign: &mut Campaign, number: u32) -> Result<(), Failure> {
+    let Some(version) = campaign.versions.iter().find(|one| one.number == number) else {
+        return Err(Failure::invalid(format!(
+            "campaign `{0}` has no version {number} with entries: `tagma campaign show {0}` lists \
+             its versions",
+            campaign.name
+        )));
+    };
+    (campaign.entered, campaign.active) = (version.entered, version.active);
+    (campaign.json, campaign.steps) = (version.json.clone(), version.steps.clone());
+    Ok(())
+}
+
+pub(super) fn print(
+    steps: &[StepAnswer],
+    versions: &[VersionAnswer],
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let heading = [
+        "step",
+        "kind",
+        "people now",
+        "reached",
+        "exited",
+        "edges",
+        "deliveries",
+    ];
+    let mut grid = Grid::new(&heading);
+    let number = |count: Option<u64>| count.map(|count| count.to_string()).unwrap_or_default();
+    for step in steps {
+        let edges = step.edges.iter().map(|edge| match edge.people {
+            Some(people) => format!("{} -> {} ({people})", edge.name, edge.to),
+            None => format!("{} -> {}", edge.name, edge.to),
+        });
+        grid.row([
+            step.id.clone(),
+            step.kind.clone(),
+            step.waiting.to_string(),
+            number(step.reached),
+            number(step.exited),
+            Vec::from_iter(edges).join(", "),
+            step.deliveries.join(", "),
+        ]);
+    }
+    console.grid(&grid)?;
+    for step in steps {
+        if let Some(problem) = &step.problem {
+            console.note(&format!("step {}: {problem}", step.id));
+        }
+    }
+    if versions.iter().any(|version| version.number > 1) {
+        for version in versions {
+            console.note(&format!(
+                "version {}, from {}: {} entered, {} active",
+                version.number,
+                version.created.0,
+                thousands(version.entered),
+                thousands(version.active)
+            ));
+        }
+    }
+    Ok(())
+}

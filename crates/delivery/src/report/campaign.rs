@@ -1,0 +1,283 @@
+//! The report of a campaign, from its members and the ledgers of its steps.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tagma_core::{OneId, catalog::Record, message, time::print_timestamp};
+
+use super::{
+    ComparedStep, Comparison, Report,
+    comparison::by_layer,
+    experiment::{Experiment, Participation, Participations},
+    results::Results,
+    sends::{Messages, SendResults, Spending},
+    service::Measured,
+    set::{PeopleSet, quoted},
+    variants::{ArmColumn, VariantEntries},
+};
+use crate::{
+    Engine, Error, Result,
+    campaign::{
+        CampaignState, Step,
+        journal::Journal,
+        state::{Member, Run},
+    },
+};
+
+/// A step with arms or variants, and who has passed it.
+struct Test<'r> {
+    step: &'r Step,
+    id: String,
+    /// From 1, among the tests with this ID.
+    generation: u32,
+    /// Of a split: the entries of both groups.
+    arms: VariantEntries,
+    /// Each held-out entry that has passed it, with its layer if the variants depend on that.
+    held_out: Vec<(OneId, String)>,
+    /// The versions of all entries that have passed it.
+    versions: BTreeSet<u16>,
+}
+
+/// The tests of a campaign, by the number of their step.
+fn tests_of(run: &Run) -> BTreeMap<usize, Test<'_>> {
+    let mut tests: BTreeMap<usize, Test> = BTreeMap::new();
+    for (number, (id, step)) in run.numbered_steps() {
+        let has_variants = step.messages().any(|message| !message.variants.is_empty());
+        if !step.split.is_empty() || (step.send.is_some() && has_variants) {
+            let test = Test {
+                step,
+                generation: 1 + tests.values().filter(|test| test.id == id).count() as u32,
+                id,
+                arms: VariantEntries::default(),
+                held_out: Vec::new(),
+                versions: BTreeSet::new(),
+            };
+            tests.insert(number, test);
+        }
+    }
+    tests
+}
+
+impl Test<'_> {
+    fn has_layers(&self) -> bool {
+        let mut variants = self.step.send.iter().flat_map(|send| &send.variants);
+        variants.any(|variant| variant.layer.is_some())
+    }
+
+    fn add(&mut self, run: &Run, number: usize, member: &Member, person: OneId) {
+        if !run.has_passed(member.version, member.path(), number) {
+            return;
+        }
+        self.versions.insert(member.version);
+        if let Some(arm) = run.arm_of(member, number) {
+            self.arms.add(&self.step.split[arm].name, person, false);
+        }
+        if member.held_out {
+            let layer: &str = if self.has_layers() { &member.layer } else { "" };
+            self.held_out.push((person, layer.to_owned()));
+        }
+    }
+
+    /// Whether the held-out people who pass the step are like the treated people in its arms.
+    fn has_fair_holdout(&self, run: &Run, number: usize) -> Result<bool> {
+        // The messages of an earlier entry can decide whether a later one reaches the step.
+        let is_keyed = run.spec.event_start().is_some_and(|one| one.key.is_some());
+        let repeats = is_keyed || run.spec.reentry_span().is_some();
+        for &version in &self.versions {
+            let journey = run.journey(version)?;
+            let rank = journey.rank(number)?;
+            let mut follows_treatment = vec![false; journey.nodes.len()];
+            for (own, node) in journey.nodes.iter().enumerate().take(rank) {
+                let step = node.step;
+                let treats = step.send.is_some() || step.task.is_some() || step.set_tag.is_some();
+                let is_treated = treats || follows_treatment[own];
+                for next in node.edges.iter().filter_map(|edge| edge.to) {
+                    follows_treatment[next] |= is_treated;
+                }
+            }
+            let selects = journey.nodes[rank].step.only_if.is_some();
+            if follows_treatment[rank] || selects || (rank > 0 && (repeats || self.has_layers())) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// The people of the hold-out group who have passed the step with one of these layers.
+    fn baseline(&self, experiment: &Experiment, has_layer: &dyn Fn(&str) -> bool) -> PeopleSet {
+        let entries = self.held_out.iter().filter(|entry| has_layer(&entry.1));
+        let people = entries.map(|entry| entry.0);
+        let people = people.filter(|&person| experiment.held_out.contains(person));
+        PeopleSet::new(people.collect(), String::new())
+    }
+
+    fn compared_step(&self, is_fallback: bool) -> Option<ComparedStep> {
+        Some(ComparedStep {
+            id: self.id.clone(),
+            generation: self.generation,
+            is_split: !self.step.split.is_empty(),
+            is_fallback,
+        })
+    }
+
+    /// Adds the rows and comparisons of the variants of the step's message, or of its fallback.
+    fn report_variants(
+        &self,
+        results: &Results,
+        send: &SendResults,
+        is_fallback: bool,
+        is_fair: bool,
+        report: &mut Report,
+    ) {
+        let generation = (self.generation > 1).then(|| format!(".{}", self.generation));
+        let part = if is_fallback { "fallback/" } else { "" };
+        let prefix = format!("{}{}/{part}", self.id, generation.unwrap_or_default());
+        // These rows omit skipped people, of whom the hold-out has some too: they have no uplift.
+        report.variants.extend(send.variants.iter().map(|variant| {
+            let name = format!("{prefix}{}", variant.name);
+            results.row(&name, &variant.treated, &send.messages, &[])
+        }));
+        for (layer, arms) in by_layer(&send.variant_specs, &send.assigned) {
+            let has_layer = |own: &str| {
+                let mut layers = send.variant_specs.iter().map(|spec| spec.layer.as_deref());
+                layer == layers.any(|one| one == Some(own)).then_some(own)
+            };
+            let baseline = self.baseline(results.experiment, &has_layer);
+            let held_out = (is_fair && !is_fallback).then_some(baseline.people());
+            let comparison = results.compare_step(&arms, &send.messages, held_out);
+            report.comparisons.extend(comparison.map(|one| Comparison {
+                step: self.compared_step(is_fallback),
+                layer: layer.map(str::to_owned),
+                ..one
+            }));
+        }
+    }
+
+    fn compare_split(
+        mut self,
+        results: &Results,
+        number: usize,
+        messages: &Messages,
+        is_fair: bool,
+    ) -> Option<Comparison> {
+        let experiment = results.experiment;
+        let column = ArmColumn {
+            rows: &experiment.rows,
+            condition: &format!("event = 'advanced' AND step = {}", number + 1),
+            name: "reason",
+        };
+        let mut people = std::mem::take(&mut self.arms).finish(&PeopleSet::default(), &column);
+        for arm in &mut people {
+            arm.treated = arm.treated.within(&experiment.treated);
+        }
+        people.retain(|arm| !arm.treated.people().is_empty());
+        let names = self.step.split.iter().map(|arm| &arm.name);
+        let arms = names.filter_map(|name| people.iter().find(|arm| arm.name == *name));
+        let baseline = self.baseline(experiment, &|_| true);
+        let held_out = is_fair.then_some(baseline.people());
+        let comparison = results.compare_step(&Vec::from_iter(arms), messages, held_out)?;
+        Some(Comparison {
+            step: self.compared_step(false),
+            ..comparison
+        })
+    }
+}
+
+impl Engine {
+    /// The report of a campaign, over the people in the row scope of `viewer`.
+    ///
+    /// It compares everyone who entered with the hold-out group, whether or not a message reached
+    /// them, because only that split is random.
+    #[tagma_macros::boxed]
+    pub async fn campaign_report(&self, viewer: &str, name: &str) -> Result<Report> {
+        let _one_at_a_time = self.campaigns.report.lock().await;
+        let (run, record) = self.reported_run(name)?;
+        let mut tests = tests_of(&run);
+        let experiment = self.read_members(viewer, &run, &record, &mut tests).await?;
+        let (mut messages, mut spending) = (Messages::default(), Spending::default());
+        let mut tested_sends: BTreeMap<usize, Vec<SendResults>> = BTreeMap::new();
+        for (number, (_, step)) in run.numbered_steps() {
+            if step.send.is_none() {
+                continue;
+            }
+            for id in run.step_deliveries(number) {
+                let send = self.read_send(viewer, &id, &mut spending).await?;
+                messages.unite(&send.messages);
+                if tests.contains_key(&number) {
+                    tested_sends.entry(number).or_default().push(send);
+                }
+            }
+        }
+        let measured = Measured {
+            id: &run.id,
+            goal: run.spec.goal.as_ref(),
+            has_ended: run.state == CampaignState::Ended,
+            row: &|oneid, time, event| run.row(oneid, time, event),
+        };
+        let results = self.measure(viewer, measured, &experiment, spending);
+        let results = results.await?;
+        let mut report = results.report(&messages);
+        report.simulated = run.simulated;
+        for (number, test) in tests {
+            let is_fair = test.has_fair_holdout(&run, number)?;
+            for (index, send) in tested_sends.get(&number).into_iter().flatten().enumerate() {
+                test.report_variants(&results, send, index > 0, is_fair, &mut report);
+            }
+            let split = test.compare_split(&results, number, &messages, is_fair);
+            report.comparisons.extend(split);
+        }
+        Ok(report)
+    }
+
+    async fn read_members(
+        &self,
+        viewer: &str,
+        run: &Run,
+        record: &Record,
+        tests: &mut BTreeMap<usize, Test<'_>>,
+    ) -> Result<Experiment> {
+        let mut members = Journal::<Member>::default();
+        members.load(&*self.host, Some(record)).await?;
+        let mut entries = Participations::default();
+        let oneids = Vec::from_iter(members.items().iter().map(|member| member.oneid));
+        let people = self.visible_people(viewer, &oneids).await?;
+        for (member, person) in members.items().iter().zip(people) {
+            let Some(person) = person else { continue };
+            entries.add(&Participation {
+                person,
+                listed: member.oneid,
+                time: member.entered_at,
+                layer: &member.layer,
+                held_out: member.held_out,
+                draws: &member.draws,
+            });
+            for (&number, test) in tests.iter_mut() {
+                test.add(run, number, member, person);
+            }
+        }
+        drop(members);
+        let (name, started) = (&run.spec.name, quoted(&print_timestamp(run.started_at)));
+        let filter = format!("campaign = {} AND ts >= TIMESTAMP {started}", quoted(name));
+        Ok(entries.finish(self.rows_of(filter), "event = 'entered'".to_owned()))
+    }
+
+    fn reported_run(&self, name: &str) -> Result<(Run, Record)> {
+        let message = match Run::read(&*self.host, name)? {
+            Some((run, record)) if !run.is_expired => return Ok((run, record)),
+            Some(_) => message!(
+                "campaign_expired",
+                "campaign `{name}` has no report any more: it ended longer ago than deliveries are \
+                 retained",
+                name
+            ),
+            None => {
+                self.campaign(name)?;
+                message!(
+                    "draft_has_no_report",
+                    "campaign `{name}` is a draft: start it to get a report",
+                    name
+                )
+            }
+        };
+        Err(Error::conflict(message))
+    }
+}
