@@ -1,2 +1,2 @@
-import{p as e}from"./icons.js";import{A as r,E as n}from"./index.js";import{t}from"./jsx-runtime.js";var i=t();function a({of:t}){let a=r()(t);return a.length===0?null:i.jsxs(`div`,{role:`status`,className:n.notice,"data-warning":!0,children:[i.jsx(e,{size:16}),i.jsx(`span`,{className:n.noticeText,children:[...new Set(a)].join(`
+import{On as e,r}from"./vendor.js";import{D as n,j as t}from"./index.js";var i=e();function a({of:e}){let a=t()(e);return a.length===0?null:i.jsxs(`div`,{role:`status`,className:n.notice,"data-warning":!0,children:[i.jsx(r,{size:16}),i.jsx(`span`,{className:n.noticeText,children:[...new Set(a)].join(`
 `)})]})}export{a as t};

@@ -41,7 +41,7 @@ pub(crate) use self::catalog::plan::{PlanExtent, Planned};
 pub(crate) use self::catalog::segment_draft::SegmentDraft;
 pub(crate) use self::catalog::table_contents::{RowSummary, TableDescription};
 pub(crate) use self::catalog::table_deletion::DeletionProgress;
-pub(crate) use self::catalog::{changes, documents, policy, tag_preview};
+pub(crate) use self::catalog::{authorize_running_edit, changes, documents, policy, tag_preview};
 pub(crate) use self::cluster::auto_join::relay_targets;
 pub(crate) use self::cluster::backup::BackupService;
 pub(crate) use self::cluster::coordinators::*;

@@ -5,7 +5,7 @@ use tagma_proto::pb::delivery::v1 as pb;
 
 use crate::{
     error::Result,
-    service::{Context, catalog::changes::authorize_review},
+    service::{Context, changes::authorize_review},
 };
 
 /// The caller's review of `approval`. `action` is `approve` or `reject`.

@@ -7,7 +7,7 @@ use super::{approvals, campaign_progress};
 use crate::{
     error::Result,
     service::{
-        Context, catalog::authorize_running_edit, delivery::LeaderEngine,
+        Context, authorize_running_edit, delivery::LeaderEngine,
         policy::refuse_deprecated_in_campaign,
     },
 };

@@ -1,0 +1,1 @@
+import{d as e,i}from"./index.js";import{t}from"./PageTabs.js";import{t as r}from"./texts4.js";import{On as n}from"./vendor.js";var a=n(),o=[`channels`,`messages`,`coupons`,`sendingRules`];function s({value:n}){let s=r();return a.jsx(t,{value:n,onChange:t=>e(i[t]()),tabs:o.map(e=>({value:e,label:s(`tab.${e}`)}))})}export{s as t};

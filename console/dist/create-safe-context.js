@@ -1,1 +1,0 @@
-import{r}from"./rolldown-runtime.js";import{ln as t}from"./icons.js";var n=r(t(),1);function e(r){let t=n.createContext(null);return[t,()=>{let e=n.use(t);if(e===null)throw Error(r);return e}]}export{e as t};

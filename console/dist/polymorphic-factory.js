@@ -1,1 +1,0 @@
-import{d as e}from"./i18n.js";import{t}from"./jsx-runtime.js";var n=t();function r(t){let r=t;return r.withProps=e=>{let t=t=>n.jsx(r,{...e,...t});return t.extend=r.extend,t.displayName=`WithProps(${r.displayName})`,t},r.extend=e,r}export{r as t};

@@ -1,0 +1,1 @@
+var e=`stored`,t=e=>e===`stored`||/^(env|file):/.test(e);function n(n,r){let i={...n},a={};for(let o of r){let r=n[o];typeof r!=`string`||r===``||t(r)||(a[o]=r,i[o]=e)}return{settings:i,secrets:a}}export{t as n,n as r,e as t};

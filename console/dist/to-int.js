@@ -1,1 +1,0 @@
-import{r}from"./rolldown-runtime.js";import{ln as t}from"./icons.js";var n=r(t(),1);function e(r){let t=n.useRef(r);return n.useEffect(()=>{t.current=r}),n.useMemo(()=>((...r)=>t.current?.(...r)),[])}function i(r){return r?parseInt(r,10):0}export{e as n,i as t};

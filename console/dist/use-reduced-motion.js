@@ -1,1 +1,0 @@
-import{t}from"./use-media-query.js";function e(e,n){return t(`(prefers-reduced-motion: reduce)`,e,n)}export{e as t};
