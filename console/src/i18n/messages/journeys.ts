@@ -1,5 +1,8 @@
 // Chinese texts for the message IDs of a campaign's graph and of its edits.
 export default {
+  invalid_sample_value: "事件的“{column}”必须是 {column_type} 类型的值",
+  no_person_to_test: "还没有可用于测试的客户，请先导入客户数据",
+  unknown_edge: "没有名为“{edge}”的分支，请从 {edges} 中选择",
   step_kind: "每个步骤只能有一种类型",
   set_tag_value: "标签值只能是一个文本、数字或是否值；留空表示清除",
   edge_count: "条件分支须有 1 到 {limit} 个分支，随机分流须有 2 到 {limit} 个分组",

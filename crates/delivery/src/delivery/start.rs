@@ -205,7 +205,8 @@ impl Engine {
     /// Approves a send, or rejects and thereby cancels it. Repeating a review changes nothing.
     ///
     /// # Errors
-    /// `PermissionDenied` for its author; `Conflict` if no request is open, or it is for more people.
+    /// `PermissionDenied` for its author; `Conflict` if no request is open, or it is for more
+    /// people.
     #[tagma_macros::boxed]
     pub async fn review_delivery(&self, id: &str, review: &Review) -> Result<DeliveryView> {
         let _serial = self.changing.lock().await;

@@ -70,7 +70,7 @@ mod tests {
     fn without_an_effect_a_winner_is_rare_even_if_the_report_is_watched() {
         for arms in [2, 5] {
             let (mut random, mut false_winners) = (StdRng::seed_from_u64(arms), 0);
-            for _ in 0..200 {
+            for _ in 0..2_000 {
                 let arms = Vec::from_iter((0..arms).map(|_| buyers(&mut random, 400, 0.2, 80.0)));
                 let has_winner = |people: usize| {
                     let seen = arms.iter().map(|arm| sample(arm[..people].iter().copied()));
@@ -78,7 +78,7 @@ mod tests {
                 };
                 false_winners += u32::from((40..=400).step_by(40).any(has_winner));
             }
-            assert!(false_winners <= 10, "{false_winners} with {arms} arms");
+            assert!(false_winners <= 100, "{false_winners} with {arms} arms");
         }
     }
 
