@@ -28,13 +28,15 @@ test.each(languages)("a pool is created, filled, used and deleted: %s", async (l
   await click(t("add"));
   await dialog.getByLabel(t("add.paste")).fill(`${pool}A\nnot a code`);
   await click(t("add.submit"));
-  await dialog.getByText(language === "zh" ? /第 2 行不是/ : /line 2 is not one code/i).waitFor();
+  const error = dialog.getByText(language === "zh" ? /第 2 行不是/ : /line 2 is not one code/i);
+  await error.waitFor();
   const csv = `面额,券码\n10,${pool}A\n10,${pool}B\n10,${pool}A\n`;
   await dialog
     .locator("input[type=file]")
     .setInputFiles({ name: "券.csv", mimeType: "text/csv", buffer: Buffer.from(csv) });
   await dialog.getByLabel(t("lastDay")).fill("2999-01-31");
   await dialog.getByRole("status").getByText(`${pool}B`).waitFor();
+  expect(await error.count()).toBe(0);
   await check(tab, `coupons-add-${language}`);
   await click(t("add.submit"));
   await page.getByText(t("add.duplicates", { count: 1 })).waitFor();

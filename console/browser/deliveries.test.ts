@@ -51,13 +51,9 @@ async function finished(page: Page) {
 }
 
 test.each(languages)(
-  "an audience is read and sent with a hold-out in 7 clicks (%s)",
+  "an audience is read and sent with a hold-out in 6 clicks (%s)",
   async (language) => {
-    const [t, wizard, common] = [
-      useT.in(language),
-      useWizardT.in(language),
-      useCommon.in(language),
-    ];
+    const [t, wizard] = [useT.in(language), useWizardT.in(language)];
     const tab = await open({ language, user: "marketer" });
     const { page } = tab;
     await page.locator(`main a[href="${paths.audience("reachable")}"]`).click();
@@ -71,9 +67,7 @@ test.each(languages)(
     await page.keyboard.insertText(HOSTILE);
     await page.getByTestId("preview").getByText(HOSTILE).waitFor();
     expect(await tab.axe()).toEqual([]);
-    await button(page, common("next")).click();
-    expect(await tab.axe()).toEqual([]);
-    await button(page, common("next")).click();
+    await button(page, wizard("skip")).click();
     const recipients = digits(await page.getByTestId("recipients").textContent());
     expect(await tab.axe()).toEqual([]);
     await button(page, wizard("start.about", { count: recipients })).click();
@@ -83,7 +77,7 @@ test.each(languages)(
     const { outcomes, audience } = await finished(page);
     await page.getByText(t("state.completed"), { exact: true }).waitFor();
     await page.getByRole("table", { name: t("column.group") }).waitFor();
-    expect(await tab.clicks()).toBeLessThanOrEqual(7);
+    expect(await tab.clicks()).toBeLessThanOrEqual(6);
 
     expect(Number(audience)).toBe(await count("segment('reachable')"));
     const heldOut = Number(peopleWith(outcomes, "held_out")) / Number(audience);
@@ -135,6 +129,7 @@ test("variants, a tag and a goal survive a reload, and reach the webhook and the
   await button(page, common("next")).click();
   await choose(page, form("goal"), "Simulated responses");
   await expect.poll(() => page.url()).toContain("simulated_responses");
+  expect(await tab.axe()).toEqual([]);
   await page.reload();
   await button(page, common("next")).click();
   await page.getByRole("button", { name: /^Send to/ }).click();

@@ -31,7 +31,7 @@ test.each(languages)(
     ];
     const title = unique("offer");
     const draft = JSON.stringify({ audience: "segment('reachable')", channel: "simulated_sms" });
-    const wizard = withFragment(paths.deliver(), { draft });
+    const wizard = withFragment(paths.deliver(), { draft, step: "content" });
     const tab = await open({ language, user: "marketer", path: wizard });
     const { page } = tab;
     const text = (within: Page | Locator) =>

@@ -16,6 +16,8 @@ interface Props {
   onConfirm(): unknown;
   /** What to request if the action needs approval. */
   proposal?: Proposal;
+  /** The input of a form. An error is shown only for the input that caused it. */
+  input?: string;
   children?: ReactNode;
 }
 
@@ -28,10 +30,12 @@ export function ConfirmDialog({
   disabled,
   onConfirm,
   proposal,
+  input,
   children,
 }: Props) {
   const common = useCommon();
-  const action = useMutation({ mutationFn: async () => await onConfirm() });
+  const action = useMutation({ mutationFn: async (_input?: string) => await onConfirm() });
+  const error = action.variables === input ? action.error : null;
   function close() {
     action.reset();
     onClose();
@@ -40,16 +44,16 @@ export function ConfirmDialog({
     <Modal opened={opened} onClose={close} title={title}>
       <Stack>
         {children && <div>{children}</div>}
-        <ChangeError error={action.error} proposal={proposal} />
+        <ChangeError error={error} proposal={proposal} />
         <Group gap="xs" justify="flex-end">
           <Button variant="default" onClick={close}>
             {common("cancel")}
           </Button>
           <Button
             color={danger ? "red" : undefined}
-            disabled={disabled || Boolean(approvalRules(action.error))}
+            disabled={disabled || Boolean(approvalRules(error))}
             loading={action.isPending}
-            onClick={() => action.mutate(undefined, { onSuccess: close })}
+            onClick={() => action.mutate(input, { onSuccess: close })}
           >
             {confirmLabel ?? common("confirm")}
           </Button>

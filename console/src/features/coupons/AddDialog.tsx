@@ -40,6 +40,7 @@ export function AddDialog({ pool, onClose }: { pool: string; onClose(): void }) 
       title={t("add")}
       confirmLabel={t("add.submit")}
       disabled={codes.length === 0 || codes.length > CODES_MAX}
+      input={`${column} ${hasHeading} ${expires} ${text}`}
       onConfirm={submit}
     >
       <Stack>

@@ -138,7 +138,7 @@ export function PoolPage({ pool }: { pool: CouponPool }) {
     >
       <Stack>
         {notice && (
-          <Alert role="status" color="yellow">
+          <Alert role="status" color="yellow" title={!counts?.withheld && t("none")}>
             {notice}
           </Alert>
         )}

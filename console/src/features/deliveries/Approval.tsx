@@ -100,6 +100,7 @@ function ApprovalNotice(props: Props) {
             <Text>{t(`approval.waits.${waiting}`, { people, requester })}</Text>
           )}
           {isPending && cause === "growth" && <Text>{t("approval.growth")}</Text>}
+          {isPending && cause === "redefinition" && <Text>{t("approval.redefinition")}</Text>}
           {isPending && !canReview && <Text>{t("approval.who")}</Text>}
         </Stack>
         {canReview && (

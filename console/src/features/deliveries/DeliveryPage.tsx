@@ -45,7 +45,7 @@ function Controls({ delivery }: { delivery: Delivery }) {
   const count = sync ? sync.heldRemovals : peopleWith(outcomes, "failed");
   return (
     <>
-      {simulated && (
+      {simulated && !isWaiting(delivery) && (
         <Button variant="default" onClick={() => setFragment({ inbox: channel })}>
           {t("inbox")}
         </Button>
@@ -209,7 +209,7 @@ export function DeliveryPage({ id }: { id: string }) {
       actions={
         delivery && (
           <>
-            {delivery.mode === "send" && !delivery.campaign && (
+            {delivery.mode === "send" && !delivery.campaign && !isWaiting(delivery) && (
               <PinButton tile={{ delivery: id }} />
             )}
             <Controls delivery={delivery} />

@@ -117,6 +117,7 @@ export const zh: Translation<typeof en> = {
     "24 小时内将有 {{people}} 人进入活动，审批通过前暂停进入，已进入的客户照常进行。申请人：{{requester}}。",
   "approval.waits.edit":
     "{{requester}} 的修改涉及 {{people}} 人。此处显示的是修改后的内容，审批通过前活动仍按原内容运行。",
+  "approval.redefinition": "所用人群的条件在批准后被修改过。",
   "approval.growth": "人数已超过此前批准的上限。",
   "approval.who": "须由同时拥有审批和触达权限的其他用户审批。",
   "approval.approve": "通过",
@@ -274,6 +275,7 @@ export const zh: Translation<typeof en> = {
   "field.client_id": "应用 ID",
   "field.client_secret": "应用密钥（Secret）",
   "field.refresh_token": "刷新令牌（Refresh Token）",
+  "field.real_coupons": "消耗真实券码",
   "field.sign_name": "短信签名",
   "field.callback_token": "回调 Token",
   "field.callback_key": "回调 EncodingAESKey",

@@ -37,7 +37,7 @@ export function Confirmation({ spec, plan, onConfirm, onClose }: Props) {
           items={[
             { label: t("audience"), value: <ExpressionWords text={spec.audience} /> },
             { label: t("confirm.recipients"), value: f.number(plan.recipients) },
-            { label: t("step.channel"), value: channel.title },
+            { label: t("confirm.channel"), value: channel.title },
             {
               label: t("time"),
               value: isLater

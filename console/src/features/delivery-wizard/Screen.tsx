@@ -234,6 +234,11 @@ function Wizard({ initial, channels: listed, kinds }: Props) {
             {step !== "channel" && step !== "review" && (
               <Group gap="xs" justify="flex-end">
                 {back}
+                {step === "content" && (
+                  <Button variant="default" onClick={() => open(steps.length - 1)}>
+                    {t("skip")}
+                  </Button>
+                )}
                 <Button onClick={() => open(index + 1)}>{common("next")}</Button>
               </Group>
             )}
