@@ -43,7 +43,7 @@ test.each(languages)("a pool is created, filled, used and deleted: %s", async (l
   await expect.poll(() => fact(tab, t("available"))).toBe("2");
 
   const content = `text={{ coupon('${pool}') }}`;
-  const send = ["deliver", "recency > 0", "--channel=sandbox", "--content", content];
+  const send = ["deliver", "recency > 0", "--channel=simulated_sms", "--content", content];
   const { id } = await cli<{ id: string }>(...send);
   await expect.poll(() => cli("coupon", "show", pool)).toMatchObject({ issued: 2 });
   await cli("delivery", "cancel", id);

@@ -11,6 +11,12 @@ import { cliOf, languages, open, startServer, type Tab } from "./harness";
 const press = ({ page }: Tab, name: string) =>
   page.getByRole("button", { name, exact: true }).last().click();
 
+async function inspect(tab: Tab, name: string) {
+  expect(await tab.axe(), name).toEqual([]);
+  const directory = process.env.TAGMA_SCREENSHOTS;
+  if (directory) await tab.page.screenshot({ path: join(directory, `${name}.png`) });
+}
+
 async function downloaded(tab: Tab, button: string): Promise<string> {
   const download = tab.page.waitForEvent("download");
   await press(tab, button);
@@ -57,7 +63,7 @@ test.each(languages)("a customer is exported, erased and purged (%s)", async (la
   expect(await page.getByRole("button", { name: t("erase.confirm") }).isDisabled()).toBe(true);
   await page.getByRole("textbox", { name: t("reference") }).fill("TICKET-7");
   await page.getByRole("checkbox", { name: t("erase.understood") }).check();
-  expect(await tab.axe()).toEqual([]);
+  await inspect(tab, `erase-dialog-${language}`);
   expect(await people()).toBe(2);
   await press(tab, t("erase.confirm"));
   await page.getByRole("dialog").getByText(t("state.hidden"), { exact: true }).waitFor();
@@ -73,6 +79,8 @@ test.each(languages)("a customer is exported, erased and purged (%s)", async (la
     .click();
   await page.getByText(t("purge.none")).waitFor();
   await page.getByRole("row", { name: "TICKET-7" }).getByRole("link").click();
+  await page.getByRole("dialog").getByText(t("rewritten")).waitFor();
+  await inspect(tab, `erasure-completed-${language}`);
   const receipt = await downloaded(tab, t("receipt.download"));
   expect(JSON.parse(receipt)).toMatchObject({ state: "completed", people: "1" });
   expect(receipt).not.toContain("A100");

@@ -9,7 +9,7 @@ export const zh: Translation<typeof en> = {
   "tab.coupons": "优惠券",
   "tab.sendingRules": "发送规则",
   "policy.caps": "全局频控",
-  "policy.caps.note": "达到上限的客户将被跳过。发给员工的消息不计入，沙箱消息单独计数。",
+  "policy.caps.note": "达到上限的客户将被跳过。发给员工的消息不计入，沙盒消息单独计数。",
   sharedCaps: "频控规则",
   "sharedCaps.note": "按客户计算，所有渠道合并计数。各渠道自己的频控同时生效。",
   "sharedCaps.amount": "最多条数",

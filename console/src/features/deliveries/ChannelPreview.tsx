@@ -9,15 +9,15 @@ import { useT } from "./texts";
 
 type Fields = Record<string, string>;
 
-function SmsView({ sms: { text, length, capacity, parts, encoding } }: { sms: Sms }) {
-  const t = useT();
+function SmsView({ sms, brief }: { sms: Sms; brief?: boolean }) {
+  const [t, { text, length, capacity, parts, encoding }] = [useT(), sms];
   return (
     <>
       <div className={classes.bubble}>{text}</div>
       <Text size="xs" c={parts > 1 ? "var(--warning)" : "dimmed"} data-testid="sms-length">
         {t("sms.length", { length, capacity })} · {t("sms.parts", { count: parts })}
       </Text>
-      {encoding !== "gsm7" && (
+      {!brief && encoding !== "gsm7" && (
         <Text size="xs" c="dimmed">
           {t(encoding === "mainland" ? "sms.mainland" : "sms.ucs2")}
         </Text>
@@ -60,10 +60,10 @@ function Notification({ content: { title, text } }: { content: Fields }) {
 }
 
 /** The part that looks like the channel, and the fields that it shows. */
-function look(kind: string, content: Fields, sms?: Sms): [ReactNode, string[]] {
+function look({ kind = "", content, sms, brief }: Props): [ReactNode, string[]] {
   if (sms) {
     const shown = Object.keys(content).filter((name) => name.startsWith("params."));
-    return [<SmsView key="sms" sms={sms} />, ["text", "template_text", ...shown]];
+    return [<SmsView key="sms" sms={sms} brief={brief} />, ["text", "template_text", ...shown]];
   }
   if (kind === "email" && content.subject)
     return [<Mail key="mail" content={content} />, ["subject", content.html ? "html" : "text"]];
@@ -85,11 +85,13 @@ interface Props {
   kind?: string;
   content: Fields;
   sms?: Sms;
+  /** Omits how the length of an SMS is counted, for a list of messages. */
+  brief?: boolean;
 }
 
-export function ChannelPreview({ kind = "", content, sms }: Props) {
-  const t = useT();
-  const [main, shown] = look(kind, content, sms);
+export function ChannelPreview(props: Props) {
+  const [t, { kind, content, sms }] = [useT(), props];
+  const [main, shown] = look(props);
   const rest = Object.entries(content).filter(([name]) => !shown.includes(name));
   return (
     <Stack gap={4}>

@@ -60,7 +60,7 @@ export function Inbox() {
                     {f.time(sentUnixUs)}
                   </Link>
                 </Group>
-                <ChannelPreview content={content} sms={rest.sms} />
+                <ChannelPreview brief content={content} sms={rest.sms} />
               </article>
             ))}
           </Stack>

@@ -109,7 +109,7 @@ function Groups({ heading, rows, report, title, rename = String }: TableProps) {
     key,
     header: t(`column.${key}`),
     align: "right",
-    width: report.hasLinks ? "8%" : "9%",
+    width: report.hasLinks ? "7%" : "9%",
     cell: (row) =>
       row === report.holdout && key !== "people" && key !== "converted" ? (
         "—"
@@ -128,14 +128,14 @@ function Groups({ heading, rows, report, title, rename = String }: TableProps) {
       key: "rate",
       header: t("column.rate"),
       align: "right",
-      width: "9%",
+      width: report.hasLinks ? "6%" : "9%",
       cell: (row) => f.percent(row.people?.count ? row.conversionRate : undefined),
     },
     [...all, report.holdout].some((row) => row?.revenue) && {
       key: "revenue",
       header: t("column.revenue"),
       align: "right",
-      width: "11%",
+      width: report.hasLinks ? "9%" : "11%",
       cell: (row) => f.number(row.revenue.toFixed(2)),
     },
     all.some((row) => row.uplift) && {
@@ -210,7 +210,7 @@ export function Report({ of, title, version, stepName = String }: Props) {
   ];
   // The variants of a campaign are named `STEP/VARIANT`, or `STEP.2/VARIANT` after an edit.
   const rename = (name: string) =>
-    "campaign" in of ? name.replace(/^[^./]+/, (id) => stepName(id)) : name;
+    "campaign" in of ? name.replace("/", " · ").replace(/^[^. ]+/, (id) => stepName(id)) : name;
   const results = (
     <Section
       flush

@@ -42,7 +42,7 @@ export const en = {
   inbox: "Sandbox inbox",
   "inbox.title": "Inbox of {{title}}",
   "inbox.note":
-    "The newest simulated messages, filled in with each person’s current tags. No one received them.",
+    "The newest simulated messages, filled in with each person’s current tags. Event properties appear as [name]. No one received them.",
   "inbox.empty": "No messages yet",
   "inbox.click": "Simulate a click",
   "inbox.clicked": "Clicked",
@@ -125,6 +125,7 @@ export const en = {
     "Up to {{people}} people would enter within 24 hours, so no one enters until it is approved. People who have entered continue. Requested by {{requester}}.",
   "approval.waits.edit":
     "The edit by {{requester}} concerns {{people}} people. It is shown here, but the campaign runs without it until it is approved.",
+  "approval.redefinition": "An audience that it uses has been changed since it was approved.",
   "approval.growth": "That is more than was approved before.",
   "approval.who": "It needs another user who has the permissions to approve and to deliver.",
   "approval.approve": "Approve",
@@ -288,6 +289,7 @@ export const en = {
   "field.client_id": "App ID",
   "field.client_secret": "App secret",
   "field.refresh_token": "Refresh token",
+  "field.real_coupons": "Use up real coupon codes",
   "field.sign_name": "Signature",
   "field.callback_token": "Callback token",
   "field.callback_key": "Callback key",

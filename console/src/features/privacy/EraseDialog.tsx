@@ -182,7 +182,16 @@ function Review({ target, onBack, onClose }: ReviewProps) {
         onChange={() => setChecked(isChecked ? undefined : query.data?.confirmation)}
       />
       <ErrorNotice error={erase.error} />
-      <Group gap="xs" justify="flex-end">
+      {/* The dialog is often taller than the window. */}
+      <Group
+        gap="xs"
+        justify="flex-end"
+        pos="sticky"
+        bottom={0}
+        py="sm"
+        my={-12}
+        bg="var(--surface-raised)"
+      >
         <Button variant="default" onClick={onBack ?? onClose}>
           {common(onBack ? "back" : "cancel")}
         </Button>
