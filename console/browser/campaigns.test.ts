@@ -185,7 +185,10 @@ test("a marketer builds, starts, pauses, ends and deletes a campaign", async () 
   async function confirm(action: "start" | "end" | "delete") {
     if (action !== "start") await button(page, common("more")).click();
     await page
-      .getByRole(action === "start" ? "button" : "menuitem", { name: t(`action.${action}`) })
+      .getByRole(action === "start" ? "button" : "menuitem", {
+        name: t(`action.${action}`),
+        exact: true,
+      })
       .click();
     await button(page.getByRole("dialog"), t(`action.${action}`)).click();
     await page.getByRole("dialog").waitFor({ state: "detached" });

@@ -189,7 +189,7 @@ test.each(languages)(
     await panel.getByLabel(form("preview.person")).fill(shop.customers[0] ?? "");
     await page.keyboard.press("Enter");
     const stops = page.getByTestId("trial").getByRole("listitem");
-    await stops.getByText(/We missed you: SAMPLE-CODE http/).waitFor();
+    await stops.getByText(/We missed you: SAMPLE0000 http/).waitFor();
     expect(await stops.count()).toBe(4);
     await check("trial");
     await stops.getByText(t("edge.click"), { exact: true }).click();
@@ -380,7 +380,7 @@ test("the server's objection is shown on its step", async () => {
   await page.getByRole("alert").getByText(canvas.name(2, "send")).waitFor();
   await panel.getByRole("heading", { name: canvas.name(2, "send") }).waitFor();
   expect(await card("1").getAttribute("data-problem")).toBeNull();
-  expect(await card("2").innerText()).toContain("模板");
+  expect(await card("2").innerText()).toContain("“正文”第 1 行有语法错误");
   await panel.getByRole("textbox", { name: useDeliveryT.in("zh")("field.text") }).fill("Bye");
   await page.getByRole("alert").waitFor({ state: "detached" });
   expect(await card("2").getAttribute("data-problem")).toBeNull();

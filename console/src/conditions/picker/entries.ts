@@ -119,13 +119,12 @@ export function eventOptions(
     const section = v.f.name(definition);
     const aliases = [section, table, ...Object.values(definition.display)];
     const description = described?.get(table);
-    const events =
-      description?.events ??
-      definition.eventDisplay.map(({ event, display }) => ({
-        name: event,
-        display,
-        summary: undefined,
-      }));
+    const seen = description?.events ?? [];
+    // A journey can wait for an event that has not happened yet.
+    const declared = definition.eventDisplay
+      .filter(({ event }) => !seen.some(({ name }) => name === event))
+      .map(({ event, display }) => ({ name: event, display, summary: undefined }));
+    const events = [...seen, ...declared];
     const anyRow = description?.summary && v.f.compact(description.summary.people);
     return [
       {

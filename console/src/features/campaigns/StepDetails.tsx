@@ -112,7 +112,9 @@ function Ways({ journey, step, progress }: Props) {
             <Group justify="space-between" wrap="nowrap" align="flex-start">
               {names.full(edge.to)}
               {taken && edges.length > 1 && total > 0n && (
-                <Text c="dimmed">{f.share(taken.people, total)}</Text>
+                <Text c="dimmed" flex="none">
+                  {f.share(taken.people, total)}
+                </Text>
               )}
             </Group>
             {branch && (
