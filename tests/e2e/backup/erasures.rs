@@ -196,20 +196,65 @@ fn a_restore_spares_the_people_whom_the_backup_links_to_an_erased_one() -> Resul
         client.ask(&[&restore[..], &["--erasures", &source, "--data", &data]].concat())?;
         new.set_flags(&[]);
         new.relaunch(None)?;
-        wait_until("the cluster asks the operator", || {
-            let refused = new
-                .client()
-                .with_timeout("1s")
-                .refused(&["count", "TRUE"])?;
-            let asks =
-                refused.kind == "conflict" && refused.message.contains("--restore-conflicts");
-            Ok(asks.then_some(()).ok_or(refused.message))
-        })?;
+        wait_for_conflict(new.client())?;
         new.set_flags(&["--restore-conflicts", decision]);
         new.restart()?;
         ensure!(new.client().count("TRUE")? == people, "{decision}");
     }
     Ok(())
+}
+
+fn wait_for_conflict(client: &Client) -> Result<()> {
+    wait_until("the cluster asks the operator", || {
+        let refused = client.with_timeout("1s").refused(&["count", "TRUE"])?;
+        let asks = refused.kind == "conflict" && refused.message.contains("--restore-conflicts");
+        Ok(asks.then_some(()).ok_or(refused.message))
+    })
+}
+
+#[test]
+fn a_restore_does_not_serve_an_erased_person_who_was_split_off_after_the_backup() -> Result<()> {
+    let old = Server::start_with(&["--shards", "2"])?;
+    let (client, source) = (old.client(), text(&old.data()));
+    let place = text(&old.folder().join("backups"));
+    let documents = "identifier: member\npriority: 1\n---\nidentifier: card\npriority: 2\n---\n\
+                     table: visits\nkind: events\nidentifiers: {member: member, card: card}\n\
+                     columns: {n: int}\n";
+    let file = |name: &str, content: &str| {
+        let path = old.folder().join(name);
+        fs::write(&path, content).map(|()| text(&path))
+    };
+    client.ask(&["apply", "-f", &file("visits.yaml", documents)?])?;
+    // The second load links the members to the cards by mistake.
+    let rows = ["ann,,1\nbob,,2", "ann,c1,4\nbob,c2,8", ",c1,16\n,c2,32"];
+    for (number, rows) in rows.into_iter().enumerate() {
+        let path = file(
+            &format!("{number}.csv"),
+            &format!("member,card,n\n{rows}\n"),
+        )?;
+        client.ask(&["load", &path, "--table", "visits"])?;
+    }
+    client.ask(&["backup", "create", &place])?;
+    client.ask(&["load", "undo", "2"])?;
+    // In the backup, Ann has a card that is erased, and all of Bob's identifiers are erased.
+    for person in ["card:c1", "card:c2"] {
+        client.ask(&["privacy", "erase", person, "--yes"])?;
+    }
+    client.ask(&["identity", "unbind", "member:bob"])?;
+    client.ask(&["privacy", "erase", "member:bob", "--block-unknown", "--yes"])?;
+
+    let (mut new, _) = restore(&old, &place, &[])?;
+    let (key, data) = (text(&old.data().join("identity.key")), text(&new.data()));
+    new.process().kill()?;
+    fs::remove_dir_all(&data)?;
+    let restore = ["backup", "restore", &place, "--key", &key];
+    client.ask(&[&restore[..], &["--erasures", &source, "--data", &data]].concat())?;
+    new.relaunch(None)?;
+    wait_for_conflict(new.client())?;
+    new.set_flags(&["--restore-conflicts", "erase"]);
+    new.restart()?;
+    ensure!(new.client().count("TRUE")? == 1);
+    new.client().ask(&["profile", "member:ann"]).map(drop)
 }
 
 #[test]

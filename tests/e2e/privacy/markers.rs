@@ -115,6 +115,7 @@ fn check_planted(folder: &Path) -> Result<()> {
             && is_in("oldname", "/run-")
             && is_in("city", "/tag/")
             && is_in("member", "/journal/")
+            && is_in("property", "/delivery/")
             && is_in("tasknote", "/delivery/");
         Ok(is_complete.then_some(()).ok_or(format!("{found:#?}")))
     })

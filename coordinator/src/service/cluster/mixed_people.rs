@@ -4,14 +4,16 @@
 //! else they have in the backup was taken from them in between. A merge with another OneID is
 //! undone again. Another identifier may be a mistake that was removed, or a second person whom an
 //! undo or a re-resolution split off; the rows do not tell which, so the operator decides.
+//! The erased person can also be the one who was split off, and so have no OneID in the backup. The
+//! person who has their rows there was never erased, and is kept whatever the decision.
 
 use std::{
-    collections::{BTreeSet, HashSet},
+    collections::{BTreeMap, BTreeSet, HashSet},
     sync::OnceLock,
 };
 
 use tagma_core::{ErrorKind, OneId, message};
-use tagma_identity::IdentityMap;
+use tagma_identity::{IdentifierHash, IdentityMap};
 use tracing::{error, info, warn};
 
 use crate::{
@@ -69,15 +71,22 @@ pub(super) async fn spare_other_people(
         info!(oneid = loser.get(), "repeated an unmerge before an erasure");
     }
     let map = current_map(context).await?;
-    let (mixed, state) = (mixed_people(&map, entries)?, context.state::<MixedPeople>());
-    let oneids = Vec::from_iter(mixed.iter().map(|person| person.get()));
+    let (mixed, holders) = mixed_people(&map, entries)?;
+    let state = context.state::<MixedPeople>();
+    let numbers = |people: &BTreeSet<OneId>| Vec::from_iter(people.iter().map(|one| one.get()));
+    let (oneids, always_kept) = (numbers(&mixed), numbers(&holders));
     match state.are_erased.get() {
-        _ if mixed.is_empty() => {}
-        Some(true) => warn!(
+        None if !mixed.is_empty() || !holders.is_empty() => {
+            state.undecided.get_or_init(|| mixed.len() + holders.len());
+            let conflict = replay_conflict(context).map(|error| error.to_string());
+            error!(?oneids, ?always_kept, "{}", conflict.unwrap_or_default());
+            return Ok(false);
+        }
+        Some(true) if !mixed.is_empty() => warn!(
             ?oneids,
             "erasing people whose identifiers were not all erased"
         ),
-        Some(false) => {
+        Some(false) if !mixed.is_empty() => {
             warn!(
                 ?oneids,
                 "keeping erased people with other identifiers: review them"
@@ -87,12 +96,7 @@ pub(super) async fn spare_other_people(
                 entry.people.retain(is_erased);
             }
         }
-        None => {
-            state.undecided.get_or_init(|| mixed.len());
-            let conflict = replay_conflict(context).map(|error| error.to_string());
-            error!(?oneids, "{}", conflict.unwrap_or_default());
-            return Ok(false);
-        }
+        _ => {}
     }
     Ok(true)
 }
@@ -114,20 +118,59 @@ fn wrong_merges(map: &IdentityMap, entry: &LoggedErasure) -> Vec<OneId> {
     wrong.map(|edge| edge.loser).collect()
 }
 
-/// The logged people who have an identifier that no entry erases.
-fn mixed_people(map: &IdentityMap, entries: &[(String, LoggedErasure)]) -> Result<BTreeSet<OneId>> {
+/// The people who have an identifier that no entry erases: the logged ones, and the holders of a
+/// logged identifier. A holder without such an identifier is added to an entry.
+fn mixed_people(
+    map: &IdentityMap,
+    entries: &mut [(String, LoggedErasure)],
+) -> Result<(BTreeSet<OneId>, BTreeSet<OneId>)> {
     let logged = entries.iter().flat_map(|(_, entry)| &entry.identifiers);
-    let (forest, logged) = (map.forest(), HashSet::<&[u8; 16]>::from_iter(logged));
-    let people = entries.iter().flat_map(|(_, entry)| &entry.people);
-    let people = people.filter(|person| !map.is_erased(**person));
-    let mut mixed = BTreeSet::new();
-    for person in BTreeSet::from_iter(people.map(|person| forest.root(*person))) {
+    let (forest, logged) = (
+        map.forest(),
+        HashSet::<[u8; 16]>::from_iter(logged.copied()),
+    );
+    let is_mixed = |person: OneId| -> Result<bool> {
         let own = map.identifiers_of(person);
         let own = own.map_err(|error| Error::wrap(error.kind(), &error))?;
         let mut own = own.iter().map(|one| one.hash);
-        if own.any(|hash| !logged.contains(&hash.0) && !forest.is_quarantined(hash)) {
+        Ok(own.any(|hash| !logged.contains(&hash.0) && !forest.is_quarantined(hash)))
+    };
+    let people = entries.iter().flat_map(|(_, entry)| &entry.people);
+    let people = people.filter(|person| !map.is_erased(**person));
+    let people = BTreeSet::from_iter(people.map(|person| forest.root(*person)));
+    let (mut mixed, mut holders) = (BTreeSet::new(), BTreeSet::new());
+    for &person in &people {
+        if is_mixed(person)? {
             mixed.insert(person);
         }
     }
-    Ok(mixed)
+    let mut owners = owners(map, entries)?;
+    owners.retain(|owner, _| !people.contains(owner));
+    for (owner, position) in owners {
+        if is_mixed(owner)? {
+            holders.insert(owner);
+        } else {
+            // Several entries can each have some of their identifiers.
+            entries[position].1.people.push(owner);
+        }
+    }
+    Ok((mixed, holders))
+}
+
+/// The people who have a logged identifier, each with the position of the first entry that has one.
+fn owners(
+    map: &IdentityMap,
+    entries: &[(String, LoggedErasure)],
+) -> Result<BTreeMap<OneId, usize>> {
+    let (forest, mut owners) = (map.forest(), BTreeMap::new());
+    for (position, (_, entry)) in entries.iter().enumerate() {
+        let hashes = entry.identifiers.iter().copied().map(IdentifierHash);
+        for hash in hashes.filter(|hash| !forest.is_quarantined(*hash)) {
+            let origin = map.lookup(hash);
+            if let Some(origin) = origin.map_err(|error| Error::wrap(error.kind(), &error))? {
+                owners.entry(forest.root(origin.oneid)).or_insert(position);
+            }
+        }
+    }
+    Ok(owners)
 }

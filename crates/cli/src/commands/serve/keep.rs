@@ -47,7 +47,8 @@ pub(super) struct KeepArgs {
     /// What a restored cluster does with an erased person who has further identifiers in the backup
     ///
     /// They may be another customer's. `keep` keeps these people and logs their OneIDs for review,
-    /// and `erase` erases them. Without this flag, such a cluster serves no request.
+    /// and `erase` erases those whose OneID was erased. Without this flag, such a cluster serves no
+    /// request.
     #[arg(long, value_name = "ACTION", value_parser = ["keep", "erase"])]
     restore_conflicts: Option<String>,
     /// Age at which journal entries are flushed and checkpointed, so that they can be deleted
