@@ -51,7 +51,7 @@ pub use content::Content;
 pub use environment::Environment;
 pub use error::ChannelError;
 pub use kind_info::{AddressType, Escape, FieldInfo, FieldType, KindInfo, Mode};
-pub use kinds::kafka::keep_kafka_partitioner;
+pub use kinds::{kafka::keep_kafka_partitioner, sandbox::issues_coupons};
 pub use oauth::renews_token;
 pub use redirect::redirect_url;
 pub use registry::{kind, kinds, open, validate_settings};

@@ -1,9 +1,11 @@
 //! What the approvals of sends and of campaigns share: their state, and the checks of a decision.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use tagma_core::{ErrorKind, Message, message};
 
-use crate::{Error, Result};
+use crate::{Error, Host, Result, codec::to_json};
 
 const NOTE_BYTES_MAX: usize = 1_000;
 
@@ -16,6 +18,8 @@ pub enum ApprovalCause {
     Growth,
     /// A large campaign has been edited.
     Edit,
+    /// A segment that the document names has another definition than when it was approved.
+    Redefinition,
 }
 
 impl ApprovalCause {
@@ -25,6 +29,7 @@ impl ApprovalCause {
             Self::Size => "size",
             Self::Growth => "growth",
             Self::Edit => "edit",
+            Self::Redefinition => "redefinition",
         }
     }
 }
@@ -123,6 +128,12 @@ impl Approval {
                  approved it",
                 people
             ),
+            (Some(ApprovalCause::Redefinition), None) => message!(
+                "redefinition_awaits_approval",
+                "a segment has been redefined since the approval: waiting for a second user's \
+                 approval for {people} people",
+                people
+            ),
             (Some(_), None) => message!(
                 "awaiting_approval",
                 "waiting for a second user's approval for {people} people",
@@ -215,4 +226,14 @@ pub fn own_request() -> Error {
 /// A short hash of a document.
 pub(crate) fn content_id(json: &str) -> String {
     hex::encode(&blake3::hash(json.as_bytes()).as_bytes()[..12])
+}
+
+/// The end of a content ID: a hash of the saved segments that `exprs` name. Empty without any.
+pub(crate) fn segments_id<'a>(host: &dyn Host, exprs: impl IntoIterator<Item = &'a str>) -> String {
+    let definitions = exprs.into_iter().map(|one| host.segment_definitions(one));
+    let definitions = BTreeMap::from_iter(definitions.flatten());
+    if definitions.is_empty() {
+        return String::new();
+    }
+    content_id(&to_json(&definitions))
 }

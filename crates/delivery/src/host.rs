@@ -4,7 +4,10 @@
 //! authentication is off. A read runs with the author's current permissions, clearance and row
 //! scope, and fails with `PermissionDenied` once the author may no longer deliver.
 
-use std::{collections::HashSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, HashSet},
+    sync::Arc,
+};
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -359,6 +362,10 @@ pub trait Host: Send + Sync + 'static {
         expr: &str,
         after: Option<&str>,
     ) -> Result<(Option<InputChange>, String)>;
+
+    /// The current definitions of the saved segments that `expr` names, directly or through other
+    /// segments, by name. They are only compared.
+    fn segment_definitions(&self, expr: &str) -> BTreeMap<String, String>;
 
     /// Whether a tag that `expr` reads is running or due to run, and has not run since `time`.
     /// A reader that must not act on stale values checks again until this is false.

@@ -4,7 +4,7 @@
 channel: simulated_sms
 title: 模拟短信 Simulated SMS
 kind: sandbox
-settings: {sms: mainland, sign_name: 示例医美}
+settings: {sms: mainland, sign_name: 示例医美, real_coupons: true}
 cost: 0.045
 ---
 table: abandoned_bookings

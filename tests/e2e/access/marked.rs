@@ -38,7 +38,7 @@ sensitivity: {mk3_item: restricted}
 ---
 {segment: base, expr: n < 60, standing: true}
 ---
-{channel: box, kind: sandbox, address: members.mobile}
+{channel: box, kind: sandbox, address: members.mobile, settings: {real_coupons: true}}
 ---
 tag: last_campaign
 kind: category

@@ -102,6 +102,7 @@ manual: true
 ---
 channel: box
 kind: sandbox
+settings: {real_coupons: true}
 ";
 
 const CAMPAIGN: &str = "

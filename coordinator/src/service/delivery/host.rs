@@ -1,6 +1,9 @@
 //! `ClusterHost`: the cluster as the delivery engine of one term sees it.
 
-use std::{collections::HashSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, HashSet},
+    sync::Arc,
+};
 
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt};
@@ -21,7 +24,7 @@ use super::{
     entries::EntryPolls,
     erased::erased_people,
     events::new_events,
-    input_changes::input_change,
+    input_changes::{input_change, segment_definitions},
     outcomes::{OutcomeWriter, read_outcomes},
     people::{PeopleReader, parsed},
 };
@@ -352,6 +355,10 @@ impl Host for ClusterHost {
     ) -> Result<(Option<InputChange>, String)> {
         let context = self.context.acting_for_author("")?;
         Ok(input_change(context, expr, after).await?)
+    }
+
+    fn segment_definitions(&self, expr: &str) -> BTreeMap<String, String> {
+        segment_definitions(&self.context.catalog(), expr)
     }
 
     async fn awaits_refresh(&self, expr: &str, time: i64) -> Result<bool> {

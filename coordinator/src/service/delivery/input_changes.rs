@@ -1,11 +1,12 @@
 //! Finds the operations that can change an audience although no customer did anything:
 //! redefinitions, rollbacks of tags and undone loads.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
     LogIndex,
     catalog::{Catalog, DataObject, Published, TagState},
+    segment::references,
 };
 use tagma_delivery::{InputChange, WaveCause};
 use tagma_tag_health::same_computation;
@@ -41,6 +42,23 @@ pub(super) async fn input_change(
     let earlier = replaced.min();
     let found = change(after, false).or_else(|| change(earlier?, true));
     Ok((found, position(&reader)))
+}
+
+/// The expression and the time zone of each saved segment that `expr` names, directly or through
+/// other segments. An invalid expression names none.
+pub(super) fn segment_definitions(catalog: &Catalog, expr: &str) -> BTreeMap<String, String> {
+    let (expr, mut found) = (parsed(expr).ok(), BTreeMap::new());
+    let mut open = expr.as_ref().map(references).unwrap_or_default();
+    while let Some(name) = open.pop() {
+        if let Some(segment) = catalog.segment_at(name.as_str(), catalog.applied) {
+            let zone = segment.timezone.as_deref().unwrap_or_default();
+            let definition = format!("{zone}\n{}", segment.expr);
+            if found.insert(name.to_string(), definition).is_none() {
+                open.extend(references(&segment.expr));
+            }
+        }
+    }
+    found
 }
 
 fn tags<'a>(

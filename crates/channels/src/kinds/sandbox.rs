@@ -3,19 +3,35 @@
 use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
+use serde_json::{Map, Value};
 
 use super::webhook;
-use crate::{AddressType, Batch, Channel, ChannelError, KindInfo, Limits, Mode, Sent, Status, sms};
+use crate::{
+    AddressType, Batch, Channel, ChannelError, FieldInfo, FieldType, KindInfo, Limits, Mode, Sent,
+    Status, settings::scalar, sms,
+};
+
+const REAL_COUPONS: FieldInfo = FieldInfo::new(
+    "real_coupons",
+    "Messages use up the codes of coupon pools, instead of showing a sample",
+)
+.of_type(FieldType::Bool);
 
 pub(crate) static KIND: KindInfo = KindInfo {
     name: "sandbox",
     title: "Sandbox",
     mode: Mode::Send,
     address: AddressType::Any,
-    settings: &[sms::SMS, sms::SIGN_NAME],
+    settings: &[sms::SMS, sms::SIGN_NAME, REAL_COUPONS],
     content: webhook::CONTENT,
     open: |_| Ok(Arc::new(Sandbox)),
 };
+
+/// Whether the messages of a channel of this kind and with these settings use up coupon codes.
+pub fn issues_coupons(kind: &KindInfo, settings: &Map<String, Value>) -> bool {
+    let setting = settings.get(REAL_COUPONS.name).and_then(scalar);
+    !kind.is_simulated() || setting.as_deref() == Some("true")
+}
 
 struct Sandbox;
 

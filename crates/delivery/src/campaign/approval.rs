@@ -1,8 +1,8 @@
 //! The approval of a large campaign: of its entries, and of its edits.
 //!
-//! An approval covers one document, and a number of entries in any 24 hours. A batch that exceeds
-//! it does not enter, and an edit is not adopted, until a second user has decided. The people who
-//! are already in the campaign continue meanwhile.
+//! An approval covers one document with its segments, and a number of entries in any 24 hours. A
+//! batch that exceeds it does not enter, and an edit is not adopted, until a second user has
+//! decided. The people who are already in the campaign continue meanwhile.
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
@@ -12,7 +12,7 @@ use tagma_core::{
 };
 
 use super::{
-    CampaignInfo, CampaignSpec,
+    CampaignInfo, CampaignSpec, Start,
     documents::{CampaignRecords, Document},
     journal::unchanged,
     runner::{Changes, Runner},
@@ -20,9 +20,9 @@ use super::{
     waves::hour_of,
 };
 use crate::{
-    Approval, ApprovalCause, DELIVERY_POLICY_KEY, Decision, DeliveryPolicy, Engine, Error, Outcome,
-    Result, Review,
-    approval::content_id,
+    Approval, ApprovalCause, DELIVERY_POLICY_KEY, Decision, DeliveryPolicy, Engine, Error, Host,
+    Outcome, Result, Review,
+    approval::{content_id, segments_id},
     codec::{from_record, put_record, to_json},
     delivery::{Delivery, active},
 };
@@ -63,8 +63,19 @@ fn content_of(spec: &CampaignSpec) -> String {
     }))
 }
 
+/// Identifies what a reviewer sees: [`content_of`], followed by the current state of its segments.
+fn reviewed_content(host: &dyn Host, spec: &CampaignSpec) -> String {
+    let trigger = match &spec.start {
+        Start::Enters(segment) => Some(format!("segment('{segment}')")),
+        _ => None,
+    };
+    let exprs = spec.expressions().into_iter().chain(trigger.as_deref());
+    content_of(spec) + &segments_id(host, exprs)
+}
+
+/// The decision, if it is on the document `content`, whatever its segments were.
 fn decision_on<'a>(decision: Option<&'a Decision>, content: &str) -> Option<&'a Decision> {
-    decision.filter(|decision| decision.content_id == content)
+    decision.filter(|decision| decision.content_id.starts_with(content))
 }
 
 impl Run {
@@ -80,8 +91,9 @@ impl Run {
     }
 
     /// The number of entries in 24 hours that need no further approval.
-    fn allowed_entries(&self, limit: u64) -> u64 {
-        let granted = decision_on(self.approvals.granted.as_ref(), &content_of(&self.spec));
+    fn allowed_entries(&self, host: &dyn Host, limit: u64) -> u64 {
+        let granted = self.approvals.granted.as_ref();
+        let granted = granted.filter(|one| one.content_id == reviewed_content(host, &self.spec));
         granted.map_or(limit, |granted| granted.people.max(limit))
     }
 
@@ -174,16 +186,18 @@ impl Engine {
         let Some(people) = edit.max(entries) else {
             return Ok(granted.map(|decision| Approval::decided(decision, requester)));
         };
+        let content_id = reviewed_content(&*self.host, &spec);
         Ok(Some(Approval {
             cause: Some(match (edit, granted) {
                 (Some(_), _) => ApprovalCause::Edit,
-                (None, Some(_)) => ApprovalCause::Growth,
+                (None, Some(granted)) if people > granted.people => ApprovalCause::Growth,
+                (None, Some(_)) => ApprovalCause::Redefinition,
                 (None, None) => ApprovalCause::Size,
             }),
             people,
             requester: requester.clone(),
             decision: decision_on(approvals.rejected.as_ref(), &content).cloned(),
-            content_id: content,
+            content_id,
             is_open: true,
             needs_second_user: limit.is_some_and(|limit| people > limit),
         }))
@@ -255,7 +269,7 @@ impl Runner {
             return Ok(());
         };
         let limit = self.engine.delivery_policy()?.approve_above;
-        let counted = limit.map(|limit| (content_of(spec), limit));
+        let counted = limit.map(|limit| (reviewed_content(&*self.engine.host, spec), limit));
         if counted.is_some() && counted != self.counted_audience {
             let people = self.engine.count_people(author, audience).await?;
             self.request_approval(people).await?;
@@ -271,7 +285,7 @@ impl Runner {
         let first_hour = hour_of(self.now()) - WINDOW_HOURS + 1;
         let recent = self.roster.entries_by_hour.range(first_hour..);
         let people = entering + recent.map(|hour| hour.1).sum::<u64>();
-        if people <= self.run.allowed_entries(limit) {
+        if people <= self.run.allowed_entries(&*self.engine.host, limit) {
             return Ok(());
         }
         let (mut run, content_id) = (self.run.clone(), content_of(&self.run.spec));

@@ -13,7 +13,7 @@ use tagma_core::{
 use super::{Delivery, Header, control::replace_header};
 use crate::{
     DeliveryView, Engine, Error, Result,
-    approval::{Approval, ApprovalCause, Decision, Review, content_id},
+    approval::{Approval, ApprovalCause, Decision, Review, content_id, segments_id},
     job::Next,
     spec::DeliverySpec,
 };
@@ -44,9 +44,11 @@ impl StartRules {
         self.requested.is_some()
     }
 
-    /// Requests approval if the audience needs it, or updates the request.
-    fn check_size(&mut self, people: u64, limit: Option<u64>) {
-        let approved = self.decision.as_ref().map_or(0, |decision| decision.people);
+    /// Requests approval if the audience of `content` needs it, or updates the request.
+    fn check_size(&mut self, people: u64, limit: Option<u64>, content: &str) {
+        let decision = self.decision.as_ref();
+        let decision = decision.filter(|decision| decision.content_id == content);
+        let approved = decision.map_or(0, |decision| decision.people);
         if self.awaits_approval() || limit.is_some_and(|limit| people > limit.max(approved)) {
             self.requested = Some(people);
         }
@@ -77,6 +79,11 @@ impl Engine {
             people += page.len() as u64;
         }
         Ok(people)
+    }
+
+    /// Identifies a send, and the current definitions of the segments in its audience.
+    fn send_content(&self, spec: &DeliverySpec) -> String {
+        content_id(&spec.to_json()) + &segments_id(&*self.host, [spec.audience.as_str()])
     }
 
     /// The rules of a new delivery.
@@ -112,7 +119,7 @@ impl Engine {
         // Below that level there is no `send_at`, so the audience is frozen right after this check.
         let may_store = self.require_journeys_level("a maximum audience").is_ok();
         rules.max_audience = max_audience.filter(|_| may_store);
-        rules.check_size(people, limit);
+        rules.check_size(people, limit, &self.send_content(&header.spec));
         Ok(rules)
     }
 
@@ -126,15 +133,21 @@ impl Engine {
             );
             return Ok(Next::Wait(host.now() + MICROS_PER_SECOND, reason));
         }
+        let content = self.send_content(&header.spec);
         let mut pages = host.scan(&header.author, audience, &[]).await?;
         let mut people = Vec::new();
         while let Some(page) = pages.try_next().await? {
             people.extend(page.iter().map(|person| person.oneid));
         }
+        if content != self.send_content(&header.spec) {
+            // It is unknown which definition the scan has read.
+            return Ok(Next::Continue);
+        }
         people.sort_unstable();
         people.dedup();
         // First, so that no crash leaves an audience frozen and unchecked.
-        self.hold_if_too_large(id, people.len() as u64).await?;
+        let size = people.len() as u64;
+        self.hold_if_too_large(id, size, &content).await?;
         let mut ledger = self.lock_ledger(id).await?;
         // A purge that has passed this ledger must not miss the people of an earlier scan.
         let erased = host.erased().await?;
@@ -147,7 +160,7 @@ impl Engine {
     }
 
     /// Pauses a send whose audience is larger than was confirmed, and requests approval if needed.
-    async fn hold_if_too_large(&self, id: &str, people: u64) -> Result<()> {
+    async fn hold_if_too_large(&self, id: &str, people: u64, content: &str) -> Result<()> {
         let _serial = self.changing.lock().await;
         let delivery = self.load_delivery(id)?;
         let mut header = delivery.header.clone();
@@ -155,7 +168,7 @@ impl Engine {
             return Ok(());
         }
         let rules = &mut header.start;
-        rules.check_size(people, self.delivery_policy()?.approve_above);
+        rules.check_size(people, self.delivery_policy()?.approve_above, content);
         if let Some(limit) = rules.max_audience.filter(|&limit| people > limit) {
             let problem = message!(
                 "audience_has_grown",
@@ -185,14 +198,16 @@ impl Engine {
         let is_open = delivery.state().is_active();
         // A policy that cannot be read relaxes nothing.
         let limit = self.delivery_policy().map(|policy| policy.approve_above);
+        let content_id = self.send_content(&delivery.header.spec);
         (is_open || rejection.is_some()).then(|| Approval {
             cause: Some(match decision.filter(|decision| decision.approves()) {
-                Some(_) => ApprovalCause::Growth,
+                Some(granted) if people > granted.people => ApprovalCause::Growth,
+                Some(_) => ApprovalCause::Redefinition,
                 None => ApprovalCause::Size,
             }),
             people,
             requester: author.clone(),
-            content_id: content_id(&delivery.header.spec.to_json()),
+            content_id,
             decision: rejection.cloned(),
             is_open,
             needs_second_user: limit.unwrap_or(Some(0)).is_some_and(|limit| {

@@ -1,8 +1,11 @@
 //! Chooses a person's variant and renders its content.
 
-use std::{collections::HashSet, sync::Arc};
+use std::{
+    collections::{BTreeSet, HashSet},
+    sync::Arc,
+};
 
-use tagma_channels::{ContentTemplate, Rendered, TemplateInputs};
+use tagma_channels::{ContentTemplate, Rendered, TemplateInputs, issues_coupons};
 use tagma_core::{OneId, Value, catalog::Purpose, message};
 
 use super::values::{PerMessage, Values};
@@ -29,7 +32,9 @@ pub(crate) struct Composer {
     pub(super) is_alert: bool,
     /// What the templates read apart from tags.
     pub(crate) inputs: TemplateInputs,
-    /// The stand-ins for the codes of those pools.
+    /// The pools from which messages take codes. A sandbox has none by default.
+    pub(super) pools: BTreeSet<String>,
+    /// The stand-ins for the codes of the pools that the templates read.
     pub(super) sample_codes: MessageCodes,
     layer_field: Option<usize>,
     variants: Vec<Variant>,
@@ -115,7 +120,10 @@ impl Composer {
             .collect();
         let inputs = spec.inputs();
         let sample = |pool: &String| (pool.clone(), sample_code(host, pool));
+        let mut pools = inputs.coupons.clone();
+        pools.retain(|_| issues_coupons(channel.kind, &channel.document.settings));
         Ok(Self {
+            pools,
             tracked_links: TrackedLinks::new(host, id, &inputs.links, channel.kind)?,
             sample_codes: inputs.coupons.iter().map(sample).collect(),
             inputs,

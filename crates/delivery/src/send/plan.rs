@@ -142,7 +142,8 @@ impl Engine {
                     gate.decide(person.oneid, Some(person), aliases, &addresses, &message);
                 let decision = decision.unless(sharing_veto(&unshared, person));
                 addresses.insert(decision.address);
-                for pool in decision.verdict.iter().flat_map(|one| &one.coupons) {
+                let read = decision.verdict.iter().flat_map(|one| &one.coupons);
+                for pool in read.filter(|pool| composer.pools.contains(*pool)) {
                     *tally.coupons.entry(pool.clone()).or_default() += 1;
                 }
                 if let Ok(one) = &decision.verdict {

@@ -47,8 +47,7 @@ impl Sender {
             return Ok(None);
         };
         let _reserving = engine.reserving.lock().await;
-        let pools = &gate.composer.inputs.coupons;
-        self.supply.refresh(engine, pools).await?;
+        self.supply.refresh(engine, &gate.composer.pools).await?;
         let problem = self.supply.problem(pool);
         if problem.is_none() {
             self.empty_pool = None;
@@ -58,7 +57,7 @@ impl Sender {
 
     /// Passes candidates through the gate, and commits the intent to send to those who pass.
     pub(super) async fn reserve(&mut self, engine: &Engine, gate: &mut Gate<'_>) -> Result<Round> {
-        let (channel, pools) = (&gate.composer.channel, &gate.composer.inputs.coupons);
+        let (channel, pools) = (&gate.composer.channel, &gate.composer.pools);
         let calls = self.health.concurrency(channel.limits.concurrent_calls);
         // Twice the round's size, so that skipped people rarely leave a batch short.
         let examined = channel.limits.people_per_call.saturating_mul(2 * calls);

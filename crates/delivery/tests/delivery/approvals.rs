@@ -274,3 +274,37 @@ async fn the_edit_of_a_large_campaign_takes_effect_only_as_it_was_approved() {
     edit(&cluster, "bo", keys("c")).await;
     assert_eq!(summary(info(&cluster).approval), ("approved", None, 6));
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_approval_does_not_cover_a_redefined_segment() {
+    let cluster = cluster_of(0, 6).await;
+    let define = |text: &str| cluster.people().segments = [("s".into(), text.into())].into();
+    define("first");
+    set_limit(&cluster, Some(5)).await;
+    let id = cluster.deliver(json!({"send_at": TOMORROW})).await;
+    start(&cluster, json!({"start": {"at": TOMORROW}})).await;
+    let approvals = || [cluster.view(&id).approval, info(&cluster).approval];
+    let [of_send, of_campaign] = approvals().map(|approval| Review {
+        content_id: approval.unwrap().content_id,
+        ..review("bo", 9)
+    });
+    define("second");
+    let conflict = Some(ErrorKind::Conflict);
+    assert_eq!(review_send(&cluster, &id, of_send).await, conflict);
+    assert_eq!(review_campaign(&cluster, of_campaign).await, conflict);
+    let approve = async || {
+        assert_eq!(review_send(&cluster, &id, review("bo", 9)).await, None);
+        assert_eq!(review_campaign(&cluster, review("bo", 9)).await, None);
+    };
+    approve().await;
+    assert_eq!(approvals().map(summary), [("approved", None, 9); 2]);
+
+    define("third");
+    cluster.restart();
+    cluster.skip(DAY).await;
+    let pending = ("pending", Some(ApprovalCause::Redefinition), 6);
+    assert_eq!(approvals().map(summary), [pending; 2]);
+    assert_eq!(sent(&cluster), 0);
+    approve().await;
+    assert_eq!(sent(&cluster), 12);
+}

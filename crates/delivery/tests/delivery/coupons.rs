@@ -392,3 +392,19 @@ async fn bad_input_adds_and_sends_nothing() {
     let error = engine.create_coupon_pool("", "new", "").await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Incompatible);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_rehearsal_on_a_sandbox_uses_up_no_code() {
+    let cluster = campaigns::cluster_of(0, 3).await;
+    cluster.channel("main", json!({"settings": {}})).await;
+    create(&cluster, "gifts", &codes(0..2)).await;
+    let (engine, spec) = (cluster.engine(), Cluster::spec(gift()));
+    let plan = engine.plan_delivery("ann", &spec).await.unwrap();
+    assert_eq!((plan.recipients, plan.coupons), (3, Vec::new()));
+    cluster.finished(&cluster.deliver(gift()).await).await;
+    assert_eq!(received(&cluster), ["SAMPLE0"; 3]);
+    assert_eq!(counts(&cluster, "gifts"), [2, 0, 0, 0]);
+    let inbox = engine.inbox("ann", "main", 0).await.unwrap();
+    let texts = Vec::from_iter(inbox.iter().map(|one| &one.content["text"]));
+    assert_eq!(texts, ["SAMPLE0"; 3]);
+}

@@ -197,9 +197,14 @@ impl Cluster {
         }
     }
 
-    /// Saves a channel. By default it is a `sandbox` whose address is `contacts.email`.
+    /// Saves a channel. By default it is a `sandbox` whose address is `contacts.email`, and which
+    /// takes coupon codes as a real channel does.
     pub(crate) async fn channel(&self, name: &str, overrides: Json) {
-        let defaults = json!({"channel": name, "kind": "sandbox", "address": "contacts.email"});
+        let mut defaults = json!({"channel": name, "kind": "sandbox", "address": "contacts.email"});
+        let is_sandbox = overrides.get("kind").is_none_or(|kind| kind == "sandbox");
+        if is_sandbox && self.people().feature_level.is_none() {
+            defaults["settings"] = json!({"real_coupons": true});
+        }
         let engine = self.engine();
         let revision = engine.channel_view(name).map_or(0, |view| view.revision.0);
         engine

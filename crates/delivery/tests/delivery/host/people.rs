@@ -53,6 +53,8 @@ pub(crate) struct People {
     pub(crate) is_refreshing: bool,
     /// The feature level, if it is not the newest.
     pub(crate) feature_level: Option<u32>,
+    /// The definitions of the segments that every expression names.
+    pub(crate) segments: BTreeMap<String, String>,
     /// Who entered any standing segment, in order.
     pub(crate) entered: Vec<OneId>,
     /// The rows of all events tables, in the order of their arrival.

@@ -412,6 +412,10 @@ impl Host for Term {
             .await
     }
 
+    fn segment_definitions(&self, _: &str) -> std::collections::BTreeMap<String, String> {
+        self.world.state.lock().people.segments.clone()
+    }
+
     async fn awaits_refresh(&self, _: &str, _: i64) -> Result<bool> {
         self.call(|state| Ok(state.people.is_refreshing)).await
     }
