@@ -45,7 +45,7 @@ export function Rules({ campaign, spec }: { campaign: Campaign; spec: CampaignSp
           label: t("confirmAbove"),
           value: f.number(spec.confirm_above),
         },
-        started && { label: t("author"), value: campaign.author },
+        started && campaign.author !== "" && { label: t("author"), value: campaign.author },
         started && { label: t("started"), value: f.time(campaign.startedUnixUs) },
       ]}
     />
