@@ -67,7 +67,7 @@ impl OneFile<'_> {
         self.turn.to_open().await;
         let (begin, table, mode) = (Instant::now(), &self.target.table, self.options.mode);
         let chunks = open_chunks(source, self.scan, plan)?;
-        let mut detected = plan::decisions(self.scan, table);
+        let detected = plan::decisions(self.scan, table);
         let earlier = self.earlier.other_reading(self.scan, &self.mapping);
         let is_plain = mode != LoadMode::Add || is_plain(self.scan, table, earlier);
         let load = match earlier.filter(|_| !is_plain) {
