@@ -47,7 +47,7 @@ steps:
 #[test]
 fn only_new_rows_start_a_journey() -> Result<()> {
     let (mut server, shop) = Shop::on_server(10)?;
-    let parts = [keyed_rows, appended_rows, wrong_documents];
+    let parts = [keyed_rows, appended_rows, timeless_rows, wrong_documents];
     let outcome = parts.iter().try_for_each(|part| part(&shop));
     outcome.map_err(|error| server.process().failure(&format!("{error:#}")))
 }
@@ -126,6 +126,24 @@ fn appended_rows(shop: &Shop) -> Result<()> {
     shop.load("orders", &format!("{rows}M9,504,{at}\n"))?;
     expect_texts(shop, &["Order of 504"])?;
     assert_eq!(shop.run("campaign show ordered", &[])?["entered"], 3);
+    Ok(())
+}
+
+/// A row whose time is null counts from its arrival.
+fn timeless_rows(shop: &Shop) -> Result<()> {
+    shop.load("visits", "member_no,day,booking\nM4,,5\n")?;
+    expect_texts(shop, &["Came to 5"])?;
+    let rows = "member_no,amount,at\nM0,1,\n";
+    shop.load("orders", &format!("{rows}M1,505,\n"))?;
+    expect_texts(shop, &["Order of 505"])?;
+    // Another campaign has not seen the old rows, which only their other columns identify.
+    let later = DOCUMENTS.rsplit("---").next().unwrap_or_default();
+    shop.apply(&later.replace("ordered", "later"))?;
+    shop.run("campaign end ordered", &[])?;
+    shop.run("campaign start later", &[])?;
+    shop.load("orders", &format!("{rows}M1,505,\nM1,506,\n"))?;
+    expect_texts(shop, &["Order of 506"])?;
+    assert_eq!(shop.run("campaign show later", &[])?["entered"], 1);
     Ok(())
 }
 

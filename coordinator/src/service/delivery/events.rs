@@ -7,6 +7,7 @@ use std::{
     collections::HashSet,
     fmt,
     hash::{DefaultHasher, Hash, Hasher},
+    ops::Range,
     sync::Arc,
 };
 
@@ -59,8 +60,14 @@ struct Selection {
     catalog: Arc<Catalog>,
 }
 
-/// A row, and a hash that is equal for the same row in a later load.
-type Identified = (EventRow, u64);
+/// What is equal for the same row in a later load.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+struct Identity {
+    hash: u64,
+    has_time: bool,
+}
+
+type Identified = (EventRow, Identity);
 
 impl Position {
     fn after(index: LogIndex) -> Self {
@@ -99,21 +106,18 @@ pub(super) async fn new_events(
         return Ok((Vec::new(), same.to_string()));
     }
     let reader = PeopleReader::latest(context).await?;
-    let selection = Arc::new(Selection::new(&reader, query)?);
+    let mut selection = Arc::new(Selection::new(&reader, query)?);
     let mut position = Position::after(reader.point.index);
     let Some(after) = after else {
         return Ok((Vec::new(), position.to_string()));
     };
-    let is_new = format!("{SEQ} >= {}", after.next);
-    let mut pages = selection.read(&reader, query.since, &[is_new]).await?;
-    let (mut rows, mut end) = (Vec::new(), position.next);
-    while let Some(page) = pages.try_next().await? {
-        rows.extend(page.into_iter().filter(|row| row.0.arrival < end));
-        if rows.len() > 2 * NEW_EVENTS_MAX {
-            end = keep_first(&mut rows).unwrap_or(end);
-        }
+    let arrivals = after.next..position.next;
+    let (mut rows, mut next) = selection.read_new(&reader, query.since, &arrivals).await?;
+    let has_timeless = rows.iter().any(|row| !row.1.has_time);
+    if query.omits_repeats && has_timeless && selection.is_identified_by_time() {
+        selection = Arc::new(Selection::new(&reader, query)?.identifying_timeless_rows());
+        (rows, next) = selection.read_new(&reader, query.since, &arrivals).await?;
     }
-    let next = keep_first(&mut rows).unwrap_or(end);
     if next < position.next {
         position = Position { next, ..after };
     }
@@ -224,8 +228,70 @@ impl Selection {
         })
     }
 
+    /// Whether a row's identity is its timestamp and its key.
+    fn is_identified_by_time(&self) -> bool {
+        self.table.kind != TableKind::Keyed && time_type(&self.table) == Some(ColumnType::Timestamp)
+    }
+
+    /// Also reads all columns of the rows whose timestamp is null, which tell those apart.
+    fn identifying_timeless_rows(mut self) -> Self {
+        let time = self.columns[0].clone();
+        let columns = self.table.columns.iter();
+        let columns = columns.filter(|column| column.name.as_str() != SEQ);
+        let value =
+            |one: &Column| format!("CASE WHEN {time} IS NULL THEN {} END", quoted(&one.name));
+        self.columns.extend(columns.map(value));
+        self
+    }
+
+    /// One call's rows among `arrivals`, and the first arrival that they do not cover.
+    async fn read_new(
+        self: &Arc<Self>,
+        reader: &PeopleReader,
+        since: Option<i64>,
+        arrivals: &Range<i64>,
+    ) -> Result<(Vec<Identified>, i64)> {
+        let mut conditions = vec![format!("{SEQ} >= {}", arrivals.start)];
+        if let Some(since) = since {
+            conditions.push(format!("({})", self.since_sql(since)?.join(" OR ")));
+        }
+        let mut pages = self.select(reader, since, &conditions).await?;
+        let (mut rows, mut end) = (Vec::new(), arrivals.end);
+        while let Some(page) = pages.try_next().await? {
+            rows.extend(page.into_iter().filter(|row| row.0.arrival < end));
+            if rows.len() > 2 * NEW_EVENTS_MAX {
+                end = keep_first(&mut rows).unwrap_or(end);
+            }
+        }
+        let next = keep_first(&mut rows).unwrap_or(end);
+        Ok((rows, next))
+    }
+
     /// The rows from the time `since` on, for which the SQL `conditions` hold too.
     async fn read(
+        self: &Arc<Self>,
+        reader: &PeopleReader,
+        since: Option<i64>,
+        conditions: &[String],
+    ) -> Result<BoxStream<'static, Result<Vec<Identified>>>> {
+        let Some(time) = since else {
+            return self.select(reader, None, conditions).await;
+        };
+        let mut alternatives = self.since_sql(time)?;
+        // A scan of events skips old rows by each condition alone, but not by their disjunction.
+        if self.table.kind == TableKind::Keyed {
+            alternatives = vec![format!("({})", alternatives.join(" OR "))];
+        }
+        let mut all = Vec::new();
+        for recent in alternatives {
+            let conditions = [conditions, &[recent]].concat();
+            all.push(self.select(reader, since, &conditions).await?);
+        }
+        Ok(futures::stream::select_all(all).boxed())
+    }
+
+    /// One query. It drops the rows before `since` only after they have been read.
+    async fn select(
         self: &Arc<Self>,
         reader: &PeopleReader,
         since: Option<i64>,
@@ -236,8 +302,7 @@ impl Selection {
             sql += &format!(", {column} AS event_column_{number}");
         }
         sql += &format!(" FROM {} WHERE TRUE", quoted(&self.table.name));
-        let recent = since.map(|since| self.since_sql(since)).transpose()?;
-        for condition in conditions.iter().chain(&recent).chain(&self.filter) {
+        for condition in conditions.iter().chain(&self.filter) {
             sql += &format!(" AND {condition}");
         }
         let (batches, selection) = (reader.select(&self.table, &sql).await?, Arc::clone(self));
@@ -249,23 +314,19 @@ impl Selection {
         Ok(pages.boxed())
     }
 
-    /// A condition that is true for the rows from a time on, and for few others.
-    fn since_sql(&self, since: i64) -> Result<String> {
+    /// Disjoint conditions, one of which is true for each row from a time on, and for few others.
+    fn since_sql(&self, since: i64) -> Result<Vec<String>> {
         let (since, time) = (since.clamp(TIME_MIN, TIME_MAX), &self.columns[0]);
+        let arrived = format!("{SEQ} >= {}", self.catalog.arrived_before(since));
         let condition = match time_type(&self.table) {
-            None => return Ok(format!("{SEQ} >= {}", self.catalog.arrived_before(since))),
+            None => return Ok(vec![arrived]),
             Some(ColumnType::Date) => {
                 let day = local_date(since, self.zone).map_err(time_error)?;
                 format!("{time} >= DATE '{}'", print_date(day))
             }
             Some(_) => format!("{time} >= TIMESTAMP '{}'", print_timestamp(since)),
         };
-        // A keyed row can get its time in a later version. An event without one does not count,
-        // which lets the scan skip old rows.
-        Ok(match self.table.kind {
-            TableKind::Keyed => format!("({condition} OR {time} IS NULL)"),
-            _ => condition,
-        })
+        Ok(vec![condition, format!("({time} IS NULL AND {arrived})")])
     }
 
     fn decode(&self, batch: &RecordBatch) -> Result<Vec<Identified>> {
@@ -282,8 +343,9 @@ impl Selection {
             let conditions = cells.by_ref().take(self.conditions);
             let conditions = conditions.map(|one| one == Value::Bool(true)).collect();
             let properties = cells.by_ref().take(self.properties).collect();
-            let mut identity = DefaultHasher::new();
-            (&time, &key, cells.as_slice()).hash(&mut identity);
+            let mut hasher = DefaultHasher::new();
+            (&time, &key, cells.as_slice()).hash(&mut hasher);
+            let (hash, has_time) = (hasher.finish(), !time.is_null());
             let (earliest, time) = self.times(&time, arrival)?;
             let event = EventRow {
                 oneid,
@@ -294,7 +356,7 @@ impl Selection {
                 conditions,
                 properties,
             };
-            rows.push((event, identity.finish()));
+            rows.push((event, Identity { hash, has_time }));
         }
         Ok(rows)
     }
@@ -331,7 +393,7 @@ impl Selection {
         if self.table.kind == TableKind::Keyed {
             // The new rows have replaced the earlier ones, which only the old snapshot shows.
             read.index = Some(before.index);
-        } else if self.table.time.is_some() {
+        } else if rows.iter().all(|row| row.1.has_time) {
             since = rows.iter().map(|row| row.0.earliest).min();
         }
         let earlier = match PeopleReader::at(context.unrestricted(), &read).await {
@@ -344,7 +406,7 @@ impl Selection {
         context.directory.reached_soon(point.index).await?;
         let map = context.directory.snapshot();
         let person = |row: &Identified| (map.forest().root(row.0.oneid), row.1);
-        let mut new: HashSet<(OneId, u64)> = rows.iter().map(person).collect();
+        let mut new: HashSet<(OneId, Identity)> = rows.iter().map(person).collect();
         let people = new.iter().flat_map(|one| map.forest().subtree(one.0));
         let mut people = Vec::from_iter(people);
         people.sort_unstable();
@@ -418,7 +480,7 @@ mod tests {
                 conditions: Vec::new(),
                 properties: Vec::new(),
             };
-            (event, 0)
+            (event, Identity::default())
         };
         let mut rows = Vec::from_iter((0..NEW_EVENTS_MAX + 5).rev().map(row));
         assert_eq!(keep_first(&mut rows), Some(2 * NEW_EVENTS_MAX as i64));

@@ -1,10 +1,11 @@
 //! One advance of a campaign: members who are due take steps until they must wait, or leave.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use tagma_core::time::MICROS_PER_SECOND;
+use tagma_core::{OneId, time::MICROS_PER_SECOND};
 
 use super::{
+    Step,
     dates::due_time,
     events,
     runner::{Changes, Runner},
@@ -40,9 +41,59 @@ impl Runner {
     /// Advances one window of members in one commit. Returns whether more may be due already.
     pub(super) async fn advance(&mut self) -> Result<bool> {
         let now = self.now();
-        let mut indexes = self.roster.due(now, WINDOW);
+        let due = self.roster.due(now, WINDOW);
         let (decided, woken) = (self.decided_messages().await?, self.events.woken(WOKEN_MAX));
-        let is_full = indexes.len().max(decided.len()) == WINDOW || woken.len() == WOKEN_MAX;
+        let is_full = due.len().max(decided.len()) == WINDOW || woken.len() == WOKEN_MAX;
+        if !self.advance_members(now, due, &decided, &woken).await? {
+            return Ok(true);
+        }
+        self.events.forget(&woken);
+        Ok(is_full || self.roster.next_due().is_some_and(|time| time <= now))
+    }
+
+    /// Ends those waits of `people` whose event has happened, and takes the steps up to the next
+    /// wait. A row that both ends an entry and starts one thus always finds the first one ended.
+    pub(super) async fn end_waits_of(&mut self, people: &[OneId]) -> Result<()> {
+        if self.run.spec.reentry_span().is_none() || !self.is_watching() {
+            return Ok(());
+        }
+        let (host, mut waiting) = (self.engine.host.clone(), BTreeSet::new());
+        for people in people.chunks(READ_PEOPLE_MAX) {
+            for (&oneid, aliases) in people.iter().zip(host.aliases(people).await?) {
+                waiting.extend(self.roster.members_of(oneid, &aliases));
+            }
+        }
+        let waiting = self.waiting_at(&Vec::from_iter(waiting), |step| step.wait_for.is_some());
+        for members in waiting.chunks(WINDOW) {
+            while !(self.advance_members(self.now(), Vec::new(), &[], members)).await? {}
+            // Setting a tag takes a commit of its own.
+            loop {
+                let due = self.waiting_at(members, |step| step.set_tag.is_some());
+                if due.is_empty() {
+                    break;
+                }
+                self.advance_members(self.now(), due, &[], &[]).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Those of the members at `indexes` who wait at a step that `is_wanted` accepts.
+    fn waiting_at(&self, indexes: &[usize], is_wanted: fn(&Step) -> bool) -> Vec<usize> {
+        let steps = self.waiting_by_step(indexes.iter().copied()).into_iter();
+        let steps = steps.filter(|((_, number), _)| self.run.step(*number).is_some_and(is_wanted));
+        steps.flat_map(|(_, indexes)| indexes).collect()
+    }
+
+    /// Advances the members who are due (`indexes`), whose message is `decided`, or who are `woken`
+    /// and whose event has happened. Returns false if it only made merged members leave.
+    async fn advance_members(
+        &mut self,
+        now: i64,
+        mut indexes: Vec<usize>,
+        decided: &[(usize, bool)],
+        woken: &[usize],
+    ) -> Result<bool> {
         let due: HashSet<usize> = indexes.iter().copied().collect();
         // For each member whose wait is over: whether to send the fallback, or to follow `then`.
         let mut results: HashMap<usize, bool> = decided.iter().copied().collect();
@@ -54,13 +105,12 @@ impl Runner {
         indexes.extend(only_woken.iter().filter(|one| happened.contains(one)));
         results.extend(happened.into_iter().map(|index| (index, true)));
         if indexes.is_empty() {
-            self.events.forget(&woken);
-            return Ok(is_full);
+            return Ok(true);
         }
         let host = self.engine.host.clone();
         let merged = self.roster.merged_groups(&*host, &indexes).await?;
         if self.remove_merged(&merged).await? {
-            return Ok(true);
+            return Ok(false);
         }
         let (mut run, mut changes) = (self.run.clone(), Changes::at(now));
         let twins = self.roster.twins(&self.run, &merged);
@@ -85,11 +135,9 @@ impl Runner {
         // People who were merged during the reads would take their steps twice.
         let merged = self.roster.merged_groups(&*host, &indexes).await?;
         if self.remove_merged(&merged).await? {
-            return Ok(true);
+            return Ok(false);
         }
-        self.commit(run, changes).await?;
-        self.events.forget(&woken);
-        Ok(is_full || self.roster.next_due().is_some_and(|time| time <= now))
+        self.commit(run, changes).await.map(|()| true)
     }
 
     /// Those of the members at `indexes` who wait for an event that has happened.

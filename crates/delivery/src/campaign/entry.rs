@@ -42,7 +42,7 @@ impl Newcomer {
     }
 }
 
-fn oneids(people: &[Newcomer]) -> Vec<OneId> {
+pub(super) fn oneids(people: &[Newcomer]) -> Vec<OneId> {
     people.iter().map(|person| person.oneid).collect()
 }
 
@@ -123,10 +123,8 @@ impl Runner {
 
     async fn enter_from_segment(&mut self, segment: &str) -> Result<()> {
         let host = self.engine.host.clone();
-        let after = self
-            .idle_position
-            .as_deref()
-            .or(self.run.position.as_deref());
+        let after = self.idle_position.clone().or(self.run.position.clone());
+        let after = after.as_deref();
         let (entered, position) = match host.entered(&self.run.author, segment, after).await {
             Err(error) if error.kind() == ErrorKind::Expired => {
                 return self.skip_gap(segment).await;
@@ -138,6 +136,7 @@ impl Runner {
             self.idle_position = Some(position);
             return Ok(());
         }
+        self.end_waits_of(&entered).await?;
         let entered = entered.into_iter().map(Newcomer::of).collect();
         let people = self.read_newcomers(entered, None, i64::MAX).await?;
         let cause = self.judge_arrivals(segment, after, people.len()).await?;

@@ -61,6 +61,15 @@ pub(super) async fn read_object<T: DeserializeOwned>(
     rmp_serde::from_slice(&bytes).map_err(|error| corrupt(object, &error.to_string()))
 }
 
+/// Stores indexes and items as one object of a journal.
+pub(super) async fn write_object<T: Serialize + Sync>(
+    host: &dyn Host,
+    pairs: &[(usize, T)],
+) -> Result<ObjectRef> {
+    let bytes = rmp_serde::to_vec(pairs).expect("stored types have no fallible fields");
+    host.put(bytes.into()).await
+}
+
 impl<T: DeserializeOwned + Send + Sync> Journal<T> {
     pub(crate) fn items(&self) -> &[T] {
         &self.items
@@ -142,8 +151,7 @@ impl<T: Serialize + Send + Sync> Journal<T> {
         pairs.dedup_by_key(|pair| pair.0);
         let mut objects = Vec::from_iter(kept.iter().map(|(object, _)| object.clone()));
         for chunk in pairs.chunks(OBJECT_ITEMS_MAX) {
-            let bytes = rmp_serde::to_vec(chunk).expect("stored types have no fallible fields");
-            objects.push(host.put(bytes.into()).await?);
+            objects.push(write_object(host, chunk).await?);
         }
         Ok(objects)
     }
@@ -163,9 +171,7 @@ impl<T: Serialize + Send + Sync> Journal<T> {
                 continue;
             }
             let pair = |&index: &usize| (index, replaced.get(&index).unwrap_or(&self.items[index]));
-            let bytes = rmp_serde::to_vec(&Vec::from_iter(indexes.iter().map(pair)));
-            let bytes = bytes.expect("stored types have no fallible fields");
-            objects.push(host.put(bytes.into()).await?);
+            objects.push(write_object(host, &Vec::from_iter(indexes.iter().map(pair))).await?);
         }
         Ok(objects)
     }

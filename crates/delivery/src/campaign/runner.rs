@@ -79,12 +79,23 @@ pub(crate) async fn run(engine: Arc<Engine>) {
                         .entry(run.id.clone())
                         .or_insert_with(|| tasks.spawn(Runner::new(&engine, run, record).drive()));
                 }
+                Ok(run) if run.has_ended() && run.stores_properties() => {
+                    let dropped = || tasks.spawn(drop_properties(engine.clone(), run.spec.name));
+                    runners.entry(run.id).or_insert_with(dropped);
+                }
                 Ok(_) => {}
                 Err(error) => tracing::error!(key, %error, "cannot run a campaign"),
             }
         }
         // A timeout is the usual result.
         let _ = timeout(POLL_INTERVAL, engine.campaigns.changed.notified()).await;
+    }
+}
+
+/// [`run`] starts it again until it has succeeded.
+async fn drop_properties(engine: Arc<Engine>, campaign: String) {
+    if let Err(error) = engine.drop_properties(&campaign).await {
+        tracing::warn!(campaign, %error, "cannot drop the events of an ended campaign; retrying");
     }
 }
 

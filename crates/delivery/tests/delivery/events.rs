@@ -281,12 +281,67 @@ async fn properties_are_kept_until_no_message_needs_them() {
     cluster.skip(DAY).await;
     sleep(REVIEW).await;
     assert_eq!(stored_properties(&cluster, 0).await, [""; 0]);
-    // The failed message can be retried.
-    assert_eq!(stored_properties(&cluster, 1).await, ["store 1"]);
-    cluster.skip(7 * DAY).await;
-    sleep(REVIEW).await;
+    // The failed message of a step cannot be retried.
     assert_eq!(stored_properties(&cluster, 1).await, [""; 0]);
     assert_eq!((info(&cluster).entered, info(&cluster).active), (3, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_ended_campaign_keeps_no_properties() {
+    let cluster = cluster_of(0, 2).await;
+    let quiet = json!({"quiet_hours": {"from": "11:00", "to": "13:00"}});
+    cluster.channel("main", quiet).await;
+    start(&cluster, no_show()).await;
+    (0..2).for_each(|number| book(&cluster, number, number));
+    // One person waits for a visit, and the other's message for the end of the quiet hours.
+    cluster.add_event(1, "visits", json!({"id": 1}));
+    sleep(SETTLE).await;
+    assert_eq!(stored_properties(&cluster, 1).await, ["store 1"]);
+    control(&cluster, "end").await;
+    cluster.restart();
+    sleep(REVIEW).await;
+    let holds = |bytes: &[u8]| String::from_utf8_lossy(bytes).contains("store ");
+    assert!(!cluster.state().objects.values().any(|bytes| holds(bytes)));
+    assert_eq!((info(&cluster).entered, texts(&cluster).len()), (2, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_row_that_ends_an_entry_starts_the_next() {
+    let cluster = cluster_of(0, 1).await;
+    cluster.people().manual_tags.insert("back".to_owned());
+    let wait = json!({"table": "orders", "timeout": "30d", "then": "2"});
+    let tag = json!({"set_tag": {"tag": "back", "value": true}});
+    let steps = json!([{"wait_for": wait, "next": "end"}, tag, send("after {{ event.id }}")]);
+    let start_on = json!({"event": {"table": "orders"}});
+    let keys = json!({"start": start_on, "reentry": "1s", "steps": steps});
+    start(&cluster, keys).await;
+    for id in 1..=4 {
+        cluster.add_event(0, "orders", json!({"id": id}));
+        sleep(SETTLE + Duration::from_millis(70)).await;
+    }
+    assert_eq!(texts(&cluster), ["0: after 1", "0: after 2", "0: after 3"]);
+    assert_eq!((info(&cluster).entered, info(&cluster).active), (4, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_click_from_before_a_merge_ends_the_wait() {
+    let cluster = cluster_of(0, 2).await;
+    let wait = json!({"click": "1", "timeout": "9d", "then": "4"});
+    let offer = send("{{ link('https://shop.example.com/') }}");
+    let steps = json!([offer, {"wait": "1d"}, {"wait_for": wait, "next": "end"}, send("clicked")]);
+    start(&cluster, json!({"start": keyed(), "steps": steps})).await;
+    book(&cluster, 0, 1);
+    sleep(SETTLE).await;
+    cluster.skip(2 * DAY).await;
+    book(&cluster, 1, 1);
+    sleep(SETTLE).await;
+    let (engine, id) = (cluster.engine(), &info(&cluster).steps[0].deliveries[0]);
+    assert!(engine.simulate_click(id, 1).await.unwrap());
+    sleep(REVIEW).await;
+    assert_eq!(recipients(&cluster, "clicked"), [0; 0]);
+    cluster.people().merge(1, 0);
+    sleep(REVIEW).await;
+    assert_eq!(recipients(&cluster, "clicked"), [0]);
 }
 
 #[tokio::test(start_paused = true)]

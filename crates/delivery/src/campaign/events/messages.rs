@@ -3,8 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use tagma_core::time::MICROS_PER_DAY;
-
 use crate::{
     Error, Outcome, Result,
     campaign::{
@@ -14,8 +12,6 @@ use crate::{
     },
 };
 
-/// For this long a failed message stays open, so that a user can retry it with its properties.
-const RETRY_PERIOD: i64 = 7 * MICROS_PER_DAY;
 /// Maximum number of members whose messages one turn closes.
 const CLOSE_MEMBERS_MAX: usize = 20_000;
 
@@ -23,8 +19,6 @@ const CLOSE_MEMBERS_MAX: usize = 20_000;
 #[derive(Debug, Default)]
 pub(super) struct OpenMessages {
     to_check: BTreeSet<u32>,
-    /// Those whose only open messages have failed, and when the first of these closes.
-    failed: HashMap<u32, i64>,
 }
 
 impl OpenMessages {
@@ -86,9 +80,7 @@ impl Runner {
     /// Closes those messages that have outcomes, of some of the members that a review has found.
     pub(super) async fn close_messages(&mut self) -> Result<()> {
         let (now, open) = (self.now(), &mut self.events.open_messages);
-        open.failed.retain(|_, until| now < *until);
         let indexes = std::iter::from_fn(|| open.to_check.pop_first());
-        let indexes = indexes.filter(|index| !open.failed.contains_key(index));
         let indexes = Vec::from_iter(indexes.take(CLOSE_MEMBERS_MAX));
         let mut by_delivery: BTreeMap<(u16, bool), Vec<(u32, u32)>> = BTreeMap::new();
         for &index in &indexes {
@@ -99,7 +91,6 @@ impl Runner {
             }
         }
         let mut closed: BTreeMap<u32, Vec<(u16, bool)>> = BTreeMap::new();
-        let (mut failed, mut pending) = (HashMap::new(), BTreeSet::new());
         for (delivery, messages) in by_delivery {
             let id = self.run.delivery_id(delivery.0.into(), delivery.1);
             let mut ledger = self.engine.lock_current_ledger(&id).await?;
@@ -107,20 +98,12 @@ impl Runner {
             ledger.save(&self.engine).await?;
             for (index, position) in messages {
                 let entry = ledger.entries().get(position as usize);
-                match entry.map(|entry| (entry.outcome, entry.time + RETRY_PERIOD)) {
-                    Some((Outcome::Pending, _)) => drop(pending.insert(index)),
-                    Some((Outcome::Failed, until)) if now < until => {
-                        let first = failed.entry(index).or_insert(until);
-                        *first = until.min(*first);
-                    }
-                    _ => closed.entry(index).or_default().push(delivery),
+                if entry.is_none_or(|entry| entry.outcome != Outcome::Pending) {
+                    closed.entry(index).or_default().push(delivery);
                 }
             }
         }
-        // A member who has not left can get further messages.
         let members = self.roster.members();
-        failed
-            .retain(|&index, _| !pending.contains(&index) && !members[index as usize].is_active());
         let mut changes = Changes::at(now);
         for (index, deliveries) in closed {
             let mut member = members[index as usize].clone();
@@ -134,7 +117,6 @@ impl Runner {
         if !changes.members.is_empty() {
             self.commit(self.run.clone(), changes).await?;
         }
-        self.events.open_messages.failed.extend(failed);
         Ok(())
     }
 }

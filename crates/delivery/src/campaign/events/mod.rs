@@ -4,6 +4,7 @@
 //! Only the start follows a stored position, which is committed with its entries. A wait is decided
 //! by a query of the current rows, so what wakes a member can be lost or repeated without harm.
 
+mod ended;
 mod export;
 mod messages;
 mod queries;

@@ -10,7 +10,7 @@ use super::queries::{hash_key, start_query};
 use crate::{
     Error, EventQuery, EventRow, Host, READ_PEOPLE_MAX, Result,
     campaign::{
-        entry::{Newcomer, POSITION_INTERVAL},
+        entry::{Newcomer, POSITION_INTERVAL, oneids},
         entry_event::{EntryEvent, EntryKey},
         runner::Runner,
         state::Run,
@@ -58,6 +58,7 @@ impl Runner {
         }
         let arrivals = rows.into_iter();
         let arrivals = Vec::from_iter(arrivals.filter_map(|row| newcomer(&*host, &query, &row)));
+        self.end_waits_of(&oneids(&arrivals)).await?;
         let people = self.read_newcomers(arrivals, None, i64::MAX).await?;
         let run = Run {
             position: Some(position),

@@ -25,7 +25,7 @@ pub(super) struct RowRule {
 }
 
 /// The clicked messages of one step.
-pub(super) struct StepClicks {
+struct StepClicks {
     step: usize,
     /// The ledger positions of its own delivery, and of its fallback's.
     positions: Vec<BTreeSet<u32>>,
@@ -54,7 +54,7 @@ impl RowRule {
 }
 
 impl StepClicks {
-    pub(super) async fn read(engine: &Engine, run: &Run, step: usize) -> Result<Self> {
+    async fn read(engine: &Engine, run: &Run, step: usize) -> Result<Self> {
         let mut positions = Vec::new();
         for id in run.step_deliveries(step) {
             positions.push(engine.clicked_positions(&id).await?);
@@ -63,7 +63,7 @@ impl StepClicks {
     }
 
     /// Whether the member's own message of the step was clicked.
-    pub(super) fn include(&self, member: &Member) -> bool {
+    fn include(&self, member: &Member) -> bool {
         member.event.messages().any(|message| {
             let clicked = self.positions.get(usize::from(message.is_fallback));
             usize::from(message.step) == self.step

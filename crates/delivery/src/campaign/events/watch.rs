@@ -1,8 +1,8 @@
 //! Wakes the members whose wait may be over.
 //!
 //! New rows and clicks wake their people at a cost that does not depend on the size of the
-//! campaign. A periodic review finds the rest: rows that a merge or an undo has brought, and those
-//! that arrived under another leader.
+//! campaign. A periodic review finds the rest: rows and clicks that a merge or an undo has brought,
+//! and those that arrived under another leader.
 
 use std::{
     collections::{BTreeSet, HashMap},
@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::{
     messages::OpenMessages,
     queries::{check_query, hash_key, start_query, wait_query},
-    waits::{RowRule, StepClicks, clicked_step},
+    waits::{RowRule, clicked_step},
 };
 use crate::{
     EventQuery, EventRow, READ_PEOPLE_MAX, Result,
@@ -154,17 +154,16 @@ impl Runner {
         self.close_messages().await
     }
 
-    /// Looks at every member who has not finished, and at all rows that could end a wait.
+    /// Looks at every member who has not finished, and at all rows and clicks that could end a wait.
     async fn review(&mut self, waits: &mut Waits) -> Result<()> {
         let (engine, author) = (self.engine.clone(), self.run.author.clone());
         // Stored properties must not outlast the author's right to read their columns.
         if let Some(query) = start_query(&self.run.live_spec()) {
             check_query(&*engine.host, &author, &query).await?;
         }
-        let mut clicks = HashMap::new();
-        for (&place, &step) in &waits.clicks {
-            clicks.insert(place, StepClicks::read(&engine, &self.run, step).await?);
-        }
+        // An old click can belong to someone else by now.
+        self.events.clicks.clear();
+        self.wake_on_new_clicks(waits).await?;
         let (members, events) = (self.roster.members(), &mut self.events);
         let is_finished =
             |member: &&Member| !member.is_active() && !member.event.has_open_message();
@@ -175,9 +174,6 @@ impl Runner {
             let Some(place) = waits_at(member) else {
                 continue;
             };
-            if clicks.get(&place).is_some_and(|all| all.include(member)) {
-                events.woken.insert(index);
-            }
             for wait in waits.rows.iter_mut() {
                 if wait.rules.contains_key(&place) {
                     wait.since = Some(member.since().min(wait.since.unwrap_or(i64::MAX)));

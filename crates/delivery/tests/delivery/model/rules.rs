@@ -137,6 +137,7 @@ impl Model {
         if self.is_paused {
             return;
         }
+        self.end_waits_of_arrivals();
         self.admit();
         self.shorten_waits_for_dates();
         for index in 0..self.entries.len() {
@@ -163,6 +164,26 @@ impl Model {
     fn note(&mut self, person: Person, step: u32, what: String) {
         let person = self.world.current(person);
         self.facts.push((Fact { person, step, what }, None));
+    }
+
+    /// The waits of those who may enter again end first.
+    fn end_waits_of_arrivals(&mut self) {
+        let rows = self.world.rows[self.first_unread_row..].iter();
+        let mut people = Vec::from_iter(rows.map(|row| row.person));
+        people.extend(&self.unread_people);
+        for index in 0..self.entries.len() {
+            let entry = &self.entries[index];
+            let arrives = |&person: &Person| self.world.is_same(entry.person, person);
+            let may_reenter = self.settings.has_reentry && people.iter().any(arrives);
+            if may_reenter && entry.is_active() && self.has_happened(index) {
+                for redundant in self.redundant(index) {
+                    self.leave(redundant, "merged");
+                }
+                while self.is_due(index) {
+                    self.advance(index);
+                }
+            }
+        }
     }
 
     fn admit(&mut self) {
@@ -193,6 +214,11 @@ impl Model {
         let is_keyed = self.settings.start == Start::KeyedEvent;
         let key = event.and_then(|(_, row)| row.cart).filter(|_| is_keyed);
         let is_own = |entry: &&Entry| self.world.is_same(entry.person, person);
+        // A step with a fallback holds its entry until the message has an outcome.
+        let is_held_by_step = self.queue.iter().any(|message| {
+            let entry = &self.entries[message.entry];
+            message.kind == Kind::Send(Message::Phone) && entry.key == key && is_own(&entry)
+        });
         let earlier = Vec::from_iter(self.entries.iter().filter(is_own));
         let allows = |entry: &&Entry| {
             let is_later = event.is_none_or(|(_, row)| row.time > entry.since());
@@ -200,7 +226,7 @@ impl Model {
                 || (!entry.is_active() && self.are_apart(self.now, entry.entered) && is_later)
         };
         let is_excluded = self.world.is_erased(person) || self.world.has(person, "blocked");
-        if is_excluded || !earlier.iter().all(allows) {
+        if is_excluded || is_held_by_step || !earlier.iter().all(allows) {
             return;
         }
         let is_held_out = if earlier.is_empty() {
@@ -314,19 +340,19 @@ impl Model {
 
     fn is_due(&self, index: usize) -> bool {
         let entry = &self.entries[index];
-        match (entry.state, self.step(index).0.kind) {
-            (State::WaitsUntil(until), _) if until <= self.now => true,
-            // The click of another entry need not be noticed before the timeout.
-            (State::WaitsUntil(_), Kind::WaitForClick(send, _)) => entry.clicked.contains(&send),
-            (State::WaitsUntil(_), _) => self.has_happened(index),
-            (state, _) => state == State::Arrived,
+        match entry.state {
+            State::WaitsUntil(until) => until <= self.now || self.has_happened(index),
+            state => state == State::Arrived,
         }
     }
 
-    /// Whether one load could both end an entry of a person and start the next, in either order.
-    pub(super) fn could_reenter_at_once(&self, person: Person) -> bool {
+    /// Whether a load could end a wait of a person, whose entry then ends as soon as a message has
+    /// an outcome. That can be before or after the campaign reads the load.
+    pub(super) fn could_end_with_outcome(&self, person: Person) -> bool {
+        let has_fallback = |step: &Step| step.kind == Kind::Send(Message::Phone);
         self.entries.iter().enumerate().any(|(index, entry)| {
             matches!(self.step(index).0.kind, Kind::WaitForRow(..))
+                && self.versions[entry.version].steps.iter().any(has_fallback)
                 && entry.is_active()
                 && self.world.is_same(entry.person, person)
                 && self.are_apart(self.now, entry.entered)

@@ -154,7 +154,7 @@ impl Comparison {
     async fn compare(&mut self, time: Time, mut action: Action) {
         self.model.now = time;
         if let Action::Load(rows, people) = &mut action {
-            let may_enter = |person| !self.model.could_reenter_at_once(person);
+            let may_enter = |person| !self.model.could_end_with_outcome(person);
             rows.iter_mut()
                 .for_each(|row| row.is_open &= may_enter(row.person));
             people.retain(|&person| may_enter(person));
