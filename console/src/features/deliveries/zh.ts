@@ -155,7 +155,7 @@ export const zh: Translation<typeof en> = {
   "test.conversionDifference": "转化率对比 {{baseline}}（百分点）",
   "test.revenueDifference": "人均收入对比 {{baseline}}",
   "test.clickDifference": "点击率对比 {{baseline}}（百分点）",
-  "test.uplift": "转化率对比对照组（百分点）",
+  "test.uplift": "转化率较对照组（百分点）",
   "test.wins.revenue": "{{winner}} 胜出：人均收入最高。",
   "test.wins.conversion": "{{winner}} 胜出：转化率最高。",
   "test.wins.clicks": "{{winner}} 胜出：点击率最高。",

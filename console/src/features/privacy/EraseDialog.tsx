@@ -175,35 +175,37 @@ function Review({ target, onBack, onClose }: ReviewProps) {
         value={reference}
         onChange={(event) => setReference(event.currentTarget.value)}
       />
-      <Checkbox
-        label={t("erase.understood")}
-        disabled={!hasEffect}
-        checked={isChecked}
-        onChange={() => setChecked(isChecked ? undefined : query.data?.confirmation)}
-      />
-      <ErrorNotice error={erase.error} />
       {/* The dialog is often taller than the window. */}
-      <Group
-        gap="xs"
-        justify="flex-end"
+      <Stack
+        gap="sm"
         pos="sticky"
         bottom={0}
         py="sm"
         my={-12}
         bg="var(--surface-raised)"
+        style={{ zIndex: 2 }}
       >
-        <Button variant="default" onClick={onBack ?? onClose}>
-          {common(onBack ? "back" : "cancel")}
-        </Button>
-        <Button
-          color="red"
-          disabled={!hasEffect || !isChecked}
-          loading={erase.isPending}
-          onClick={() => query.data && erase.mutate(query.data)}
-        >
-          {t("erase.confirm")}
-        </Button>
-      </Group>
+        <Checkbox
+          label={t("erase.understood")}
+          disabled={!hasEffect}
+          checked={isChecked}
+          onChange={() => setChecked(isChecked ? undefined : query.data?.confirmation)}
+        />
+        <ErrorNotice error={erase.error} />
+        <Group gap="xs" justify="flex-end">
+          <Button variant="default" onClick={onBack ?? onClose}>
+            {common(onBack ? "back" : "cancel")}
+          </Button>
+          <Button
+            color="red"
+            disabled={!hasEffect || !isChecked}
+            loading={erase.isPending}
+            onClick={() => query.data && erase.mutate(query.data)}
+          >
+            {t("erase.confirm")}
+          </Button>
+        </Group>
+      </Stack>
     </Stack>
   );
 }
