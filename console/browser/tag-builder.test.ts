@@ -5,9 +5,10 @@ import { paths, withFragment } from "../src/app/paths";
 import { useT as useAppT } from "../src/app/texts";
 import { useT as useConditionsT } from "../src/conditions/texts";
 import { useT } from "../src/features/tag-builder/texts";
+import { useT as useDetailT } from "../src/features/tag-detail/texts";
 import { useT as useTagsT } from "../src/features/tags/texts";
 import { useCommon } from "../src/i18n";
-import { count, HOSTILE, languages, open, type Tab } from "./harness";
+import { cli, count, HOSTILE, languages, open, type Tab } from "./harness";
 import { countsIn, expectExact } from "./harness/people";
 import {
   cliNumbers,
@@ -153,6 +154,25 @@ test.each(languages)(
     expect(await count(`${name} = 'recent'`)).toBe(recent);
   },
 );
+
+test.each(languages)("layers are made real-time, and show their clock (%s)", async (language) => {
+  const [t, detail] = [useT.in(language), useDetailT.in(language)];
+  const name = temporaryName();
+  const rules = [{ when: "first_visit_on >= today() - INTERVAL '30 days'", value: "new" }];
+  await publishTag(name, { kind: "category", rules, display: { zh: name, en: name } });
+  const tab = await open({ language, user: "marketer", path: paths.tagBuilder({ edit: name }) });
+  await tab.page.getByRole("checkbox", { name: t("live"), exact: true }).check();
+  expect(await tab.page.getByRole("checkbox", { name: t("refresh") }).count()).toBe(0);
+  expect(await tab.axe()).toEqual([]);
+  await button(tab, t("review")).click();
+  await button(tab, t("confirm")).click();
+  await pageNumbers(tab);
+  expect((await storedTag(name))?.live).toBe(true);
+  const shown = () => cli<{ tag: { live_now?: string } }>("tag", "show", name);
+  await expect.poll(async () => (await shown()).tag.live_now).toMatch(/59\.999999/);
+  await tab.page.reload();
+  await tab.page.getByText(detail("liveNow")).waitFor();
+});
 
 test.each(languages)("RFM thresholds are dragged on their histograms (%s)", async (language) => {
   const [t, words] = [useT.in(language), useTagsT.in(language)];

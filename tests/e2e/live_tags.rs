@@ -1,6 +1,8 @@
 //! Live tags under a stream: what a producer has an answer for is in every count, through flushes,
 //! merges of runs, a merge of people and a restart.
 
+mod forms;
+
 use std::{collections::BTreeMap, fs, sync::Arc};
 
 use anyhow::{Context, Result, ensure};
@@ -184,8 +186,7 @@ fn what_is_acknowledged_is_in_live_tags() -> Result<()> {
 
     server.restart()?;
     model.check(server.client(), index)?;
-    measure(server.client())?;
-    refusals(&server)
+    measure(server.client())
 }
 
 /// The measurement sends rows of its own, and sees each of them come in.
@@ -243,15 +244,4 @@ fn is_live(client: &Client, tag: &str) -> Result<()> {
             false => Err(shown.to_string()),
         })
     })
-}
-
-fn refusals(server: &Server) -> Result<()> {
-    let path = server.folder().join("wrong.yaml");
-    let wrong = DOCUMENTS.replace("WHERE page = 'pay'", "WHERE ts > now() - INTERVAL '1 day'");
-    fs::write(&path, wrong)?;
-    let path = path.display().to_string();
-    let refused = server.client().refused(&["apply", "-f", &path])?;
-    let told = "`live: true` does not support `now()`";
-    ensure!(refused.message.contains(told), "{refused:?}");
-    Ok(())
 }

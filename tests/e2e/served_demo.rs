@@ -106,6 +106,7 @@ fn check_history(server: &Server) -> Result<()> {
     let lapsed =
         "previous(lifecycle) = '活跃' AND lifecycle = '流失预警' AND last_no_show_on IS NULL";
     let without_visit = format!("{lapsed} AND recency BETWEEN 91 AND 97");
+    assert!(client.ask(&["tag", "show", "lifecycle"])?["tag"]["live_index"].is_u64());
     assert!(client.count(lapsed)? > 0);
     assert_eq!(client.count(lapsed)?, client.count(&without_visit)?);
     Ok(())

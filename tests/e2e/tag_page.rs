@@ -22,11 +22,11 @@ fn live(server: &Server) -> Result<()> {
     let path = |name: &str| server.folder().join(name).display().to_string();
     let client = server.client();
     client.ask(&["apply", "-f", &path("live.yaml")])?;
-    wait_until("both are live", || {
+    wait_until("all are live", || {
         let listed = client.ask(&["tag", "list"])?;
         let tags = listed["tags"].as_array().into_iter().flatten();
         let live = tags.filter(|tag| tag["live_index"].is_u64()).count();
-        Ok(if live == 2 {
+        Ok(if live == 3 {
             Ok(())
         } else {
             Err(listed.to_string())
@@ -35,7 +35,7 @@ fn live(server: &Server) -> Result<()> {
     let more = "customer,at,item,amount\nc3,2026-03-01,lipstick,1.00\n";
     fs::write(server.folder().join("more.csv"), more)?;
     client.ask(&["load", &path("more.csv"), "--table", "orders"])?;
-    let found = client.count("orders_live = 2 AND last_item = 'lipstick'")?;
+    let found = client.count("orders_live = 2 AND stage_live = 'lapsed regular'")?;
     ensure!(found == 1, "{found} people");
     Ok(())
 }

@@ -197,6 +197,8 @@ struct Known {
     takers: u32,
     /// The declared table, where it is not [`orders`].
     declared: Option<TableSchema>,
+    /// Further tables.
+    others: Vec<TableSchema>,
     /// Its [`StoredTable::generation`].
     generation: LogIndex,
     journal: BTreeMap<ShardId, Vec<TailEntry>>,
@@ -269,6 +271,11 @@ impl FakeHome {
     /// The one table that is declared from here on.
     pub(crate) fn declare(&self, table: TableSchema) {
         self.known.lock().declared = Some(table);
+    }
+
+    /// Declares one more table.
+    pub(crate) fn add_table(&self, table: TableSchema) {
+        self.known.lock().others.push(table);
     }
 
     /// Declares a table under a name that was freed at `generation`.
@@ -426,6 +433,7 @@ impl CoordinatorClient for FakeHome {
         Ok(Registration {
             node: NodeId(1),
             cluster_id: CLUSTER.to_owned(),
+            preloaded_tags: Vec::new(),
         })
     }
 
@@ -484,10 +492,13 @@ impl CoordinatorClient for FakeHome {
 
     async fn tables(&self, _cluster_id: &str) -> Result<Vec<StoredTable>, CoordinatorError> {
         let known = self.known.lock();
-        Ok(vec![StoredTable {
-            schema: known.declared.clone().unwrap_or_else(orders),
+        let first = known.declared.clone().unwrap_or_else(orders);
+        let schemas = [first].into_iter().chain(known.others.iter().cloned());
+        let tables = schemas.map(|schema| StoredTable {
+            schema,
             generation: known.generation,
-        }])
+        });
+        Ok(tables.collect())
     }
 }
 
@@ -507,6 +518,7 @@ pub(crate) async fn publish(store: &Store, pack: &Pack, kinds: &[TagKind]) -> St
             moments: tag.moments,
         }],
         live: tag.live.clone(),
+        recipe: None,
         inputs: TagInputs::default(),
     });
     let manifest = TagManifest {

@@ -1,6 +1,7 @@
 //! A worker as a whole, with a coordinator in memory: what it answers, before and after flushes and
 //! restarts, and whom it refuses.
 
+mod preload;
 mod reads;
 mod tag_groups;
 
@@ -118,6 +119,7 @@ fn spec(tags: Vec<TagDefinition>, published: Vec<TagSlot>) -> TagJobSpec {
         given: Vec::new(),
         filtered_tables: Default::default(),
         rewrites: Vec::new(),
+        live_as_of: Default::default(),
     }
 }
 

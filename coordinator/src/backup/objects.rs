@@ -52,6 +52,7 @@ mod tests {
             duration_ms: 0,
             shards: shards.collect(),
             live: None,
+            recipe: None,
             inputs: TagInputs::default(),
         }
     }

@@ -203,6 +203,10 @@ fn followed_up_to(newest: Option<&Published>, served: LogIndex) -> Option<u64> {
     live.map(|published| published.index.max(served).0)
 }
 
+fn live_now(newest: Option<&Published>) -> Option<i64> {
+    Some(newest?.live.as_ref()?.clock?.now.0)
+}
+
 fn rule(rule: &TagRule) -> Rule {
     Rule {
         condition: rule.when.clone(),
@@ -292,6 +296,7 @@ fn tag(listed: &service::ListedTag, followed: LogIndex) -> Tag {
         creator: listed.creator.clone().unwrap_or_default(),
         method: definition.method().to_owned(),
         live_log_index: followed_up_to(listed.newest.as_ref(), followed),
+        live_now_unix_us: live_now(listed.newest.as_ref()),
         refresh: definition.refresh.map_or("", TagRefresh::name).to_owned(),
         text: definition.text.map_or("", UniqueText::name).to_owned(),
         values: values.collect(),

@@ -106,6 +106,7 @@ mod tests {
             rows: 1,
             rolled_back_to: None,
             reused: None,
+            live: None,
         };
         let tag = TagState {
             versions: [published(1, 5), published(2, 8)].into_iter().collect(),

@@ -1,13 +1,15 @@
-//! Runs live tags whose values nothing can go on from: those that were just declared, or declared
-//! anew, and those whose last run is older than the oldest readable index, so that a worker which
-//! starts never has more rows to take in than those since.
+//! Runs the live tags that the catalog reports as due: new and redefined ones, those whose clock
+//! must tick, and those whose inputs have newer versions or whose last run is too old.
 //!
-//! Owns when. Whose values an operator has brought back by a rollback is left alone.
+//! Due tags and their live readers share one run, so that they share scans and change together.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use tagma_core::{
-    LogIndex,
+    ErrorKind, LogIndex,
     catalog::Catalog,
     schema::{Name, TagDefinition},
 };
@@ -15,26 +17,21 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-use crate::service::{Context, TagService};
+use crate::{
+    clock::now_micros,
+    service::{Context, TagService},
+};
 
-/// How often the leader looks.
-const TICK: Duration = Duration::from_secs(1);
+/// How often the leader checks.
+const TICK: Duration = Duration::from_millis(500);
 const PAUSE_FIRST: Duration = Duration::from_secs(10);
 const PAUSE_MAX: Duration = Duration::from_secs(10 * 60);
 
-/// A run that failed.
-#[derive(Debug, Clone)]
-struct Failed {
-    definition: TagDefinition,
-    again: Instant,
-    pause: Duration,
-}
-
-/// Runs until `stop`; the leader's acts, the others' waits.
+/// Runs until `stop`. Only the leader acts.
 pub(crate) async fn run_live_tags(context: Context, stop: CancellationToken) {
     let mut ticks = interval(TICK);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut failed: BTreeMap<Name, Failed> = BTreeMap::new();
+    let mut retries = Retries::default();
     loop {
         tokio::select! {
             () = stop.cancelled() => return,
@@ -42,161 +39,161 @@ pub(crate) async fn run_live_tags(context: Context, stop: CancellationToken) {
         }
         let now = context.raft.leadership().borrow().clone();
         if !now.is_leader || now.first_index_of_term.is_none() {
-            failed.clear();
+            retries = Retries::default();
             continue;
         }
-        let due = due(&context.catalog());
-        for definition in due {
-            let before = failed.get(&definition.name);
-            let before = before.filter(|failed| failed.definition == definition);
-            if before.is_some_and(|failed| Instant::now() < failed.again) {
-                continue;
+        let catalog = context.catalog();
+        let tags = retries.next(&catalog, now_micros(), Instant::now());
+        if tags.is_empty() || context.room.check().is_err() {
+            continue;
+        }
+        let ended = tokio::select! {
+            () = stop.cancelled() => return,
+            ended = run(&context, &tags) => ended,
+        };
+        match ended {
+            // No tag is at fault: a worker is missing, or the run was cancelled.
+            Err(ErrorKind::Unavailable | ErrorKind::NotLeader | ErrorKind::Conflict) => {
+                ticks.reset_after(PAUSE_FIRST);
             }
-            let pause = before.map_or(PAUSE_FIRST, |failed| (failed.pause * 2).min(PAUSE_MAX));
-            let ended = tokio::select! {
-                () = stop.cancelled() => return,
-                ended = run(&context, &definition.name) => ended,
-            };
-            match ended {
-                true => drop(failed.remove(&definition.name)),
-                false => {
-                    let again = Instant::now() + pause;
-                    let run = Failed {
-                        definition: definition.clone(),
-                        again,
-                        pause,
-                    };
-                    failed.insert(definition.name, run);
-                }
-            }
+            ended => retries.ended(&catalog, &tags, ended.ok().as_ref(), Instant::now()),
         }
     }
 }
 
-async fn run(context: &Context, tag: &Name) -> bool {
+/// Returns the tags whose new values were not published.
+async fn run(context: &Context, tags: &BTreeSet<Name>) -> Result<BTreeSet<Name>, ErrorKind> {
     let service = TagService::new(context.clone());
+    let names: Vec<String> = tags.iter().map(Name::to_string).collect();
     let ended = async {
-        let names = [tag.to_string()];
         let run = service.begin(&names, None, String::new(), true).await?;
         service.carry_out(run).await
     };
     match ended.await {
-        Ok(run) if run.failures.is_empty() => {
-            let index = run.index;
-            info!(%tag, %index, "published a new base version of a live tag");
-            true
-        }
-        Ok(_) => {
-            warn!(%tag, "the new values of a live tag were not published");
-            false
+        Ok(run) => {
+            let (job, published) = (run.job.0, run.versions.len());
+            info!(job, published, "run of live tags finished");
+            for (tag, failure) in &run.failures {
+                warn!(job, %tag, reason = ?failure.reason, "live tag not published");
+            }
+            Ok(run.failures.into_iter().map(|(tag, _)| tag).collect())
         }
         Err(error) => {
-            warn!(%tag, %error, "failed to run a live tag");
-            false
+            warn!(tags = names.join(", "), %error, "failed to run live tags");
+            Err(error.kind())
         }
     }
 }
 
-/// The live tags to run.
-fn due(catalog: &Catalog) -> Vec<TagDefinition> {
-    let names = catalog.tag_names_at(catalog.applied);
-    let tags = names.into_iter().filter_map(|name| {
-        let definition = catalog.tag_at(name.as_str(), catalog.applied)?;
-        let is_due = definition.live && is_due(catalog, definition, catalog.applied);
-        is_due.then(|| definition.clone())
-    });
-    tags.collect()
+/// The failed run of one tag.
+#[derive(Debug)]
+struct Failed {
+    /// The last change of definitions before it. Any later one may have corrected the fault.
+    defined: LogIndex,
+    again: Instant,
+    pause: Duration,
 }
 
-fn is_due(catalog: &Catalog, definition: &TagDefinition, now: LogIndex) -> bool {
-    let Some(newest) = catalog.version_at(definition.name.as_str(), now) else {
-        return true;
-    };
-    let run = &newest.definition;
-    let says_the_same = run.live
-        && (run.kind, &run.sql, &run.timezone)
-            == (definition.kind, &definition.sql, &definition.timezone);
-    let definitions = catalog
-        .tags
-        .get(&definition.name)
-        .map(|tag| &tag.definitions);
-    let declared = definitions.and_then(|all| all.iter().next_back().map(|(from, _)| from));
-    // Who rolls back means the definition that there was.
-    let is_meant = newest.rolled_back_to.is_some() && declared <= Some(newest.index);
-    !is_meant && (!says_the_same || newest.source_index < catalog.floor)
+/// Keeps a broken tag from delaying the others: a failed run is halved until the tag is alone, and
+/// that tag is retried with a growing pause.
+#[derive(Debug, Default)]
+struct Retries {
+    /// Parts of a failed run that are still to be tried.
+    halves: Vec<BTreeSet<Name>>,
+    failed: BTreeMap<Name, Failed>,
+}
+
+impl Retries {
+    /// The tags of the next run.
+    fn next(&mut self, catalog: &Catalog, now_micros: i64, now: Instant) -> BTreeSet<Name> {
+        let mut due = catalog.due_live_tags(now_micros);
+        self.failed
+            .retain(|name, failed| failed.defined == catalog.defined && due.contains(name));
+        while let Some(mut half) = self.halves.pop() {
+            half.retain(|name| due.contains(name));
+            if !half.is_empty() {
+                return half;
+            }
+        }
+        due.retain(|name| !self.failed.contains_key(name));
+        if due.is_empty() {
+            let mut failed = self.failed.iter();
+            let retried = failed.find(|(_, failed)| failed.again <= now);
+            return retried.map(|(name, _)| name.clone()).into_iter().collect();
+        }
+        let has_failed = |tag: &TagDefinition| self.failed.contains_key(&tag.name);
+        catalog.with_live_readers(due, now_micros, &has_failed)
+    }
+
+    /// Records the end of a run that started under `catalog`. `rejected` has the tags that it did
+    /// not publish; `None`: the whole run failed.
+    fn ended(
+        &mut self,
+        catalog: &Catalog,
+        tags: &BTreeSet<Name>,
+        rejected: Option<&BTreeSet<Name>>,
+        now: Instant,
+    ) {
+        if rejected.is_none() && tags.len() > 1 {
+            let (names, middle) = (tags.iter().cloned(), tags.len() / 2);
+            self.halves.push(names.clone().skip(middle).collect());
+            self.halves.push(names.take(middle).collect());
+            return;
+        }
+        for name in tags {
+            let before = self.failed.remove(name);
+            if rejected.is_none_or(|rejected| rejected.contains(name)) {
+                let pause = before.map_or(PAUSE_FIRST, |one| (one.pause * 2).min(PAUSE_MAX));
+                let failed = Failed {
+                    defined: catalog.defined,
+                    again: now + pause,
+                    pause,
+                };
+                self.failed.insert(name.clone(), failed);
+            }
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use tagma_core::{
-        TagVersion,
-        catalog::{Command, JobId, ObjectRef, PublishTags, PublishedTag},
-    };
-
     use super::*;
     use crate::testing::Alone;
 
-    const LIVE: &str = "tag: paid\nkind: int\nlive: true\nsql: SELECT oneid, 1 AS value FROM t\n";
-
-    async fn publish(node: &Alone, job: JobId) {
-        let tag = PublishedTag {
-            name: Alone::name("paid"),
-            rows: 0,
-        };
-        let publish = PublishTags {
-            job,
-            manifest: ObjectRef {
-                key: format!("tag/{}/manifest", job.0),
-                bytes: 1,
-            },
-            tags: vec![tag],
-            failed: Vec::new(),
-            reads: BTreeMap::new(),
-            skipped: Default::default(),
-        };
-        node.propose(Command::PublishTags(publish)).await;
+    fn names(text: &str) -> BTreeSet<Name> {
+        text.split_whitespace().map(Alone::name).collect()
     }
 
     #[tokio::test]
-    async fn live_tags_are_run_when_they_say_something_new_and_when_their_run_is_old() {
+    async fn a_broken_tag_is_isolated_and_retried_later() {
         let node = Alone::start().await;
-        let is_due = || !due(&node.raft.catalog()).is_empty();
-        node.define(&LIVE.replace("live: true\n", "")).await;
-        assert!(!is_due(), "it is not live");
-        node.define(LIVE).await;
-        assert!(is_due(), "it was never run");
-        let job = node.open_job("paid").await;
-        publish(&node, job).await;
-        assert!(!is_due(), "it was just run");
-        node.define(&format!("{LIVE}owner: growth\n")).await;
-        assert!(!is_due(), "its values are the same");
-        let floor = node.propose(Command::Barrier).await;
-        node.propose(Command::AdvanceFloor { to: floor }).await;
-        assert!(is_due(), "the rows of its run can no longer be read");
-        let job = node.open_job("paid").await;
-        publish(&node, job).await;
-        assert!(!is_due());
-        node.define(&LIVE.replace("SELECT oneid, 1", "SELECT oneid, 2"))
-            .await;
-        assert!(is_due(), "its values are others");
-    }
-    #[tokio::test]
-    async fn a_tag_that_was_rolled_back_is_run_when_it_is_declared_anew() {
-        let node = Alone::start().await;
-        let is_due = || !due(&node.raft.catalog()).is_empty();
-        let says = |value: &str| LIVE.replace("oneid, 1", &format!("oneid, {value}"));
-        for value in ["1", "2"] {
-            node.define(&says(value)).await;
-            let job = node.open_job("paid").await;
-            publish(&node, job).await;
+        let live = |name| format!("tag: {name}\nkind: int\nlive: true\nsql: SELECT 1\n");
+        node.define(&["a", "b", "c"].map(live).join("---\n")).await;
+        let (mut catalog, start) = ((*node.raft.catalog()).clone(), Instant::now());
+        let mut retries = Retries::default();
+        let mut runs = Vec::new();
+        loop {
+            let tags = retries.next(&catalog, 0, start);
+            if tags.is_empty() {
+                break;
+            }
+            let is_good = !tags.contains("b");
+            retries.ended(&catalog, &tags, is_good.then(BTreeSet::new).as_ref(), start);
+            for name in tags.iter().filter(|_| is_good) {
+                catalog.tags.remove(name);
+            }
+            runs.push(tags);
         }
-        let back = Command::RollbackTag {
-            name: Alone::name("paid"),
-            version: TagVersion(1),
-        };
-        node.propose(back).await;
-        assert!(!is_due(), "an operator wants the values of before");
-        node.define(&says("3")).await;
-        assert!(is_due(), "what is declared after that counts");
+        assert_eq!(runs, ["a b c", "a", "b c", "b", "c"].map(names));
+        let later = start + PAUSE_FIRST;
+        assert_eq!(retries.next(&catalog, 0, later), names("b"));
+        retries.ended(&catalog, &names("b"), Some(&names("b")), later);
+        assert_eq!(retries.next(&catalog, 0, later + PAUSE_FIRST), names(""));
+        catalog.defined = LogIndex(catalog.defined.0 + 1);
+        assert_eq!(
+            retries.next(&catalog, 0, later),
+            names("b"),
+            "after an edit"
+        );
     }
 }

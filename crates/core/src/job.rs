@@ -10,7 +10,7 @@ use crate::{
     id::{AsOf, PeopleList, ShardId, TagVersion},
     insight::lookalike::Model,
     limits::{TOP_VALUES_MAX, TOP_VALUES_PER_SHARD},
-    live::LiveBase,
+    live::{LiveBase, LiveRecipe},
     schema::{Name, TableSchema, TagDefinition, TagKind},
     segment::{Predicate, RowPlan, TagSlot},
     value::Value,
@@ -56,6 +56,9 @@ pub struct TagJobSpec {
     /// Stored sections of this shard to rewrite. A job that has any computes no tags.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rewrites: Vec<SectionRewrite>,
+    /// The `now()` of each live tag, in place of the job's.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub live_as_of: BTreeMap<Name, AsOf>,
 }
 
 /// A stored section to write again, without the values of erased people.
@@ -227,6 +230,9 @@ pub struct TagManifestEntry {
     /// Of a live tag what its values go on from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<LiveBase>,
+    /// How workers update the values of a live tag. It replaces `live`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recipe: Option<Box<LiveRecipe>>,
     /// What the values were computed from.
     #[serde(default)]
     pub inputs: TagInputs,

@@ -1,11 +1,97 @@
-//! Live tags: what a version of one goes on from, so that rows which come later are in its values
-//! without another run.
+//! What workers need to keep a version of a live tag up to date without another run.
 //!
-//! Owns the words that the analyser of SQL, workers and manifests share. Computes nothing.
+//! The recipe is stored in the version's manifest. The versions of its input tags depend on the
+//! index that is read, so each request names them in a [`VersionKey`].
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use serde::{Deserialize, Serialize};
 
-use crate::{id::LogIndex, schema::TableSchema};
+use crate::{
+    id::{AsOf, LogIndex},
+    job::RulePlan,
+    schema::{Name, TableSchema, TagDefinition, TagKind},
+};
+
+/// How a version of a live tag was computed, so that it can be computed again for some people.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LiveRecipe {
+    /// The index of the run.
+    pub index: LogIndex,
+    /// The tag's `now()`.
+    pub as_of: AsOf,
+    /// The cluster's time zone.
+    pub zone: String,
+    /// The tag as it was run: rules, or per-person SQL with population-wide parameters as literals.
+    pub tag: TagDefinition,
+    /// The bound conditions of a tag of rules.
+    pub rules: Option<RulePlan>,
+    /// The tables that it reads.
+    pub tables: Vec<TableSchema>,
+    /// The columns of `people` that its SQL may name.
+    pub columns: Vec<(Name, TagKind)>,
+    /// The tags that it reads directly.
+    pub inputs: BTreeSet<Name>,
+}
+
+/// A tag version as a request names it. Its text is the manifest key, followed by
+/// ` name=since@manifest` for each input. Tag names and object keys contain no spaces.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct VersionKey {
+    /// The key of the version's manifest.
+    pub manifest: String,
+    /// The tags that a live version reads, directly or through other live versions. If it reads
+    /// tags and this is empty, its values are read as they were published.
+    pub inputs: BTreeMap<Name, InputVersion>,
+}
+
+/// The version of an input tag at the index that is read.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct InputVersion {
+    /// The key of its manifest; empty if the tag was never published.
+    pub manifest: String,
+    /// The index from which that manifest is the tag's newest.
+    pub since: LogIndex,
+}
+
+impl VersionKey {
+    /// Reads the text that [`fmt::Display`] writes. Any other text is a plain manifest key.
+    pub fn parse(key: &str) -> Self {
+        let input = |text: &str| {
+            let (name, version) = text.split_once('=')?;
+            let (since, manifest) = version.split_once('@')?;
+            let version = InputVersion {
+                manifest: manifest.to_owned(),
+                since: LogIndex(since.parse().ok()?),
+            };
+            Some((Name::new(name).ok()?, version))
+        };
+        let parsed = key.split_once(' ').and_then(|(manifest, inputs)| {
+            Some((
+                manifest,
+                inputs.split(' ').map(input).collect::<Option<_>>()?,
+            ))
+        });
+        let (manifest, inputs) = parsed.unwrap_or((key, BTreeMap::new()));
+        Self {
+            manifest: manifest.to_owned(),
+            inputs,
+        }
+    }
+}
+
+impl fmt::Display for VersionKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.manifest)?;
+        for (name, InputVersion { manifest, since }) in &self.inputs {
+            write!(f, " {name}={}@{manifest}", since.0)?;
+        }
+        Ok(())
+    }
+}
 
 /// How what new rows say of a person joins the value that is there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -30,7 +116,7 @@ impl Joining {
     }
 }
 
-/// What the values of a live tag follow from, kept with each of its versions.
+/// What a [`LiveRecipe`] is below [`crate::catalog::LIVE_TAGS_LEVEL`]: one aggregate of one table.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiveBase {
     /// The version holds the rows up to this index.

@@ -6,19 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
     catalog::{Catalog, DataObject, Lineage},
-    schema::{Name, TagDefinition},
+    schema::{Name, TagDefinition, mentions_clock},
     segment::print,
 };
-
-/// The words by which SQL and expressions read the clock.
-const CLOCK_WORDS: [&str; 6] = [
-    "now",
-    "today",
-    "current_date",
-    "current_timestamp",
-    "as_of",
-    "days_until_anniversary",
-];
 
 /// The built-in tables that have rows for a person who has none in any other table.
 const POPULATION_WORDS: [&str; 2] = ["people", "identities"];
@@ -113,11 +103,11 @@ impl RefreshGraph {
 
 impl TagNode {
     fn new(catalog: &Catalog, lineage: &Lineage, tag: &TagDefinition) -> Self {
-        let reads_clock = |text: &str| has_word(text, &CLOCK_WORDS);
         let mut conditions = tag.conditions();
         let mut node = Self {
-            reads_population: tag.has_conditions() || has_word(&tag.sql, &POPULATION_WORDS),
-            reads_clock: reads_clock(&tag.sql) || conditions.any(|expr| reads_clock(&print(expr))),
+            reads_population: reads_population(tag),
+            reads_clock: mentions_clock(&tag.sql)
+                || conditions.any(|expr| mentions_clock(&print(expr))),
             ..Self::default()
         };
         let mut open = Vec::from_iter(lineage.tag_inputs(&tag.name));
@@ -133,13 +123,14 @@ impl TagNode {
                         continue;
                     };
                     if node.tags.insert(name) && input.live {
+                        node.reads_population |= reads_population(input);
                         open.extend(lineage.tag_inputs(&input.name));
                     }
                 }
                 DataObject::Segment(name) => {
                     let segment = catalog.segment_at(name.as_str(), catalog.applied);
                     if let Some(segment) = segment.filter(|_| node.segments.insert(name)) {
-                        node.reads_clock |= reads_clock(&print(&segment.expr));
+                        node.reads_clock |= mentions_clock(&print(&segment.expr));
                         open.extend(lineage.inputs_of(&segment.expr));
                     }
                 }
@@ -151,6 +142,10 @@ impl TagNode {
         }
         node
     }
+}
+
+fn reads_population(tag: &TagDefinition) -> bool {
+    tag.has_conditions() || has_word(&tag.sql, &POPULATION_WORDS)
 }
 
 fn has_word(text: &str, wanted: &[&str]) -> bool {

@@ -203,6 +203,7 @@ mod tests {
                 given: Vec::new(),
                 filtered_tables: Default::default(),
                 rewrites: Vec::new(),
+                live_as_of: Default::default(),
             },
             manifests: Vec::new(),
             format: tagma_engine::section::SectionFormat::Compact,

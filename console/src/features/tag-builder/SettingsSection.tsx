@@ -156,6 +156,14 @@ export function SettingsSection({
           />
           <TextInput label={common("description")} {...typed("description")} />
         </SimpleGrid>
+        {offersLive && (
+          <Checkbox
+            label={t("live")}
+            description={t("live.about")}
+            checked={settings.live}
+            onChange={({ target }) => set({ live: target.checked, keepLast: false })}
+          />
+        )}
         {computed && !settings.live && (
           <Checkbox
             label={t("refresh")}
@@ -217,14 +225,6 @@ export function SettingsSection({
             checked={settings.keepLast}
             onChange={({ target }) => set({ keepLast: target.checked, live: false })}
           />
-          {offersLive && (
-            <Checkbox
-              mt="xs"
-              label={t("live")}
-              checked={settings.live}
-              onChange={({ target }) => set({ live: target.checked, keepLast: false })}
-            />
-          )}
         </details>
       </Stack>
     </Section>

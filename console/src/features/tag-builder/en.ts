@@ -175,7 +175,9 @@ export const en = {
   timezone: "Time zone",
   history: "Versions to keep",
   keepLast: "Keep the previous value if a run gives a person none",
-  live: "Update as new rows arrive (simple aggregates without a period only)",
+  live: "Update in real time",
+  "live.about":
+    "Values follow new data within seconds. Periods of days include today, and move at midnight.",
   tests: "Tests",
   "tests.about": "If new values fail a test, the previous version stays live.",
   "test.add": "Add test",

@@ -183,7 +183,7 @@ export const canBeZero = (aggregate: AggregateFunction) =>
 export const dependsOnOrders = (aggregate: AggregateFunction) =>
   ["count", "avg", "min", "max"].includes(aggregate);
 
-export const canBeLive = (method: Method) => method === "aggregate" || method === "sql";
+export const canBeLive = (method: Method) => method !== "recommend" && method !== "manual";
 
 /** Columns belong to a table, so choosing another table clears them. */
 export function withRows(form: TagForm, rows: RowSelection): TagForm {

@@ -24,7 +24,8 @@ const SQL_PAUSE_MS = 600;
 /** `paused` keeps the last preview: saving reloads every query, and this one is expensive. */
 export function usePreview(current: TagForm, paused: boolean) {
   const ready = previewForm(current);
-  const settings = { ...emptyForm().settings, timezone: current.settings.timezone };
+  const { timezone, live, schedule } = current.settings;
+  const settings = { ...emptyForm().settings, timezone, ...(live && { live, schedule }) };
   const wanted = ready && JSON.stringify({ ...ready, settings });
   const [settled] = useDebouncedValue(wanted, current.method === "sql" ? SQL_PAUSE_MS : PAUSE_MS);
   const query = useLoad(

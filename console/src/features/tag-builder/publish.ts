@@ -37,7 +37,9 @@ export function usePublish(form: TagForm, storedJson = "{}") {
       // A change of labels or other settings leaves the values as they are.
       await ownWritesVisible();
       const [tag] = (await call(TagService.method.list, { names: [name] })).tags;
-      const runs = Boolean(!tag?.newest || tag.failing || tag.stale?.cause === "definition");
+      const endsLive = tag?.liveLogIndex !== undefined && !tag.live;
+      const isRedefined = endsLive || tag?.stale?.cause === "definition";
+      const runs = Boolean(!tag?.newest || tag.failing || isRedefined);
       if (runs) await write(TagService.method.run, { names: [name], noWait: true });
       notify(t(runs ? "published" : "saved", { name: form.settings.display[language] || name }));
     } catch (error) {

@@ -226,6 +226,11 @@ export async function toPreviewDocument(form: TagForm, syntax: Syntax): Promise<
   return {
     kind: kindKey(form),
     timezone: optional(form.settings.timezone),
+    // A live tag has a clock of its own, which also ticks on its schedule.
+    ...(form.settings.live && {
+      live: true,
+      schedule: optional(cronOf(form.settings.schedule) ?? ""),
+    }),
     ...(await methodKeys(form, syntax)),
   };
 }

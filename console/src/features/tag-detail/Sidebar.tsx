@@ -38,6 +38,7 @@ export function Sidebar({ tag, saved }: { tag: Tag; saved?: Document }) {
     { label: words("owner"), value: tag.owner },
     tag.creator !== "" && { label: words("creator"), value: tag.creator },
     { label: t("schedule"), value: scheduleWords(t, locale, tag) },
+    tag.liveNowUnixUs !== undefined && { label: t("liveNow"), value: f.time(tag.liveNowUnixUs) },
     tag.nextDueUnixUs !== undefined && { label: t("nextRun"), value: f.time(tag.nextDueUnixUs) },
     tag.missed > 0 && { label: t("missed"), value: f.number(tag.missed) },
     { label: t("timezone"), value: tag.timezone || f.zone },

@@ -11,14 +11,14 @@ export function scheduleWords(
   locale: string,
   { schedule, live, refresh }: Pick<TagDocument, "schedule" | "live"> & { refresh?: string },
 ): string {
-  if (live) return t("schedule.live");
   const read = readSchedule(schedule);
   const timed = t(`schedule.${read.repeat}`, {
     ...read,
     weekday: weekdayName(read.weekday, locale),
   });
-  if (refresh !== "on_load") return timed;
-  return schedule ? `${t("schedule.onLoad")} · ${timed}` : t("schedule.onLoad");
+  if (!live && refresh !== "on_load") return timed;
+  const automatic = t(live ? "schedule.live" : "schedule.onLoad");
+  return schedule ? `${automatic} · ${timed}` : automatic;
 }
 
 export function testWords(t: T, words: TagsT, f: Formats, keys: TestKeys): string {

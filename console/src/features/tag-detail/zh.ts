@@ -87,6 +87,7 @@ export const zh: Translation<typeof en> = {
   "schedule.cron": "Cron：{{cron}}",
   "schedule.onLoad": "数据变化后自动更新",
   "schedule.live": "实时",
+  liveNow: "统计截止",
   nextRun: "下次计算",
   missed: "错过的计算",
   timezone: "时区",

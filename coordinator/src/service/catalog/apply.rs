@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures::{FutureExt, future::BoxFuture};
 use tagma_core::{
     ErrorKind, LogIndex, Message,
-    catalog::{ApplyDocuments, Change, ChangeKind, Outcome, RequestId},
+    catalog::{ApplyDocuments, Change, ChangeKind, LIVE_TAGS_LEVEL, Outcome, RequestId},
 };
 
 use super::{
@@ -104,6 +104,10 @@ impl CatalogService {
         match purpose {
             Purpose::Plan => context.in_touch()?,
             Purpose::Apply => context.room.check()?,
+        }
+        if documents.tags.iter().any(|tag| tag.live) {
+            // The level decides which tags can be live, and a new cluster is still raising it.
+            context.reaches(LIVE_TAGS_LEVEL).await;
         }
         let view = context.view().await;
         context.authorize_documents(&view, &documents, prunes)?;

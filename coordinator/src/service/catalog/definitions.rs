@@ -23,7 +23,11 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     proposal::propose_accepted,
-    service::{Context, authz::View, staging::staged::StagedCatalog},
+    service::{
+        Context,
+        authz::View,
+        staging::{live_tags::live_cycles, staged::StagedCatalog},
+    },
 };
 
 /// A table as it is now.
@@ -233,6 +237,8 @@ impl CatalogService {
         }
         if wrong.is_empty() {
             wrong = self.broken_tags(&catalog, &staged, documents).await?;
+            let sql = self.context.sql.sql();
+            wrong.extend(Box::pin(live_cycles(sql, &staged, &catalog, documents)).await);
         }
         if wrong.is_empty() {
             return Ok(warnings);

@@ -395,9 +395,10 @@ fn outdated_live_tags(view: &View, catalog: &Catalog, changes: &[TableChange<'_>
         };
         let published = catalog.version_at(name.as_str(), catalog.applied);
         let both = [Some(defined), published.map(|one| &one.definition)];
-        let live = Vec::from_iter(both.into_iter().flatten().filter(|tag| tag.live));
+        let live = both.into_iter().flatten().filter(|tag| tag.live);
+        let live = Vec::from_iter(live.map(|tag| catalog.computation_text(tag, catalog.applied)));
         for TableChange { old, new } in changes {
-            if !live.iter().any(|tag| old.outdates_live_sql(new, &tag.sql)) {
+            if !live.iter().any(|text| old.outdates_live_sql(new, text)) {
                 continue;
             }
             problems.push(if view.hides(&DataObject::Tag(name.clone())) {

@@ -52,12 +52,8 @@ impl SqlSnapshot {
         let scope = CatalogScope::new(catalog, index, cluster_zone);
         let names = catalog.tag_names_at(index).into_iter();
         let published: Vec<TagSlot> = names.filter_map(|name| scope.tag(name.as_str())).collect();
-        let manifests = published.iter().map(|slot| {
-            let version = catalog.version_at(slot.name.as_str(), index);
-            version
-                .map(|published| published.manifest.key.clone())
-                .unwrap_or_default()
-        });
+        let manifests = published.iter();
+        let manifests = manifests.map(|slot| catalog.newest_key(slot.name.as_str(), index));
         let tables = catalog.tables.values().filter_map(|table| table.at(index));
         Self {
             cluster_id: catalog.cluster_id().to_owned(),

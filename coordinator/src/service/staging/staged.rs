@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tagma_core::{
     AsOf, Diagnostic, ErrorKind, Message, ToMessage,
-    catalog::{ApplyDocuments, Catalog, RecordChange},
+    catalog::{ApplyDocuments, Catalog, LIVE_TAGS_LEVEL, RecordChange},
     message,
     schema::{
         Name, TableKind, TableSchema, TagDefinition, TagForm, TagSource, TemplateDefinition,
@@ -13,11 +13,16 @@ use tagma_core::{
     segment::{Expr, SavedSegment, Scalar, Scope, TagSlot, Warning, bind, nearest},
 };
 use tagma_sql::{
-    SqlRuntime, SqlThreads, TagSpec, analyse::TagQuery, guard::check_text,
+    SqlRuntime, SqlThreads, TagPart, TagSpec,
+    analyse::{Reach, TagQuery},
+    guard::check_text,
     tag_run::check_tags_together,
 };
 
-use super::tag_rules::check_rules;
+use super::{
+    live_tags::{check_clock, input_warning, not_per_person},
+    tag_rules::check_rules,
+};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -72,7 +77,7 @@ impl<'a> StagedCatalog<'a> {
         sql: &SqlRuntime,
         tags: &[TagDefinition],
     ) -> Vec<Result<Vec<Message>>> {
-        let sql_tags = tags.iter().filter(|tag| !tag.has_conditions());
+        let sql_tags = tags.iter().filter(|tag| !tag.has_conditions() && !tag.live);
         let specs = sql_tags.filter_map(|tag| TagSpec::of(tag, self.zone).ok());
         let specs: Vec<TagSpec> = specs.collect();
         let valid = check_tags_together(sql, &specs, &self.tables()).await;
@@ -88,6 +93,26 @@ impl<'a> StagedCatalog<'a> {
 
     /// `known` has the warnings about SQL that has already been found valid.
     async fn check_tag_with(
+        &self,
+        sql: &SqlRuntime,
+        tag: &TagDefinition,
+        known: Option<Vec<String>>,
+    ) -> Result<Vec<Message>> {
+        let mut warnings = self.check_computation(sql, tag, known).await?;
+        if tag.live {
+            check_clock(tag, self, self.zone)?;
+            warnings.extend(Box::pin(input_warning(sql, self, tag)).await);
+        }
+        Ok(warnings)
+    }
+
+    /// The staged definition of a tag, or else its current one.
+    pub(super) fn definition(&self, name: &Name) -> Option<&TagDefinition> {
+        let staged = self.staged_tags.get(name.as_str()).copied();
+        staged.or_else(|| self.catalog.tag_at(name.as_str(), self.catalog.applied))
+    }
+
+    async fn check_computation(
         &self,
         sql: &SqlRuntime,
         tag: &TagDefinition,
@@ -112,7 +137,14 @@ impl<'a> StagedCatalog<'a> {
         }
         let warnings = match known {
             Some(warnings) => warnings.into_iter(),
-            None => self.query(sql, tag).await?.warnings.into_iter(),
+            None => {
+                let query = self.query(sql, tag).await?;
+                // A run makes an RFM tag per-person, by computing its thresholds first.
+                if tag.live && query.reach == Reach::Everybody && tag.relative_rfm().is_none() {
+                    return Err(not_per_person());
+                }
+                query.warnings.into_iter()
+            }
         };
         let named = warnings.map(|warning| Message::from(warning).about("tag", &tag.name));
         Ok(named.collect())
@@ -142,7 +174,10 @@ impl<'a> StagedCatalog<'a> {
         let slots = names.iter().filter_map(|name| self.tag(name));
         let tags = slots.map(|slot| (slot.name, slot.kind)).collect();
         let spec = TagSpec::of(tag, self.zone);
-        let spec = spec.map_err(|error| Error::wrap(error.kind(), &error))?;
+        let mut spec = spec.map_err(|error| Error::wrap(error.kind(), &error))?;
+        if self.catalog.level >= LIVE_TAGS_LEVEL {
+            spec.part = TagPart::Values;
+        }
         let checked = tagma_sql::check_tag(sql, &spec, &self.tables(), tags).await;
         checked
             .map_err(|error| Error::wrap(error.kind(), &error).with_diagnostic(error.diagnostic()))

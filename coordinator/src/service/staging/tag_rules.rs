@@ -1,9 +1,11 @@
 //! The conditions of rule and lookalike tags: checked with every definition, bound for every run.
 
+use std::collections::BTreeMap;
+
 use tagma_core::{
     AsOf, Diagnostic, ErrorKind, ToMessage,
     job::{RulePlan, ShardPlan},
-    schema::TagDefinition,
+    schema::{Name, TagDefinition},
     segment::{Expr, Scope, bind, bind_many, references},
 };
 use tagma_lookalike::check_score_tag;
@@ -15,6 +17,9 @@ use crate::{
 
 const OVER_EVERYBODY: &str = "top() and sample() cannot be used in a rule, which evaluates one \
                               person at a time: compare with a value, or use bucket() to sample";
+
+const LIST_IN_LIVE_RULE: &str = "list() cannot be used in a live tag, even through a segment: \
+    remove `live`, or combine the tag with the list in a segment";
 
 pub(in crate::service) const VERSION_IN_RULE: &str = "previous() and at_version() cannot be used \
     to compute a tag, even through a segment: freeze their people as a list instead";
@@ -52,6 +57,10 @@ pub(in crate::service) fn check_rules(
                 Error::new(ErrorKind::Invalid, VERSION_IN_RULE),
                 Diagnostic::new("version_in_rule"),
             ),
+            Ok((plan, _)) if tag.live && plan.root.list().is_some() => (
+                Error::new(ErrorKind::Invalid, LIST_IN_LIVE_RULE),
+                Diagnostic::new("list_in_live_rule"),
+            ),
             Ok((plan, _)) if plan.root.selection().is_none() => continue,
             Ok(_) => (
                 Error::new(ErrorKind::Invalid, OVER_EVERYBODY),
@@ -76,6 +85,7 @@ pub(in crate::service) fn check_rules(
 }
 
 /// The conditions of those of a run's tags that have any. Training replaces a lookalike's plan.
+/// A tag in `live_as_of` has that time instead of `as_of`.
 ///
 /// # Errors
 /// As [`check_rules`]: what they name may have changed since they were defined.
@@ -83,12 +93,14 @@ pub(in crate::service) fn rule_plans(
     tags: &[TagDefinition],
     scope: &CatalogScope<'_>,
     as_of: AsOf,
+    live_as_of: &BTreeMap<Name, AsOf>,
     zone: &str,
 ) -> Result<Vec<RulePlan>> {
     let mut plans = Vec::new();
     for tag in tags.iter().filter(|tag| tag.has_conditions()) {
         let told = |error: Error| error.about("tag", &tag.name);
         let scope = scope.in_run(tags, tag);
+        let as_of = live_as_of.get(&tag.name).copied().unwrap_or(as_of);
         check_rules(tag, &scope, as_of, zone).map_err(told)?;
         let own = tag.timezone.as_deref().unwrap_or(zone);
         let conditions: Vec<&Expr> = tag.conditions().collect();

@@ -56,8 +56,8 @@ impl DueTags {
         let scope = CatalogScope::new(catalog, catalog.applied, &zone);
         let as_of = tagma_core::AsOf(catalog.stamp);
         // A rule that cannot be bound any more reads nothing: its run reports the error.
-        let rules = tags.chunks(1);
-        let rules = rules.flat_map(|tag| rule_plans(tag, &scope, as_of, &zone).unwrap_or_default());
+        let plan = |tag| rule_plans(tag, &scope, as_of, &BTreeMap::new(), &zone);
+        let rules = tags.chunks(1).flat_map(|tag| plan(tag).unwrap_or_default());
         let rules = rules.collect();
         let job = job_spec(catalog, catalog.applied, &zone, tags, rules);
         let reads = run_reads(&self.context.sql, &job).await?.into_iter();

@@ -124,6 +124,7 @@ mod tests {
             failed: Vec::new(),
             reads: BTreeMap::new(),
             skipped: Default::default(),
+            live: Default::default(),
         };
         let published = node.propose(Command::PublishTags(publish)).await;
         settle(&node.raft, job, unknown())

@@ -241,6 +241,7 @@ impl Run<'_> {
             rows: 0,
             rolled_back_to: None,
             reused: None,
+            live: None,
         });
     }
 

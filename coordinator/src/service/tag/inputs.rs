@@ -15,7 +15,7 @@ use tagma_core::{
 };
 use tagma_delivery::visibility::OutcomeLabels;
 use tagma_sql::{
-    SqlThreads, TagSpec,
+    SqlThreads, TagPart, TagSpec,
     analyse::Reach,
     tag_run::{TagOutline, outline_tags},
 };
@@ -60,6 +60,7 @@ pub(super) fn job_spec(
         given: Vec::new(),
         filtered_tables: BTreeMap::new(),
         rewrites: Vec::new(),
+        live_as_of: BTreeMap::new(),
     }
 }
 
@@ -94,7 +95,8 @@ pub(super) async fn run_reads(threads: &SqlThreads, job: &TagJobSpec) -> Result<
     let mut reads: RunReads = job.rules.iter().map(of_rules).collect();
     let sql_tags = job.tags.iter().filter(|tag| !tag.has_conditions());
     let specs = sql_tags.filter_map(|tag| TagSpec::of(tag, &job.zone).ok());
-    let specs: Vec<TagSpec> = specs.collect();
+    let part = TagPart::Values;
+    let specs: Vec<TagSpec> = specs.map(|spec| TagSpec { part, ..spec }).collect();
     let names: Vec<Name> = specs.iter().map(|spec| spec.name.clone()).collect();
     let (sql, job) = (threads.sql().clone(), job.clone());
     let outlines = threads.run(async move {

@@ -10,6 +10,7 @@ mod finalize;
 mod global;
 mod global_rows;
 mod inputs;
+mod live;
 pub(super) mod manifests;
 pub(super) mod purge;
 mod recount;

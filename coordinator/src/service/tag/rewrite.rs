@@ -182,6 +182,7 @@ fn shard_spec(tags: &[RewrittenTag<'_>], shard: ShardId, zone: &str) -> TagJobSp
         given: Vec::new(),
         filtered_tables: BTreeMap::new(),
         rewrites,
+        live_as_of: BTreeMap::new(),
     }
 }
 

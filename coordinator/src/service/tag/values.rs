@@ -29,6 +29,7 @@ use super::{
     finalize::settle,
     global::given_tags,
     inputs::{RunReads, filter_outcomes, job_spec, run_reads},
+    live::LiveRun,
     manifests::ManifestReader,
     skip::ChangeDetector,
 };
@@ -61,6 +62,8 @@ pub(crate) struct OpenRun {
     pub(crate) job: JobId,
     index: LogIndex,
     as_of: AsOf,
+    /// The time that the caller asked for, if any.
+    requested_as_of: Option<AsOf>,
     tags: Vec<TagDefinition>,
     catalog: Arc<Catalog>,
     started: Instant,
@@ -80,6 +83,7 @@ struct PreparedRun {
     skipped: BTreeSet<Name>,
     /// Lookalike tags whose training failed.
     untrained: BTreeMap<Name, FailureReason>,
+    live: LiveRun,
 }
 
 /// The first pack and the encoded result of each shard, in ascending order of shards.
@@ -94,7 +98,7 @@ impl TagService {
     pub(crate) async fn begin(
         &self,
         names: &[String],
-        as_of: Option<AsOf>,
+        requested_as_of: Option<AsOf>,
         request: String,
         force: bool,
     ) -> Result<OpenRun> {
@@ -102,13 +106,14 @@ impl TagService {
         let view = self.context.view().await;
         let tags = wanted(view.visible(), names)?;
         self.context.authorize_tags(view.visible(), &tags)?;
-        let as_of = as_of.unwrap_or_else(|| AsOf(now_micros()));
+        let as_of = requested_as_of.unwrap_or_else(|| AsOf(now_micros()));
         let command = Command::OpenJob {
             tags,
             as_of: as_of.0,
         };
         let may_skip = names.is_empty() && !force;
-        let run = self.open(command, as_of, may_skip).await?;
+        let mut run = self.open(command, as_of, may_skip).await?;
+        run.requested_as_of = requested_as_of;
         run.running.progress().is_of(request);
         Ok(run)
     }
@@ -144,6 +149,7 @@ impl TagService {
             job,
             index: opened.index,
             as_of,
+            requested_as_of: None,
             tags,
             catalog,
             started: Instant::now(),
@@ -212,6 +218,7 @@ impl TagService {
                 .collect(),
             reads: reads_in_run(&manifest),
             skipped: prepared.skipped,
+            live: prepared.live.dependencies,
         };
         crash_point("publish.before_propose");
         let command = Command::PublishTags(publish);
@@ -291,8 +298,11 @@ impl TagService {
     /// Finds what the tags of a run read, and which of them are skipped.
     async fn prepare(&self, run: &OpenRun) -> Result<PreparedRun> {
         let zone = self.context.cluster()?.zone;
-        let rules = self.rules(run, &zone).await?;
-        let mut spec = job_spec(&run.catalog, run.index, &zone, run.tags.clone(), rules);
+        let mut tags = run.tags.clone();
+        let mut live = LiveRun::new(&run.catalog, run.index, &tags, run.requested_as_of)?;
+        Box::pin(live.fix_thresholds(&self.context, &run.catalog, run.index, &mut tags)).await?;
+        let rules = self.rules(run, &live, &zone).await?;
+        let mut spec = job_spec(&run.catalog, run.index, &zone, tags, rules);
         let labels = self.context.outcome_labels(&run.catalog).await;
         filter_outcomes(&mut spec, &run.catalog, &labels);
         let reads = run_reads(&self.context.sql, &spec).await?;
@@ -310,12 +320,14 @@ impl TagService {
         let inputs = detector.inputs(&skipped);
         spec.tags.retain(|tag| !skipped.contains(&tag.name));
         spec.rules.retain(|plan| !skipped.contains(&plan.tag));
+        live.record(&run.catalog, run.index, &mut spec, &reads)?;
         Ok(PreparedRun {
             spec,
             reads,
             inputs,
             skipped,
             untrained: BTreeMap::new(),
+            live,
         })
     }
 
@@ -325,14 +337,8 @@ impl TagService {
         }
         let (cluster, catalog) = (self.context.cluster()?, &run.catalog);
         let mut spec = prepared.spec.clone();
-        let manifests = spec.published.iter().map(|slot| {
-            let version = catalog.version_at(slot.name.as_str(), run.index);
-            version
-                .map(|published| published.manifest.key.clone())
-                .unwrap_or_default()
-        });
-        let manifests: Vec<String> = manifests.collect();
         let seen = SqlSnapshot::at(catalog, (run.index, run.as_of), &cluster.zone);
+        let manifests = seen.manifests.clone();
         let (context, reads) = (&self.context, &prepared.reads);
         let mut given = given_tags(context, catalog, run.job, seen, &spec, reads).await?;
         prepared.untrained = std::mem::take(&mut given.failed);
@@ -361,9 +367,9 @@ impl TagService {
     }
 
     /// The conditions of the tags of rules, with everybody said who is in a list.
-    async fn rules(&self, run: &OpenRun, zone: &str) -> Result<Vec<RulePlan>> {
+    async fn rules(&self, run: &OpenRun, live: &LiveRun, zone: &str) -> Result<Vec<RulePlan>> {
         let scope = CatalogScope::new(&run.catalog, run.index, zone);
-        let mut rules = rule_plans(&run.tags, &scope, run.as_of, zone)?;
+        let mut rules = rule_plans(&run.tags, &scope, run.as_of, &live.times(), zone)?;
         let view = View::hiding(Arc::clone(&run.catalog), Arc::default());
         let point = ReadPoint::at(&self.context, &view, (run.index, run.as_of), zone);
         for plan in &mut rules {
@@ -496,6 +502,8 @@ fn manifest_of(
     let elapsed = u64::try_from(run.started.elapsed().as_millis()).unwrap_or(u64::MAX);
     for ((entry, stats), inputs) in tags.iter_mut().zip(&stats).zip(&prepared.inputs) {
         entry.inputs.clone_from(inputs);
+        let recipe = prepared.live.recipes.get(&entry.name);
+        entry.recipe = recipe.cloned().map(Box::new);
         entry.duration_ms = elapsed;
         entry.stats = TagStats::of_shards(stats);
     }
@@ -512,5 +520,6 @@ pub(super) fn empty_entry(tag: &TagDefinition) -> TagManifestEntry {
         shards: Vec::new(),
         inputs: TagInputs::default(),
         live: None,
+        recipe: None,
     }
 }

@@ -165,6 +165,8 @@ pub(crate) struct TagAnswer {
     missed: u32,
     live: bool,
     live_index: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    live_now: Option<Instant>,
     newest: Option<VersionAnswer>,
     failing: Option<FailureAnswer>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -228,6 +230,7 @@ impl From<&Tag> for TagAnswer {
             missed: tag.missed,
             live: tag.live,
             live_index: tag.live_log_index,
+            live_now: tag.live_now_unix_us.map(Instant::new),
             newest: tag.newest.as_ref().map(VersionAnswer::from),
             failing: tag.failing.as_ref().map(FailureAnswer::from),
             refresh: text(&tag.refresh),

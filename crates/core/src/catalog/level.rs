@@ -41,6 +41,10 @@ pub const PRIVACY_LEVEL: u32 = 6;
 /// have coupons, tracked links, a send time or an approval.
 pub const JOURNEYS_LEVEL: u32 = 6;
 
+/// The level from which any tag that is computed per person may be live. Workers must support it
+/// too.
+pub const LIVE_TAGS_LEVEL: u32 = 6;
+
 /// The level from which tag governance, tag history, model tags and connectors may be used.
 pub const GOVERNANCE_LEVEL: u32 = 5;
 
@@ -63,6 +67,7 @@ impl Command {
     /// raised with the first new kind of a release.
     pub fn level(&self) -> u32 {
         match self {
+            Self::PublishTags(publish) if !publish.live.is_empty() => LIVE_TAGS_LEVEL,
             Self::PublishTags(publish) if !publish.skipped.is_empty() => TAG_REUSE_LEVEL,
             Self::Batch(batch) if batch.changes_rows => ROW_CHANGES_LEVEL,
             Self::Batch(batch) if !batch.suppressed.is_empty() => PRIVACY_LEVEL,
@@ -205,6 +210,9 @@ impl ApplyDocuments {
         }
         if self.needs_analysis_level() {
             return ANALYSIS_LEVEL;
+        }
+        if self.tags.iter().any(|tag| tag.needs_live_tags_level()) {
+            return LIVE_TAGS_LEVEL;
         }
         if self.creator.is_some() {
             return GUARDS_LEVEL;

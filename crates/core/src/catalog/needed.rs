@@ -196,6 +196,7 @@ mod tests {
             rows: 1,
             rolled_back_to: None,
             reused: None,
+            live: None,
         });
         catalog.tags.insert(definition().name, tag);
         catalog.backups.insert(LogIndex(47), 0);

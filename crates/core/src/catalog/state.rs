@@ -14,6 +14,7 @@ use super::{
     coordinator::Coordinator,
     erasures::Erasures,
     history::History,
+    live_tags::LiveDependencies,
     objects::{CheckpointRef, ObjectRef, SectionRef},
     outcome::Outcome,
     records::Record,
@@ -397,6 +398,9 @@ pub struct Published {
     /// Set if the run skipped the tag because its inputs were unchanged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reused: Option<ReusedValues>,
+    /// What a live version depends on; `None` also if it is from before feature level 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub live: Option<LiveDependencies>,
 }
 
 /// A source of rows with exactly-once sequences.

@@ -108,7 +108,7 @@ impl Catalog {
         let earlier = slot.version.filter(|version| *version != newest.version);
         match earlier.and_then(|version| versions.find(|one| one.version == version)) {
             Some(earlier) => format!("{EARLIER_VERSION_PREFIX}{}", earlier.manifest.key),
-            None => newest.manifest.key.clone(),
+            None => self.key_of(newest, index),
         }
     }
 

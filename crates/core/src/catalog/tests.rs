@@ -11,6 +11,7 @@ mod definitions;
 mod due;
 mod erasures;
 mod lists;
+mod live_tags;
 mod outcomes_table;
 mod people;
 mod placement;

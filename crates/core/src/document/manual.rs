@@ -146,7 +146,7 @@ mod tests {
     fn contradictions_are_named() {
         for (keys, expected) in [
             ("manual: false", "invalid value for `manual`"),
-            ("manual: true\nlive: true", "combined with `manual`"),
+            ("manual: true\nlive: true", "does not apply to a manual tag"),
             ("manual: true\non_missing: keep_last", "`on_missing` cannot"),
             ("kind: int\nmanual: {values: [x]}", "`x` is not a valid"),
         ] {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{fields::Fields, form::FORM_KEYS, node::Node, yaml::Content};
+use super::{fields::Fields, node::Node, yaml::Content};
 use crate::{
     diagnostic::Diagnostic,
     limits::TAG_HISTORY_DEFAULT,
@@ -198,22 +198,27 @@ fn life_cycle(fields: &mut Fields<'_>) -> (TagStatus, Option<Name>) {
     (status, replacement.map(|(name, _)| name))
 }
 
-/// Whether the tag follows its rows, which only SQL and `aggregate` can.
+/// Whether the tag follows its rows. Whether SQL and rules can is checked when they are planned.
 fn live(fields: &mut Fields<'_>) -> bool {
     let Some((true, line)) = fields.flag("live") else {
         return false;
     };
-    let forms = FORM_KEYS.into_iter().filter(|key| *key != "aggregate");
-    for key in ["source", "rules", "manual"].into_iter().chain(forms) {
+    for key in ["recommend", "lookalike"] {
         if fields.has(key) {
-            let problem =
-                format!("`live: true` requires `sql` and cannot be combined with `{key}`");
-            fields.fault(line, problem, "remove `live`, or define the tag with `sql`");
+            let problem = format!("a `{key}` tag is trained on all people, so it cannot be live");
+            fields.fault(line, problem, "use `schedule` or `refresh: on_load`");
+            fields.diagnose(Diagnostic::new("live_model"));
         }
+    }
+    if fields.has("manual") {
+        let problem = "`live` does not apply to a manual tag, which is always current";
+        fields.fault(line, problem, "remove `live`");
+        fields.diagnose(Diagnostic::new("live_manual"));
     }
     if fields.has("on_missing") {
         let problem = "`on_missing` does not apply to a tag with `live: true`";
         fields.fault(line, problem, "remove one of them");
+        fields.diagnose(Diagnostic::new("live_keeps_last"));
     }
     true
 }

@@ -6,6 +6,7 @@ mod dashboard;
 mod evolution;
 mod form;
 mod identifier;
+mod live_tag;
 mod max_age;
 mod name;
 mod outcome_filter;
@@ -27,6 +28,7 @@ pub use self::form::{
     RecommendOptions, RfmForm, RowForm, RowSelection, TagForm, Threshold,
 };
 pub use self::identifier::{IdentifierType, LimitWindow, Normalizer, PersonLimit};
+pub use self::live_tag::{has_short_interval, mentions_clock, words_of};
 pub use self::max_age::MaxAge;
 pub use self::name::{InvalidName, Name};
 pub use self::outcome_filter::OutcomeFilter;

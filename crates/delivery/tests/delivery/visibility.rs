@@ -96,6 +96,7 @@ impl World {
             rows: 0,
             rolled_back_to: None,
             reused: None,
+            live: None,
         };
         state.versions = [version].into_iter().collect();
     }

@@ -19,6 +19,14 @@ pub(super) const VIEWS: [&str; 2] = [
 /// The neglected tag that is computed only once.
 pub(super) const OUTDATED_TAG: &str = "recent_consultation";
 
+/// The lifecycle and its inputs, which are live once the history is loaded.
+pub(super) const LIVE_TAGS: [&str; 4] = [
+    "lifecycle",
+    "recency",
+    "first_visit_on",
+    "online_actions_14d",
+];
+
 /// Applies everything that the history needs. `today` dates the promotion of a neglected tag.
 pub(crate) async fn define(connection: &Connection, today: i32) -> Result<(), Failure> {
     let mut files = example(|name| name == "identifiers.yaml" || name == "tables.yaml");
@@ -41,12 +49,29 @@ pub(crate) async fn complete(connection: &Connection, has_campaigns: bool) -> Re
     apply(connection, refreshing_tag_files()).await
 }
 
-/// The tags with `refresh: on_load`. The example's files lack that key, because the leader would
-/// repeat each run with a past `as_of` for the current day.
+/// The documents of [`LIVE_TAGS`].
+pub(super) fn live_tag_files() -> Vec<SourceFile> {
+    let mut files = refreshing_tag_files();
+    for file in &mut files {
+        let documents = file.text.split("\n---\n");
+        let live = documents.filter(|text| text.contains("\nlive: true\n"));
+        file.text = Vec::from_iter(live).join("\n---\n");
+    }
+    files.retain(|file| !file.text.is_empty());
+    files
+}
+
+/// The tags with `refresh: on_load` or `live: true`. The example's files lack those keys, because
+/// the leader would repeat each run with a past `as_of` for the current day.
 pub(super) fn refreshing_tag_files() -> Vec<SourceFile> {
     let mut files = tag_files();
     for file in &mut files {
         file.text = file.text.replace("\nkind: ", "\nrefresh: on_load\nkind: ");
+        for tag in LIVE_TAGS {
+            let refreshing = format!("tag: {tag}\nrefresh: on_load");
+            let live = format!("tag: {tag}\nlive: true");
+            file.text = file.text.replace(&refreshing, &live);
+        }
     }
     files
 }

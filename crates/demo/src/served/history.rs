@@ -1,7 +1,7 @@
 //! Loads the sources week by week. After each past week, it runs the tags and records the trends as
 //! of the next morning, so every tag version and trend point comes from the rows known by then.
 
-use std::path::Path;
+use std::{path::Path, time::Duration};
 
 use tagma_client::{Connection, Failure};
 use tagma_core::time::print_date;
@@ -10,11 +10,11 @@ use tagma_proto::pb::{
     tag::v1::ListRequest,
 };
 
-use super::documents::OUTDATED_TAG;
+use super::documents::{OUTDATED_TAG, live_tag_files};
 use crate::{
     Settings,
     calendar::{AHEAD_SECONDS, local_seconds},
-    install::{files_in, load, run_tags_as_of},
+    install::{apply, files_in, load, run_tags_as_of},
     source::Source,
     sources::Parts,
 };
@@ -24,6 +24,8 @@ const RUN_SECOND: i64 = 9 * 3600;
 
 /// The number of days that trends retain.
 const TREND_DAYS: u32 = 400;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Loads the generated files below `root`, and leaves the tags current. Repeating it continues
 /// after the last recorded week.
@@ -72,7 +74,26 @@ pub(crate) async fn replay(
         }
     }
     report("computing the demo tags");
+    start_live_tags(connection).await?;
     run_tags(connection, weeks == 0, None).await
+}
+
+/// Makes tags live, and waits for the run that the leader then starts. It is their only run of the
+/// day, so `previous(lifecycle)` is the last week's.
+async fn start_live_tags(connection: &Connection) -> Result<(), Failure> {
+    apply(connection, live_tag_files()).await?;
+    loop {
+        let mut tags = connection.list_tags(ListRequest::default()).await?.tags;
+        tags.retain(|tag| tag.live && tag.live_log_index.is_none());
+        if tags.is_empty() {
+            return Ok(());
+        }
+        if let Some(failure) = tags.iter().find_map(|tag| tag.failing.as_ref()) {
+            let what = format!("cannot compute the tag `{}`", failure.tag);
+            return Err(Failure::internal(&what, &failure.error));
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
 }
 
 async fn recorded_weeks(connection: &Connection) -> Result<usize, Failure> {
@@ -90,7 +111,7 @@ async fn run_tags(
     as_of_unix_us: Option<i64>,
 ) -> Result<(), Failure> {
     let tags = connection.list_tags(ListRequest::default()).await?.tags;
-    let names = tags.into_iter().map(|tag| tag.name);
+    let names = tags.into_iter().filter(|tag| !tag.live).map(|tag| tag.name);
     let names = names.filter(|name| is_first || name != OUTDATED_TAG);
     run_tags_as_of(connection, names.collect(), as_of_unix_us).await
 }

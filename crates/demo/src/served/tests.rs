@@ -131,7 +131,15 @@ fn the_documents_are_valid_and_the_change_moves_one_threshold() {
     let files = documents::refreshing_tag_files();
     let all = Vec::from_iter(files.iter().flat_map(|file| tags(&file.text)));
     assert_eq!(all.len(), 71);
-    assert!(all.iter().all(|t| t.refresh == Some(TagRefresh::OnLoad)));
+    for tag in &all {
+        let is_live = documents::LIVE_TAGS.contains(&tag.name.as_str());
+        let refresh = (!is_live).then_some(TagRefresh::OnLoad);
+        assert_eq!((tag.live, tag.refresh), (is_live, refresh), "{}", tag.name);
+    }
+    let files = documents::live_tag_files();
+    let live = Vec::from_iter(files.iter().flat_map(|file| tags(&file.text)));
+    assert_eq!(live.len(), documents::LIVE_TAGS.len());
+    assert!(live.iter().all(|tag| all.contains(tag)));
     let neglected = tags(&documents::neglected_tags(TODAY).text);
     let mut names = neglected.iter().map(|tag| tag.name.as_str());
     assert!(names.any(|name| name == documents::OUTDATED_TAG));

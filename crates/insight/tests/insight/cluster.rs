@@ -111,6 +111,7 @@ impl Cluster {
             rows: 0,
             rolled_back_to: None,
             reused: None,
+            live: None,
         });
         let key = (Name::new(name).unwrap(), Some(version));
         self.values

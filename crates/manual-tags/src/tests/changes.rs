@@ -217,6 +217,7 @@ fn end_run(host: &FakeHost, source: u64, is_published: bool) {
             rows: 1,
             rolled_back_to: None,
             reused: None,
+            live: None,
         });
     } else {
         tag.failures.push_back(TagFailure {

@@ -33,10 +33,10 @@ pub enum Error {
     },
     /// The query does not go on from its values.
     #[error(
-        "`live: true` does not support {part}: a live tag must have the form SELECT oneid, \
-         <aggregate> AS value FROM <one events table> [WHERE …] GROUP BY oneid, where the \
-         aggregate is count, sum, min, max, first_value or last_value (… ORDER BY ts); without \
-         `live: true` this SQL works"
+        "`live: true` does not support {part}: until all nodes are upgraded, a live tag must have \
+         the form SELECT oneid, <aggregate> AS value FROM <one events table> [WHERE …] GROUP BY \
+         oneid, where the aggregate is count, sum, min, max, first_value or last_value (… ORDER BY \
+         ts); without `live: true` this SQL works"
     )]
     NotLive {
         /// What stands against it.

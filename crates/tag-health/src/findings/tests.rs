@@ -69,6 +69,7 @@ impl Scenario {
             rows: people,
             rolled_back_to: None,
             reused: None,
+            live: None,
         });
         self
     }

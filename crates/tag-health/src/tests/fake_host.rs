@@ -117,6 +117,7 @@ impl FakeHost {
                 rows: (0..PEOPLE).filter(|n| values(*n) != Value::Null).count() as u64,
                 rolled_back_to: None,
                 reused: None,
+                live: None,
             });
         });
         self.values.insert(TagVersion(index.0), values);

@@ -186,6 +186,7 @@ impl Leader {
                 failed: Vec::new(),
                 reads: BTreeMap::new(),
                 skipped: Default::default(),
+                live: Default::default(),
             }),
         });
         job

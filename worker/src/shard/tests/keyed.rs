@@ -79,6 +79,7 @@ impl Sql {
             given: Vec::new(),
             filtered_tables: Default::default(),
             rewrites: Vec::new(),
+            live_as_of: Default::default(),
         };
         let alive = snapshot.state.people.at(snapshot.index).expect("readable");
         let at = ShardAt {
@@ -97,7 +98,6 @@ impl Sql {
             zone: Zone::UTC,
             timeout: None,
             part: TagPart::default(),
-            only: None,
         };
         let runtime = self.threads.sql().clone();
         let run = self.threads.run(async move {

@@ -71,9 +71,14 @@ impl CatalogService {
         read: &ReadRequest,
     ) -> Result<TagPreview> {
         let context = &self.context;
-        let point = ReadPoint::resolve(context, read).await?;
+        let mut point = ReadPoint::resolve(context, read).await?;
+        let as_of = point.as_of;
         let tag = Box::pin(read_tag(context, &point, json)).await?;
         let mut warnings = Box::pin(check(context, &point, &tag)).await?;
+        if tag.live {
+            let now = tag.live_now(as_of, &point.cluster_zone);
+            point.as_of = now.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        }
         let zone = tag.timezone.as_ref().unwrap_or(&point.cluster_zone).clone();
         let may_list = context.caller.allows(Permission::ListMembers);
         let previewer = Previewer {
@@ -109,7 +114,7 @@ impl CatalogService {
             rules,
             rfm,
             index: point.index,
-            as_of: point.as_of,
+            as_of,
             warnings,
         })
     }

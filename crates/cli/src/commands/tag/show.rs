@@ -78,13 +78,7 @@ pub(crate) async fn run(
         console.note(&never_run(&tag));
         return Ok(());
     };
-    match tag.live_log_index {
-        Some(index) => console.note(&format!(
-            "live: includes all rows up to index {index}; the statistics are from its last run"
-        )),
-        None if tag.live => console.note(&never_run(&tag)),
-        None => {}
-    }
+    note_live(console, &tag);
     console.grid(&versions::grid(std::slice::from_ref(newest)))?;
     versions::tell_rules(console, std::slice::from_ref(newest));
     console.line(&inputs(newest))?;
@@ -100,6 +94,19 @@ pub(crate) async fn run(
         top.row([value.value.clone(), value.count.to_string(), share]);
     }
     console.grid(&top)
+}
+
+fn note_live(console: &mut Console, tag: &Tag) {
+    match tag.live_log_index {
+        Some(index) => console.note(&format!(
+            "live: includes all rows up to index {index}; the statistics are from its last run"
+        )),
+        None if tag.live => console.note(&never_run(tag)),
+        None => {}
+    }
+    if let Some(now) = tag.live_now_unix_us {
+        console.note(&format!("its now() is {}", print_timestamp(now)));
+    }
 }
 
 fn staleness(tag: &Tag) -> Option<String> {

@@ -130,6 +130,7 @@ impl Catalog {
             rows: shared.map_or(computed.map_or(0, |tag| tag.rows), |old| old.rows),
             rolled_back_to: None,
             reused: shared.map(Published::for_reuse),
+            live: publish.live.get(name).cloned(),
         }
     }
 
@@ -255,10 +256,11 @@ impl Catalog {
 
     /// A table that has changed so that a live version can no longer follow its rows.
     fn table_outdating(&self, version: &Published) -> Option<&Name> {
-        let sql = version.definition.live.then_some(&version.definition.sql)?;
+        let tag = Some(&version.definition).filter(|tag| tag.live)?;
+        let text = self.computation_text(tag, version.source_index);
         self.tables.iter().find_map(|(name, history)| {
             let (old, new) = (history.at(version.source_index)?, history.current()?);
-            old.outdates_live_sql(new, sql).then_some(name)
+            old.outdates_live_sql(new, &text).then_some(name)
         })
     }
 

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     catalog::{
+        live_tags::LiveDependencies,
         objects::ObjectRef,
         state::{FailureReason, JobId},
     },
@@ -30,6 +31,9 @@ pub struct PublishTags {
     /// Unchanged tags. Their new versions share the values that were current at the job's index.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub skipped: BTreeSet<Name>,
+    /// What each live tag of the run depends on.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub live: BTreeMap<Name, LiveDependencies>,
 }
 
 /// A tag that is due.

@@ -48,6 +48,7 @@ fn lived_in() -> Log {
         failed: Vec::new(),
         reads: Default::default(),
         skipped: Default::default(),
+        live: Default::default(),
     }));
     for (key, replaces) in [("list/1/a", None), ("list/1/b", Some("list/1/a"))] {
         let list = KeptList {

@@ -88,6 +88,7 @@ impl World {
             failed: Vec::new(),
             reads: Default::default(),
             skipped: Default::default(),
+            live: Default::default(),
         };
         let published = self.at(second, Command::PublishTags(publish));
         assert!(!published.is_refusal(), "{published:?}");

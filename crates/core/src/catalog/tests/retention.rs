@@ -99,6 +99,7 @@ fn a_version_that_a_pin_reads_outlives_newer_ones_and_the_floor() {
             failed: Vec::new(),
             reads: Default::default(),
             skipped: Default::default(),
+            live: Default::default(),
         }));
     };
     run(&mut log);
@@ -190,6 +191,7 @@ fn history_that_a_saved_segment_reads_does_not_expire() {
             failed: Vec::new(),
             reads: Default::default(),
             skipped: Default::default(),
+            live: Default::default(),
         }));
     }
     assert_eq!(retained(&mut log), [2, 5, 6, 7]);

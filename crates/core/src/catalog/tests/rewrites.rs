@@ -38,6 +38,7 @@ fn result(job: JobId, tags: Vec<PublishedTag>) -> PublishTags {
         failed: Vec::new(),
         reads: Default::default(),
         skipped: Default::default(),
+        live: Default::default(),
     }
 }
 

@@ -32,6 +32,7 @@ fn a_run_is_published_once_on_all_shards_or_not_at_all() {
             failed: Vec::new(),
             reads: Default::default(),
             skipped: Default::default(),
+            live: Default::default(),
         })
     };
     let job = open(&mut log);
@@ -96,6 +97,7 @@ fn what_a_run_has_published_is_told_by_its_job() {
         failed: Vec::new(),
         reads: Default::default(),
         skipped: Default::default(),
+        live: Default::default(),
     }));
     // Its values come back as another version, which no run has published.
     log.apply(Command::RollbackTag {
@@ -148,6 +150,7 @@ fn publish(log: &mut Log, job: JobId, tags: &[&str]) -> Vec<(String, u64)> {
         failed: Vec::new(),
         reads: BTreeMap::from(reads),
         skipped: Default::default(),
+        live: Default::default(),
     }));
     let Outcome::Published(versions) = outcome else {
         panic!("{outcome:?}");
@@ -207,6 +210,7 @@ fn a_run_with_an_overtaken_tag_is_refused_while_a_coordinator_is_older() {
         failed: Vec::new(),
         reads: Default::default(),
         skipped: Default::default(),
+        live: Default::default(),
     }));
     assert_eq!(refusal(refused), ErrorKind::Conflict);
 }
@@ -249,6 +253,7 @@ fn a_tag_whose_values_are_not_taken_keeps_its_version_and_says_why() {
             failed: failed.collect(),
             reads: Default::default(),
             skipped: Default::default(),
+            live: Default::default(),
         };
         (job, log.apply(Command::PublishTags(publish)))
     };

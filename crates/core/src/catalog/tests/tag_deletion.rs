@@ -46,6 +46,7 @@ fn publish(log: &mut Log, job: JobId, text: &str) -> Outcome {
         failed: Vec::new(),
         reads: Default::default(),
         skipped: Default::default(),
+        live: Default::default(),
     }))
 }
 

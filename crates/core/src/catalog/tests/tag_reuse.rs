@@ -34,6 +34,7 @@ fn run(log: &mut Log, is_skipped: bool) -> (JobId, Outcome) {
         failed: Vec::new(),
         reads: Default::default(),
         skipped: BTreeSet::from_iter(is_skipped.then(|| name("t"))),
+        live: Default::default(),
     });
     assert_eq!(publish.level() == TAG_REUSE_LEVEL, is_skipped);
     (job, log.apply(publish))

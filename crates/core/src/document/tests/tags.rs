@@ -74,19 +74,25 @@ fn a_dialect_is_stored_with_the_sql_and_needs_a_newer_cluster() {
 }
 
 #[test]
-fn tags_of_sql_may_be_live() {
+fn tags_that_are_computed_per_person_may_be_live() {
     let sql = "tag: t\nkind: int\nsql: SELECT 1\n";
     assert!(!only_tag(sql).live);
     assert!(!only_tag(&format!("{sql}live: false\n")).live);
     assert!(only_tag(&format!("{sql}live: true\n")).live);
     refused(&format!("{sql}live: x\n"), 4, &["expected true or false"]);
+    assert!(!only_tag(&format!("{sql}live: true\n")).needs_live_tags_level());
+    for method in [
+        "source: profile.city",
+        "rules: [{when: spent > 1, value: high}]",
+        "preference: {table: orders, column: item}",
+    ] {
+        let tag = only_tag(&format!("tag: t\nkind: category\nlive: true\n{method}\n"));
+        assert!(tag.live && tag.needs_live_tags_level(), "{method}");
+    }
     refused(
-        "tag: t\nkind: text\nlive: true\nsource: profile.city\n",
-        3,
-        &[
-            "requires `sql` and cannot be combined with `source`",
-            "define the tag with `sql`",
-        ],
+        "tag: t\nlive: true\nlookalike: {source: is_vip, tags: [age, city]}\n",
+        2,
+        &["trained on all people, so it cannot be live", "`schedule`"],
     );
 }
 

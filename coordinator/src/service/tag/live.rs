@@ -1,0 +1,187 @@
+//! The live tags of a run: their clocks, their population-wide parameters, and what is recorded so
+//! that workers can update them.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use arrow::array::{Array, RecordBatch};
+use arrow::util::display::array_value_to_string;
+use futures::TryStreamExt;
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex,
+    catalog::{Catalog, LIVE_TAGS_LEVEL, LiveClock, LiveDependencies},
+    job::TagJobSpec,
+    live::LiveRecipe,
+    schema::{Name, TagDefinition, mentions_clock, words_of},
+    time::TimeError,
+};
+
+use super::inputs::{RunReads, TagReads};
+use crate::{
+    error::{Error, Result},
+    service::{
+        Context,
+        read::global_sql::{SqlSnapshot, failed},
+        staging::live_tags::not_per_person,
+    },
+};
+
+/// The time after which an RFM tag that found no buyers looks for its thresholds again.
+const NO_BUYERS_RETRY_MICROS: i64 = 60 * 60 * 1_000_000;
+
+/// The live tags of one run. It has none below [`LIVE_TAGS_LEVEL`], where workers record how to
+/// update a tag themselves.
+#[derive(Debug, Default)]
+pub(super) struct LiveRun {
+    clocks: BTreeMap<Name, LiveClock>,
+    pub(super) recipes: BTreeMap<Name, LiveRecipe>,
+    pub(super) dependencies: BTreeMap<Name, LiveDependencies>,
+}
+
+impl LiveRun {
+    /// Sets the clocks from the log's time of the run's first entry. A `requested` time replaces it
+    /// until the next tick.
+    ///
+    /// # Errors
+    /// Invalid for an unknown time zone or a time that is out of range.
+    pub(super) fn new(
+        catalog: &Catalog,
+        index: LogIndex,
+        tags: &[TagDefinition],
+        requested: Option<AsOf>,
+    ) -> Result<Self> {
+        let opened = catalog.commit_time(index).unwrap_or(AsOf(catalog.stamp));
+        let (zone, mut run) = (catalog.zone_at(index), Self::default());
+        let invalid = |error: TimeError| Error::wrap(ErrorKind::Invalid, &error);
+        let is_enabled = catalog.level >= LIVE_TAGS_LEVEL;
+        for tag in tags.iter().filter(|tag| tag.live && is_enabled) {
+            let now = tag.live_now(requested.unwrap_or(opened), zone);
+            let clock = LiveClock {
+                now: now.map_err(invalid)?,
+                next_tick: tag.next_tick(opened, zone).map_err(invalid)?,
+            };
+            run.clocks.insert(tag.name.clone(), clock);
+        }
+        Ok(run)
+    }
+
+    /// The `now()` of each live tag.
+    pub(super) fn times(&self) -> BTreeMap<Name, AsOf> {
+        let clocks = self.clocks.iter();
+        let times = clocks.map(|(name, clock)| (name.clone(), clock.now));
+        times.collect()
+    }
+
+    /// Replaces the thresholds of live RFM tags by their values over all buyers at `index`.
+    ///
+    /// # Errors
+    /// Those of the SQL and of the workers.
+    pub(super) async fn fix_thresholds(
+        &mut self,
+        context: &Context,
+        catalog: &Catalog,
+        index: LogIndex,
+        tags: &mut [TagDefinition],
+    ) -> Result<()> {
+        let invalid = |problem: String| Error::new(ErrorKind::Invalid, problem);
+        let cluster_zone = catalog.zone_at(index);
+        for tag in tags {
+            let clock = self.clocks.get_mut(&tag.name);
+            let Some(((form, rows), clock)) = tag.relative_rfm().zip(clock) else {
+                continue;
+            };
+            let sql = form.thresholds_sql(rows).map_err(invalid)?;
+            let snapshot = SqlSnapshot::at(catalog, (index, clock.now), cluster_zone);
+            let zone = tag.timezone.as_deref().unwrap_or(cluster_zone);
+            let answer = snapshot.ask(context, (&sql, zone, None), Duration::MAX);
+            let answer = answer
+                .await
+                .map_err(|error| error.about("tag", &tag.name))?;
+            let batches: Vec<RecordBatch> = answer.rows.map_err(failed).try_collect().await?;
+            let row = batches.iter().find(|batch| batch.num_rows() > 0);
+            let thresholds = [0, 1, 2].map(|column| number(row?.columns().get(column)?));
+            if thresholds.contains(&None) {
+                let retry = catalog.stamp + NO_BUYERS_RETRY_MICROS;
+                clock.next_tick = AsOf(clock.next_tick.0.min(retry));
+            }
+            *tag = tag.with_thresholds(thresholds).map_err(invalid)?;
+        }
+        Ok(())
+    }
+
+    /// Records what each live tag of the job reads. Workers then compute it like any other tag.
+    ///
+    /// # Errors
+    /// Invalid for SQL that is not per-person.
+    pub(super) fn record(
+        &mut self,
+        catalog: &Catalog,
+        index: LogIndex,
+        job: &mut TagJobSpec,
+        reads: &RunReads,
+    ) -> Result<()> {
+        job.live_as_of = self.times();
+        for tag in &mut job.tags {
+            tag.live &= !self.clocks.contains_key(&tag.name);
+        }
+        for tag in &job.tags {
+            let Some(clock) = self.clocks.get(&tag.name).copied() else {
+                continue;
+            };
+            // The shards report what is wrong with SQL that cannot be planned.
+            let Some(reads) = reads.get(&tag.name) else {
+                continue;
+            };
+            if reads.is_global {
+                return Err(not_per_person().about("tag", &tag.name));
+            }
+            let text = catalog.computation_text(tag, index);
+            let mut inputs = job.people_columns(&tag.name);
+            inputs.retain(|(name, _)| reads.tags.contains(name));
+            let dependencies = LiveDependencies {
+                tags: inputs.into_iter().collect(),
+                tables: reads.tables.clone(),
+                clock: (reads.reads_clock || mentions_clock(&text)).then_some(clock),
+            };
+            self.dependencies.insert(tag.name.clone(), dependencies);
+            let recipe = recipe(job, tag, reads, index, clock.now);
+            self.recipes.insert(tag.name.clone(), recipe);
+        }
+        Ok(())
+    }
+}
+
+/// The first value of a column as a SQL literal; `None` unless it is a finite number.
+fn number(column: &dyn Array) -> Option<String> {
+    let text = array_value_to_string(column, 0).ok()?;
+    text.parse().is_ok_and(f64::is_finite).then_some(text)
+}
+
+fn recipe(
+    job: &TagJobSpec,
+    tag: &TagDefinition,
+    reads: &TagReads,
+    index: LogIndex,
+    as_of: AsOf,
+) -> LiveRecipe {
+    // SQL must be planned with every name in it, also one that the optimizer removes.
+    let sql = tag.sql.to_lowercase();
+    let words: BTreeSet<&str> = words_of(&sql).collect();
+    let is_named = |name: &Name| words.contains(name.as_str());
+    let tables = job.tables.iter();
+    let tables = tables.filter(|table| reads.tables.contains(&table.name) || is_named(&table.name));
+    let mut columns = job.people_columns(&tag.name);
+    columns.retain(|(name, _)| reads.tags.contains(name) || is_named(name));
+    LiveRecipe {
+        index,
+        as_of,
+        zone: job.zone.clone(),
+        tag: tag.clone(),
+        rules: job.rules.iter().find(|plan| plan.tag == tag.name).cloned(),
+        tables: tables.cloned().collect(),
+        columns,
+        inputs: reads.tags.clone(),
+    }
+}

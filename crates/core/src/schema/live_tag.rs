@@ -1,0 +1,207 @@
+//! The definition of a live tag: its clock, and its population-wide parameters.
+
+use std::collections::BTreeSet;
+
+use super::{Computation, Name, RfmForm, RowSelection, TagDefinition, TagForm, Threshold};
+use crate::{
+    id::AsOf,
+    schedule::Schedule,
+    segment::{Expr, print, references},
+    time::{self, TimeError, local_date, local_midnight},
+};
+
+const SECOND_MICROS: i64 = 1_000_000;
+
+/// The words by which SQL and expressions read the clock.
+const CLOCK_WORDS: [&str; 6] = [
+    "now",
+    "today",
+    "current_date",
+    "current_timestamp",
+    "as_of",
+    "days_until_anniversary",
+];
+
+const SHORT_UNITS: [&str; 8] = [
+    "hour", "hours", "minute", "minutes", "min", "mins", "second", "seconds",
+];
+
+/// The words after `INTERVAL` that can contain its unit: a number, a fraction and the unit.
+const INTERVAL_WORDS: usize = 3;
+
+impl TagDefinition {
+    /// Whether it is live in a way that version 0.2.0 does not know. Whether that holds for SQL
+    /// and aggregates is found by planning them.
+    pub fn needs_live_tags_level(&self) -> bool {
+        self.live && !matches!(self.method(), "sql" | "aggregate")
+    }
+
+    /// The first midnight after `at` in the tag's time zone.
+    ///
+    /// # Errors
+    /// The zone is unknown, or the time is out of range.
+    pub fn next_midnight(&self, at: AsOf, cluster_zone: &str) -> Result<AsOf, TimeError> {
+        let zone = time::zone(self.timezone.as_deref().unwrap_or(cluster_zone))?;
+        local_midnight(local_date(at.0, zone)? + 1, zone).map(AsOf)
+    }
+
+    /// The first tick of a live tag's clock after `at`: midnight, or a time of its schedule.
+    ///
+    /// # Errors
+    /// As [`Self::next_midnight`].
+    pub fn next_tick(&self, at: AsOf, cluster_zone: &str) -> Result<AsOf, TimeError> {
+        let midnight = self.next_midnight(at, cluster_zone)?.0;
+        let zone = time::zone(self.timezone.as_deref().unwrap_or(cluster_zone))?;
+        let second = at.0 - at.0.rem_euclid(SECOND_MICROS);
+        let schedule = self.schedule.as_deref();
+        let scheduled =
+            schedule.and_then(|text| Schedule::new(text, zone).ok()?.next_after(second));
+        Ok(AsOf(scheduled.map_or(midnight, |next| next.min(midnight))))
+    }
+
+    /// The `now()` of a live tag at `at`: the last microsecond before the next tick, so that
+    /// `ts <= now()` holds for the events that happen until then.
+    ///
+    /// # Errors
+    /// As [`Self::next_midnight`].
+    pub fn live_now(&self, at: AsOf, cluster_zone: &str) -> Result<AsOf, TimeError> {
+        Ok(AsOf(self.next_tick(at, cluster_zone)?.0 - 1))
+    }
+
+    /// The form of an RFM tag with a threshold that is computed over all buyers.
+    pub fn relative_rfm(&self) -> Option<(&RfmForm, &RowSelection)> {
+        let form = self.form.as_ref()?.over_rows()?;
+        let Computation::Rfm(rfm) = &form.computation else {
+            return None;
+        };
+        let mut thresholds = rfm.thresholds.iter();
+        let is_relative = thresholds.any(|one| !matches!(one, Threshold::Given(_)));
+        is_relative.then_some((rfm, &form.rows))
+    }
+
+    /// The same RFM tag with constant thresholds, which makes it per-person. `None` is NULL, which
+    /// no buyer reaches.
+    ///
+    /// # Errors
+    /// What is wrong with the row filter.
+    pub fn with_thresholds(&self, thresholds: [Option<String>; 3]) -> Result<Self, String> {
+        let mut tag = self.clone();
+        if let Some(TagForm::Rows(form)) = tag.form.as_deref_mut()
+            && let Computation::Rfm(rfm) = &mut form.computation
+        {
+            for (own, found) in rfm.thresholds.iter_mut().zip(thresholds) {
+                if !matches!(own, Threshold::Given(_)) {
+                    *own = Threshold::Given(found.unwrap_or_else(|| "NULL".to_owned()));
+                }
+            }
+            tag.sql = form.sql(tag.kind)?;
+        }
+        Ok(tag)
+    }
+
+    /// Its SQL, its conditions, and the saved segments that those read, directly or not. It is
+    /// only meant to be searched for words.
+    pub fn computation_text(&self, segment: &dyn Fn(&Name) -> Option<Expr>) -> String {
+        let mut text = self.sql.clone();
+        let mut open: Vec<Expr> = self.conditions().cloned().collect();
+        let mut seen = BTreeSet::new();
+        while let Some(expr) = open.pop() {
+            text.push('\n');
+            text.push_str(&print(&expr));
+            let names = references(&expr).into_iter();
+            open.extend(
+                names
+                    .filter(|name| seen.insert((*name).clone()))
+                    .filter_map(segment),
+            );
+        }
+        text
+    }
+}
+
+/// The words of SQL or of an expression.
+pub fn words_of(text: &str) -> impl Iterator<Item = &str> {
+    let words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+    words.filter(|word| !word.is_empty())
+}
+
+fn is_among(word: &str, wanted: &[&str]) -> bool {
+    wanted.iter().any(|one| word.eq_ignore_ascii_case(one))
+}
+
+/// Whether SQL or an expression may depend on `now()`.
+pub fn mentions_clock(text: &str) -> bool {
+    words_of(text).any(|word| is_among(word, &CLOCK_WORDS))
+}
+
+/// Whether SQL or an expression has an interval in hours, minutes or seconds.
+pub fn has_short_interval(text: &str) -> bool {
+    let words: Vec<&str> = words_of(text).collect();
+    let mut rests = words.split(|word| is_among(word, &["interval"])).skip(1);
+    rests.any(|rest| {
+        let units = rest.iter().take(INTERVAL_WORDS);
+        let mut units = units.map(|word| word.trim_start_matches(|c: char| c.is_ascii_digit()));
+        let unit = units.find(|word| !word.is_empty());
+        unit.is_some_and(|unit| is_among(unit, &SHORT_UNITS))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        schema::TagKind,
+        segment::parse,
+        time::{parse_date, zone},
+    };
+
+    fn tag(timezone: Option<&str>, schedule: Option<&str>) -> TagDefinition {
+        TagDefinition {
+            timezone: timezone.map(str::to_owned),
+            schedule: schedule.map(str::to_owned),
+            ..TagDefinition::new(Name::new("t").expect("a name"), TagKind::Int, "")
+        }
+    }
+
+    fn utc(date: &str, minutes: i64) -> AsOf {
+        let midnight = local_midnight(parse_date(date).expect("a date"), zone("UTC").expect("UTC"));
+        AsOf(midnight.expect("in range") + minutes * 60 * SECOND_MICROS)
+    }
+
+    #[test]
+    fn the_clock_ticks_at_local_midnight_and_on_the_schedule() {
+        let day = "2024-03-10";
+        let tick = |tag: &TagDefinition, at| tag.next_tick(at, "Asia/Shanghai").expect("a tick");
+        let daily = tag(None, None);
+        assert_eq!(tick(&daily, utc(day, 0)), utc(day, 16 * 60));
+        assert_eq!(tick(&daily, utc(day, 16 * 60)), utc(day, 40 * 60));
+        let now = daily.live_now(utc(day, 0), "Asia/Shanghai");
+        assert_eq!(now, Ok(AsOf(utc(day, 16 * 60).0 - 1)));
+        // This day has 23 hours.
+        let york = tag(Some("America/New_York"), None);
+        assert_eq!(tick(&york, utc(day, 5 * 60)), utc(day, 28 * 60));
+        let quarterly = tag(None, Some("*/15 * * * *"));
+        assert_eq!(tick(&quarterly, utc(day, 15)), utc(day, 30));
+        assert_eq!(tick(&quarterly, AsOf(utc(day, 15).0 - 1)), utc(day, 15));
+        assert_eq!(tick(&quarterly, AsOf(utc(day, 15).0 + 1)), utc(day, 30));
+        let nightly = tag(None, Some("0 3 * * *"));
+        assert_eq!(tick(&nightly, utc(day, 0)), utc(day, 16 * 60));
+        assert_eq!(tick(&nightly, utc(day, 16 * 60)), utc(day, 19 * 60));
+    }
+
+    #[test]
+    fn short_intervals_are_found_in_sql_and_in_printed_rules() {
+        let rule = print(&parse("seen >= now() - INTERVAL '2 hours'").expect("valid"));
+        for text in [
+            "ts >= now() - INTERVAL '30 minutes'",
+            "ts >= now() - interval '1.5' HOUR",
+            "ts >= now() - INTERVAL '30min'",
+            &rule,
+        ] {
+            assert!(mentions_clock(text) && has_short_interval(text), "{text}");
+        }
+        let long = "SELECT date_part('hour', ts) WHERE ts > now() - INTERVAL '9 days' AND hour > 1";
+        assert!(!has_short_interval(long));
+        assert!(!mentions_clock("SELECT known, now_or_never FROM t"));
+    }
+}
