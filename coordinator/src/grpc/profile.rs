@@ -8,6 +8,7 @@ use tagma_proto::pb::profile::v1::{
     self as pb, DeleteTemplateRequest, DeleteTemplateResponse, ListTemplatesRequest,
     ListTemplatesResponse, ProfileRequest, ProfileResponse, profile_service_server::ProfileService,
 };
+use tagma_proto::pb::segment::v1::SegmentProblem;
 use tonic::{Request, Response, Status};
 
 use super::{
@@ -19,7 +20,10 @@ use super::{
 use crate::query::RecentRow;
 use crate::service::{
     CatalogService,
-    person::{self, Profile, ProfileQuery, SearchPage, SearchQuery, TimelineQuery},
+    person::{
+        self, LookupQuery, PersonLookup, Profile, ProfileQuery, SearchPage, SearchQuery,
+        TimelineQuery,
+    },
 };
 
 pub(super) struct Profiles {
@@ -73,6 +77,27 @@ impl ProfileService for Profiles {
         };
         let profile = service.profile(query).await.map_err(status)?;
         Ok(Response::new(profile_to_wire(profile)))
+    }
+
+    async fn lookup(
+        &self,
+        request: Request<pb::LookupRequest>,
+    ) -> Result<Response<pb::LookupResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let request = request.into_inner();
+        let query = LookupQuery {
+            people: request.people,
+            tags: request.tags.into(),
+            segments: request.segments.into(),
+            read: read_request(request.at),
+        };
+        let (people, index, as_of) = service.lookup(&query).await.map_err(status)?;
+        let people = people.into_iter().map(|one| lookup_to_wire(&query, one));
+        Ok(Response::new(pb::LookupResponse {
+            people: people.collect(),
+            log_index: index.0,
+            as_of_unix_us: as_of.0,
+        }))
     }
 
     async fn timeline(
@@ -186,6 +211,34 @@ fn person_row(row: RecentRow) -> pb::PersonRow {
         at_unix_us: row.at,
         values: values.collect(),
     }
+}
+
+fn lookup_to_wire(query: &LookupQuery, person: PersonLookup) -> pb::LookupResult {
+    let mut wire = pb::LookupResult::default();
+    match person {
+        PersonLookup::Unknown => {}
+        PersonLookup::Unusable(problem) => wire.problem = problem,
+        PersonLookup::Found(oneid, results) => {
+            wire.oneid = oneid.get();
+            wire.tags.reserve(results.values.len());
+            let values = query.tags.iter().zip(results.values);
+            let values = values.filter_map(|(tag, value)| value.map(|value| (tag.clone(), value)));
+            wire.tags.extend(values);
+            for ((segment, name), holds) in (0..).zip(query.segments.iter()).zip(results.holds) {
+                match holds {
+                    Ok(holds) => {
+                        wire.segments.insert(name.clone(), holds);
+                    }
+                    Err(problem) => wire.problems.push(SegmentProblem {
+                        segment,
+                        problem_detail: tagma_proto::message_detail(&problem),
+                        problem: problem.text,
+                    }),
+                }
+            }
+        }
+    }
+    wire
 }
 
 fn profile_to_wire(profile: Profile) -> ProfileResponse {

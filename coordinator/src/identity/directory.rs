@@ -92,6 +92,9 @@ impl Directory {
     }
 
     async fn reached_within(&self, index: LogIndex, patience: Duration) -> Result<()> {
+        if self.index() >= index {
+            return Ok(());
+        }
         let waited = tokio::time::timeout(patience, self.reached(index)).await;
         waited.unwrap_or_else(|_| {
             let message = format!(

@@ -6,14 +6,10 @@
 
 mod keys;
 mod members;
+mod people;
 mod purge;
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    future::Future,
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeSet, future::Future, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use futures::{StreamExt, future::try_join_all, stream};
@@ -23,11 +19,11 @@ use tagma_core::{
 };
 use tokio::time::{Instant, sleep, timeout_at};
 
+use self::people::PeopleBatches;
 use super::{
     calls::{
-        CollectedRows, CountAnswer, Leavers, Letters, PersonAnswer, PersonSets, Recent, RecentRow,
-        RunTagsCall, ShardCalls, ShardRead, SqlPartCall, SqlRows, TallyAnswer, UndoneLoad,
-        Unsettled,
+        CollectedRows, CountAnswer, Leavers, Letters, PersonAnswer, Recent, RecentRow, RunTagsCall,
+        ShardCalls, ShardRead, SqlPartCall, SqlRows, TallyAnswer, UndoneLoad, Unsettled,
     },
     holders::{Group, Holders, hedged, homeless},
     request::Question,
@@ -64,12 +60,17 @@ const LOST_OWNERS_MAX: u32 = 3;
 pub(crate) struct Router {
     pub(super) holders: Holders,
     pub(super) calls: Arc<dyn ShardCalls>,
+    batches: Arc<PeopleBatches>,
 }
 
 impl Router {
     pub(crate) fn new(raft: RaftNode, served: Arc<Served>, calls: Arc<dyn ShardCalls>) -> Self {
         let holders = Holders::new(raft, served);
-        Self { holders, calls }
+        Self {
+            holders,
+            calls,
+            batches: Arc::default(),
+        }
     }
 
     /// Counts over all shards.
@@ -170,9 +171,8 @@ impl Router {
         F: Fn(String, ShardRead) -> R,
         R: Future<Output = Result<T>>,
     {
-        let read = question.to(group.shards);
         self.telling(question, group.address, |address| {
-            ask(address, read.clone())
+            ask(address, question.to(group.shards.clone()))
         })
         .await
     }
@@ -211,32 +211,6 @@ impl Router {
             })
         })
         .await
-    }
-
-    /// In which sets of a question each of `people` is, by one call for each worker; with
-    /// `with_values` also what they have of its tags. Every shard of theirs must exist.
-    ///
-    /// # Errors
-    /// As [`Router::count`]; a set that has no answer for somebody is no error.
-    #[tagma_macros::boxed]
-    pub(crate) async fn people(
-        &self,
-        question: &Question,
-        people: &[OneId],
-        with_values: bool,
-    ) -> Result<BTreeMap<OneId, PersonSets>> {
-        let shards: BTreeSet<ShardId> = people.iter().map(|person| person.shard()).collect();
-        let shards = shards.into_iter().collect();
-        let answers = self.ask_about(shards, question, DEADLINE, |address, read| async move {
-            let asked: BTreeSet<ShardId> = read.shards.iter().map(|(shard, _)| *shard).collect();
-            let theirs = people.iter().copied();
-            let theirs = theirs.filter(|person| asked.contains(&person.shard()));
-            let theirs: Vec<OneId> = theirs.collect();
-            let sets = self.calls.people(&address, read, &theirs, with_values);
-            let sets = sets.await?;
-            Ok(theirs.into_iter().zip(sets).collect::<Vec<_>>())
-        });
-        Ok(answers.await?.into_iter().flatten().collect())
     }
 
     /// The newest rows of one person, per table.

@@ -194,6 +194,9 @@ impl Context {
     #[tagma_macros::boxed]
     pub(crate) async fn served_at(&self, index: LogIndex, patience: Duration) -> Result<()> {
         let mut served = self.served.watch();
+        if *served.borrow() >= index {
+            return Ok(());
+        }
         let waited = tokio::time::timeout(patience, served.wait_for(|at| *at >= index)).await;
         match waited {
             Ok(Ok(_)) => Ok(()),

@@ -22,6 +22,7 @@ mod error;
 mod event;
 mod list;
 mod log;
+mod lookups;
 mod record;
 mod verify;
 mod writer;
@@ -31,10 +32,13 @@ pub use self::error::AuditError;
 pub use self::event::{AuditEvent, Category};
 pub use self::list::{AuditPage, AuditQuery};
 pub use self::log::AuditLog;
+pub use self::lookups::Lookup;
 pub use self::record::{AuditRecord, ChainHead};
 pub use self::verify::{Problem, Verification};
 
 #[cfg(test)]
 mod budget_tests;
+#[cfg(test)]
+mod lookups_tests;
 #[cfg(test)]
 mod tests;

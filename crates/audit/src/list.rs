@@ -8,6 +8,10 @@ use crate::{
 pub(crate) const PAGE_OBJECTS_MAX: usize = 500;
 const PAGE_RECORDS_MAX: usize = 100_000;
 
+/// A page ends when the details of its records have this size, which keeps it below the 4 MiB that
+/// gRPC clients accept by default.
+const PAGE_DETAIL_BYTES_MAX: usize = 2 * 1024 * 1024;
+
 /// Which records to list. A filter that is `None` matches every record.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AuditQuery {
@@ -84,7 +88,7 @@ pub(crate) async fn list(archive: &Archive, query: &AuditQuery) -> Result<AuditP
         cursors.push(cursor);
     }
     let mut page = AuditPage::default();
-    let mut examined = 0;
+    let (mut examined, mut detail_bytes) = (0, 0);
     while let Some(record) = pop_newest(&mut cursors).await? {
         if query.since_us.is_some_and(|since| record.time_us < since) {
             break;
@@ -94,10 +98,13 @@ pub(crate) async fn list(archive: &Archive, query: &AuditQuery) -> Result<AuditP
         }
         examined += 1;
         let is_match = query.matches(&record);
+        let details = record.event.details.values().filter(|_| is_match);
+        detail_bytes += details.map(String::len).sum::<usize>();
         let objects: usize = cursors.iter().map(|cursor| cursor.objects_read).sum();
         let is_last = page.records.len() + usize::from(is_match) >= query.limit
             || objects >= PAGE_OBJECTS_MAX
-            || examined >= PAGE_RECORDS_MAX;
+            || examined >= PAGE_RECORDS_MAX
+            || detail_bytes >= PAGE_DETAIL_BYTES_MAX;
         if is_last && cursors.iter().any(|cursor| cursor.peek().is_some()) {
             let (time_us, chain, sequence) = position(&record);
             page.next_page_token = Some(format!("{time_us}:{chain}:{sequence}"));

@@ -1,7 +1,7 @@
 //! The handle of the audit log.
 
 use std::{
-    sync::{Arc, atomic::Ordering},
+    sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::Ordering},
     time::Duration,
 };
 
@@ -9,7 +9,7 @@ use metrics::counter;
 use tagma_store::Store;
 use tokio::{
     sync::{mpsc, oneshot},
-    time::timeout,
+    time::{sleep, timeout},
 };
 use tracing::warn;
 
@@ -18,6 +18,7 @@ use crate::{
     error::AuditError,
     event::AuditEvent,
     list::{AuditPage, AuditQuery, list},
+    lookups::{Lookup, OpenLookups},
     record::ChainHead,
     verify::{Verification, verify},
     writer::{DROPPED, FAILURES, Pending, RECORDS, Writer, WriterStatus},
@@ -25,6 +26,12 @@ use crate::{
 
 /// Maximum number of records that wait for the writer.
 pub(crate) const BUFFER_RECORDS: usize = 32_768;
+
+/// Maximum size of the lists of OneIDs that wait for the writer.
+const BUFFER_ONEID_BYTES: usize = 64 * 1024 * 1024;
+
+/// How long a record collects the lookups of its caller.
+const LOOKUP_PERIOD: Duration = Duration::from_secs(1);
 
 /// Maximum time that a caller waits for durability.
 const DURABLE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -35,6 +42,7 @@ pub struct AuditLog {
     archive: Archive,
     buffer: mpsc::Sender<Pending>,
     status: Arc<WriterStatus>,
+    lookups: Arc<Mutex<OpenLookups>>,
 }
 
 impl AuditLog {
@@ -52,16 +60,54 @@ impl AuditLog {
             archive,
             buffer,
             status,
+            lookups: Arc::default(),
         }
     }
 
     /// Buffers a record, which is written within about a second. If the buffer is full, the record
     /// is dropped, and a later record states how many were dropped.
     pub fn record(&self, event: AuditEvent) {
-        let pending = Pending::new(Some(event), None);
-        if self.buffer.try_send(pending).is_ok() {
+        self.enqueue(Pending::new(Some(event), None));
+    }
+
+    /// Adds a lookup to the record of its caller, which is written within about a second. That
+    /// record is the `event` of its first lookup, with the details of all of them.
+    pub fn record_lookup(&self, event: AuditEvent, lookup: Lookup<'_>) {
+        let mut lookups = self.lookups();
+        if let Some(full) = lookups.add(event, lookup) {
+            self.enqueue(full);
+        }
+        if std::mem::replace(&mut lookups.has_timer, true) {
             return;
         }
+        let log = self.clone();
+        tokio::spawn(async move {
+            sleep(LOOKUP_PERIOD).await;
+            log.lookups().has_timer = false;
+            // The writer logs a failure and retries.
+            let _flushed = log.flush().await;
+        });
+    }
+
+    fn lookups(&self) -> MutexGuard<'_, OpenLookups> {
+        self.lookups.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Holds the lock until the records are in the buffer, so that a concurrent flush covers them.
+    fn close_lookups(&self) {
+        let mut lookups = self.lookups();
+        for pending in lookups.close() {
+            self.enqueue(pending);
+        }
+    }
+
+    fn enqueue(&self, pending: Pending) {
+        let (buffered, bytes) = (&self.status.oneid_bytes, pending.oneid_bytes);
+        let fits = buffered.fetch_add(bytes, Ordering::Relaxed) + bytes <= BUFFER_ONEID_BYTES;
+        if (fits || bytes == 0) && self.buffer.try_send(pending).is_ok() {
+            return;
+        }
+        buffered.fetch_sub(bytes, Ordering::Relaxed);
         counter!(DROPPED).increment(1);
         if self.status.dropped.fetch_add(1, Ordering::Relaxed) == 0 {
             warn!("the audit buffer is full: dropping records");
@@ -83,6 +129,7 @@ impl AuditLog {
     /// `Unwritable` after 5 seconds.
     #[tagma_macros::boxed]
     pub async fn flush(&self) -> Result<(), AuditError> {
+        self.close_lookups();
         self.commit(None).await
     }
 

@@ -4,7 +4,7 @@ use std::{
     collections::BTreeMap,
     sync::{
         Arc, Mutex, PoisonError,
-        atomic::{AtomicU64, Ordering},
+        atomic::{AtomicU64, AtomicUsize, Ordering},
     },
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
@@ -43,6 +43,8 @@ pub(crate) struct Pending {
     pub(crate) event: Option<AuditEvent>,
     /// Notified when this and all earlier entries are durable.
     pub(crate) waiter: Option<oneshot::Sender<()>>,
+    /// The size of the list of OneIDs in a record of lookups; 0 for other entries.
+    pub(crate) oneid_bytes: usize,
 }
 
 impl Pending {
@@ -52,6 +54,7 @@ impl Pending {
             time_us: i64::try_from(now.unwrap_or_default().as_micros()).unwrap_or(i64::MAX),
             event: event.map(AuditEvent::truncated),
             waiter,
+            oneid_bytes: 0,
         }
     }
 }
@@ -61,6 +64,8 @@ impl Pending {
 pub(crate) struct WriterStatus {
     /// Records that were dropped and are not yet accounted for in the chain.
     pub(crate) dropped: AtomicU64,
+    /// The sum of [`Pending::oneid_bytes`] over the entries that are not yet written.
+    pub(crate) oneid_bytes: AtomicUsize,
     head: Mutex<Option<ChainHead>>,
 }
 
@@ -122,6 +127,9 @@ impl Writer {
             if batch.iter().any(|pending| pending.event.is_some()) && !self.write(&batch).await {
                 return;
             }
+            let written = batch.iter().map(|pending| pending.oneid_bytes).sum();
+            let buffered = &self.status.oneid_bytes;
+            buffered.fetch_sub(written, Ordering::Relaxed);
             for waiter in batch.into_iter().filter_map(|pending| pending.waiter) {
                 // The caller may have timed out.
                 let _sent = waiter.send(());

@@ -3,7 +3,7 @@
 //! A use case notes the tags on its caller, and the guard counts them once per request. Followers
 //! send their counts to the leader, which adds them to the daily log.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use parking_lot::Mutex;
 use tagma_core::{
@@ -24,6 +24,18 @@ impl UsageCounter {
     /// Counts requests that have read a tag.
     pub fn add(&self, tag: Name, requests: u64) {
         *self.0.lock().entry(tag).or_default() += requests;
+    }
+
+    /// Counts one request that has read these tags.
+    pub fn add_request(&self, tags: &BTreeSet<Name>) {
+        let mut counts = self.0.lock();
+        for tag in tags {
+            if let Some(requests) = counts.get_mut(tag) {
+                *requests += 1;
+            } else {
+                counts.insert(tag.clone(), 1);
+            }
+        }
     }
 
     /// The current counts.

@@ -9,6 +9,7 @@ mod documents;
 mod erasure;
 mod files;
 mod history;
+mod lookups;
 mod manual_tags;
 mod marked;
 mod matrix;

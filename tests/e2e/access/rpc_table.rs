@@ -85,7 +85,7 @@ Partner | define_segments count | | ImportPartner DeletePartner
 Policy | browse | GetPolicy ListDeprecatedTags ListChanges | SaveChange ControlChange
 Privacy | privacy | PreviewErasure ListErasures | Erase GetErasure Purge Unblock
 Privacy | privacy reveal | ExportPerson |
-Profile | lookup | Profile Timeline GetNames |
+Profile | lookup | Profile Lookup Timeline GetNames |
 Profile | lookup list_members | SearchPeople |
 Profile | browse | ListTemplates |
 Profile | define | | DeleteTemplate

@@ -111,6 +111,26 @@ def check_changes(client):
     assert count() == 1_000
 
 
+def check_lookups(client: tagma.Client) -> None:
+    """Named tags and segments of one person and of a batch."""
+    tags, segments = ["city", "spent", "orders"], ["in_shanghai"]
+    one = client.lookup("member_no:M0", tags=tags, segments=segments)
+    assert one.tags == {"city": "上海", "spent": "0.01", "orders": None}, one
+    assert one.segments == {"in_shanghai": True}, one
+    people = ["member_no:M1", "member_no:unknown", f"oneid:{one.oneid}"]
+    many = client.lookup_many(people, tags=["orders"], segments=segments, at=tagma.at(one))
+    found = [(each.tags["orders"], each.segments["in_shanghai"]) for each in many]
+    assert found == [("1", False), (None, False), (None, True)], many
+    assert [each.oneid for each in many[1:]] == [None, one.oneid], many
+    assert many[0].log_index == one.log_index, many
+    assert client.lookup_many([], tags=tags) == []
+    try:
+        client.lookup("member_no:M0", tags="city")
+    except TypeError:
+        return
+    raise AssertionError("a string was accepted as a list of tags")
+
+
 def check_person(client, loaded):
     """One person, and what a mistake says."""
     person = loaded.iloc[0]
@@ -150,6 +170,7 @@ def main():
         check_push(client)
         check_changes(client)
         check_person(client, loaded)
+        check_lookups(client)
         check_delivery(client)
 
 

@@ -1,8 +1,10 @@
 //! Several sets and somebody: a set without an answer keeps no other out.
 
+use std::sync::Arc;
+
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::{OneId, Value};
-use tagma_engine::eval::{self, Evaluator};
+use tagma_engine::eval::{self, Evaluator, Program, ShardView};
 
 use super::error::Result;
 use super::rows::Answered;
@@ -30,13 +32,20 @@ pub fn person_sets(
     rows: &[Answered],
     with_values: bool,
 ) -> Result<PersonSets> {
-    let view = target.view()?;
-    let evaluator = Evaluator::new(view).with_rows(rows);
+    let (plan, snapshot) = (target.plan(), target.snapshot());
+    // One person is evaluated from the predicates as they are, so none of them is compiled.
+    let program = Program::compile_steps(&[], &plan.tags, target.sections())?;
+    let view = ShardView {
+        shard: snapshot.shard,
+        alive: snapshot.state.people.at(snapshot.index)?,
+        population: snapshot.state.ordinals,
+        program: Arc::new(program),
+    };
+    let evaluator = Evaluator::new(&view).with_rows(rows);
     let ordinal = person.ordinal();
     if !evaluator.is_alive(ordinal) {
         return Ok(PersonSets::default());
     }
-    let plan = target.plan();
     let mut answer = PersonSets {
         alive: true,
         ..PersonSets::default()

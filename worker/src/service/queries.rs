@@ -27,6 +27,10 @@ use crate::tags::Access;
 /// People whose rows are read at the same time.
 const PEOPLE_AT_ONCE: usize = 32;
 
+/// Up to this many values and memberships are read on the request's own thread, because waking
+/// another one would cost about as much.
+const INLINE_VALUES_MAX: usize = 512;
+
 /// A plan with more tags maps their sections: together they may not fit into memory, and they would
 /// evict the sections that counts use.
 const LOADED_TAGS_MAX: usize = 64;
@@ -170,20 +174,30 @@ impl Service {
                 .ok_or(Error::Request("the shard of a requested person is missing"))
         });
         let homes: Vec<Arc<Target>> = homes.collect::<Result<_>>()?;
-        let asked = people.iter().zip(&homes);
-        let asked =
-            asked.map(|(person, home)| exec::person_rows(&self.threads, home, person.ordinal()));
-        let asked: Vec<_> = asked.collect();
-        let rows = stream::iter(asked).buffered(PEOPLE_AT_ONCE);
-        let rows = in_time(&read.address, rows.try_collect::<Vec<_>>()).await??;
+        let Some(plan) = homes.first().map(|home| home.plan()) else {
+            return Ok(Vec::new());
+        };
+        let values_per_person = plan.tags.len() + plan.predicates.len();
+        let mut rows = vec![Vec::new(); people.len()];
+        if !plan.rows.queries.is_empty() {
+            let reads = people.iter().zip(&homes);
+            let reads =
+                reads.map(|(one, home)| exec::person_rows(&self.threads, home, one.ordinal()));
+            let reads = stream::iter(Vec::from_iter(reads)).buffered(PEOPLE_AT_ONCE);
+            rows = in_time(&read.address, reads.try_collect::<Vec<_>>()).await??;
+        }
         let pieces = people.iter().zip(homes).zip(rows);
         let pieces = pieces.map(|((person, home), rows)| {
             let person = *person;
             move || exec::person_sets(&home, person, &rows, with_values)
         });
-        let answers = self.quick.run(pieces.collect()).await;
-        let answers = answers.map_err(exec::Error::from)?.into_iter();
-        Ok(answers.collect::<exec::Result<_>>()?)
+        let pieces: Vec<_> = pieces.collect();
+        let results = if people.len() * values_per_person <= INLINE_VALUES_MAX {
+            pieces.into_iter().map(|piece| piece()).collect()
+        } else {
+            self.quick.run(pieces).await.map_err(exec::Error::from)?
+        };
+        Ok(results.into_iter().collect::<exec::Result<_>>()?)
     }
 
     /// The newest rows of one person, per table.
@@ -293,8 +307,10 @@ impl Service {
         undone: UndoneLoad,
     ) -> Result<Unsettled> {
         let snapshot = self.admit(&address, shard).await?;
-        let blocks = self.threads.sql().reader();
-        Ok(exec::unsettled(&snapshot, blocks, &undone).await?)
+        let blocks = self.threads.sql().reader().clone();
+        // Decodes up to millions of rows, so not on the threads that serve requests.
+        let found = async move { exec::unsettled(&snapshot, &blocks, &undone).await };
+        Ok(self.threads.run(found).await.map_err(exec::Error::from)??)
     }
 
     /// The targets, limited to the plan's row scope and ready to be evaluated.

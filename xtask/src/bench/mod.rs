@@ -14,6 +14,7 @@ pub(crate) mod identity;
 pub(crate) mod journey;
 pub(crate) mod live;
 pub(crate) mod load;
+pub(crate) mod lookup;
 mod machine;
 mod orders;
 mod parquet;

@@ -12,11 +12,13 @@ what it has no method for: see `Client.call`.
 
 from tagma.client import Client, Expression, Profile, ReadAt, at
 from tagma.errors import PermissionDeniedError, TagmaError, TlsError, UnauthenticatedError
+from tagma.lookup import Lookup
 from tagma.push import Pushed
 
 __all__ = [
     "Client",
     "Expression",
+    "Lookup",
     "PermissionDeniedError",
     "Profile",
     "Pushed",

@@ -32,6 +32,9 @@ from tagma.identity.v1.identity_service_pb2_grpc import IdentityServiceStub
 from tagma.insight.v1 import insight_service_pb2 as insight
 from tagma.insight.v1.insight_service_pb2_grpc import InsightServiceStub
 from tagma.line import Attempts, Line
+from tagma.lookup import Lookup, names, results
+from tagma.profile.v1.profile_service_pb2 import LookupRequest
+from tagma.profile.v1.profile_service_pb2_grpc import ProfileServiceStub
 from tagma.push import Pushed, push, replace_table
 from tagma.segment.v1 import segment_service_pb2 as segment
 from tagma.segment.v1.expression_pb2 import Expression
@@ -152,6 +155,39 @@ class Client:
         request = segment.ContainsRequest(at=at, person=person, **_said(expr))
         return self.call(SegmentServiceStub, "Contains", request)
 
+    def lookup(
+        self,
+        person: str,
+        *,
+        tags: Iterable[str] = (),
+        segments: Iterable[str] = (),
+        at: ReadAt | None = None,
+    ) -> Lookup:
+        """Named tags and saved segments of one person, `type:value` or `oneid:N`.
+
+        An unknown person is not an error: the result's `oneid` is `None`.
+        """
+        return self.lookup_many([person], tags=tags, segments=segments, at=at)[0]
+
+    def lookup_many(
+        self,
+        people: Iterable[str],
+        *,
+        tags: Iterable[str] = (),
+        segments: Iterable[str] = (),
+        at: ReadAt | None = None,
+    ) -> list[Lookup]:
+        """As `lookup`, for up to 1,000 people at one log index. The results are in their order."""
+        request = LookupRequest(
+            people=names("people", people),
+            tags=names("tags", tags),
+            segments=names("segments", segments),
+            at=at,
+        )
+        if not request.people:
+            return []
+        return results(request, self.call(ProfileServiceStub, "Lookup", request))
+
     def members(
         self,
         expr: str | Expression,
@@ -164,7 +200,7 @@ class Client:
 
         Comes as a stream; one that breaks off is gone on with, at the same index.
         """
-        request = segment.MembersRequest(at=at, identifiers=identifiers, **_said(expr))
+        request = segment.MembersRequest(at=at, identifiers=identifiers, packed=True, **_said(expr))
         getattr(request, "with").extend(with_tags)
         attempts, tables = Attempts(self._line, self._line.timeout), []
         while True:
@@ -174,7 +210,7 @@ class Client:
                     request.at.log_index = part.log_index
                     request.at.as_of_unix_us = part.as_of_unix_us
                     if part.members_ipc:
-                        tables.append(frames.read(part.members_ipc))
+                        tables.append(frames.read_members(part.members_ipc))
                         people = tables[-1].column("oneid")
                         if len(people):
                             request.after_oneid = people[-1].as_py()

@@ -9,12 +9,23 @@ from collections.abc import Sequence
 
 import pandas as pd
 import pyarrow as pa
+import pyarrow.compute as pc
 
 
 def read(stream: bytes) -> pa.Table:
     """The table of an Arrow IPC stream."""
     with pa.ipc.open_stream(stream) as reader:
         return reader.read_all()
+
+
+def read_members(stream: bytes) -> pa.Table:
+    """A batch of members, with the column `oneid` even if the server has packed it."""
+    table = read(stream)
+    if table.column_names[0] != "oneid_base":
+        return table
+    rows = zip(table["oneid_base"], table["oneid_offsets"], strict=True)
+    oneids = pa.chunked_array([pc.add(offsets.values, base) for base, offsets in rows], pa.int64())
+    return pa.table([oneids], schema=pa.schema([pa.field("oneid", pa.int64(), nullable=False)]))
 
 
 def frame(tables: Sequence[pa.Table]) -> pd.DataFrame:

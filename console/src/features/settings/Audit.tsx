@@ -27,6 +27,8 @@ const NO_FILTERS = Object.fromEntries(
 /** Filters read every record of the period, so it starts short. */
 const DEFAULT_PERIOD_MS = 6 * 86_400_000;
 const TYPING_PAUSE_MS = 300;
+/** More than a cell shows. A record of lookups can list thousands of OneIDs. */
+const CELL_CHARACTERS = 200;
 
 function useFilters() {
   const f = useFormat();
@@ -116,7 +118,8 @@ export function Audit() {
         <Text truncate c="dimmed" maw={280}>
           {detailsOf(record)
             .map((detail) => `${detail.label}: ${detail.value}`)
-            .join(" · ")}
+            .join(" · ")
+            .slice(0, CELL_CHARACTERS)}
         </Text>
       ),
     },

@@ -131,8 +131,9 @@ where
             let body = GuardedBody::request(Body::new(body), revoked());
             let Ok(response) = inner.oneshot(Request::from_parts(parts, body)).await;
             let response = response.map(Body::new);
-            for tag in caller.take_tags() {
-                guard.context.state::<TagHealthState>().usage.add(tag, 1);
+            if let Some(tags) = caller.take_tags() {
+                let health = guard.context.state::<TagHealthState>();
+                health.usage.add_request(&tags);
             }
             if let Err(error) = guard.record(&caller, failure(response.headers())).await {
                 return Ok(status(error).into_http());

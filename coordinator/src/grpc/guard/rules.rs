@@ -128,7 +128,7 @@ const RULES: &[Rule] = rules! {
             Some(Category::Change);
     }
     "tagma.profile.v1.ProfileService" {
-        Profile Timeline SearchPeople GetNames => Needs(&[Lookup]), Some(Category::View);
+        Profile Lookup Timeline SearchPeople GetNames => Needs(&[Lookup]), Some(Category::View);
         ListTemplates => Needs(&[Browse]), None;
         DeleteTemplate => Needs(&[Define]), Some(Category::Change);
     }

@@ -20,7 +20,7 @@ use super::*;
 use crate::{
     lists::HeldPeople,
     query::{
-        calls::{MemberParts, MembersCall},
+        calls::{MemberParts, MembersCall, PersonSets},
         people_of,
     },
     served::Progress,

@@ -10,7 +10,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use tagma_audit::{AuditEvent, Category};
+use tagma_audit::{AuditEvent, Category, Lookup};
 use tagma_core::{
     Diagnostic, ErrorKind,
     access::{Label, Permission, redact_literals},
@@ -57,7 +57,7 @@ pub(crate) struct Caller {
     /// With its literals: redacted when it is read.
     query: OnceLock<String>,
     /// The tags that the request has read, for their usage counts.
-    tags: Mutex<BTreeSet<Name>>,
+    tags: Mutex<Option<Arc<BTreeSet<Name>>>>,
     has_revealed: AtomicBool,
     skips_outcome: AtomicBool,
 }
@@ -159,11 +159,19 @@ impl Caller {
 
     /// Notes tags that the caller chose to read.
     pub(crate) fn note_tags<'t>(&self, tags: impl Iterator<Item = &'t Name>) {
-        self.tags.lock().extend(tags.cloned());
+        Arc::make_mut(self.tags.lock().get_or_insert_default()).extend(tags.cloned());
     }
 
-    pub(crate) fn take_tags(&self) -> BTreeSet<Name> {
-        std::mem::take(&mut self.tags.lock())
+    /// As [`Self::note_tags`], without a copy if the request has read no other tags.
+    pub(crate) fn note_shared_tags(&self, tags: &Arc<BTreeSet<Name>>) {
+        match &mut *self.tags.lock() {
+            Some(noted) => Arc::make_mut(noted).extend(tags.iter().cloned()),
+            none => *none = Some(Arc::clone(tags)),
+        }
+    }
+
+    pub(crate) fn take_tags(&self) -> Option<Arc<BTreeSet<Name>>> {
+        self.tags.lock().take()
     }
 
     pub(crate) fn has_query(&self) -> bool {
@@ -178,6 +186,24 @@ impl Caller {
     /// Omits the record of the outcome, for one of many requests about a subject that is recorded.
     pub(crate) fn skip_outcome(&self) {
         self.skips_outcome.store(true, Ordering::Relaxed);
+    }
+
+    /// Adds a successful lookup to the caller's audit record of this second. The request keeps a
+    /// record of its own only if it reveals identifiers, because that one must be durable.
+    pub(crate) fn record_lookup(&self, lookup: Lookup<'_>) {
+        let Some(trail) = &self.trail else {
+            return;
+        };
+        let event = self.event(trail, Category::View, "ok");
+        trail.access.audit.record_lookup(event, lookup);
+        if !self.has_revealed.load(Ordering::Relaxed) {
+            self.skip_outcome();
+            return;
+        }
+        let oneids = Vec::from_iter(lookup.people.iter().map(ToString::to_string));
+        self.note("people", oneids.len());
+        self.note("oneids", oneids.join(","));
+        self.note("tags", lookup.tags.join(","));
     }
 
     /// The request's query text without its literals.

@@ -1,7 +1,11 @@
 //! Who is who: names of people, and what they are known as.
 
+use std::{collections::BTreeMap, sync::Arc};
+
+use parking_lot::Mutex;
 use tagma_core::{
-    Diagnostic, ErrorKind, LogIndex, OneId, catalog::Catalog, message, segment::Expr,
+    Diagnostic, ErrorKind, LogIndex, OneId, catalog::Catalog, message, schema::IdentifierType,
+    segment::Expr,
 };
 use tagma_identity::{Normalized, TypeRule};
 
@@ -22,6 +26,11 @@ use crate::{
 pub(crate) struct IdentityService {
     context: Context,
 }
+
+/// The prepared rule of each identifier type by name, with the declaration that it was made from.
+/// Preparing one normalizes its blocked values and compiles its patterns.
+#[derive(Default)]
+struct TypeRules(Mutex<BTreeMap<String, (IdentifierType, Arc<TypeRule>)>>);
 
 /// A person as a user writes it: `type:value` or `oneid:N`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -111,7 +120,11 @@ impl IdentityService {
     }
 
     /// Records that the caller is about to see a person, in the audit log and the daily budget.
-    async fn disclose(&self, name: &PersonName, oneid: OneId) -> Result<OneId> {
+    pub(in crate::service) async fn disclose(
+        &self,
+        name: &PersonName,
+        oneid: OneId,
+    ) -> Result<OneId> {
         if name.is_charged(&self.context) {
             self.context.spend_people(&[oneid]).await?;
         }
@@ -186,6 +199,23 @@ impl IdentityService {
         })
     }
 
+    /// As [`type_rule`], cached until the type's declaration changes.
+    pub(in crate::service) fn type_rule(&self, type_name: &str) -> Result<Arc<TypeRule>> {
+        let (catalog, rules) = (self.context.catalog(), self.context.state::<TypeRules>());
+        let declared = catalog.identifiers.get(type_name);
+        if let Some((known, rule)) = rules.0.lock().get(type_name)
+            && Some(known) == declared
+        {
+            return Ok(Arc::clone(rule));
+        }
+        let rule = Arc::new(type_rule(&catalog, type_name)?);
+        if let Some(declared) = declared {
+            let entry = (declared.clone(), Arc::clone(&rule));
+            rules.0.lock().insert(type_name.to_owned(), entry);
+        }
+        Ok(rule)
+    }
+
     /// An identifier as its type normalises it, known to anybody or not.
     ///
     /// # Errors
@@ -195,7 +225,7 @@ impl IdentityService {
         type_name: &str,
         raw: &str,
     ) -> Result<NamedIdentifier> {
-        let rule = type_rule(&self.context.catalog(), type_name)?;
+        let rule = self.type_rule(type_name)?;
         let normalized = rule.normalize(raw);
         let is_blocked = matches!(normalized, Normalized::Blocked(_));
         let value = match normalized {

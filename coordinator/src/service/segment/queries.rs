@@ -65,6 +65,8 @@ pub(crate) struct MembersQuery {
     pub(crate) after: Option<OneId>,
     /// Maximum number of members.
     pub(crate) limit: Option<u64>,
+    /// Whether the caller can read packed parts.
+    pub(crate) packed: bool,
     /// Only those who were in another segment, or with `true` those who were not.
     pub(crate) earlier: Option<(SegmentAt, bool)>,
 }
@@ -221,7 +223,12 @@ impl SegmentService {
         self.authorize_members(skipped..skipped + listed, &query.with, &query.identifiers)?;
         let identifiers = query.identifiers.iter().map(|name| name.to_lowercase());
         let router = &self.context.router;
-        let mut parts = router.members(question, with_slots, identifiers.collect(), query.after);
+        let is_plain = query.with.is_empty() && query.identifiers.is_empty();
+        let mut parts = if query.packed && is_plain && listed == remaining {
+            router.packed_members(question, query.after)
+        } else {
+            router.members(question, with_slots, identifiers.collect(), query.after)
+        };
         if listed < remaining {
             parts = first_members(parts, listed);
         }
@@ -281,28 +288,6 @@ impl SegmentService {
         let counted = self.context.router.count(&question).await?;
         let size = |place: usize| counted.counts.get(place).copied().unwrap_or(0);
         Ok((size(0), size(1)))
-    }
-
-    /// Whether one person is in.
-    ///
-    /// # Errors
-    /// As [`SegmentService::count`], NotFound for an unknown person.
-    pub(crate) async fn contains(
-        &self,
-        written: ExpressionInput,
-        person: &str,
-        read: &ReadRequest,
-    ) -> Result<(bool, OneId, LogIndex, AsOf)> {
-        let point = ReadPoint::resolve(&self.context, read).await?;
-        let expr = written.read()?;
-        let bound = point.bind(&[&expr])?;
-        let (oneid, answer) = self.ask_person(&point, &bound, person).await?;
-        Ok((
-            answer.holds.first().copied().unwrap_or(false),
-            oneid,
-            point.index,
-            point.as_of,
-        ))
     }
 
     /// The expression as Tagma reads it, and every leaf for one person.
@@ -366,7 +351,7 @@ impl SegmentService {
         Ok(ReadPoint::resolve(&self.context, &read).await?.index)
     }
 
-    async fn ask_person(
+    pub(super) async fn ask_person(
         &self,
         point: &ReadPoint,
         bound: &Bound,

@@ -93,6 +93,8 @@ calls! { Freely;
     explain(segment::ExplainRequest) -> segment::ExplainResponse;
     /// What is known of one person.
     profile(profile::ProfileRequest) -> profile::ProfileResponse;
+    /// Tag values and segment memberships of one person or a batch.
+    lookup(profile::LookupRequest) -> profile::LookupResponse;
     /// Lists or finds people.
     search_people(profile::SearchPeopleRequest) -> profile::SearchPeopleResponse;
     /// Lists templates of profiles.

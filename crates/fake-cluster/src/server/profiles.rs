@@ -109,6 +109,13 @@ impl profile::profile_service_server::ProfileService for Fake {
         }))
     }
 
+    async fn lookup(
+        &self,
+        _: Request<profile::LookupRequest>,
+    ) -> Result<Response<profile::LookupResponse>, Status> {
+        Err(Status::unimplemented("not scripted"))
+    }
+
     async fn list_templates(
         &self,
         _: Request<profile::ListTemplatesRequest>,

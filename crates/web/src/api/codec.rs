@@ -9,7 +9,7 @@ use serde_json::{Deserializer, Serializer, Value};
 use tagma_core::ErrorKind;
 use tagma_proto::{MESSAGE_BYTES_MAX, MESSAGE_VALUES_MAX};
 
-use super::methods::DESCRIPTORS;
+use super::{json_writer::write_json, methods::DESCRIPTORS};
 use crate::{
     grpc::{Error, FrameReader, Messages, Result},
     request::{ANONYMOUS_BYTES_MAX, read_body},
@@ -57,6 +57,9 @@ impl Codec {
     pub(super) fn encode(self, descriptor: &MessageDescriptor, message: Bytes) -> Result<Bytes> {
         if self == Self::Proto {
             return Ok(message);
+        }
+        if let Some(json) = write_json(descriptor, &message) {
+            return Ok(json.into());
         }
         let failed = |problem: String| Error::new(ErrorKind::Internal, problem);
         let message = DynamicMessage::decode(descriptor.clone(), message);

@@ -1,6 +1,6 @@
 //! The descriptors of the public services.
 
-use std::sync::LazyLock;
+use std::{collections::HashMap, sync::LazyLock};
 
 use prost_reflect::{DescriptorPool, MethodDescriptor, ServiceDescriptor};
 use tagma_core::ErrorKind;
@@ -27,11 +27,16 @@ pub(super) fn public_services() -> impl Iterator<Item = ServiceDescriptor> {
 
 /// The public method named `PACKAGE.SERVICE/METHOD`.
 pub(super) fn find_method(path: &str) -> Result<MethodDescriptor> {
-    let (service_name, name) = path.split_once('/').unwrap_or_default();
-    let service = public_services().find(|service| service.full_name() == service_name);
-    let mut methods = service.iter().flat_map(ServiceDescriptor::methods);
-    let found = methods.find(|method| method.name() == name);
-    found.ok_or_else(|| {
+    static BY_PATH: LazyLock<HashMap<String, MethodDescriptor>> = LazyLock::new(|| {
+        let mut by_path = HashMap::new();
+        for service in public_services() {
+            for method in service.methods() {
+                by_path.insert(format!("{}/{}", service.full_name(), method.name()), method);
+            }
+        }
+        by_path
+    });
+    BY_PATH.get(path).cloned().ok_or_else(|| {
         let message = format!("this server has no method `{path}`: see /api/openapi.json");
         Error::new(ErrorKind::Incompatible, message).with_status(http::StatusCode::NOT_FOUND)
     })

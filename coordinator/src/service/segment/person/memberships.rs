@@ -1,6 +1,6 @@
 //! Which of several people are in which of several segments.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, Message, OneId,
@@ -8,11 +8,12 @@ use tagma_core::{
     segment::{Expr, ExpressionInput},
 };
 
-use super::person_sets::PersonSetQuery;
+use super::person_sets::{PersonResults, PersonSetQuery};
 use crate::{
     error::{Error, Result},
     service::{
-        identity::lookup::{IdentityService, PersonName, type_rule},
+        Context,
+        identity::lookup::{IdentityService, PersonName},
         read::point::{ReadPoint, ReadRequest},
         segment::queries::SegmentService,
     },
@@ -22,10 +23,10 @@ use crate::{
 const EXPRESSIONS_MAX: usize = 100;
 
 /// People of one question.
-const PEOPLE_MAX: usize = 1_000;
+pub(super) const PEOPLE_MAX: usize = 1_000;
 
 /// Answers of one question: a cluster may have more saved segments than a question may write.
-const ANSWERS_MAX: usize = EXPRESSIONS_MAX * PEOPLE_MAX;
+pub(super) const RESULTS_MAX: usize = EXPRESSIONS_MAX * PEOPLE_MAX;
 
 /// People whom the audit record of one request names.
 const NOTED_PEOPLE_MAX: usize = 100;
@@ -81,9 +82,9 @@ impl SegmentService {
                 .map(ExpressionInput::read)
                 .collect::<Result<_>>()?,
         };
-        if exprs.len() * people.len() > ANSWERS_MAX {
+        if exprs.len() * people.len() > RESULTS_MAX {
             let message = format!(
-                "{} people times {} segments exceeds the limit of {ANSWERS_MAX} results: request \
+                "{} people times {} segments exceeds the limit of {RESULTS_MAX} results: request \
                  fewer people at a time",
                 people.len(),
                 exprs.len()
@@ -95,16 +96,11 @@ impl SegmentService {
             point.bind(&exprs.iter().collect::<Vec<_>>())?;
         }
         let _place = self.context().gates.counts.enter().await?;
-        let meant = self.meant(&names, &point).await?;
+        let meant = resolve_names(self.context(), &names, &point).await?;
         let sets = PersonSetQuery::new(self.context(), &point, &exprs, &[]).await?;
         let oneids: Vec<OneId> = meant.iter().flatten().flatten().copied().collect();
         let found = sets.ask(self.context(), &point, &oneids).await?;
-        let charged = names.iter().zip(&meant).filter_map(|(name, meant)| {
-            let oneid = (*meant.as_ref().ok()?)?;
-            (found.contains_key(&oneid) && name.is_charged(self.context())).then_some(oneid)
-        });
-        let charged: Vec<OneId> = charged.collect();
-        self.context().spend_people(&charged).await?;
+        charge(self.context(), &names, &meant, &found).await?;
         let viewed = found.keys().map(ToString::to_string);
         let caller = &self.context().caller;
         caller.note("people", found.len());
@@ -126,35 +122,51 @@ impl SegmentService {
             as_of: point.as_of,
         })
     }
+}
 
-    /// Whom names mean; `None`: nobody, an error: nobody can have it.
-    async fn meant(
-        &self,
-        names: &[PersonName],
-        point: &ReadPoint,
-    ) -> Result<Vec<Result<Option<OneId>, String>>> {
-        let types = names.iter().filter_map(|name| match name {
-            PersonName::Identifier(type_name, _) => Some(type_name.as_str()),
-            PersonName::OneId(_) => None,
-        });
-        for type_name in types.collect::<BTreeSet<_>>() {
-            // Otherwise a misspelt type would read as people whom nobody knows.
-            type_rule(&self.context().catalog(), type_name)?;
-        }
-        let identity = IdentityService::new(self.context().clone());
-        let mut meant = Vec::with_capacity(names.len());
-        for name in names {
-            meant.push(match identity.any_person(name, point.index).await {
-                Ok(oneid) => Ok(Some(oneid)),
-                Err(error) => match error.kind() {
+/// The person of a name. `None`: it is unknown. An error: why it can never identify a person.
+pub(super) type ResolvedName = Result<Option<OneId>, String>;
+
+/// Resolves names, regardless of the caller's row scope.
+pub(super) async fn resolve_names(
+    context: &Context,
+    names: &[PersonName],
+    point: &ReadPoint,
+) -> Result<Vec<ResolvedName>> {
+    let identity = IdentityService::new(context.clone());
+    let mut resolved = Vec::with_capacity(names.len());
+    for name in names {
+        resolved.push(match identity.any_person(name, point.index).await {
+            Ok(oneid) => Ok(Some(oneid)),
+            Err(error) => {
+                // Otherwise a misspelled type would look like an unknown person.
+                if let PersonName::Identifier(type_name, _) = name {
+                    identity.type_rule(type_name)?;
+                }
+                match error.kind() {
                     ErrorKind::NotFound => Ok(None),
                     ErrorKind::Invalid => Err(error.to_string()),
                     _ => return Err(error),
-                },
-            });
-        }
-        Ok(meant)
+                }
+            }
+        });
     }
+    Ok(resolved)
+}
+
+/// Charges the people who were found to the caller's daily budget.
+pub(super) async fn charge(
+    context: &Context,
+    names: &[PersonName],
+    resolved: &[ResolvedName],
+    found: &BTreeMap<OneId, PersonResults>,
+) -> Result<()> {
+    let charged = names.iter().zip(resolved).filter_map(|(name, resolved)| {
+        let oneid = (*resolved.as_ref().ok()?)?;
+        (found.contains_key(&oneid) && name.is_charged(context)).then_some(oneid)
+    });
+    let charged: Vec<OneId> = charged.collect();
+    context.spend_people(&charged).await
 }
 
 impl ReadPoint {
@@ -165,7 +177,7 @@ impl ReadPoint {
     }
 }
 
-fn check(count: usize, min: usize, max: usize, what: &str) -> Result<()> {
+pub(super) fn check(count: usize, min: usize, max: usize, what: &str) -> Result<()> {
     if (min..=max).contains(&count) {
         return Ok(());
     }

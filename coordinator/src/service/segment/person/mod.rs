@@ -1,15 +1,19 @@
 //! Questions about people, one or many: which segments they are in, and all that is known of one.
 
 mod contacts;
+mod contains;
+mod lookup;
 mod memberships;
 mod names;
 mod person_sets;
+mod plan_cache;
 mod profile;
 mod search;
 mod templates;
 mod timeline;
 
 pub(in crate::service) use self::contacts::{Contact, ContactSources};
+pub(crate) use self::lookup::{LookupQuery, PersonLookup};
 pub(crate) use self::memberships::Membership;
 pub(crate) use self::profile::{Profile, ProfileQuery, ProfileService};
 pub(crate) use self::search::{SearchPage, SearchQuery};

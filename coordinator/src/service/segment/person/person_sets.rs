@@ -24,14 +24,15 @@ pub(super) struct PersonSetQuery {
     places: Vec<Result<usize, Message>>,
     /// Slots of the tags that are told.
     slots: Vec<usize>,
+    bound: Bound,
 }
 
 /// Somebody, and the answer of each set; an error says why it has none.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct PersonResults {
-    pub(super) holds: Vec<Result<bool, Message>>,
+pub(crate) struct PersonResults {
+    pub(crate) holds: Vec<Result<bool, Message>>,
     /// Per tag that is told the value as text.
-    pub(super) values: Vec<Option<String>>,
+    pub(crate) values: Vec<Option<String>>,
 }
 
 impl PersonSetQuery {
@@ -69,7 +70,13 @@ impl PersonSetQuery {
             question: question?,
             places,
             slots,
+            bound,
         })
+    }
+
+    /// The tags that the plan reads.
+    pub(super) fn tags(&self) -> &[TagSlot] {
+        &self.bound.tags
     }
 
     /// What each of `people` is in; those who are not alive, or of no shard that there is, are left
@@ -89,6 +96,10 @@ impl PersonSetQuery {
         people.sort_unstable();
         people.dedup();
         let with_values = !self.slots.is_empty();
+        if with_values {
+            // The plan may have been prepared for another request.
+            point.note_shown(&self.bound);
+        }
         let found = context.router.people(&self.question, &people, with_values);
         // The first set is everybody within the caller's row scope.
         let is_visible = |sets: &PersonSets| sets.alive && sets.holds.first() == Some(&Ok(true));

@@ -12,6 +12,7 @@ use tagma_core::{
 
 use super::{
     person_sets::PersonSetQuery,
+    plan_cache::{PlanCache, PlanSubject},
     templates::{Fitting, fitting},
 };
 use crate::{
@@ -121,7 +122,7 @@ impl ProfileService {
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         let name = PersonName::parse(&query.person)?;
-        let point = ReadPoint::resolve(&self.context, &query.read).await?;
+        let (point, plans) = PlanCache::resolve(&self.context, &query.read).await?;
         let _place = self.context.gates.counts.enter().await?;
         let identity = IdentityService::new(self.context.clone());
         let person = identity.person(&name, point.index).await?;
@@ -129,7 +130,7 @@ impl ProfileService {
         let fitting = if query.without_template {
             Fitting::default()
         } else {
-            fitting(&self.context, &point, person, template).await?
+            fitting(&self.context, &point, &plans, person, template).await?
         };
         let shown = Shown::new(&point, fitting.template.as_ref());
         // The rows are requested first, so that workers read them while the tags are looked up.
@@ -137,7 +138,7 @@ impl ProfileService {
         let (rows, explained, (tags, segments)) = try_join3(
             self.rows(&point, person, &shown, rows).map(Ok),
             identity.evidence(person, point.index).map(Ok),
-            self.answers(&point, person, &shown, fitting.template.as_ref()),
+            self.answers(&point, &plans, person, &shown, fitting.template.as_ref()),
         )
         .await?;
         let (explained, rows) = (explained?, rows?);
@@ -160,15 +161,22 @@ impl ProfileService {
     async fn answers(
         &self,
         point: &ReadPoint,
+        plans: &PlanCache,
         person: OneId,
         shown: &Shown,
         template: Option<&TemplateDefinition>,
     ) -> Result<(Vec<TagOfPerson>, Vec<SegmentOfPerson>)> {
-        let segments = shown.segments.iter().cloned().map(Expr::Segment);
-        let segments: Vec<Expr> = segments.collect();
         let (slots, mut tags) = shown_tags(point, template);
-        let sets = PersonSetQuery::new(&self.context, point, &segments, &slots).await?;
-        let mut found = sets.ask(&self.context, point, &[person]).await?;
+        let prepare = async {
+            let segments = shown.segments.iter().cloned().map(Expr::Segment);
+            let segments: Vec<Expr> = segments.collect();
+            let sets = PersonSetQuery::new(&self.context, point, &segments, &slots).await?;
+            Ok(sets.into())
+        };
+        let subject = PlanSubject::Profile(template.map(|template| template.name.clone()));
+        let plan = plans.plan(&self.context, point, subject, prepare.boxed());
+        let plan = plan.await?;
+        let mut found = plan.sets.ask(&self.context, point, &[person]).await?;
         let answers = found.remove(&person).ok_or_else(|| {
             let message = format!("no person has OneID {person} at index {}", point.index);
             Error::new(ErrorKind::NotFound, message)

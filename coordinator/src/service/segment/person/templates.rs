@@ -1,12 +1,16 @@
 //! Which profile template fits a person.
 
+use futures::FutureExt;
 use tagma_core::{
     Message, OneId, message,
     schema::TemplateDefinition,
     segment::{Expr, nearest},
 };
 
-use super::person_sets::PersonSetQuery;
+use super::{
+    person_sets::PersonSetQuery,
+    plan_cache::{PlanCache, PlanSubject},
+};
 use crate::{
     error::{Error, Result},
     service::{Context, read::point::ReadPoint},
@@ -26,6 +30,7 @@ pub(super) struct Fitting {
 pub(super) async fn fitting(
     context: &Context,
     point: &ReadPoint,
+    plans: &PlanCache,
     person: OneId,
     name: Option<&str>,
 ) -> Result<Fitting> {
@@ -38,9 +43,14 @@ pub(super) async fn fitting(
     }
     // Whom a template fits does not depend on who looks.
     let point = point.clone().in_zone(point.cluster_zone.clone());
-    let sets: Vec<Expr> = templates.iter().map(|known| known.expr.clone()).collect();
-    let sets = PersonSetQuery::new(context, &point, &sets, &[]).await?;
-    let found = sets.ask(context, &point, &[person]).await?;
+    let prepare = async {
+        let sets: Vec<Expr> = templates.iter().map(|known| known.expr.clone()).collect();
+        let sets = PersonSetQuery::new(context, &point, &sets, &[]).await?;
+        Ok(sets.into())
+    };
+    let plan = plans.plan(context, &point, PlanSubject::Templates, prepare.boxed());
+    let plan = plan.await?;
+    let found = plan.sets.ask(context, &point, &[person]).await?;
     let answers = found.into_values().flat_map(|answers| answers.holds);
     let mut fitting = Fitting::default();
     for (template, fits) in templates.iter().zip(answers) {

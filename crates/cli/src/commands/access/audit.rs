@@ -159,16 +159,22 @@ async fn list(
     Ok(())
 }
 
+/// Maximum number of OneIDs in a row of the table.
+const SHOWN_ONEIDS_MAX: usize = 100;
+
 fn table(records: Vec<RecordOutput>) -> Grid {
     let heading = [
         "time", "actor", "address", "category", "action", "outcome", "details",
     ];
     let mut grid = Grid::new(&heading);
     for record in records {
-        let details = record
-            .details
-            .iter()
-            .map(|(key, value)| format!("{key}={value}"));
+        let details = record.details.iter().map(|(key, value)| {
+            // A record of lookups can list thousands of people. `--output json` has all of them.
+            match value.match_indices(',').nth(SHOWN_ONEIDS_MAX - 1) {
+                Some((end, _)) if key == "oneids" => format!("{key}={},…", &value[..end]),
+                _ => format!("{key}={value}"),
+            }
+        });
         let cells = [
             record.time.0,
             record.actor,
