@@ -173,6 +173,7 @@ impl ShardCalls for ShardClients {
             with_slots: call.with_slots,
             identifiers: call.identifiers,
             identifier_suffix: call.identifier_suffix,
+            packed: call.packed,
             after_oneid: call.after.map_or(0, OneId::get),
         };
         let parts = self
@@ -324,6 +325,7 @@ impl ShardCalls for ShardClients {
             bytes_max: leavers.bytes_max as u64,
             tables: leavers.tables.clone(),
             hidden_only: leavers.hidden_only,
+            known_log_index: leavers.known_at.map_or(0, |index| index.0),
         };
         let answer = self
             .client(address)?
@@ -335,6 +337,7 @@ impl ShardCalls for ShardClients {
         Ok(CollectedRows {
             people: answer.people as usize,
             below: answer.below_seq,
+            only_added: answer.only_added,
             tables: tables.map(|rows| (rows.table, rows.rows_ipc)).collect(),
         })
     }

@@ -62,6 +62,8 @@ pub(crate) struct MembersCall {
     pub(crate) identifiers: Vec<String>,
     /// If not empty, people without an identifier that ends with it may be omitted.
     pub(crate) identifier_suffix: String,
+    /// Whether parts may be packed, which only `people_of` reads.
+    pub(crate) packed: bool,
     /// Only people after this OneID.
     pub(crate) after: Option<OneId>,
 }
@@ -144,6 +146,8 @@ pub(crate) struct Leavers {
     pub(crate) bytes_max: usize,
     /// Of rows of declared tables only whose they are and what they are known by.
     pub(crate) hidden_only: bool,
+    /// An index at which the caller has these rows already; see [`CollectedRows::only_added`].
+    pub(crate) known_at: Option<LogIndex>,
 }
 
 /// People of one shard who had rows of an undone load, a page of them.
@@ -190,6 +194,8 @@ pub(crate) struct CollectedRows {
     pub(crate) people: usize,
     /// Where none is: the first one's rows are in that arrived before this `_seq`.
     pub(crate) below: i64,
+    /// Whether these are only the rows added after [`Leavers::known_at`]; none was removed since.
+    pub(crate) only_added: bool,
     /// (table, Arrow IPC stream).
     pub(crate) tables: Vec<(String, Bytes)>,
 }

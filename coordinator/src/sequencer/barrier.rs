@@ -5,7 +5,7 @@
 //! under way to its end, gives out the index, and takes nothing else of the chain until it is
 //! answered, or a timeout is over.
 
-use tagma_core::{ErrorKind, LogIndex};
+use tagma_core::{ErrorKind, LogIndex, OneId};
 use tagma_journal::{AffectedPeople, PeopleChange, PeopleHistory};
 use tokio::sync::oneshot;
 
@@ -26,8 +26,9 @@ pub(crate) struct WriteBarrier {
 /// People who were looked at, and why.
 #[derive(Debug)]
 pub(crate) enum IdentityRepair {
-    /// A load was undone that they had rows of.
-    Undone(AffectedPeople),
+    /// A load was undone that they had rows of. The sender gets those who were skipped, because
+    /// their rows must move and were not read in full.
+    Undone(AffectedPeople, oneshot::Sender<Vec<OneId>>),
     /// They are resolved anew.
     Anew(PeopleHistory),
     /// A change that is only valid if they have received no rows since.

@@ -7,35 +7,31 @@
 //! other, shards in order, some people at a time. What is pending stands in the catalog. Whoever
 //! leads next begins from the front, and finds nothing to do where people are settled.
 
-use std::{
-    collections::BTreeSet,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+mod batches;
+
+use std::{collections::BTreeSet, time::Duration};
 
 use tagma_core::{
-    ErrorKind, LogIndex, OneId, ShardId,
+    LogIndex, OneId, ShardId,
     catalog::{Catalog, Command, DropTable, ProducerId, RequestId},
-    limits::{LANDING_BYTES, PEOPLE_PER_LANDING, PERSON_BYTES_MAX},
+    limits::PEOPLE_PER_LANDING,
     schema::Name,
 };
 use tagma_store::crash_point;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
+use self::batches::RepairBatches;
 use crate::{
-    error::{Error, Result},
+    error::Result,
     proposal::propose_accepted,
-    query::{CollectedRows, Leavers, UndoneLoad, named},
-    sequencer::{AffectedPeople, IdentityRepair, PeopleChange},
+    query::{UndoneLoad, Unsettled},
+    sequencer::PeopleChange,
     service::{Context, MergeWaiters, UndoProgress},
 };
 
 /// Pause after people could not be settled.
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(1);
-
-/// Longest time for reading rows of people at once: half of what the sequencer stands still.
-const READING_MAX: Duration = Duration::from_secs(5);
 
 /// Runs until `stop`.
 pub(crate) async fn settle_undone(context: Context, stop: CancellationToken) {
@@ -89,13 +85,34 @@ struct Look {
     /// When it was undone.
     undone: LogIndex,
     table: Name,
-    /// Shards that are not done; the first one's people are done up to `after`.
     shards: Vec<ShardId>,
+    /// The start of the next page.
+    position: Position,
+    /// The people before this position are repaired. From here to `position`, some are waiting.
+    finished: Position,
+    /// People whose rows must move. Reading whole rows is expensive, so they wait for more.
+    waiting: BTreeSet<OneId>,
+    in_place: RepairBatches,
+    moving: RepairBatches,
+}
+
+/// A position among the people of all shards.
+#[derive(Debug, Clone, Copy, Default)]
+struct Position {
+    /// An index into [`Look::shards`].
+    shard: usize,
+    /// `None`: before the shard's first person.
     after: Option<OneId>,
-    /// People with too many rows to be taken apart.
-    kept: BTreeSet<OneId>,
-    /// Most people of one entry: fewer where reading their rows takes long or fails.
-    at_once: usize,
+}
+
+impl Position {
+    /// The position after a page that starts here.
+    fn after(self, page: &Unsettled) -> Self {
+        Self {
+            shard: self.shard + usize::from(page.through.is_none()),
+            after: page.through,
+        }
+    }
 }
 
 impl Look {
@@ -115,9 +132,11 @@ impl Look {
             undone,
             table: table.clone(),
             shards: shards.collect(),
-            after: None,
-            kept: BTreeSet::new(),
-            at_once: PEOPLE_PER_LANDING,
+            position: Position::default(),
+            finished: Position::default(),
+            waiting: BTreeSet::new(),
+            in_place: RepairBatches::in_place(load),
+            moving: RepairBatches::moving(load),
         })
     }
 
@@ -129,25 +148,20 @@ impl Look {
         let _waiting = MergeWaiters::shared(context).wait();
         self.others_have_landed(context).await;
         crash_point("undo.after_retract");
-        while let Some(shard) = self.shards.first().copied() {
-            UndoProgress::shared(context).set(self.load, self.left(&context.catalog()));
+        let mut found = find(context, self.page(self.position)).await?;
+        while self.position.shard < self.shards.len() {
             let catalog = context.catalog();
-            let page = UndoneLoad {
-                load: self.load,
-                table: self.table.clone(),
-                after: self.after,
-            };
-            let (router, index) = (&context.router, catalog.applied);
-            let found = router
-                .find_unsettled(&catalog, index, (shard, &page))
-                .await?;
+            UndoProgress::shared(context).set(self.load, self.left(&catalog));
+            let next = self.position.after(&found);
             let mut people: BTreeSet<OneId> = found.people.into_iter().collect();
             people.extend(survivors(context, &catalog, found.merged).await?);
-            self.settle_all(context, people).await?;
-            self.after = found.through;
-            if found.through.is_none() {
-                self.shards.remove(0);
-            }
+            // The worker examines the next page meanwhile.
+            let ahead = find(context, self.page(next));
+            let (ahead, repaired) = tokio::join!(ahead, self.repair_page(context, people, next));
+            let repaired = repaired.inspect_err(|_| self.rewind())?;
+            found = ahead?;
+            // A second repair would count a removed person again.
+            found.people.retain(|person| !repaired.contains(person));
         }
         crash_point("undo.before_finish");
         let finished = self.finish(context).await?;
@@ -162,9 +176,49 @@ impl Look {
         Ok(())
     }
 
+    /// The request for the page at a position; `None` after the last shard.
+    fn page(&self, position: Position) -> Option<(ShardId, UndoneLoad)> {
+        let page = UndoneLoad {
+            load: self.load,
+            table: self.table.clone(),
+            after: position.after,
+        };
+        Some((*self.shards.get(position.shard)?, page))
+    }
+
+    /// Repairs the people of the page that ends at `next`, or lets them wait. Returns all who were
+    /// repaired, with the people merged into them.
+    async fn repair_page(
+        &mut self,
+        context: &Context,
+        people: BTreeSet<OneId>,
+        next: Position,
+    ) -> Result<BTreeSet<OneId>> {
+        let outcome = self.in_place.repair(context, people).await?;
+        let mut repaired = outcome.repaired;
+        self.waiting.retain(|person| !repaired.contains(person));
+        self.waiting.extend(outcome.skipped);
+        if next.shard != self.position.shard || self.waiting.len() >= PEOPLE_PER_LANDING {
+            let waiting = std::mem::take(&mut self.waiting);
+            repaired.extend(self.moving.repair(context, waiting).await?.repaired);
+        }
+        self.position = next;
+        if self.waiting.is_empty() {
+            self.finished = next;
+        }
+        Ok(repaired)
+    }
+
+    /// After a failure, it is unknown who was repaired. The workers find the others again.
+    fn rewind(&mut self) {
+        self.position = self.finished;
+        self.waiting.clear();
+    }
+
     /// Records that the repair has finished. For a deleted table, this also removes its rows.
     async fn finish(&self, context: &Context) -> Result<LogIndex> {
-        let (load, kept) = (self.load, self.kept.len() as u64);
+        let load = self.load;
+        let kept = self.in_place.kept.union(&self.moving.kept).count() as u64;
         let catalog = context.catalog();
         if !catalog.table_deletions.contains_key(&load) {
             let finish = Command::FinishUndo { load, kept };
@@ -200,131 +254,21 @@ impl Look {
                 .get(usize::from(shard.get()) - 1);
             u64::from(next.copied().unwrap_or(0))
         };
-        let all: u64 = self.shards.iter().map(ordinals).sum();
-        all.saturating_sub(self.after.map_or(0, |after| u64::from(after.ordinal()) + 1))
-    }
-
-    /// Settles people, one entry after the other.
-    async fn settle_all(&mut self, context: &Context, mut people: BTreeSet<OneId>) -> Result<()> {
-        while !people.is_empty() {
-            let readable = self.readable(context, &mut people).await?;
-            if readable == 0 {
-                continue;
-            }
-            let still = context.sequencer.still().await?;
-            // Meanwhile some may have begun to move, or have got more rows.
-            let (catalog, some) = at_rest(context, &mut people, readable);
-            if some.is_empty() {
-                continue;
-            }
-            let (rows, some) = collect(context, &catalog, still.index, some).await?;
-            if some.is_empty() {
-                continue;
-            }
-            crash_point("undo.before_settle");
-            let touched = AffectedPeople {
-                load: self.load,
-                people: some.clone(),
-                read_at: still.index,
-                tables: named(rows.tables)?,
-            };
-            still.settle(IdentityRepair::Undone(touched)).await?;
-            crash_point("undo.after_settle");
-            people.retain(|person| some.binary_search(person).is_err());
-        }
-        Ok(())
-    }
-
-    /// How many people one entry can settle, from the first one at rest on; 0: look again.
-    ///
-    /// Writes wait while people are settled. So their rows are read once before: what takes long or
-    /// fails does so while writes go on, and what is read again is at hand.
-    ///
-    /// # Errors
-    /// Unavailable where their shard is, or reads too slowly.
-    async fn readable(&mut self, context: &Context, people: &mut BTreeSet<OneId>) -> Result<usize> {
-        let mut applied = context.raft.applied();
-        applied.borrow_and_update();
-        let (catalog, some) = at_rest(context, people, self.at_once);
-        let Some(first) = some.first().copied() else {
-            // Whatever lands next is applied first.
-            let _landed = tokio::time::timeout(PAUSE_AFTER_FAILURE, applied.changed()).await;
-            return Ok(0);
-        };
-        let begin = Instant::now();
-        // For the next try, should this one fail: it may be for taking too long.
-        let at_once = std::mem::replace(&mut self.at_once, some.len().div_ceil(2));
-        let (_, some) = collect(context, &catalog, catalog.applied, some).await?;
-        self.at_once = (at_once * 2).min(PEOPLE_PER_LANDING);
-        if some.is_empty() {
-            warn!(
-                oneid = first.get(),
-                "skipping identity repair for a person with too many rows"
-            );
-            self.kept.insert(first);
-            people.remove(&first);
-        } else if begin.elapsed() > READING_MAX {
-            self.at_once = (some.len() / 2).max(1);
-            let message = format!("reading rows of {} people took too long", some.len());
-            return Err(Error::new(ErrorKind::Unavailable, message));
-        }
-        Ok(some.len())
+        let Position { shard, after } = self.position;
+        let all: u64 = self.shards.iter().skip(shard).map(ordinals).sum();
+        all.saturating_sub(after.map_or(0, |after| u64::from(after.ordinal()) + 1))
     }
 }
 
-/// The first people of one shard into or out of whom no merge is pending, `most` at most. All may
-/// have been merged since they were found: `people` become those whom they mean.
-fn at_rest(
-    context: &Context,
-    people: &mut BTreeSet<OneId>,
-    most: usize,
-) -> (Arc<Catalog>, Vec<OneId>) {
-    let (catalog, map) = (context.catalog(), context.directory.snapshot());
-    *people = people.iter().map(|one| map.forest().root(*one)).collect();
-    people.retain(|one| !map.is_erased(*one));
-    let is_at_rest = |person: &OneId| {
-        let tree = map.forest().subtree(*person);
-        let mut moving = tree.iter();
-        !moving.any(|one| catalog.pending_merges.contains_key(one))
+/// The people of a page who may need a repair; none if there is no page.
+async fn find(context: &Context, page: Option<(ShardId, UndoneLoad)>) -> Result<Unsettled> {
+    let Some((shard, page)) = page else {
+        return Ok(Unsettled::default());
     };
-    let mut resting = people.iter().copied().filter(is_at_rest).peekable();
-    let shard = resting.peek().map(|first| first.shard());
-    let of_shard = resting.take_while(|one| Some(one.shard()) == shard);
-    let some = of_shard.take(most).collect();
-    (catalog, some)
-}
-
-/// All rows of as many people as fit, from the first one on, and who these are: nobody where the
-/// first one alone has too many.
-async fn collect(
-    context: &Context,
-    catalog: &Catalog,
-    index: LogIndex,
-    people: Vec<OneId>,
-) -> Result<(CollectedRows, Vec<OneId>)> {
-    let mut leavers = Leavers {
-        shard: people[0].shard(),
-        people,
-        origins: Vec::new(),
-        tables: Vec::new(),
-        // As for a landing: most of the time goes into opening every run, however few are read.
-        bytes_max: LANDING_BYTES,
-        hidden_only: false,
-    };
-    let mut rows = context
-        .router
-        .collect_rows(catalog, index, &leavers)
-        .await?;
-    if rows.people == 0 {
-        leavers.people.truncate(1);
-        leavers.bytes_max = PERSON_BYTES_MAX;
-        rows = context
-            .router
-            .collect_rows(catalog, index, &leavers)
-            .await?;
-    }
-    leavers.people.truncate(rows.people);
-    Ok((rows, leavers.people))
+    let (catalog, router) = (context.catalog(), &context.router);
+    router
+        .find_unsettled(&catalog, catalog.applied, (shard, &page))
+        .await
 }
 
 /// Who people are that were merged away since the load was undone; nobody where they have gone.

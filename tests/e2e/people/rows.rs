@@ -89,6 +89,7 @@ impl Worker {
                 bytes_max: ALL_BYTES,
                 tables: vec!["orders".to_owned()],
                 hidden_only: false,
+                known_log_index: 0,
             };
             let call = self.client.clone();
             let answer = self.runtime.block_on({ call }.collect_rows(request));

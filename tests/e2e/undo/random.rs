@@ -1,5 +1,5 @@
-//! Random files over 1, 3 and 8 shards, undone in any order, some loaded anew, with kills in
-//! between: compared with a cluster that was only given the files that are left.
+//! Random files over 1, 3 and 8 shards, undone in any order, some loaded anew or during an undo,
+//! with kills in between: compared with a cluster that was only given the files that are left.
 
 use std::fs;
 use std::path::Path;
@@ -124,9 +124,16 @@ impl Life {
         }
         let place = self.random.random_range(0..self.loaded.len());
         let (id, file) = self.loaded.remove(place);
-        let client = self.server.client();
+        let client = self.server.client().clone();
         let before = client.ask(&["count", "TRUE"])?;
-        let undone = client.ask(&["load", "undo", &id.to_string()])?;
+        let loads_meanwhile = self.random.random_bool(0.3);
+        let undone = thread::scope(|scope| {
+            let undo = scope.spawn(|| client.ask(&["load", "undo", &id.to_string()]));
+            if loads_meanwhile {
+                self.load()?;
+            }
+            undo.join().map_err(|_| anyhow!("the undo panicked"))?
+        })?;
         ensure!(undone["already_undone"] == false, "{undone}");
         let index = before["index"].as_u64().context("no index")?;
         ensure!(

@@ -1,5 +1,16 @@
 //! A few people among many: asked about for every row that might be theirs.
 
+use std::sync::Arc;
+
+use arrow::array::{BooleanArray, RecordBatch};
+use arrow::buffer::BooleanBuffer;
+use arrow::compute::filter_record_batch;
+use arrow::error::ArrowError;
+use tagma_core::schema::HIDDEN_COLUMNS;
+use tagma_sql::columns::numbers;
+
+use super::snapshot::Snapshot;
+
 /// The maximum bits of the filter: 128 KiB, which fit into the second-level cache.
 const MARKS: usize = 1 << 20;
 
@@ -33,6 +44,27 @@ impl FewPeople {
     pub(super) fn has(&self, oneid: i64) -> bool {
         let (word, mark) = mark_of(oneid, self.marks.len());
         self.marks[word] & mark != 0 && self.people.binary_search(&oneid).is_ok()
+    }
+
+    /// A snapshot that is valid only for their rows. It has only their departures, usually none,
+    /// which saves a search among all of the shard's for each row.
+    pub(super) fn narrow(&self, snapshot: &Snapshot) -> Snapshot {
+        let mut narrowed = snapshot.clone();
+        if !snapshot.state.departed.is_empty() {
+            let departed = snapshot.state.departed.of_people(&self.people);
+            Arc::make_mut(&mut narrowed.state).departed = Arc::new(departed);
+        }
+        narrowed
+    }
+
+    /// Their rows in a stored batch; `None` if it has none.
+    pub(super) fn rows_in(&self, batch: &RecordBatch) -> Result<Option<RecordBatch>, ArrowError> {
+        let oneids = numbers(batch, HIDDEN_COLUMNS[0])?.values();
+        let theirs = BooleanBuffer::collect_bool(oneids.len(), |row| self.has(oneids[row]));
+        if theirs.count_set_bits() == 0 {
+            return Ok(None);
+        }
+        filter_record_batch(batch, &BooleanArray::new(theirs, None)).map(Some)
     }
 }
 

@@ -7,19 +7,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, BooleanArray, Int64Array, RecordBatch, new_null_array};
-use arrow::buffer::BooleanBuffer;
 use arrow::compute::{concat_batches, filter_record_batch};
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
 use arrow::error::ArrowError;
 use arrow::ipc::writer::StreamWriter;
-use tagma_core::OneId;
 use tagma_core::id::RowSeq;
 use tagma_core::journal::BUILT_IN;
 use tagma_core::limits::BATCH_BYTES;
 use tagma_core::schema::{HIDDEN_COLUMNS, Name};
+use tagma_core::{LogIndex, OneId};
 use tagma_sql::columns::numbers;
 use tagma_sql::hidden_data_type;
-use tagma_sql::run::{BlockReader, SectionFile};
+use tagma_sql::run::{BlockReader, SectionFile, SectionMeta};
 use tokio::task::yield_now;
 
 use super::few_people::FewPeople;
@@ -54,6 +53,8 @@ pub struct Collect {
     pub bytes_max: usize,
     /// Of rows of declared tables only whose they are and what they are known by: they do not move.
     pub hidden_only: bool,
+    /// An index at which the caller has these rows already; see [`Moving::only_added`].
+    pub known_at: Option<LogIndex>,
 }
 
 /// Rows that move.
@@ -64,6 +65,8 @@ pub struct Moving {
     /// Set where the first one alone has more rows than fit: those are in that arrived before this
     /// `_seq`.
     pub below: Option<i64>,
+    /// Whether these are only the rows added after [`Collect::known_at`]; none was removed since.
+    pub only_added: bool,
     /// (table, Arrow IPC stream): `oneid`, `_seq`, `_origin` (never null), `_ids`, the columns. A
     /// table comes once for each schema that its rows have.
     pub tables: Vec<(Name, Vec<u8>)>,
@@ -82,11 +85,15 @@ pub async fn collect_rows(
     let leavers = collect.leavers.as_slice();
     let people = leavers.iter().map(|leaver| leaver.person.get());
     let people = Arc::new(FewPeople::new(people.collect()));
+    let snapshot = &people.narrow(snapshot);
     let choice = Choice {
         snapshot,
         leavers,
         people: &people,
         hidden_only: collect.hidden_only,
+        added_after: collect
+            .known_at
+            .filter(|at| keep_rows_since(snapshot, &people, *at)),
     };
     let bytes_max = match collect.bytes_max {
         0 => BATCH_BYTES,
@@ -113,8 +120,40 @@ pub async fn collect_rows(
     Ok(Moving {
         people: fitting,
         below,
+        only_added: choice.added_after.is_some(),
         tables: streams(rows, cut)?,
     })
+}
+
+/// Whether all rows that the people had at an earlier index are still theirs.
+fn keep_rows_since(snapshot: &Snapshot, people: &FewPeople, earlier: LogIndex) -> bool {
+    let Snapshot { state, index, .. } = snapshot;
+    let departed = state.departed.left(earlier, *index);
+    earlier <= *index
+        && state.erased.last() <= earlier
+        && !state.retracted.has_between(earlier, *index)
+        && !state.deleted.has_between(earlier, *index)
+        && !departed.iter().any(|person| people.has(person.get()))
+}
+
+/// Whether a section may have rows that arrived or moved in after an index.
+fn has_rows_after(section: &SectionMeta, index: LogIndex) -> bool {
+    let has_moved_in = section
+        .from
+        .is_some_and(|from| from.max > index.0.cast_signed());
+    has_moved_in || section.seq.max >= RowSeq::end_of(index).0
+}
+
+/// The rows of a stored batch that arrived or moved in after an index.
+fn rows_after(batch: &RecordBatch, index: LogIndex) -> Result<RecordBatch, ArrowError> {
+    let [_, seq, from, ..] = HIDDEN_COLUMNS;
+    let (seqs, froms) = (numbers(batch, seq)?.values(), numbers(batch, from)?);
+    let (end, last_from) = (RowSeq::end_of(index).0, index.0.cast_signed());
+    let is_later = |(seq, from): (&i64, Option<i64>)| {
+        Some(*seq >= end || from.is_some_and(|from| from > last_from))
+    };
+    let later: BooleanArray = seqs.iter().zip(froms).map(is_later).collect();
+    filter_record_batch(batch, &later)
 }
 
 /// A table by name.
@@ -129,6 +168,8 @@ struct Choice<'a> {
     /// The same, to be looked for.
     people: &'a Arc<FewPeople>,
     hidden_only: bool,
+    /// Only rows that were not yet there at this index.
+    added_after: Option<LogIndex>,
 }
 
 impl Choice<'_> {
@@ -138,6 +179,7 @@ impl Choice<'_> {
         for (name, table) in tables {
             let hot = table.hot.iter();
             let hot = hot.filter(|hot| hot.index <= self.snapshot.index);
+            let hot = hot.filter(|hot| self.added_after.is_none_or(|at| hot.index > at));
             for batch in hot.flat_map(|hot| &hot.batches) {
                 self.choose(name, batch, &mut rows)?;
             }
@@ -196,7 +238,11 @@ impl Choice<'_> {
             for run in &table.runs {
                 let sections = run.sections.iter().enumerate();
                 let concerned = sections.filter(|(_, section)| {
-                    section.seq.min < end && wanted.any_within(section.oneid.min, section.oneid.max)
+                    section.seq.min < end
+                        && wanted.any_within(section.oneid.min, section.oneid.max)
+                        && self
+                            .added_after
+                            .is_none_or(|at| has_rows_after(section, at))
                 });
                 for (number, _) in concerned {
                     let section = SectionFile::new(blocks.clone(), Arc::clone(run), number);
@@ -218,12 +264,12 @@ impl Choice<'_> {
     /// Adds the rows of a batch that move.
     fn choose(&self, name: &Name, batch: &RecordBatch, to: &mut Chosen) -> Result<(), ArrowError> {
         // Hardly any rows are of people who leave: the others go before anything is asked of them.
-        let oneids = numbers(batch, HIDDEN_COLUMNS[0])?.values();
-        let theirs = BooleanBuffer::collect_bool(oneids.len(), |row| self.people.has(oneids[row]));
-        if theirs.count_set_bits() == 0 {
+        let Some(mut theirs) = self.people.rows_in(batch)? else {
             return Ok(());
+        };
+        if let Some(index) = self.added_after {
+            theirs = rows_after(&theirs, index)?;
         }
-        let theirs = filter_record_batch(batch, &BooleanArray::new(theirs, None))?;
         let Snapshot { state, index, .. } = self.snapshot;
         let theirs = match self.hides(name) {
             true => hidden(&theirs)?,

@@ -5,7 +5,7 @@
 //! more, and decides.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
 use arrow::array::{Array, RecordBatch};
@@ -18,6 +18,7 @@ use tagma_core::{LogIndex, OneId};
 use tagma_sql::columns::{Ids, numbers};
 use tagma_sql::run::{BlockReader, SectionFile};
 use tagma_sql::tables::RetractedLoad;
+use tokio::task::yield_now;
 
 use super::error::Result;
 use super::few_people::FewPeople;
@@ -26,8 +27,12 @@ use super::snapshot::Snapshot;
 use super::stored_rows::{self, there};
 use crate::shard::TableState;
 
-/// People whose rows are looked at by one call.
-const PEOPLE: usize = 4_096;
+/// The bounds of the number of people that one call examines. A call decodes at least one page of
+/// every section, so small calls decode the same pages many times.
+const PEOPLE: RangeInclusive<usize> = 4_096..=32_768;
+
+/// The number of rows that one call should examine.
+const ROWS: u64 = 1 << 20;
 
 /// People among whom one call looks for those who had rows of the load: an answer takes about as
 /// long however large the shard is.
@@ -73,9 +78,11 @@ pub async fn unsettled(
     let end = OneId::new(snapshot.shard, snapshot.state.ordinals).get();
     let range = next_people(snapshot, wanted.after, end);
     let range_end = range.end;
-    let had_rows = had_rows(snapshot, blocks, (wanted, undone), range).await?;
+    let rows = snapshot.state.tables.values().map(|table| table.rows());
+    let most = page_size(rows.sum(), u64::from(snapshot.state.ordinals));
+    let had_rows = had_rows(snapshot, blocks, (wanted, undone), range, most).await?;
     let last = match had_rows.last() {
-        Some(last) if had_rows.len() == PEOPLE => *last,
+        Some(last) if had_rows.len() == most => *last,
         _ => range_end - 1,
     };
     let mut found = Unsettled {
@@ -86,6 +93,7 @@ pub async fn unsettled(
         return Ok(found);
     }
     let mut seen = Seen::of(had_rows);
+    let snapshot = &seen.those.narrow(snapshot);
     for (name, table) in &snapshot.state.tables {
         if name.as_str() != MERGES {
             seen.look(snapshot, blocks, (name.as_str(), &**table))
@@ -106,6 +114,13 @@ pub async fn unsettled(
     Ok(found)
 }
 
+/// The number of people that one call examines, in a shard with so many rows and people.
+fn page_size(rows: u64, people: u64) -> usize {
+    let fitting = ROWS * people / rows.max(1);
+    let fitting = usize::try_from(fitting).unwrap_or(usize::MAX);
+    fitting.clamp(*PEOPLE.start(), *PEOPLE.end())
+}
+
 /// The people of the shard after a OneID, [`RANGE`] at most; `end` is behind its last one.
 fn next_people(snapshot: &Snapshot, after: i64, end: i64) -> Range<i64> {
     let first = OneId::new(snapshot.shard, 0).get();
@@ -113,12 +128,13 @@ fn next_people(snapshot: &Snapshot, after: i64, end: i64) -> Range<i64> {
     start..start.saturating_add(RANGE).min(end)
 }
 
-/// The first people of a range who had rows of the load at the index before it was undone.
+/// The first `most` people of a range who had rows of the load at the index before it was undone.
 async fn had_rows(
     snapshot: &Snapshot,
     blocks: &BlockReader,
     (wanted, undone): (&UndoneLoad, &RetractedLoad),
     mut range: Range<i64>,
+    most: usize,
 ) -> Result<Vec<i64>, stored_rows::Error> {
     let table = snapshot.state.tables.get(wanted.table.as_str());
     let table = table.cloned().unwrap_or_default();
@@ -155,20 +171,21 @@ async fn had_rows(
             let mut rows = rows.await?;
             // They come in order: the first ones of each section have all first ones among them.
             let mut own = BTreeSet::new();
-            while own.len() < PEOPLE
+            while own.len() < most
                 && let Some(batch) = rows.next().await?
             {
                 own.extend(choose(batch)?);
+                yield_now().await;
             }
             people.extend(own);
             // Whoever comes after the first ones is looked at by another call.
-            if let Some(next) = people.iter().nth(PEOPLE).copied() {
+            if let Some(next) = people.iter().nth(most).copied() {
                 range.end = next;
                 people.retain(|oneid| *oneid < next);
             }
         }
     }
-    Ok(people.into_iter().take(PEOPLE).collect())
+    Ok(people.into_iter().take(most).collect())
 }
 
 /// What is left of people.
@@ -240,7 +257,9 @@ impl Seen {
     ) -> Result<(), stored_rows::Error> {
         for hot in table.hot.iter().filter(|hot| hot.index <= snapshot.index) {
             for batch in &hot.batches {
-                self.add(snapshot, name, batch.clone())?;
+                if let Some(theirs) = self.those.rows_in(batch)? {
+                    self.add(snapshot, name, theirs)?;
+                }
             }
         }
         let [oneid, seq, from, origin, ids] = HIDDEN_COLUMNS;
@@ -256,6 +275,8 @@ impl Seen {
                 let mut rows = Cursor::open_columns(file, wanted, Some(&columns)).await?;
                 while let Some(batch) = rows.next().await? {
                     self.add(snapshot, name, batch)?;
+                    // Cached blocks never make the task wait, and queries need these threads too.
+                    yield_now().await;
                 }
             }
         }
@@ -286,5 +307,17 @@ impl Seen {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_page_has_fewer_people_if_they_have_many_rows() {
+        let sizes = [0, 20, 128, 5_000].map(|each| page_size(each * 500_000, 500_000));
+        assert_eq!(sizes, [32_768, 32_768, 8_192, 4_096]);
+        assert_eq!(page_size(0, 0), 4_096);
     }
 }

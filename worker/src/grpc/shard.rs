@@ -102,6 +102,7 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
                 .collect(),
             identifiers: request.identifiers,
             identifier_suffix: request.identifier_suffix,
+            packed: request.packed,
             after: match request.after_oneid {
                 0 => None,
                 raw => Some(one_id(raw)?),
@@ -236,6 +237,7 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
             tables: request.tables,
             bytes_max: usize::try_from(request.bytes_max).unwrap_or(usize::MAX),
             hidden_only: request.hidden_only,
+            known_at: Some(LogIndex(request.known_log_index)).filter(|index| index.0 > 0),
         };
         let moving = self.service.collect_rows(address, shard, collect);
         let moving = answer("collect_rows", start, moving.await)?;
@@ -249,6 +251,7 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
         Ok(Response::new(pb::CollectRowsResponse {
             people: u32::try_from(moving.people).unwrap_or(u32::MAX),
             below_seq: moving.below.unwrap_or(0),
+            only_added: moving.only_added,
             tables: tables.collect(),
         }))
     }

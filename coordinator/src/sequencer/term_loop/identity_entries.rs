@@ -117,10 +117,12 @@ impl TermLoop<'_> {
         let directory = self.sequencer.directory.clone();
         let waiting = Waiting::Landing(reply);
         match *looked {
-            IdentityRepair::Undone(touched) => {
+            IdentityRepair::Undone(touched, skipped_reply) => {
                 let build = move |map: &IdentityMap, place| {
                     let people = PeopleContext::new(&catalog, directory.key());
-                    build_settling(&touched, &people, map, place)
+                    let (built, skipped) = build_settling(&touched, &people, map, place)?;
+                    let _ = skipped_reply.send(skipped);
+                    Ok(built)
                 };
                 self.stage_people(build, waiting).await
             }

@@ -117,6 +117,7 @@ impl<'a> HistoryScan<'a> {
                 tables: tables.clone(),
                 bytes_max: PERSON_BYTES_MAX,
                 hidden_only: false,
+                known_at: None,
             };
             let found = self.collect(&leavers).await?;
             // Of one who has more than fits, the first rows are enough to know who is concerned.
@@ -189,6 +190,7 @@ impl<'a> HistoryScan<'a> {
                 tables: Vec::new(),
                 bytes_max: PERSON_BYTES_MAX,
                 hidden_only,
+                known_at: None,
             };
             while !leavers.people.is_empty() {
                 let found = self.collect(&leavers).await?;

@@ -17,7 +17,7 @@ pub use self::erase::{
 pub use self::error::Error;
 pub use self::identifier::{Unbound, release, release_shared, unbind};
 pub use self::people::{Joined, Parted, lift, merge, unmerge};
-pub use self::regroup::{Regrouped, RowsLeft, regroup};
+pub use self::regroup::{Regrouped, RowsLeft, regroup, regroup_in_place};
 
 #[cfg(test)]
 mod erase_tests;

@@ -33,10 +33,8 @@ impl RowsLeft {
     /// with the others of its origin.
     pub fn add(&mut self, origin: OneId, ids: Option<&[u8]>) {
         let mark = mark_of_row(origin, ids);
-        self.groups.row([mark]);
-        ids.into_iter()
-            .flat_map(marks_of)
-            .for_each(|other| self.groups.join(mark, other));
+        let others = marks_of(ids.unwrap_or_default()).skip(1);
+        self.groups.row(std::iter::once(mark).chain(others));
         self.members.insert((origin, mark));
         if ids.is_none() {
             self.untold.insert(origin);
@@ -66,8 +64,10 @@ pub struct Regrouped {
     groups: Groups,
     /// Who each group is.
     owners: BTreeMap<usize, OneId>,
-    /// As it is afterwards.
-    forest: Forest,
+    /// The forest before the change. All people share it; a changed copy each takes kilobytes.
+    before: Forest,
+    /// The new roots of those parts of the person that no longer mean it.
+    roots: BTreeMap<OneId, OneId>,
 }
 
 impl Regrouped {
@@ -100,15 +100,21 @@ impl Regrouped {
     /// that has it.
     pub fn marked(&self, origin: OneId, mark: Mark) -> Option<(OneId, OneId)> {
         let owner = *self.owners.get(&self.groups.of(mark)?)?;
-        let is_its = self.forest.root(origin) == owner;
+        let is_its = self.root(origin) == owner;
         Some((owner, if is_its { origin } else { owner }))
     }
 
     /// Whom a OneID means that is part of the person; `None`: nobody who lives.
     pub fn meaning(&self, origin: OneId) -> Option<OneId> {
-        let person = self.forest.root(origin);
+        let person = self.root(origin);
         let mut owners = self.owners.values();
         owners.any(|owner| *owner == person).then_some(person)
+    }
+
+    /// The root of a OneID after the change.
+    fn root(&self, origin: OneId) -> OneId {
+        let changed = self.roots.get(&origin).copied();
+        changed.unwrap_or_else(|| self.before.root(origin))
     }
 }
 
@@ -125,20 +131,40 @@ pub fn regroup(
     left: RowsLeft,
     (placement, layer): (&mut Placement, &mut LayerBuilder),
 ) -> Result<Regrouped, Error> {
-    let mut person = Person {
-        map,
-        tree: map.forest().subtree(person),
-        identifiers: map.identifiers_of(person)?,
-        groups: left.groups,
-        members: left.members,
-        untold: left.untold,
-    };
-    person.join_untold();
-    person.join_nameless();
-    person.join_as_said();
+    let person = Person::new(map, person, left)?;
+    let groups = person.candidates();
+    assign_groups(person, &groups, (placement, layer))
+}
+
+/// Like [`regroup`], but only if all rows in `left` keep their person and origin. Otherwise it
+/// returns `None`, and changes neither `placement` nor `layer`.
+///
+/// # Errors
+/// Those of the map.
+pub fn regroup_in_place(
+    map: &IdentityMap,
+    person: OneId,
+    left: RowsLeft,
+    (placement, layer): (&mut Placement, &mut LayerBuilder),
+) -> Result<Option<Regrouped>, Error> {
+    let person = Person::new(map, person, left)?;
+    let groups = person.candidates();
+    if !person.keeps_rows(&groups) {
+        return Ok(None);
+    }
+    assign_groups(person, &groups, (placement, layer)).map(Some)
+}
+
+/// Makes each group a person.
+fn assign_groups(
+    person: Person<'_>,
+    groups: &[Candidate],
+    (placement, layer): (&mut Placement, &mut LayerBuilder),
+) -> Result<Regrouped, Error> {
+    let map = person.map;
     let mut created = Vec::new();
     let mut owners = BTreeMap::new();
-    for group in person.candidates() {
+    for group in groups {
         let taken = |one: &OneId| owners.values().any(|owner| owner == one);
         let free = group.origins.iter().map(|(_, origin)| *origin);
         let owner = match { free }.find(|origin| !taken(origin)) {
@@ -161,6 +187,9 @@ pub fn regroup(
     let joined = change.join(&person, &owners)?;
     change.forget(&person, &owners)?;
     let unbound = change.attach(&person, &owners);
+    let parts = person.tree.iter();
+    let roots = parts.map(|one| (*one, change.forest.root(*one)));
+    let roots = roots.filter(|(_, root)| *root != person.tree[0]).collect();
     Ok(Regrouped {
         person: person.tree[0],
         revived,
@@ -169,7 +198,8 @@ pub fn regroup(
         unbound,
         groups: person.groups,
         owners,
-        forest: change.forest,
+        before: map.forest().clone(),
+        roots,
     })
 }
 
@@ -198,7 +228,37 @@ struct Candidate {
     oldest: usize,
 }
 
-impl Person<'_> {
+impl<'a> Person<'a> {
+    fn new(map: &'a IdentityMap, person: OneId, left: RowsLeft) -> Result<Self, Error> {
+        let mut person = Self {
+            map,
+            tree: map.forest().subtree(person),
+            identifiers: map.identifiers_of(person)?,
+            groups: left.groups,
+            members: left.members,
+            untold: left.untold,
+        };
+        person.join_untold();
+        person.join_nameless();
+        person.join_as_said();
+        Ok(person)
+    }
+
+    /// Whether no row moves: there are none, or they form one group that keeps the OneID. The only
+    /// change of the forest is then to cut off origins without rows.
+    fn keeps_rows(&self, groups: &[Candidate]) -> bool {
+        let person = self.tree[0];
+        let is_part = |(origin, _): &(OneId, Mark)| self.map.forest().root(*origin) == person;
+        match groups {
+            [] => true,
+            [only] => {
+                let oldest = only.origins.first().map(|(_, origin)| *origin);
+                oldest == Some(person) && self.members.iter().all(is_part)
+            }
+            _ => false,
+        }
+    }
+
     /// Rows that do not tell their identifiers name all that their origin has.
     fn join_untold(&mut self) {
         for identifier in &self.identifiers {

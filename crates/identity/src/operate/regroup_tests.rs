@@ -7,7 +7,7 @@ use std::sync::Arc;
 use proptest::prelude::*;
 use tagma_core::{LogIndex, OneId};
 
-use super::{RowsLeft, merge, regroup};
+use super::{RowsLeft, merge, regroup, regroup_in_place};
 use crate::forest::ForestChange;
 use crate::key::{HashKey, IdentifierHash, KeyFingerprint};
 use crate::layer::{Layer, LayerBuilder};
@@ -110,11 +110,19 @@ impl World {
                 left.add(row.origin, Some(&column(&row.ids)));
             }
             let parts = (&mut placement, &mut layer);
-            let regrouped = regroup(map, person, left, parts).expect("regrouped");
+            let in_place = regroup_in_place(map, person, left.clone(), parts).expect("readable");
+            let is_in_place = in_place.is_some();
+            let regrouped = in_place.unwrap_or_else(|| {
+                regroup(map, person, left, (&mut placement, &mut layer)).expect("regrouped")
+            });
+            let mut has_moved = false;
             for row in &mut own {
                 let place = regrouped.row(row.origin, Some(&column(&row.ids)));
-                row.origin = place.expect("rows are somebody's").1;
+                let place = place.expect("rows are somebody's");
+                has_moved |= place != (person, row.origin);
+                row.origin = place.1;
             }
+            assert_eq!(is_in_place, !has_moved, "{person}");
             if regrouped.is_gone() {
                 assert!(self.alive.remove(&person));
             }

@@ -12,7 +12,7 @@ use tagma_core::{
     ErrorKind, LogIndex, OneId, ShardId, Term,
     catalog::{PeopleOperation, ProducerId, SettledPeople},
     id::RowSeq,
-    journal::{Departure, IDENTITIES, MERGES, SectionParts},
+    journal::{BUILT_IN, Departure, IDENTITIES, MERGES, SectionParts},
     schema::Name,
 };
 use tagma_identity::{
@@ -45,11 +45,15 @@ pub struct AffectedPeople {
     /// Index at which they were looked at.
     pub read_at: LogIndex,
     /// All their rows, (table, Arrow IPC stream): `oneid`, `_seq`, `_origin`, `_ids`, the columns.
+    /// Rows of other people are ignored.
     pub tables: Vec<(Name, Bytes)>,
+    /// Whether rows of declared tables have only those four columns, and so cannot be moved.
+    pub hidden_only: bool,
 }
 
 /// Lays out the entry that settles people upon `map`, staged layers included; `None` where nothing
-/// has to change.
+/// has to change. With [`AffectedPeople::hidden_only`], people whose rows must move are skipped and
+/// returned beside the entry, ascending.
 ///
 /// # Errors
 /// Corrupt where the rows are not as workers send them; those of the identity map.
@@ -58,15 +62,22 @@ pub fn build_settling(
     ground: &PeopleContext,
     map: &IdentityMap,
     place: (Term, u64),
-) -> Result<Option<BuiltPeople>> {
+) -> Result<(Option<BuiltPeople>, Vec<OneId>)> {
     check_not_erased(map, touched.people.iter().copied())?;
-    let tables = read_all(&touched.tables, ground)?;
+    let mut tables = read_all(&touched.tables, ground)?;
     let placement = map.placement(ground.shard_count);
     let mut placement = placement.map_err(|error| Error::wrap(error.kind(), &error))?;
     let mut layer = LayerBuilder::new(ground.shard_count, map.creation_count());
-    let people = regroup(touched, &tables, map, (&mut placement, &mut layer))?;
+    let (people, skipped) = regroup(touched, &tables, map, (&mut placement, &mut layer))?;
     if people.is_empty() {
-        return Ok(None);
+        return Ok((None, skipped));
+    }
+    if touched.hidden_only {
+        // Of the other rows, only those addressed by OneID are affected: they may be dropped.
+        let is_declared = |rows: &&mut Rows<'_>| !BUILT_IN.contains(&rows.table.as_str());
+        for rows in tables.iter_mut().filter(is_declared) {
+            rows.batches.retain(Batch::is_addressed_by_oneid);
+        }
     }
     let mut settling = RepairEntry::of(people, &tables);
     settling.leave(touched.read_at);
@@ -91,16 +102,16 @@ pub fn build_settling(
         load: touched.load,
         people: settling.counts(),
     });
-    Ok(Some(built))
+    Ok((Some(built), skipped))
 }
 
-/// Who people are by the rows that are left; those who are as before are left out.
+/// Who people are by the rows that are left, without those who are as before; and who is skipped.
 fn regroup(
     touched: &AffectedPeople,
     tables: &[Rows<'_>],
     map: &IdentityMap,
     (placement, layer): (&mut Placement, &mut LayerBuilder),
-) -> Result<BTreeMap<OneId, Regrouped>> {
+) -> Result<(BTreeMap<OneId, Regrouped>, Vec<OneId>)> {
     let none = touched.people.iter().map(|one| (*one, RowsLeft::default()));
     let mut left: BTreeMap<OneId, RowsLeft> = none.collect();
     for rows in tables.iter().filter(|rows| rows.about.is_none()) {
@@ -114,15 +125,21 @@ fn regroup(
             }
         }
     }
-    let mut changed = BTreeMap::new();
+    let (mut changed, mut skipped) = (BTreeMap::new(), Vec::new());
     for (person, left) in left {
-        let regrouped = operate::regroup(map, person, left, (&mut *placement, &mut *layer));
-        let regrouped = regrouped.map_err(|error| Error::wrap(error.kind(), &error))?;
-        if !regrouped.is_as_before() {
-            changed.insert(person, regrouped);
+        let output = (&mut *placement, &mut *layer);
+        let regrouped = if touched.hidden_only {
+            operate::regroup_in_place(map, person, left, output)
+        } else {
+            operate::regroup(map, person, left, output).map(Some)
+        };
+        match regrouped.map_err(|error| Error::wrap(error.kind(), &error))? {
+            None => skipped.push(person),
+            Some(regrouped) if regrouped.is_as_before() => {}
+            Some(regrouped) => drop(changed.insert(person, regrouped)),
         }
     }
-    Ok(changed)
+    Ok((changed, skipped))
 }
 
 /// The entry in the making.
@@ -268,3 +285,7 @@ impl RepairEntry {
         counts
     }
 }
+
+#[cfg(test)]
+#[path = "undo_repair_tests.rs"]
+mod tests;

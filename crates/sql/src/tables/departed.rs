@@ -91,6 +91,14 @@ impl Departed {
         people.take_while(move |person| person.get() < oneids.end)
     }
 
+    /// The departures of these OneIDs alone.
+    #[must_use]
+    pub fn of_people(&self, oneids: &[i64]) -> Self {
+        let people = oneids.iter().filter_map(|raw| OneId::from_i64(*raw));
+        let own = people.filter_map(|person| Some((person, self.of.get(&person)?.clone())));
+        Self::from(own.collect::<BTreeMap<_, _>>())
+    }
+
     /// Rows of `person` leave.
     pub fn leave(&mut self, person: OneId, left: Left) {
         self.at.entry(left.at).or_default().insert(person);
@@ -240,6 +248,10 @@ mod tests {
             assert!(left.into_iter().eq(whom), "after {after}");
         }
         assert_eq!(read.left(LogIndex(20), LogIndex(9)).len(), 0);
+        let of_b = departed.of_people(&[b.get(), c.get()]);
+        assert_eq!(of_b.left(LogIndex(0), LogIndex(99)), [b].into());
+        let staying = of_b.staying(batch.clone(), LogIndex(99));
+        assert_eq!(staying.expect("has its columns").num_rows(), 5);
         let others = rows(&[(person(9).get(), 5, None, None), (0, 1, None, None)]);
         let kept = departed
             .staying(others, LogIndex(99))

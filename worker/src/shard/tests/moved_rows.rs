@@ -9,6 +9,7 @@ use arrow::ipc::{reader::StreamReader, writer::StreamWriter};
 use tagma_core::OneId;
 use tagma_core::journal::Departure;
 
+use super::undone::{retraction, seq};
 use super::*;
 use crate::exec::{Collect, Leaver, Moving, Snapshot, collect_rows};
 
@@ -47,6 +48,7 @@ async fn collected_within(
         tables: Vec::new(),
         bytes_max,
         hidden_only: false,
+        known_at: None,
     };
     let moving = collect_rows(&snapshot, &world.blocks(), &collect).await;
     moving.expect("collected")
@@ -164,6 +166,79 @@ async fn landed_rows_are_seen_once_at_every_index_however_they_are_stored() {
     }
 }
 
+/// The amounts of the people's orders at `index`, ascending, and whether only those added after
+/// `known_at` were returned.
+async fn amounts_since(
+    (world, shard): (&World, &Shard),
+    people: &[u32],
+    known_at: u64,
+    index: u64,
+) -> (Vec<i64>, bool) {
+    let snapshot = Snapshot {
+        shard: shard.id(),
+        state: shard.state(),
+        index: LogIndex(index),
+    };
+    let leavers = people.iter().map(|ordinal| Leaver {
+        person: person(*ordinal),
+        origins: Vec::new(),
+    });
+    let collect = Collect {
+        leavers: leavers.collect(),
+        known_at: Some(LogIndex(known_at)),
+        ..Collect::default()
+    };
+    let moving = collect_rows(&snapshot, &world.blocks(), &collect).await;
+    let moving = moving.expect("collected");
+    assert_eq!(moving.people, people.len());
+    let mut amounts = Vec::new();
+    for (_, stream) in &moving.tables {
+        for batch in StreamReader::try_new(Cursor::new(stream), None).expect("a stream") {
+            let batch = batch.expect("a batch");
+            amounts.extend_from_slice(batch["amount"].as_primitive::<Int64Type>().values());
+        }
+    }
+    amounts.sort_unstable();
+    (amounts, moving.only_added)
+}
+
+#[tokio::test]
+async fn only_added_rows_are_collected_unless_some_were_removed() {
+    const UNDO: u64 = LANDING + 1;
+    let world = World::new();
+    history(&world.home);
+    let mut upkeep = world.open(1).await;
+    world.catch_up(&upkeep.shard, 65).await;
+    let moving = collected(&world, &upkeep.shard, 65, &LOSERS).await;
+    let left = LOSERS.map(Departure::of_all).to_vec();
+    let undo = retraction(UNDO, vec![(seq(10, 0), seq(10, 1))]);
+    for entry in [landing(LANDING, &moving, left), undo] {
+        world.home.append(shard_id(1), entry);
+    }
+    world.catch_up(&upkeep.shard, UNDO).await;
+    // Person 0 has the amounts 0 and 2 from index 10, and 4 has 6 and 8 from index 20. The losers
+    // bring 4, 10 and 16.
+    let cases: [(&[u32], u64, u64, &[i64], bool); 7] = [
+        (&[0, 4], 15, 65, &[6, 8], true),
+        (&[0, 4], 20, 65, &[], true),
+        (&[0, 4], 15, LANDING, &[4, 6, 8, 10, 16], true),
+        (&[0, 4], LANDING, LANDING, &[], true),
+        (&[3, 4], 65, LANDING, &[6, 8], false),
+        (&[0], LANDING, UNDO, &[2, 4, 10, 16], false),
+        (&[4], LANDING, 65, &[6, 8], false),
+    ];
+    for is_flushed in [false, true] {
+        if is_flushed {
+            flush(&mut upkeep).await.expect("flushes");
+        }
+        for (people, known_at, index, amounts, only_added) in cases {
+            let found = amounts_since((&world, &upkeep.shard), people, known_at, index).await;
+            let case = format!("{people:?} from {known_at} to {index}, flushed: {is_flushed}");
+            assert_eq!(found, (amounts.to_vec(), only_added), "{case}");
+        }
+    }
+}
+
 #[tokio::test]
 async fn a_person_with_more_rows_than_fit_moves_in_portions() {
     const LOSER: u32 = 4;
@@ -230,6 +305,7 @@ async fn as_many_people_are_collected_as_fit() {
             tables: Vec::new(),
             bytes_max,
             hidden_only: false,
+            known_at: None,
         };
         let (snapshot, blocks) = (snapshot.clone(), world.blocks());
         async move {
