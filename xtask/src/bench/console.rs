@@ -1,4 +1,7 @@
 //! The console: from a click in the audience builder to the painted count, in headless Chromium.
+//!
+//! `console/bench/count.mjs` checks and unchecks cities. No audience repeats, so no count comes
+//! from a cache. Without a GPU, most of the time is rendering and painting.
 
 use std::process::{Command, Stdio};
 

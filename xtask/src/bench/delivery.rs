@@ -1,5 +1,9 @@
 //! Deliveries: the rate and memory of a send to a local webhook, and the delay from an event to
 //! the message of a triggered campaign.
+//!
+//! The server is restarted before the send, and each person must get exactly one message. Memory is
+//! that of the whole process, so it includes the caches and the new rows of `delivery_outcomes`.
+//! The delay includes starting `tagma load`.
 
 use std::fs;
 use std::thread;

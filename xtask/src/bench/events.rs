@@ -1,4 +1,8 @@
 //! Events over HTTP: the rate compared with an NDJSON load, overload, and the delay until a count.
+//!
+//! The same Segment messages are loaded from a file and sent in batches. The clients that then
+//! overload the server obey `Retry-After`. Single events are timed until a count by a live tag
+//! includes them.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, BufWriter, Read, Write};

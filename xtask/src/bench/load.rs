@@ -1,4 +1,8 @@
 //! Loading: a file through `tagma load` into an empty cluster, until its rows are served.
+//!
+//! Each run uses a new cluster and creates the table and its people. Because of `--create`, a text
+//! file is read twice: once for types and the digest, and once for rows. A load needs about ten
+//! sequential commits, so below a few hundred thousand rows the disk determines the rate.
 
 use std::path::Path;
 use std::time::Instant;

@@ -1,4 +1,9 @@
 //! Questions about people: asked one after the other over gRPC by a client with an open line.
+//!
+//! Latency is measured in the client, after warm-up calls that load the tag sections into memory.
+//! Each call has its own `as_of`, and equivalent spellings of an expression alternate, so a result
+//! cache could not help. `tagma bench count` and `tagma bench contains` take the same measurements
+//! on any cluster.
 
 use std::time::Instant;
 

@@ -1,4 +1,7 @@
 //! Harmful SQL: how long after its time it is stopped, and whether its memory comes back.
+//!
+//! The queries are joins, a sort that spills to disk, grouping, long strings and a window. A query
+//! counts as stopped when no thread works on it. The time of the client's error is reported too.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
