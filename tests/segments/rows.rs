@@ -127,7 +127,6 @@ impl Sql {
                 schema: Arc::new(schema),
                 zone: Zone::UTC,
                 index: LogIndex::ZERO,
-                since: LogIndex::ZERO,
                 hot: vec![batch.slice(half, batch.num_rows() - half)],
                 runs: run.into_iter().collect(),
                 departed: Arc::default(),

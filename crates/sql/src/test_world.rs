@@ -252,7 +252,6 @@ impl World {
             schema: Arc::new(schema),
             zone: Zone::UTC,
             index: LogIndex(index),
-            since: LogIndex::ZERO,
             runs: metas,
             departed: Arc::default(),
             retracted: Arc::default(),
@@ -281,7 +280,6 @@ impl World {
             zone: self.zone,
             timeout: None,
             part: TagPart::default(),
-            only: None,
         }
     }
 

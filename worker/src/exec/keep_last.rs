@@ -53,7 +53,8 @@ fn with_last(
     Ok(Computed { section, ..new })
 }
 
-fn fill(
+/// `new`, with the values of `last` for the living people who have none.
+pub(super) fn fill(
     name: &str,
     new: &EncodedSection,
     last: &TagSection,

@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
+use arrow::array::RecordBatch;
 use futures::future::join_all;
 use tagma_core::job::{EARLIER_VERSION_PREFIX, ShardPlan};
+use tagma_core::live::VersionKey;
 use tagma_core::schema::{Name, TableSchema};
 use tagma_core::segment::{Plan, TagSlot};
 use tagma_core::time::{self, TimeError, Zone};
@@ -13,7 +15,7 @@ use tagma_engine::section::TagSection;
 use tagma_sql::TableAt;
 
 use super::error::{Error, Result};
-use super::live::live_section;
+use super::live::{cached_live_section, live_sections};
 use crate::shard::ShardState;
 use crate::tags::{Access, Tags};
 
@@ -41,6 +43,12 @@ impl TableError {
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid
     }
+}
+
+/// What a version key names.
+enum Version {
+    Stored(Option<Arc<TagSection>>),
+    Live,
 }
 
 /// One shard as of an index.
@@ -85,52 +93,59 @@ impl Snapshot {
         }
         let names = slots.iter().map(|slot| &slot.name);
         let mut sections = tags.cached(manifests.iter().zip(names), self.shard, access);
-        let missing = (0..slots.len()).filter(|slot| sections[*slot].is_none());
-        let missing: Vec<usize> = missing.collect();
-        let load = |slot: &usize| self.section_for(tags, &slots[*slot], &manifests[*slot], access);
+        let mut missing = Vec::new();
+        for (slot, section) in sections.iter_mut().enumerate() {
+            if section.is_none() && !manifests[slot].is_empty() {
+                *section = cached_live_section(self, tags, &slots[slot].name, &manifests[slot]);
+                missing.extend(section.is_none().then_some(slot));
+            }
+        }
+        let load = |slot: &usize| self.stored(tags, &slots[*slot].name, &manifests[*slot], access);
         let loading: Vec<_> = missing.iter().map(load).collect();
-        for (slot, section) in missing.into_iter().zip(join_all(loading).await) {
-            sections[slot] = section?;
+        let mut live = Vec::new();
+        for (slot, version) in missing.into_iter().zip(join_all(loading).await) {
+            match version? {
+                Version::Stored(section) => sections[slot] = section,
+                Version::Live => live.push(slot),
+            }
+        }
+        if !live.is_empty() {
+            // Together, so that they share the rows of the changed people.
+            let named = |slot: &usize| (&slots[*slot].name, manifests[*slot].as_str());
+            let wanted: Vec<_> = live.iter().map(named).collect();
+            let updated = live_sections(self, tags, &wanted).await?;
+            for (slot, section) in live.into_iter().zip(updated) {
+                sections[slot] = section;
+            }
         }
         Ok(sections)
     }
 
     /// The section of one tag; `manifest` is empty for one that was never published. That of a live
-    /// tag holds the rows up to the index.
+    /// tag has its values at the index.
     ///
     /// # Errors
-    /// `Tag` where the version cannot be read, `RunTags` where a live tag cannot follow its rows.
+    /// `Tag` if the version cannot be read, `RunTags` if a live tag cannot be computed.
     pub async fn section(
         &self,
         tags: &Tags,
         slot: &TagSlot,
         manifest: &str,
     ) -> Result<Option<Arc<TagSection>>> {
-        self.section_for(tags, slot, manifest, Access::Loaded).await
+        let (slots, manifests) = (std::slice::from_ref(slot), [manifest.to_owned()]);
+        let mut sections = self.sections(tags, slots, &manifests).await?;
+        Ok(sections.pop().flatten())
     }
 
-    async fn section_for(
-        &self,
-        tags: &Tags,
-        slot: &TagSlot,
-        manifest: &str,
-        access: Access,
-    ) -> Result<Option<Arc<TagSection>>> {
-        if manifest.is_empty() {
-            return Ok(None);
+    async fn stored(&self, tags: &Tags, tag: &Name, key: &str, access: Access) -> Result<Version> {
+        let earlier = key.strip_prefix(EARLIER_VERSION_PREFIX);
+        let manifest = VersionKey::parse(earlier.unwrap_or(key)).manifest;
+        let inputs = tags.live_inputs(&manifest, tag, self.index).await?;
+        if earlier.is_none() && inputs.is_some() {
+            return Ok(Version::Live);
         }
-        if let Some(key) = manifest.strip_prefix(EARLIER_VERSION_PREFIX) {
-            let section = tags.section_for(key, &slot.name, self.shard, access);
-            return Ok(section.await?);
-        }
-        match tags.live_base(manifest, &slot.name).await? {
-            Some(base) => live_section(self, tags, (slot, manifest), base)
-                .await
-                .map(Some),
-            None => Ok(tags
-                .section_for(manifest, &slot.name, self.shard, access)
-                .await?),
-        }
+        let section = tags.section_for(&manifest, tag, self.shard, access);
+        Ok(Version::Stored(section.await?))
     }
 
     /// A table as the snapshot has it; `default` is the zone of one that names none.
@@ -138,7 +153,10 @@ impl Snapshot {
     /// # Errors
     /// The zone is unknown, or the table was deleted after the index of the snapshot.
     pub fn table(&self, schema: Arc<TableSchema>, default: Zone) -> Result<TableAt, TableError> {
-        self.table_since(schema, default, LogIndex::ZERO)
+        let mut table = self.table_of_runs(schema, default)?;
+        let hot = self.hot_batches(&table.schema.name, LogIndex::ZERO, self.index);
+        table.hot = hot.cloned().collect();
+        Ok(table)
     }
 
     /// Checks that the table which had this name at `index` has not been deleted since.
@@ -155,32 +173,41 @@ impl Snapshot {
         Err(TableError::Deleted { table, at })
     }
 
-    /// The same, with those rows alone that have come, or moved in, after `since`.
-    pub(super) fn table_since(
+    /// [`Self::table`] without the rows in memory.
+    pub(super) fn table_of_runs(
         &self,
         schema: Arc<TableSchema>,
         default: Zone,
-        since: LogIndex,
     ) -> Result<TableAt, TableError> {
         self.check_not_deleted(&schema.name, self.index)?;
         let zone = schema.timezone.as_deref().map_or(Ok(default), time::zone)?;
         let state = self.state.tables.get(&schema.name);
-        let state = state.cloned().unwrap_or_default();
         let hidden = self.state.hidden.get(&schema.name).cloned();
-        let hot = state.hot.iter();
-        let hot = hot.filter(|hot| since < hot.index && hot.index <= self.index);
         Ok(TableAt {
+            runs: state.map(|state| state.runs.clone()).unwrap_or_default(),
             schema,
             zone,
             index: self.index,
-            since,
-            hot: hot.flat_map(|hot| hot.batches.iter().cloned()).collect(),
-            runs: state.runs.clone(),
+            hot: Vec::new(),
             departed: Arc::clone(&self.state.departed),
             retracted: Arc::clone(&self.state.retracted),
             erased: Arc::clone(&self.state.erased),
             hidden: hidden.unwrap_or_default(),
         })
+    }
+
+    /// A table's rows in memory that came with the entries after one index and up to another.
+    pub(super) fn hot_batches<'a>(
+        &'a self,
+        table: &Name,
+        after: LogIndex,
+        through: LogIndex,
+    ) -> impl Iterator<Item = &'a RecordBatch> + use<'a> {
+        let state = self.state.tables.get(table);
+        let hot = state.map_or(&[][..], |state| &state.hot[..]);
+        let end = hot.partition_point(|entry| entry.index <= through);
+        let start = hot[..end].partition_point(|entry| entry.index <= after);
+        hot[start..end].iter().flat_map(|entry| &entry.batches)
     }
 
     /// Living people of the shard.

@@ -138,7 +138,6 @@ fn flushed_table(manifest: &ShardManifest, table: &TableManifest) -> TableAt {
         schema: Arc::new(table.schema.clone()),
         zone: Zone::UTC,
         index: manifest.flushed,
-        since: LogIndex::ZERO,
         hot: Vec::new(),
         runs: inputs(manifest, table).cloned().map(Arc::new).collect(),
         departed: Arc::clone(&manifest.departed),

@@ -1,23 +1,23 @@
-//! Tag sections in memory, loaded when they are first asked for.
+//! Tag sections in memory, loaded when they are first requested, or ahead after a start.
 //!
 //! Owns the way from (manifest object, tag, shard) to a section, and every check on it. Objects
 //! are immutable, so what is held never goes stale.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use tagma_core::catalog::{self, codec};
 use tagma_core::insight::raw_deciles;
 use tagma_core::job::{PackSection, TagManifest, TagManifestEntry};
-use tagma_core::live::LiveBase;
+use tagma_core::live::{LiveRecipe, VersionKey};
 use tagma_core::schema::Name;
-use tagma_core::{ErrorKind, ShardId};
+use tagma_core::{ErrorKind, LogIndex, ShardId};
 use tagma_engine::section::{self, TagSection};
 use tagma_store::{ObjectKind, SectionRef, Store, decode_single};
 use tokio::sync::Mutex;
 
 use super::baselines::Baselines;
-use super::live::LiveTags;
+use super::live::{LiveTags, recipe_of};
 use super::mapped::MappedSections;
 use crate::exec::{OutlineCache, SqlThreads};
 use crate::lru::Lru;
@@ -31,6 +31,9 @@ const BASELINE_BYTES: usize = 64 * 1024 * 1024;
 
 /// Manifests that are loaded concurrently.
 const MANIFEST_LOCKS: usize = 64;
+
+/// Sections that are loaded concurrently.
+const SECTION_LOCKS: usize = 1_024;
 
 /// A section's pack, and its offset there.
 pub(super) type SectionKey = (String, u64);
@@ -109,6 +112,8 @@ pub struct Tags {
     /// By the checksum of a key. The tags of a request share manifests, which are decoded once.
     manifest_locks: [Mutex<()>; MANIFEST_LOCKS],
     sections: Lru<SectionKey, Arc<TagSection>>,
+    /// By the checksum of a section. A query waits for a load in progress instead of repeating it.
+    section_locks: Vec<Mutex<()>>,
     mapped: MappedSections,
     baselines: Baselines,
     live: LiveTags,
@@ -125,6 +130,7 @@ impl Tags {
             manifests: Lru::new(MANIFEST_BYTES.min(bytes / 8)),
             manifest_locks: std::array::from_fn(|_| Mutex::new(())),
             sections: Lru::new(bytes),
+            section_locks: (0..SECTION_LOCKS).map(|_| Mutex::new(())).collect(),
             live: LiveTags::new(threads, bytes),
             outlines: OutlineCache::default(),
         }
@@ -161,6 +167,26 @@ impl Tags {
         }
     }
 
+    /// Loads a section that no query has requested yet, if the cache then is at most half full.
+    ///
+    /// # Errors
+    /// As [`Self::section`].
+    pub(crate) async fn preload(&self, key: &str, tag: &Name, shard: ShardId) -> Result<(), Error> {
+        let Some(at) = self.place(key, tag, shard).await? else {
+            return Ok(());
+        };
+        let free = (self.sections.limit() / 2).saturating_sub(self.section_bytes());
+        if at.section.length <= free as u64 {
+            self.load(tag, &at.pack, at.section, Access::Loaded).await?;
+        }
+        Ok(())
+    }
+
+    /// The size of the cached sections.
+    pub(crate) fn section_bytes(&self) -> usize {
+        self.sections.weight()
+    }
+
     /// For each manifest key and tag, that section if it is ready without I/O. Always `None` for a
     /// live tag.
     pub(crate) fn cached<'a>(
@@ -176,7 +202,8 @@ impl Tags {
                 manifest = (key, self.manifests.get(key));
             }
             let entries: &Arc<Manifest> = manifest.1.as_ref()?;
-            let entry = entries.get(tag).filter(|entry| entry.live.is_none())?;
+            let is_stored = |one: &&TagManifestEntry| one.live.is_none() && one.recipe.is_none();
+            let entry = entries.get(tag).filter(is_stored)?;
             let at = entry.shards.iter().find(|at| at.shard == shard)?;
             section.0.clone_from(&at.pack);
             section.1 = at.section.offset;
@@ -192,7 +219,8 @@ impl Tags {
 
     /// The raw deciles of a version at its publication, if its manifest is cached.
     pub(crate) fn deciles(&self, key: &str, tag: &Name) -> Option<Vec<i64>> {
-        Some(raw_deciles(&self.manifests.get(key)?.get(tag)?.stats))
+        let manifest = self.manifests.get(&VersionKey::parse(key).manifest)?;
+        Some(raw_deciles(&manifest.get(tag)?.stats))
     }
 
     /// The baseline counts of sections.
@@ -200,37 +228,34 @@ impl Tags {
         &self.baselines
     }
 
-    /// The moments of the values of that section, of a live tag of first or last values.
+    /// The tags that a live version reads; `None`: its values at `index` are the published ones.
+    /// That includes the index of its run, at which the leader checks a draft.
     ///
     /// # Errors
     /// As [`Self::section`].
-    pub(crate) async fn moments(
+    pub(crate) async fn live_inputs(
         &self,
         key: &str,
         tag: &Name,
-        shard: ShardId,
-    ) -> Result<Option<Arc<TagSection>>, Error> {
-        let at = self.place(key, tag, shard).await?;
-        match at.and_then(|at| Some((at.pack, at.moments?))) {
-            None => Ok(None),
-            Some((pack, section)) => self
-                .load(tag, &pack, section, Access::Loaded)
-                .await
-                .map(Some),
-        }
+        index: LogIndex,
+    ) -> Result<Option<BTreeSet<Name>>, Error> {
+        let manifest = self.manifest(key, tag).await?;
+        let entry = manifest.get(tag).ok_or_else(|| missing(key, tag))?;
+        Ok(match (&entry.recipe, &entry.live) {
+            (Some(recipe), _) => (recipe.index < index).then(|| recipe.inputs.clone()),
+            (None, Some(base)) => (base.index < index).then(BTreeSet::new),
+            (None, None) => None,
+        })
     }
 
-    /// What the version goes on from; `None`: it stays as it was published.
+    /// How a live version is updated.
     ///
     /// # Errors
-    /// As [`Self::section`].
-    pub(crate) async fn live_base(&self, key: &str, tag: &Name) -> Result<Option<LiveBase>, Error> {
+    /// As [`Self::section`]; `Missing` if the version is not live.
+    pub(crate) async fn recipe(&self, key: &str, tag: &Name) -> Result<LiveRecipe, Error> {
         let manifest = self.manifest(key, tag).await?;
-        Ok(manifest
-            .get(tag)
-            .ok_or_else(|| missing(key, tag))?
-            .live
-            .clone())
+        let recipe = manifest.get(tag).and_then(recipe_of);
+        recipe.ok_or_else(|| missing(key, tag))
     }
 
     /// What the tags of the runs in progress read.
@@ -298,6 +323,11 @@ impl Tags {
         if access == Access::Mapped
             && let Some(section) = self.mapped.open(pack, at, &name).await
         {
+            return Ok(section);
+        }
+        let lock = &self.section_locks[at.crc32c as usize % SECTION_LOCKS];
+        let _loading = lock.lock().await;
+        if let Some(section) = self.sections.get(&key) {
             return Ok(section);
         }
         let place = SectionRef {

@@ -1,8 +1,11 @@
 //! What runs beside requests: the tasks of open shards.
 
+mod live;
 mod maintenance;
 mod ownership;
+mod preload;
 mod supervisor;
 
 pub use self::ownership::Ownership;
+pub use self::preload::preload_tags;
 pub use self::supervisor::Supervisor;

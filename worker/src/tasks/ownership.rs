@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::live::update_live_tags;
 use super::maintenance::{keep_up, keep_up_live_for_a_while};
 use super::supervisor::Supervisor;
 use crate::agent::{BeatAnswer, CoordinatorClient, Owned, OwnedShard, Role, Slot};
@@ -116,7 +117,11 @@ impl Ownership {
         let (home, cluster) = (Arc::clone(&self.home), self.cluster_id.clone());
         let follow = shard::follow(Arc::clone(&shard), home, cluster);
         self.tracker.spawn(self.supervisor.watch("journal", follow));
-        self.serve(&shard, Some(standing)).await;
+        tokio::select! {
+            () = self.serve(&shard, Some(standing)) => {}
+            never = update_live_tags(&self.tags, &shard) => match never {},
+        }
+        self.tags.live().close(id);
         tracing::info!(shard = %id, "shard closed");
         self.owned.close(&shard);
     }

@@ -125,6 +125,17 @@ impl HiddenRows {
         }
     }
 
+    /// The rows that became outranked, or ceased to be, after one index and up to another. `after`
+    /// must not be below the floor.
+    pub fn reranked(&self, after: LogIndex, through: LogIndex) -> RowSet {
+        let mut rows = RowSet::default();
+        let later = self.history.iter().rev().take_while(|(at, _)| *at > after);
+        for (_, changed) in later.filter(|(at, _)| *at <= through) {
+            rows.add(&changed.unpack());
+        }
+        rows
+    }
+
     /// Whether a row with a `_seq` from `first` to `last` that is hidden at `after` may be visible
     /// at `through`.
     pub fn revives(&self, after: LogIndex, through: LogIndex, first: i64, last: i64) -> bool {
@@ -196,6 +207,9 @@ mod tests {
         let shown = |hidden: &HiddenRows, index| hidden.at(LogIndex(index)).shows_each(&rows);
         assert_eq!(shown(&hidden, 2), [true; 4]);
         assert_eq!(shown(&hidden, 3), [false, true, true, false]);
+        let reranked = |after, through| hidden.reranked(LogIndex(after), LogIndex(through));
+        assert_eq!(reranked(2, 3), RowSet::of(&[rows[0], rows[3]]));
+        assert_eq!(reranked(4, 9), RowSet::of(&[rows[1]]));
         hidden.fold(LogIndex(4));
         assert_eq!(shown(&hidden, 4), [false, false, true, true]);
         assert_eq!(shown(&hidden, 5), [true, false, true, true]);

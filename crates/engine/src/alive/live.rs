@@ -132,6 +132,21 @@ impl LiveBitmap {
         Ok(AliveView::new(Arc::clone(&self.chunks), index))
     }
 
+    /// The ordinals that came alive or left after one index and up to another, as ranges that may
+    /// overlap. `after` must not be below the floor.
+    pub fn changed(&self, after: LogIndex, through: LogIndex) -> Vec<Range<u32>> {
+        let mut changed = Vec::new();
+        if after >= self.newest {
+            return changed;
+        }
+        for (number, chunk) in (0..).zip(self.chunks.iter()) {
+            let (first, later) = (join(number, 0), chunk.changes.after(after));
+            let changes = later.take_while(|change| change.index <= through);
+            changed.extend(changes.map(|change| first + change.start..first + change.end));
+        }
+        changed
+    }
+
     /// Number of people alive at `index`.
     ///
     /// # Errors

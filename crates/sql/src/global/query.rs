@@ -35,7 +35,6 @@ impl Question {
             schema: Arc::new(schema.clone()),
             zone: self.zone,
             index: LogIndex::ZERO,
-            since: LogIndex::ZERO,
             hot: Vec::new(),
             runs: Vec::new(),
             departed: Arc::default(),

@@ -24,6 +24,7 @@ mod evaluate;
 mod events;
 mod extremes;
 mod feed;
+mod few_people;
 mod in_order;
 mod index_plan;
 #[cfg(test)]
@@ -47,4 +48,5 @@ mod uniform;
 pub use self::error::Error;
 pub use self::evaluate::{ShardRows, ask_person, count_paths, find_people, find_people_in_parts};
 pub use self::events::tally_events;
+pub use self::few_people::subqueries_of_people;
 pub use self::recent::{RecentRow, RowPosition, recent_rows};

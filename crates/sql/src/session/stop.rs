@@ -8,8 +8,8 @@
 
 use std::future::Future;
 use std::hash::{Hash, Hasher};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use arrow::datatypes::DataType;
@@ -32,7 +32,18 @@ struct Inner {
     at: Option<Instant>,
     limit: Duration,
     ended: AtomicBool,
-    _running: Running,
+    /// Of a plan that runs many times: the end of the execution in progress.
+    execution: Option<Mutex<Option<Stop>>>,
+    _running: Option<Running>,
+}
+
+/// One execution of a reusable plan, which lasts until this is dropped.
+pub(crate) struct Execution<'s>(&'s Stop);
+
+impl Drop for Execution<'_> {
+    fn drop(&mut self) {
+        self.0.set_execution(None);
+    }
 }
 
 /// Ends a query whose next step nobody waits for any more.
@@ -70,8 +81,32 @@ impl Stop {
             at,
             limit,
             ended: AtomicBool::new(false),
-            _running: Running::new(at),
+            execution: None,
+            _running: Some(Running::new(at)),
         }))
+    }
+
+    /// For a plan that runs many times, one after the other: see [`Self::during`].
+    pub(crate) fn reusable() -> Self {
+        Self(Arc::new(Inner {
+            at: None,
+            limit: Duration::MAX,
+            ended: AtomicBool::new(false),
+            execution: Some(Mutex::default()),
+            _running: None,
+        }))
+    }
+
+    /// Makes a reusable plan end at `stop`, for as long as the result is held.
+    pub(crate) fn during(&self, stop: &Self) -> Execution<'_> {
+        self.set_execution(Some(stop.clone()));
+        Execution(self)
+    }
+
+    fn set_execution(&self, stop: Option<Self>) {
+        if let Some(execution) = &self.0.execution {
+            *execution.lock().unwrap_or_else(PoisonError::into_inner) = stop;
+        }
     }
 
     /// What `step` gives, if that is before the end. Who waits here is told in time, also where the
@@ -112,7 +147,13 @@ impl Stop {
     /// Whether the query is to end.
     pub fn is_over(&self) -> bool {
         let is_late = || self.0.at.is_some_and(|at| Instant::now() >= at);
-        self.0.ended.load(Ordering::Relaxed) || is_late()
+        let is_execution_over = |execution: &Mutex<Option<Self>>| {
+            let current = execution.lock().unwrap_or_else(PoisonError::into_inner);
+            current.as_ref().is_some_and(Self::is_over)
+        };
+        self.0.ended.load(Ordering::Relaxed)
+            || is_late()
+            || self.0.execution.as_ref().is_some_and(is_execution_over)
     }
 
     /// An error if the query is to end.
@@ -205,6 +246,17 @@ mod tests {
         assert_eq!(told, ["500 ms", "1500 ms", "2 s"]);
         let late = Stop::after(Duration::from_millis(500)).late().to_string();
         assert!(late.contains("ran longer than 500 ms"), "{late}");
+    }
+
+    #[test]
+    fn a_reusable_plan_ends_only_with_its_current_execution() {
+        let (plan, first) = (Stop::reusable(), Stop::after(Duration::MAX));
+        let execution = plan.during(&first);
+        assert!(!plan.is_over());
+        first.end();
+        assert!(plan.is_over());
+        drop(execution);
+        assert!(!plan.is_over());
     }
 
     #[test]

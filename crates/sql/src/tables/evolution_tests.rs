@@ -183,7 +183,6 @@ fn every_index_is_read_by_its_own_schema_however_rows_are_stored() {
                     schema: Arc::new(schema),
                     zone: Zone::UTC,
                     index: LogIndex(index),
-                    since: LogIndex::ZERO,
                     hot: hot.clone(),
                     runs: runs.clone(),
                     departed: Arc::default(),

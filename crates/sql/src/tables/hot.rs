@@ -55,12 +55,10 @@ pub(super) fn visible_rows(at: &TableAt, batch: &RecordBatch) -> Result<BooleanA
             reason: error.to_string(),
         })
     };
-    let (seqs, froms) = (at.start().0..at.end().0, at.before_from()..at.last_from());
+    let (end, last_from) = (at.end().0, at.last_from());
     let rows = column(SEQ)?.iter().zip(column(FROM)?.iter());
     let visible = rows.map(|(seq, from)| {
-        let is_here = seq.is_some_and(|s| s < seqs.end) && from.is_none_or(|f| f <= froms.end);
-        let is_new = seq.is_some_and(|s| s >= seqs.start) || from.is_some_and(|f| f > froms.start);
-        Some(is_here && is_new)
+        Some(seq.is_some_and(|seq| seq < end) && from.is_none_or(|from| from <= last_from))
     });
     Ok(at.omit_expired(batch, visible.collect())?)
 }

@@ -36,6 +36,7 @@ mod people_exec;
 mod planned;
 mod predicate;
 mod retracted;
+mod row_cache;
 mod scan;
 #[cfg(test)]
 mod scan_tests;
@@ -62,6 +63,8 @@ pub(crate) use self::feed::slice_bytes;
 pub use self::key_scan::scan_keys;
 pub use self::people::{PEOPLE, PeopleSource, PeopleTable, TagReader};
 pub use self::retracted::{Retracted, RetractedLoad};
+pub(crate) use self::row_cache::people_batch;
+pub use self::row_cache::{ChangedRows, RowCache, RowCacheBudget};
 pub(crate) use self::scan::BATCH_ROWS;
 pub use self::shard_table::ShardTable;
 pub use self::superseded::{SplitPart, is_superseded};

@@ -16,7 +16,7 @@ use super::erased::Erased;
 use super::retracted::Retracted;
 use crate::arrow_types::ONEID;
 use crate::columns;
-use crate::run::{Bounds, RunMeta, SectionMeta};
+use crate::run::{RunMeta, SectionMeta};
 
 /// A table of a shard as of an index: what a worker hands over, immutable and cheap to clone.
 ///
@@ -29,8 +29,6 @@ pub struct TableAt {
     pub zone: Zone,
     /// Rows with a greater arrival, or visible from a greater index, do not exist.
     pub index: LogIndex,
-    /// Only rows that came later, or moved in later, are read; 0: all.
-    pub since: LogIndex,
     /// Rows in memory, in any order, with the columns of `stored_schema`.
     pub hot: Vec<RecordBatch>,
     /// Flushed runs.
@@ -90,44 +88,22 @@ impl TableAt {
         self.index.0.cast_signed()
     }
 
-    /// The first `_seq` of rows that came late enough.
-    pub(super) fn start(&self) -> RowSeq {
-        RowSeq::end_of(self.since)
-    }
-
-    /// The greatest `_from` of rows that moved in too early.
-    pub(super) fn before_from(&self) -> i64 {
-        self.since.0.cast_signed()
-    }
-
     /// Whether there may be a row to read.
     pub fn may_have_rows(&self) -> bool {
         let sections = self.runs.iter().flat_map(|run| &run.sections);
         !self.hot.is_empty() || sections.into_iter().any(|section| self.may_show(section))
     }
 
-    /// Whether one of the rows to read in runs may have moved in.
-    pub fn may_have_moved_rows(&self) -> bool {
-        let sections = self.runs.iter().flat_map(|run| &run.sections);
-        let has_moved_in = |from: Bounds| from.max > self.before_from();
-        sections
-            .into_iter()
-            .any(|section| section.from.is_some_and(has_moved_in))
-    }
-
     /// Whether a section may hold a visible row.
     pub(super) fn may_show(&self, section: &SectionMeta) -> bool {
-        let has_moved_in = |from: Bounds| from.max > self.before_from();
-        let is_late = section.seq.max >= self.start().0 || section.from.is_some_and(has_moved_in);
         let is_replaced = self.schema.kind != TableKind::Events
             && section.seq.max < self.hidden.replaced_before(self.index);
-        section.seq.min < self.end().0 && is_late && !is_replaced
+        section.seq.min < self.end().0 && !is_replaced
     }
 
     /// Whether every row of a section is visible.
     pub(crate) fn shows_all(&self, section: &SectionMeta) -> bool {
-        section.seq.min >= self.start().0
-            && section.seq.max < self.end().0
+        section.seq.max < self.end().0
             && !self.omits_expired(section)
             && section.from.is_none_or(|from| from.max <= self.last_from())
     }

@@ -46,8 +46,6 @@ pub struct TagSpec {
     pub timeout: Option<Duration>,
     /// Which part of it.
     pub part: TagPart,
-    /// For these people alone, ascending; `None`: for everybody.
-    pub only: Option<Arc<[OneId]>>,
 }
 
 impl TagSpec {
@@ -67,7 +65,6 @@ impl TagSpec {
             } else {
                 TagPart::Values
             },
-            only: None,
         })
     }
 }

@@ -157,7 +157,7 @@ impl Planner {
         let mut found = vec![None; specs.len()];
         let mut by_zone: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (position, spec) in specs.iter().enumerate() {
-            if spec.part == TagPart::Values && spec.only.is_none() && spec.timeout.is_none() {
+            if spec.part == TagPart::Values && spec.timeout.is_none() {
                 by_zone.entry(spec.zone.name()).or_default().push(position);
             }
         }

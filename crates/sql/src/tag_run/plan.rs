@@ -4,10 +4,9 @@ use std::sync::Arc;
 
 use datafusion::common::DataFusionError;
 use datafusion::execution::TaskContext;
-use datafusion::logical_expr::{LogicalPlan, LogicalPlanBuilder, col, lit};
+use datafusion::logical_expr::{LogicalPlan, LogicalPlanBuilder, col};
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::prelude::SessionContext;
-use tagma_core::OneId;
 
 use super::error::Error;
 use super::job::{TagPart, TagSpec};
@@ -70,8 +69,7 @@ async fn plan_here(
     let reach = reach.map_err(unfit)?;
     let warnings = warnings(&spec.sql, &written);
     let (written, live) = part_of(written, spec, &session.tables)?;
-    let asked = only(written, spec.only.as_deref()).map_err(|e| unplanned(spec, &e))?;
-    let (optimised, plan) = physical(&context, asked, stop)
+    let (optimised, plan) = physical(&context, written, stop)
         .await
         .map_err(|e| unplanned(spec, &e))?;
     let query = describe(&optimised, spec.kind, reach).map_err(unfit)?;
@@ -110,21 +108,8 @@ fn part_of(
     }
 }
 
-/// `plan` for some people; the condition finds its way down to the rows that are read.
-fn only(plan: LogicalPlan, people: Option<&[OneId]>) -> Result<LogicalPlan, DataFusionError> {
-    let Some(people) = people else {
-        return Ok(plan);
-    };
-    let raw = |person: Option<&OneId>| lit(person.map_or(0, |person| person.get()));
-    // Storage is skipped by ranges, not by lists.
-    let range = col(ONEID).between(raw(people.first()), raw(people.last()));
-    let list = people.iter().map(|person| lit(person.get())).collect();
-    let among = range.and(col(ONEID).in_list(list, false));
-    LogicalPlanBuilder::from(plan).filter(among)?.build()
-}
-
 /// The optimised plan, and the one that runs; rows come in the order of their OneIDs.
-async fn physical(
+pub(super) async fn physical(
     context: &SessionContext,
     written: LogicalPlan,
     stop: &Stop,
@@ -139,7 +124,7 @@ async fn physical(
     Ok((optimised, bounded(plan, stop)?))
 }
 
-fn unplanned(spec: &TagSpec, error: &DataFusionError) -> Error {
+pub(super) fn unplanned(spec: &TagSpec, error: &DataFusionError) -> Error {
     Error::Plan {
         tag: spec.name.clone(),
         reason: reason_of(error),

@@ -1,133 +1,109 @@
-//! The values of a live tag at an index.
-//!
-//! Owns which state is gone on from, and that whoever asks for the same one waits for one
-//! computation.
+//! The values of live tags at an index: for a request, and ahead of requests.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use tagma_core::live::LiveBase;
-use tagma_core::schema::TagKind;
-use tagma_core::segment::TagSlot;
-use tagma_engine::section::{SectionBuilder, TagSection};
+use tagma_core::schema::Name;
+use tagma_engine::eval::Sections;
+use tagma_engine::section::TagSection;
 
-use super::changes::Changes;
-use super::follow::Follower;
+use super::changes::last_expiry;
+use super::inputs::{Input, Schedule};
+use super::update::{Updated, update};
 use crate::exec::snapshot::Snapshot;
-use crate::exec::{BrokenOff, Error, Result, run_tags};
+use crate::exec::{BrokenOff, Result};
 use crate::shard::Shard;
-use crate::tags::{Followed, LiveKey, LiveState, Tags};
+use crate::tags::{LastRead, LiveKey, Tags};
 
-/// The values of a live tag at the snapshot's index, from the version that `manifest` names.
-///
-/// # Errors
-/// See [`Error`].
-pub(in crate::exec) async fn live_section(
+/// The values of a live version at the snapshot's index, if they are in memory.
+pub(in crate::exec) fn cached_live_section(
     snapshot: &Snapshot,
     tags: &Tags,
-    (slot, manifest): (&TagSlot, &str),
-    base: LiveBase,
-) -> Result<Arc<TagSection>> {
+    tag: &Name,
+    version: &str,
+) -> Option<Arc<TagSection>> {
     let key = LiveKey {
-        manifest: manifest.to_owned(),
-        tag: slot.name.clone(),
+        version: version.to_owned(),
+        tag: tag.clone(),
         shard: snapshot.shard,
     };
-    let followed = tags.live().asked(key, slot.kind, base);
-    state_at(snapshot, tags, &followed).await
+    let live = tags.live().get(&key, LastRead::now(snapshot.index))?;
+    live.at(snapshot.index, last_expiry(snapshot))
 }
 
-/// Brings the live tags of a shard that were asked for lately to its newest index: after a flush,
-/// so that the rows since the last state are never more than memory and small runs hold.
+/// The values at the snapshot's index of tags with their version keys.
+///
+/// # Errors
+/// That of the first tag that cannot be computed.
+#[tagma_macros::boxed]
+pub(in crate::exec) async fn live_sections(
+    snapshot: &Snapshot,
+    tags: &Tags,
+    wanted: &[(&Name, &str)],
+) -> Result<Sections> {
+    let (mut schedule, read) = (Schedule::new(tags, snapshot), LastRead::now(snapshot.index));
+    let mut inputs: Vec<Input> = Vec::with_capacity(wanted.len());
+    for (tag, version) in wanted {
+        inputs.push(schedule.add(tag, version, read).await?);
+    }
+    let updated = run(snapshot, tags, schedule).await?;
+    if let Some((_, error)) = updated.errors.into_iter().next() {
+        return Err(error);
+    }
+    let section = |input: &Input| input.section(&updated.values);
+    Ok(inputs.iter().map(section).collect())
+}
+
+/// Brings the live tags that are in use in a shard to its newest index, so that few people are left
+/// for a request. Also drops the cached rows of runs that were replaced.
 pub async fn keep_up_live(tags: &Tags, shard: &Shard) {
-    let state = shard.state();
+    let (state, in_use) = (shard.state(), tags.live().in_use(shard.id()));
+    if in_use.is_empty() {
+        return;
+    }
+    let runs = state.tables.values().flat_map(|table| &table.runs);
+    let runs: BTreeSet<&str> = runs.map(|run| run.key.as_str()).collect();
+    let rows = tags.live().rows(shard.id());
+    rows.retain(&|key| runs.contains(key));
     let snapshot = Snapshot {
         shard: shard.id(),
         index: state.applied,
-        state,
+        state: Arc::clone(&state),
     };
-    for followed in tags.live().of_shard(shard.id()) {
-        if let Err(error) = state_at(&snapshot, tags, &followed).await {
-            // Whoever asks next is told.
-            let (tag, shard) = (&followed.key.tag, shard.id());
-            tracing::debug!(%shard, %tag, %error, "failed to update a live tag");
+    let (mut schedule, mut errors) = (Schedule::new(tags, &snapshot), Vec::new());
+    for live in &in_use {
+        let LiveKey { tag, version, .. } = &live.key;
+        if let Err(error) = schedule.add(tag, version, live.last_read()).await {
+            errors.push((tag.clone(), error));
         }
     }
-}
-
-async fn state_at(
-    snapshot: &Snapshot,
-    tags: &Tags,
-    followed: &Arc<Followed>,
-) -> Result<Arc<TagSection>> {
-    if let Some(known) = unchanged(snapshot, followed)? {
-        return Ok(known);
+    if let Ok(updated) = run(&snapshot, tags, schedule).await {
+        errors.extend(updated.errors);
     }
-    let turn = Arc::clone(&followed.turn).lock_owned().await;
-    if let Some(known) = unchanged(snapshot, followed)? {
-        return Ok(known);
+    for (tag, error) in errors {
+        // The next request for the tag gets the error.
+        tracing::debug!(shard = %snapshot.shard, %tag, %error, "failed to update a live tag");
     }
-    let start = match followed.up_to(snapshot.index) {
-        Some(start) => start,
-        None => published(tags, followed).await?,
-    };
-    let follower = Follower {
-        threads: Arc::clone(&tags.live().threads),
-        snapshot: snapshot.clone(),
-        followed: Arc::clone(followed),
-    };
-    // Whoever asked may go away; the next one finds what was computed.
-    let computing = tokio::spawn(async move {
-        let next = follower.follow(&start).await?;
-        follower.followed.keep(next.clone());
-        drop(turn);
-        Ok::<_, Error>(next.values)
-    });
-    let values = computing.await.map_err(|_| BrokenOff)??;
-    tags.live().weigh(followed);
-    Ok(values)
+    in_use.iter().for_each(|live| tags.live().checkpoint(live));
 }
 
-/// The values of the newest state that is held, if nothing has changed them up to the index.
-fn unchanged(snapshot: &Snapshot, followed: &Followed) -> Result<Option<Arc<TagSection>>> {
-    let Some(known) = followed.up_to(snapshot.index) else {
-        return Ok(None);
-    };
-    let is_same = known.index == snapshot.index
-        || Changes::since(snapshot, &followed.base, known.index)?.is_empty();
-    Ok(is_same.then_some(known.values))
-}
-
-/// The version as it was published.
-async fn published(tags: &Tags, followed: &Followed) -> Result<LiveState> {
-    let LiveKey {
-        manifest,
-        tag,
-        shard,
-    } = &followed.key;
-    let values = tags.section(manifest, tag, *shard).await?;
-    let moments = match followed.base.joining.is_by_moment() {
-        true => {
-            let moments = tags.moments(manifest, tag, *shard).await?;
-            Some(moments.map_or_else(|| nobodys(followed, TagKind::Timestamp), Ok)?)
-        }
-        false => None,
-    };
-    Ok(LiveState {
-        index: followed.base.index,
-        values: values.map_or_else(|| nobodys(followed, followed.kind), Ok)?,
-        moments,
-    })
-}
-
-/// The section of a shard in which nobody lived.
-fn nobodys(followed: &Followed, kind: TagKind) -> Result<Arc<TagSection>, run_tags::Error> {
-    let tag = &followed.key.tag;
-    let section = SectionBuilder::new(kind, 0).finish();
-    let parsed = TagSection::parse(section.bytes, tag.as_str());
-    parsed
-        .map(Arc::new)
-        .map_err(|source| run_tags::Error::Values {
-            tag: tag.clone(),
-            source,
-        })
+async fn run(snapshot: &Snapshot, tags: &Tags, schedule: Schedule<'_>) -> Result<Updated> {
+    let steps = schedule.into_steps();
+    let current = steps.iter().map(|step| step.current.clone());
+    if let Some(values) = current.collect::<Option<Vec<_>>>() {
+        return Ok(Updated {
+            values: values.into_iter().map(Some).collect(),
+            errors: Vec::new(),
+        });
+    }
+    let loaded = steps.iter().filter(|step| step.is_loaded);
+    let loaded = Vec::from_iter(loaded.map(|step| Arc::clone(&step.tag)));
+    let (threads, rows) = (&tags.live().threads, tags.live().rows(snapshot.shard));
+    let updating = update(Arc::clone(threads), rows, snapshot.clone(), steps);
+    // The caller may go away. The next one then finds what was computed.
+    let threads = Arc::clone(threads);
+    let task = tokio::spawn(async move { threads.run(updating).await });
+    let updated = task.await.map_err(|_| BrokenOff)??;
+    loaded.iter().for_each(|tag| tags.live().checkpoint(tag));
+    Ok(updated)
 }

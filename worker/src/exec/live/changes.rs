@@ -1,92 +1,135 @@
-//! What has happened to the rows that a live tag follows, between two indexes.
+//! The people whose value of a live tag may differ between two indexes.
+//!
+//! The set is the same in both directions, so a state can also be brought to an earlier index.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use arrow::array::{Array, RecordBatch};
-use arrow::datatypes::SchemaRef;
-use tagma_core::live::LiveBase;
-use tagma_core::schema::{Column, HIDDEN_COLUMNS, Name, TableSchema};
+use tagma_core::schema::{Name, TableSchema};
 use tagma_core::time::Zone;
-use tagma_core::{LogIndex, OneId};
-use tagma_sql::{TableAt, column_type};
+use tagma_core::{LogIndex, OneId, Ordinal};
+use tagma_sql::tables::{ChangedRows, RowCache};
 
+use super::inputs::Step;
 use crate::exec::Result;
 use crate::exec::snapshot::Snapshot;
+use crate::tags::LiveState;
 
-/// The difference between the rows at a snapshot's index and at an earlier one.
-pub(super) struct Changes {
-    /// The table with those rows alone that have come, or moved in.
-    pub(super) came: TableAt,
-    /// Whom rows have left; they may be alive no longer.
-    pub(super) left: BTreeSet<OneId>,
-    /// Whether a load was undone or rows have expired: anybody may have lost rows.
-    pub(super) undone: bool,
+/// If more than one person in this many has changed, a scan for all people is cheaper.
+const PEOPLE_SHARE: usize = 32;
+
+/// This many people are computed one by one in a shard of any size.
+const PEOPLE_MIN: usize = 4_096;
+
+/// The index of the last expiry of rows, or 0.
+pub(super) fn last_expiry(snapshot: &Snapshot) -> LogIndex {
+    let tables = snapshot.state.hidden.values();
+    let cutoffs = tables.filter_map(|hidden| Some(hidden.cutoff()?.index));
+    cutoffs.max().unwrap_or_default()
 }
 
-impl Changes {
-    /// What has happened after `since`.
-    ///
-    /// # Errors
-    /// Where the table's zone is unknown.
-    pub(super) fn since(snapshot: &Snapshot, base: &LiveBase, since: LogIndex) -> Result<Self> {
-        let (state, came) = (&snapshot.state, table_since(snapshot, base, since)?);
-        let has_expired = came.hidden.cutoff().is_some_and(|at| at.index > since);
-        Ok(Self {
-            came,
-            left: state.departed.left(since, snapshot.index),
-            undone: has_expired || state.retracted.has_between(since, snapshot.index),
-        })
-    }
-
-    /// Whether every value is what it was.
-    pub(super) fn is_empty(&self) -> bool {
-        !self.undone && self.left.is_empty() && !self.came.may_have_rows()
-    }
-
-    /// Whether rows may have moved in, which are older than others that were there.
-    pub(super) fn may_hold_older_rows(&self) -> bool {
-        let [_, _, from, ..] = HIDDEN_COLUMNS;
-        let has_moved = |batch: &RecordBatch| {
-            let from = batch.column_by_name(from);
-            from.is_none_or(|from| from.null_count() < from.len())
-        };
-        self.came.hot.iter().any(has_moved) || self.came.may_have_moved_rows()
-    }
+/// Finds the changes for the tags of one update. Each table is searched once per starting index.
+pub(super) struct ChangeFinder<'a> {
+    snapshot: &'a Snapshot,
+    cache: &'a RowCache,
+    limit: usize,
+    /// `None`: any person may have changed.
+    by_table: BTreeMap<(Name, LogIndex), Option<Vec<Ordinal>>>,
 }
 
-/// The table that the tag follows, with the rows that have come after `since`; 0: all.
-pub(super) fn table_since(
-    snapshot: &Snapshot,
-    base: &LiveBase,
-    since: LogIndex,
-) -> Result<TableAt> {
-    snapshot.check_not_deleted(&base.table.name, base.index)?;
-    let schema = Arc::new(as_wide_as_its_rows(snapshot, &base.table));
-    // The zone is said by the schema.
-    Ok(snapshot.table_since(schema, Zone::UTC, since)?)
-}
-
-/// A table may have become wider since the version was published: rows tell.
-fn as_wide_as_its_rows(snapshot: &Snapshot, table: &TableSchema) -> TableSchema {
-    let Some(state) = snapshot.state.tables.get(&table.name) else {
-        return table.clone();
-    };
-    let hot = state.hot.iter().filter(|hot| hot.index <= snapshot.index);
-    let mut looks: Vec<SchemaRef> = Vec::new();
-    for batch in hot.flat_map(|hot| &hot.batches) {
-        if !looks.iter().any(|known| *known == batch.schema()) {
-            looks.push(batch.schema());
+impl<'a> ChangeFinder<'a> {
+    pub(super) fn new(snapshot: &'a Snapshot, cache: &'a RowCache) -> Self {
+        Self {
+            snapshot,
+            cache,
+            limit: PEOPLE_MIN.max(snapshot.state.ordinals as usize / PEOPLE_SHARE),
+            by_table: BTreeMap::new(),
         }
     }
-    let fields = looks.iter().flat_map(|schema| schema.fields());
-    let columns = fields.filter_map(|field| {
-        Some(Column {
-            name: Name::new(field.name()).ok()?,
-            column_type: column_type(field.data_type())?,
-        })
-    });
-    let columns: Vec<Column> = columns.collect();
-    let stored = state.runs.iter().flat_map(|run| &run.decimals);
-    table.widened_by(stored.chain(&columns))
+
+    /// The people to compute again, ascending, alive or not; `None`: all people.
+    pub(super) async fn people(
+        &mut self,
+        step: &Step,
+        start: &LiveState,
+    ) -> Result<Option<Vec<Ordinal>>> {
+        let (state, index) = (&*self.snapshot.state, self.snapshot.index);
+        let (after, through) = (start.index.min(index), start.index.max(index));
+        // Expired rows have no history, and the other history ends at the floor.
+        let has_expired = |table: &Arc<TableSchema>| {
+            let cutoff = state.hidden.get(&table.name).and_then(|one| one.cutoff());
+            cutoff.is_some_and(|cutoff| cutoff.index > start.applied)
+        };
+        if after < state.floor() || step.tables.iter().any(has_expired) {
+            return Ok(None);
+        }
+        let left = state.departed.left(after, through);
+        let mut people = Vec::from_iter(left.into_iter().map(OneId::ordinal));
+        // A new person has a value only through rows, unless the tag reads `people`.
+        let end = if step.reads_people {
+            Ordinal::MAX
+        } else {
+            start.ordinals
+        };
+        for range in state.people.changed(after, through) {
+            people.extend((range.start..range.end.min(end)).take(self.limit + 1));
+            if people.len() > self.limit {
+                return Ok(None);
+            }
+        }
+        for table in &step.tables {
+            let key = (table.name.clone(), start.index);
+            if !self.by_table.contains_key(&key) {
+                let found = self.of_table(table, after, through).await?;
+                self.by_table.insert(key.clone(), found);
+            }
+            match &self.by_table[&key] {
+                Some(found) => people.extend(found),
+                None => return Ok(None),
+            }
+        }
+        people.sort_unstable();
+        people.dedup();
+        if people.len() > self.limit {
+            return Ok(None);
+        }
+        // No query reads them, but their values must leave the memory too.
+        if state.erased.last() > start.applied {
+            let erased = state.erased.unpurged().people.iter();
+            let erased = erased.filter_map(OneId::from_i64);
+            let own = erased.filter(|person| person.shard() == self.snapshot.shard);
+            people.extend(own.map(OneId::ordinal).filter(|one| *one < start.ordinals));
+            people.sort_unstable();
+            people.dedup();
+        }
+        Ok(Some(people))
+    }
+
+    async fn of_table(
+        &self,
+        table: &Arc<TableSchema>,
+        after: LogIndex,
+        through: LogIndex,
+    ) -> Result<Option<Vec<Ordinal>>> {
+        let snapshot = self.snapshot;
+        let mut at = snapshot.table_of_runs(Arc::clone(table), Zone::UTC)?;
+        let Some(changed) = ChangedRows::between(&at, after, through) else {
+            return Ok(None);
+        };
+        let first = if changed.has_earlier_rows() {
+            LogIndex::ZERO
+        } else {
+            after
+        };
+        let hot = snapshot.hot_batches(&table.name, first, through);
+        at.hot.extend(hot.cloned());
+        let Some(oneids) = self.cache.people_of(&at, &changed, self.limit).await? else {
+            return Ok(None);
+        };
+        if !table.kind.is_of_people() {
+            return Ok(oneids.is_empty().then(Vec::new));
+        }
+        let people = oneids.into_iter().filter_map(OneId::from_i64);
+        Ok(Some(people.map(OneId::ordinal).collect()))
+    }
 }

@@ -1,11 +1,15 @@
-//! Live tags: the values of a published version, brought to an index by the rows since.
+//! Live tags: a published version, computed again for the people who have changed (ADR 28).
 //!
-//! `at_index` chooses what to go on from, `changes` finds what is new since, `follow` computes the
-//! next state. What was computed is held by `tags`.
+//! `at_index` is the entry point. `inputs` puts the tags and their inputs in dependency order, and
+//! `update` brings each to the index: `changes` finds the people, `rows` reads their rows, and
+//! `compute` evaluates the tag. The results are kept by `tags`.
 
 mod at_index;
 mod changes;
-mod follow;
+mod compute;
+mod inputs;
+mod rows;
+mod update;
 
 pub use self::at_index::keep_up_live;
-pub(super) use self::at_index::live_section;
+pub(super) use self::at_index::{cached_live_section, live_sections};

@@ -90,8 +90,8 @@ impl Inputs<'_> {
     }
 }
 
-/// A section that this run has written.
-pub(super) fn parse(tag: &Name, bytes: Bytes) -> Result<TagSection, Error> {
+/// A section that this worker has written.
+pub(in crate::exec) fn parse(tag: &Name, bytes: Bytes) -> Result<TagSection, Error> {
     TagSection::parse(bytes, tag.as_str()).map_err(|source| Error::Values {
         tag: tag.clone(),
         source,

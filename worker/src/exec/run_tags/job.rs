@@ -34,6 +34,12 @@ pub struct JobOf {
 }
 
 impl JobOf {
+    /// The `now()` of the tag at `position`.
+    pub(super) fn as_of_tag(&self, position: usize) -> AsOf {
+        let own = self.spec.live_as_of.get(&self.spec.tags[position].name);
+        own.copied().unwrap_or(self.as_of)
+    }
+
     /// The sections that the job writes for `snapshot`.
     pub(in crate::exec) fn target(&self, snapshot: &Snapshot) -> SectionTarget {
         SectionTarget {

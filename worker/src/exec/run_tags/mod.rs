@@ -13,6 +13,7 @@ mod run;
 mod sql;
 
 pub(super) use self::error::Error;
+pub(super) use self::inputs::parse;
 pub(super) use self::job::Computed;
 #[cfg(test)]
 pub(crate) use self::job::tables;

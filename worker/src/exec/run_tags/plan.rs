@@ -22,7 +22,8 @@ pub(super) enum Method<'j> {
         spec: TagSpec,
         /// Whether the SQL may name `people`.
         reads_people: bool,
-        scan: Option<ScanKey>,
+        /// Tags share a scan only if they also have the same `now()`; `None` is the job's.
+        scan: Option<(ScanKey, Option<i64>)>,
     },
     Rules(&'j RulePlan),
     /// The leader has computed the values of this global tag.
@@ -65,7 +66,9 @@ impl<'j> RunPlan<'j> {
                     let outline = outlines.next().expect("each SQL tag has an outline");
                     let has_own_rows = job.filtered_tables.contains_key(&spec.name);
                     *reads_people = outline.reads_tags.is_some();
-                    *scan = outline.scan.filter(|_| !has_own_rows);
+                    let as_of = job.live_as_of.get(&spec.name).map(|as_of| as_of.0);
+                    let key = outline.scan.filter(|_| !has_own_rows);
+                    *scan = key.map(|key| (key, as_of));
                     *reads = outline.reads_tags.unwrap_or_default();
                 }
                 Method::Rules(plan) => {
@@ -91,7 +94,7 @@ impl<'j> RunPlan<'j> {
         tags_max: usize,
         threads: usize,
     ) -> Vec<Vec<usize>> {
-        let mut shared: BTreeMap<&ScanKey, Vec<usize>> = BTreeMap::new();
+        let mut shared: BTreeMap<_, Vec<usize>> = BTreeMap::new();
         let mut alone = Vec::new();
         for &position in stage {
             match &self.methods[position] {

@@ -172,7 +172,7 @@ impl ShardRun<'_> {
                     specs.push(spec.clone());
                 }
             }
-            let runner = self.sql_runner(Vec::new())?;
+            let runner = self.sql_runner(group[0], Vec::new())?;
             match runner.together(specs, self.scan_bytes).await {
                 Ok(sections) => computed.extend(sections.into_iter().map(Computed::from)),
                 Err(parts) => return Ok(GroupOutcome::Retry(split(&group, parts))),
@@ -203,7 +203,7 @@ impl ShardRun<'_> {
                 if *reads_people {
                     columns = self.inputs.columns(&tag.name, reads).await?;
                 }
-                let mut runner = self.sql_runner(columns)?;
+                let mut runner = self.sql_runner(position, columns)?;
                 if let Some(filtered) = job.spec.filtered_tables.get(&tag.name) {
                     let tables = runner.shard.tables.iter_mut();
                     for table in tables.filter(|table| table.schema.name == filtered.name) {
@@ -215,14 +215,14 @@ impl ShardRun<'_> {
         }
     }
 
-    fn sql_runner(&self, columns: Vec<EngineTag>) -> Result<SqlRunner<'_>> {
+    fn sql_runner(&self, position: usize, columns: Vec<EngineTag>) -> Result<SqlRunner<'_>> {
         let (snapshot, job) = (self.inputs.snapshot, self.inputs.job);
         let people = EnginePeople::new(snapshot.state.people.at(snapshot.index)?, columns);
         Ok(SqlRunner {
             threads: self.threads,
             shard: ShardAt {
                 shard: snapshot.shard,
-                as_of: job.as_of,
+                as_of: job.as_of_tag(position),
                 tables: self.tables.clone(),
                 people: Arc::new(people),
             },

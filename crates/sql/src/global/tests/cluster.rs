@@ -253,7 +253,6 @@ fn shard_at(shard: ShardId, people: &[Person], shards: u16, question: &Question)
             schema: Arc::new(schema.clone()),
             zone: Zone::UTC,
             index: LogIndex(1 << 30),
-            since: LogIndex::ZERO,
             hot,
             runs: Vec::new(),
             departed: Arc::default(),

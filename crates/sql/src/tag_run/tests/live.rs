@@ -1,12 +1,12 @@
 //! Which SQL a live tag may have, and the parts that it is computed in.
 
+use tagma_core::Value;
 use tagma_core::live::Joining;
 use tagma_core::schema::{TableKind, TagKind};
-use tagma_core::{LogIndex, Value};
 
 use crate::analyse::NO_MOMENT;
 use crate::tag_run::{Error, RunReport, TagPart, TagSpec, run_tag};
-use crate::test_world::{DAY, MARCH, World, block_on, chain, person, row, table};
+use crate::test_world::{DAY, MARCH, World, block_on, chain, row, table};
 
 /// Persons 1 and 4; the third row is late, the last one has no time.
 fn world() -> World {
@@ -166,36 +166,21 @@ fn what_stands_against_a_live_tag_is_named() {
 }
 
 #[test]
-fn new_rows_some_people_and_moments_are_computed_apart() {
-    let mut world = world();
+fn last_values_and_their_times_are_computed_apart() {
+    let world = world();
     let last = "SELECT oneid, last_value(qty ORDER BY ts) AS value FROM events GROUP BY oneid";
-    let ask = |world: &World, part_of: TagPart, only: Option<&[u32]>| {
-        let kind = match part_of {
-            TagPart::Moments => TagKind::Timestamp,
-            _ => TagKind::Int,
-        };
-        let people = |ordinals: &[u32]| ordinals.iter().map(|o| person(*o)).collect();
+    let values = |part_of: TagPart, kind: TagKind| {
         let spec = TagSpec {
             part: part_of,
-            only: only.map(people),
             ..world.spec(kind, last)
         };
-        part(world, spec)
+        part(&world, spec)
             .unwrap_or_else(|e| panic!("{}", chain(&e)))
             .0
     };
     let int = |ordinal, value| (ordinal, Value::Int(value));
     let at = |ordinal, value| (ordinal, Value::Timestamp(value));
-    assert_eq!(ask(&world, TagPart::Live, None), [int(1, 1), int(4, 4)]);
-    let moments = ask(&world, TagPart::Moments, None);
+    assert_eq!(values(TagPart::Live, TagKind::Int), [int(1, 1), int(4, 4)]);
+    let moments = values(TagPart::Moments, TagKind::Timestamp);
     assert_eq!(moments, [at(1, MARCH), at(4, NO_MOMENT)]);
-    assert_eq!(ask(&world, TagPart::Live, Some(&[2, 4, 7])), [int(4, 4)]);
-    world.tables[0].since = LogIndex(2);
-    assert_eq!(ask(&world, TagPart::Live, None), [int(1, 3), int(4, 4)]);
-    assert_eq!(
-        ask(&world, TagPart::Moments, Some(&[1])),
-        [at(1, MARCH - DAY)]
-    );
-    world.tables[0].since = LogIndex(4);
-    assert_eq!(ask(&world, TagPart::Live, None), []);
 }

@@ -1,0 +1,178 @@
+//! The people whose rows differ between two indexes, apart from rows that moved away.
+
+use std::ops::Range;
+
+use arrow::array::{Array, RecordBatch};
+use tagma_core::LogIndex;
+use tagma_core::id::RowSeq;
+
+use super::cache::{RowCache, SectionReader};
+use super::packed::PackedColumn;
+use crate::arrow_types::{FROM, ONEID, SEQ};
+use crate::columns::numbers;
+use crate::person_rows::Error;
+use crate::tables::{Retracted, TableAt};
+
+/// The maximum number of outranked rows whose people are searched.
+const RERANKED_MAX: usize = 1 << 20;
+
+/// The bits of the filter before the search among outranked rows.
+const FILTER_BITS: usize = 1 << 16;
+
+/// The rows of a table that arrived, moved in, were undone or changed rank between two indexes.
+#[derive(Debug)]
+pub struct ChangedRows {
+    /// Values of `_seq`.
+    arrived: Range<i64>,
+    /// Values of `_from`.
+    moved: Range<i64>,
+    undone: Retracted,
+    /// Ascending values of `_seq`.
+    reranked: Vec<i64>,
+    /// By [`filter_bit`], whether a row may be in `reranked`; empty if that is.
+    filter: Vec<u64>,
+}
+
+impl ChangedRows {
+    /// The changes after one index, which is not below the floor, and up to another. `None`: a dump
+    /// has replaced the table, or too many rows changed rank.
+    pub fn between(at: &TableAt, after: LogIndex, through: LogIndex) -> Option<Self> {
+        let reranked = at.hidden.reranked(after, through);
+        let reranked: Vec<i64> = reranked.iter().take(RERANKED_MAX).collect();
+        let is_replaced = at.hidden.replaced_before(after) != at.hidden.replaced_before(through);
+        if is_replaced || reranked.len() == RERANKED_MAX {
+            return None;
+        }
+        let words = if reranked.is_empty() { 0 } else { FILTER_BITS };
+        let mut filter = vec![0; words / 64];
+        for bit in reranked.iter().map(|seq| filter_bit(*seq)) {
+            filter[bit / 64] |= 1 << (bit % 64);
+        }
+        Some(Self {
+            arrived: RowSeq::end_of(after).0..RowSeq::end_of(through).0,
+            moved: after.0.cast_signed() + 1..through.0.cast_signed() + 1,
+            undone: at.retracted.between(after, through),
+            reranked,
+            filter,
+        })
+    }
+
+    /// Whether some of them may have been there at the first index.
+    pub fn has_earlier_rows(&self) -> bool {
+        !self.undone.is_empty() || !self.reranked.is_empty()
+    }
+
+    /// Whether one of them may be among rows with these inclusive bounds of `_seq` and `_from`.
+    fn may_be_among(&self, (first, last): (i64, i64), from: Option<(i64, i64)>) -> bool {
+        let meets = |range: &Range<i64>, (min, max)| min < range.end && range.start <= max;
+        let next = self.reranked.partition_point(|seq| *seq < first);
+        meets(&self.arrived, (first, last))
+            || from.is_some_and(|from| meets(&self.moved, from))
+            || self.undone.overlaps(first, last)
+            || self.reranked.get(next).is_some_and(|seq| *seq <= last)
+    }
+
+    #[inline]
+    fn contains(&self, seq: i64, from: Option<i64>) -> bool {
+        let bit = filter_bit(seq);
+        let word = self.filter.get(bit / 64).copied().unwrap_or(0);
+        self.arrived.contains(&seq)
+            || from.is_some_and(|from| self.moved.contains(&from))
+            || self.undone.overlaps(seq, seq)
+            || (word >> (bit % 64) & 1 == 1 && self.reranked.binary_search(&seq).is_ok())
+    }
+
+    fn add_hot(&self, batch: &RecordBatch, oneids: &mut Vec<i64>) -> Result<(), Error> {
+        let (people, seqs) = (numbers(batch, ONEID)?, numbers(batch, SEQ)?);
+        let froms = numbers(batch, FROM)?;
+        let from = |row: usize| froms.is_valid(row).then(|| froms.value(row));
+        let rows = (0..batch.num_rows()).filter(|row| self.contains(seqs.value(*row), from(*row)));
+        oneids.extend(rows.map(|row| people.value(row)));
+        Ok(())
+    }
+
+    /// `columns` are `oneid`, `_seq` and, if the section has moved rows, `_from`.
+    fn add_block(&self, columns: &[&PackedColumn], oneids: &mut Vec<i64>) {
+        let (people, seqs, froms) = (columns[0], columns[1], columns.get(2));
+        let moved = froms.and_then(|froms| froms.bounds());
+        let bounds = seqs.bounds();
+        if !bounds.is_some_and(|bounds| self.may_be_among(bounds, moved)) {
+            return;
+        }
+        for row in 0..people.rows() {
+            let from = froms.and_then(|froms| froms.int(row));
+            if seqs.int(row).is_some_and(|seq| self.contains(seq, from)) {
+                let oneid = people.int(row).filter(|one| oneids.last() != Some(one));
+                oneids.extend(oneid);
+            }
+        }
+    }
+
+    async fn add_section(
+        &self,
+        section: &SectionReader<'_>,
+        names: &[&str],
+        oneids: &mut Vec<i64>,
+    ) -> Result<(), Error> {
+        let fields = names.iter().map(|name| section.schema().index_of(name));
+        let fields = fields.collect::<Result<Vec<usize>, _>>()?;
+        let blocks = section.blocks();
+        let all = Vec::from_iter(0..blocks.len());
+        let groups = Vec::from_iter(all.chunk_by(|a, b| blocks[*a].group == blocks[*b].group));
+        for group in groups {
+            for columns in section.read(group, &fields).await? {
+                self.add_block(&Vec::from_iter(columns.iter().map(|one| &**one)), oneids);
+            }
+            tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+}
+
+#[inline]
+fn filter_bit(seq: i64) -> usize {
+    (seq.cast_unsigned().wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 40) as usize % FILTER_BITS
+}
+
+impl RowCache {
+    /// The OneIDs of the `changed` rows among the runs and hot rows of `at`, ascending; 0 for a row
+    /// without a person. `None`: there are more than `limit`.
+    ///
+    /// # Errors
+    /// A run cannot be read.
+    #[tagma_macros::boxed]
+    pub async fn people_of(
+        &self,
+        at: &TableAt,
+        changed: &ChangedRows,
+        limit: usize,
+    ) -> Result<Option<Vec<i64>>, Error> {
+        let mut oneids = Vec::new();
+        let exceeds_limit = |oneids: &mut Vec<i64>| {
+            oneids.sort_unstable();
+            oneids.dedup();
+            oneids.len() > limit
+        };
+        for batch in &at.hot {
+            changed.add_hot(batch, &mut oneids)?;
+            if oneids.len() / 2 > limit && exceeds_limit(&mut oneids) {
+                return Ok(None);
+            }
+        }
+        for run in &at.runs {
+            for (number, meta) in run.sections.iter().enumerate() {
+                let moved = meta.from.map(|from| (from.min, from.max));
+                if !changed.may_be_among((meta.seq.min, meta.seq.max), moved) {
+                    continue;
+                }
+                let names = &[ONEID, SEQ, FROM][..2 + usize::from(moved.is_some())];
+                let section = self.open(run, number).await?;
+                changed.add_section(&section, names, &mut oneids).await?;
+                if oneids.len() > limit && exceeds_limit(&mut oneids) {
+                    return Ok(None);
+                }
+            }
+        }
+        Ok((!exceeds_limit(&mut oneids)).then_some(oneids))
+    }
+}

@@ -1,0 +1,186 @@
+//! The rows of a few people: as stored, and as SQL sees them.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::sync::Arc;
+
+use arrow::array::{ArrayRef, BooleanArray, Int64Array, RecordBatch, new_null_array};
+use arrow::compute::filter_record_batch;
+use arrow::datatypes::DataType;
+use futures::TryStreamExt;
+use tagma_core::schema::{CLEAR_COLUMN, Name};
+use tagma_core::time::Zone;
+use tagma_core::{OneId, Ordinal, ShardId};
+
+use super::cache::{BlockColumns, RowCache, SectionReader};
+use super::packed::gather;
+use crate::arrow_types::{FROM, ONEID, ORIGIN, SEQ, tag_data_type};
+use crate::columns::numbers;
+use crate::person_rows::Error;
+use crate::run::Bounds;
+use crate::session::{SqlRuntime, scan_context};
+use crate::tables::exposure::{EVENT, Exposure, labelled};
+use crate::tables::outcome_filter::FILTER_COLUMNS;
+use crate::tables::{PeopleError, PeopleSource, ShardTable, TableAt};
+
+/// The maximum number of rows that are copied from runs. A scan needs less memory.
+const ROWS_MAX: usize = 1 << 20;
+
+impl RowCache {
+    /// The table `at` with only the rows of `people` (ascending OneIDs), all in memory. Only
+    /// `columns` can be read from it. `None`: they have too many rows.
+    ///
+    /// # Errors
+    /// A run cannot be read.
+    #[tagma_macros::boxed]
+    pub async fn rows_of(
+        &self,
+        at: &TableAt,
+        people: &[i64],
+        columns: &BTreeSet<String>,
+    ) -> Result<Option<TableAt>, Error> {
+        let (names, mut hot, mut rows) = (stored_columns(at, columns), Vec::new(), 0);
+        let runs = Vec::from_iter(at.runs_to_read());
+        for run in runs {
+            for (number, meta) in run.sections.iter().enumerate() {
+                let people = within(people, meta.oneid);
+                if people.is_empty() || !at.may_show(meta) {
+                    continue;
+                }
+                let section = self.open(run, number).await?;
+                let found = section_rows(&section, people, &names).await?;
+                rows += found.as_ref().map_or(0, RecordBatch::num_rows);
+                if rows > ROWS_MAX {
+                    return Ok(None);
+                }
+                hot.extend(found);
+            }
+        }
+        for batch in &at.hot {
+            let is_wanted = |oneid| people.binary_search(&oneid).is_ok();
+            let wanted = BooleanArray::from_unary(numbers(batch, ONEID)?, is_wanted);
+            hot.push(filter_record_batch(batch, &wanted)?);
+        }
+        Ok(Some(TableAt {
+            hot,
+            runs: Vec::new(),
+            ..at.clone()
+        }))
+    }
+}
+
+fn within(people: &[i64], bounds: Bounds) -> &[i64] {
+    let later = &people[people.partition_point(|oneid| *oneid < bounds.min)..];
+    &later[..later.partition_point(|oneid| *oneid <= bounds.max)]
+}
+
+/// `oneid`, and then `columns` with those that decide which rows are in effect.
+fn stored_columns<'a>(at: &'a TableAt, columns: &'a BTreeSet<String>) -> Vec<&'a str> {
+    let table = &at.schema;
+    let event = table.event.iter().filter(|_| columns.contains(EVENT));
+    let ranking = table.time.iter().chain(&table.key).chain(&table.version);
+    let mut names: BTreeSet<&str> = ranking.chain(event).map(Name::as_str).collect();
+    names.extend(columns.iter().map(String::as_str));
+    names.extend([SEQ, FROM, ORIGIN, CLEAR_COLUMN]);
+    names.extend(at.expiry_column());
+    if table.outcome_filter.is_some() {
+        names.extend(FILTER_COLUMNS);
+    }
+    names.remove(ONEID);
+    [ONEID].into_iter().chain(names).collect()
+}
+
+/// The stored rows of `people` in a section, with those of the columns `names` that it has.
+async fn section_rows(
+    section: &SectionReader<'_>,
+    people: &[i64],
+    names: &[&str],
+) -> Result<Option<RecordBatch>, Error> {
+    let (schema, blocks) = (section.schema(), section.blocks());
+    let has_people = |block: &usize| !within(people, blocks[*block].oneids).is_empty();
+    let wanted: Vec<usize> = (0..blocks.len()).filter(has_people).collect();
+    let field = |name: &&str| Some(schema.column_with_name(name)?.0);
+    let fields: Vec<usize> = names.iter().filter_map(field).collect();
+    let mut read: Vec<BlockColumns> = Vec::new();
+    let mut ranges: Vec<(usize, Range<usize>)> = Vec::new();
+    let groups = Vec::from_iter(wanted.chunk_by(|a, b| blocks[*a].group == blocks[*b].group));
+    for group in groups {
+        for (block, columns) in group.iter().zip(section.read(group, &fields).await?) {
+            let (people, before) = (within(people, blocks[*block].oneids), ranges.len());
+            let rows = people.iter().map(|oneid| columns[0].equal_range(*oneid));
+            let rows = rows.filter(|rows| !rows.is_empty());
+            ranges.extend(rows.map(|rows| (read.len(), rows)));
+            if ranges.len() > before {
+                read.push(columns);
+            }
+        }
+    }
+    if ranges.is_empty() {
+        return Ok(None);
+    }
+    let mut columns = Vec::with_capacity(fields.len() + 1);
+    for (position, field) in fields.iter().enumerate() {
+        let (field, parts) = (schema.field(*field), ranges.iter());
+        let parts = parts.map(|(block, rows)| (&*read[*block][position], rows.clone()));
+        columns.push((field.name().as_str(), gather(field.data_type(), parts)?));
+    }
+    if schema.column_with_name(FROM).is_none() {
+        let rows = ranges.iter().map(|(_, rows)| rows.len()).sum();
+        columns.push((FROM, new_null_array(&DataType::Int64, rows)));
+    }
+    Ok(Some(RecordBatch::try_from_iter(columns)?))
+}
+
+impl TableAt {
+    /// The `columns` of the rows in effect, as SQL in `zone` sees them and in the order of a scan.
+    /// For reference tables, and for the results of [`RowCache::rows_of`].
+    ///
+    /// # Errors
+    /// The rows cannot be read.
+    #[tagma_macros::boxed]
+    pub async fn exposed_rows(
+        &self,
+        runtime: &SqlRuntime,
+        zone: Zone,
+        columns: &BTreeSet<String>,
+    ) -> Result<Vec<RecordBatch>, Error> {
+        let exposure = Exposure::new(&self.schema, self.zone, zone);
+        let is_wanted = |number: &usize| columns.contains(&exposure.columns[*number].name);
+        let projection: Vec<usize> = (0..exposure.columns.len()).filter(is_wanted).collect();
+        let source = |number: &usize| exposure.columns[*number].source.as_str();
+        let sources: Vec<&str> = projection.iter().map(source).collect();
+        let schema = Arc::new(exposure.schema.project(&projection)?);
+        let (table, context) = (ShardTable::new(self.clone(), zone), scan_context(runtime));
+        let mut batches = Vec::new();
+        for mut stream in table.streams(&context, &sources, &[])? {
+            while let Some(stored) = stream.try_next().await? {
+                batches.push(exposure.apply(&stored, &projection, &schema)?);
+            }
+        }
+        Ok(batches)
+    }
+}
+
+/// The rows of `people` for some ascending ordinals: `oneid`, and the tags among `columns`.
+pub(crate) fn people_batch(
+    shard: ShardId,
+    source: &dyn PeopleSource,
+    ordinals: &[Ordinal],
+    zone: Zone,
+    columns: &BTreeSet<String>,
+) -> Result<Vec<(String, ArrayRef)>, PeopleError> {
+    let oneids = ordinals.iter().map(|one| OneId::new(shard, *one).get());
+    let oneids: ArrayRef = Arc::new(Int64Array::from_iter_values(oneids));
+    let mut arrays = vec![(ONEID.to_owned(), oneids)];
+    for (name, kind) in source.tags() {
+        if !columns.contains(name.as_str()) {
+            continue;
+        }
+        let values = match source.tag(name.as_str())? {
+            Some(reader) => labelled(&reader.read(ordinals)?, zone),
+            None => new_null_array(&tag_data_type(kind, zone.name()), ordinals.len()),
+        };
+        arrays.push((name.to_string(), values));
+    }
+    Ok(arrays)
+}

@@ -1,0 +1,223 @@
+//! The live tags of a request and those that they read, in dependency order, with every stored
+//! section that their updates need.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use tagma_core::live::{InputVersion, VersionKey};
+use tagma_core::schema::{Name, OnMissing, TableSchema};
+use tagma_engine::section::{SectionBuilder, TagSection};
+
+use super::changes::last_expiry;
+use crate::exec::run_tags::parse;
+use crate::exec::snapshot::Snapshot;
+use crate::exec::{Error, Result};
+use crate::tags::{LastRead, LiveKey, LiveState, LiveTag, Tags};
+
+/// Where the values of a tag come from.
+#[derive(Clone)]
+pub(super) enum Input {
+    /// The step with this number.
+    Live(usize),
+    /// A section as it was published; `None`: there is none.
+    Stored(Option<Arc<TagSection>>),
+}
+
+impl Input {
+    /// The section, given the results of the steps.
+    pub(super) fn section(&self, values: &[Option<Arc<TagSection>>]) -> Option<Arc<TagSection>> {
+        match self {
+            Self::Live(step) => values[*step].clone(),
+            Self::Stored(section) => section.clone(),
+        }
+    }
+}
+
+/// The update of one live tag.
+pub(super) struct Step {
+    pub(super) tag: Arc<LiveTag>,
+    pub(super) inputs: BTreeMap<Name, Input>,
+    /// The tables that it reads, itself or through live inputs.
+    pub(super) tables: Vec<Arc<TableSchema>>,
+    /// Whether it or a live input may have a value for a person without rows.
+    pub(super) reads_people: bool,
+    /// Its values, if they are already known at the index.
+    pub(super) current: Option<Arc<TagSection>>,
+    /// A state to update; `None`: its inputs have changed since it was published.
+    pub(super) start: Option<LiveState>,
+    /// Whether it does not start from a state in memory.
+    pub(super) is_loaded: bool,
+    /// The published values, if people without a new value keep those.
+    pub(super) fallback: Option<Arc<TagSection>>,
+}
+
+type Versions = BTreeMap<Name, InputVersion>;
+
+/// Collects the steps for one snapshot.
+pub(super) struct Schedule<'a> {
+    tags: &'a Tags,
+    snapshot: &'a Snapshot,
+    steps: Vec<Step>,
+}
+
+/// The search through the inputs of one requested tag.
+struct Search {
+    versions: Versions,
+    read: LastRead,
+    /// Each input with its own transitive inputs; `None` while it is being resolved.
+    found: BTreeMap<Name, Option<(Input, Versions)>>,
+}
+
+impl<'a> Schedule<'a> {
+    pub(super) fn new(tags: &'a Tags, snapshot: &'a Snapshot) -> Self {
+        Self {
+            tags,
+            snapshot,
+            steps: Vec::new(),
+        }
+    }
+
+    /// Each step follows those that it reads.
+    pub(super) fn into_steps(self) -> Vec<Step> {
+        self.steps
+    }
+
+    /// Adds a tag by the text of its [`VersionKey`]. It and its inputs count as `read`.
+    pub(super) async fn add(&mut self, tag: &Name, version: &str, read: LastRead) -> Result<Input> {
+        let VersionKey { manifest, inputs } = VersionKey::parse(version);
+        let mut search = Search {
+            versions: inputs,
+            read,
+            found: BTreeMap::new(),
+        };
+        Ok(self.resolve(tag, &manifest, &mut search).await?.0)
+    }
+
+    /// A version, and the versions of its transitive inputs.
+    fn resolve<'s>(
+        &'s mut self,
+        tag: &'s Name,
+        manifest: &'s str,
+        search: &'s mut Search,
+    ) -> BoxFuture<'s, Result<(Input, Versions)>> {
+        async move {
+            match search.found.get(tag) {
+                Some(Some(found)) => return Ok(found.clone()),
+                Some(None) => return Err(Error::Request("live tags must not form a cycle")),
+                None => search.found.insert(tag.clone(), None),
+            };
+            let found = self.resolve_new(tag, manifest, search).await?;
+            search.found.insert(tag.clone(), Some(found.clone()));
+            Ok(found)
+        }
+        .boxed()
+    }
+
+    async fn resolve_new(
+        &mut self,
+        tag: &Name,
+        manifest: &str,
+        search: &mut Search,
+    ) -> Result<(Input, Versions)> {
+        let (tags, shard) = (self.tags, self.snapshot.shard);
+        if manifest.is_empty() {
+            return Ok((Input::Stored(None), Versions::new()));
+        }
+        let names = tags.live_inputs(manifest, tag, self.snapshot.index).await?;
+        let version = |name: Name| Some((name.clone(), search.versions.get(&name)?.clone()));
+        let direct: Option<Versions> = names.and_then(|all| all.into_iter().map(version).collect());
+        let Some(direct) = direct else {
+            let section = tags.section(manifest, tag, shard).await?;
+            return Ok((Input::Stored(section), Versions::new()));
+        };
+        let mut inputs = BTreeMap::new();
+        let mut version = VersionKey {
+            manifest: manifest.to_owned(),
+            inputs: direct.clone(),
+        };
+        for (name, own) in &direct {
+            let (input, transitive) = self.resolve(name, &own.manifest, search).await?;
+            inputs.insert(name.clone(), input);
+            version.inputs.extend(transitive);
+        }
+        let key = LiveKey {
+            version: version.to_string(),
+            tag: tag.clone(),
+            shard,
+        };
+        let live = match tags.live().get(&key, search.read) {
+            Some(live) => live,
+            None => {
+                let recipe = tags.recipe(manifest, tag).await?;
+                tags.live().insert(key, recipe, search.read)
+            }
+        };
+        let is_same = |step: &Step| Arc::ptr_eq(&step.tag, &live);
+        if let Some(known) = self.steps.iter().position(is_same) {
+            return Ok((Input::Live(known), version.inputs));
+        }
+        let step = self.step(live, inputs, &version).await?;
+        self.steps.push(step);
+        Ok((Input::Live(self.steps.len() - 1), version.inputs))
+    }
+
+    async fn step(
+        &self,
+        tag: Arc<LiveTag>,
+        inputs: BTreeMap<Name, Input>,
+        version: &VersionKey,
+    ) -> Result<Step> {
+        let (mut tables, mut reads_people) = (tag.tables.clone(), tag.reads_people);
+        for input in inputs.values() {
+            if let Input::Live(step) = input {
+                reads_people |= self.steps[*step].reads_people;
+                tables.extend(self.steps[*step].tables.iter().cloned());
+            }
+        }
+        tables.sort_by(|a, b| a.name.cmp(&b.name));
+        tables.dedup_by(|a, b| a.name == b.name);
+        let (index, run) = (self.snapshot.index, tag.recipe.index);
+        let mut step = Step {
+            current: tag.at(index, last_expiry(self.snapshot)),
+            start: tag.nearest(index, self.snapshot.state.applied),
+            is_loaded: false,
+            fallback: None,
+            tag,
+            inputs,
+            tables,
+            reads_people,
+        };
+        if step.current.is_some() {
+            return Ok(step);
+        }
+        step.is_loaded = step.start.is_none();
+        let was_read = |one: &InputVersion| one.since <= run || one.manifest == version.manifest;
+        let is_farther = |one: &LiveState| one.index.0.abs_diff(index.0) > run.0.abs_diff(index.0);
+        if version.inputs.values().all(was_read) && step.start.as_ref().is_none_or(is_farther) {
+            let values = self.published(&step.tag, version).await?;
+            step.start = Some(LiveState {
+                index: run,
+                applied: run,
+                ordinals: values.population(),
+                values,
+            });
+        }
+        if step.tag.recipe.tag.on_missing == OnMissing::KeepLast {
+            step.fallback = Some(self.published(&step.tag, version).await?);
+        }
+        Ok(step)
+    }
+
+    /// The values of the run. A shard that had no people then has no section.
+    async fn published(&self, tag: &LiveTag, version: &VersionKey) -> Result<Arc<TagSection>> {
+        let LiveKey { tag: name, .. } = &tag.key;
+        let stored = self.tags.section(&version.manifest, name, tag.key.shard);
+        if let Some(section) = stored.await? {
+            return Ok(section);
+        }
+        let empty = SectionBuilder::new(tag.recipe.tag.kind, 0).finish();
+        Ok(Arc::new(parse(name, empty.bytes)?))
+    }
+}

@@ -1,0 +1,184 @@
+//! The rows of the changed people, read once for all tags of an update that need them.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use arrow::array::RecordBatch;
+use arrow::datatypes::SchemaRef;
+use tagma_core::schema::{Column, Name, TableSchema};
+use tagma_core::time::Zone;
+use tagma_core::{LogIndex, OneId, Ordinal};
+use tagma_sql::tables::RowCache;
+use tagma_sql::{SqlRuntime, TableAt, column_type};
+
+use super::inputs::Step;
+use crate::exec::Result;
+use crate::exec::few_people::FewPeople;
+use crate::exec::snapshot::Snapshot;
+
+/// The number of selections that are kept. Tags of one table usually need the same people.
+const SELECTIONS_MAX: usize = 8;
+
+/// Reads rows for the tags of one update.
+pub(super) struct RowReader<'a> {
+    snapshot: &'a Snapshot,
+    runtime: &'a SqlRuntime,
+    cache: &'a RowCache,
+    steps: &'a [Step],
+    /// Oldest first.
+    selections: Vec<Selection>,
+}
+
+/// A table and some people, who do not matter for a reference table.
+#[derive(Clone, Copy)]
+pub(super) struct Wanted<'a> {
+    pub(super) table: &'a Arc<TableSchema>,
+    /// The zone of a table that names none.
+    pub(super) zone: Zone,
+    pub(super) people: &'a [Ordinal],
+}
+
+struct Selection {
+    declared: Arc<TableSchema>,
+    people: Vec<Ordinal>,
+    oneids: FewPeople,
+    /// All runs, and the people's rows in memory.
+    table: TableAt,
+    /// The columns that were read, and the rows; `None` inside: they are too many.
+    read: Option<(BTreeSet<String>, Option<TableAt>)>,
+    /// The same rows as SQL in a zone sees them.
+    exposed: Option<(Zone, Vec<RecordBatch>)>,
+}
+
+impl<'a> RowReader<'a> {
+    pub(super) fn new(
+        snapshot: &'a Snapshot,
+        runtime: &'a SqlRuntime,
+        cache: &'a RowCache,
+        steps: &'a [Step],
+    ) -> Self {
+        Self {
+            snapshot,
+            runtime,
+            cache,
+            steps,
+            selections: Vec::new(),
+        }
+    }
+
+    /// The table with the types that the wanted rows have. It reads no run.
+    pub(super) fn table(&mut self, wanted: Wanted<'_>) -> Result<&TableAt> {
+        let number = self.select(wanted)?;
+        Ok(&self.selections[number].table)
+    }
+
+    /// The table with only the wanted rows and `columns`; `None`: they are too many.
+    pub(super) async fn stored(
+        &mut self,
+        wanted: Wanted<'_>,
+        columns: &BTreeSet<String>,
+    ) -> Result<Option<TableAt>> {
+        let number = self.read(wanted, columns).await?;
+        let read = self.selections[number].read.as_ref();
+        Ok(read.and_then(|(_, rows)| rows.clone()))
+    }
+
+    /// Those of the same rows that are in effect, as SQL in `zone` sees them.
+    pub(super) async fn exposed(
+        &mut self,
+        wanted: Wanted<'_>,
+        columns: &BTreeSet<String>,
+        zone: Zone,
+    ) -> Result<Option<Vec<RecordBatch>>> {
+        let number = self.read(wanted, columns).await?;
+        let selection = &mut self.selections[number];
+        if let Some((_, batches)) = selection.exposed.as_ref().filter(|known| known.0 == zone) {
+            return Ok(Some(batches.clone()));
+        }
+        let Some((columns, Some(rows))) = &selection.read else {
+            return Ok(None);
+        };
+        let batches = rows.exposed_rows(self.runtime, zone, columns).await?;
+        selection.exposed = Some((zone, batches.clone()));
+        Ok(Some(batches))
+    }
+
+    async fn read(&mut self, wanted: Wanted<'_>, columns: &BTreeSet<String>) -> Result<usize> {
+        let number = self.select(wanted)?;
+        let selection = &mut self.selections[number];
+        let read = selection.read.as_ref();
+        if read.is_some_and(|(known, _)| columns.is_subset(known)) {
+            return Ok(number);
+        }
+        let mut all = columns.clone();
+        for step in self.steps.iter().filter(|step| step.current.is_none()) {
+            let others = Arc::clone(&step.tag.columns.lock());
+            let others = others.get(wanted.table.name.as_str());
+            all.extend(others.into_iter().flatten().cloned());
+        }
+        let (table, people) = (&selection.table, selection.oneids.all());
+        let rows = if table.schema.kind.is_of_people() {
+            self.cache.rows_of(table, people, &all).await?
+        } else {
+            Some(table.clone())
+        };
+        (selection.read, selection.exposed) = (Some((all, rows)), None);
+        Ok(number)
+    }
+
+    fn select(&mut self, wanted: Wanted<'_>) -> Result<usize> {
+        let is_of_people = wanted.table.kind.is_of_people();
+        let people = if is_of_people { wanted.people } else { &[] };
+        let is_same = |one: &Selection| one.people == people && one.declared == *wanted.table;
+        if let Some(known) = self.selections.iter().position(is_same) {
+            return Ok(known);
+        }
+        let (snapshot, declared) = (self.snapshot, Arc::clone(wanted.table));
+        let oneid = |ordinal: &Ordinal| OneId::new(snapshot.shard, *ordinal).get();
+        let oneids = FewPeople::new(people.iter().map(oneid).collect());
+        let mut table = snapshot.table_of_runs(Arc::clone(&declared), wanted.zone)?;
+        for batch in snapshot.hot_batches(&declared.name, LogIndex::ZERO, snapshot.index) {
+            if is_of_people {
+                table.hot.extend(oneids.rows_in(batch)?);
+            } else {
+                table.hot.push(batch.clone());
+            }
+        }
+        if self.selections.len() == SELECTIONS_MAX {
+            self.selections.remove(0);
+        }
+        self.selections.push(Selection {
+            declared,
+            people: people.to_vec(),
+            oneids,
+            table: widened(table),
+            read: None,
+            exposed: None,
+        });
+        Ok(self.selections.len() - 1)
+    }
+}
+
+/// A table's columns may have become wider since a tag's run, which its rows show.
+pub(super) fn widened(mut table: TableAt) -> TableAt {
+    let mut schemas: Vec<SchemaRef> = Vec::new();
+    for batch in &table.hot {
+        if !schemas.contains(batch.schema_ref()) {
+            schemas.push(batch.schema());
+        }
+    }
+    let fields = schemas.iter().flat_map(|schema| schema.fields());
+    let columns = fields.filter_map(|field| {
+        Some(Column {
+            name: Name::new(field.name()).ok()?,
+            column_type: column_type(field.data_type())?,
+        })
+    });
+    let columns: Vec<Column> = columns.collect();
+    let stored = table.runs.iter().flat_map(|run| &run.decimals);
+    let schema = table.schema.widened_by(stored.chain(&columns));
+    if schema != *table.schema {
+        table.schema = Arc::new(schema);
+    }
+    table
+}
