@@ -7,7 +7,7 @@ use super::{
 use crate::{
     chunk::{Arena, ChunkSet, Container},
     kernel,
-    section::{self, Codes, ColumnData, TagSection, ValueIndex},
+    section::{self, Codes, ColumnData, Patch, StoredChunk, TagSection, ValueIndex},
 };
 
 /// Which group a raw value is in.
@@ -49,14 +49,38 @@ impl ColumnCounter<'_> {
         arena: &mut Arena,
         raws: &mut Vec<i64>,
     ) -> Result<u32, section::Error> {
-        let Some(bounds) = self.section.bounds(self.chunk) else {
+        let (patches, mut buffer) = (self.section.patches(self.chunk), arena.lend());
+        let unpatched = patches.exclude(set, &mut buffer);
+        let mut present = self.count_stored(unpatched, counts, arena, raws)?;
+        arena.give_back(buffer);
+        for (_, own) in patches.people().filter(|(at, _)| set.contains(*at)) {
+            present += u32::from(own[0].raw().is_some());
+            for raw in own.iter().filter_map(Patch::raw) {
+                self.add(counts, raw, 1);
+            }
+        }
+        Ok(present)
+    }
+
+    fn stored(&self) -> StoredChunk<'_> {
+        self.section.stored(self.chunk)
+    }
+
+    fn count_stored(
+        &self,
+        set: &ChunkSet,
+        counts: &mut [u32],
+        arena: &mut Arena,
+        raws: &mut Vec<i64>,
+    ) -> Result<u32, section::Error> {
+        let Some(bounds) = self.stored().bounds() else {
             return Ok(0);
         };
-        let presence = self.section.presence(self.chunk)?;
+        let presence = self.stored().presence()?;
         let one_group = self.groups.of(bounds.min) == self.groups.of(bounds.max);
         // The few people of a rare tag are looked up in the set, without a bitmap of their own.
         if let (Container::Array(positions), false) = (presence, one_group)
-            && let ColumnData::Sparse(codes) = self.section.column(self.chunk)?.data
+            && let ColumnData::Sparse(codes) = self.stored().column()?.data
         {
             let mut indexes = arena.lend();
             indexes.assign_ranks(positions, set);
@@ -73,11 +97,7 @@ impl ColumnCounter<'_> {
             // Nobody to look at.
         } else if one_group {
             self.add(counts, bounds.min, present);
-        } else if let Some(index) = self
-            .section
-            .value_index(self.chunk)?
-            .filter(|_| others < present)
-        {
+        } else if let Some(index) = self.stored().value_index()?.filter(|_| others < present) {
             self.count_all_but(&index, &people, counts, arena)?;
         } else {
             self.count_values(&people, present, counts, arena, raws)?;
@@ -106,9 +126,9 @@ impl ColumnCounter<'_> {
             self.add(counts, code.into(), all);
         }
         let mut others = arena.lend();
-        others.assign_container(&self.section.presence(self.chunk)?);
+        others.assign_container(&self.stored().presence()?);
         others.and_not(people);
-        let column = self.section.column(self.chunk)?;
+        let column = self.stored().column()?;
         let mut take = |raw| self.add(counts, raw, 1_u32.wrapping_neg());
         others.for_each(|position| match &column.data {
             ColumnData::Lists(lists) => lists.raws(position as u16).for_each(&mut take),
@@ -127,7 +147,7 @@ impl ColumnCounter<'_> {
         arena: &mut Arena,
         raws: &mut Vec<i64>,
     ) -> Result<(), section::Error> {
-        let column = self.section.column(self.chunk)?;
+        let column = self.stored().column()?;
         match &column.data {
             ColumnData::Empty => {}
             ColumnData::Bool(truth) => {

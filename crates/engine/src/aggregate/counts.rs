@@ -154,8 +154,8 @@ impl Counts {
             let present = counts.sets.iter().map(|set| set.present).collect();
             let groups = match grouping {
                 Grouping::Bounds => {
-                    let bounds = section.and_then(TagSection::all_bounds);
-                    GroupTally::Bounds(bounds.map(|bounds| (bounds.min, bounds.max)))
+                    let bounds = section.map(TagSection::exact_bounds).transpose()?;
+                    GroupTally::Bounds(bounds.flatten())
                 }
                 Grouping::Cuts(_) => {
                     let wide = |set: SetCounts| set.groups.into_iter().map(u64::from).collect();

@@ -136,8 +136,8 @@ impl World {
         let groups = match grouping {
             Grouping::Bounds => {
                 let section = self.tags[slot].1.as_ref();
-                let bounds = section.and_then(|section| section.all_bounds());
-                GroupTally::Bounds(bounds.map(|bounds| (bounds.min, bounds.max)))
+                let bounds = section.and_then(|section| section.exact_bounds().expect("intact"));
+                GroupTally::Bounds(bounds)
             }
             Grouping::Values => {
                 let different: BTreeSet<Value> =

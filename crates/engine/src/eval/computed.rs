@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{
     chunk::ChunkSet,
-    section::{self, Column, TagSection},
+    section::{self, ChunkValues, TagSection},
 };
 
 /// Whether a leaf is TRUE for the values of its one tag, as far as known: by distance from the
@@ -121,8 +121,7 @@ impl Program {
 
 /// The values of one chunk that are computed with.
 pub(crate) struct Columns<'a> {
-    chunk: u32,
-    columns: Vec<(usize, &'a TagSection, Column<'a>)>,
+    columns: Vec<(usize, ChunkValues<'a>)>,
 }
 
 impl<'a> Columns<'a> {
@@ -134,17 +133,16 @@ impl<'a> Columns<'a> {
         let mut columns = Vec::with_capacity(slots.len());
         for slot in slots {
             if let Some(Some(section)) = sections.get(*slot) {
-                let section = &**section;
-                columns.push((*slot, section, section.column(chunk)?));
+                columns.push((*slot, section.chunk_values(chunk)?));
             }
         }
-        Ok(Self { chunk, columns })
+        Ok(Self { columns })
     }
 
     fn holds(&self, leaf: &ComputedLeaf, position: u16, memo: &mut Memo) -> Result<bool, Error> {
         let compute = || self.compute(position, |value_of| scalar::matches(&leaf.node, value_of));
         match (leaf.memo, self.columns.as_slice()) {
-            (Some(range), [(_, _, column)]) => {
+            (Some(range), [(_, column)]) => {
                 let key = range.key(column.raw(position));
                 memo.get_or(range, key, compute)
             }
@@ -180,7 +178,7 @@ impl<'a> Columns<'a> {
 
     pub(super) fn value(&self, slot: usize, position: u16) -> Result<Value, section::Error> {
         match self.columns.iter().find(|(own, ..)| *own == slot) {
-            Some((_, section, column)) => section.value_in(self.chunk, column, position),
+            Some((_, column)) => column.value(position),
             None => Ok(Value::Null),
         }
     }

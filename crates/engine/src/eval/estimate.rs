@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::{interval::IntervalSet, program::Step};
-use crate::section::{ChunkBounds, TagSection};
+use crate::section::{ChunkBounds, StoredChunk, TagSection};
 
 /// Cost of computing a leaf for one person, in units of testing a code of one byte.
 const COMPUTED_COST: f64 = 500.0;
@@ -59,7 +59,8 @@ impl Estimate {
             Step::Bool { slot, set } => section(*slot).map_or(estimate(0.0, 0.0), |section| {
                 let people = f64::from(section.population().max(1));
                 let rows = section.rows() as f64;
-                let trues: i128 = (0..section.chunks()).map(|chunk| section.sum(chunk)).sum();
+                let chunks = (0..section.chunks()).map(|chunk| section.stored(chunk));
+                let trues: i128 = chunks.map(StoredChunk::sum).sum();
                 let states = [
                     (set.yes, trues as f64),
                     (set.no, rows - trues as f64),
@@ -133,7 +134,7 @@ fn values(section: &TagSection, set: &IntervalSet) -> (f64, f64) {
     let chunks = 0..section.chunks();
     let bits: f64 = chunks
         .clone()
-        .map(|chunk| f64::from(section.code_width(chunk)))
+        .map(|chunk| f64::from(section.stored(chunk).code_width()))
         .sum();
     let cost = bits / 8.0 / f64::from(section.chunks().max(1));
     let people = counted(section, set.ranges()).unwrap_or_else(|| {

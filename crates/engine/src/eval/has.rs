@@ -3,7 +3,7 @@
 use super::{Error, narrow::Narrower};
 use crate::{
     chunk::{ChunkSet, Container},
-    section::TagSection,
+    section::{Patch, StoredChunk, TagSection},
 };
 
 impl Narrower<'_> {
@@ -14,7 +14,27 @@ impl Narrower<'_> {
         (codes, all): (&[u32], bool),
         set: &mut ChunkSet,
     ) -> Result<(), Error> {
-        let Some(index) = section.value_index(self.chunk)? else {
+        let stored = section.stored(self.chunk);
+        let holds = |own: &[Patch]| {
+            let has = |code: &u32| own.iter().any(|own| own.raw() == Some(i64::from(*code)));
+            if all {
+                codes.iter().all(has)
+            } else {
+                codes.iter().any(has)
+            }
+        };
+        section.patches(self.chunk).filter(set, holds, |set| {
+            self.keep_stored_having(stored, (codes, all), set)
+        })
+    }
+
+    fn keep_stored_having(
+        &mut self,
+        stored: StoredChunk<'_>,
+        (codes, all): (&[u32], bool),
+        set: &mut ChunkSet,
+    ) -> Result<(), Error> {
+        let Some(index) = stored.value_index()? else {
             set.clear();
             return Ok(());
         };

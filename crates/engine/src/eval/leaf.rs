@@ -20,7 +20,7 @@ use super::{
     ruler::Ruler,
     strings::by_every_text,
 };
-use crate::section::{Dictionary, TagSection};
+use crate::section::{Dictionary, TagSection, TextDictionary};
 
 impl BoolSet {
     pub(super) fn complement(self) -> Self {
@@ -55,21 +55,9 @@ impl<'a> LeafCompiler<'a> {
         };
         let set = match section.kind() {
             TagKind::Bool => return Ok(bool_set(node).map(|set| Step::Bool { slot, set })),
-            TagKind::Category => {
-                let dictionary = section.dictionary()?;
-                by_lookup(node, dictionary).or_else(|| {
-                    let each = |visit: &mut dyn FnMut(&str, u32)| {
-                        dictionary.iter().for_each(|(text, code)| visit(text, code));
-                    };
-                    by_every_text(node, each)
-                })
-            }
+            TagKind::Category => category_set(node, section.dictionary()?),
             TagKind::Set => return Ok(set_step(node, slot, section.dictionary()?)),
-            TagKind::Text => {
-                let texts = section.texts()?;
-                values_where(node, Ruler::Texts(texts))
-                    .or_else(|| by_every_text(node, |visit| texts.each(visit)))
-            }
+            TagKind::Text => text_set(node, section.texts()?),
             TagKind::Date => {
                 values_where(node, Ruler::Kind(TagKind::Date)).or_else(|| days_where(node, section))
             }
@@ -100,6 +88,33 @@ fn bool_set(node: &Node) -> Option<BoolSet> {
         no: holds(node, &Value::Bool(false)).ok()?,
         null: holds(node, &Value::Null).ok()?,
     })
+}
+
+fn category_set(node: &Node, dictionary: &Dictionary) -> Option<ValueSet> {
+    by_lookup(node, dictionary).or_else(|| {
+        let each = |visit: &mut dyn FnMut(&str, u32)| {
+            dictionary.iter().for_each(|(text, code)| visit(text, code));
+        };
+        by_every_text(node, each)
+    })
+}
+
+/// Ranges of the sorted strings if possible. Strings that updates have added have codes in no
+/// order, like those of a category.
+fn text_set(node: &Node, texts: &TextDictionary) -> Option<ValueSet> {
+    let Some(mut set) = values_where(node, Ruler::Texts(texts)) else {
+        return by_every_text(node, |visit| texts.each(visit));
+    };
+    let (first, added) = texts.added();
+    if !added.is_empty() {
+        let below = |end: usize| IntervalSet::range(0, end as i128 - 1);
+        let own = category_set(node, added)?.raws;
+        let own = own.intersection(&below(added.len()));
+        let shift = |(low, high): &(i64, i64)| (low + i64::from(first), high + i64::from(first));
+        let own = IntervalSet::from_ranges(own.ranges().iter().map(shift).collect());
+        set.raws = set.raws.intersection(&below(first as usize)).union(&own);
+    }
+    Some(set)
 }
 
 /// Equality, IN and IS NULL: a search in the dictionary for each constant.

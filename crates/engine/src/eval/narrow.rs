@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     chunk::{Arena, ChunkSet, Container},
-    section::{ColumnData, TagSection},
+    section::{Column, ColumnData, Patch, TagSection},
 };
 
 /// Working memory that is kept from chunk to chunk.
@@ -184,7 +184,18 @@ impl Narrower<'_> {
         values: BoolSet,
         set: &mut ChunkSet,
     ) -> Result<(), Error> {
-        let column = section.column(self.chunk)?;
+        let column = section.stored(self.chunk).column()?;
+        let holds = |own: &[Patch]| {
+            let state = own[0].raw().map_or(2, |raw| usize::from(raw != 0));
+            [values.no, values.yes, values.null][state]
+        };
+        section.patches(self.chunk).filter(set, holds, |set| {
+            self.keep_stored_bool(&column, values, set);
+            Ok(())
+        })
+    }
+
+    fn keep_stored_bool(&mut self, column: &Column<'_>, values: BoolSet, set: &mut ChunkSet) {
         let truth = match &column.data {
             ColumnData::Bool(truth) => *truth,
             _ => Container::EMPTY,
@@ -208,7 +219,6 @@ impl Narrower<'_> {
                 self.scratch.arena.give_back(no);
             }
         }
-        Ok(())
     }
 }
 

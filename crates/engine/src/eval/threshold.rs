@@ -4,7 +4,7 @@ use super::scan::scan;
 use crate::{
     chunk::{Arena, ChunkSet},
     kernel,
-    section::{ColumnData, Error, TagSection},
+    section::{ColumnData, Error, Patch, StoredChunk, TagSection},
 };
 
 /// Leaves in `people` those with a raw value of at least `low`. Only for numbers and times.
@@ -18,11 +18,23 @@ pub(crate) fn keep_at_least(
     people: &mut ChunkSet,
     arena: &mut Arena,
 ) -> Result<(), Error> {
-    let Some(bounds) = section.bounds(chunk).filter(|bounds| low <= bounds.max) else {
+    let holds = |own: &[Patch]| own[0].raw() >= Some(low);
+    section.patches(chunk).filter(people, holds, |people| {
+        keep_stored_at_least(section.stored(chunk), low, people, arena)
+    })
+}
+
+fn keep_stored_at_least(
+    stored: StoredChunk<'_>,
+    low: i64,
+    people: &mut ChunkSet,
+    arena: &mut Arena,
+) -> Result<(), Error> {
+    let Some(bounds) = stored.bounds().filter(|bounds| low <= bounds.max) else {
         people.clear();
         return Ok(());
     };
-    let column = section.column(chunk)?;
+    let column = stored.column()?;
     people.and_container(&column.presence);
     let (ColumnData::Dense(codes) | ColumnData::Sparse(codes)) = &column.data else {
         return Ok(());

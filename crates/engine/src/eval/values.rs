@@ -11,7 +11,7 @@ use super::{
 use crate::{
     chunk::{ChunkSet, Container},
     kernel,
-    section::{ChunkBounds, Column, ColumnData, TagSection},
+    section::{ChunkBounds, Column, ColumnData, Patch, StoredChunk, TagSection},
 };
 
 /// Of so many people of a chunk one by one is faster than scanning its codes (measured: a scan
@@ -35,7 +35,23 @@ impl Narrower<'_> {
         (values, rest): (&ValueSet, &IntervalSet),
         set: &mut ChunkSet,
     ) -> Result<(), Error> {
-        let Some(bounds) = section.bounds(self.chunk) else {
+        let (stored, ranges) = (section.stored(self.chunk), values.raws.ranges());
+        let holds = |own: &[Patch]| {
+            let raw = own[0].raw();
+            raw.map_or(values.null, |raw| is_within(raw, ranges))
+        };
+        section.patches(self.chunk).filter(set, holds, |set| {
+            self.keep_stored_values(stored, (values, rest), set)
+        })
+    }
+
+    fn keep_stored_values(
+        &mut self,
+        stored: StoredChunk<'_>,
+        (values, rest): (&ValueSet, &IntervalSet),
+        set: &mut ChunkSet,
+    ) -> Result<(), Error> {
+        let Some(bounds) = stored.bounds() else {
             keep_absent(values.null, set);
             return Ok(());
         };
@@ -43,14 +59,14 @@ impl Narrower<'_> {
         let all = matches!(ranges, [(low, high)] if *low <= bounds.min && *high >= bounds.max);
         match (all, ranges.is_empty(), values.null) {
             (true, _, true) => {}
-            (true, _, false) => set.and_container(&section.presence(self.chunk)?),
-            (_, true, true) => set.and_not_container(&section.presence(self.chunk)?),
+            (true, _, false) => set.and_container(&stored.presence()?),
+            (_, true, true) => set.and_not_container(&stored.presence()?),
             (_, true, false) => set.clear(),
             _ => {
                 let mut hits = self.scratch.arena.lend();
                 let others = rest.meeting(bounds.min, bounds.max);
-                let found = self.find(section, bounds, (ranges, others), set, &mut hits)?;
-                self.keep_found(section, (found, &hits), values.null, set)?;
+                let found = self.find(stored, bounds, (ranges, others), set, &mut hits)?;
+                self.keep_found(stored, (found, &hits), values.null, set)?;
                 self.scratch.arena.give_back(hits);
             }
         }
@@ -60,7 +76,7 @@ impl Narrower<'_> {
     /// Leaves those with a value in the set, and those without one if `null`.
     fn keep_found(
         &mut self,
-        section: &TagSection,
+        stored: StoredChunk<'_>,
         (found, people): (Found, &ChunkSet),
         null: bool,
         set: &mut ChunkSet,
@@ -69,16 +85,16 @@ impl Narrower<'_> {
             (Found::Inside, false) => set.and(people),
             (Found::InsideOrAbsent, false) => {
                 set.and(people);
-                set.and_container(&section.presence(self.chunk)?);
+                set.and_container(&stored.presence()?);
             }
             (Found::Outside, false) => {
                 set.and_not(people);
-                set.and_container(&section.presence(self.chunk)?);
+                set.and_container(&stored.presence()?);
             }
             (Found::Outside, true) => set.and_not(people),
             (Found::Inside | Found::InsideOrAbsent, true) => {
                 let mut outside = self.scratch.arena.lend();
-                outside.assign_container(&section.presence(self.chunk)?);
+                outside.assign_container(&stored.presence()?);
                 outside.and_not(people);
                 set.and_not(&outside);
                 self.scratch.arena.give_back(outside);
@@ -90,19 +106,19 @@ impl Narrower<'_> {
     /// Finds who of `set` has a value in `ranges`, and says how `people` tells it.
     fn find(
         &mut self,
-        section: &TagSection,
+        stored: StoredChunk<'_>,
         bounds: ChunkBounds,
         (ranges, others): (Ranges<'_>, Ranges<'_>),
         set: &ChunkSet,
         people: &mut ChunkSet,
     ) -> Result<Found, Error> {
-        if self.read_lists(section, bounds, ranges, people)? {
+        if Self::read_lists(stored, bounds, ranges, people)? {
             return Ok(Found::Inside);
         }
-        if self.read_lists(section, bounds, others, people)? {
+        if Self::read_lists(stored, bounds, others, people)? {
             return Ok(Found::Outside);
         }
-        let column = section.column(self.chunk)?;
+        let column = stored.column()?;
         let bounds = (bounds.min, bounds.max);
         let arena = &mut self.scratch.arena;
         match &column.data {
@@ -134,8 +150,7 @@ impl Narrower<'_> {
 
     /// Reads the lists of the values asked for, where there are lists and they are short.
     fn read_lists(
-        &self,
-        section: &TagSection,
+        stored: StoredChunk<'_>,
         bounds: ChunkBounds,
         ranges: Ranges<'_>,
         hits: &mut ChunkSet,
@@ -152,7 +167,7 @@ impl Narrower<'_> {
         if values > LISTS_MAX {
             return Ok(false);
         }
-        let Some(index) = section.value_index(self.chunk)? else {
+        let Some(index) = stored.value_index()? else {
             return Ok(false);
         };
         let lists = || {

@@ -26,6 +26,7 @@ pub(super) struct Key {
 #[derive(Default)]
 pub(super) struct Scratch {
     pub(super) people: ChunkSet,
+    pub(super) unpatched: ChunkSet,
     pub(super) decoded: DecodedChunk,
 }
 
@@ -40,7 +41,7 @@ impl Scratch {
         mut visit: impl FnMut(usize, i64),
     ) -> Result<(), Error> {
         self.people.assign(people);
-        self.people.and_container(&section.presence(chunk)?);
+        section.keep_present(chunk, &mut self.people)?;
         section.decode_present(chunk, &self.people, &mut self.decoded)?;
         let mut raws = self.decoded.raws.iter();
         self.people.for_each(|position| {
@@ -89,7 +90,7 @@ impl Key {
         let Some(section) = &self.section else {
             return Ok(true);
         };
-        let column = section.column(chunk)?;
+        let column = section.stored(chunk).column()?;
         // A position without a value has code 0 and no presence bit, so nothing is added to it.
         let base = match &column.data {
             ColumnData::Bool(truth) => {
@@ -106,6 +107,12 @@ impl Key {
         };
         bits.assign_container(&column.presence);
         add_bits(cells, bits.word_values(), self.weight(base));
+        let weight = |raw: Option<i64>| raw.map_or(0, |raw| self.weight(raw));
+        for (position, own) in section.patches(chunk).people() {
+            let change = weight(own[0].raw()).wrapping_sub(weight(column.raw(position)));
+            let cell = &mut cells[usize::from(position)];
+            *cell = cell.wrapping_add(change);
+        }
         Ok(true)
     }
 }

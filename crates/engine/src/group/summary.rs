@@ -69,19 +69,27 @@ impl Measure {
         summary: &mut Summary,
         scratch: &mut Scratch,
     ) -> Result<(), Error> {
-        let section = self.section.as_deref();
-        let Some((section, bounds)) = section.and_then(|own| Some((own, own.bounds(chunk)?)))
-        else {
+        let Some(section) = self.section.as_deref() else {
             return Ok(());
         };
-        let presence = section.presence(chunk)?;
+        let (stored, patches) = (section.stored(chunk), section.patches(chunk));
+        for (_, own) in patches.people().filter(|(at, _)| people.contains(*at)) {
+            if let Some(raw) = own[0].raw() {
+                summary.add(raw);
+            }
+        }
+        let Some(bounds) = stored.bounds() else {
+            return Ok(());
+        };
+        let people = patches.exclude(people, &mut scratch.unpatched);
+        let presence = stored.presence()?;
         let (mask, decoded) = (&mut scratch.people, &mut scratch.decoded);
         mask.assign(people);
         mask.and_container(&presence);
         let count = mask.count();
         summary.count += count;
         if count == bounds.rows {
-            summary.sum = summary.sum.wrapping_add(section.sum(chunk));
+            summary.sum = summary.sum.wrapping_add(stored.sum());
             summary.widen(bounds.min, bounds.max);
             return Ok(());
         }
@@ -92,12 +100,12 @@ impl Measure {
         if !widens && count > bounds.rows / 2 {
             mask.assign_container(&presence);
             mask.and_not(people);
-            section.decode_present(chunk, mask, decoded)?;
-            let own = section.sum(chunk).wrapping_sub(sum(&decoded.raws));
+            stored.decode_present(mask, decoded)?;
+            let own = stored.sum().wrapping_sub(sum(&decoded.raws));
             summary.sum = summary.sum.wrapping_add(own);
             return Ok(());
         }
-        section.decode_present(chunk, mask, decoded)?;
+        stored.decode_present(mask, decoded)?;
         summary.sum = summary.sum.wrapping_add(sum(&decoded.raws));
         if widens {
             for raw in &decoded.raws {
@@ -127,7 +135,7 @@ impl Measure {
             });
         }
         scratch.people.assign(people);
-        scratch.people.and_container(&section.presence(chunk)?);
+        section.keep_present(chunk, &mut scratch.people)?;
         scratch.people.for_each(|position| {
             if let Some(summary) = summaries.get_mut(cells[position] as usize) {
                 summary.count = summary.count.wrapping_add(1);

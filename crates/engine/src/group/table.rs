@@ -25,8 +25,14 @@ pub struct Grouping {
 
 impl Grouping {
     /// Groups by `keys`, none of which is a set tag. A key without a section is always NULL.
-    /// Returns `None` if the keys have 2³² or more combinations.
+    /// Returns `None` if the keys have 2³² or more combinations, or if extremes are needed of a
+    /// text tag whose codes are no longer in order.
     pub fn new(keys: Vec<Option<Arc<TagSection>>>, measures: Vec<Measure>) -> Option<Self> {
+        let compared = measures.iter().filter(|measure| measure.needs_extremes);
+        let mut compared = compared.filter_map(|measure| measure.section.as_deref());
+        if compared.any(TagSection::has_added_texts) {
+            return None;
+        }
         let mut keys: Vec<Key> = keys.into_iter().map(Key::new).collect::<Option<_>>()?;
         let mut cells = 1_u32;
         for key in &mut keys {

@@ -10,7 +10,11 @@ use crate::{
     chunk::split,
     eval::{Program, ShardView},
     section::{SectionBuilder, SectionFormat, TagSection},
-    testing::{Random, for_seeds},
+    testing::{
+        Random,
+        column::{Model, any_section},
+        for_seeds,
+    },
 };
 
 /// Two full chunks and a part of a third.
@@ -28,7 +32,7 @@ fn tag(random: &mut Random, spans: &[i64]) -> Tag {
     let kind = *random.pick(&[TagKind::Int, TagKind::Int, TagKind::Int, TagKind::Bool]);
     let population = *random.pick(&[POPULATION, POPULATION, 100_001]);
     let format = *random.pick(&[SectionFormat::Original, SectionFormat::Compact]);
-    let mut builder = SectionBuilder::new(kind, population).with_format(format);
+    let mut model = Model::new();
     let (span, step) = (*random.pick(spans), *random.pick(&[1, 1, 2]));
     let chunks = [0; 3].map(|_| {
         (
@@ -47,10 +51,10 @@ fn tag(random: &mut Random, spans: &[i64]) -> Tag {
             _ => (raw, Value::Int(raw.into())),
         };
         raws[ordinal as usize] = Some(raw);
-        builder.push(ordinal, value).expect("in order");
+        model.insert(ordinal, value);
     }
-    let section = TagSection::parse(builder.finish().bytes, "test").expect("own bytes");
-    (Some(Arc::new(section)), raws)
+    let section = any_section(random, format, kind, population, &model);
+    (Some(section), raws)
 }
 
 /// Living people: none, a few, some, most or all of each chunk.

@@ -13,7 +13,7 @@ use crate::{
     chunk::{ChunkSet, join},
     eval::{Error, Evaluator, Program},
     kernel,
-    section::{self, ColumnData, SectionBuilder, TagSection},
+    section::{self, ColumnData, Patch, SectionBuilder, TagSection},
 };
 
 const CHUNK_PEOPLE: usize = 1 << 16;
@@ -29,7 +29,7 @@ pub(super) struct Scorer<'a> {
     tags: Vec<(&'a TagSection, RawWeights<'a>)>,
     /// Of the tags with one value per person, whose weights cannot overflow.
     sums: Vec<i32>,
-    /// Of set tags.
+    /// Of set tags, and the corrections for patches.
     set_sums: Vec<i64>,
     /// The weights of a sparse column, in the order of its codes.
     sparse: Vec<i32>,
@@ -71,7 +71,7 @@ impl<'a> Scorer<'a> {
         };
         let mut people = ChunkSet::default();
         for (section, weights) in &self.tags {
-            let column = section.column(chunk)?;
+            let column = section.stored(chunk).column()?;
             people.assign_container(&column.presence);
             match &column.data {
                 ColumnData::Empty => {}
@@ -92,6 +92,12 @@ impl<'a> Scorer<'a> {
                 ColumnData::Lists(lists) => lists.all().for_each(|(position, raw)| {
                     set_sums[usize::from(position)] += i64::from(weights.of(raw));
                 }),
+            }
+            let weight = |raw| i64::from(weights.of(raw));
+            for (position, own) in section.patches(chunk).people() {
+                let new: i64 = own.iter().filter_map(Patch::raw).map(weight).sum();
+                let old: i64 = column.raws(position).map(weight).sum();
+                set_sums[usize::from(position)] += new - old;
             }
         }
         for sum in sums {

@@ -8,8 +8,12 @@ use tagma_core::{
 
 use super::scorer::Scorer;
 use crate::{
-    section::{SectionBuilder, TagSection},
-    testing::{Random, for_seeds},
+    section::SectionFormat,
+    testing::{
+        Random,
+        column::{Model, any_section},
+        for_seeds,
+    },
 };
 
 fn draw(random: &mut Random, kind: TagKind, bits: u32, step: i64) -> Value {
@@ -47,16 +51,16 @@ fn scores_equal_a_lookup_per_person() {
             *random.pick(&[3, 60, 97, 100]),
         );
         let population = *random.pick(&[5, 1_003, 1_003, 4_096, 66_001]);
-        let (mut builder, mut values) = (SectionBuilder::new(kind, population), Vec::new());
+        let (mut model, mut values) = (Model::new(), Vec::new());
         for ordinal in 0..population {
             let mut value = Value::Null;
             if random.next() % 100 < percent {
                 value = draw(random, kind, bits, step);
-                builder.push(ordinal, value.clone()).unwrap();
+                model.insert(ordinal, value.clone());
             }
             values.push(value);
         }
-        let section = TagSection::parse(builder.finish().bytes, "tag").unwrap();
+        let section = any_section(random, SectionFormat::Original, kind, population, &model);
         // With 20, there are more ranges than the vector kernels take.
         let boundaries = *random.pick(&[5, 11, 20]);
         let mut known: Vec<Value> = (0..4).map(|_| draw(random, kind, bits, 1)).collect();
@@ -74,7 +78,7 @@ fn scores_equal_a_lookup_per_person() {
             groups,
             weights,
         };
-        let mut scorer = Scorer::new(&[(&feature, &section)]).unwrap();
+        let mut scorer = Scorer::new(&[(&feature, &*section)]).unwrap();
         // People who are newer than the section have no value.
         values.resize(values.len() + 100, Value::Null);
         for (chunk, values) in (0..).zip(values.chunks(1 << 16)) {

@@ -11,12 +11,11 @@ use tagma_core::{
 };
 
 use super::{
-    Error, SectionStats, TagSection,
+    Error, SectionStats,
     chunk_writer::ChunkWriter,
     dictionary::{self, DictionaryBuilder, TEXT_BYTES_MAX},
     format::{Block, Entry, HEADER_BYTES, Header, SectionFormat, align},
-    kind::{self, NoRaw},
-    stats,
+    kind, stats,
     text_dictionary::{COLLECTED_BYTES_MAX, TextCollector},
 };
 use crate::chunk::{chunk_count, chunk_len, split};
@@ -70,44 +69,6 @@ impl SectionBuilder {
         self
     }
 
-    /// Goes on from the texts of `section`, so that chunks of it can be taken over.
-    pub(super) fn after(section: &TagSection, population: u32) -> Result<Self, Error> {
-        let mut builder = Self::new(section.kind(), population).with_format(section.format());
-        builder.dictionary = DictionaryBuilder::after(section.dictionary()?);
-        builder.out.reserve(section.bytes.len());
-        Ok(builder)
-    }
-
-    /// Takes over the next chunk as `section` has it. Its checksums come along, so that what is
-    /// damaged there is found to be damaged here.
-    pub(super) fn take_over(&mut self, section: &TagSection, chunk: u32) {
-        self.write_chunks_below(chunk);
-        let entry = section.entries[chunk as usize];
-        let [start, .., end] = entry.parts();
-        let [first_page, .., end_page] = entry.pages();
-        self.out.resize(align(self.out.len()), 0);
-        self.entries.push(Entry {
-            offset: self.out.len() as u64,
-            first_page: self.pages.len() as u32,
-            ..entry
-        });
-        self.out.extend_from_slice(&section.bytes[start..end]);
-        let crcs = (first_page..end_page).map(|page| section.page_crc(page));
-        self.pages.extend(crcs);
-        self.rows += u64::from(entry.rows);
-    }
-
-    /// Gives a person a value whose raw form, and whose text, are known.
-    pub(super) fn push_known(&mut self, ordinal: u32, raw: i64) {
-        self.push_raw(ordinal, raw);
-        self.rows += 1;
-    }
-
-    /// One person fewer has the text of this code.
-    pub(super) fn release(&mut self, code: i64) {
-        self.dictionary.release(code as u32);
-    }
-
     /// Gives a person a value. Ordinals ascend; NULL is no value and is passed over.
     ///
     /// # Errors
@@ -124,7 +85,7 @@ impl SectionBuilder {
             (TagKind::Set, Value::Set(texts)) => self.push_set(ordinal, texts)?,
             (_, Value::Text(text)) => return self.push_str(ordinal, &text),
             (_, value) => {
-                let raw = self.raw(ordinal, value)?;
+                let raw = kind::raw_of_person(ordinal, self.kind, &value)?;
                 self.push_raw(ordinal, raw);
             }
         }
@@ -281,18 +242,6 @@ impl SectionBuilder {
         }
     }
 
-    /// The raw form of a value that is neither a set nor of a text tag.
-    pub(super) fn raw(&mut self, ordinal: u32, value: Value) -> Result<i64, Error> {
-        let kind = self.kind;
-        match (kind, value) {
-            (TagKind::Category, Value::Text(text)) => self.code(&text),
-            (_, value) => kind::to_raw(kind, &value).map_err(|error| match error {
-                NoRaw::WrongType => self.wrong_type(ordinal, value.value_type()),
-                NoRaw::DoesNotFit => Error::DoesNotFit { ordinal, kind },
-            }),
-        }
-    }
-
     /// Writes the chunks before `chunk` that are not written yet.
     fn write_chunks_below(&mut self, chunk: u32) {
         while (self.entries.len() as u32) < chunk {
@@ -376,7 +325,7 @@ impl SectionBuilder {
         match self.kind {
             TagKind::Text => stats.distinct = Some(u64::from(texts)),
             TagKind::Category | TagKind::Set => {
-                // An updated section also has texts that nobody has any more.
+                // `string_code` can add strings that no person has.
                 let held = counted.into_iter().filter(|(_, _, count)| *count > 0);
                 let held: Vec<_> = held
                     .map(|(text, _, count)| (Value::Text(text), count))

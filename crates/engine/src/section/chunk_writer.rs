@@ -27,6 +27,14 @@ pub(super) struct ChunkWriter {
 }
 
 impl ChunkWriter {
+    pub(super) fn with_capacity(format: SectionFormat, values: usize) -> Self {
+        Self {
+            format,
+            positions: Vec::with_capacity(values),
+            raws: Vec::with_capacity(values),
+        }
+    }
+
     pub(super) fn memory_bytes(&self) -> usize {
         2 * self.positions.capacity() + 8 * self.raws.capacity()
     }
@@ -45,6 +53,12 @@ impl ChunkWriter {
     pub(super) fn extend(&mut self, ordinals: &[u32], raws: &[i64]) {
         let positions = ordinals.iter().map(|ordinal| *ordinal as u16);
         self.positions.extend(positions);
+        self.raws.extend_from_slice(raws);
+    }
+
+    /// Adds values by their positions.
+    pub(super) fn extend_positions(&mut self, positions: &[u16], raws: &[i64]) {
+        self.positions.extend_from_slice(positions);
         self.raws.extend_from_slice(raws);
     }
 

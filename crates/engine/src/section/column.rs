@@ -51,6 +51,17 @@ impl Column<'_> {
         }
     }
 
+    /// The raw values at a position: at most one, or the ascending codes of a set.
+    #[inline]
+    pub fn raws(&self, position: u16) -> impl Iterator<Item = i64> + '_ {
+        let listed = match &self.data {
+            ColumnData::Lists(lists) => Some(lists.raws(position)),
+            _ => None,
+        };
+        let single = self.raw(position).into_iter();
+        single.chain(listed.into_iter().flatten())
+    }
+
     /// Sets `out` to the indexes, among dense or sparse codes, of those of `people` who have a
     /// value. For other data, these are their positions.
     pub fn code_indexes(&self, people: &ChunkSet, out: &mut ChunkSet) {

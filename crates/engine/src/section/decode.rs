@@ -1,6 +1,8 @@
 //! Decodes the values of many people of one chunk into a reusable buffer.
 
-use super::{Column, ColumnData, Error, TagSection};
+use tagma_core::schema::TagKind;
+
+use super::{Column, ColumnData, Error, Patches, StoredChunk, TagSection};
 use crate::chunk::ChunkSet;
 
 /// The raw values of some people of one chunk. Reuse it to avoid allocations.
@@ -14,6 +16,8 @@ pub struct DecodedChunk {
     pub nulls: usize,
     indexes: ChunkSet,
     scratch: ChunkSet,
+    /// Only allocated for a chunk with patches.
+    present: Option<ChunkSet>,
 }
 
 impl TagSection {
@@ -23,7 +27,38 @@ impl TagSection {
     /// # Errors
     /// [`Error::Corrupt`].
     pub fn decode(&self, chunk: u32, mask: &ChunkSet, out: &mut DecodedChunk) -> Result<(), Error> {
-        let column = self.scalar_column(chunk)?;
+        self.stored(chunk).decode(mask, out)?;
+        if self.kind() != TagKind::Set {
+            out.apply(self.patches(chunk), mask);
+        }
+        Ok(())
+    }
+
+    /// Fills only `out.raws`, with the values of those of `mask` who have one. A set tag has none.
+    ///
+    /// # Errors
+    /// [`Error::Corrupt`].
+    pub fn decode_present(
+        &self,
+        chunk: u32,
+        mask: &ChunkSet,
+        out: &mut DecodedChunk,
+    ) -> Result<(), Error> {
+        if self.kind() == TagKind::Set || self.patches(chunk).is_empty() {
+            return self.stored(chunk).decode_present(mask, out);
+        }
+        let mut present = out.present.take().unwrap_or_default();
+        present.assign(mask);
+        self.keep_present(chunk, &mut present)?;
+        self.decode(chunk, &present, out)?;
+        out.present = Some(present);
+        Ok(())
+    }
+}
+
+impl<'a> StoredChunk<'a> {
+    fn decode(self, mask: &ChunkSet, out: &mut DecodedChunk) -> Result<(), Error> {
+        let column = self.scalar_column()?;
         let slots = mask.count() as usize;
         out.scratch.assign_container(&column.presence);
         out.indexes.assign(mask);
@@ -45,22 +80,18 @@ impl TagSection {
         Ok(())
     }
 
-    /// Fills only `out.raws`, with the values of those of `mask` who have one. A set tag has none.
-    ///
-    /// # Errors
-    /// [`Error::Corrupt`].
-    pub fn decode_present(
-        &self,
-        chunk: u32,
+    /// As [`TagSection::decode_present`], for the stored values.
+    pub(crate) fn decode_present(
+        self,
         mask: &ChunkSet,
         out: &mut DecodedChunk,
     ) -> Result<(), Error> {
-        out.gather(&self.scalar_column(chunk)?, mask);
+        out.gather(&self.scalar_column()?, mask);
         Ok(())
     }
 
-    fn scalar_column(&self, chunk: u32) -> Result<Column<'_>, Error> {
-        let column = self.column(chunk)?;
+    fn scalar_column(self) -> Result<Column<'a>, Error> {
+        let column = self.column()?;
         Ok(match column.data {
             ColumnData::Lists(_) => Column::EMPTY,
             _ => column,
@@ -69,6 +100,25 @@ impl TagSection {
 }
 
 impl DecodedChunk {
+    /// Overwrites the slots of the patched people of `mask`.
+    fn apply(&mut self, patches: Patches<'_>, mask: &ChunkSet) {
+        // `before` people of the mask are in the words below `word`.
+        let (mut word, mut before) = (0, 0);
+        for patch in patches.0.iter().filter(|own| mask.contains(own.position)) {
+            let at = usize::from(patch.position);
+            let skipped = (word..at / 64).map(|index| mask.word(index).count_ones());
+            (word, before) = (at / 64, before + skipped.sum::<u32>());
+            let earlier = mask.word(word) & !(u64::MAX << (at % 64));
+            let slot = (before + earlier.count_ones()) as usize;
+            let (validity, bit) = (&mut self.validity[slot / 64], slot % 64);
+            let is_valid = patch.raw().is_some();
+            self.nulls += (*validity >> bit & 1) as usize;
+            self.nulls -= usize::from(is_valid);
+            *validity = *validity & !(1 << bit) | u64::from(is_valid) << bit;
+            self.raws[slot] = patch.raw().unwrap_or(0);
+        }
+    }
+
     /// Sets `raws` to the values of those of `mask` who have one.
     fn gather(&mut self, column: &Column<'_>, mask: &ChunkSet) {
         self.raws.clear();

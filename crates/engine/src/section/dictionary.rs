@@ -45,27 +45,6 @@ impl DictionaryBuilder {
         self.bytes as usize + 64 * self.counts.len()
     }
 
-    /// Goes on from the texts of a section, whose codes stay what they are.
-    pub(super) fn after(dictionary: &Dictionary) -> Self {
-        let codes = dictionary
-            .iter()
-            .map(|(text, code)| (text.to_owned(), code));
-        let people = |code| u64::from(dictionary.people(code));
-        Self {
-            codes: codes.collect(),
-            counts: (0..dictionary.len() as u32).map(people).collect(),
-            bytes: dictionary.texts.len() as u64,
-            recent: Vec::new(),
-        }
-    }
-
-    /// One person fewer has the text of this code. It stays, also where nobody has it any more.
-    pub(super) fn release(&mut self, code: u32) {
-        if let Some(count) = self.counts.get_mut(code as usize) {
-            *count = count.saturating_sub(1);
-        }
-    }
-
     /// Number of strings.
     pub(super) fn len(&self) -> usize {
         self.counts.len()
@@ -184,6 +163,42 @@ impl Dictionary {
         Ok(dictionary)
     }
 
+    /// A copy with more strings, whose numbers count from [`Self::len`] to give their codes. The
+    /// caller has checked that they are new and fit [`TEXT_BYTES_MAX`].
+    pub(super) fn with(&self, added: &BTreeMap<String, u32>) -> Self {
+        let len = self.len() + added.len();
+        let mut copy = Self {
+            ranks: vec![0; len],
+            ..Self::default()
+        };
+        let mut texts = Vec::with_capacity(self.texts.len());
+        let mut push = |text: &[u8], code: u32, count: u32| {
+            texts.extend_from_slice(text);
+            copy.ranks[code as usize] = copy.ends.len() as u32;
+            copy.ends.push(texts.len() as u32);
+            copy.codes.push(code);
+            copy.counts.push(count);
+        };
+        let first = self.len() as u32;
+        let added = added.iter().map(|(text, n)| (text.as_bytes(), first + n));
+        let mut added = added.peekable();
+        for rank in 0..self.len() {
+            let (start, end) = self.bounds(rank);
+            let own = &self.texts[start..end];
+            while let Some((text, code)) = added.next_if(|(text, _)| *text < own) {
+                push(text, code, 1);
+            }
+            push(own, self.codes[rank], self.counts[rank]);
+        }
+        added.for_each(|(text, code)| push(text, code, 1));
+        copy.texts = texts.into();
+        copy
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.texts.len() + 16 * self.len()
+    }
+
     fn check_texts(&self) -> Result<(), &'static str> {
         if self.ends.last().map_or(0, |end| *end as usize) != self.texts.len() {
             return Err("wrong total string length");
@@ -245,7 +260,8 @@ impl Dictionary {
         None
     }
 
-    /// Number of people in the section who have the text of this code.
+    /// Number of people in the section who have the text of this code. Updates do not maintain it,
+    /// so it is only for estimates.
     pub fn people(&self, code: u32) -> u32 {
         self.ranks
             .get(code as usize)

@@ -5,6 +5,8 @@
 
 use tagma_core::{Value, schema::TagKind};
 
+use super::Error;
+
 /// Why a value has no raw form.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NoRaw {
@@ -97,6 +99,18 @@ pub(super) fn to_raw(kind: TagKind, value: &Value) -> Result<i64, NoRaw> {
         return Err(NoRaw::DoesNotFit);
     }
     Ok(raw)
+}
+
+/// As [`to_raw`], with an error that names the person.
+pub(super) fn raw_of_person(ordinal: u32, kind: TagKind, value: &Value) -> Result<i64, Error> {
+    to_raw(kind, value).map_err(|error| match error {
+        NoRaw::WrongType => Error::WrongType {
+            ordinal,
+            kind,
+            found: value.value_type(),
+        },
+        NoRaw::DoesNotFit => Error::DoesNotFit { ordinal, kind },
+    })
 }
 
 /// `value × 10^-from` as a multiple of `10^-to`, where that is exact.

@@ -1,11 +1,12 @@
 //! Tag sections: the values of one tag version in one shard, immutable and checksummed.
 //!
 //! [`SectionBuilder`] writes one from values in ordinal order, [`TagSection`] reads one in place,
-//! [`SectionUpdate`] makes the next one of it where only some people's values are others.
+//! [`SectionUpdate`] derives one in memory in which some people's values differ.
 //! The byte layout stands in `docs/formats/tag-section.md`; framing several sections into one
 //! object is the store's business.
 
 mod builder;
+mod chunk_values;
 mod chunk_writer;
 mod codes;
 mod column;
@@ -16,11 +17,14 @@ mod error;
 mod format;
 mod kind;
 mod lists;
+mod overlay;
 mod parts;
+mod patches;
 mod reader;
 mod removal;
 mod stats;
 mod step;
+mod stored;
 #[cfg(test)]
 mod tests;
 mod text_dictionary;
@@ -28,6 +32,7 @@ mod update;
 mod value_index;
 
 pub use builder::{EncodedSection, SectionBuilder};
+pub(crate) use chunk_values::ChunkValues;
 pub use codes::Codes;
 pub use column::{Column, ColumnData};
 pub use decode::DecodedChunk;
@@ -35,8 +40,10 @@ pub use dictionary::Dictionary;
 pub use error::{Error, Part};
 pub use format::{FORMAT_VERSION, MAGIC, SectionFormat};
 pub use lists::Lists;
+pub(crate) use patches::{Patch, Patches};
 pub use reader::{ChunkBounds, TagSection};
 pub use stats::SectionStats;
+pub(crate) use stored::StoredChunk;
 pub use text_dictionary::TextDictionary;
 pub use update::SectionUpdate;
 pub use value_index::ValueIndex;

@@ -8,7 +8,7 @@ use std::{
 };
 
 use super::{
-    Codes, Column, ColumnData, Error, Lists, Part, TagSection,
+    Codes, Column, ColumnData, Error, Lists, Part, StoredChunk, TagSection,
     format::{CodeLayout, Entry, PAGE_BYTES, read},
 };
 use crate::chunk::{Container, ContainerForm, Malformed};
@@ -36,6 +36,15 @@ impl Checks {
         Self {
             parts: (0..chunks).map(|_| AtomicU8::new(0)).collect(),
             pages: (0..pages.div_ceil(64)).map(|_| AtomicU64::new(0)).collect(),
+        }
+    }
+
+    /// For one chunk that was written in memory or copied after verification, and so needs
+    /// no verification.
+    pub(super) fn trusted() -> Self {
+        Self {
+            parts: vec![AtomicU8::new(u8::MAX)],
+            pages: Vec::new(),
         }
     }
 
@@ -78,7 +87,8 @@ impl TagSection {
         chunk: u32,
         position: Option<u16>,
     ) -> Result<Column<'_>, Error> {
-        let presence = self.presence(chunk)?;
+        let section = self;
+        let presence = StoredChunk { section, chunk }.presence()?;
         let Some(entry) = self
             .entries
             .get(chunk as usize)
@@ -196,7 +206,7 @@ impl TagSection {
     }
 
     /// The checksum that a page was stored with.
-    pub(super) fn page_crc(&self, page: usize) -> u32 {
+    fn page_crc(&self, page: usize) -> u32 {
         u32::from_le_bytes(read(&self.bytes, self.crcs + page * 4))
     }
 

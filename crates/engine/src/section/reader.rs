@@ -4,21 +4,25 @@
 //! checksum when it is first read, and containers are checked for form with it; both are
 //! remembered. Arbitrary bytes give errors, never a panic, and never more memory than their size.
 
-use std::sync::OnceLock;
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, OnceLock},
+};
 
 use bytes::Bytes;
-use tagma_core::{Value, schema::TagKind};
+use tagma_core::schema::TagKind;
 
 use super::{
-    Column, ColumnData, Dictionary, Error, FORMAT_VERSION, Lists, Part, TextDictionary, ValueIndex,
+    DecodedChunk, Dictionary, Error, FORMAT_VERSION, Part, Patch, TextDictionary,
     directory::parse_directory,
     format::{BadHeader, Block, Entry, Header, SectionFormat},
-    kind,
-    parts::{Checks, Whole},
+    overlay::OverlayChunk,
+    parts::Checks,
 };
-use crate::chunk::{Container, RankIndex, chunk_count, chunk_len, split};
+use crate::chunk::{ChunkSet, RankIndex, chunk_count, chunk_len};
 
-/// Bounds of the raw values of a chunk, or of all chunks, where there are some.
+/// Bounds of the raw values of a chunk, or of all chunks, where there are some. After an
+/// update, `min` and `max` may only enclose the values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ChunkBounds {
     /// Number of values, at least 1.
@@ -29,11 +33,12 @@ pub struct ChunkBounds {
     pub max: i64,
 }
 
-/// The values of one tag version in one shard.
+/// The values of one tag in one shard: a stored version, or the result of a
+/// [`super::SectionUpdate`].
 #[derive(Debug)]
 pub struct TagSection {
     pub(super) bytes: Bytes,
-    name: Box<str>,
+    pub(super) name: Box<str>,
     header: Header,
     pub(super) entries: Vec<Entry>,
     /// Where the checksums of pages start.
@@ -41,8 +46,10 @@ pub struct TagSection {
     pub(super) checks: Checks,
     /// Per chunk, the index of its presence container.
     pub(super) ranks: Vec<OnceLock<RankIndex>>,
-    dictionary: OnceLock<Dictionary>,
-    texts: OnceLock<TextDictionary>,
+    dictionary: OnceLock<Arc<Dictionary>>,
+    texts: OnceLock<Arc<TextDictionary>>,
+    /// The chunks of an updated section, which has no bytes and no entries. Otherwise empty.
+    pub(super) overlay: Vec<OverlayChunk>,
 }
 
 impl TagSection {
@@ -78,6 +85,74 @@ impl TagSection {
             bytes,
             header,
             entries,
+            overlay: Vec::new(),
+        })
+    }
+
+    /// A section of one chunk of `len` ordinals, whose bytes need no verification. It has no
+    /// dictionary, and is only read as a [`super::StoredChunk`].
+    pub(super) fn of_chunk(kind: TagKind, len: u32, entry: Entry, bytes: Vec<u8>) -> Self {
+        Self {
+            bytes: bytes.into_boxed_slice().into(),
+            name: Box::default(),
+            header: Header {
+                format: SectionFormat::Compact,
+                kind,
+                population: len,
+                rows: entry.rows.into(),
+                dictionary: Block::default(),
+                texts: 0,
+                directory: Block::default(),
+            },
+            entries: vec![entry],
+            crcs: 0,
+            checks: Checks::trusted(),
+            ranks: vec![OnceLock::new()],
+            dictionary: OnceLock::new(),
+            texts: OnceLock::new(),
+            overlay: Vec::new(),
+        }
+    }
+
+    /// The section with other chunks, and with more strings as in [`Dictionary::with`].
+    pub(super) fn with_overlay(
+        &self,
+        population: u32,
+        overlay: Vec<OverlayChunk>,
+        added: &BTreeMap<String, u32>,
+    ) -> Result<Self, Error> {
+        let (dictionary, texts) = (self.dictionary()?, self.texts()?);
+        let (mut own_dictionary, mut own_texts) = (self.dictionary.clone(), self.texts.clone());
+        // The first update copies the strings, so that the stored bytes can be freed as soon as
+        // no chunk refers to them.
+        let is_first = self.overlay.is_empty();
+        match self.kind() {
+            _ if added.is_empty() && !is_first => {}
+            TagKind::Text => {
+                let mut texts = texts.with(added);
+                if is_first {
+                    texts.detach();
+                }
+                own_texts = Arc::new(texts).into();
+            }
+            _ => own_dictionary = Arc::new(dictionary.with(added)).into(),
+        }
+        let bounds = overlay.iter().filter_map(|chunk| chunk.bounds);
+        Ok(Self {
+            bytes: Bytes::new(),
+            name: self.name.clone(),
+            header: Header {
+                population,
+                rows: bounds.map(|bounds| u64::from(bounds.rows)).sum(),
+                ..self.header
+            },
+            entries: Vec::new(),
+            crcs: 0,
+            checks: Checks::new(0, 0),
+            ranks: Vec::new(),
+            dictionary: own_dictionary,
+            texts: own_texts,
+            overlay,
         })
     }
 
@@ -106,9 +181,9 @@ impl TagSection {
         chunk_count(self.header.population)
     }
 
-    /// Bytes of the section as stored.
+    /// Bytes of the section as stored, or the memory of an updated one.
     pub fn stored_bytes(&self) -> usize {
-        self.bytes.len()
+        Self::memory_bytes([self])
     }
 
     /// Number of ordinals of a chunk, 0 beyond the section.
@@ -117,13 +192,12 @@ impl TagSection {
     }
 
     /// Bounds of a chunk's raw values; `None` where nobody has one.
+    #[inline]
     pub fn bounds(&self, chunk: u32) -> Option<ChunkBounds> {
-        let entry = self.entries.get(chunk as usize)?;
-        (entry.rows > 0).then_some(ChunkBounds {
-            rows: entry.rows,
-            min: entry.min,
-            max: entry.max,
-        })
+        match self.overlay.get(chunk as usize) {
+            Some(own) => own.bounds,
+            None => self.stored(chunk).bounds(),
+        }
     }
 
     /// Bounds of all raw values; `None` where nobody has one.
@@ -136,112 +210,46 @@ impl TagSection {
         })
     }
 
-    /// Number of `true` values of a bool section in a chunk, of texts of a set (each person's
-    /// counted); else the sum of the raw values.
-    pub fn sum(&self, chunk: u32) -> i128 {
-        self.entries
-            .get(chunk as usize)
-            .map_or(0, |entry| entry.sum)
-    }
-
-    /// Bits of a chunk's codes: what a scan of it costs.
-    pub(crate) fn code_width(&self, chunk: u32) -> u8 {
-        self.entries
-            .get(chunk as usize)
-            .map_or(0, |entry| entry.width)
-    }
-
-    /// The value of a person; NULL without one. Reads one page beside the presence.
+    /// The minimum and the maximum raw value, which [`Self::all_bounds`] may only enclose. For
+    /// dictionary codes, which have no order, it returns those bounds.
     ///
     /// # Errors
     /// [`Error::Corrupt`].
-    pub fn value(&self, ordinal: u32) -> Result<Value, Error> {
-        let (chunk, position) = split(ordinal);
-        let column = self.column_where(chunk, Some(position))?;
-        self.value_in(chunk, &column, position)
-    }
-
-    /// Appends the values of the people at `positions` of a chunk; NULL for those without one.
-    ///
-    /// # Errors
-    /// [`Error::Corrupt`].
-    pub fn values(&self, chunk: u32, positions: &[u16], out: &mut Vec<Value>) -> Result<(), Error> {
-        let column = self.column(chunk)?;
-        for position in positions {
-            out.push(self.value_in(chunk, &column, *position)?);
-        }
-        Ok(())
-    }
-
-    /// The value of a person of a chunk whose column was read; NULL without one.
-    ///
-    /// # Errors
-    /// [`Error::Corrupt`].
-    pub(crate) fn value_in(
-        &self,
-        chunk: u32,
-        column: &Column<'_>,
-        position: u16,
-    ) -> Result<Value, Error> {
-        match &column.data {
-            ColumnData::Lists(lists) => self.texts_of(chunk, lists, position),
-            _ => column
-                .raw(position)
-                .map_or(Ok(Value::Null), |raw| self.to_value(chunk, raw)),
-        }
-    }
-
-    fn texts_of(&self, chunk: u32, lists: &Lists<'_>, position: u16) -> Result<Value, Error> {
-        let texts = lists.raws(position).map(|raw| self.text(chunk, raw));
-        let mut texts = texts.collect::<Result<Vec<String>, Error>>()?;
-        texts.sort_unstable();
-        Ok(match texts.is_empty() {
-            true => Value::Null,
-            false => Value::Set(texts),
-        })
-    }
-
-    /// Who of a chunk has a value.
-    ///
-    /// # Errors
-    /// [`Error::Corrupt`].
-    pub fn presence(&self, chunk: u32) -> Result<Container<'_>, Error> {
-        let Some(entry) = self.entries.get(chunk as usize) else {
-            return Ok(Container::EMPTY);
-        };
-        self.container(chunk, Whole::Presence, (entry.presence, entry.rows))
-    }
-
-    /// The values of a chunk, checked as a whole.
-    ///
-    /// # Errors
-    /// [`Error::Corrupt`].
-    pub fn column(&self, chunk: u32) -> Result<Column<'_>, Error> {
-        self.column_where(chunk, None)
-    }
-
-    /// The people of every value of a chunk, where an index was worth storing.
-    ///
-    /// # Errors
-    /// [`Error::Corrupt`].
-    pub fn value_index(&self, chunk: u32) -> Result<Option<ValueIndex<'_>>, Error> {
-        let has_lists = matches!(self.kind(), TagKind::Category | TagKind::Set);
-        let indexed = |entry: &&Entry| has_lists && entry.extra == 1;
-        let Some(entry) = self.entries.get(chunk as usize).filter(indexed) else {
-            return Ok(None);
-        };
-        let bytes = self.whole_part(chunk, Whole::Extra)?;
-        let damaged = || self.corrupt(Part::Chunk(chunk), "invalid value index");
-        let index = ValueIndex::view(bytes, self.chunk_len(chunk)).ok_or_else(damaged)?;
-        if !self.checks.knows(chunk, Whole::Extra) {
-            let listed = match self.kind() {
-                TagKind::Set => entry.sum as u32,
-                _ => entry.rows,
+    pub fn exact_bounds(&self) -> Result<Option<(i64, i64)>, Error> {
+        let has_codes = matches!(
+            self.kind(),
+            TagKind::Category | TagKind::Set | TagKind::Text
+        );
+        let (mut min, mut max) = (i64::MAX, i64::MIN);
+        let (mut people, mut decoded) = (ChunkSet::default(), DecodedChunk::default());
+        for chunk in 0..self.chunks() {
+            let Some(bounds) = self.bounds(chunk) else {
+                continue;
             };
-            index.check(listed).ok_or_else(damaged)?;
-            self.checks.remember(chunk, Whole::Extra);
+            if has_codes || self.patches(chunk).is_empty() {
+                (min, max) = (min.min(bounds.min), max.max(bounds.max));
+            } else if bounds.min < min || bounds.max > max {
+                people.fill(self.chunk_len(chunk));
+                self.decode_present(chunk, &people, &mut decoded)?;
+                for raw in &decoded.raws {
+                    (min, max) = (min.min(*raw), max.max(*raw));
+                }
+            }
         }
-        Ok(Some(index))
+        Ok((min <= max).then_some((min, max)))
+    }
+
+    /// Leaves in `people` those who have a value.
+    ///
+    /// # Errors
+    /// [`Error::Corrupt`].
+    pub fn keep_present(&self, chunk: u32, people: &mut ChunkSet) -> Result<(), Error> {
+        let presence = self.stored(chunk).presence()?;
+        let has_value = |own: &[Patch]| own[0].raw().is_some();
+        self.patches(chunk).filter(people, has_value, |people| {
+            people.and_container(&presence);
+            Ok(())
+        })
     }
 
     /// The texts of a category or a set; an empty one for other kinds.
@@ -257,10 +265,10 @@ impl TagSection {
             _ => Dictionary::decode(&self.text_block()?, self.header.texts)
                 .map_err(|what| self.corrupt(Part::Dictionary, what))?,
         };
-        Ok(self.dictionary.get_or_init(|| dictionary))
+        Ok(self.dictionary.get_or_init(|| Arc::new(dictionary)))
     }
 
-    /// The texts of a text tag, in order; an empty one for other kinds.
+    /// The texts of a text tag; an empty one for other kinds.
     ///
     /// # Errors
     /// [`Error::Corrupt`].
@@ -274,7 +282,7 @@ impl TagSection {
         };
         let texts = TextDictionary::decode(&block, len)
             .map_err(|what| self.corrupt(Part::Dictionary, what))?;
-        Ok(self.texts.get_or_init(|| texts))
+        Ok(self.texts.get_or_init(|| Arc::new(texts)))
     }
 
     fn text_block(&self) -> Result<Bytes, Error> {
@@ -286,23 +294,27 @@ impl TagSection {
         }
     }
 
-    /// The value of a raw form that was read from `chunk`.
-    fn to_value(&self, chunk: u32, raw: i64) -> Result<Value, Error> {
-        match self.kind() {
-            TagKind::Category | TagKind::Set | TagKind::Text => {
-                self.text(chunk, raw).map(Value::Text)
-            }
-            kind => Ok(kind::to_value(kind, raw)),
-        }
+    /// Whether an update has added strings to a text tag, whose codes then have no order.
+    pub(crate) fn has_added_texts(&self) -> bool {
+        self.texts
+            .get()
+            .is_some_and(|own| !own.added().1.is_empty())
     }
 
-    fn text(&self, chunk: u32, raw: i64) -> Result<String, Error> {
-        let text = match (u32::try_from(raw), self.kind()) {
-            (Ok(code), TagKind::Text) => self.texts()?.text(code),
-            (Ok(code), _) => self.dictionary()?.text(code).map(str::to_owned),
-            (Err(_), _) => None,
-        };
-        text.ok_or_else(|| self.corrupt(Part::Chunk(chunk), "a code has no dictionary entry"))
+    /// The number of strings in the dictionary.
+    pub(super) fn strings(&self) -> Result<usize, Error> {
+        Ok(self.dictionary()?.len() + self.texts()?.len() as usize)
+    }
+
+    /// The number of strings when the section was last written as a whole.
+    pub(super) fn stored_strings(&self) -> usize {
+        self.header.texts as usize
+    }
+
+    /// The memory of the dictionary, if it has been read.
+    pub(super) fn dictionary_bytes(&self) -> usize {
+        self.dictionary.get().map_or(0, |own| own.memory_bytes())
+            + self.texts.get().map_or(0, |own| own.memory_bytes())
     }
 
     pub(super) fn corrupt(&self, part: Part, what: &'static str) -> Error {

@@ -25,7 +25,8 @@ impl TagSection {
                 dropped.insert(split(*ordinal).1);
             }
             removed = &removed[count..];
-            kept.assign_container(&self.presence(chunk)?);
+            kept.fill(self.chunk_len(chunk));
+            self.keep_present(chunk, &mut kept)?;
             kept.and_not(&dropped);
             let ordinals = Vec::from_iter(kept.iter().map(|position| join(chunk, position)));
             if matches!(kind, TagKind::Category | TagKind::Set | TagKind::Text) {

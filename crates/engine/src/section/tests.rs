@@ -5,6 +5,7 @@ mod compact;
 mod damage;
 mod errors;
 mod golden;
+mod update;
 
 use std::collections::BTreeMap;
 
@@ -26,7 +27,8 @@ fn check(section: &TagSection, model: &Model) -> Result<(), Error> {
     let mut values = Vec::new();
     for chunk in 0..chunk_count(population) + 1 {
         let mut present = ChunkSet::default();
-        present.assign_container(&section.presence(chunk)?);
+        present.fill(1 << 16);
+        section.keep_present(chunk, &mut present)?;
         let range = join(chunk, 0)..=join(chunk, u16::MAX);
         let held: Vec<u16> = model
             .range(range)
@@ -45,7 +47,8 @@ fn check(section: &TagSection, model: &Model) -> Result<(), Error> {
                 "{chunk}/{position}"
             );
         }
-        if let Some(index) = section.value_index(chunk)? {
+        let index = section.stored(chunk).value_index()?;
+        if let Some(index) = index.filter(|_| section.patches(chunk).is_empty()) {
             check_index(section, index, model, chunk)?;
         }
     }
@@ -158,7 +161,7 @@ fn every_width_is_used_and_read_back() {
             .collect();
         let bytes = encode(TagKind::Int, 1_000, &model).bytes;
         let section = TagSection::parse(bytes, "test").expect("own bytes");
-        widths.push(section.code_width(0));
+        widths.push(section.stored(0).code_width());
         check(&section, &model).expect("own bytes");
     }
     assert_eq!(widths, [1, 2, 4, 8, 16, 24, 32, 48, 64, 64]);
@@ -186,7 +189,7 @@ fn sparse_chunks_are_stored_sparse() {
     for (step, sparse) in [(17, true), (16, false)] {
         let bytes = encode_in(SectionFormat::Original, TagKind::Int, 65_536, &model(step)).bytes;
         let section = TagSection::parse(bytes, "test").expect("own bytes");
-        let column = section.column(0).expect("own bytes");
+        let column = section.stored(0).column().expect("own bytes");
         assert_eq!(
             matches!(column.data, ColumnData::Sparse(_)),
             sparse,
@@ -211,7 +214,11 @@ fn lists_of_people_are_stored_where_values_are_many_and_common() {
         let bytes = encode(TagKind::Category, 65_536, &model).bytes;
         let section = TagSection::parse(bytes, "test").expect("own bytes");
         check(&section, &model).expect("own bytes");
-        section.value_index(0).expect("own bytes").is_some()
+        section
+            .stored(0)
+            .value_index()
+            .expect("own bytes")
+            .is_some()
     };
     // Narrow codes; common values; rare values.
     assert_eq!([200, 337, 5_000].map(indexed), [false, true, false]);

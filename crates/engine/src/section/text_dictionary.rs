@@ -4,10 +4,14 @@
 //! 16. Layout: the end of each block (u32, counted from the end of these numbers), then the blocks;
 //! a text is the number of bytes that it shares with the one before it in its block, the number of
 //! its other bytes (both as LEB128), and those bytes.
+//!
+//! Strings that updates have added in memory follow the sorted ones, with codes in no order.
 
-use std::ops::Range;
+use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
 use bytes::Bytes;
+
+use super::Dictionary;
 
 /// Texts that are found by reading one after another.
 const BLOCK_TEXTS: usize = 16;
@@ -168,9 +172,12 @@ impl Walk<'_> {
 /// The texts of a text tag, as read.
 #[derive(Debug)]
 pub struct TextDictionary {
+    /// The number of sorted strings.
     len: u32,
-    ends: Vec<u32>,
+    ends: Arc<[u32]>,
     blocks: Bytes,
+    /// The code of one of these is `len` plus its code here.
+    added: Dictionary,
 }
 
 impl TextDictionary {
@@ -183,9 +190,42 @@ impl TextDictionary {
             len,
             ends: ends.iter().map(|end| u32::from_le_bytes(*end)).collect(),
             blocks: block.slice(table..),
+            added: Dictionary::default(),
         };
         dictionary.check()?;
         Ok(dictionary)
+    }
+
+    /// The same with more strings, as in [`Dictionary::with`].
+    pub(super) fn with(&self, added: &BTreeMap<String, u32>) -> Self {
+        Self {
+            len: self.len,
+            ends: Arc::clone(&self.ends),
+            blocks: self.blocks.clone(),
+            added: self.added.with(added),
+        }
+    }
+
+    /// Copies the strings, so that they no longer keep the bytes of their section in memory.
+    pub(super) fn detach(&mut self) {
+        self.blocks = Bytes::copy_from_slice(&self.blocks);
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        size_of_val(&*self.ends) + self.blocks.len() + self.added.memory_bytes()
+    }
+
+    /// The code of the first string that an update has added, and those strings, numbered from 0.
+    pub(crate) fn added(&self) -> (u32, &Dictionary) {
+        (self.len, &self.added)
+    }
+
+    /// The code of a string.
+    pub(super) fn code(&self, text: &str) -> Option<u32> {
+        match self.place(text) {
+            (code, true) => Some(code),
+            (_, false) => self.added.code(text).map(|code| self.len + code),
+        }
     }
 
     fn check(&self) -> Result<(), &'static str> {
@@ -237,18 +277,18 @@ impl TextDictionary {
 
     /// Number of texts.
     pub fn len(&self) -> u32 {
-        self.len
+        self.len + self.added.len() as u32
     }
 
     /// Whether there is no text.
     pub fn is_empty(&self) -> bool {
-        self.len == 0
+        self.len() == 0
     }
 
     /// The text of a code.
     pub fn text(&self, code: u32) -> Option<String> {
         if code >= self.len {
-            return None;
+            return self.added.text(code - self.len).map(str::to_owned);
         }
         let mut walk = self.walk(code as usize / BLOCK_TEXTS);
         for _ in 0..=code as usize % BLOCK_TEXTS {
@@ -257,7 +297,7 @@ impl TextDictionary {
         String::from_utf8(walk.text).ok()
     }
 
-    /// Calls `visit` for every text with its code, in order.
+    /// Calls `visit` for every text with its code: the sorted ones in order, then the added ones.
     pub fn each(&self, visit: &mut dyn FnMut(&str, u32)) {
         for block in 0..self.ends.len() {
             let mut walk = self.walk(block);
@@ -269,19 +309,22 @@ impl TextDictionary {
                 );
             }
         }
+        for (text, code) in self.added.iter() {
+            visit(text, self.len + code);
+        }
     }
 
-    /// Number of texts that are smaller than this one, as UTF-8 bytes, and whether it is there:
-    /// then that number is its code.
-    pub fn place(&self, text: &str) -> (u32, bool) {
+    /// Number of sorted texts that are smaller than this one, as UTF-8 bytes, and whether it is
+    /// among them: then that number is its code.
+    pub(crate) fn place(&self, text: &str) -> (u32, bool) {
         let wanted = text.as_bytes();
         let place = self.first_beyond(|text| text < wanted);
         let after = self.first_beyond(|text| text <= wanted);
         (place, after > place)
     }
 
-    /// The codes of the texts that start so.
-    pub fn starting_with(&self, start: &str) -> Range<u32> {
+    /// The codes of the sorted texts that start so.
+    pub(crate) fn starting_with(&self, start: &str) -> Range<u32> {
         let start = start.as_bytes();
         let first = self.first_beyond(|text| text < start);
         first..self.first_beyond(|text| text < start || text.starts_with(start))

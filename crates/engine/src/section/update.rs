@@ -1,277 +1,211 @@
-//! The next section of a tag, where only some people's values are others: how a live tag goes on.
+//! The next state of a tag in which only some people's values differ, as for a live tag.
 //!
-//! Chunks that nobody's change is in are copied as they lie, so the work is that of the changed
-//! ones. The result is an ordinary section: of numbers and times, byte for byte the one that
-//! [`super::SectionBuilder`] would have written; of texts, one that also knows texts which nobody
-//! has any more.
+//! The work is proportional to the changes: they become patches on chunks that both states share
+//! (see `overlay.rs`). New strings get the next codes, and unused ones stay in the dictionary until
+//! so many were added that the section is rewritten.
 
-use tagma_core::{Value, live::Joining, schema::TagKind};
+use std::{collections::BTreeMap, sync::Arc};
+
+use tagma_core::{Value, limits::SET_TEXTS_MAX, schema::TagKind};
 
 use super::{
-    DecodedChunk, EncodedSection, Error, SectionBuilder, TagSection,
-    kind::{raw_limits, to_raw},
+    Column, Error, Patch, Patches, TagSection,
+    dictionary::TEXT_BYTES_MAX,
+    kind::raw_of_person,
+    overlay::{OverlayChunk, release_base},
 };
-use crate::chunk::{CHUNK_ORDINALS, ChunkSet, chunk_count, chunk_len, join, split};
+use crate::chunk::{chunk_count, chunk_len, split};
 
-/// Changes values of a section, in ascending order of chunks.
+/// A section is rewritten when this many strings, and a 32nd of the stored ones, have been added.
+const ADDED_STRINGS_MAX: usize = 65_536;
+
+/// Changes values of a section, in ascending order of ordinals. The section itself stays as it is.
 #[derive(Debug)]
 pub struct SectionUpdate<'a> {
-    base: &'a TagSection,
-    builder: SectionBuilder,
+    base: &'a Arc<TagSection>,
     population: u32,
-    /// The chunk at hand; those before it are in the builder.
-    chunk: u32,
-    /// Its raw values by position, once somebody's is changed.
-    values: Option<Vec<Option<i64>>>,
+    last: Option<u32>,
+    /// The chunk of the last ordinal.
+    current: Option<CurrentChunk<'a>>,
+    /// The earlier chunks that have changed, by number.
+    changed: Vec<(u32, OverlayChunk)>,
+    /// Strings that the base lacks, numbered from 0 in order of appearance.
+    added: BTreeMap<String, u32>,
+    added_bytes: usize,
+    /// The raw values of the last person, before and after the change.
+    old: Vec<i64>,
+    new: Vec<i64>,
+}
+
+#[derive(Debug)]
+struct CurrentChunk<'a> {
+    number: u32,
+    stored: Column<'a>,
+    rows: u32,
+    changes: Vec<Patch>,
 }
 
 impl<'a> SectionUpdate<'a> {
-    /// Starts from `base`, over the ordinals below `population`, which are not fewer than before.
-    /// `None` for a set or a text tag, whose sections are only written as a whole.
+    /// Starts from `base`, over the ordinals below `population` or the base's, if that is larger.
     ///
     /// # Errors
     /// [`Error::Corrupt`].
-    pub fn new(base: &'a TagSection, population: u32) -> Result<Option<Self>, Error> {
-        if matches!(base.kind(), TagKind::Set | TagKind::Text) {
-            return Ok(None);
-        }
-        Ok(Some(Self {
+    pub fn new(base: &'a Arc<TagSection>, population: u32) -> Result<Self, Error> {
+        base.dictionary()?;
+        base.texts()?;
+        Ok(Self {
             base,
-            builder: SectionBuilder::after(base, population)?,
-            population,
-            chunk: 0,
-            values: None,
-        }))
+            population: population.max(base.population()),
+            last: None,
+            current: None,
+            changed: Vec::new(),
+            added: BTreeMap::new(),
+            added_bytes: 0,
+            old: Vec::new(),
+            new: Vec::new(),
+        })
     }
 
-    /// The person's value is `value` from now on; NULL: there is none.
+    /// Sets a person's value, and returns whether it was a different one. NULL and an empty set
+    /// remove the value.
     ///
     /// # Errors
-    /// Those of [`SectionBuilder::push`]; the update must not be used after one.
-    pub fn set(&mut self, ordinal: u32, value: Value) -> Result<(), Error> {
-        let is_text = self.base.kind() == TagKind::Category;
-        let raw = match value.is_null() {
-            true => None,
-            false => Some(self.builder.raw(ordinal, value)?),
-        };
-        let before = std::mem::replace(self.place(ordinal)?, raw);
-        if let Some(code) = before.filter(|_| is_text) {
-            self.builder.release(code);
-        }
-        Ok(())
-    }
-
-    /// What new rows say of a person joins the value that is there: of numbers and times, by
-    /// [`Joining::Sum`], [`Joining::Least`] or [`Joining::Greatest`].
-    ///
-    /// # Errors
-    /// As [`Self::set`].
-    pub fn join(&mut self, ordinal: u32, new: &Value, joining: Joining) -> Result<(), Error> {
+    /// Those of [`super::SectionBuilder::push`], and [`Error::Corrupt`]. The update must not be
+    /// used after one.
+    pub fn set(&mut self, ordinal: u32, value: Value) -> Result<bool, Error> {
+        self.read(ordinal)?;
         let kind = self.base.kind();
-        let misfit = || Error::DoesNotFit { ordinal, kind };
-        let new = to_raw(kind, new).map_err(|_| misfit())?;
-        let place = self.place(ordinal)?;
-        let joined = match (*place, joining) {
-            (None, _) => new,
-            (Some(known), Joining::Sum) => known.checked_add(new).ok_or_else(misfit)?,
-            (Some(known), Joining::Least) => known.min(new),
-            (Some(known), Joining::Greatest) => known.max(new),
-            // Moments decide; whoever knows them sets the value.
-            (Some(_), Joining::First | Joining::Last) => return Err(misfit()),
-        };
-        let (least, greatest) = raw_limits(kind, 0);
-        if joined < least || joined > greatest {
-            return Err(misfit());
+        match (kind, value) {
+            (_, Value::Null) => {}
+            (TagKind::Category | TagKind::Text, Value::Text(text)) => self.push_string(text)?,
+            (TagKind::Set, Value::Set(texts)) => {
+                let (found, limit) = (texts.len(), SET_TEXTS_MAX);
+                if found > limit {
+                    return Err(Error::TooManyTexts {
+                        ordinal,
+                        found,
+                        limit,
+                    });
+                }
+                for text in texts {
+                    self.push_string(text)?;
+                }
+                self.new.sort_unstable();
+                self.new.dedup();
+            }
+            (_, value) => self.new.push(raw_of_person(ordinal, kind, &value)?),
         }
-        *place = Some(joined);
-        Ok(())
+        Ok(self.write(ordinal))
     }
 
-    /// Ends the section.
+    /// The updated section, or the base itself if no value has changed.
     ///
     /// # Errors
-    /// [`Error::Corrupt`].
-    pub fn finish(mut self) -> Result<EncodedSection, Error> {
-        self.reach(chunk_count(self.population))?;
-        Ok(self.builder.finish())
+    /// [`Error::Corrupt`], [`Error::DictionaryFull`].
+    pub fn finish(mut self) -> Result<Arc<TagSection>, Error> {
+        self.finish_chunk()?;
+        let base = self.base;
+        if self.changed.is_empty() {
+            return Ok(Arc::clone(base));
+        }
+        let has_folded = self.changed.iter().any(|(_, own)| !own.has_patches());
+        let mut changed = self.changed.into_iter().peekable();
+        let chunks = (0..chunk_count(self.population)).map(|chunk| {
+            let own = changed.next_if(|(number, _)| *number == chunk);
+            own.map_or_else(|| OverlayChunk::of(base, chunk), |(_, own)| own)
+        });
+        let mut chunks: Vec<OverlayChunk> = chunks.collect();
+        if has_folded {
+            release_base(&mut chunks)?;
+        }
+        let next = base.with_overlay(self.population, chunks, &self.added)?;
+        let stored = next.stored_strings();
+        if next.strings()? - stored > ADDED_STRINGS_MAX + stored / 32 {
+            return TagSection::parse(next.without(&[])?.bytes, &next.name).map(Arc::new);
+        }
+        Ok(Arc::new(next))
     }
 
-    /// Where the value of a person stands.
-    fn place(&mut self, ordinal: u32) -> Result<&mut Option<i64>, Error> {
-        let (chunk, position) = split(ordinal);
-        if ordinal >= self.population {
-            return Err(Error::OutsidePopulation {
-                ordinal,
-                population: self.population,
+    /// Moves on to a person: fills `old`, and clears `new`.
+    fn read(&mut self, ordinal: u32) -> Result<(), Error> {
+        let population = self.population;
+        match self.last.replace(ordinal) {
+            Some(last) if last == ordinal => return Err(Error::DuplicateValue { ordinal }),
+            Some(after) if after > ordinal => return Err(Error::OutOfOrder { ordinal, after }),
+            _ if ordinal >= population => {
+                return Err(Error::OutsidePopulation {
+                    ordinal,
+                    population,
+                });
+            }
+            _ => {}
+        }
+        let (base, (number, position)) = (self.base, split(ordinal));
+        if self.current.as_ref().is_none_or(|own| own.number != number) {
+            self.finish_chunk()?;
+            self.current = Some(CurrentChunk {
+                number,
+                stored: base.stored(number).column()?,
+                rows: base.bounds(number).map_or(0, |bounds| bounds.rows),
+                changes: Vec::new(),
             });
         }
-        if chunk < self.chunk {
-            let after = join(self.chunk, 0);
-            return Err(Error::OutOfOrder { ordinal, after });
-        }
-        self.reach(chunk)?;
-        let values = match self.values.take() {
-            Some(values) => values,
-            None => self.read(chunk)?,
-        };
-        Ok(&mut self.values.insert(values)[usize::from(position)])
-    }
-
-    /// Brings everything before `chunk` into the builder.
-    fn reach(&mut self, chunk: u32) -> Result<(), Error> {
-        while self.chunk < chunk {
-            let at = self.chunk;
-            let is_as_long = self.base.chunk_len(at) == chunk_len(self.population, at);
-            match self.values.take() {
-                Some(values) => self.write(&values),
-                None if is_as_long => self.builder.take_over(self.base, at),
-                // How a chunk lies depends on its length.
-                None => {
-                    let values = self.read(at)?;
-                    self.write(&values);
-                }
-            }
-            self.chunk += 1;
+        let current = self.current.as_ref().expect("set above");
+        self.old.clear();
+        self.new.clear();
+        match base.patches(number).of(position) {
+            [] => self.old.extend(current.stored.raws(position)),
+            own => self.old.extend(own.iter().filter_map(Patch::raw)),
         }
         Ok(())
     }
 
-    fn read(&self, chunk: u32) -> Result<Vec<Option<i64>>, Error> {
-        let mut values = vec![None; CHUNK_ORDINALS as usize];
-        let (mut present, mut decoded) = (ChunkSet::default(), DecodedChunk::default());
-        present.assign_container(&self.base.presence(chunk)?);
-        self.base.decode_present(chunk, &present, &mut decoded)?;
-        for (position, raw) in present.iter().zip(decoded.raws) {
-            values[usize::from(position)] = Some(raw);
+    /// Records `new` for the person who was just read, unless it equals `old`.
+    fn write(&mut self, ordinal: u32) -> bool {
+        if self.new == self.old {
+            return false;
         }
-        Ok(values)
-    }
-
-    fn write(&mut self, values: &[Option<i64>]) {
-        for (ordinal, raw) in (join(self.chunk, 0)..).zip(values) {
-            if let Some(raw) = raw {
-                self.builder.push_known(ordinal, *raw);
-            }
+        let current = self.current.as_mut().expect("set by `read`");
+        current.rows += u32::from(!self.new.is_empty());
+        current.rows -= u32::from(!self.old.is_empty());
+        let patch = |raw| Patch::new(split(ordinal).1, raw);
+        if self.new.is_empty() {
+            current.changes.push(patch(None));
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeMap;
-
-    use super::*;
-    use crate::testing::{
-        Random,
-        column::{FORMATS, KINDS, Model, encode, encode_in, random_model, random_value},
-        for_seeds,
-    };
-
-    fn parsed(section: &EncodedSection) -> TagSection {
-        TagSection::parse(section.bytes.clone(), "test").expect("own bytes")
+        let raws = self.new.iter().copied().map(Some);
+        current.changes.extend(raws.map(patch));
+        true
     }
 
-    /// Some ordinals, in order, of one chunk, of few or of all.
-    fn some(random: &mut Random, population: u32) -> Vec<u32> {
-        let one_in = *random.pick(&[3, 500, 60_000]);
-        let from = *random.pick(&[0, population / 2, population.saturating_sub(2)]);
-        (from..population)
-            .filter(|_| random.one_in(one_in))
-            .collect()
-    }
-
-    fn values(section: &TagSection) -> Model {
-        let ordinals = 0..section.population();
-        let value = |ordinal| (ordinal, section.value(ordinal).expect("own bytes"));
-        ordinals
-            .map(value)
-            .filter(|(_, value)| !value.is_null())
-            .collect()
-    }
-
-    #[test]
-    fn values_that_are_set_read_as_if_they_had_always_been_there() {
-        for_seeds(60, |random| {
-            let kind = *random.pick(&KINDS);
-            let before = *random.pick(&[0, 1, 65_536, 70_000, 140_000]);
-            let population = before + *random.pick(&[0, 1, 70_000]);
-            let mut model = random_model(random, kind, before);
-            let format = *random.pick(&FORMATS);
-            let mut section = parsed(&encode_in(format, kind, before, &model));
-            for _ in 0..2 {
-                let Some(mut update) = SectionUpdate::new(&section, population).expect("readable")
-                else {
-                    assert!(matches!(kind, TagKind::Set | TagKind::Text));
-                    return;
-                };
-                for ordinal in some(random, population) {
-                    let value = match random.one_in(4) {
-                        true => Value::Null,
-                        false => random_value(random, kind, 0, 5_000),
-                    };
-                    update.set(ordinal, value.clone()).expect("fits");
-                    match value.is_null() {
-                        true => drop(model.remove(&ordinal)),
-                        false => drop(model.insert(ordinal, value)),
-                    }
-                }
-                let updated = update.finish().expect("readable");
-                let anew = encode_in(format, kind, population, &model);
-                assert_eq!(updated.stats.rows, anew.stats.rows);
-                if kind == TagKind::Category {
-                    assert_eq!(updated.stats.top, anew.stats.top);
-                } else {
-                    assert!(updated.bytes == anew.bytes, "{kind} of {population}");
-                }
-                section = parsed(&updated);
-                assert_eq!(section.format(), format);
-                assert!(values(&section) == model, "{kind} of {population}");
-            }
-        });
-    }
-
-    #[test]
-    fn what_new_rows_say_joins_what_is_there() {
-        let model: Model = [(3, 5), (70_000, 7)]
-            .map(|(ordinal, value)| (ordinal, Value::Int(value)))
-            .into();
-        let section = parsed(&encode(TagKind::Int, 70_001, &model));
-        for (joining, expected) in [
-            (Joining::Sum, [11, 2, 8]),
-            (Joining::Least, [5, 2, 1]),
-            (Joining::Greatest, [6, 2, 7]),
-        ] {
-            let update = SectionUpdate::new(&section, 80_000).expect("readable");
-            let mut update = update.expect("of numbers");
-            for (ordinal, new) in [(3, 6), (9, 2), (70_000, 1)] {
-                let joined = update.join(ordinal, &Value::Int(new), joining);
-                joined.expect("fits");
-            }
-            let found = values(&parsed(&update.finish().expect("readable")));
-            let expected: BTreeMap<u32, Value> = [3, 9, 70_000]
-                .into_iter()
-                .zip(expected.map(Value::Int))
-                .collect();
-            assert_eq!(found, expected, "{joining:?}");
+    fn finish_chunk(&mut self) -> Result<(), Error> {
+        if let Some(current) = self.current.take().filter(|own| !own.changes.is_empty()) {
+            let (number, changes) = (current.number, Patches(&current.changes));
+            let len = chunk_len(self.population, number);
+            let changed = OverlayChunk::changed(self.base, number, changes, current.rows, len)?;
+            self.changed.push((number, changed));
         }
+        Ok(())
     }
 
-    #[test]
-    fn sums_beyond_the_kind_and_people_out_of_order_are_refused() {
-        let model: Model = [(0, Value::Int(i128::from(i64::MAX)))].into();
-        let section = parsed(&encode(TagKind::Int, 70_000, &model));
-        let update = || {
-            let update = SectionUpdate::new(&section, 70_000).expect("readable");
-            update.expect("of numbers")
+    /// Appends the code of a string to `new`.
+    fn push_string(&mut self, text: String) -> Result<(), Error> {
+        let known = match self.base.kind() {
+            TagKind::Text => self.base.texts()?.code(&text),
+            _ => self.base.dictionary()?.code(&text),
         };
-        let one = Value::Int(1);
-        let refused = update().join(0, &one, Joining::Sum);
-        assert!(matches!(refused, Err(Error::DoesNotFit { .. })));
-        let outside = update().set(70_000, one.clone());
-        assert!(matches!(outside, Err(Error::OutsidePopulation { .. })));
-        let mut late = update();
-        late.set(69_000, one.clone()).expect("in order");
-        let refused = late.set(3, one);
-        assert!(matches!(refused, Err(Error::OutOfOrder { .. })));
+        if let Some(code) = known {
+            self.new.push(code.into());
+            return Ok(());
+        }
+        let (next, bytes) = (self.added.len() as u32, text.len());
+        let number = *self.added.entry(text).or_insert(next);
+        self.added_bytes += if number == next { bytes } else { 0 };
+        if (self.base.dictionary_bytes() + self.added_bytes) as u64 > TEXT_BYTES_MAX {
+            let limit_bytes = TEXT_BYTES_MAX;
+            return Err(Error::DictionaryFull { limit_bytes });
+        }
+        let code = self.base.strings()? as i64 + i64::from(number);
+        self.new.push(code);
+        Ok(())
     }
 }

@@ -10,7 +10,7 @@ use tagma_core::{Value, schema::TagKind};
 use super::Random;
 use crate::{
     chunk::{CHUNK_ORDINALS, chunk_count},
-    section::{EncodedSection, SectionBuilder, SectionFormat, TagSection},
+    section::{EncodedSection, SectionBuilder, SectionFormat, SectionUpdate, TagSection},
 };
 
 /// Values by ordinal: the naive model of a section.
@@ -127,7 +127,66 @@ pub(crate) fn random_tag(
     population: u32,
 ) -> (Arc<TagSection>, Model) {
     let model = random_model(random, kind, population);
-    let bytes = encode_in(*random.pick(&FORMATS), kind, population, &model).bytes;
-    let section = TagSection::parse(bytes, "test").expect("own bytes");
-    (Arc::new(section), model)
+    let format = *random.pick(&FORMATS);
+    (any_section(random, format, kind, population, &model), model)
+}
+
+/// A section with the values of a model: written as a whole, or the result of updates.
+pub(crate) fn any_section(
+    random: &mut Random,
+    format: SectionFormat,
+    kind: TagKind,
+    population: u32,
+    model: &Model,
+) -> Arc<TagSection> {
+    if random.one_in(2) {
+        return updated_section(random, format, kind, population, model);
+    }
+    let bytes = encode_in(format, kind, population, model).bytes;
+    Arc::new(TagSection::parse(bytes, "test").expect("own bytes"))
+}
+
+/// A section that got the values of a model through updates. Before them, it may have had fewer
+/// people, and some people had no value, another person's, or one outside the model's range.
+pub(crate) fn updated_section(
+    random: &mut Random,
+    format: SectionFormat,
+    kind: TagKind,
+    population: u32,
+    model: &Model,
+) -> Arc<TagSection> {
+    let before = population.saturating_sub(*random.pick(&[0, 0, 2, 100, 70_000]));
+    let mut old = model.clone();
+    let mut changed: BTreeSet<u32> = old.split_off(&before).into_keys().collect();
+    let value = |ordinal: u32| model.get(&ordinal).cloned().unwrap_or(Value::Null);
+    for _ in 0..before.min(*random.pick(&[3, 200, 200, 900, 3_000])) {
+        let [ordinal, other] = [0; 2].map(|_| random.below(before.into()) as u32);
+        let earlier = match random.below(4) {
+            0 => Value::Null,
+            1 => random_value(random, kind, -1_500, 3_000),
+            _ => value(other),
+        };
+        old.insert(ordinal, earlier);
+        changed.insert(ordinal);
+    }
+    // The extremes are often new, too, and so are their strings.
+    for extreme in [model.values().min(), model.values().max()] {
+        if random.one_in(2) {
+            let holders = model.iter().filter(|(_, own)| Some(*own) == extreme);
+            for (ordinal, _) in holders.take(100) {
+                old.remove(ordinal);
+                changed.insert(*ordinal);
+            }
+        }
+    }
+    let bytes = encode_in(format, kind, before, &old).bytes;
+    let mut section = Arc::new(TagSection::parse(bytes, "test").expect("own bytes"));
+    for step in [2, 5, 1] {
+        let mut update = SectionUpdate::new(&section, population).expect("own bytes");
+        for ordinal in changed.iter().filter(|ordinal| *ordinal % step == 0) {
+            update.set(*ordinal, value(*ordinal)).expect("fits");
+        }
+        section = update.finish().expect("own bytes");
+    }
+    section
 }

@@ -140,7 +140,13 @@ pub(super) fn listed_world(random: &mut Random) -> World {
         }
         let bytes = encode(TagKind::Category, 70_000, &model).bytes;
         let section = TagSection::parse(bytes, "listed").expect("own bytes");
-        assert!(section.value_index(0).expect("own bytes").is_some());
+        assert!(
+            section
+                .stored(0)
+                .value_index()
+                .expect("own bytes")
+                .is_some()
+        );
         world.add_tag(TagKind::Category, Some(section.into()), model);
     }
     populate(random, &mut world);

@@ -96,8 +96,10 @@ fn decoded_chunks_hold_the_values_of_the_mask() {
         for kind in KINDS {
             let (section, _) = random_tag(random, kind, 140_000);
             for chunk in 0..4 {
-                let (mask, column) = (random_mask(random), section.column(chunk).expect("intact"));
-                let wanted: Vec<_> = mask.iter().map(|position| column.raw(position)).collect();
+                let mask = random_mask(random);
+                let column = section.chunk_values(chunk).expect("intact");
+                let raw = |position| column.raw(position).filter(|_| kind != TagKind::Set);
+                let wanted: Vec<_> = mask.iter().map(raw).collect();
                 section.decode(chunk, &mask, &mut out).expect("intact");
                 let is_valid = |slot: usize| out.validity[slot / 64] >> (slot % 64) & 1 == 1;
                 let slots = out.raws.iter().enumerate();
@@ -106,7 +108,10 @@ fn decoded_chunks_hold_the_values_of_the_mask() {
                     .collect();
                 assert!(found == wanted, "{kind}, chunk {chunk}");
                 assert_eq!(out.nulls, wanted.iter().filter(|raw| raw.is_none()).count());
-                let min = section.bounds(chunk).map_or(0, |bounds| bounds.min);
+                let min = section
+                    .stored(chunk)
+                    .bounds()
+                    .map_or(0, |bounds| bounds.min);
                 let mut slots = out.raws.iter().zip(&wanted);
                 assert!(slots.all(|(raw, own)| own.is_some() || [0, min].contains(raw)));
                 section

@@ -46,7 +46,7 @@ fn codes_are_sparse_where_that_saves_enough() {
     ] {
         let value = |n: u64| Value::Int(i128::from(n >> (64 - bits)));
         let section = covering(TagKind::Int, percent, value);
-        let data = section.column(0).expect("own bytes").data;
+        let data = section.stored(0).column().expect("own bytes").data;
         assert_eq!(
             matches!(data, ColumnData::Sparse(_)),
             is_sparse,
@@ -62,7 +62,10 @@ fn timestamps_are_stored_in_their_coarsest_exact_unit() {
     const DAY_US: u64 = 86_400_000_000;
     for (unit_us, width) in [(1, 48), (1_000_000, 24), (3_600_000_000, 16), (DAY_US, 8)] {
         let at = |n: u64| Value::Timestamp((n % (90 * DAY_US) / unit_us * unit_us) as i64 - 5);
-        assert_eq!(covering(TagKind::Timestamp, 30, at).code_width(0), width);
+        assert_eq!(
+            covering(TagKind::Timestamp, 30, at).stored(0).code_width(),
+            width
+        );
     }
 }
 
@@ -72,7 +75,11 @@ fn a_value_index_is_stored_only_where_a_scan_is_slow() {
         let section = covering(TagKind::Category, percent, |n| {
             Value::Text(format!("{}", n % 260))
         });
-        section.value_index(0).expect("own bytes").is_some()
+        section
+            .stored(0)
+            .value_index()
+            .expect("own bytes")
+            .is_some()
     };
     assert_eq!([20, 40].map(indexed), [false, true]);
 }

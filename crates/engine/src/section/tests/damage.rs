@@ -69,7 +69,7 @@ fn a_damaged_chunk_is_named_and_the_others_still_read() {
         .collect();
     let bytes = encode(TagKind::Int, 131_072, &model).bytes;
     let intact = TagSection::parse(bytes.clone(), "t").expect("own bytes");
-    let second = intact.column(1).expect("own bytes");
+    let second = intact.stored(1).column().expect("own bytes");
     let ColumnData::Dense(codes) = second.data else {
         panic!("dense");
     };
@@ -84,7 +84,7 @@ fn a_damaged_chunk_is_named_and_the_others_still_read() {
     );
     // Another page of the same chunk.
     assert_eq!(section.value(131_071), Ok(Value::Int(131_071 * 7)));
-    assert!(section.column(1).is_err());
+    assert!(section.stored(1).column().is_err());
 }
 
 #[test]
@@ -180,7 +180,7 @@ fn made_up_bytes_with_right_checksums_never_panic() {
             let _ = section.dictionary();
             let _ = section.texts();
             for chunk in 0..section.chunks() + 1 {
-                let _ = section.value_index(chunk);
+                let _ = section.stored(chunk).value_index();
                 let positions: Vec<u16> = (0..=u16::MAX).step_by(97).collect();
                 let _ = section.values(chunk, &positions, &mut Vec::new());
                 let mut mask = ChunkSet::default();
