@@ -19,6 +19,7 @@ use datafusion::physical_plan::{
 use futures::stream::Fuse;
 use futures::{StreamExt, TryStreamExt, stream};
 
+use super::direct::DirectWindow;
 use super::program::{Program, WHOLE_BYTES_PER_PERSON};
 use super::window::Window;
 use crate::tables::{BATCH_ROWS, WindowSize, slice_bytes};
@@ -50,7 +51,9 @@ impl DisplayAs for DenseAggregateExec {
         write!(
             f,
             "DenseAggregateExec: selections={selections}, routed={routed}, window={window}"
-        )
+        )?;
+        let direct = self.program.direct.as_ref();
+        direct.map_or(Ok(()), |_| write!(f, ", direct"))
     }
 }
 
@@ -91,16 +94,25 @@ impl ExecutionPlan for DenseAggregateExec {
         context: Arc<TaskContext>,
     ) -> Result<SendableRecordBatchStream> {
         let buffered_rows = self.program.selections.len() * BUFFERED_ROWS_PER_SELECTION;
+        let state = match &self.program.direct {
+            Some(calls) => State::Direct(DirectWindow::new(calls, self.size)),
+            None => State::Grouped(GroupedWindow {
+                window: Window::new(Arc::clone(&self.program), self.size)?,
+                buffered_rows: buffered_rows.min(BUFFERED_ROWS_MAX),
+                is_unfiltered: self.program.is_unfiltered(),
+            }),
+        };
         let aggregation = Aggregation {
             memory: MemoryConsumer::new("GROUP BY oneid").register(context.memory_pool()),
-            input: self.input.execute(partition, context)?.fuse(),
+            input: WindowedInput {
+                batches: self.input.execute(partition, context)?.fuse(),
+                key: self.program.key,
+                size: self.size,
+                current: 0..0,
+                unread: None,
+            },
             schema: self.schema(),
-            key: self.program.key,
-            size: self.size,
-            window: Window::new(Arc::clone(&self.program), self.size)?,
-            buffered_rows: buffered_rows.min(BUFFERED_ROWS_MAX),
-            is_unfiltered: self.program.is_unfiltered(),
-            unread: None,
+            state,
             output: None,
         };
         let batches = stream::try_unfold(aggregation, |mut aggregation| async move {
@@ -114,18 +126,35 @@ impl ExecutionPlan for DenseAggregateExec {
 
 /// One execution of the operator.
 struct Aggregation {
-    input: Fuse<SendableRecordBatchStream>,
+    input: WindowedInput,
     schema: SchemaRef,
-    key: usize,
-    size: WindowSize,
-    window: Window,
-    buffered_rows: usize,
-    is_unfiltered: bool,
-    /// Input rows of later windows.
-    unread: Option<RecordBatch>,
+    state: State,
     /// Results that have not been returned.
     output: Option<RecordBatch>,
     memory: MemoryReservation,
+}
+
+enum State {
+    Direct(DirectWindow),
+    Grouped(GroupedWindow),
+}
+
+/// Feeds the accumulators of a [`Window`].
+struct GroupedWindow {
+    window: Window,
+    buffered_rows: usize,
+    is_unfiltered: bool,
+}
+
+/// The input, one window at a time.
+struct WindowedInput {
+    batches: Fuse<SendableRecordBatchStream>,
+    key: usize,
+    size: WindowSize,
+    /// The OneIDs of the current window.
+    current: Range<i64>,
+    /// Rows that have not been returned, at least one.
+    unread: Option<RecordBatch>,
 }
 
 impl Aggregation {
@@ -145,48 +174,93 @@ impl Aggregation {
 
     /// The results of the next window that has rows.
     async fn next_window(&mut self) -> Result<Option<RecordBatch>> {
-        let mut current: Option<Range<i64>> = None;
-        let (mut buffer, mut rows, mut bytes) = (Vec::new(), 0, 0);
-        let mut is_whole = self.is_unfiltered;
-        while self.unread.is_none() || current.is_none() {
-            let Some(batch) = self.next_input().await? else {
-                break;
-            };
-            let oneids = batch.column(self.key).as_primitive::<Int64Type>().values();
-            let Some(first) = oneids.first() else {
-                continue;
-            };
-            let window = current.get_or_insert(self.size.around(*first));
-            let within = oneids.partition_point(|oneid| *oneid < window.end);
-            if within < oneids.len() {
-                self.unread = Some(batch.slice(within, oneids.len() - within));
-            }
-            let batch = batch.slice(0, within);
-            (rows, bytes) = (rows + within, bytes + slice_bytes(&batch));
-            buffer.push(batch);
-            is_whole = is_whole
-                && bytes <= self.size.0 as usize * WHOLE_BYTES_PER_PERSON
-                && self.reserve(bytes).is_ok();
-            if !is_whole && (rows >= self.buffered_rows || bytes >= BUFFERED_BYTES_MAX) {
-                self.update(window.start, &std::mem::take(&mut buffer))?;
-                (rows, bytes) = (0, 0);
-            }
-        }
-        let Some(window) = current else {
+        let Some(start) = self.input.next_window().await? else {
             return Ok(None);
         };
-        let columns = if is_whole {
-            self.whole_window(window.start, &buffer, bytes).await?
-        } else {
-            self.update(window.start, &buffer)?;
-            self.window.finish(window.start)?
+        let (input, memory) = (&mut self.input, &self.memory);
+        let (columns, state_bytes) = match &mut self.state {
+            State::Direct(window) => {
+                while let Some(batch) = input.next_rows().await? {
+                    window.update(start, input.oneids(&batch), &batch)?;
+                }
+                (window.finish(start), window.bytes())
+            }
+            State::Grouped(own) => (own.read(start, input, memory).await?, own.window.bytes()),
         };
-        drop(buffer);
         let output = RecordBatch::try_new(Arc::clone(&self.schema), columns)?;
-        self.reserve(output.get_array_memory_size())?;
+        reserve(memory, state_bytes + output.get_array_memory_size())?;
         // With many aggregates, the input's own limit on consecutive batches is too long a time.
         tokio::task::yield_now().await;
         Ok(Some(output))
+    }
+}
+
+impl WindowedInput {
+    /// Moves to the next window that has rows, and returns its first OneID.
+    async fn next_window(&mut self) -> Result<Option<i64>> {
+        self.fill().await?;
+        let Some(batch) = &self.unread else {
+            return Ok(None);
+        };
+        self.current = self.size.around(self.oneids(batch)[0]);
+        Ok(Some(self.current.start))
+    }
+
+    /// More rows of the current window, at least one.
+    async fn next_rows(&mut self) -> Result<Option<RecordBatch>> {
+        self.fill().await?;
+        let Some(batch) = self.unread.take() else {
+            return Ok(None);
+        };
+        let oneids = self.oneids(&batch);
+        let within = oneids.partition_point(|oneid| *oneid < self.current.end);
+        if within == oneids.len() {
+            return Ok(Some(batch));
+        }
+        self.unread = Some(batch.slice(within, oneids.len() - within));
+        Ok((within > 0).then(|| batch.slice(0, within)))
+    }
+
+    async fn fill(&mut self) -> Result<()> {
+        while self.unread.is_none()
+            && let Some(batch) = self.batches.try_next().await?
+        {
+            self.unread = Some(batch).filter(|batch| batch.num_rows() > 0);
+        }
+        Ok(())
+    }
+
+    fn oneids<'b>(&self, batch: &'b RecordBatch) -> &'b [i64] {
+        batch.column(self.key).as_primitive::<Int64Type>().values()
+    }
+}
+
+impl GroupedWindow {
+    /// The output columns of the current window of `input`, which begins at `start`.
+    async fn read(
+        &mut self,
+        start: i64,
+        input: &mut WindowedInput,
+        memory: &MemoryReservation,
+    ) -> Result<Vec<ArrayRef>> {
+        let (mut buffer, mut rows, mut bytes) = (Vec::new(), 0, 0);
+        let mut is_whole = self.is_unfiltered;
+        while let Some(batch) = input.next_rows().await? {
+            (rows, bytes) = (rows + batch.num_rows(), bytes + slice_bytes(&batch));
+            buffer.push(batch);
+            is_whole = is_whole
+                && bytes <= input.size.0 as usize * WHOLE_BYTES_PER_PERSON
+                && reserve(memory, self.window.bytes() + bytes).is_ok();
+            if !is_whole && (rows >= self.buffered_rows || bytes >= BUFFERED_BYTES_MAX) {
+                self.update(start, &std::mem::take(&mut buffer), memory)?;
+                (rows, bytes) = (0, 0);
+            }
+        }
+        if is_whole {
+            return self.whole_window(start, &buffer, bytes, memory).await;
+        }
+        self.update(start, &buffer, memory)?;
+        self.window.finish(start)
     }
 
     /// The output columns for all input of a window, which takes `bytes`.
@@ -195,14 +269,13 @@ impl Aggregation {
         start: i64,
         batches: &[RecordBatch],
         bytes: usize,
+        memory: &MemoryReservation,
     ) -> Result<Vec<ArrayRef>> {
         let oneids = self.window.rank(start, batches)?;
-        self.reserve(bytes)?;
+        reserve(memory, self.window.bytes() + bytes)?;
         let mut yielded = Instant::now();
         for batch in batches {
-            if batch.num_rows() > 0 {
-                self.window.update_ranked(start, batch, oneids.len())?;
-            }
+            self.window.update_ranked(start, batch, oneids.len())?;
             if yielded.elapsed() >= YIELD_INTERVAL {
                 tokio::task::yield_now().await;
                 yielded = Instant::now();
@@ -211,32 +284,28 @@ impl Aggregation {
         Ok([vec![oneids], self.window.finish_ranked()?].concat())
     }
 
-    async fn next_input(&mut self) -> Result<Option<RecordBatch>> {
-        match self.unread.take() {
-            Some(batch) => Ok(Some(batch)),
-            None => self.input.try_next().await,
-        }
-    }
-
-    fn update(&mut self, start: i64, buffer: &[RecordBatch]) -> Result<()> {
+    fn update(
+        &mut self,
+        start: i64,
+        buffer: &[RecordBatch],
+        memory: &MemoryReservation,
+    ) -> Result<()> {
         let batch = match buffer {
             [] => return Ok(()),
             [batch] => batch.clone(),
             _ if self.is_unfiltered => {
-                return buffer.chunks(1).try_for_each(|one| self.update(start, one));
+                let mut batches = buffer.chunks(1);
+                return batches.try_for_each(|one| self.update(start, one, memory));
             }
             [first, ..] => concat_batches(first.schema_ref(), buffer)?,
         };
-        if batch.num_rows() > 0 {
-            self.window.update(start, &batch)?;
-        }
-        self.reserve(slice_bytes(&batch))
+        self.window.update(start, &batch)?;
+        reserve(memory, self.window.bytes() + slice_bytes(&batch))
     }
+}
 
-    /// Accounts for the window and `other_bytes`. The reservation never shrinks: an operator that
-    /// spills could take what is released, and the next window needs it again.
-    fn reserve(&self, other_bytes: usize) -> Result<()> {
-        let bytes = self.window.bytes() + other_bytes;
-        self.memory.try_resize(bytes.max(self.memory.size()))
-    }
+/// The reservation never shrinks: an operator that spills could take what is released, and the
+/// next window needs it again.
+fn reserve(memory: &MemoryReservation, bytes: usize) -> Result<()> {
+    memory.try_resize(bytes.max(memory.size()))
 }

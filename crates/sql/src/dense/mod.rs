@@ -6,11 +6,14 @@
 //! people.
 //!
 //! Aggregates with the same filter form a *selection*. A selection's arguments are evaluated only
-//! on its rows, and its accumulators hold only the people who have such rows.
+//! on its rows, and its accumulators hold only the people who have such rows. The most common
+//! aggregates need no groups if none has a filter: see `direct`.
 
+mod direct;
 mod exec;
 mod expressions;
 mod flags;
+mod narrowing;
 mod program;
 mod router;
 mod rule;

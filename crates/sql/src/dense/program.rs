@@ -9,6 +9,7 @@ use datafusion::physical_expr::expressions::{CaseExpr, Literal};
 use datafusion::physical_expr::projection::ProjectionExpr;
 use datafusion::physical_expr::{conjunction_opt, split_conjunction};
 
+use super::direct::DirectCall;
 use super::expressions::{Evaluator, Expression, has_lambda, substituted};
 use super::router::Router;
 
@@ -138,6 +139,8 @@ pub(super) struct Program {
     pub(super) key: usize,
     pub(super) router: Router,
     pub(super) selections: Vec<Selection>,
+    /// The same aggregates, if all of them can be computed without groups.
+    pub(super) direct: Option<Vec<DirectCall>>,
 }
 
 /// A selection while its aggregates are collected.
@@ -150,6 +153,15 @@ struct Draft {
 impl Program {
     pub(super) fn new(key: usize, calls: Vec<Call>, input: &Schema) -> Result<Self> {
         let drafts = by_filter(calls, input)?;
+        let direct = match drafts.as_slice() {
+            [only] if only.filter.is_none() => {
+                let direct = |own: &Aggregate| {
+                    DirectCall::new(&own.function, &only.arguments[own.argument], input)
+                };
+                only.aggregates.iter().map(direct).collect()
+            }
+            _ => None,
+        };
         let routes = drafts.len() >= ROUTED_FILTERS_MIN;
         let mut router = Router::default();
         let mut selections = Vec::with_capacity(drafts.len());
@@ -172,6 +184,7 @@ impl Program {
             key,
             router,
             selections,
+            direct,
         })
     }
 
@@ -188,6 +201,9 @@ impl Program {
             DataType::Boolean => 1,
             other => other.primitive_width().unwrap_or(0) + 8,
         });
+        if self.direct.is_some() {
+            return 2 * results.sum::<usize>() + 32;
+        }
         let input = usize::from(self.is_unfiltered()) * WHOLE_BYTES_PER_PERSON;
         input + results.sum::<usize>() + self.selections.len() * size_of::<u32>() + 24
     }

@@ -16,9 +16,11 @@ use datafusion::physical_plan::filter::FilterExec;
 use datafusion::physical_plan::projection::ProjectionExec;
 use datafusion::physical_plan::{ChildrenPropertiesMode, ExecutionPlan, ReplaceChildrenOptions};
 
+use super::direct::DIRECT_WINDOW_PEOPLE_MAX;
 use super::exec::DenseAggregateExec;
 use super::expressions::{Expression, column_index, has_lambda, node_count, substituted};
 use super::flags::FlagAggregateExec;
+use super::narrowing::with_narrowing_casts;
 use super::program::{Call, Program};
 use super::spread::is_spreadable;
 use crate::tables::{ShardScanExec, WindowSize};
@@ -111,7 +113,11 @@ impl DenseAggregation {
         };
         let program = Program::new(key, calls, &input.schema())?;
         let people = self.window_bytes / program.bytes_per_person();
-        let size = WindowSize(people.clamp(WINDOW_PEOPLE_MIN, WINDOW_PEOPLE_MAX) as u32);
+        let most = match program.direct {
+            Some(_) => DIRECT_WINDOW_PEOPLE_MAX,
+            None => WINDOW_PEOPLE_MAX,
+        };
+        let size = WindowSize(people.clamp(WINDOW_PEOPLE_MIN, most) as u32);
         let unmerged = in_windows(input, size)?.filter(|_| !keeps_order);
         Ok(Some(Arc::new(DenseAggregateExec {
             input: unmerged.unwrap_or_else(|| Arc::clone(input)),
@@ -125,6 +131,12 @@ impl DenseAggregation {
 impl PhysicalOptimizerRule for DenseAggregation {
     fn optimize(&self, plan: Plan, _config: &ConfigOptions) -> Result<Plan> {
         let optimized = plan.transform_up(|node| {
+            if let Some(projection) = node.downcast_ref::<ProjectionExec>()
+                && node.exists(|below| Ok(below.is::<DenseAggregateExec>()))?
+                && let Some(changed) = with_narrowing_casts(projection)?
+            {
+                return Ok(Transformed::yes(Arc::new(changed) as Plan));
+            }
             Ok(match self.rewrite(&node)? {
                 Some(dense) => Transformed::yes(dense),
                 None => Transformed::no(node),

@@ -373,3 +373,48 @@ fn a_scan_selects_one_event_from_hot_rows_and_every_kind_of_section() {
         }
     }
 }
+
+#[test]
+fn direct_aggregates_equal_those_of_the_general_operator() {
+    let calls = "count(*); count(qty); count(kind); count(NULL); sum(qty); sum(amount); min(ts); \
+        max(ts); min(day); max(day); min(amount); max(amount); min(qty); max(qty)";
+    let calls = Vec::from_iter(calls.split("; ").map(str::to_owned));
+    for (seed, kind) in [(11, TableKind::Events), (12, TableKind::Attributes)] {
+        let mut rows = random_rows(&mut StdRng::seed_from_u64(seed), 20_000);
+        // Sums leave 64 bits in both directions, and some come back.
+        for (number, one) in rows.iter_mut().step_by(3).enumerate() {
+            one.qty = Some([i64::MAX, i64::MIN, i64::MAX - 1][number % 3]);
+        }
+        let world = world_of(kind, 80, &rows);
+        for rest in ["", "WHERE kind = 'pay'", "WHERE qty > 0 AND amount < 0"] {
+            let plan = assert_same(&world, &by_person(&calls, rest));
+            assert!(plan.contains(", direct"), "{plan}");
+        }
+    }
+}
+
+#[test]
+fn a_sum_that_is_cast_to_fewer_digits_fits_or_is_the_same_error() {
+    let one = |(ordinal, amount)| Row {
+        amount,
+        ..row(ordinal, 1, "pay")
+    };
+    let amounts = [
+        (1, Some(9_999)),
+        (2, None),
+        (3, Some(-9_999)),
+        (3, Some(-1)),
+    ];
+    let world = world_of(TableKind::Events, 9, &amounts.map(one));
+    let cast = |cast: &str, digits: u8| {
+        by_person(
+            &[format!("{cast}(sum(amount) AS DECIMAL({digits}, 2))")],
+            "",
+        )
+    };
+    assert!(assert_same(&world, &cast("CAST", 5)).contains("narrowing"));
+    assert_same(&world, &cast("TRY_CAST", 4));
+    let sql = cast("CAST", 4);
+    let errors = [true, false].map(|is_dense| run(&world, &sql, is_dense).1.expect_err(&sql));
+    assert_eq!(errors[0].to_string(), errors[1].to_string());
+}

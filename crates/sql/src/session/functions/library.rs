@@ -49,6 +49,10 @@ pub(super) struct Entry {
     /// Used instead for arrays.
     for_arrays: Option<Arc<ScalarUDF>>,
     usage: Arc<str>,
+    // Every session builds every function, so the lists of names are searched only once.
+    is_unchanged: bool,
+    is_linear: bool,
+    volatility: Volatility,
 }
 
 type Functions = BTreeMap<String, Arc<ScalarUDF>>;
@@ -119,6 +123,13 @@ pub(super) static LIBRARY: LazyLock<BTreeMap<String, Entry>> = LazyLock::new(|| 
             function: Arc::clone(function),
             for_arrays: for_arrays.cloned(),
             usage: usage(name, function).into(),
+            is_unchanged: is_in(UNCHANGED, function.name()) && for_arrays.is_none(),
+            is_linear: is_in(LINEAR, function.name()),
+            volatility: if is_growing(function.name()) {
+                Volatility::Volatile
+            } else {
+                Volatility::Immutable
+            },
         };
         (name.clone(), entry)
     });
@@ -128,30 +139,25 @@ pub(super) static LIBRARY: LazyLock<BTreeMap<String, Entry>> = LazyLock::new(|| 
 impl Entry {
     /// The function of a session, called `name`.
     pub(super) fn build(&self, name: &str, allowance: &Allowance) -> Arc<ScalarUDF> {
-        let own_name = self.function.name();
-        if is_in(UNCHANGED, own_name) && self.for_arrays.is_none() {
+        if self.is_unchanged {
             return Arc::clone(&self.function);
         }
         let in_steps = |function: &Arc<ScalarUDF>| {
-            if is_in(LINEAR, function.name()) {
-                return Arc::clone(function);
-            }
             Arc::new(ScalarUDF::new_from_impl(InSteps {
                 function: Arc::clone(function),
                 allowance: allowance.clone(),
             }))
         };
-        let volatility = if is_growing(own_name) {
-            Volatility::Volatile
-        } else {
-            Volatility::Immutable
-        };
         Arc::new(ScalarUDF::new_from_impl(Adapted {
             name: name.to_owned(),
-            function: in_steps(&self.function),
+            function: if self.is_linear {
+                Arc::clone(&self.function)
+            } else {
+                in_steps(&self.function)
+            },
             for_arrays: self.for_arrays.as_ref().map(in_steps),
             usage: Arc::clone(&self.usage),
-            signature: Signature::user_defined(volatility),
+            signature: Signature::user_defined(self.volatility),
         }))
     }
 }

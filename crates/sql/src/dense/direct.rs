@@ -1,0 +1,284 @@
+//! Counts, sums, minima and maxima of 64-bit values, in arrays that are indexed by offset.
+//!
+//! Rows are added as they arrive, without a buffer and without group indexes. None of these
+//! aggregates can fail: a sum of 64-bit values has fewer than 38 digits.
+
+use std::sync::Arc;
+
+use arrow::array::{
+    Array, ArrayRef, AsArray, Date32Array, Decimal128Array, Int64Array, RecordBatch,
+    TimestampMicrosecondArray,
+};
+use arrow::buffer::{BooleanBuffer, NullBuffer};
+use arrow::datatypes::{
+    DataType, Date32Type, Decimal128Type, Int64Type, Schema, TimeUnit, TimestampMicrosecondType,
+};
+use datafusion::common::Result;
+use datafusion::physical_expr::aggregate::AggregateFunctionExpr;
+use datafusion::physical_expr::expressions::Literal;
+
+use super::expressions::Expression;
+use crate::tables::WindowSize;
+
+/// With this many ordinals, the arrays of a few aggregates stay in a core's cache.
+pub(super) const DIRECT_WINDOW_PEOPLE_MAX: usize = 16_384;
+
+/// Decimals of up to this many digits fit 64 bits.
+const DECIMAL_DIGITS_MAX: u8 = 18;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Function {
+    Count,
+    Sum,
+    Min,
+    Max,
+}
+
+impl Function {
+    fn identity(self) -> i64 {
+        match self {
+            Self::Count | Self::Sum => 0,
+            Self::Min => i64::MAX,
+            Self::Max => i64::MIN,
+        }
+    }
+}
+
+/// An aggregate without a filter that a [`DirectWindow`] computes.
+#[derive(Debug, Clone)]
+pub(super) struct DirectCall {
+    function: Function,
+    /// `None` for `count(*)`.
+    argument: Option<Expression>,
+    result: DataType,
+}
+
+impl DirectCall {
+    /// `None` for any other function or type.
+    pub(super) fn new(
+        call: &AggregateFunctionExpr,
+        argument: &Expression,
+        input: &Schema,
+    ) -> Option<Self> {
+        let (data_type, field) = (argument.data_type(input).ok()?, call.field());
+        let (is_number, is_time) = match data_type {
+            DataType::Int64 => (true, false),
+            DataType::Decimal128(digits, _) => (digits <= DECIMAL_DIGITS_MAX, false),
+            DataType::Date32 | DataType::Timestamp(TimeUnit::Microsecond, _) => (false, true),
+            _ => (false, false),
+        };
+        let is_ordered = (is_number || is_time) && *field.data_type() == data_type;
+        let function = match (call.fun().name(), field.data_type()) {
+            ("count", DataType::Int64) => Function::Count,
+            ("sum", DataType::Decimal128(..)) if is_number => Function::Sum,
+            ("min", _) if is_ordered => Function::Min,
+            ("max", _) if is_ordered => Function::Max,
+            _ => return None,
+        };
+        let literal = argument.downcast_ref::<Literal>();
+        let counts_rows = function == Function::Count
+            && literal.is_some_and(|literal| !literal.value().is_null());
+        Some(Self {
+            function,
+            argument: (!counts_rows).then(|| Arc::clone(argument)),
+            result: field.data_type().clone(),
+        })
+    }
+}
+
+/// The state of one aggregate. Each array is by offset, and empty until it is needed.
+struct Cells {
+    call: DirectCall,
+    values: Vec<i64>,
+    /// Multiples of 2⁶⁴ by which a sum differs from its value.
+    carries: Vec<i64>,
+    /// Rows whose argument is NULL.
+    nulls: Vec<i64>,
+}
+
+/// The state of all aggregates. It is reused for one window after the other.
+pub(super) struct DirectWindow {
+    /// By offset: whether the person has a row.
+    present: Vec<u64>,
+    /// By offset: the person's rows.
+    rows: Vec<i64>,
+    aggregates: Vec<Cells>,
+}
+
+impl DirectWindow {
+    pub(super) fn new(calls: &[DirectCall], size: WindowSize) -> Self {
+        let size = size.0 as usize;
+        let cells = |call: &DirectCall| Cells {
+            call: call.clone(),
+            values: match call.function {
+                Function::Count => Vec::new(),
+                function => vec![function.identity(); size],
+            },
+            carries: Vec::new(),
+            nulls: Vec::new(),
+        };
+        Self {
+            present: vec![0; size.div_ceil(64)],
+            rows: vec![0; size],
+            aggregates: calls.iter().map(cells).collect(),
+        }
+    }
+
+    /// The memory in use.
+    pub(super) fn bytes(&self) -> usize {
+        let cells = self.aggregates.iter();
+        let cells = cells.map(|own| own.values.len() + own.carries.len() + own.nulls.len());
+        (cells.sum::<usize>() + self.rows.len() + self.present.len()) * size_of::<i64>()
+    }
+
+    /// Adds `batch`, whose `oneids` are all in the window that begins at the OneID `start`.
+    pub(super) fn update(&mut self, start: i64, oneids: &[i64], batch: &RecordBatch) -> Result<()> {
+        let offsets = Vec::from_iter(oneids.iter().map(|oneid| (oneid - start) as u16));
+        let (present, rows) = (self.present.as_mut_slice(), self.rows.as_mut_slice());
+        for offset in offsets.iter().copied().map(usize::from) {
+            present[offset / 64] |= 1 << (offset % 64);
+            rows[offset] += 1;
+        }
+        for cells in &mut self.aggregates {
+            if let Some(argument) = &cells.call.argument {
+                let values = argument.evaluate(batch)?.into_array(batch.num_rows())?;
+                cells.update(&offsets, values.as_ref(), rows.len());
+            }
+        }
+        Ok(())
+    }
+
+    /// The ascending OneIDs of the window that begins at `start`, followed by the aggregates.
+    /// The window is empty afterwards.
+    pub(super) fn finish(&mut self, start: i64) -> Vec<ArrayRef> {
+        let count: u32 = self.present.iter().map(|word| word.count_ones()).sum();
+        let (mut offsets, mut found) = (vec![0_u16; count as usize], 0);
+        for (number, word) in self.present.iter_mut().enumerate() {
+            let mut bits = std::mem::take(word);
+            while bits != 0 {
+                offsets[found] = (number * 64) as u16 + bits.trailing_zeros() as u16;
+                found += 1;
+                bits &= bits - 1;
+            }
+        }
+        let oneids = Vec::from_iter(offsets.iter().map(|offset| start + i64::from(*offset)));
+        let rows = Int64Array::from(Vec::from_iter(taken(&mut self.rows, &offsets, 0)));
+        let mut columns: Vec<ArrayRef> = vec![Arc::new(Int64Array::from(oneids))];
+        let aggregates = self.aggregates.iter_mut();
+        columns.extend(aggregates.map(|cells| cells.finish(&offsets, &rows)));
+        columns
+    }
+}
+
+impl Cells {
+    /// Adds an argument for each of `offsets`, which are below `size`.
+    fn update(&mut self, offsets: &[u16], column: &dyn Array, size: usize) {
+        let nulls = column.logical_nulls().filter(|own| own.null_count() > 0);
+        if let Some(nulls) = &nulls {
+            self.nulls.resize(size, 0);
+            for row in (!nulls.inner()).set_indices() {
+                self.nulls[usize::from(offsets[row])] += 1;
+            }
+        }
+        if self.call.function == Function::Count {
+            return;
+        }
+        let nulls = nulls.as_ref();
+        match column.data_type() {
+            DataType::Decimal128(..) => {
+                let values = column.as_primitive::<Decimal128Type>().values();
+                self.add_valid(offsets, values, nulls, |value| value as i64);
+            }
+            DataType::Date32 => {
+                let values = column.as_primitive::<Date32Type>().values();
+                self.add_valid(offsets, values, nulls, i64::from);
+            }
+            DataType::Timestamp(..) => {
+                let values = column.as_primitive::<TimestampMicrosecondType>().values();
+                self.add_valid(offsets, values, nulls, std::convert::identity);
+            }
+            _ => {
+                let values = column.as_primitive::<Int64Type>().values();
+                self.add_valid(offsets, values, nulls, std::convert::identity);
+            }
+        }
+    }
+
+    fn add_valid<T: Copy>(
+        &mut self,
+        offsets: &[u16],
+        values: &[T],
+        nulls: Option<&NullBuffer>,
+        to_integer: impl Fn(T) -> i64,
+    ) {
+        let pair = |offset: u16, value: T| (usize::from(offset), to_integer(value));
+        match nulls {
+            None => self.add(offsets.iter().zip(values).map(|(at, own)| pair(*at, *own))),
+            Some(nulls) => self.add(nulls.valid_indices().map(|n| pair(offsets[n], values[n]))),
+        }
+    }
+
+    /// Adds values by offset.
+    fn add(&mut self, rows: impl Iterator<Item = (usize, i64)>) {
+        let cells = self.values.as_mut_slice();
+        match self.call.function {
+            Function::Count => {}
+            Function::Min => rows.for_each(|(at, value)| cells[at] = cells[at].min(value)),
+            Function::Max => rows.for_each(|(at, value)| cells[at] = cells[at].max(value)),
+            Function::Sum => {
+                for (at, value) in rows {
+                    let (sum, has_wrapped) = cells[at].overflowing_add(value);
+                    cells[at] = sum;
+                    if has_wrapped {
+                        self.carries.resize(cells.len(), 0);
+                        self.carries[at] += value.signum();
+                    }
+                }
+            }
+        }
+    }
+
+    /// Takes the results of the people at `offsets`, who have `rows`.
+    fn finish(&mut self, offsets: &[u16], rows: &Int64Array) -> ArrayRef {
+        let counts = (!self.nulls.is_empty()).then(|| {
+            let pairs = rows.values().iter().zip(taken(&mut self.nulls, offsets, 0));
+            Int64Array::from_iter_values(pairs.map(|(rows, nulls)| rows - nulls))
+        });
+        if self.call.function == Function::Count {
+            return Arc::new(counts.unwrap_or_else(|| rows.clone()));
+        }
+        let nulls = counts.map(|counts| {
+            let has_value = |person: usize| counts.value(person) > 0;
+            NullBuffer::new(BooleanBuffer::collect_bool(counts.len(), has_value))
+        });
+        let values = taken(&mut self.values, offsets, self.call.function.identity());
+        let result = self.call.result.clone();
+        match result {
+            DataType::Decimal128(..) => {
+                let mut values = Vec::from_iter(values.map(i128::from));
+                if !self.carries.is_empty() {
+                    for (sum, carry) in values.iter_mut().zip(taken(&mut self.carries, offsets, 0))
+                    {
+                        *sum += i128::from(carry) << 64;
+                    }
+                }
+                Arc::new(Decimal128Array::new(values.into(), nulls).with_data_type(result))
+            }
+            DataType::Date32 => {
+                let days = Vec::from_iter(values.map(|day| day as i32));
+                Arc::new(Date32Array::new(days.into(), nulls))
+            }
+            DataType::Timestamp(..) => {
+                let times = TimestampMicrosecondArray::new(Vec::from_iter(values).into(), nulls);
+                Arc::new(times.with_data_type(result))
+            }
+            _ => Arc::new(Int64Array::new(Vec::from_iter(values).into(), nulls)),
+        }
+    }
+}
+
+/// The cells at `offsets`, each of which is set to `empty`.
+fn taken(cells: &mut [i64], offsets: &[u16], empty: i64) -> impl Iterator<Item = i64> {
+    let take = move |offset: &u16| std::mem::replace(&mut cells[usize::from(*offset)], empty);
+    offsets.iter().map(take)
+}
