@@ -22,7 +22,7 @@ use crate::table::Entry;
 #[derive(Debug)]
 pub struct Checkpoint {
     files: CheckpointFiles,
-    /// Newest first, each at least twice as large as the one before it.
+    /// Newest first.
     generations: Vec<Arc<Generation>>,
     state: Arc<Pages>,
 }

@@ -1,6 +1,6 @@
 //! `Generation`: the identifiers of one stretch of the log, on disk, in both directions.
 //!
-//! A checkpoint consists of few of them, each at least twice as large as the next newer one. A new
+//! A checkpoint consists of few of them, the older ones larger than the newer ones. A new
 //! one takes in those that have become alike in size, so that an identifier is written again as
 //! often as the logarithm of their number, whatever the size of the map (O'Neil et al., "The
 //! log-structured merge-tree", 1996).
@@ -12,6 +12,7 @@ use tagma_core::{LogIndex, OneId};
 use super::Error;
 use super::footer::{Footer, Kind};
 use super::forward::{Bucket, Forward};
+use super::mapping::prefetch;
 use super::pages::Pages;
 use super::reverse::Reverse;
 use crate::key::IdentifierHash;
@@ -150,13 +151,13 @@ impl Generation {
             *bucket = self.bucket(high)?;
             count += 1;
         }
-        // The same few loads for each, however long it is: nobody could foresee the end of a loop.
+        // The same few lines for each, however long it is: the end of a loop would be mispredicted.
         for bucket in &buckets[..count] {
             let Some(last) = bucket.len().checked_sub(1) else {
                 continue;
             };
             for line in 0..BUCKET_LINES {
-                touched ^= bucket[last.min(line * LINE_ENTRIES)][0];
+                prefetch(&bucket[last.min(line * LINE_ENTRIES)][0]);
             }
         }
         black_box(touched);

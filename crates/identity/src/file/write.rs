@@ -17,7 +17,7 @@ use super::reverse::ReverseWriter;
 use super::writer::sync_directory;
 use super::{CheckpointFile, CheckpointFiles, Error, Generation, state};
 use crate::map::IdentityMap;
-use crate::table::{MergeEntries, MergeLinks, folded};
+use crate::table::{MergeEntries, MergeLinks, folded_on_disk};
 
 /// Identifiers per forward file, at most.
 const IDENTIFIERS_PER_PARTITION: u64 = 1 << 20;
@@ -58,7 +58,8 @@ fn write(dir: &Path, map: &IdentityMap, purge: Option<LogIndex>) -> Result<Check
     fs::create_dir_all(dir).map_err(Error::io(&name, "creating"))?;
     let older = base.map_or(&[][..], |base| base.generations());
     let in_memory = map.len_in_memory() as u64;
-    let taken = folded(in_memory, older.iter().map(|one| one.identifiers()));
+    let sizes = Vec::from_iter(older.iter().map(|one| one.identifiers()));
+    let taken = folded_on_disk(in_memory, &sizes);
     let (alike, kept) = older.split_at(if purge.is_some() { older.len() } else { taken });
     let (order, forest, _) = map.committed_state();
     let mut filter = PurgeFilter::new(forest.erased(), purge);
