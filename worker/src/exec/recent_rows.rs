@@ -16,7 +16,6 @@ use tagma_sql::{SqlThreads, TableAt};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::error::Result;
-use super::person_range::person_range;
 use super::section_cursor::groups_with;
 use super::snapshot::Snapshot;
 
@@ -70,15 +69,15 @@ pub async fn recent_rows(
     Ok(found)
 }
 
-/// The table with the person's stored rows in place of its runs. Most sections have none, and cost
-/// only one page of OneIDs. `None` if there are too many rows, a page index is missing or a read
-/// fails: the scan of the runs then handles the rows or reports the error.
+/// The table with the person's stored rows in place of its runs. `None` if there are too many
+/// rows, a page index is missing or a read fails: the scan of the runs then handles the rows or
+/// reports the error.
 async fn in_memory(blocks: &BlockReader, table: &TableAt, person: OneId) -> Option<TableAt> {
     let (oneid, end) = (person.get(), RowSeq::end_of(table.index).0);
     let mut files = Vec::new();
     for run in table.runs_to_read() {
-        for (number, section) in run.sections.iter().enumerate() {
-            if section.seq.min < end && (section.oneid.min..=section.oneid.max).contains(&oneid) {
+        for number in blocks.sections_with_person(run, oneid) {
+            if run.sections[number].seq.min < end {
                 files.push(SectionFile::new(blocks.clone(), Arc::clone(run), number));
             }
         }
@@ -88,12 +87,14 @@ async fn in_memory(blocks: &BlockReader, table: &TableAt, person: OneId) -> Opti
         ..table.clone()
     });
     let (share, mut tasks) = (files.len().div_ceil(TASKS), Vec::new());
-    while !files.is_empty() {
-        let own = files.drain(..share.min(files.len())).collect();
+    // This task reads the last share itself.
+    while files.len() > share {
+        let own = files.drain(..share).collect();
         let read = stored_rows(own, Arc::clone(&shared), oneid);
         tasks.push(AbortOnDropHandle::new(tokio::spawn(read)));
     }
     let mut hot = table.hot.clone();
+    hot.extend(stored_rows(files, Arc::clone(&shared), oneid).await?);
     for task in tasks {
         match task.await {
             Err(error) if error.is_panic() => resume_unwind(error.into_panic()),
@@ -128,16 +129,14 @@ async fn section_rows(
     table: &TableAt,
     oneid: i64,
 ) -> Option<Vec<RecordBatch>> {
-    let footer = file.metadata().await.ok()?;
-    let rows = person_range(&mut file, footer.metadata(), oneid)
-        .await
-        .ok()??;
+    let rows = file.person_rows(oneid).await.ok()??;
     if rows.is_empty() {
         return Some(Vec::new());
     }
     if rows.len() > SECTION_ROWS_MAX {
         return None;
     }
+    let footer = file.metadata().await.ok()?;
     let known = known_columns(file.meta(), table, oneid, rows.len());
     let [hidden @ .., _identifiers] = HIDDEN_COLUMNS;
     let mut names = hidden.to_vec();
@@ -243,7 +242,6 @@ mod tests {
             schema: Arc::new(orders()),
             zone: Zone::UTC,
             index: LogIndex(9),
-            since: LogIndex::ZERO,
             hot: Vec::new(),
             runs: vec![Arc::new(run.meta)],
             departed: Arc::new(departed),

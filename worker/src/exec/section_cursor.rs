@@ -26,7 +26,6 @@ use tagma_sql::columns::numbers;
 use tagma_sql::run::{self, SectionFile};
 
 use super::few_people::FewPeople;
-use super::person_range::person_range;
 
 const ROWS: usize = 8_192;
 
@@ -131,8 +130,7 @@ impl Cursor {
         let footer = file.metadata().await.map_err(failed)?;
         let mut exact = None;
         if let Some(oneid) = wanted.single() {
-            let found = person_range(&mut file, footer.metadata(), oneid).await;
-            exact = found.map_err(failed)?;
+            exact = file.person_rows(oneid).await.map_err(failed)?;
         }
         let (groups, rows) = match &exact {
             Some(rows) => groups_with(footer.metadata(), rows),

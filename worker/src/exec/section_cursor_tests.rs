@@ -90,12 +90,13 @@ async fn one_person_is_found_across_steps_pages_and_row_groups() {
         Arc::new(run.meta),
     );
     let file = || SectionFile::new(blocks.clone(), Arc::clone(&run), 0);
-    let footer = file().metadata().await.expect("a footer");
     for oneid in 0..=2 * ends.len() as i64 {
         let expected = Vec::from_iter(amounts.iter().copied().filter(|row| person(*row) == oneid));
-        let rows = person_range(&mut file(), footer.metadata(), oneid).await;
+        let rows = file().person_rows(oneid).await;
         let rows = rows.expect("readable").expect("a page index");
-        assert_eq!(rows.len(), expected.len());
+        assert_eq!(Vec::from_iter(rows.map(|row| row as i64)), expected);
+        let sections = blocks.sections_with_person(&run, oneid);
+        assert_eq!(sections.is_empty(), expected.is_empty());
         let people = Arc::new(FewPeople::new(vec![oneid]));
         for wanted in [Wanted::These(&people), Wanted::Range(&(oneid..oneid + 1))] {
             let found = amounts_of(file(), wanted).await.expect("readable");

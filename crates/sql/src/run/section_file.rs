@@ -61,6 +61,22 @@ impl SectionFile {
         Ok(footer)
     }
 
+    /// The person's row numbers in the section, which may be empty. `None` if the section has no
+    /// page index, or its OneIDs are not delta-packed.
+    ///
+    /// # Errors
+    /// The section cannot be read, or is corrupt.
+    #[tagma_macros::boxed]
+    pub async fn person_rows(&mut self, oneid: i64) -> Result<Option<Range<usize>>> {
+        let (index, section) = (self.reader.person_index(&self.run), self.section);
+        if let Some(rows) = index.rows(section, oneid) {
+            return Ok(Some(rows));
+        }
+        index.load(self, section, oneid).await?;
+        self.reader.cache_person_index(&self.run, &index);
+        Ok(index.rows(section, oneid))
+    }
+
     /// Where bytes of the section lie in its run.
     fn place(&self, range: Range<u64>) -> Range<u64> {
         let start = self.run.sections[self.section].offset;

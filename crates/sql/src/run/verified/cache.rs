@@ -88,14 +88,18 @@ impl<K: Ord + Clone, V: Clone> Cache<K, V> {
         }
     }
 
-    /// Adds a value of `bytes` bytes, unless it is larger than the cache.
+    /// Replaces a key's value by one of `bytes` bytes, or by none if it is larger than the cache.
     pub(super) fn insert(&self, key: K, value: V, bytes: usize) {
-        if bytes > self.capacity_bytes {
-            return;
-        }
         let Ok(mut entries) = self.entries.lock() else {
             return;
         };
+        if let Some(replaced) = entries.by_key.remove(&key) {
+            entries.by_use.remove(&replaced.last_use);
+            entries.bytes -= replaced.bytes;
+        }
+        if bytes > self.capacity_bytes {
+            return;
+        }
         entries.clock += 1;
         let (last_use, bytes) = (entries.clock, bytes.max(ENTRY_BYTES));
         let entry = Entry {
@@ -103,10 +107,7 @@ impl<K: Ord + Clone, V: Clone> Cache<K, V> {
             bytes,
             last_use,
         };
-        if let Some(replaced) = entries.by_key.insert(key.clone(), entry) {
-            entries.by_use.remove(&replaced.last_use);
-            entries.bytes -= replaced.bytes;
-        }
+        entries.by_key.insert(key.clone(), entry);
         entries.by_use.insert(last_use, key);
         entries.bytes += bytes;
         while entries.bytes > self.capacity_bytes
@@ -140,5 +141,7 @@ mod tests {
         cache.insert(7, 'g', 1_500);
         let found = [5, 6, 7].map(|key| cache.get(&key));
         assert_eq!(found, [None, Some('f'), Some('g')]);
+        cache.insert(7, 'h', 2_001);
+        assert_eq!([6, 7].map(|key| cache.get(&key)), [Some('f'), None]);
     }
 }

@@ -15,9 +15,13 @@ use super::cache::Cache;
 use crate::run::checks::{BLOCK_BYTES, check_of};
 use crate::run::error::Error;
 use crate::run::meta::RunMeta;
+use crate::run::pages::PersonIndex;
 
 /// Bytes of decoded Parquet footers that are cached.
 const FOOTER_CACHE_BYTES: usize = 48 << 20;
+
+/// The cache of person indexes has one part in so many of the size of the block cache.
+const PERSON_INDEX_PARTS: usize = 4;
 
 /// The position under which the checksums of a run are cached.
 const CHECKS: u64 = u64::MAX;
@@ -33,6 +37,7 @@ pub struct BlockReader {
     extents: Arc<Cache<CacheKey, Bytes>>,
     /// By the number of their section.
     footers: Arc<Cache<CacheKey, ArrowReaderMetadata>>,
+    person_indexes: Arc<Cache<CacheKey, Arc<PersonIndex>>>,
 }
 
 impl BlockReader {
@@ -43,6 +48,7 @@ impl BlockReader {
             inner,
             extents: Arc::new(Cache::new(extent_bytes)),
             footers: Arc::new(Cache::new(FOOTER_CACHE_BYTES)),
+            person_indexes: Arc::new(Cache::new(extent_bytes / PERSON_INDEX_PARTS)),
         }
     }
 
@@ -100,6 +106,34 @@ impl BlockReader {
     pub fn evict(&self, is_evicted: &dyn Fn(&str) -> bool) {
         self.extents.evict(|(object, ..)| is_evicted(object));
         self.footers.evict(|(object, ..)| is_evicted(object));
+        self.person_indexes.evict(|(object, ..)| is_evicted(object));
+    }
+
+    /// The sections of `run` that may have rows of a person, as far as is known without reading.
+    pub fn sections_with_person(&self, run: &RunMeta, oneid: i64) -> Vec<usize> {
+        let index = self.person_index(run);
+        let may_have_rows = |number: &usize| {
+            let bounds = run.sections[*number].oneid;
+            (bounds.min..=bounds.max).contains(&oneid)
+                && index.rows(*number, oneid).is_none_or(|own| !own.is_empty())
+        };
+        (0..run.sections.len()).filter(may_have_rows).collect()
+    }
+
+    /// The cached index of a run, or an empty one.
+    pub(in crate::run) fn person_index(&self, run: &RunMeta) -> Arc<PersonIndex> {
+        let cached = self.person_indexes.get(&key(run, 0));
+        cached.unwrap_or_else(|| {
+            let index = Arc::new(PersonIndex::new(run));
+            self.cache_person_index(run, &index);
+            index
+        })
+    }
+
+    /// Caches an index, or accounts for its growth.
+    pub(in crate::run) fn cache_person_index(&self, run: &RunMeta, index: &Arc<PersonIndex>) {
+        self.person_indexes
+            .insert(key(run, 0), Arc::clone(index), index.memory_bytes());
     }
 
     /// The footer of a section, if it is cached.

@@ -1,0 +1,155 @@
+//! Finds the rows of one person in the sections of a run.
+//!
+//! A profile looks into every section of a table, and most have no row of the person. The pages of
+//! `oneid` that were searched stay in memory, still encoded, so that such a section costs two
+//! binary searches.
+
+use std::ops::Range;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+use parquet::arrow::async_reader::AsyncFileReader;
+use parquet::basic::Encoding;
+use parquet::column::page::{Page, PageReader};
+use parquet::errors::Result;
+use parquet::file::metadata::{ColumnChunkMetaData, ParquetMetaData};
+use parquet::file::page_index::column_index::ColumnIndexMetaData;
+use parquet::file::serialized_reader::SerializedPageReader;
+
+use super::delta::DeltaValues;
+use super::oneids::OneIdPage;
+use crate::arrow_types::ONEID;
+use crate::run::{Bounds, RunMeta, SectionFile};
+
+/// What has been read of the column `oneid` of one run.
+#[derive(Debug)]
+pub(in crate::run) struct PersonIndex {
+    /// By section, its pages; `None` if it has no page index.
+    sections: Vec<OnceLock<Option<Vec<IndexedPage>>>>,
+    memory_bytes: AtomicUsize,
+}
+
+#[derive(Debug)]
+struct IndexedPage {
+    oneids: Bounds,
+    /// Its first row in the section.
+    first_row: usize,
+    /// Its row group and column.
+    chunk: (usize, usize),
+    /// Its bytes in the section.
+    bytes: Range<u64>,
+    /// `None` if it has another encoding.
+    content: OnceLock<Option<OneIdPage>>,
+}
+
+impl PersonIndex {
+    pub(in crate::run) fn new(run: &RunMeta) -> Self {
+        let sections = Vec::from_iter(run.sections.iter().map(|_| OnceLock::new()));
+        Self {
+            memory_bytes: size_of_val(sections.as_slice()).into(),
+            sections,
+        }
+    }
+
+    pub(in crate::run) fn memory_bytes(&self) -> usize {
+        self.memory_bytes.load(Relaxed)
+    }
+
+    /// The person's rows in a section, if the pages that decide them are in memory.
+    pub(in crate::run) fn rows(&self, section: usize, oneid: i64) -> Option<Range<usize>> {
+        let rows_in = |page: &IndexedPage| {
+            let rows = page.content.get()?.as_ref()?.rows_of(oneid);
+            Some(page.first_row + rows.start..page.first_row + rows.end)
+        };
+        match pages_with(self.sections[section].get()?.as_ref()?, oneid) {
+            [] => Some(0..0),
+            [only] => rows_in(only),
+            [first, .., last] => Some(rows_in(first)?.start..rows_in(last)?.end),
+        }
+    }
+
+    /// Reads what [`Self::rows`] needs of the section in `file`.
+    pub(in crate::run) async fn load(
+        &self,
+        file: &mut SectionFile,
+        section: usize,
+        oneid: i64,
+    ) -> Result<()> {
+        let footer = file.metadata().await?;
+        let pages = self.sections[section].get_or_init(|| {
+            let pages = indexed_pages(footer.metadata())?;
+            let bytes = size_of_val(pages.as_slice());
+            self.memory_bytes.fetch_add(bytes, Relaxed);
+            Some(pages)
+        });
+        let pages = pages_with(pages.as_deref().unwrap_or_default(), oneid);
+        for page in [pages.first(), pages.last()].into_iter().flatten() {
+            if page.content.get().is_some() {
+                continue;
+            }
+            let column = footer
+                .metadata()
+                .row_group(page.chunk.0)
+                .column(page.chunk.1);
+            let content = oneid_page(file.get_bytes(page.bytes.clone()).await?, column)?;
+            let bytes = content.as_ref().map_or(0, OneIdPage::memory_bytes);
+            if page.content.set(content).is_ok() {
+                self.memory_bytes.fetch_add(bytes, Relaxed);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The consecutive pages whose bounds include `oneid`.
+fn pages_with(pages: &[IndexedPage], oneid: i64) -> &[IndexedPage] {
+    let pages = &pages[pages.partition_point(|page| page.oneids.max < oneid)..];
+    let count = pages.iter().take_while(|page| page.oneids.min <= oneid);
+    &pages[..count.count()]
+}
+
+fn indexed_pages(parquet: &ParquetMetaData) -> Option<Vec<IndexedPage>> {
+    let mut columns = parquet.file_metadata().schema_descr().columns().iter();
+    let column = columns.position(|own| own.name() == ONEID && own.max_def_level() == 0)?;
+    let (mut pages, mut first_row) = (Vec::new(), 0);
+    for (group, meta) in parquet.row_groups().iter().enumerate() {
+        let bounds = parquet.column_index()?.get(group)?.get(column)?;
+        let ColumnIndexMetaData::INT64(bounds) = bounds else {
+            return None;
+        };
+        let offsets = parquet.offset_index()?.get(group)?.get(column)?;
+        for (page, location) in offsets.page_locations().iter().enumerate() {
+            let start = location.offset as u64;
+            pages.push(IndexedPage {
+                oneids: Bounds {
+                    min: *bounds.min_value(page)?,
+                    max: *bounds.max_value(page)?,
+                },
+                first_row: first_row + location.first_row_index as usize,
+                chunk: (group, column),
+                bytes: start..start + location.compressed_page_size as u64,
+                content: OnceLock::new(),
+            });
+        }
+        first_row += meta.num_rows() as usize;
+    }
+    Some(pages)
+}
+
+/// Reads one page of `column` as a column chunk of its own.
+fn oneid_page(bytes: Bytes, column: &ColumnChunkMetaData) -> Result<Option<OneIdPage>> {
+    let chunk = ColumnChunkMetaData::builder(column.column_descr_ptr())
+        .set_compression(column.compression())
+        .set_total_compressed_size(bytes.len() as i64)
+        .build()?;
+    let mut pages = SerializedPageReader::new(Arc::new(bytes), &chunk, 0, None)?;
+    Ok(match pages.get_next_page()? {
+        Some(Page::DataPage {
+            buf,
+            encoding: Encoding::DELTA_BINARY_PACKED,
+            ..
+        }) => DeltaValues::parse(buf).and_then(OneIdPage::new),
+        _ => None,
+    })
+}
