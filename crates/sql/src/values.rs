@@ -1,9 +1,13 @@
 //! Arrow columns from workers as OneIDs and values.
 
 use std::io::Cursor;
+use std::sync::Arc;
 
-use arrow::array::{Array, AsArray, RecordBatch};
-use arrow::datatypes::{DataType, Date32Type, Decimal128Type, Int64Type, TimestampMicrosecondType};
+use arrow::array::{Array, ArrayRef, AsArray, Int64Array, ListArray, RecordBatch, UInt16Array};
+use arrow::buffer::OffsetBuffer;
+use arrow::datatypes::{
+    DataType, Date32Type, Decimal128Type, Field, Int64Type, TimestampMicrosecondType, UInt16Type,
+};
 use arrow::error::ArrowError;
 use arrow::ipc::reader::StreamReader;
 use arrow::util::display::array_value_to_string;
@@ -12,7 +16,38 @@ use tagma_core::{OneId, Value};
 use crate::arrow_types::ONEID;
 use crate::columns::numbers;
 
-/// The OneIDs in the first column of an IPC stream of members.
+/// The columns of [`packed_members`].
+const PACKED_BASE: &str = "oneid_base";
+const PACKED_OFFSETS: &str = "oneid_offsets";
+
+/// The OneIDs of a shard's ascending `ordinals` in two bytes each: a row per chunk has the chunk's
+/// first OneID and a list of offsets from it. `base` is the OneID of ordinal 0.
+///
+/// # Errors
+/// Where Arrow rejects the columns.
+pub fn packed_members(base: i64, ordinals: &[u32]) -> Result<RecordBatch, ArrowError> {
+    let (mut bases, mut lengths, mut rest) = (Vec::new(), Vec::new(), ordinals);
+    while let Some(first) = rest.first() {
+        let last = first | u32::from(u16::MAX);
+        let length = rest.partition_point(|ordinal| *ordinal <= last);
+        bases.push(base | i64::from(last - u32::from(u16::MAX)));
+        lengths.push(length);
+        rest = &rest[length..];
+    }
+    let offsets = Vec::from_iter(ordinals.iter().map(|ordinal| *ordinal as u16));
+    let offsets = ListArray::try_new(
+        Arc::new(Field::new_list_field(DataType::UInt16, false)),
+        OffsetBuffer::from_lengths(lengths),
+        Arc::new(UInt16Array::from(offsets)),
+        None,
+    )?;
+    RecordBatch::try_from_iter([
+        (PACKED_BASE, Arc::new(Int64Array::from(bases)) as ArrayRef),
+        (PACKED_OFFSETS, Arc::new(offsets)),
+    ])
+}
+
+/// The OneIDs of an IPC stream of members: its first column, or those of [`packed_members`].
 ///
 /// # Errors
 /// Where the bytes are no such stream.
@@ -21,7 +56,14 @@ pub fn member_oneids(part: &[u8]) -> Result<Vec<OneId>, ArrowError> {
     for batch in StreamReader::try_new(Cursor::new(part), None)? {
         let batch = batch?;
         let oneids = batch.column(0).as_primitive::<Int64Type>().values().iter();
-        people.extend(oneids.filter_map(|raw| OneId::from_i64(*raw)));
+        if batch.schema_ref().field(0).name() != PACKED_BASE {
+            people.extend(oneids.filter_map(|raw| OneId::from_i64(*raw)));
+            continue;
+        }
+        for (base, offsets) in oneids.zip(batch.column(1).as_list::<i32>().iter().flatten()) {
+            let offsets = offsets.as_primitive::<UInt16Type>().values().iter();
+            people.extend(offsets.filter_map(|offset| OneId::from_i64(base + i64::from(*offset))));
+        }
     }
     Ok(people)
 }
@@ -76,4 +118,24 @@ pub fn cell(column: &dyn Array, row: usize) -> Result<Value, ArrowError> {
         }
         _ => Value::Text(array_value_to_string(column, row)?),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_cells::to_ipc;
+
+    use super::*;
+    use crate::test_world::shard;
+
+    #[test]
+    fn packed_members_have_a_row_per_chunk_and_unpack_to_their_oneids() {
+        let ordinals = [0, 65_535, 65_536, 300_000, 300_001, u32::MAX];
+        let base = OneId::new(shard(), 0).get();
+        let packed = packed_members(base, &ordinals).expect("a batch");
+        let bases = numbers(&packed, PACKED_BASE).expect("a column").values();
+        let starts = [0, 65_536, 262_144, 0xffff_0000];
+        assert_eq!(bases[..], starts.map(|start| base + start));
+        let unpacked = member_oneids(&to_ipc(&packed).expect("bytes")).expect("OneIDs");
+        assert_eq!(unpacked, ordinals.map(|own| OneId::new(shard(), own)));
+    }
 }

@@ -99,6 +99,27 @@ async fn check_members(worker: &WorkerHandle, manifest: &str) {
             };
             assert!(oneids(worker, read, of).await == expected, "from {low}");
         }
+        let (of, read) = (
+            MembersOf::default(),
+            read(20, vec![at_least(low.into())], manifest),
+        );
+        let stream = worker
+            .service()
+            .members(read, MembersOf { packed: true, ..of });
+        let parts: Vec<Bytes> = stream
+            .await
+            .expect("streams")
+            .try_collect()
+            .await
+            .expect("batches");
+        let first = tagma_sql::from_ipc(parts[0].clone()).expect("a batch");
+        assert_eq!(
+            first.column_by_name("oneid").is_none(),
+            low <= 3_000_000_000
+        );
+        let unpack = |part: &Bytes| tagma_sql::values::member_oneids(part).expect("OneIDs");
+        let found = parts.iter().flat_map(unpack).map(|person| person.get());
+        assert!(found.eq(expected), "packed, from {low}");
     }
 }
 

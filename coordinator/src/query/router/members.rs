@@ -55,16 +55,38 @@ impl Router {
         after: Option<OneId>,
         suffix: String,
     ) -> MemberParts {
-        let wanted = self.shards().into_iter();
+        let call = MembersCall {
+            read: question.to(Vec::new()),
+            with_slots,
+            identifiers,
+            identifier_suffix: suffix,
+            packed: false,
+            after,
+        };
+        self.members_of_all_shards(question, call)
+    }
+
+    /// As [`Router::members`] without tags and identifiers, but workers may pack the parts.
+    pub(crate) fn packed_members(&self, question: Question, after: Option<OneId>) -> MemberParts {
+        let call = MembersCall {
+            read: question.to(Vec::new()),
+            with_slots: Vec::new(),
+            identifiers: Vec::new(),
+            identifier_suffix: String::new(),
+            packed: true,
+            after,
+        };
+        self.members_of_all_shards(question, call)
+    }
+
+    fn members_of_all_shards(&self, question: Question, call: MembersCall) -> MemberParts {
+        let (wanted, after) = (self.shards().into_iter(), call.after);
         let wanted = wanted.filter(move |s| after.is_none_or(|a| *s >= a.shard()));
         let router = self.clone();
         let parts = stream::iter(wanted).map(move |shard| {
             let call = MembersCall {
-                read: question.to(Vec::new()),
-                with_slots: with_slots.clone(),
-                identifiers: identifiers.clone(),
-                identifier_suffix: suffix.clone(),
                 after: after.filter(|a| a.shard() == shard),
+                ..call.clone()
             };
             Reading::new(router.clone(), shard, question.clone(), call).stream()
         });
@@ -86,6 +108,7 @@ impl Router {
             with_slots,
             identifiers,
             identifier_suffix: String::new(),
+            packed: false,
             after: before.map(|ordinal| OneId::new(shard, ordinal)),
         };
         Reading::new(self.clone(), shard, question, call).stream()
