@@ -1,6 +1,6 @@
 //! The only place that maps files into memory.
 //!
-//! Owns the one unsafe call. A map file is written under a temporary name, renamed when complete
+//! Owns the unsafe calls. A map file is written under a temporary name, renamed when complete
 //! and never written again; it may be unlinked, which leaves the mapping whole.
 
 #![allow(unsafe_code)]
@@ -31,4 +31,18 @@ impl Mapping {
     pub(super) fn bytes(&self) -> &[u8] {
         &self.map
     }
+}
+
+/// Starts to load `byte` into the processor's cache. Unlike a read, a prefetch does not hold up
+/// later instructions, so many more of them overlap.
+#[inline]
+pub(super) fn prefetch(byte: &u8) {
+    // SAFETY: every x86-64 processor has SSE, and a prefetch accesses no memory visibly.
+    #[cfg(target_arch = "x86_64")]
+    unsafe {
+        use std::arch::x86_64::{_MM_HINT_T0, _mm_prefetch};
+        _mm_prefetch::<_MM_HINT_T0>(std::ptr::from_ref(byte).cast());
+    }
+    #[cfg(not(target_arch = "x86_64"))]
+    std::hint::black_box(*byte);
 }

@@ -92,6 +92,45 @@ impl HashKey {
         first.copy_from_slice(&digest.as_bytes()[..16]);
         IdentifierHash(first)
     }
+
+    /// [`HashKey::hash`] of each value. Short values are hashed several at a time.
+    pub fn hash_many(&self, type_number: u16, values: &[&[u8]]) -> Vec<IdentifierHash> {
+        let mut hashes = Vec::with_capacity(values.len());
+        #[cfg(target_arch = "x86_64")]
+        self.hash_in_lanes(type_number, values, &mut hashes);
+        let rest = values[hashes.len()..].iter();
+        hashes.extend(rest.map(|value| self.hash(type_number, value)));
+        hashes
+    }
+
+    /// Adds the hashes of as many leading `values` as the vector kernel can compute.
+    #[cfg(target_arch = "x86_64")]
+    fn hash_in_lanes(&self, type_number: u16, values: &[&[u8]], hashes: &mut Vec<IdentifierHash>) {
+        use super::hash_lanes::{self, BLOCK_BYTES, Inputs, LANES};
+
+        let fits = |value: &[u8]| value.len() <= BLOCK_BYTES - 2;
+        for group in values.as_chunks::<LANES>().0 {
+            let mut inputs = Inputs {
+                blocks: [[0; BLOCK_BYTES]; LANES],
+                lengths: [0; LANES],
+            };
+            for (lane, value) in group.iter().enumerate().filter(|(_, value)| fits(value)) {
+                inputs.blocks[lane][..2].copy_from_slice(&type_number.to_le_bytes());
+                inputs.blocks[lane][2..2 + value.len()].copy_from_slice(value);
+                inputs.lengths[lane] = 2 + value.len() as u32;
+            }
+            let Some(computed) = hash_lanes::hash(&self.0, &inputs) else {
+                return;
+            };
+            hashes.extend(group.iter().zip(computed).map(|(value, hash)| {
+                if fits(value) {
+                    IdentifierHash(hash)
+                } else {
+                    self.hash(type_number, value)
+                }
+            }));
+        }
+    }
 }
 
 impl fmt::Debug for HashKey {
@@ -148,6 +187,24 @@ mod tests {
             assert_eq!(key().hash(0x0102, &value).0, expected.as_bytes()[..16]);
         }
         assert_ne!(key().hash(1, b"a"), key().hash(2, b"a"));
+    }
+
+    #[test]
+    fn many_values_hash_as_each_does_alone() {
+        use rand::{Rng, SeedableRng, rngs::StdRng};
+
+        let mut random = StdRng::seed_from_u64(1);
+        for count in (0..20).chain([140, 141]) {
+            let key = HashKey::from_bytes(&random.random::<[u8; 32]>()).expect("32 bytes");
+            let number = random.random();
+            // Every length around a block's, in changing lanes.
+            let lengths = (0..count).map(|position| (position + count) % 70);
+            let bytes = |length| Vec::from_iter((0..length).map(|_| random.random::<u8>()));
+            let values = Vec::from_iter(lengths.map(bytes));
+            let values = Vec::from_iter(values.iter().map(Vec::as_slice));
+            let alone = Vec::from_iter(values.iter().map(|value| key.hash(number, value)));
+            assert_eq!(key.hash_many(number, &values), alone, "{count} values");
+        }
     }
 
     #[test]

@@ -3,6 +3,8 @@
 //! Owns how (type, value) becomes 128 bits. Must not store a value or show the key.
 
 mod hash_key;
+#[cfg(target_arch = "x86_64")]
+mod hash_lanes;
 mod identifier_hash;
 
 pub use self::hash_key::{HashKey, InvalidKey, KeyFingerprint};

@@ -44,6 +44,37 @@ pub fn normalize<'a>(
     region: Option<&str>,
     raw: &'a str,
 ) -> Normalized<'a> {
+    if is_normal_code(normalizer, raw) {
+        return Normalized::Value(Cow::Borrowed(raw));
+    }
+    by_all_rules(version, normalizer, region, raw)
+}
+
+/// Whether `raw` is a code such as `C0017` or a UUID, which no rule changes or blocks. Most IDs
+/// are, and one pass over their bytes shows it.
+fn is_normal_code(normalizer: Normalizer, raw: &str) -> bool {
+    let (has_lower, has_upper) = match normalizer {
+        Normalizer::None | Normalizer::Trim => (true, true),
+        Normalizer::Lower => (true, false),
+        Normalizer::Upper => (false, true),
+        Normalizer::Email | Normalizer::Phone => return false,
+    };
+    let (mut is_code, mut has_digit) = (true, false);
+    for byte in raw.bytes() {
+        let is_letter =
+            (has_lower & byte.is_ascii_lowercase()) | (has_upper & byte.is_ascii_uppercase());
+        is_code &= is_letter | byte.is_ascii_digit() | (byte == b'-') | (byte == b'_');
+        has_digit |= (b'1'..=b'9').contains(&byte);
+    }
+    is_code && has_digit && raw != "-1" && !raw.eq_ignore_ascii_case(placeholder::ANDROID_ID)
+}
+
+fn by_all_rules<'a>(
+    version: u16,
+    normalizer: Normalizer,
+    region: Option<&str>,
+    raw: &'a str,
+) -> Normalized<'a> {
     let trimmed = raw.trim();
     let built_in = |value: &str| {
         let reason = blocked::general(value);
@@ -87,5 +118,42 @@ pub(super) fn canonical<'a>(
         (Normalizer::Email, _) => email::normalize(raw),
         (Normalizer::Phone, 1) => phone::normalize(region, raw),
         (Normalizer::Phone, _) => phone_v2::normalize(region, raw),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn assert_same(raw: &str) {
+        use Normalizer::{Email, Lower, Trim, Upper};
+
+        for version in 1..=NORMALIZE_VERSION {
+            for normalizer in [Normalizer::None, Trim, Lower, Upper, Email] {
+                assert_eq!(
+                    normalize(version, normalizer, None, raw),
+                    by_all_rules(version, normalizer, None, raw),
+                    "`{raw}`, {normalizer:?}, version {version}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn the_shortcut_for_codes_accepts_no_placeholder() {
+        assert!(is_normal_code(Normalizer::Trim, "C000000017"));
+        for word in placeholder::WORDS.into_iter().chain(["", "-1", "0-0"]) {
+            assert_same(word);
+            assert_same(&word.to_uppercase());
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn the_shortcut_agrees_with_the_rules(raw in "[-_01aZ]{0,4}[ *.é]?[-_09aZ]{0,2}") {
+            assert_same(&raw);
+        }
     }
 }

@@ -2,8 +2,11 @@
 
 use tagma_core::schema::Normalizer;
 
+/// The Android ID of many old devices.
+pub(super) const ANDROID_ID: &str = "9774d56d682e549c";
+
 /// Compared without case, and without enclosing quotes and brackets.
-const WORDS: [&str; 36] = [
+pub(super) const WORDS: [&str; 36] = [
     "undefined",
     "null",
     "nil",
@@ -32,8 +35,8 @@ const WORDS: [&str; 36] = [
     "未知",
     "暂无",
     "匿名",
-    // The Android ID of many old devices, and the MAC address that mobile systems report to apps.
-    "9774d56d682e549c",
+    ANDROID_ID,
+    // The MAC address that mobile systems report to apps.
     "02:00:00:00:00:00",
     "test@test.com",
     "na@na.com",

@@ -15,6 +15,7 @@ use super::{
     Rejection, Resolution, Resolved, RuleCounts, Rules,
 };
 use crate::forest::{Forest, ForestChange, SharedValue};
+use crate::key::IdentifierHash;
 use crate::layer::{LayerBuilder, NewIdentifier};
 use crate::map::{IdentityMap, Origin};
 
@@ -43,6 +44,7 @@ pub(super) struct Batch<'a> {
     pub(super) layer: LayerBuilder,
     pub(super) merges: Vec<Merge>,
     dropped: Vec<Dropped>,
+    attached: Vec<(u32, IdentifierHash)>,
     pub(super) counts: RuleCounts,
     /// Origin of each identifier of the record at hand.
     pub(super) origins: Vec<Option<OneId>>,
@@ -96,6 +98,7 @@ impl<'a> Batch<'a> {
             forest,
             merges: Vec::new(),
             dropped: Vec::new(),
+            attached: Vec::new(),
             counts: RuleCounts::default(),
             origins: Vec::new(),
             place: Place::default(),
@@ -218,6 +221,7 @@ impl<'a> Batch<'a> {
         let resolved = Resolved {
             resolutions,
             layer: self.layer.finish()?,
+            attached: self.attached,
             merges: self.merges,
             dropped: self.dropped,
             counts: self.counts,
@@ -312,7 +316,9 @@ impl<'a> Batch<'a> {
             type_number: identifier.type_number,
             origin,
         };
-        self.created.insert(new, is_limited);
+        if self.created.insert(new, is_limited) {
+            self.attached.push((self.place.record, identifier.hash));
+        }
     }
 
     /// Notes that the record at hand loses one of its identifiers.

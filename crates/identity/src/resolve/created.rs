@@ -43,12 +43,13 @@ impl Created {
         Some(self.identifiers[position as usize].origin)
     }
 
-    /// Adds an identifier; one that is there stays as it is. At most as many as were asked for.
+    /// Adds an identifier and returns whether it is new; one that is there stays as it is. At most
+    /// as many as were asked for.
     #[inline]
-    pub(super) fn insert(&mut self, identifier: NewIdentifier, is_limited: bool) {
+    pub(super) fn insert(&mut self, identifier: NewIdentifier, is_limited: bool) -> bool {
         let slot = self.slot_of(identifier.hash);
         if self.slots[slot] != 0 {
-            return;
+            return false;
         }
         self.identifiers.push(identifier);
         let position = self.identifiers.len() as u32;
@@ -58,6 +59,7 @@ impl Created {
             false => None,
         };
         self.older.push(older.unwrap_or_default());
+        true
     }
 
     pub(super) fn identifiers(&self) -> &[NewIdentifier] {

@@ -2,6 +2,7 @@
 
 use tagma_core::{Diagnostic, Message, OneId, ToMessage};
 
+use crate::key::IdentifierHash;
 use crate::layer::Layer;
 
 /// Who a record is.
@@ -159,6 +160,8 @@ pub struct Resolved {
     pub resolutions: Vec<Resolution>,
     /// What the batch adds to the map.
     pub layer: Layer,
+    /// Each identifier of the layer after the number of the record that attached it, by record.
+    pub attached: Vec<(u32, IdentifierHash)>,
     /// People merged away, in order; the layer has the same.
     pub merges: Vec<Merge>,
     /// Identifiers left out, in order of the records.

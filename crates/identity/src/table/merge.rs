@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::hint::select_unpredictable;
 
 use super::{Entry, Link};
 
@@ -10,13 +11,11 @@ pub(crate) fn merge_sorted<T: Copy + Ord>(a: &[T], b: &[T]) -> Vec<T> {
     let mut merged = Vec::with_capacity(a.len() + b.len());
     let (mut i, mut j) = (0, 0);
     while i < a.len() && j < b.len() {
-        if b[j] < a[i] {
-            merged.push(b[j]);
-            j += 1;
-        } else {
-            merged.push(a[i]);
-            i += 1;
-        }
+        // Hashes interleave at random, so a branch would be mispredicted half of the time.
+        let is_b = b[j] < a[i];
+        merged.push(*select_unpredictable(is_b, &b[j], &a[i]));
+        j += usize::from(is_b);
+        i += usize::from(!is_b);
     }
     merged.extend_from_slice(&a[i..]);
     merged.extend_from_slice(&b[j..]);

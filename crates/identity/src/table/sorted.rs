@@ -51,11 +51,12 @@ impl Default for Table {
 
 impl Table {
     /// Sorts `entries`; at most 2³² − 1 of them.
-    pub(crate) fn build(mut entries: Vec<Entry>) -> Self {
-        entries.sort_unstable();
+    pub(crate) fn build(entries: Vec<Entry>) -> Self {
         let mut links: Vec<Link> = entries.iter().map(Entry::link).collect();
+        // New people ascend within each shard, so the second sort often finds nothing to do.
+        links.sort_by_key(|link| link.origin.shard());
         links.sort_unstable();
-        Self::from_sorted(entries, links)
+        Self::from_sorted(sorted_by_bucket(entries), links)
     }
 
     fn from_sorted(entries: Vec<Entry>, links: Vec<Link>) -> Self {
@@ -178,6 +179,24 @@ fn spread(person: OneId) -> u64 {
     raw.wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }
 
+/// Sorts in linear time if the hashes are uniform: by their top bits, then within each bucket.
+fn sorted_by_bucket(entries: Vec<Entry>) -> Vec<Entry> {
+    let bits = entries.len().checked_ilog2().unwrap_or(0);
+    let mut next = directory(&entries, bits);
+    let mut sorted = entries.clone();
+    for entry in entries {
+        let place = &mut next[bucket_of(entry.high, bits)];
+        sorted[*place as usize] = entry;
+        *place += 1;
+    }
+    let same_bucket = |a: &Entry, b: &Entry| bucket_of(a.high, bits) == bucket_of(b.high, bits);
+    sorted
+        .chunk_by_mut(same_bucket)
+        .for_each(<[Entry]>::sort_unstable);
+    sorted
+}
+
+/// The position of each bucket's first entry once `entries` are sorted, and their number.
 fn directory(entries: &[Entry], bits: u32) -> Vec<u32> {
     let mut directory = vec![0u32; (1 << bits) + 1];
     for entry in entries {
@@ -218,6 +237,22 @@ mod tests {
             assert_eq!(table.find(1, 2, u64::MAX), None);
         }
         assert_eq!(Table::default().find(1, 2, u64::MAX), None);
+    }
+
+    #[test]
+    fn building_orders_as_a_comparison_sort_does() {
+        for size in [0, 1, 2, 5, 3_000] {
+            // Some hashes occur twice, and the people are in three shards.
+            let mut all = [entries(0..size, 3), entries(size / 2..size, 8)].concat();
+            for (shard, entry) in (0..3).cycle().zip(&mut all) {
+                entry.origin = OneId::from_i64(entry.origin.get() + (shard << 32)).expect("valid");
+            }
+            let table = Table::build(all.clone());
+            let mut links = Vec::from_iter(all.iter().map(Entry::link));
+            all.sort();
+            links.sort();
+            assert_eq!((table.entries(), table.links()), (&all[..], &links[..]));
+        }
     }
 
     #[test]

@@ -1,5 +1,5 @@
-//! `unsafe` stands in the engine's kernels and in the file mappings of identity and tags,
-//! nowhere else, tests included.
+//! `unsafe` stands in the kernels of the engine and of identifier hashes, and in the file mappings
+//! of identity and tags, nowhere else, tests included.
 
 use proc_macro2::{TokenStream, TokenTree};
 
@@ -10,6 +10,7 @@ pub(crate) const RULE: &str = "unsafe-code";
 const ALLOWED: &[&str] = &[
     "crates/engine/src/kernel/",
     "crates/identity/src/file/",
+    "crates/identity/src/key/hash_lanes.rs",
     "worker/src/tags/mapped.rs",
 ];
 
