@@ -9,14 +9,14 @@ use std::{collections::VecDeque, sync::Arc};
 use futures::{FutureExt, future::BoxFuture};
 use tagma_core::{
     ErrorKind, LogIndex, Term,
-    catalog::{Batch, Catalog, Command, Outcome, PeopleChanged, Recorded},
+    catalog::{Batch, Catalog, Command, ObjectRef, Outcome, PeopleChanged, Recorded},
     known_bug,
     limits::BATCHES_IN_FLIGHT,
 };
 use tagma_identity::{IdentityMap, Rules, utc_day};
 use tagma_journal::{
-    BatchContext, BuiltBatch, JournalObject, MergedRows, ObjectLayout, PreparedWrite, Preparer,
-    build_batch, build_landing,
+    BatchContext, BuiltBatch, JournalObject, MergedRows, ObjectDraft, ObjectLayout, PreparedWrite,
+    Preparer, build_batch, build_landing,
 };
 use tagma_store::crash_point;
 use tokio::{
@@ -269,9 +269,9 @@ impl<'a> TermLoop<'a> {
             writes, replies, ..
         } = std::mem::take(&mut self.pending);
         let (error, told) = match self.stage(writes).await {
-            Ok(Ok((built, object))) => {
+            Ok(Ok((built, draft))) => {
                 self.chain += 1;
-                self.launch(built, object, replies);
+                self.launch(built, draft, replies);
                 return Ok(());
             }
             Ok(Err(own)) => (own.clone(), own),
@@ -290,7 +290,7 @@ impl<'a> TermLoop<'a> {
     async fn stage(
         &mut self,
         mut writes: Vec<PreparedWrite>,
-    ) -> Result<Result<(BuiltBatch, JournalObject)>> {
+    ) -> Result<Result<(BuiltBatch, ObjectDraft)>> {
         let mut ground = match self.ground() {
             Ok(ground) => ground,
             Err(error) => return Ok(Err(error)),
@@ -318,13 +318,9 @@ impl<'a> TermLoop<'a> {
             let step = front_step(&mut self.in_flight).await;
             self.advance(step)?;
         }
-        let committed = self.keys.committed.clone();
-        let object = self.beside(move || draft.encode(&committed)).await?;
-        Ok(object.and_then(|object| {
-            let (nonce, layer) = (object.layout.nonce, built.layer.clone());
-            self.sequencer.directory.stage(nonce, layer, day)?;
-            Ok((built, object))
-        }))
+        let directory = &self.sequencer.directory;
+        let staged = directory.stage(draft.nonce(), built.layer.clone(), day);
+        Ok(staged.map(|()| (built, draft)))
     }
 
     /// Does `work` off the async threads. Entries that are under way go on meanwhile: their writers
@@ -376,15 +372,17 @@ impl<'a> TermLoop<'a> {
         })
     }
 
-    /// Starts the put of a staged batch.
-    fn launch(&mut self, built: BuiltBatch, object: JournalObject, replies: Vec<Vec<Reply>>) {
-        let layout = object.layout.clone();
+    /// Starts to encode and put a staged batch. Its entry refers to the object once that is stored.
+    fn launch(&mut self, built: BuiltBatch, draft: ObjectDraft, replies: Vec<Vec<Reply>>) {
         let entry = Batch {
             chain: self.chain,
-            object: layout.object,
-            nonce: layout.nonce.0,
-            sections: layout.sections,
-            identity: layout.identity,
+            object: ObjectRef {
+                key: String::new(),
+                bytes: 0,
+            },
+            nonce: draft.nonce().0,
+            sections: Vec::new(),
+            identity: None,
             created: built.created,
             decided: built.decided,
             rules: built.rules,
@@ -397,7 +395,10 @@ impl<'a> TermLoop<'a> {
             suppressed: built.suppressed,
         };
         let waiting = Waiting::Writes(built.requests, replies);
-        self.put(object, Command::Batch(Box::new(entry)), waiting);
+        let committed = self.keys.committed.clone();
+        let object = tokio::task::spawn_blocking(move || draft.encode(&committed));
+        let object = object.map(|done| done.map_err(|e| Error::wrap(ErrorKind::Internal, &e))?);
+        self.put_when_encoded(object.boxed(), Command::Batch(Box::new(entry)), waiting);
     }
 
     /// UTC days since 1970, never before an applied entry's.
@@ -407,9 +408,19 @@ impl<'a> TermLoop<'a> {
 
     /// Starts the put of a staged entry's object.
     pub(super) fn put(&mut self, object: JournalObject, entry: Command, waiting: Waiting) {
+        self.put_when_encoded(std::future::ready(Ok(object)).boxed(), entry, waiting);
+    }
+
+    fn put_when_encoded(
+        &mut self,
+        object: BoxFuture<'static, Result<JournalObject>>,
+        entry: Command,
+        waiting: Waiting,
+    ) {
         let (store, journal) = (self.sequencer.store.clone(), self.sequencer.journal.clone());
         let level = self.sequencer.raft.catalog().level;
-        let put = tokio::spawn(async move { put_object(&store, &journal, object, level).await });
+        let put =
+            tokio::spawn(async move { put_object(&store, &journal, object.await?, level).await });
         self.in_flight.push_back(InFlight {
             chain: self.chain,
             waiting,

@@ -82,9 +82,19 @@ impl JournalObject {
         shards: &BTreeMap<ShardId, SectionParts>,
         identity: &[u8],
     ) -> Self {
+        Self::with_nonce(place, Nonce::random(), shards, identity)
+    }
+
+    /// [`JournalObject::encode`] with a nonce that was drawn earlier.
+    pub(crate) fn with_nonce(
+        place: (Term, u64),
+        nonce: Nonce,
+        shards: &BTreeMap<ShardId, SectionParts>,
+        identity: &[u8],
+    ) -> Self {
         let shards = shards.iter();
         let shards = shards.map(|(shard, parts)| (*shard, section_pieces(parts)));
-        Self::of_pieces(place, &shards.collect::<Vec<_>>(), identity)
+        Self::of_pieces(place, nonce, &shards.collect::<Vec<_>>(), identity)
     }
 
     /// Lays out an entry that only brings `row_changes` to each of `shards`.
@@ -99,23 +109,28 @@ impl JournalObject {
         };
         let pieces = section_pieces(&parts);
         let shards = shards.iter().map(|shard| (*shard, pieces.clone()));
-        Self::of_pieces(place, &shards.collect::<Vec<_>>(), &[])
+        Self::of_pieces(place, Nonce::random(), &shards.collect::<Vec<_>>(), &[])
     }
 
     /// Lays out the entry at a place of the chain from sections that are encoded already.
     pub fn of_sections(place: (Term, u64), shards: &[(ShardId, Vec<u8>)], identity: &[u8]) -> Self {
         let shards = shards.iter();
         let shards = shards.map(|(shard, bytes)| (*shard, vec![Cow::from(bytes)]));
-        Self::of_pieces(place, &shards.collect::<Vec<_>>(), identity)
+        Self::of_pieces(
+            place,
+            Nonce::random(),
+            &shards.collect::<Vec<_>>(),
+            identity,
+        )
     }
 
     /// The same of sections that are in pieces.
     fn of_pieces(
         (term, chain): (Term, u64),
+        nonce: Nonce,
         shards: &[(ShardId, Vec<Cow<'_, [u8]>>)],
         identity: &[u8],
     ) -> Self {
-        let nonce = Nonce::random();
         let mut builder = ObjectBuilder::new(ObjectKind::Journal, nonce);
         let pieces = shards.iter().flat_map(|(_, pieces)| pieces);
         let rows: usize = pieces.map(|piece| piece.len()).sum();

@@ -7,41 +7,36 @@
 //! have such numbers for what they tell of people; they themselves keep the `_seq` that they have,
 //! and move.
 
-use std::collections::{BTreeMap, HashSet, btree_map::Entry};
+use std::collections::BTreeMap;
 
-use arrow::{
-    array::{RecordBatch, RecordBatchOptions, UInt32Array},
-    compute::take_arrays,
-    error::ArrowError,
-    ipc::writer::StreamWriter,
-};
+use arrow::error::ArrowError;
 use tagma_core::{
     OneId, ShardId, ToMessage,
     catalog::{BatchRequest, CreatedPeople},
-    journal::{DEAD_LETTERS, IDENTITIES, LEFT_OUT, MERGES, SectionParts},
+    journal::{DEAD_LETTERS, IDENTITIES, LEFT_OUT, MERGES},
     schema::Name,
 };
-use tagma_identity::{Dropped, Layer, Rejection, Resolution, Resolved};
+use tagma_identity::{Dropped, IdentifierHash, Rejection, Resolution, Resolved};
 
 use super::{
     built_in_rows::{DeadLetters, Identities, MergeRow, Merges},
     dead_row::DeadRow,
-    hidden_columns::HiddenColumns,
     original::Originals,
     replayed_ranges::ReplayedRanges,
     request::{PreparedWrite, RowIdentifier},
+    section_draft::{Addressed, Arrival, SectionDrafts},
 };
 
 /// Rows of a batch by shard and table.
 pub(super) struct BatchRows<'a> {
-    layer: &'a Layer,
+    /// The identifiers that later records attach.
+    attached: &'a [(u32, IdentifierHash)],
     type_names: &'a BTreeMap<u16, Name>,
     shard_count: u16,
     dead_shard: ShardId,
     left_out: LeftOut<'a>,
     next_row: i64,
-    streams: BTreeMap<(ShardId, Arrival, Name), StreamWriter<Vec<u8>>>,
-    told: HashSet<[u8; 16]>,
+    sections: SectionDrafts,
     identities: BTreeMap<ShardId, Identities>,
     /// What rules of types have left out of rows: it comes as its row does.
     lost: BTreeMap<(ShardId, Arrival), Identities>,
@@ -50,29 +45,6 @@ pub(super) struct BatchRows<'a> {
     reread: BTreeMap<ShardId, ReplayedRanges>,
     /// The position and number of each stored row of the last write, if it can change other rows.
     pub(super) stored: Vec<(usize, i64)>,
-}
-
-/// How rows come to their tables.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Arrival {
-    New,
-    /// They were dead letters.
-    Moved,
-}
-
-impl Arrival {
-    fn of(write: &PreparedWrite) -> Self {
-        match write.letters() {
-            None => Self::New,
-            Some(_) => Self::Moved,
-        }
-    }
-}
-
-/// Rows of one write that go to one shard.
-struct Addressed {
-    take: Vec<u32>,
-    hidden: HiddenColumns,
 }
 
 /// Identifiers that rules have left out, given out record by record.
@@ -141,7 +113,7 @@ impl<'a> BatchRows<'a> {
     ) -> Self {
         let spread = (chain % u64::from(shard_count)) as u16 + 1;
         Self {
-            layer: &resolved.layer,
+            attached: &resolved.attached,
             type_names,
             shard_count,
             dead_shard: ShardId::new(spread).expect("at most the shard count"),
@@ -151,8 +123,7 @@ impl<'a> BatchRows<'a> {
                 first: 0,
             },
             next_row: 0,
-            streams: BTreeMap::new(),
-            told: HashSet::new(),
+            sections: SectionDrafts::default(),
             identities: BTreeMap::new(),
             lost: BTreeMap::new(),
             merges: BTreeMap::new(),
@@ -167,6 +138,78 @@ impl<'a> BatchRows<'a> {
     /// # Errors
     /// Those of Arrow: rows that are no rows.
     pub(crate) fn add(
+        &mut self,
+        write: &PreparedWrite,
+        resolutions: &[Resolution],
+    ) -> Result<BatchRequest, ArrowError> {
+        if self.is_plain(write, resolutions) {
+            return Ok(self.add_plain(write, resolutions));
+        }
+        self.add_row_by_row(write, resolutions)
+    }
+
+    /// Whether a write is large, and all its rows are new rows of people that lose no identifier
+    /// and replace no other person's row. Nearly all writes of a load are.
+    fn is_plain(&self, write: &PreparedWrite, resolutions: &[Resolution]) -> bool {
+        let end = self.left_out.record as usize + resolutions.len();
+        let next_dropped = self.left_out.rest.first();
+        resolutions.len() >= usize::from(self.shard_count)
+            && write.dead.is_empty()
+            && write.letters().is_none()
+            && write.deleted.is_empty()
+            && !write.table.has_table_keys()
+            && next_dropped.is_none_or(|dropped| dropped.record as usize >= end)
+            && resolutions.iter().all(|one| one.oneid().is_some())
+    }
+
+    /// [`BatchRows::add_row_by_row`] for a plain write, without its checks of each row.
+    fn add_plain(&mut self, write: &PreparedWrite, resolutions: &[Resolution]) -> BatchRequest {
+        let slot = |oneid: OneId| usize::from(oneid.shard().get()) - 1;
+        let mut counts = vec![0; usize::from(self.shard_count)];
+        for oneid in resolutions.iter().filter_map(Resolution::oneid) {
+            counts[slot(oneid)] += 1;
+        }
+        let mut shards = Vec::from_iter(counts.into_iter().map(|count| {
+            let mut rows = Addressed::of(write);
+            rows.take.reserve(count);
+            rows.hidden.reserve(count);
+            rows
+        }));
+        let mut created = 0;
+        for (row, resolution) in resolutions.iter().enumerate() {
+            let (Resolution::Created { oneid, origin } | Resolution::Existing { oneid, origin }) =
+                *resolution
+            else {
+                continue;
+            };
+            created += u64::from(matches!(resolution, Resolution::Created { .. }));
+            let (number, named) = (self.number(), write.identifiers_of(row).iter());
+            let rows = &mut shards[slot(oneid)];
+            rows.take.push(row as u32);
+            rows.hidden.push(oneid, number, origin);
+            rows.hidden.name(named.map(|known| known.identifier.hash));
+            let record = self.left_out.record + row as u32;
+            self.tell((write, row), record, (oneid, origin), number);
+        }
+        for (shard, rows) in ShardId::all(self.shard_count).zip(shards) {
+            if !rows.take.is_empty() {
+                self.sections.select(shard, write, rows);
+            }
+        }
+        self.stored.clear();
+        self.left_out.record += resolutions.len() as u32;
+        self.left_out.first += write.identifiers.len() as u32;
+        BatchRequest {
+            producer: write.producer,
+            epoch: write.epoch,
+            sequence: write.sequence,
+            rows: resolutions.len() as u64,
+            rejected: 0,
+            created,
+        }
+    }
+
+    fn add_row_by_row(
         &mut self,
         write: &PreparedWrite,
         resolutions: &[Resolution],
@@ -187,6 +230,7 @@ impl<'a> BatchRows<'a> {
         for (row, resolution) in resolutions.iter().enumerate() {
             self.dead_rows_before(write, row, &mut dead);
             created += u64::from(matches!(resolution, Resolution::Created { .. }));
+            let record = self.left_out.record;
             let named = self.left_out.next(write.identifiers_of(row));
             match *resolution {
                 Resolution::Rejected(Rejection::NoIdentifier) if write.is_deletion(row) => {
@@ -212,7 +256,7 @@ impl<'a> BatchRows<'a> {
                     rows.hidden.push(oneid, own, origin);
                     rows.hidden
                         .name(named.kept().map(|known| known.identifier.hash));
-                    self.tell((write, row), named.kept(), (oneid, origin), number);
+                    self.tell((write, row), record, (oneid, origin), number);
                     self.tell_lost((write, row), named, (oneid, origin), own);
                 }
             }
@@ -224,7 +268,7 @@ impl<'a> BatchRows<'a> {
             self.dead_row(write, dead.clone());
         }
         for (shard, rows) in shards {
-            self.write_rows(shard, write, rows)?;
+            self.sections.select(shard, write, rows);
         }
         Ok(BatchRequest {
             producer: write.producer,
@@ -267,15 +311,12 @@ impl<'a> BatchRows<'a> {
 
     /// Adds the rows of a write that are addressed by OneID, before [`BatchRows::add`] counts them.
     /// `survivor` returns the person whom a OneID means at the end of the batch.
-    ///
-    /// # Errors
-    /// Those of Arrow.
     pub(super) fn add_addressed(
         &mut self,
         write: &PreparedWrite,
         people: &[OneId],
         survivor: impl Fn(OneId) -> OneId,
-    ) -> Result<(), ArrowError> {
+    ) {
         let mut shards: BTreeMap<ShardId, Addressed> = BTreeMap::new();
         for (row, source_row) in (0..).zip(&write.source_rows) {
             let origin = people[*source_row as usize];
@@ -287,9 +328,8 @@ impl<'a> BatchRows<'a> {
             rows.hidden.mark_addressed();
         }
         for (shard, rows) in shards {
-            self.write_rows(shard, write, rows)?;
+            self.sections.select(shard, write, rows);
         }
-        Ok(())
     }
 
     /// Rows of nobody: every shard has them, with the same numbers.
@@ -298,7 +338,7 @@ impl<'a> BatchRows<'a> {
         write: &PreparedWrite,
         dead: &mut &[DeadRow],
     ) -> Result<(), ArrowError> {
-        let mut hidden = hidden_columns(write);
+        let mut hidden = Arrival::of(write).hidden_columns();
         for row in 0..write.source_rows.len() {
             self.dead_rows_before(write, row, dead);
             let number = self.number();
@@ -309,7 +349,8 @@ impl<'a> BatchRows<'a> {
             return Ok(());
         }
         for shard in (1..=self.shard_count).filter_map(ShardId::new) {
-            self.stream((shard, Arrival::of(write)), &write.table.name, &rows)?;
+            let place = (shard, Arrival::of(write));
+            self.sections.add(place, &write.table.name, rows.clone());
         }
         Ok(())
     }
@@ -322,24 +363,38 @@ impl<'a> BatchRows<'a> {
         told.push(merge, kind, number);
     }
 
-    /// The identifiers among those of the row that the batch attaches with it.
-    fn tell<'w>(
+    /// Adds the identifiers that a row attaches to `identities`, in the order of their columns.
+    /// `record` is the row's number among the batch's records.
+    #[inline]
+    fn tell(
         &mut self,
         (write, row): (&PreparedWrite, usize),
-        kept: impl Iterator<Item = &'w RowIdentifier>,
+        record: u32,
         (oneid, origin): (OneId, OneId),
         number: i64,
     ) {
-        for known in kept {
-            let hash = known.identifier.hash;
-            if self.layer.lookup(hash).is_some() && self.told.insert(hash.0) {
-                let kind = self.type_name(known);
-                let told = self.identities.entry(oneid.shard()).or_default();
-                told.hidden.push(oneid, number, origin);
-                told.hidden.name([hash]);
-                told.push(kind, known, write, row);
-            }
+        let own = self.attached.iter().take_while(|(by, _)| *by == record);
+        let (own, rest) = self.attached.split_at(own.count());
+        if own.is_empty() {
+            return;
         }
+        let named = write.identifiers_of(row);
+        for (position, known) in named.iter().enumerate() {
+            let hash = known.identifier.hash;
+            // The same identifier may be in two columns.
+            let mut earlier = named[..position].iter();
+            if !own.contains(&(record, hash)) || earlier.any(|one| one.identifier.hash == hash) {
+                continue;
+            }
+            let kind = self.type_name(known);
+            let share = self.attached.len() / usize::from(self.shard_count) + 1;
+            let told = self.identities.entry(oneid.shard());
+            let told = told.or_insert_with(|| Identities::with_capacity(share, &write.source));
+            told.hidden.push(oneid, number, origin);
+            told.hidden.name([hash]);
+            told.push(kind, known, write, row);
+        }
+        self.attached = rest;
     }
 
     /// What rules of types have left out of the row: it goes where the row goes, and is known by
@@ -354,7 +409,7 @@ impl<'a> BatchRows<'a> {
         for lost in named.lost_to_types() {
             let kind = self.type_name(lost);
             let told = self.lost.entry((oneid.shard(), Arrival::of(write)));
-            let told = told.or_insert_with(|| Identities::of(hidden_columns(write)));
+            let told = told.or_insert_with(|| Identities::of(Arrival::of(write).hidden_columns()));
             told.hidden.push(oneid, number, origin);
             told.hidden
                 .name(named.kept().map(|known| known.identifier.hash));
@@ -410,119 +465,49 @@ impl<'a> BatchRows<'a> {
         Some(number)
     }
 
-    fn write_rows(
-        &mut self,
-        shard: ShardId,
-        write: &PreparedWrite,
-        rows: Addressed,
-    ) -> Result<(), ArrowError> {
-        // A table of identifiers alone has no columns, so the row count must be given.
-        let options = RecordBatchOptions::new().with_row_count(Some(rows.take.len()));
-        let taken = take_arrays(write.columns.columns(), &UInt32Array::from(rows.take), None)?;
-        let taken = RecordBatch::try_new_with_options(write.columns.schema(), taken, &options)?;
-        let place = (shard, Arrival::of(write));
-        self.stream(place, &write.table.name, &rows.hidden.before(&taken)?)
-    }
-
-    fn stream(
-        &mut self,
-        (shard, arrival): (ShardId, Arrival),
-        table: &Name,
-        b: &RecordBatch,
-    ) -> Result<(), ArrowError> {
-        let writer = match self.streams.entry((shard, arrival, table.clone())) {
-            Entry::Occupied(writer) => writer.into_mut(),
-            Entry::Vacant(none) => none.insert(StreamWriter::try_new(Vec::new(), b.schema_ref())?),
-        };
-        // Else what is there is copied again and again while the columns are written.
-        writer.get_mut().reserve(bytes_of(b)?);
-        writer.write(b)
-    }
-
-    fn stream_built_in(&mut self) -> Result<(), ArrowError> {
-        let name = |text| Name::new(text).expect("a name");
-        for (shard, told) in std::mem::take(&mut self.identities) {
-            self.stream(
-                (shard, Arrival::New),
-                &name(IDENTITIES),
-                &told.into_batch()?,
-            )?;
-        }
-        for (place, told) in std::mem::take(&mut self.lost) {
-            self.stream(place, &name(LEFT_OUT), &told.into_batch()?)?;
-        }
-        for (shard, told) in std::mem::take(&mut self.merges) {
-            self.stream((shard, Arrival::New), &name(MERGES), &told.into_batch()?)?;
-        }
-        let dead = std::mem::take(&mut self.dead);
-        if !dead.is_empty() {
-            let place = (self.dead_shard, Arrival::New);
-            self.stream(place, &name(DEAD_LETTERS), &dead.into_batch()?)?;
-        }
-        Ok(())
-    }
-
-    /// Every shard's section; shards without rows and people are absent. `absorbed`
-    /// are the people created who are merged away in the same batch.
+    /// The sections of the batch. `absorbed` are the people created who are merged away in the
+    /// same batch.
     ///
     /// # Errors
     /// Those of Arrow.
-    pub(crate) fn finish(
-        mut self,
+    pub(super) fn finish(
+        self,
         created: &[CreatedPeople],
         absorbed: &[OneId],
-    ) -> Result<BTreeMap<ShardId, SectionParts>, ArrowError> {
-        self.stream_built_in()?;
-        let mut shards: BTreeMap<ShardId, SectionParts> = BTreeMap::new();
-        for (shard, reread) in std::mem::take(&mut self.reread) {
+    ) -> Result<SectionDrafts, ArrowError> {
+        let mut sections = self.sections;
+        let name = |text| Name::new(text).expect("a name");
+        for (shard, told) in self.identities {
+            sections.add((shard, Arrival::New), &name(IDENTITIES), told.into_batch()?);
+        }
+        for (place, told) in self.lost {
+            sections.add(place, &name(LEFT_OUT), told.into_batch()?);
+        }
+        for (shard, told) in self.merges {
+            sections.add((shard, Arrival::New), &name(MERGES), told.into_batch()?);
+        }
+        if !self.dead.is_empty() {
+            let place = (self.dead_shard, Arrival::New);
+            sections.add(place, &name(DEAD_LETTERS), self.dead.into_batch()?);
+        }
+        for (shard, reread) in self.reread {
             let (numbers, staying) = reread.finish()?;
             if let Some(staying) = staying {
-                let name = Name::new(DEAD_LETTERS).expect("a name");
-                self.stream((shard, Arrival::Moved), &name, &staying)?;
+                sections.add((shard, Arrival::Moved), &name(DEAD_LETTERS), staying);
             }
-            shards.entry(shard).or_default().reread = numbers;
+            sections.parts.entry(shard).or_default().reread = numbers;
         }
         for people in created {
-            shards.entry(people.shard).or_default().created = Some(*people);
+            sections.parts.entry(people.shard).or_default().created = Some(*people);
         }
         for person in absorbed {
-            let section = shards.entry(person.shard()).or_default();
+            let section = sections.parts.entry(person.shard()).or_default();
             section.people.absorbed.push(person.ordinal());
         }
-        for ((shard, arrival, table), writer) in self.streams {
-            let section = shards.entry(shard).or_default();
-            let tables = match arrival {
-                Arrival::New => &mut section.tables,
-                Arrival::Moved => &mut section.moved,
-            };
-            tables.push((table, writer.into_inner()?));
-        }
-        Ok(shards)
+        Ok(sections)
     }
 }
 
-/// About the bytes of rows in a stream, whatever else lies in the memory that they share.
-fn bytes_of(rows: &RecordBatch) -> Result<usize, ArrowError> {
-    let columns = rows.columns().iter();
-    let bytes = columns.map(|column| column.to_data().get_slice_memory_size());
-    // A stream has a bit for each value, null or not, and pads each buffer.
-    let beside = rows.num_columns() * (rows.num_rows() / 8 + 256);
-    Ok(bytes.sum::<Result<usize, _>>()? + beside)
-}
-
-/// Empty hidden columns for the rows of `write`.
-fn hidden_columns(write: &PreparedWrite) -> HiddenColumns {
-    match Arrival::of(write) {
-        Arrival::New => HiddenColumns::default(),
-        Arrival::Moved => HiddenColumns::of_moved(),
-    }
-}
-
-impl Addressed {
-    fn of(write: &PreparedWrite) -> Self {
-        Self {
-            take: Vec::new(),
-            hidden: hidden_columns(write),
-        }
-    }
-}
+#[cfg(test)]
+#[path = "batch_rows_tests.rs"]
+mod tests;

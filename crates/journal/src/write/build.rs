@@ -11,7 +11,6 @@ use tagma_core::{
     catalog::{
         BatchRequest, CreatedPeople, LetterReplay, PeopleList, ProducerId, RuleCounts, TableRows,
     },
-    journal::SectionParts,
     known_bug,
     quality::LoadCounts,
     schema::Name,
@@ -19,12 +18,14 @@ use tagma_core::{
 use tagma_identity::{
     IdentityMap, Layer, Merge, Placement, Records, Resolved, Resolver, Rules, utc_day,
 };
+use tagma_store::Nonce;
 
 use super::{
     batch_rows::BatchRows,
     built_in_rows::MergeRow,
     deletions,
     request::PreparedWrite,
+    section_draft::SectionDrafts,
     suppression::{ARRIVED_EARLY, SuppressionFilter},
     tally,
 };
@@ -38,9 +39,10 @@ use crate::{
 #[derive(Debug)]
 pub struct ObjectDraft {
     place: (Term, u64),
+    nonce: Nonce,
     shard_count: u16,
-    shards: BTreeMap<ShardId, SectionParts>,
-    identity: Vec<u8>,
+    sections: SectionDrafts,
+    layer: Option<Arc<Layer>>,
     changes: BatchChanges,
 }
 
@@ -50,18 +52,26 @@ impl ObjectDraft {
         self.changes.waits_for()
     }
 
-    /// Encodes it. `committed` has the batches that were committed since it was built.
+    /// The nonce that its object will have.
+    pub fn nonce(&self) -> Nonce {
+        self.nonce
+    }
+
+    /// Copies its rows and encodes it. `committed` has the batches that were committed since it was
+    /// built.
     ///
     /// # Errors
     /// Internal if one up to [`ObjectDraft::waits_for`] is missing.
-    pub fn encode(mut self, committed: &CommittedBatches) -> Result<JournalObject> {
+    pub fn encode(self, committed: &CommittedBatches) -> Result<JournalObject> {
         let changes = self.changes.finish(committed)?;
+        let mut shards = self.sections.encode().map_err(internal)?;
         if !changes.is_empty() {
             for shard in ShardId::all(self.shard_count) {
-                self.shards.entry(shard).or_default().row_changes = changes.clone();
+                shards.entry(shard).or_default().row_changes = changes.clone();
             }
         }
-        let object = JournalObject::encode(self.place, &self.shards, &self.identity);
+        let identity = self.layer.map(|layer| layer.encode()).unwrap_or_default();
+        let object = JournalObject::with_nonce(self.place, self.nonce, &shards, &identity);
         Ok(object)
     }
 }
@@ -139,8 +149,7 @@ pub fn build_batch(
     for write in writes {
         if let Some(people) = write.people() {
             let survivor = |person| merges.survivor(ground.map.forest().root(person));
-            let added = batch.add_addressed(write, people, survivor);
-            added.map_err(internal)?;
+            batch.add_addressed(write, people, survivor);
         }
         let (own, later) = rest.split_at(write.ends.len());
         rest = later;
@@ -156,18 +165,14 @@ pub fn build_batch(
     let absorbed = resolved.merges.iter();
     let absorbed = absorbed.filter(|merge| merge.landed || at_once);
     let absorbed: Vec<OneId> = absorbed.map(|merge| merge.loser).collect();
-    let shards = batch.finish(&created, &absorbed).map_err(internal)?;
+    let sections = batch.finish(&created, &absorbed).map_err(internal)?;
     let decided = resolved.merges.iter().filter(|merge| !merge.landed);
     let decided = PeopleList::new(decided.map(|merge| merge.loser));
     let rules = rule_counts(&resolved);
     let layer = (!resolved.layer.is_empty()).then(|| Arc::new(resolved.layer));
-    let identity = layer
-        .as_ref()
-        .map(|layer| layer.encode())
-        .unwrap_or_default();
     let built = BuiltBatch {
         changes_rows: !changes.is_empty(),
-        layer,
+        layer: layer.clone(),
         created,
         decided,
         rules,
@@ -180,9 +185,10 @@ pub fn build_batch(
     };
     let draft = ObjectDraft {
         place: (ground.term, ground.chain),
+        nonce: Nonce::random(),
         shard_count: ground.placement.shard_count,
-        shards,
-        identity,
+        sections,
+        layer,
         changes,
     };
     Ok((built, draft))

@@ -109,6 +109,22 @@ impl Identities {
         }
     }
 
+    /// None yet, with memory for about `rows` new ones from `source`.
+    pub(super) fn with_capacity(rows: usize, source: &str) -> Self {
+        const TYPICAL_BYTES: usize = 16;
+        let mut hidden = HiddenColumns::default();
+        hidden.reserve(rows);
+        Self {
+            hidden,
+            types: StringBuilder::with_capacity(rows, rows * TYPICAL_BYTES),
+            values: StringBuilder::with_capacity(rows, rows * TYPICAL_BYTES),
+            evidence: Evidence {
+                sources: StringBuilder::with_capacity(rows, rows * source.len().min(256)),
+                rows: Vec::with_capacity(rows),
+            },
+        }
+    }
+
     /// An identifier that came with a row; its hidden columns are pushed apart.
     pub(crate) fn push(
         &mut self,

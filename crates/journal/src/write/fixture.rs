@@ -8,9 +8,23 @@ use tagma_core::{
     schema::{Name, TableKind, TableSchema},
     time::Zone,
 };
-use tagma_identity::HashKey;
+use tagma_identity::{HashKey, RecordIdentifier};
 
-use super::request::{PreparedWrite, RawWrite};
+use super::request::{PreparedWrite, RawWrite, RowIdentifier};
+
+/// An identifier whose priority is its type's number, and whose value is empty.
+pub(crate) fn identifier(type_number: u16, number: u32) -> RowIdentifier {
+    let key = HashKey::from_bytes(&[1; 32]).expect("a key");
+    let identifier = RecordIdentifier {
+        type_number,
+        priority: type_number,
+        hash: key.hash(type_number, &number.to_le_bytes()),
+    };
+    RowIdentifier {
+        identifier,
+        value: (0, 0),
+    }
+}
 
 /// A write under epoch 1 that counts as `bytes`.
 pub(crate) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite {

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{ArrayRef, BinaryArray, Int64Array, RecordBatch},
+    array::{ArrayRef, BinaryArray, BooleanBufferBuilder, Int64Array, RecordBatch},
     buffer::OffsetBuffer,
     datatypes::{DataType, Field, Schema},
     error::ArrowError,
@@ -23,7 +23,8 @@ pub(super) struct HiddenColumns {
     /// `_row` of new rows, `_seq` of those that move.
     rows: Vec<i64>,
     moves: bool,
-    origins: Vec<Option<i64>>,
+    /// The position and origin of each row whose origin is not its OneID.
+    origins: Vec<(usize, i64)>,
     ids: Ids,
 }
 
@@ -44,11 +45,22 @@ impl HiddenColumns {
         }
     }
 
+    /// Reserves memory for `rows` more rows with one identifier each.
+    pub(super) fn reserve(&mut self, rows: usize) {
+        self.oneids.reserve(rows);
+        self.rows.reserve(rows);
+        self.ids.bytes.reserve(rows * MARK_BYTES);
+        self.ids.lengths.reserve(rows);
+    }
+
     /// A row that goes to `oneid` and came in under `origin`.
+    #[inline]
     pub(crate) fn push(&mut self, oneid: OneId, row: i64, origin: OneId) {
+        if origin != oneid {
+            self.origins.push((self.rows.len(), origin.get()));
+        }
         self.oneids.push(oneid.get());
         self.rows.push(row);
-        self.origins.push((origin != oneid).then_some(origin.get()));
     }
 
     /// What the row that was pushed last is known by.
@@ -66,7 +78,6 @@ impl HiddenColumns {
     pub(super) fn push_nobody(&mut self, row: i64) {
         self.oneids.push(0);
         self.rows.push(row);
-        self.origins.push(None);
     }
 
     /// `oneid`, `_row` or `_seq`, `_origin`, and `_ids` where rows have been named, before the
@@ -83,10 +94,11 @@ impl HiddenColumns {
             Arc::new(Field::new("_origin", DataType::Int64, true)),
         ];
         fields.extend(columns.schema().fields().iter().cloned());
+        let origins = sparse(self.rows.len(), &self.origins);
         let mut arrays: Vec<ArrayRef> = vec![
             Arc::new(Int64Array::from(self.oneids)),
             Arc::new(Int64Array::from(self.rows)),
-            Arc::new(Int64Array::from(self.origins)),
+            Arc::new(origins),
         ];
         arrays.extend(columns.columns().iter().cloned());
         if !self.ids.lengths.is_empty() {
@@ -98,7 +110,19 @@ impl HiddenColumns {
     }
 }
 
+/// A column of `rows` rows that is null except at the positions of `values`.
+fn sparse(rows: usize, values: &[(usize, i64)]) -> Int64Array {
+    let (mut dense, mut valid) = (vec![0; rows], BooleanBufferBuilder::new(rows));
+    valid.append_n(rows, false);
+    for (row, value) in values {
+        dense[*row] = *value;
+        valid.set_bit(*row, true);
+    }
+    Int64Array::new(dense.into(), Some(valid.finish().into()))
+}
+
 impl Ids {
+    #[inline]
     fn push(&mut self, identifiers: impl IntoIterator<Item = IdentifierHash>) {
         let start = self.bytes.len();
         for hash in identifiers {

@@ -13,13 +13,14 @@ mod deletions;
 #[cfg(test)]
 pub(crate) mod fixture;
 mod hidden_columns;
+mod identifier_column;
 pub(crate) mod identifier_scanner;
 mod original;
 pub(crate) mod planned_rows;
 pub(crate) mod prepare;
-mod repeated;
 mod replayed_ranges;
 pub(crate) mod request;
+mod section_draft;
 pub(crate) mod single_rows;
 mod stored_columns;
 pub(crate) mod suppression;

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{Array, AsArray, BooleanArray, RecordBatch, StringArray},
+    array::{AsArray, BooleanArray, RecordBatch},
     compute::filter_record_batch,
     datatypes::Schema,
 };
@@ -16,16 +16,16 @@ use tagma_core::{
     },
     message,
     quality::{LoadCounts, Reason},
-    schema::{Name, TableSchema},
+    schema::TableSchema,
     time::{self, Zone},
 };
-use tagma_identity::{HashKey, Normalized, RecordIdentifier, TypeRule};
+use tagma_identity::{HashKey, TypeRule};
 
 use super::{
     checks::Checks,
     dead_row::DeadRow,
     deletions,
-    repeated::Repeated,
+    identifier_column::{IdentifierCell, IdentifierColumn},
     request::{PreparedWrite, RawWrite, RowIdentifier},
     single_rows::{self, SingleRows},
     stored_columns,
@@ -37,15 +37,6 @@ use crate::{Error, Result};
 pub struct Preparer<'a> {
     catalog: &'a Catalog,
     key: &'a HashKey,
-}
-
-/// An identifier column of a request: the rule of its type, its values, and what it has named.
-struct IdentifierColumn {
-    rule: TypeRule,
-    kind: Name,
-    name: String,
-    values: StringArray,
-    repeated: Repeated,
 }
 
 impl<'a> Preparer<'a> {
@@ -124,11 +115,11 @@ impl<'a> Preparer<'a> {
         let (rows, numbers, places) = (read.rows, read.numbers, read.places);
         let table = Arc::clone(&write.table);
         let deleted = deletions::flags(&table, &rows, self.catalog.level)?;
-        let mut identifier_columns = self.identifier_columns(&table, &rows)?;
+        let is_resolved = table.kind.is_of_people() && write.raw.people.is_none();
+        let identifier_columns = self.identifier_columns(write, &rows, is_resolved)?;
         let capacity = rows.num_rows() * identifier_columns.len();
         write.identifiers.reserve(capacity);
         let checks = Checks::of(&table, columns);
-        let is_resolved = table.kind.is_of_people() && write.raw.people.is_none();
         let mut counts = Vec::with_capacity(rows.num_rows());
         let mut tally = Tally::new(identifier_columns.len());
         for (row, number) in numbers.into_iter().enumerate() {
@@ -139,7 +130,10 @@ impl<'a> Preparer<'a> {
                 None if deleted.get(row) == Some(&true) && table.has_table_keys() => {
                     deletions::check_table_wide(write, columns, row)
                 }
-                None => self.identify(row, &mut identifier_columns, write, &mut tally),
+                None if identify(row, &identifier_columns, &mut write.identifiers, &mut tally) => {
+                    Ok(())
+                }
+                None => Err(unidentified(row, &identifier_columns)),
             };
             counts.push(verdict.is_ok());
             match verdict {
@@ -321,93 +315,55 @@ impl<'a> Preparer<'a> {
         Some(tally.of(columns.iter().map(|column| &column.kind)))
     }
 
+    /// The identifier columns that `rows` have. Their cells are read only if `is_resolved`.
     fn identifier_columns(
         &self,
-        table: &TableSchema,
+        write: &mut PreparedWrite,
         rows: &RecordBatch,
+        is_resolved: bool,
     ) -> Result<Vec<IdentifierColumn>> {
         let mut columns = Vec::new();
-        for (type_name, column) in &table.identifiers {
+        for (type_name, name) in &write.table.identifiers {
             let declared = self.catalog.identifiers.get(type_name).ok_or_else(|| {
                 let message = format!("identifier type `{type_name}` is not declared");
                 Error::new(ErrorKind::NotFound, message)
             })?;
-            let Some(values) = rows.column_by_name(column.as_str()) else {
+            let Some(texts) = rows.column_by_name(name.as_str()) else {
                 continue;
             };
-            let Some(values) = values.as_string_opt::<i32>() else {
-                let message = format!("identifier column `{column}` must be sent as text");
+            let Some(texts) = texts.as_string_opt::<i32>() else {
+                let message = format!("identifier column `{name}` must be sent as text");
                 return Err(Error::new(ErrorKind::Invalid, message));
             };
             let rule = TypeRule::new(declared).map_err(|e| Error::wrap(e.kind(), &e))?;
-            columns.push(IdentifierColumn {
-                rule,
-                kind: type_name.clone(),
-                name: column.to_string(),
-                values: values.clone(),
-                repeated: Repeated::new(rows.num_rows()),
-            });
+            let mut column = IdentifierColumn::new(rule, type_name.clone(), name.clone());
+            if is_resolved {
+                column.read(texts, self.key, &mut write.values);
+            }
+            columns.push(column);
         }
         Ok(columns)
     }
+}
 
-    /// Adds the row's identifiers; the reason where none is usable.
-    fn identify(
-        &self,
-        row: usize,
-        columns: &mut [IdentifierColumn],
-        write: &mut PreparedWrite,
-        tally: &mut Tally,
-    ) -> Result<(), (Reason, Message)> {
-        let start = write.identifiers.len();
-        let mut unusable = Vec::new();
-        tally.look();
-        for (number, column) in columns.iter_mut().enumerate() {
-            let values = &column.values;
-            if values.is_null(row) {
-                continue;
-            }
-            let text = values.value(row);
-            if let Some(position) = column.repeated.find(values, text) {
-                tally.count(number, &Normalized::Value(text.into()));
-                write.identifiers.push(write.identifiers[position]);
-                continue;
-            }
-            let normalized = column.rule.normalize(text);
-            tally.count(number, &normalized);
-            let is_blocked = matches!(normalized, Normalized::Blocked(_));
-            match normalized {
-                Normalized::Value(value) => {
-                    let number = column.rule.number();
-                    let identifier = RecordIdentifier {
-                        type_number: number,
-                        priority: column.rule.priority(),
-                        hash: self.key.hash(number, value.as_bytes()),
-                    };
-                    let start = write.values.len() as u32;
-                    write.values.push_str(&value);
-                    let value = (start, write.values.len() as u32);
-                    column.repeated.note(text, row, write.identifiers.len());
-                    write.identifiers.push(RowIdentifier { identifier, value });
-                }
-                Normalized::Empty => {}
-                Normalized::Blocked(reason) | Normalized::Invalid(reason) => {
-                    unusable.push((&*column, is_blocked, reason));
-                }
-            }
-        }
-        match (write.identifiers.len() > start, unusable.is_empty()) {
-            (true, _) => Ok(()),
-            (false, true) => Err((
-                Reason::NoIdentifier,
-                message!(
-                    "row_no_identifier",
-                    "no identifier: every identifier column is empty"
-                ),
-            )),
-            (false, false) => Err((Reason::UnusableIdentifier, unusable_identifiers(&unusable))),
+/// Adds the row's usable identifiers, and returns whether it has any.
+#[inline]
+fn identify(
+    row: usize,
+    columns: &[IdentifierColumn],
+    identifiers: &mut Vec<RowIdentifier>,
+    tally: &mut Tally,
+) -> bool {
+    let start = identifiers.len();
+    tally.look();
+    for (number, column) in columns.iter().enumerate() {
+        let cell = column.cell(row);
+        tally.count(number, cell);
+        if let IdentifierCell::Usable(identifier) = cell {
+            identifiers.push(*identifier);
         }
     }
+    identifiers.len() > start
 }
 
 /// The zone of the table's timestamps without offset: its own, else the cluster's.
@@ -418,23 +374,35 @@ pub(super) fn table_zone(catalog: &Catalog, table: &TableSchema) -> Result<Zone>
     time::zone(name).map_err(|error| Error::wrap(error.kind(), &error))
 }
 
-/// Why a row is rejected, given each identifier's column, whether it is blocked, and the reason.
-fn unusable_identifiers(unusable: &[(&IdentifierColumn, bool, &str)]) -> Message {
-    let problems = Vec::from_iter(unusable.iter().map(|(column, is_blocked, reason)| {
-        let problem = column.rule.explain(*is_blocked, reason);
-        message!(
+/// Why a row without a usable identifier is rejected.
+fn unidentified(row: usize, columns: &[IdentifierColumn]) -> (Reason, Message) {
+    let problems = Vec::from_iter(columns.iter().filter_map(|column| {
+        let problem = match column.cell(row) {
+            IdentifierCell::Blocked(reason) => column.rule.explain(true, reason),
+            IdentifierCell::Invalid(reason) => column.rule.explain(false, reason),
+            IdentifierCell::Usable(_) | IdentifierCell::Empty => return None,
+        };
+        Some(message!(
             "bad_value",
             "`{value}` is {problem}",
             value = column.name,
             problem
-        )
+        ))
     }));
+    if problems.is_empty() {
+        let message = message!(
+            "row_no_identifier",
+            "no identifier: every identifier column is empty"
+        );
+        return (Reason::NoIdentifier, message);
+    }
     let problems = Message::join(&problems, "; ");
-    message!(
+    let message = message!(
         "row_unusable_identifier",
         "no usable identifier: {problems}",
         problems
-    )
+    );
+    (Reason::UnusableIdentifier, message)
 }
 
 /// Nothing at all is no rows.

@@ -7,9 +7,9 @@ use tagma_core::{
     quality::{IdentifierCounts, LoadCounts, Reason},
     schema::Name,
 };
-use tagma_identity::{Normalized, Rejection, Resolution};
+use tagma_identity::{Rejection, Resolution};
 
-use super::request::PreparedWrite;
+use super::{identifier_column::IdentifierCell, request::PreparedWrite};
 
 /// Counts of one request, while it is prepared.
 #[derive(Debug, Default)]
@@ -35,15 +35,15 @@ impl Tally {
     }
 
     /// What became of the row's value in an identifier column.
-    pub(crate) fn count(&mut self, column: usize, normalized: &Normalized<'_>) {
+    pub(super) fn count(&mut self, column: usize, cell: IdentifierCell<'_>) {
         let Some(counts) = self.columns.get_mut(column) else {
             return;
         };
-        match normalized {
-            Normalized::Value(_) => counts.usable += 1,
-            Normalized::Blocked(_) => counts.blocked += 1,
-            Normalized::Invalid(_) => counts.invalid += 1,
-            Normalized::Empty => {}
+        match cell {
+            IdentifierCell::Usable(_) => counts.usable += 1,
+            IdentifierCell::Blocked(_) => counts.blocked += 1,
+            IdentifierCell::Invalid(_) => counts.invalid += 1,
+            IdentifierCell::Empty => {}
         }
     }
 
@@ -94,14 +94,15 @@ mod tests {
     #[test]
     fn rows_are_counted_by_what_became_of_their_identifiers() {
         let mut tally = Tally::new(2);
-        for normalized in [
-            Normalized::Value("a".into()),
-            Normalized::Blocked("zeros"),
-            Normalized::Invalid("no number"),
-            Normalized::Empty,
+        let usable = fixture::identifier(1, 1);
+        for cell in [
+            IdentifierCell::Usable(&usable),
+            IdentifierCell::Blocked("zeros"),
+            IdentifierCell::Invalid("no number"),
+            IdentifierCell::Empty,
         ] {
             tally.look();
-            tally.count(1, &normalized);
+            tally.count(1, cell);
         }
         tally.refuse(Reason::NoKey);
         let kinds = ["phone", "crm"].map(|kind| Name::new(kind).expect("a name"));
