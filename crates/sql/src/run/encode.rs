@@ -3,27 +3,19 @@
 //! Rows are copied once: their places are sorted, section by section, and they are gathered from
 //! there.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arrow::array::{Array, RecordBatch, new_null_array};
-use arrow::compute::interleave_record_batch;
 use tagma_cells::convert_column;
-use tagma_core::schema::{ColumnType, TableSchema};
+use tagma_core::schema::{ColumnType, Name, TableSchema};
 
 use super::error::Error;
-use super::keys::{Key, Keys};
+use super::gather::gather;
 use super::properties::ROW_GROUP_ROWS;
+use super::row_order::RowOrder;
 use super::run_writer::{EncodedRun, RunOptions, RunWriter};
-use super::split::{events, least_rows};
 use crate::arrow_types::stored_schema;
 use crate::column_type;
-
-/// What a row is ordered by, the number of its batch, and its number there.
-type Place = (Key, u32, u32);
-
-/// Places of rows by their event.
-type ByEvent<'a> = BTreeMap<Option<&'a str>, Vec<Place>>;
 
 /// Encodes `batches`, rows of `table` in any order, as one run: sorted, split into sections,
 /// with checksums.
@@ -44,45 +36,15 @@ pub fn encode_run(
     }
     let sources: Vec<&RecordBatch> = shaped.iter().collect();
     let mut writer = RunWriter::new(table);
-    for (event, mut places) in sections(by_event(table, &shaped)?, options.section_rows) {
-        places.sort_unstable();
-        for group in places.chunks(ROW_GROUP_ROWS) {
-            let rows = group.iter();
-            let rows: Vec<_> = rows
-                .map(|(_, of, row)| (*of as usize, *row as usize))
-                .collect();
-            writer.write(event, &interleave_record_batch(&sources, &rows)?)?;
+    let (order, sections) = RowOrder::sort(table, &shaped, options.section_rows)?;
+    for (event, rows) in sections {
+        let constant = table.event.as_ref().map(Name::as_str).zip(event);
+        for group in rows.chunks(ROW_GROUP_ROWS) {
+            let places = Vec::from_iter(group.iter().map(|packed| order.place(*packed)));
+            writer.write(event, &gather(&sources, &places, constant)?)?;
         }
     }
     writer.finish(options)
-}
-
-fn by_event<'a>(table: &TableSchema, batches: &'a [RecordBatch]) -> Result<ByEvent<'a>, Error> {
-    let mut places = ByEvent::new();
-    for (number, batch) in (0..).zip(batches) {
-        let (keys, events) = (Keys::new(table, batch)?, events(table, batch)?);
-        for row in 0..batch.num_rows() {
-            let event = events.and_then(|events| events.is_valid(row).then(|| events.value(row)));
-            let place = (keys.at(row), number, row as u32);
-            places.entry(event).or_default().push(place);
-        }
-    }
-    Ok(places)
-}
-
-/// The same, where rows of events that earn no section of their own are under `None`.
-fn sections(mut places: ByEvent<'_>, section_rows: usize) -> ByEvent<'_> {
-    let mut others = places.remove(&None).unwrap_or_default();
-    let least = least_rows(places.values().map(|rows| rows.len() as u64), section_rows);
-    places.retain(|_, rows| {
-        let is_frequent = rows.len() as u64 >= least;
-        if !is_frequent {
-            others.append(rows);
-        }
-        is_frequent
-    });
-    places.insert(None, others);
-    places
 }
 
 /// `batch` as it is stored by `table`: the columns of [`stored_schema`] in their order. One that

@@ -45,7 +45,13 @@ impl Keys {
         })
     }
 
+    /// The OneID of each row.
+    pub(super) fn oneids(&self) -> &[i64] {
+        self.oneid.values()
+    }
+
     /// The key of a row.
+    #[inline]
     pub(crate) fn at(&self, row: usize) -> Key {
         let time = match &self.time {
             Some(time) if time.is_null(row) => (self.ranks.0, 0),

@@ -10,13 +10,13 @@ use std::collections::{BTreeSet, BinaryHeap};
 use std::sync::Arc;
 
 use arrow::array::{Array, RecordBatch, StringArray};
-use arrow::compute::interleave_record_batch;
 use arrow::error::ArrowError;
 use parquet::arrow::ProjectionMask;
 use tagma_core::schema::TableSchema;
 
 use super::cursor::{Cursor, SectionSource};
 use super::error::Error;
+use super::gather::gather;
 use super::keys::Key;
 use super::meta::RunMeta;
 use super::run_writer::{EncodedRun, RunOptions, RunWriter};
@@ -291,7 +291,7 @@ impl Merge {
             return Ok(None);
         }
         let batches: Vec<&RecordBatch> = self.cursors.iter().map(Cursor::batch).collect();
-        let merged = interleave_record_batch(&batches, &picks)?;
+        let merged = gather(&batches, &picks, None)?;
         if let Some(number) = used_up
             && self.cursors[number].refill().await?
         {

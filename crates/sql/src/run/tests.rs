@@ -1,6 +1,6 @@
 //! Runs written, merged, damaged and read back.
 
-use arrow::array::RecordBatch;
+use arrow::array::{BinaryArray, Int64Array, RecordBatch};
 use arrow::compute::concat_batches;
 use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt};
@@ -93,6 +93,67 @@ fn a_run_holds_the_rows_sorted_and_split_with_true_bounds() {
             meta
         );
     }
+}
+
+/// The run that sorting all rows by comparison and splitting them by event gives.
+fn plainly_encoded(table: &TableSchema, rows: &RecordBatch, options: &RunOptions) -> EncodedRun {
+    let rows = sorted(table, rows).expect("sorts");
+    let events = split::events(table, &rows).expect("text");
+    let mut counts = split::EventCounts::default();
+    events.inspect(|events| counts.add(events));
+    let frequent = counts.frequent(options.section_rows);
+    let mut writer = run_writer::RunWriter::new(table);
+    for (event, rows) in split::split(&rows, events, &frequent).expect("splits") {
+        writer.write(event, &rows).expect("writes");
+    }
+    writer.finish(options).expect("finishes")
+}
+
+#[test]
+fn a_flush_writes_the_bytes_that_a_plain_sort_gives() {
+    for seed in 0..48 {
+        let mut random = StdRng::seed_from_u64(seed);
+        let table = table("t", TableKind::ALL[seed as usize % TableKind::ALL.len()]);
+        let mut rows = random_rows(&mut random, 900);
+        // As they are; in the order of time; each of a new person, with columns of only nulls.
+        for (number, row) in (0..).zip(&mut rows) {
+            match seed / 4 % 3 {
+                0 => {}
+                1 => row.at = Some(i64::from(number / 3)),
+                _ => (row.ordinal, row.from, row.qty) = (number, None, None),
+            }
+        }
+        let mut all = batch(&table, &rows);
+        if seed % 5 > 0 {
+            // Up to two identifier marks a row, and in some cases nulls.
+            let marks = (0..900_u64).map(|row| {
+                let marks = row.to_le_bytes()[..row as usize % 3 * 4].to_vec();
+                (seed % 5 > 1 || row != 7).then_some(marks)
+            });
+            let mut columns = all.columns().to_vec();
+            let position = all.schema().index_of("_ids").expect("a column");
+            columns[position] = Arc::new(BinaryArray::from_iter(marks));
+            all = RecordBatch::try_new(all.schema(), columns).expect("the same types");
+        }
+        if seed >= 24 {
+            // OneIDs so far apart that they do not fit into a packed row.
+            let oneids = crate::columns::numbers(&all, "oneid").expect("OneIDs");
+            let far: Int64Array = oneids.unary(|oneid| oneid | (oneid & 1) << 62);
+            let mut columns = all.columns().to_vec();
+            columns[all.schema().index_of("oneid").expect("a column")] = Arc::new(far);
+            all = RecordBatch::try_new(all.schema(), columns).expect("the same types");
+        }
+        let cut = random.random_range(0..900);
+        let batches = [(0, cut), (cut, 0), (cut, 900 - cut)].map(|(at, rows)| all.slice(at, rows));
+        let options = options("run", 200);
+        let run = encode_run(&table, &batches, &options).expect("encodes");
+        let expected = plainly_encoded(&table, &all, &options);
+        assert_eq!(run.meta, expected.meta, "seed {seed}");
+        assert!(run.bytes == expected.bytes, "seed {seed}");
+    }
+    let table = table("t", TableKind::Events);
+    let empty = encode_run(&table, &[], &options("run", 200)).expect("encodes");
+    assert_eq!(empty.meta.rows, 0);
 }
 
 #[test]
