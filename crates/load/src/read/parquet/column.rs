@@ -13,10 +13,10 @@ use tagma_cells::{CellRules, ColumnBuilder, identifier};
 use tagma_core::{
     Diagnostic, Message, message,
     schema::ColumnType,
-    time::{check_timestamp, local_to_utc},
+    time::{Zone, check_timestamp},
 };
 
-use super::text;
+use super::{local_time::LocalTimes, text};
 
 /// The type that a column of a table made from it has; `None` for a column of nulls.
 ///
@@ -172,6 +172,9 @@ fn are_as_they_were(texts: &ArrayRef) -> bool {
 /// Another width of the same type: what does not fit is wrong.
 fn checked(array: &ArrayRef, target: &DataType) -> Result<Converted, String> {
     let values = cast(array, target).map_err(|error| error.to_string())?;
+    if values.null_count() == array.null_count() {
+        return Ok((values, Vec::new()));
+    }
     let is_lost = |row: &usize| array.is_valid(*row) && values.is_null(*row);
     let wrong: Vec<_> = (0..array.len())
         .filter(is_lost)
@@ -198,24 +201,27 @@ fn timestamps(array: &ArrayRef, rules: CellRules) -> Result<Converted, String> {
     };
     let (values, mut wrong) = checked(&unzoned, &bare)?;
     let values = values.as_primitive::<TimestampMicrosecondType>();
-    let mut converted = Vec::with_capacity(values.len());
-    for (row, value) in values.iter().enumerate() {
-        let instant = value.map(|micros| match is_local {
-            true => local_to_utc(micros, rules.zone),
-            false => check_timestamp(micros),
-        });
-        converted.push(match instant.transpose() {
-            Ok(instant) => instant,
-            Err(error) => {
-                wrong.push((
-                    row,
-                    Message::new(error, Diagnostic::new("value_out_of_range")),
-                ));
-                None
-            }
+    let mut local = (is_local && rules.zone != Zone::UTC).then(|| LocalTimes::new(rules.zone));
+    let (mut instants, mut nulls) = (values.values().to_vec(), values.nulls().cloned());
+    let wrong_before = wrong.len();
+    for (row, micros) in instants.iter_mut().enumerate() {
+        let instant = match &mut local {
+            _ if values.is_null(row) => Ok(0),
+            Some(local) => local.convert(*micros),
+            None => check_timestamp(*micros),
+        };
+        *micros = instant.unwrap_or_else(|error| {
+            let reason = Message::new(error, Diagnostic::new("value_out_of_range"));
+            wrong.push((row, reason));
+            0
         });
     }
-    let converted = TimestampMicrosecondArray::from(converted).with_timezone("UTC");
+    if wrong.len() > wrong_before {
+        let mut valid = Vec::from_iter((0..values.len()).map(|row| values.is_valid(row)));
+        wrong.iter().for_each(|(row, _)| valid[*row] = false);
+        nulls = Some(valid.into());
+    }
+    let converted = TimestampMicrosecondArray::new(instants.into(), nulls).with_timezone("UTC");
     Ok((Arc::new(converted), wrong))
 }
 

@@ -7,6 +7,7 @@ mod chunks;
 mod column;
 mod flat;
 mod limits;
+mod local_time;
 mod open;
 mod scan;
 #[cfg(test)]

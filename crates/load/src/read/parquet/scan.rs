@@ -1,14 +1,17 @@
 //! The first pass over a Parquet file: everything is decoded once, so that a damaged page is found
 //! before anything is sent.
 
-use std::io::{self, Read, Seek, SeekFrom};
+use std::{
+    io::{self, Read, Seek, SeekFrom},
+    sync::mpsc,
+};
 
 use arrow::{
     array::{ArrayRef, AsArray},
     compute::cast,
     datatypes::{DataType, Field},
 };
-use parquet::basic::Type;
+use parquet::{arrow::arrow_reader::ParquetRecordBatchReader, basic::Type};
 use tagma_client::Progress;
 use tagma_core::{message, schema::ColumnType};
 
@@ -31,6 +34,8 @@ use crate::{
 
 const MAGIC: &[u8; 4] = b"PAR1";
 const ROWS_PER_BATCH: usize = 8_192;
+/// Tasks that decode one file in parallel.
+const TASKS_MAX: usize = 4;
 
 /// Reads the whole file once. A file with a schema and no rows is valid: Spark writes such parts.
 ///
@@ -60,26 +65,18 @@ pub(crate) fn scan_parquet(
     let decision = has_int96.then(|| message!("read_int96", "read INT96 timestamps as UTC"));
     let rows = u64::try_from(builder.metadata().file_metadata().num_rows()).unwrap_or(0);
     let batch_rows = check_pages(source, builder.metadata())?.min(ROWS_PER_BATCH);
-    let reader = builder.with_batch_size(batch_rows).build();
-    let (mut read, mut bytes) = (0, 0);
-    for batch in reader.map_err(|error| corrupt(source, error))? {
-        let batch = batch.and_then(|batch| flat::rows(&batch));
-        let batch = batch.map_err(|error| corrupt(source, format!("after row {read}: {error}")))?;
-        let running = source.limits.check_stop();
-        running.map_err(|error| source.unreadable(error, read))?;
-        if source.limits.expanded_bytes.is_some() {
-            bytes += batch.columns().iter().map(expanded_bytes).sum::<u64>();
-            source.check_size(bytes)?;
+    let needs_order = columns.iter().any(|column| column.needs_values);
+    let groups = builder.metadata().num_row_groups();
+    let is_parallel = groups > 1 && !needs_order && source.limits.expanded_bytes.is_none();
+    // After a failure, the sequential pass finds the first fault and its row.
+    if !is_parallel || count_in_parallel(source, groups, batch_rows) != Some(rows) {
+        let reader = builder.with_batch_size(batch_rows).build();
+        let reader = reader.map_err(|error| corrupt(source, error))?;
+        let read = check_in_order(source, reader, &mut columns, rules)?;
+        if read != rows {
+            let reason = format!("it contains {read} rows, but its metadata declares {rows}");
+            return Err(corrupt(source, reason));
         }
-        for column in &mut columns {
-            let seen = column.see(batch.column(column.number), read, rules);
-            seen.map_err(|reason| unusable(source, &column.header, &reason))?;
-        }
-        read += batch.num_rows() as u64;
-    }
-    if read != rows {
-        let reason = format!("it contains {read} rows, but its metadata declares {rows}");
-        return Err(corrupt(source, reason));
     }
     let columns = columns.into_iter().map(Column::finish).collect();
     Ok(Scan {
@@ -88,6 +85,57 @@ pub(crate) fn scan_parquet(
         decisions: decision.into_iter().collect(),
         ..Scan::new(source, digest.hex(), rows, columns)
     })
+}
+
+/// Decodes all rows and shows them to `columns`. Returns their number.
+fn check_in_order(
+    source: &Source,
+    reader: ParquetRecordBatchReader,
+    columns: &mut [Column],
+    rules: &ScanRules,
+) -> Result<u64, LoadError> {
+    let (mut read, mut bytes) = (0, 0);
+    for batch in reader {
+        let batch = batch.and_then(|batch| flat::rows(&batch));
+        let batch = batch.map_err(|error| corrupt(source, format!("after row {read}: {error}")))?;
+        let running = source.limits.check_stop();
+        running.map_err(|error| source.unreadable(error, read))?;
+        if source.limits.expanded_bytes.is_some() {
+            bytes += batch.columns().iter().map(expanded_bytes).sum::<u64>();
+            source.check_size(bytes)?;
+        }
+        for column in columns.iter_mut().filter(|column| column.needs_values) {
+            let seen = column.see(batch.column(column.number), read, rules);
+            seen.map_err(|reason| unusable(source, &column.header, &reason))?;
+        }
+        read += batch.num_rows() as u64;
+    }
+    Ok(read)
+}
+
+/// Decodes the file's row `groups` in several tasks. Returns the number of rows, or `None` after
+/// any failure and outside a runtime.
+fn count_in_parallel(source: &Source, groups: usize, batch_rows: usize) -> Option<u64> {
+    let runtime = tokio::runtime::Handle::try_current().ok()?;
+    let (tasks, (sender, counts)) = (groups.min(TASKS_MAX), mpsc::channel());
+    for first in 0..tasks {
+        let (source, sender) = (source.clone(), sender.clone());
+        let own = (first..groups).step_by(tasks).collect();
+        runtime.spawn_blocking(move || sender.send(count_rows(&source, own, batch_rows)));
+    }
+    drop(sender);
+    // A task that panics sends nothing.
+    (0..tasks).map(|_| counts.recv().ok()?).sum()
+}
+
+fn count_rows(source: &Source, groups: Vec<usize>, batch_rows: usize) -> Option<u64> {
+    let builder = open(source).ok()?.with_row_groups(groups);
+    let mut rows = 0;
+    for batch in builder.with_batch_size(batch_rows).build().ok()? {
+        source.limits.check_stop().ok()?;
+        rows += flat::rows(&batch.ok()?).ok()?.num_rows() as u64;
+    }
+    Some(rows)
 }
 
 /// The size of an array, with the values of a dictionary or of views counted for each row.
@@ -112,6 +160,8 @@ struct Column {
     declared: Option<ColumnType>,
     /// The values of a time column that the file declares as numbers or text.
     times: Option<ColumnObservations>,
+    /// Whether decoding is not enough to check it.
+    needs_values: bool,
 }
 
 impl Column {
@@ -126,7 +176,9 @@ impl Column {
         let declared = declared.map_err(|reason| unusable(source, &header, &reason))?;
         let is_time = rules.time.as_ref() == Some(&header.name);
         let is_written = declared.is_some_and(column::can_spell_times);
+        let is_text = text::becomes_text(column::value_type(field.data_type()));
         Ok(Self {
+            needs_values: (is_time && is_written) || is_text,
             number,
             header,
             path: field.name().clone(),
@@ -137,10 +189,6 @@ impl Column {
 
     /// Checks the values that follow `rows` others.
     fn see(&mut self, array: &ArrayRef, rows: u64, rules: &ScanRules) -> Result<(), String> {
-        let data_type = column::value_type(array.data_type());
-        if self.times.is_none() && !text::becomes_text(data_type) {
-            return Ok(());
-        }
         let values = column::plain(array)?;
         let Some(times) = &mut self.times else {
             return Ok(());

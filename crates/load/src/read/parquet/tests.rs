@@ -6,7 +6,7 @@ use arrow::{
     array::{
         ArrayRef, BinaryArray, Decimal128Array, FixedSizeBinaryArray, Float32Array, Int32Builder,
         Int64Array, ListArray, MapBuilder, RecordBatch, StringArray, StringBuilder, StructArray,
-        Time32SecondArray,
+        Time32SecondArray, TimestampMicrosecondArray,
     },
     buffer::OffsetBuffer,
     datatypes::{Field, Float32Type},
@@ -72,6 +72,41 @@ fn a_page_with_a_wrong_checksum_rejects_the_file() {
     bytes[memchr::memmem::find(INT96, b"checksum").expect("a value")] ^= 1;
     let error = load("a.parquet", &bytes, &options()).expect_err("corrupt");
     assert!(error.to_string().contains("checksum mismatch"), "{error}");
+}
+
+#[test]
+fn a_fault_in_any_row_group_is_found_in_the_first_pass() {
+    // With a runtime, row groups are decoded in parallel.
+    let runtime = tokio::runtime::Builder::new_current_thread().build();
+    let runtime = runtime.expect("a runtime");
+    let _entered = runtime.enter();
+    let texts = Vec::from_iter((0..5).map(|row| format!("value {row}")));
+    let ids: ArrayRef = Arc::new(StringArray::from(texts.clone()));
+    let batch = RecordBatch::try_from_iter([("id", ids)]).expect("a batch");
+    let properties = WriterProperties::builder().set_max_row_group_row_count(Some(1));
+    let writer = ArrowWriter::try_new(Vec::new(), batch.schema(), Some(properties.build()));
+    let mut writer = writer.expect("a writer");
+    writer.write(&batch).expect("written");
+    let file = writer.into_inner().expect("closed");
+    let loaded = load("a.parquet", &file, &options()).expect("loaded");
+    assert_eq!(loaded.rows, texts);
+    for text in texts {
+        let mut bytes = file.clone();
+        // The value is no longer UTF-8.
+        bytes[memchr::memmem::find(&file, text.as_bytes()).expect("a value")] = 0xff;
+        let error = load("a.parquet", &bytes, &options()).expect_err("corrupt");
+        assert!(error.to_string().contains("after row 0"), "{error}");
+    }
+}
+
+#[test]
+fn a_timestamp_beyond_the_year_9999_rejects_only_its_row() {
+    let micros = vec![Some(0), None, Some(i64::MAX), Some(1_000_000)];
+    let times = TimestampMicrosecondArray::from(micros).with_timezone("UTC");
+    let loaded = read("v", Arc::new(times), &options()).expect("loaded");
+    let expected = ["1|1970-01-01T00:00:00Z", "2|~", "4|1970-01-01T00:00:01Z"];
+    assert_eq!(loaded.rows, expected);
+    assert_eq!(loaded.rejected.len(), 1);
 }
 
 #[test]
