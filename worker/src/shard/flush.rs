@@ -16,6 +16,7 @@ use tagma_sql::run::{self, EncodedRun, Partition, RunMeta, RunOptions, encode_ru
 use tagma_store::{Nonce, ObjectBuilder, ObjectKind, crash_point};
 
 use super::error::{Error, Result};
+use super::limits::flush_level;
 use super::maintenance::Maintenance;
 use super::manifest::{Checkpoint, Garbage, TableManifest, run_key};
 use super::partition;
@@ -166,7 +167,7 @@ fn encode_part(
     let nonce = Nonce::random();
     let options = RunOptions {
         key: run_key(owner, &part.schema.name, flushed, nonce),
-        level: 0,
+        level: flush_level(part.batches.iter().map(RecordBatch::num_rows).sum()),
         partition: part.partition,
         section_rows,
     };

@@ -50,6 +50,7 @@ pub struct Shard {
     state: ArcSwap<ShardState>,
     /// Held while a next state is made of the current one.
     writing: Mutex<Option<Instant>>,
+    last_applied: Mutex<Option<Instant>>,
     news: watch::Sender<(LogIndex, Status)>,
     closed: CancellationToken,
     unflushed_limit: UnflushedLimit,
@@ -67,6 +68,7 @@ impl Shard {
             epoch: AtomicU64::new(epoch.0),
             state: ArcSwap::from_pointee(state),
             writing: Mutex::new(None),
+            last_applied: Mutex::new(None),
             news,
             closed: CancellationToken::new(),
             unflushed_limit: UnflushedLimit::default(),
@@ -130,6 +132,11 @@ impl Shard {
         *self.writing.lock()
     }
 
+    /// When it last applied an entry that had something for it.
+    pub(super) fn last_applied(&self) -> Option<Instant> {
+        *self.last_applied.lock()
+    }
+
     /// Applies an entry; readers see it from here on.
     ///
     /// # Errors
@@ -138,6 +145,7 @@ impl Shard {
         let mut since = self.writing.lock();
         let next = self.state.load().with_entry((self.id, index), section)?;
         since.get_or_insert_with(Instant::now);
+        *self.last_applied.lock() = Some(Instant::now());
         self.publish(next);
         Ok(())
     }

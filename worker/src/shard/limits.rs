@@ -23,6 +23,29 @@ const CLEAN_WINDOW: Duration = Duration::from_secs(60 * 60);
 /// Maximum size of a run's object, which is written with one request to the object store.
 pub const RUN_BYTES_MAX: usize = 256 * 1024 * 1024;
 
+/// Rows of one table that are flushed during a bulk load: as many as a compaction would merge.
+const BULK_ROWS: usize = (RUNS_PER_LEVEL_MAX + 1) * FLUSH_ROWS;
+/// Bytes that are flushed during a bulk load; well below those at which coordinators pause writes.
+const BULK_BYTES: usize = 3 * FLUSH_BYTES;
+/// Time without an entry after which a bulk load counts as finished.
+const BULK_PAUSE: Duration = Duration::from_secs(2);
+
+/// The compaction level of a flushed run of `rows` rows. A bulk run is not merged with small ones.
+pub(super) fn flush_level(rows: usize) -> u8 {
+    u8::from(rows >= 2 * FLUSH_ROWS)
+}
+
+/// What a shard holds in memory.
+struct Unflushed {
+    /// Of the table that has the most.
+    rows: usize,
+    bytes: usize,
+    /// Time since the first entry.
+    age: Duration,
+    /// Time since the last entry.
+    pause: Duration,
+}
+
 /// Limits of the upkeep of a shard.
 #[derive(Debug, Clone)]
 pub struct UpkeepLimits {
@@ -106,20 +129,74 @@ impl UpkeepLimits {
         if state.unflushed == 0 {
             return state.applied.0 - state.flushed.0 >= IDLE_ENTRIES;
         }
-        let old = shard
-            .unflushed_since()
-            .is_some_and(|since| now.saturating_duration_since(since) >= self.age);
-        let large = state
-            .tables
-            .values()
-            .any(|table| table.hot_rows() >= self.rows);
-        old || large || state.hot_bytes() >= self.bytes.min(shard.unflushed_limit().flush_bytes())
+        let elapsed = |since: Instant| now.saturating_duration_since(since);
+        let rows = state.tables.values().map(|table| table.hot_rows()).max();
+        let unflushed = Unflushed {
+            rows: rows.unwrap_or(0),
+            bytes: state.hot_bytes(),
+            age: shard.unflushed_since().map_or(Duration::ZERO, elapsed),
+            pause: shard.last_applied().map_or(Duration::MAX, elapsed),
+        };
+        self.is_due(&unflushed, shard.unflushed_limit().flush_bytes())
+    }
+
+    /// `memory_bytes` is what the worker's memory allows.
+    fn is_due(&self, unflushed: &Unflushed, memory_bytes: usize) -> bool {
+        if unflushed.age >= self.age || unflushed.bytes >= memory_bytes {
+            return true;
+        }
+        (unflushed.rows >= self.rows || unflushed.bytes >= self.bytes)
+            && !self.awaits_bulk_run(unflushed, memory_bytes)
+    }
+
+    /// Whether rows arrive so fast that they fill a bulk run before they are too old. Writing that
+    /// run saves the compaction of several small ones. Thresholds below the defaults are exact.
+    fn awaits_bulk_run(&self, unflushed: &Unflushed, memory_bytes: usize) -> bool {
+        let by_rows = unflushed.rows as f64 / BULK_ROWS as f64;
+        let filled = by_rows.max(unflushed.bytes as f64 / BULK_BYTES.min(memory_bytes) as f64);
+        self.rows >= FLUSH_ROWS
+            && self.bytes >= FLUSH_BYTES
+            && unflushed.pause < BULK_PAUSE
+            && filled < 1.0
+            && unflushed.age.as_secs_f64() < filled * self.age.as_secs_f64()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_fast_load_is_flushed_in_bulk_until_it_pauses_or_memory_is_short() {
+        const MIB: usize = 1 << 20;
+        let usual = UpkeepLimits::default();
+        let unflushed = |rows, mib, age, pause| Unflushed {
+            rows,
+            bytes: mib * MIB,
+            age: Duration::from_secs(age),
+            pause: Duration::from_secs(pause),
+        };
+        // Rows, MiB, seconds since the first and the last entry, MiB of memory; whether it is due.
+        let cases = [
+            (FLUSH_ROWS - 1, 63, 29, 9, 999, false),
+            (1, 0, 30, 0, 999, true),
+            (FLUSH_ROWS, 20, 5, 1, 999, false),
+            (FLUSH_ROWS, 20, 5, 2, 999, true),
+            (FLUSH_ROWS, 20, 7, 0, 999, true),
+            (FLUSH_ROWS, 20, 1, 0, 20, true),
+            (5 * FLUSH_ROWS - 1, 100, 29, 0, 999, false),
+            (5 * FLUSH_ROWS, 100, 5, 0, 999, true),
+            (1_000, 191, 5, 0, 999, false),
+            (1_000, 192, 5, 0, 999, true),
+        ];
+        for (number, (rows, mib, age, pause, memory, is_due)) in cases.into_iter().enumerate() {
+            let found = usual.is_due(&unflushed(rows, mib, age, pause), memory * MIB);
+            assert_eq!(found, is_due, "case {number}");
+        }
+        let low = UpkeepLimits { rows: 5, ..usual };
+        assert!(low.is_due(&unflushed(5, 1, 0, 0), usize::MAX));
+        assert_eq!([FLUSH_ROWS + 9_999, BULK_ROWS].map(flush_level), [0, 1]);
+    }
 
     #[test]
     fn limits_that_never_rest_are_named() {

@@ -557,9 +557,11 @@ fn flushes_are_due_by_rows_bytes_and_age_and_never_without_news() {
     shard
         .apply(LogIndex(1_002), rows(limits.rows - 1, 1))
         .expect("applies");
-    assert!(!limits.reached(&shard, since));
+    let later = since + limits.age / 2;
+    assert!(!limits.reached(&shard, later));
     shard.apply(LogIndex(1_003), rows(1, 1)).expect("applies");
-    assert!(limits.reached(&shard, since));
+    assert!(limits.reached(&shard, later));
+    assert!(!limits.reached(&shard, since), "a bulk load may follow");
     let few = UpkeepLimits {
         rows: usize::MAX,
         bytes: 2,
