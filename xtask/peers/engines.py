@@ -48,6 +48,19 @@ class ClickHouse:
         return connect(), seconds
 
     def _load(self, dataset: Dataset) -> dict[str, Any]:
+        seconds = {}
+        for table in self._definitions(dataset):
+            seconds[table] = self.create(dataset, table)
+            self.execute(f"OPTIMIZE TABLE {table} FINAL")
+        return seconds
+
+    def create(self, dataset: Dataset, table: str) -> float:
+        """Creates and fills one table, and returns the seconds that it took."""
+        started = time.perf_counter()
+        self.execute(f"CREATE TABLE {table} {self._definitions(dataset)[table]}")
+        return time.perf_counter() - started
+
+    def _definitions(self, dataset: Dataset) -> dict[str, str]:
         def source(table: str) -> str:
             path = literal(dataset.file(table)).replace("\\", "\\\\")
             return f"file({path}, Parquet)"
@@ -74,13 +87,7 @@ class ClickHouse:
                 f"amount Decimal(9, 2)) ENGINE = MergeTree ORDER BY ({order}) "
                 f"AS SELECT {person}, happened, event, amount FROM {source('events')}"
             )
-        seconds = {}
-        for table, definition in tables.items():
-            started = time.perf_counter()
-            self.execute(f"CREATE TABLE {table} {definition}")
-            seconds[table] = time.perf_counter() - started
-            self.execute(f"OPTIMIZE TABLE {table} FINAL")
-        return seconds
+        return tables
 
     def another(self) -> "ClickHouse":
         return ClickHouse(self._folder)
