@@ -54,6 +54,19 @@ test.each(languages)("a marketer saves a lookalike that refreshes daily (%s)", a
   expect(await tab.axe()).toEqual([]);
 });
 
+test.each(languages)("a tag that restates the audience gets a warning (%s)", async (language) => {
+  const expr = "EXISTS (SELECT 1 FROM crm_members WHERE level = '普通会员')";
+  const tab = await open({ language, user: "marketer" });
+  const { page } = tab;
+  await page.goto(server.url + withFragment(paths.draftAudience({ expr }), { tab: "lookalike" }));
+  await page.getByText(useT.in(language)("auc.suspect")).waitFor();
+  await page
+    .getByRole("status")
+    .filter({ hasText: language === "en" ? "gives the answer away" : "泄露了答案" })
+    .waitFor();
+  expect(await tab.axe()).toEqual([]);
+});
+
 test.each(languages)("a marketer matches a partner's list (%s)", async (language) => {
   const [t, name] = [usePartnersT.in(language), unique("gym")];
   const request = {

@@ -5,7 +5,7 @@ use std::time::Instant;
 use tagma_core::schema::LookalikeModel;
 use tagma_lookalike::{LookalikeQuery, LookalikeSource, Report, WeightedValue};
 use tagma_proto::{
-    MESSAGE_BYTES_MAX,
+    MESSAGE_BYTES_MAX, messages_to_wire,
     pb::insight::v1::{
         self as pb,
         lookalike_service_server::{self as server, LookalikeServiceServer},
@@ -73,10 +73,13 @@ async fn save_here(
     let (query, id) = (query(request.spec)?, request_id(request.request_id));
     let host = LookalikeHost(host.at(read_request(request.at)));
     let saved = tagma_lookalike::save(&host, query, request.size, &request.name, id);
-    let (index, count) = saved.await.map_err(status)?;
+    let saved = saved.await.map_err(status)?;
+    let (warnings, warning_details) = messages_to_wire(&saved.warnings);
     Ok(pb::SaveLookalikeResponse {
-        log_index: index.0,
-        count,
+        log_index: saved.index.0,
+        count: saved.count,
+        warnings,
+        warning_details,
     })
 }
 
@@ -120,6 +123,7 @@ fn response(report: Report, started: Instant) -> pb::LookalikeResponse {
             score: terms.iter().map(|term| i64::from(term.weight)).sum(),
             features: terms.into_iter().map(feature).collect(),
         });
+    let (warnings, warning_details) = messages_to_wire(&report.warnings);
     pb::LookalikeResponse {
         source: report.source,
         held_out: report.held_out,
@@ -134,6 +138,8 @@ fn response(report: Report, started: Instant) -> pb::LookalikeResponse {
         log_index: report.index.0,
         as_of_unix_us: report.as_of.0,
         elapsed_us: started.elapsed().as_micros() as u64,
+        warnings,
+        warning_details,
     }
 }
 

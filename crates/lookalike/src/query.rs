@@ -1,7 +1,7 @@
 //! Lookalikes on request: the report, and the top people as a static list.
 
 use tagma_core::{
-    Diagnostic, ErrorKind, LogIndex,
+    Diagnostic, ErrorKind, LogIndex, Message,
     access::Label,
     catalog::{DataObject, Frozen, RequestId},
     message,
@@ -13,6 +13,7 @@ use tagma_insight::{Error, Result};
 use crate::{
     Host, Report, Snapshot,
     features::requested,
+    leakage::is_suspicious,
     training::{TrainedModel, TrainingSpec},
 };
 
@@ -43,6 +44,17 @@ pub struct LookalikeQuery {
     pub include_source: bool,
 }
 
+/// The result of [`save`].
+#[derive(Debug)]
+pub struct SavedLookalike {
+    /// The log index of the list.
+    pub index: LogIndex,
+    /// The number of its people.
+    pub count: u64,
+    /// As in [`Report::warnings`].
+    pub warnings: Vec<Message>,
+}
+
 /// Trains and evaluates a model, and explains the score of `person` unless that is empty.
 ///
 /// # Errors
@@ -68,7 +80,7 @@ pub async fn report(
     Ok(report)
 }
 
-/// Saves the `size` people with the highest scores, and returns how many there are.
+/// Saves the `size` people with the highest scores.
 ///
 /// # Errors
 /// As [`report`]; AlreadyExists for the name.
@@ -79,7 +91,7 @@ pub async fn save(
     size: u64,
     name: &str,
     request: Option<RequestId>,
-) -> Result<(LogIndex, u64)> {
+) -> Result<SavedLookalike> {
     host.await_leadership().await;
     let name = Name::new(name).map_err(|error| {
         let diagnostic =
@@ -95,11 +107,14 @@ pub async fn save(
     let (point, spec) = resolve(host, query).await?;
     let _permit = point.admit().await?;
     let trained = TrainedModel::train(&*point, spec).await?;
+    let scores = trained.histograms().await?;
+    // The corrected AUC takes two more passes, and matters here only for the warning.
+    let mut auc = scores[1].auc(&scores[2]);
+    if is_suspicious(auc) {
+        auc = trained.auc(&scores).await?;
+    }
     let sets = vec![trained.candidates()];
-    let scores = trained
-        .score(sets.clone(), trained.score_spec(None))
-        .await?;
-    let selecting = trained.score_spec(Some(scores.histograms[0].selection(size)));
+    let selecting = trained.score_spec(Some(scores[0].selection(size)));
     let people = trained.score(sets, selecting).await?.top(size as usize);
     let frozen = Frozen {
         index: trained.point.index(),
@@ -108,7 +123,12 @@ pub async fn save(
         label: Some(label(&trained).await),
         partner: None,
     };
-    host.create_list(name, people, frozen, request).await
+    let (index, count) = host.create_list(name, people, frozen, request).await?;
+    Ok(SavedLookalike {
+        index,
+        count,
+        warnings: trained.warnings(auc),
+    })
 }
 
 /// The label of the chosen people. A ranking of all people does not show who matched a partner.

@@ -3,11 +3,11 @@
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use tagma_core::{
-    AsOf, LogIndex, OneId, Value,
+    AsOf, LogIndex, Message, OneId, Value,
     id::PeopleList,
     insight::{
         decile_value,
-        lookalike::{CurvePoint, FeatureGroups, Omission, ScoreSpec},
+        lookalike::{CurvePoint, FeatureGroups, Histogram, Omission, ScoreSpec},
     },
     schema::{LookalikeModel, Name},
     segment::Predicate,
@@ -32,6 +32,8 @@ pub struct Report {
     pub includes_source: bool,
     /// The AUC on held-out people; `None` if either side has none.
     pub auc: Option<f64>,
+    /// Reasons to distrust the model.
+    pub warnings: Vec<Message>,
     /// The tags of the model.
     pub tags: Vec<CountedTag>,
     /// The strongest features first.
@@ -74,16 +76,18 @@ impl WeightedValue {
 }
 
 impl TrainedModel<'_> {
-    /// Scores all people, and reports the `limit` strongest features.
-    pub(crate) async fn report(&self, limit: usize) -> Result<Report> {
+    /// The scores of the candidates, of the held-out source and of the held-out rest.
+    pub(crate) async fn histograms(&self) -> Result<Vec<Histogram>> {
         let sets = vec![
             self.candidates(),
             held_out(self.source()),
             held_out(self.rest()),
         ];
-        let scores = self.score(sets, self.score_spec(None)).await?.histograms;
-        let (candidates, source) = (&scores[0], &scores[1]);
-        let mut auc = source.auc(&scores[2]);
+        Ok(self.score(sets, self.score_spec(None)).await?.histograms)
+    }
+
+    /// The AUC on held-out people, given the result of [`Self::histograms`].
+    pub(crate) async fn auc(&self, scores: &[Histogram]) -> Result<Option<f64>> {
         if self.spec.method == LookalikeModel::NaiveBayes && self.rest_size <= RETRAINED_REST_MAX {
             let model = self.validation_model().await?;
             let spec = ScoreSpec {
@@ -92,8 +96,16 @@ impl TrainedModel<'_> {
             };
             let sets = vec![held_out(self.source()), held_out(self.rest())];
             let held = self.score(sets, spec).await?.histograms;
-            auc = held[0].auc(&held[1]);
+            return Ok(held[0].auc(&held[1]));
         }
+        Ok(scores[1].auc(&scores[2]))
+    }
+
+    /// Scores all people, and reports the `limit` strongest features.
+    pub(crate) async fn report(&self, limit: usize) -> Result<Report> {
+        let scores = self.histograms().await?;
+        let auc = self.auc(&scores).await?;
+        let (candidates, source) = (&scores[0], &scores[1]);
         let held = source.total();
         let shows_recall = held > 0 && self.spec.min_group_size.is_none();
         let curve = candidates.curve().into_iter().map(|point| {
@@ -106,6 +118,7 @@ impl TrainedModel<'_> {
             candidates: candidates.total(),
             includes_source: self.spec.include_source,
             auc,
+            warnings: self.warnings(auc),
             tags: self.counts.iter().map(|one| self.tag(one.slot)).collect(),
             features: self.strongest(limit),
             curve: curve.collect(),

@@ -6,7 +6,7 @@ use tagma_core::{
     Diagnostic, ErrorKind, Value,
     insight::{
         TallySpec,
-        lookalike::{FeatureCounts, Model, Omission, Sample, ScoreSpec, Scores, Trainer},
+        lookalike::{FeatureCounts, Model, Omission, ScoreSpec, Scores, Trainer},
         withheld,
     },
     schema::{LookalikeForm, LookalikeModel, Name},
@@ -16,6 +16,7 @@ use tagma_insight::{Error, PreparedQuery, Result};
 
 use crate::{
     ResolvedLists, Snapshot, ValueVisitor,
+    boosted::Sample,
     features::{leaking, requested},
 };
 
@@ -63,6 +64,8 @@ pub(crate) struct TrainedModel<'a> {
     pub(crate) spec: TrainingSpec,
     pub(crate) lists: Box<dyn ResolvedLists>,
     pub(crate) source_size: u64,
+    /// The people of the source who are not held out.
+    pub(crate) trained_size: u64,
     pub(crate) rest_size: u64,
     /// In the order of the model's features.
     pub(crate) counts: Vec<FeatureCounts>,
@@ -86,6 +89,7 @@ impl<'a> TrainedModel<'a> {
             spec,
             lists,
             source_size: 0,
+            trained_size: 0,
             rest_size: 0,
             counts: Vec::new(),
             model: Model::default(),
@@ -116,6 +120,7 @@ impl<'a> TrainedModel<'a> {
             let tally = question.tally(&request).await?.0;
             if let [all, trained, held, _] = tally.sizes[..] {
                 (self.source_size, self.rest_size) = (trained + held, all - trained - held);
+                self.trained_size = trained;
             }
             let minimum = self.spec.min_group_size.unwrap_or(PEOPLE_MIN);
             if self.source_size.min(self.rest_size) < minimum {
@@ -159,7 +164,7 @@ impl<'a> TrainedModel<'a> {
     }
 
     /// The naive Bayes model of these counts. Withheld groups get 0.
-    fn weighted(&self, counts: &[FeatureCounts]) -> Model {
+    pub(crate) fn weighted(&self, counts: &[FeatureCounts]) -> Model {
         let features = counts.iter().map(|counts| {
             let mut feature = counts.naive_bayes();
             let hidden = withheld(&counts.people, self.spec.min_group_size.unwrap_or(0));

@@ -128,6 +128,7 @@ fn weights_scores_and_people_equal_the_reference_at_1_3_and_8_shards() -> Result
     compare(&shop)?;
     boosted_tag(&shop)?;
     rejections(&shop)?;
+    leakage(&shop)?;
     let shop = Shop::open("3", 50_000)?;
     compare(&shop)?;
     // With one boolean tag, half of all pairs are ties.
@@ -210,6 +211,19 @@ fn boosted_tag(shop: &Shop) -> Result<()> {
         found > 0.8 && (found - expected).abs() < 0.001,
         "{found}, not {expected}"
     );
+    Ok(())
+}
+
+/// Lineage does not connect two tags that copy the same column.
+fn leakage(shop: &Shop) -> Result<()> {
+    shop.apply("{tag: copy, kind: int, source: customers.spend}")?;
+    shop.ask("tag run", "copy")?;
+    for command in ["lookalike", "lookalike --size 5 --save leaked"] {
+        let warnings = shop.ask(command, "spend >= 800")?["warnings"].to_string();
+        assert!(warnings.contains("check `copy` first"), "{warnings}");
+    }
+    let found = shop.ask("lookalike --tags app,hobbies", "spend >= 800")?;
+    assert_eq!(found.get("warnings"), None);
     Ok(())
 }
 

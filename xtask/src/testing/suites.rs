@@ -42,6 +42,8 @@ pub(crate) enum Suite {
     Clickhouse,
     /// With --all: random event analyses compared with DuckDB
     Duckdb,
+    /// With --all: predictive models compared with LightGBM, lifetimes and scikit-learn
+    Predictions,
     /// With --all: Java and Go stubs generated from the protos
     Stubs,
     /// With --all: every kind of fault, many times (needs root on Linux)
@@ -87,6 +89,7 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
         Suite::MoreSegments,
     ),
     ("delivery", "holdout::the_interval_covers_", Suite::Uplift),
+    ("predictions", "", Suite::Predictions),
     ("segments", "order::clickhouse::", Suite::Clickhouse),
     ("demo", "every_figure_of_a_small_chain", Suite::Demo),
     ("demo", "", Suite::MoreDemos),

@@ -16,6 +16,7 @@ import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
 import { PersonLink } from "@/ui/PersonLink";
 import { Section } from "@/ui/Section";
+import { Warnings } from "@/ui/Warnings";
 import { useTagValues } from "../tags/values";
 import { useTagNames } from "./inputs";
 import { featureValue, OMISSIONS, type Spec, verdict } from "./model";
@@ -42,6 +43,7 @@ export function ModelReport({
   }));
   return (
     <Stack>
+      <Warnings of={found} />
       <Section title={title}>
         <Facts
           items={[
@@ -49,7 +51,7 @@ export function ModelReport({
               label: t("auc"),
               value: (
                 <>
-                  <b>{auc.toFixed(3)}</b> {t(`auc.${verdict(auc)}`)}
+                  <b>{auc.toFixed(3)}</b> {t(`auc.${verdict(auc, found.warningDetails)}`)}
                 </>
               ),
             },

@@ -14,7 +14,7 @@ export const en = {
   "auc.none": "Little better than chance: these tags do not tell this audience apart.",
   "auc.some": "Useful. 0.5 is chance, and 1 is perfect.",
   "auc.strong": "Strong. 0.5 is chance, and 1 is perfect.",
-  "auc.suspect": "Suspiciously high: leave out any tag that restates the audience's conditions.",
+  "auc.suspect": "Suspiciously high. The model may do much worse on new people.",
   "left.defines_source": "Left out: define the source",
   "left.derived_from_source": "Left out: derived from those",
   "left.too_many_values": "Left out: too many values",

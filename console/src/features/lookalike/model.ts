@@ -27,8 +27,8 @@ export const OMISSIONS = [
 
 export const modelOf = (name?: string) => MODELS.find((each) => each === name) ?? MODELS[0];
 
-export function verdict(auc: number) {
-  if (auc >= 0.98) return "suspect";
+export function verdict(auc: number, warnings: readonly { id: string }[]) {
+  if (warnings.some(({ id }) => id === "lookalike_leakage")) return "suspect";
   if (auc >= 0.75) return "strong";
   return auc >= 0.58 ? "some" : "none";
 }

@@ -17,7 +17,7 @@ export const zh: Translation<typeof en> = {
   "auc.none": "接近随机水平：现有标签难以区分该人群。",
   "auc.some": "有一定区分度。0.5 为随机水平，1 为完全区分。",
   "auc.strong": "区分度高。0.5 为随机水平，1 为完全区分。",
-  "auc.suspect": "高得异常：请排除与圈选条件含义相同的标签。",
+  "auc.suspect": "高得异常，模型对新客户的效果可能差得多。",
   "left.defines_source": "已排除：定义种子",
   "left.derived_from_source": "已排除：衍生标签",
   "left.too_many_values": "已排除：取值过多",

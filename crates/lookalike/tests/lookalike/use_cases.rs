@@ -54,12 +54,38 @@ async fn both_models_save_the_most_similar_people_within_one_permit() {
     for model in LookalikeModel::ALL {
         let (host, mut query) = (host(), like("tier = 'g'"));
         query.model = model;
-        assert_eq!(save(&host, query, 10, "similar", None).await.unwrap().1, 10);
+        // Its AUC is suspicious, which only naive Bayes has to confirm.
+        let checks = "tally tally ".repeat(usize::from(model == LookalikeModel::NaiveBayes));
+        let saved = save(&host, query, 10, "similar", None).await.unwrap();
+        assert_eq!((saved.count, saved.warnings.len()), (10, 1));
         let (people, frozen) = host.saved.lock().take().unwrap();
         assert_eq!(people, Vec::from_iter((390..400).map(person)));
         assert_eq!(frozen.expr, "lookalike of tier = 'g'");
-        let calls = "snapshot admit tally tally tally create release";
+        let calls = format!("snapshot admit tally tally {checks}tally create release");
         assert_eq!(host.cluster.take_log().join(" "), calls);
+    }
+}
+
+#[tokio::test]
+async fn a_tag_that_gives_the_answer_away_is_named_in_a_warning() {
+    let mut host = host();
+    let ages = "yyo".repeat(50) + &"oy".repeat(125);
+    host.cluster.publish_letters("age", &ages);
+    host.cluster.publish_letters("zone", &ages);
+    for model in LookalikeModel::ALL {
+        let without = |tags: &[&str]| LookalikeQuery {
+            model,
+            exclude: tags.iter().map(|tag| (*tag).to_owned()).collect(),
+            ..like("tier = 'g'")
+        };
+        let found = report(&host, without(&[]), 5, "").await.unwrap();
+        let warning = &found.warnings[0].diagnostic;
+        assert_eq!(warning.id, "lookalike_leakage");
+        assert_eq!(warning.arguments["tag"], "city");
+        let found = report(&host, without(&["city"]), 5, "").await.unwrap();
+        assert!(found.auc.is_some() && found.warnings.is_empty());
+        let saved = save(&host, without(&["city"]), 5, "similar", None).await;
+        assert!(saved.unwrap().warnings.is_empty());
     }
 }
 

@@ -8,7 +8,7 @@ use crate::tidy::source::SourceFile;
 pub(crate) const RULE: &str = "pure-core";
 
 const FENCE: Fence = Fence {
-    subject: "core and engine",
+    subject: "core, engine and predict",
     banned: &[
         "tokio",
         "tonic",
@@ -27,7 +27,11 @@ const FENCE: Fence = Fence {
         "std::collections::HashSet",
         "hashbrown",
     ],
-    holds: Holds::Within(&["crates/core/src/", "crates/engine/src/"]),
+    holds: Holds::Within(&[
+        "crates/core/src/",
+        "crates/engine/src/",
+        "crates/predict/src/",
+    ]),
     instead: "are pure; take time, randomness and bytes as arguments, and use BTree collections",
 };
 

@@ -28,6 +28,7 @@ const CURVE_ROWS: usize = 8;
 ///     tagma lookalike "segment('loyal')" --model boosted --yaml loyal_score > score.yaml
 ///
 /// Prints the strongest features, the size curve, and the AUC on held-out people (0.5 is chance).
+/// Warns if the AUC is so high that a tag probably gives the answer away.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 #[command(group = clap::ArgGroup::new("source").required(true))]
@@ -122,12 +123,14 @@ pub(crate) async fn run(
         };
         let saved = connection.save_lookalike(request).await?;
         connection.wait_served(saved.log_index).await?;
-        if !console.json(&json!({"list": name, "count": saved.count, "index": saved.log_index}))? {
+        let result = json!({"list": name, "count": saved.count, "index": saved.log_index});
+        if !console.json(&with_warnings(result, &saved.warnings))? {
             console.note(&format!(
                 "list('{name}') has {} people",
                 thousands(saved.count)
             ));
         }
+        warn(&saved.warnings, console);
         return Ok(());
     }
     let request = LookalikeRequest {
@@ -142,10 +145,24 @@ pub(crate) async fn run(
         if !console.json(&document)? {
             console.line(document.to_yaml().trim_end())?;
         }
-    } else if !console.json(&answer(&found))? {
+    } else if !console.json(&with_warnings(answer(&found), &found.warnings))? {
         print(&found, console)?;
     }
+    warn(&found.warnings, console);
     Ok(())
+}
+
+fn with_warnings(mut result: Value, warnings: &[String]) -> Value {
+    if !warnings.is_empty() {
+        result["warnings"] = json!(warnings);
+    }
+    result
+}
+
+fn warn(warnings: &[String], console: &mut Console) {
+    for warning in warnings {
+        console.note(&format!("warning: {warning}"));
+    }
 }
 
 fn answer(found: &LookalikeResponse) -> Value {

@@ -57,6 +57,6 @@ impl FeatureGroups {
 }
 
 /// The weight of a natural logarithm of odds.
-pub(super) fn weight(log_odds: f64) -> i32 {
+pub fn weight(log_odds: f64) -> i32 {
     (log_odds.clamp(-LOG_ODDS_MAX, LOG_ODDS_MAX) * WEIGHT_SCALE).round() as i32
 }

@@ -1,10 +1,7 @@
-//! Weights, AUC and boosting on examples that can be checked by hand.
+//! Weights and the AUC on examples that can be checked by hand.
 
-use super::{FeatureCounts, FeatureGroups, Histogram, Model, Sample};
-use crate::{
-    insight::{GroupTally, Grouping, TagTally},
-    value::Value,
-};
+use super::{FeatureCounts, FeatureGroups, Histogram};
+use crate::insight::{GroupTally, Grouping, TagTally};
 
 fn counts(slot: usize) -> FeatureCounts {
     FeatureCounts {
@@ -38,19 +35,4 @@ fn ties_count_half_in_the_auc_and_stay_together_in_the_curve() {
     assert_eq!(Vec::from_iter(curve), [(1, 9), (3, 1), (5, -2)]);
     let selections = [1, 2, 6].map(|size| rest.selection(size));
     assert_eq!(selections, [(9, i64::MAX), (1, 9), (-2, -2)]);
-}
-
-#[test]
-fn boosting_counts_the_evidence_of_duplicate_tags_once() {
-    let features = (0..3).map(|slot| counts(slot).naive_bayes()).collect();
-    let mut sample = Sample::new(Model { features });
-    for person in 0..4_000 {
-        let is_high = person < 2_000;
-        let values = vec![Value::Int(is_high.into()); 3];
-        sample.push(&values, is_high != (person % 5 == 0));
-    }
-    let features = sample.fit().features.into_iter();
-    let gap: i32 = features.map(|one| one.weights[1] - one.weights[0]).sum();
-    // The odds are 4 and 1/4.
-    assert!((gap - 2 * 90_852).abs() < 2_000, "{gap}");
 }

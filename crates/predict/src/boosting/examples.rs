@@ -1,0 +1,80 @@
+//! Training examples as sets of bins. The bins of all features are numbered consecutively.
+
+use std::ops::Range;
+
+/// Which splits a feature's bins allow.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum BinOrder {
+    /// Ascending ranges of a number. A split selects the lowest or the highest bins.
+    Ordered,
+    /// Categories, or the elements of a set. A split selects one bin.
+    Unordered,
+}
+
+/// Examples with no bin of a feature for a missing value, and several for a set.
+#[derive(Debug, Default)]
+pub struct BinnedExamples {
+    features: Vec<(Range<usize>, BinOrder)>,
+    /// The bins of all examples, each example's in ascending order.
+    bins: Vec<u32>,
+    /// Each example's part of `bins`.
+    examples: Vec<Range<usize>>,
+}
+
+impl BinnedExamples {
+    /// No examples yet, of features with these numbers of bins.
+    pub fn new(features: impl IntoIterator<Item = (usize, BinOrder)>) -> Self {
+        let mut empty = Self::default();
+        for (count, order) in features {
+            let start = empty.bin_count();
+            empty.features.push((start..start + count, order));
+        }
+        empty
+    }
+
+    /// Adds an example from pairs of a feature and a bin, which counts from 0 in each feature.
+    ///
+    /// # Panics
+    /// If there is no such feature or bin.
+    pub fn push(&mut self, bins: impl IntoIterator<Item = (usize, usize)>) {
+        let start = self.bins.len();
+        for (feature, bin) in bins {
+            let range = &self.features[feature].0;
+            assert!(bin < range.len(), "feature {feature} has no bin {bin}");
+            self.bins.push((range.start + bin) as u32);
+        }
+        self.bins[start..].sort_unstable();
+        self.examples.push(start..self.bins.len());
+    }
+
+    /// The number of bins of all features.
+    pub fn bin_count(&self) -> usize {
+        self.features.last().map_or(0, |(bins, _)| bins.end)
+    }
+
+    /// The feature that has all of these bins, and their numbers within it.
+    pub(crate) fn locate(&self, bins: &Range<usize>) -> (usize, Range<usize>) {
+        let feature = self.features.partition_point(|one| one.0.end <= bins.start);
+        let first = self.features[feature].0.start;
+        (feature, bins.start - first..bins.end - first)
+    }
+
+    pub(super) fn count(&self) -> usize {
+        self.examples.len()
+    }
+
+    pub(super) fn features(&self) -> &[(Range<usize>, BinOrder)] {
+        &self.features
+    }
+
+    pub(super) fn bins_of(&self, example: usize) -> &[u32] {
+        &self.bins[self.examples[example].clone()]
+    }
+
+    pub(super) fn has_bin_in(&self, example: usize, range: &Range<usize>) -> bool {
+        let bins = self.bins_of(example);
+        let first = bins.partition_point(|bin| (*bin as usize) < range.start);
+        bins.get(first)
+            .is_some_and(|bin| (*bin as usize) < range.end)
+    }
+}

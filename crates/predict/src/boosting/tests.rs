@@ -1,0 +1,100 @@
+//! Trees on examples that can be checked by hand.
+
+use super::{BinOrder, BinnedExamples, Objective, Settings, boost};
+use crate::test_data::assert_near;
+
+const ONE_TREE: Settings = Settings {
+    depth: 1,
+    learning_rate: 1.0,
+    penalty: 1.0,
+    rounds_max: 1,
+};
+
+/// One feature with four bins. The bin 4 means a missing value.
+fn best_split(order: BinOrder, positive_bins: &[usize]) -> (usize, usize) {
+    let mut examples = BinnedExamples::new([(4, order)]);
+    let bins = Vec::from_iter((0..100).map(|example| example % 5));
+    for bin in &bins {
+        examples.push((*bin < 4).then_some((0, *bin)));
+    }
+    let labels = Vec::from_iter(bins.iter().map(|bin| positive_bins.contains(bin)));
+    let model = boost(
+        &examples,
+        Objective::Logistic(&labels),
+        &|_| false,
+        &ONE_TREE,
+    );
+    let split = &model.trees[0].splits[0];
+    (split.start, split.end)
+}
+
+#[test]
+fn missing_values_join_the_side_that_they_resemble() {
+    assert_eq!(best_split(BinOrder::Ordered, &[2, 3]), (2, 4));
+    assert_eq!(best_split(BinOrder::Ordered, &[2, 3, 4]), (0, 2));
+    assert_eq!(best_split(BinOrder::Ordered, &[4]), (0, 4));
+    assert_eq!(best_split(BinOrder::Unordered, &[1]), (1, 2));
+}
+
+#[test]
+fn every_leaf_takes_the_newton_step_of_its_own_examples() {
+    let mut examples = BinnedExamples::new([(3, BinOrder::Ordered); 3]);
+    let rows = Vec::from_iter((0..270).map(|one| [one % 3, one / 3 % 3, one / 9 % 3]));
+    for row in &rows {
+        examples.push(row.iter().copied().enumerate());
+    }
+    let labels = Vec::from_iter(rows.iter().map(|[a, b, c]| *a > 0 && *b == 0 && *c < 2));
+    let settings = Settings {
+        depth: 3,
+        ..ONE_TREE
+    };
+    let model = boost(
+        &examples,
+        Objective::Logistic(&labels),
+        &|_| false,
+        &settings,
+    );
+    let (tree, rate) = (&model.trees[0], 41.0 / 272.0);
+    assert_near(model.base, libm::log(41.0 / 231.0), 1e-12);
+    assert_eq!(
+        (tree.splits.len(), tree.sizes.iter().sum::<u32>()),
+        (3, 270)
+    );
+    let positive = tree.values.iter().filter(|value| **value > 0.0).count();
+    assert_eq!(positive, 1);
+    for (value, size) in tree.values.iter().zip(&tree.sizes) {
+        let (size, label) = (f64::from(*size), f64::from(*value > 0.0));
+        let step = size * (label - rate) / (size * rate * (1.0 - rate) + 1.0);
+        assert_near(*value, step, 1e-9);
+    }
+}
+
+#[test]
+fn boosting_stops_when_the_held_out_examples_disagree() {
+    let mut examples = BinnedExamples::new([(2, BinOrder::Unordered)]);
+    (0..300).for_each(|example| examples.push([(0, example % 2)]));
+    let settings = Settings {
+        learning_rate: 0.1,
+        rounds_max: 50,
+        ..ONE_TREE
+    };
+    let is_validation = |example: usize| example >= 200;
+    let trees = |labels: Vec<bool>| {
+        let model = boost(
+            &examples,
+            Objective::Logistic(&labels),
+            &is_validation,
+            &settings,
+        );
+        model.trees.len()
+    };
+    assert_eq!(trees((0..300).map(|one| one % 2 == 0).collect()), 49);
+    assert_eq!(
+        trees(
+            (0..300)
+                .map(|one| (one % 2 == 0) != is_validation(one))
+                .collect()
+        ),
+        1
+    );
+}

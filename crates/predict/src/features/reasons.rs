@@ -1,0 +1,82 @@
+//! The main reasons for one person's score.
+
+use std::collections::BTreeMap;
+
+use tagma_core::schema::Name;
+
+use super::{measure::Measure, plan::FeaturePlan};
+use crate::{Error, Result};
+
+const REASONS_MAX: usize = 3;
+
+/// A group of related features, represented by its strongest one.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Reason {
+    /// The position of that feature in the plan.
+    pub feature: usize,
+    /// The person's value of it; `None` if that is missing.
+    pub value: Option<f32>,
+    /// What the whole group adds to the score. Negative if it lowers the score.
+    pub contribution: f64,
+}
+
+/// Features of one source that a user would see as the same reason.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Topic<'a> {
+    Recency,
+    Tenure,
+    Frequency,
+    Trend,
+    Column(&'a Name),
+    Value(&'a Name, &'a str),
+}
+
+impl<'a> Topic<'a> {
+    fn of(measure: &'a Measure) -> Self {
+        match measure {
+            Measure::DaysSinceLast | Measure::GapsSinceLast => Self::Recency,
+            Measure::DaysSinceFirst => Self::Tenure,
+            Measure::ActivityTrend { .. } | Measure::AmountTrend { .. } => Self::Trend,
+            Measure::ValueShare { column, value }
+            | Measure::ValueRows { column, value, .. }
+            | Measure::DaysSinceValue { column, value } => Self::Value(column, value),
+            other => other.column().map_or(Self::Frequency, Self::Column),
+        }
+    }
+}
+
+impl FeaturePlan {
+    /// Up to three reasons, the strongest first, from a person's values and their contributions.
+    /// Related features count together, so that the reasons are not three windows of one count.
+    ///
+    /// # Errors
+    /// [`Error::Input`] unless each feature has one value and one contribution.
+    pub fn reasons(&self, values: &[f32], contributions: &[f64]) -> Result<Vec<Reason>> {
+        if values.len() != self.features.len() || contributions.len() != values.len() {
+            return Err(Error::Input(
+                "each feature needs one value and one contribution",
+            ));
+        }
+        let mut topics: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        for (number, feature) in self.features.iter().enumerate() {
+            let topic = (feature.source, Topic::of(&feature.measure));
+            topics.entry(topic).or_default().push(number);
+        }
+        let reasons = topics.into_values().filter_map(|features| {
+            let contribution: f64 = features.iter().map(|one| contributions[*one]).sum();
+            let agreement = |one: &usize| contributions[*one] * contribution;
+            let feature = features
+                .into_iter()
+                .max_by(|a, b| agreement(a).total_cmp(&agreement(b)))?;
+            (contribution != 0.0).then(|| Reason {
+                feature,
+                value: Some(values[feature]).filter(|value| !value.is_nan()),
+                contribution,
+            })
+        });
+        let mut reasons = Vec::from_iter(reasons);
+        reasons.sort_by(|a, b| b.contribution.abs().total_cmp(&a.contribution.abs()));
+        reasons.truncate(REASONS_MAX);
+        Ok(reasons)
+    }
+}

@@ -1,0 +1,44 @@
+//! Sampling by class, which keeps every example of a rare outcome.
+
+use std::num::NonZeroU64;
+
+use serde::{Deserialize, Serialize};
+
+/// A period has about this many examples of each class at most.
+const CLASS_EXAMPLES: u64 = 20_000;
+
+/// A person is sampled if their key is a multiple of their class's step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sampling {
+    /// One in this many people with a true label.
+    pub positive_step: NonZeroU64,
+    /// One in this many people with a false label.
+    pub negative_step: NonZeroU64,
+}
+
+impl Sampling {
+    /// All people.
+    pub const ALL: Self = Self {
+        positive_step: NonZeroU64::MIN,
+        negative_step: NonZeroU64::MIN,
+    };
+
+    /// The sampling for a period with these numbers of people.
+    pub fn for_counts(positive: u64, negative: u64) -> Self {
+        let step = |people: u64| NonZeroU64::new(people.div_ceil(CLASS_EXAMPLES));
+        Self {
+            positive_step: step(positive).unwrap_or(NonZeroU64::MIN),
+            negative_step: step(negative).unwrap_or(NonZeroU64::MIN),
+        }
+    }
+
+    /// The number of people whom one example with this label represents.
+    pub(crate) fn weight(self, label: bool) -> f64 {
+        let step = if label {
+            self.positive_step
+        } else {
+            self.negative_step
+        };
+        step.get() as f64
+    }
+}

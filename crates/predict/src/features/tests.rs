@@ -1,0 +1,238 @@
+//! Periods, the choice of columns, and reasons. `tests/predictions` runs the SQL on a server.
+
+use std::collections::BTreeSet;
+
+use tagma_core::{
+    catalog::codec,
+    document::{Document, parse_documents},
+    schema::{Name, RowSelection, TableSchema},
+};
+
+use super::*;
+use crate::Error;
+
+const TABLES: &str = "
+table: orders
+kind: keyed
+key: [order_no]
+time: paid_at
+identifiers: {member: member}
+columns: {order_no: text, store_id: int, items: int, amount: 'decimal(9,2)', status: text}
+---
+table: visits
+kind: events
+time: at
+event: action
+identifiers: {member: member}
+columns: {page: text, diagnosis: text}
+sensitivity: {diagnosis: sensitive}
+---
+table: levels
+kind: attributes
+time: changed_at
+identifiers: {member: member}
+columns: {level: text, points: int, joined: date}
+---
+table: profile
+kind: attributes
+identifiers: {member: member}
+columns: {age: int, income: int}
+";
+
+fn tables() -> Vec<TableSchema> {
+    let documents = parse_documents(TABLES, "tables.yaml").unwrap().into_iter();
+    let tables = documents.filter_map(|document| match document {
+        Document::Table(table) => Some(table),
+        _ => None,
+    });
+    tables.collect()
+}
+
+fn column(text: &str) -> ColumnRef {
+    let (table, column) = text.split_once('.').unwrap();
+    let [table, column] = [table, column].map(|name| Name::new(name).unwrap());
+    ColumnRef { table, column }
+}
+
+fn spec(table: &str) -> PredictionSpec {
+    let outcome = RowSelection {
+        table: Name::new(table).unwrap(),
+        events: Vec::new(),
+        filter: None,
+        days: None,
+    };
+    PredictionSpec {
+        outcome,
+        horizon_days: 30,
+        is_negated: false,
+        eligible: None,
+        included: vec![column("profile.age")],
+    }
+}
+
+fn plan() -> FeaturePlan {
+    let (spec, tables) = (spec("orders"), tables());
+    let queries = spec.value_queries(&tables).into_iter();
+    let values = queries.map(|query| (query.column, vec!["it's".to_owned()]));
+    FeaturePlan::derive(&spec, &tables, &values.collect(), 100).unwrap()
+}
+
+#[test]
+fn all_training_labels_are_known_at_the_validation_cutoff() {
+    let expected = Periods {
+        training: vec![62, 92, 122],
+        validation: 32,
+        history_days: 108,
+    };
+    assert_eq!(Periods::choose(Some((170, 3)), 30), Ok(expected));
+    for horizon in [1, 7, 14, 45, 365] {
+        let periods = Periods::choose(Some((3_000, 1)), horizon).unwrap();
+        assert_eq!(
+            (periods.validation, periods.training[0]),
+            (horizon, 2 * horizon)
+        );
+        assert_eq!(periods.training.len(), 6);
+    }
+}
+
+#[test]
+fn short_and_outdated_histories_are_errors() {
+    assert_eq!(Periods::choose(Some((90, 1)), 30).unwrap().training, [60]);
+    assert_eq!(
+        Periods::choose(Some((89, 1)), 30).unwrap_err().to_string(),
+        "a horizon of 30 days needs 90 days of history, but the event has only 89: shorten the \
+         horizon or load older rows"
+    );
+    assert!(matches!(
+        Periods::choose(None, 1),
+        Err(Error::ShortHistory { found: 0, .. })
+    ));
+    assert_eq!(
+        Periods::choose(Some((400, 32)), 30),
+        Err(Error::StaleHistory { days: 32 })
+    );
+    assert_eq!(
+        Periods::choose(None, 366),
+        Err(Error::Horizon { maximum: 365 })
+    );
+}
+
+#[test]
+fn only_dated_columns_that_are_not_sensitive_are_used_by_default() {
+    let plan = plan();
+    let used = [
+        "orders.amount",
+        "orders.items",
+        "visits.action",
+        "visits.page",
+        "levels.level",
+        "levels.points",
+        "levels.joined",
+        "profile.age",
+    ];
+    assert_eq!(plan.columns(), BTreeSet::from(used.map(column)));
+    let omitted = [
+        (column("orders.status"), Omission::Undated),
+        (column("visits.diagnosis"), Omission::Sensitive),
+        (column("profile.income"), Omission::Undated),
+    ];
+    assert_eq!(plan.omitted, omitted);
+    let recency = &plan.features[RECENCY_FEATURE];
+    assert_eq!(recency.measure, Measure::DaysSinceLast);
+    assert_eq!(plan.sources[recency.source].rows, plan.spec.outcome);
+    let has = |days| {
+        plan.features
+            .iter()
+            .any(|one| one.measure == Measure::ActiveDays { days })
+    };
+    assert!(has(Some(90)) && !has(Some(180)));
+    assert_eq!(
+        codec::decode::<FeaturePlan>(&codec::encode(&plan), "plan").unwrap(),
+        plan
+    );
+}
+
+#[test]
+fn features_read_only_rows_before_the_cutoff_or_rewound_tables() {
+    let plan = plan();
+    let sql = plan
+        .scoring_sql(&(0..plan.features.len()).collect())
+        .unwrap();
+    let reads = sql
+        .split("FROM \"")
+        .skip(1)
+        .map(|rest| rest.split(" GROUP BY").next().unwrap());
+    let expected = [
+        "orders\" WHERE ts < CAST(now() AS DATE)",
+        "visits\" WHERE ts < CAST(now() AS DATE)",
+        "levels@cutoff\"",
+        "profile\"",
+    ];
+    assert_eq!(Vec::from_iter(reads), expected);
+    assert!(sql.contains("= 'it''s'"));
+    let few = plan.scoring_sql(&[RECENCY_FEATURE].into()).unwrap();
+    assert!(few.contains("\"visits\"") && !few.contains("levels") && !few.contains("amount"));
+}
+
+#[test]
+fn an_invalid_question_names_its_problem() {
+    let problem = |table: &str, change: &dyn Fn(&mut PredictionSpec)| {
+        let mut spec = spec(table);
+        change(&mut spec);
+        spec.check(&tables()).unwrap_err()
+    };
+    assert!(matches!(
+        problem("sales", &|_| ()),
+        Error::UnknownTable { .. }
+    ));
+    assert!(matches!(
+        problem("levels", &|_| ()),
+        Error::UndatedTable { .. }
+    ));
+    let event = problem("orders", &|spec| spec.outcome.events.push("pay".to_owned()));
+    assert!(matches!(event, Error::NoEventColumn { .. }));
+    let filter = problem("orders", &|spec| {
+        spec.outcome.filter = Some("1) OR (".to_owned())
+    });
+    assert!(matches!(filter, Error::Filter { .. }));
+    assert_eq!(
+        problem("orders", &|spec| spec.outcome.days = Some(9)),
+        Error::OutcomeWindow
+    );
+    let unknown = problem("orders", &|spec| spec.included.push(column("profile.sex")));
+    assert_eq!(unknown.to_string(), "table `profile` has no column `sex`");
+}
+
+#[test]
+fn related_features_make_one_reason() {
+    let plan = plan();
+    let position = |measure: Measure| plan.features.iter().position(|one| one.measure == measure);
+    let (mut values, mut terms) = (
+        vec![f32::NAN; plan.features.len()],
+        vec![0.0; plan.features.len()],
+    );
+    assert_eq!(plan.reasons(&values, &terms), Ok(Vec::new()));
+    let parts = [
+        (Measure::ActiveDays { days: Some(7) }, 0.25),
+        (Measure::ActiveDays { days: Some(30) }, 0.5),
+        (Measure::DaysSinceLast, -0.625),
+        (Measure::DaysSinceFirst, 0.125),
+        (Measure::ActivityTrend { days: 30 }, 0.062_5),
+    ];
+    let numbers = parts.map(|(measure, term)| {
+        let number = position(measure).unwrap();
+        terms[number] = term;
+        number
+    });
+    values[numbers[1]] = 4.0;
+    let reasons = plan.reasons(&values, &terms).unwrap().into_iter();
+    let expected = [
+        (numbers[1], Some(4.0), 0.75),
+        (0, None, -0.625),
+        (numbers[3], None, 0.125),
+    ];
+    assert_eq!(
+        Vec::from_iter(reasons.map(|one| (one.feature, one.value, one.contribution))),
+        expected
+    );
+}

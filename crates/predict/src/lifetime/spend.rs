@@ -1,0 +1,83 @@
+//! The gamma-gamma model: the mean value of a customer's future purchases.
+//!
+//! A purchase's value is Gamma(p, ν), and ν is Gamma(q, γ) among customers.
+
+use libm::{lgamma, log, log1p};
+use serde::{Deserialize, Serialize};
+
+use super::{forecast::Customer, optimizer::minimize, purchases::REPEAT_BUYERS_MIN};
+use crate::{Error, Result};
+
+/// The parameters of a population of customers, all positive.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct SpendModel {
+    /// The shape of one customer's values.
+    pub p: f64,
+    /// The shape of their rate among customers. It is more than 1, so that the mean exists.
+    pub q: f64,
+    /// The scale, in the unit of the amounts.
+    pub gamma: f64,
+    /// The expected value for a person without repeat purchases.
+    pub population_mean: f64,
+}
+
+impl SpendModel {
+    /// The maximum-likelihood parameters, from the customers whose repeat purchases have a positive
+    /// value. They do not depend on the order of `customers`.
+    ///
+    /// # Errors
+    /// [`Error::FewRepeatAmounts`], [`Error::NoConvergence`].
+    pub fn fit(customers: &[Customer]) -> Result<Self> {
+        let mut buyers = Vec::from_iter(customers.iter().filter_map(repeats_and_mean));
+        let (minimum, found) = (REPEAT_BUYERS_MIN, buyers.len() as u64);
+        if found < minimum {
+            return Err(Error::FewRepeatAmounts { minimum, found });
+        }
+        buyers.sort_unstable_by(|a, b| a.0.total_cmp(&b.0).then(a.1.total_cmp(&b.1)));
+        let people = buyers.len() as f64;
+        let observed = buyers.iter().map(|(_, mean)| mean).sum::<f64>() / people;
+        let parameters = |[p, excess, scale]: [f64; 3]| [p, 1.0 + excess, scale * observed];
+        let best = minimize(&|point| -log_likelihood(parameters(point), &buyers) / people)?;
+        let [p, q, gamma] = parameters(best);
+        // Below 2, the variance is infinite and the model's mean can be far above any real value.
+        let population_mean = if q > 2.0 {
+            p * gamma / (q - 1.0)
+        } else {
+            observed
+        };
+        Ok(Self {
+            p,
+            q,
+            gamma,
+            population_mean,
+        })
+    }
+
+    /// The expected value of one purchase: a weighted mean of the person's and the population's.
+    pub fn expected_value(&self, customer: &Customer) -> f64 {
+        repeats_and_mean(customer).map_or(self.population_mean, |(repeats, mean)| {
+            let own = self.p * repeats / (self.p * repeats + (self.q - 1.0));
+            own * mean + (1.0 - own) * self.population_mean
+        })
+    }
+}
+
+fn repeats_and_mean(customer: &Customer) -> Option<(f64, f64)> {
+    let repeats = f64::from(customer.history.repeats);
+    let mean = customer.repeat_spend / repeats;
+    (mean.is_finite() && mean > 0.0).then_some((repeats, mean))
+}
+
+/// Without the term that is the same for all parameters. `buyers` are sorted.
+fn log_likelihood([p, q, gamma]: [f64; 3], buyers: &[(f64, f64)]) -> f64 {
+    let mut total = 0.0;
+    for group in buyers.chunk_by(|a, b| a.0 == b.0) {
+        let shape = p * group[0].0;
+        let shared = lgamma(shape + q) - lgamma(shape) - lgamma(q);
+        for (repeats, mean) in group {
+            let ratio = repeats * mean / gamma;
+            total += shared + shape * log(ratio / (1.0 + ratio)) - q * log1p(ratio);
+        }
+    }
+    total
+}
