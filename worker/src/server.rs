@@ -3,6 +3,7 @@
 //! Owns the order of both. Listens nowhere: whoever starts it mounts `grpc::shard_service`.
 
 use std::io;
+use std::mem::take;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -23,7 +24,7 @@ use crate::service::{Gates, HeldPeople, Service};
 use crate::settings::Settings;
 use crate::shard::{CompactionMemory, Schemas};
 use crate::tags::Tags;
-use crate::tasks::{Ownership, Supervisor};
+use crate::tasks::{Ownership, Supervisor, preload_tags};
 
 const METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -204,7 +205,7 @@ async fn live(
         auto_join: settings.auto_join,
     };
     let registered = register(&home, &announcement, &stop).await;
-    let Some(registration) = registered else {
+    let Some(mut registration) = registered else {
         return;
     };
     check_store(settings.store_cluster.as_deref(), &registration.cluster_id);
@@ -225,6 +226,11 @@ async fn live(
         supervisor: supervisor.clone(),
     });
     tracker.spawn(supervisor.watch("ownership", ownership.run(stop.clone())));
+    let (tags, used) = (
+        Arc::clone(&service.tags),
+        take(&mut registration.preloaded_tags),
+    );
+    tracker.spawn(preload_tags(tags, used, answers.subscribe(), stop.clone()));
     let heartbeats = Arc::new(Heartbeats {
         home,
         registration: registration.into(),

@@ -9,7 +9,7 @@ use tagma_proto::{
     channel::GrpcChannel,
     pb::cluster::v1::{
         CommitManifestRequest, CommitManifestResponse, HeartbeatRequest, HeartbeatResponse,
-        JoinRequest, JoinResponse, OwnedShard, RegisterRequest, RegisterResponse,
+        JoinRequest, JoinResponse, OwnedShard, PreloadedTag, RegisterRequest, RegisterResponse,
         ReportTagUsageRequest, ReportTagUsageResponse,
         registry_service_client::RegistryServiceClient, registry_service_server::RegistryService,
     },
@@ -74,9 +74,15 @@ impl RegistryService for Registry {
             feature_level: request.feature_level,
         };
         let (node, cluster_id) = self.service.register(worker).await.map_err(status)?;
+        let tags = self.service.preloaded_tags().await.into_iter();
+        let tags = tags.map(|(name, manifest_key)| PreloadedTag {
+            name: name.to_string(),
+            manifest_key,
+        });
         Ok(Response::new(RegisterResponse {
             node: node.0,
             cluster_id,
+            preloaded_tags: tags.collect(),
         }))
     }
 

@@ -21,6 +21,7 @@ mod graph;
 mod host;
 mod impact;
 mod measurements;
+mod most_used;
 mod new_tags;
 mod open_lineage;
 mod refresh;
@@ -40,6 +41,7 @@ pub use self::host::{Counts, Deliveries, Host, Permit, Snapshot, View};
 pub use self::impact::{
     Conversion, DeliveryReport, Impact, ImpactNode, PeopleNumber, count_impact, lineage_around,
 };
+pub use self::most_used::most_used_tags;
 pub use self::new_tags::{repeated_definitions, repeated_values};
 pub use self::open_lineage::open_lineage;
 pub use self::refresh::RefreshPlanner;

@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::BoxStream;
 use tagma_core::catalog::ManifestRef;
-use tagma_core::schema::TableSchema;
+use tagma_core::schema::{Name, TableSchema};
 use tagma_core::{ErrorKind, LogIndex, NodeId, ShardEpoch, ShardId};
 
 /// A table whose rows a shard may have to store.
@@ -60,6 +60,8 @@ pub struct Registration {
     pub node: NodeId,
     /// Name of the cluster.
     pub cluster_id: String,
+    /// The most used tags, most used first, each with the manifest key of its newest version.
+    pub preloaded_tags: Vec<(Name, String)>,
 }
 
 /// What a worker tells about itself.

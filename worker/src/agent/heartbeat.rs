@@ -141,7 +141,9 @@ impl Heartbeats {
     }
 
     fn beat(&self) -> Beat {
-        let Registration { node, cluster_id } = self.registration.lock().clone();
+        let Registration {
+            node, cluster_id, ..
+        } = self.registration.lock().clone();
         Beat {
             cluster_id,
             node,

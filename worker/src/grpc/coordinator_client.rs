@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use tagma_core::catalog::FEATURE_LEVEL;
+use tagma_core::schema::Name;
 use tagma_core::{ErrorKind, LogIndex, NodeId, ShardEpoch};
 use tagma_proto::channel::{Connector, GrpcChannel, within_cluster};
 use tagma_proto::pb::catalog::v1 as catalog;
@@ -178,9 +179,12 @@ impl CoordinatorClient for GrpcCoordinatorClient {
             async move { RegistryServiceClient::new(channel).register(request).await }
         };
         let answer = self.ask(ENTRY_TIMEOUT, call).await?;
+        let tags = answer.preloaded_tags.into_iter();
+        let tags = tags.filter_map(|tag| Some((Name::new(&tag.name).ok()?, tag.manifest_key)));
         Ok(Registration {
             node: NodeId(answer.node),
             cluster_id: answer.cluster_id,
+            preloaded_tags: tags.collect(),
         })
     }
 

@@ -8,8 +8,9 @@ use tagma_core::{
         Assignment, Command, CommitManifest, Outcome, ScalingChange, WORKER_FORMATS_LEVEL, Worker,
         WorkerState,
     },
+    schema::Name,
 };
-use tagma_tag_health::TagHealthState;
+use tagma_tag_health::{TagHealthState, most_used_tags};
 
 use crate::{
     clock::now_micros,
@@ -17,8 +18,11 @@ use crate::{
     journal::OverdueEntries,
     proposal::propose_accepted,
     served::Progress,
-    service::Context,
+    service::{Context, tag_health::HealthHost},
 };
+
+/// How long a registration waits for the list of the most used tags.
+const PRELOAD_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Registration, heartbeats, manifests.
 #[derive(Clone)]
@@ -90,7 +94,7 @@ pub(crate) struct Ownership {
 
 impl RegistryService {
     /// Adds the requests for a tag that another coordinator has counted.
-    pub(crate) fn add_tag_usage(&self, tag: tagma_core::schema::Name, requests: u64) {
+    pub(crate) fn add_tag_usage(&self, tag: Name, requests: u64) {
         let state = self.context.state::<TagHealthState>();
         state.usage.add(tag, requests);
     }
@@ -143,6 +147,19 @@ impl RegistryService {
                 "unexpected outcome of a worker registration",
             )),
         }
+    }
+
+    /// The most used tags with the manifest keys of their newest versions, for a starting worker to
+    /// load. Empty if they cannot be determined quickly, because a registration must not fail.
+    pub(crate) async fn preloaded_tags(&self) -> Vec<(Name, String)> {
+        let host = HealthHost::new(&self.context);
+        let listed = async {
+            // After a restart, the catalog is not current until the log has been replayed.
+            self.context.read_index().await.ok()?;
+            most_used_tags(&host).await.ok()
+        };
+        let listed = tokio::time::timeout(PRELOAD_TIMEOUT, listed).await;
+        listed.ok().flatten().unwrap_or_default()
     }
 
     /// Takes a worker's report, answers what it holds.

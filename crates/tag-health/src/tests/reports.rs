@@ -191,3 +191,27 @@ fn only_queries_that_name_a_tag_use_it() {
     assert!(is_coverage("spend IS NOT NULL"));
     assert!(!is_coverage("spend > 1"));
 }
+
+#[tokio::test]
+async fn the_most_used_tags_are_those_of_the_last_week_or_else_all() {
+    let mut host = with_spend();
+    host.publish(&tag("age", "int", "SELECT 2"), ordinal);
+    host.publish(&tag("visits", "int", "SELECT 3"), ordinal);
+    host.define(&tag("draft", "int", "SELECT 4"));
+    let most_used = async |host: &FakeHost| {
+        let tags = most_used_tags(host).await.unwrap().into_iter();
+        Vec::from_iter(tags.map(|(tag, _)| tag.to_string()))
+    };
+    assert_eq!(most_used(&host).await, ["age", "spend", "visits"]);
+    for (tag, requests) in [("spend", 3), ("visits", 9), ("draft", 20)] {
+        host.state.usage.add(name(tag), requests);
+    }
+    store_tag_health(&host).await.unwrap();
+
+    // A new leader.
+    (host.state, host.days_passed) = (Default::default(), 6);
+    host.state.usage.add(name("spend"), 1);
+    assert_eq!(most_used(&host).await, ["visits", "spend"]);
+    host.days_passed = 7;
+    assert_eq!(most_used(&host).await, ["spend"]);
+}

@@ -69,6 +69,10 @@ impl RegistryService for Fake {
         Ok(Response::new(pb::RegisterResponse {
             node: 7,
             cluster_id: "c".to_owned(),
+            preloaded_tags: vec![pb::PreloadedTag {
+                name: "spend".to_owned(),
+                manifest_key: "tag/1/manifest".to_owned(),
+            }],
         }))
     }
 
@@ -238,6 +242,8 @@ fn commit(base: Option<&str>) -> ManifestCommit {
 async fn the_next_coordinator_is_asked_where_one_does_not_lead() {
     let home = GrpcCoordinatorClient::new(vec![Fake::channel(false), Fake::channel(true)]);
     let registration = home.register(&worker()).await.expect("registered");
+    let spend = (crate::testing::name("spend"), "tag/1/manifest".to_owned());
+    assert_eq!(registration.preloaded_tags, [spend]);
     assert_eq!(
         (registration.node, registration.cluster_id.as_str()),
         (NodeId(7), "c")
