@@ -7,7 +7,7 @@ use clap::ValueEnum;
 
 use crate::bench::{
     Report, Scale, Subject, changes, cluster, console, delivery, erasure, identity, journey, live,
-    load, peers, security, segment, sql_limits, world,
+    load, lookup, peers, security, segment, sql_limits, world,
 };
 use crate::cargo::Workspace;
 use crate::stage::Stage;
@@ -18,11 +18,12 @@ pub(crate) struct Arguments {
     /// Benchmark to run
     #[arg(value_enum, default_value_t)]
     what: What,
-    /// Rows per loaded file [default: 3000000, changes: 20000000, peers: 2.5 events per person]
+    /// Rows per loaded file [default: 3000000, changes: 20000000, live: 50000000, peers: 2.5 events
+    /// per person]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
     rows: Option<u64>,
-    /// Number of people [default: 2000000, changes: 200000, delivery: 5000000, console, erasure and
-    /// peers: 20000000]
+    /// Number of people [default: 2000000, changes: 200000, delivery: 5000000, console, erasure,
+    /// live and peers: 20000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     people: Option<u64>,
     /// Loads per file, each into an empty cluster; for other benchmarks, the number of rounds
@@ -30,7 +31,7 @@ pub(crate) struct Arguments {
         value_parser = clap::value_parser!(u32).range(1..=100))]
     runs: u32,
     /// Timed calls per query; for `peers`, the maximum per round; for `delivery` and `journey`,
-    /// triggering events, of which at most 100 are sent
+    /// triggering events, of which at most 100 are sent; for `lookup`, per connection and round
     #[arg(long, value_name = "N", default_value_t = 2_000,
         value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     calls: u32,
@@ -65,10 +66,14 @@ enum What {
     Load,
     /// Throughput of loading the demo's five sources, until all merges are applied
     World,
+    /// Time to undo the last of the demo's five sources; compares with `--baseline`
+    Undo,
     /// Latency of segment queries over gRPC
     Segment,
-    /// Delay from a streamed row to a live tag, during a load
+    /// Delay of 100 live tags under 1,000 events per second, and what that costs counts
     Live,
+    /// Delay from a streamed row to a live tag, during a load
+    LiveLoad,
     /// Rate and memory of events over HTTP, compared with an NDJSON load
     Events,
     /// How quickly runaway SQL is stopped
@@ -91,7 +96,9 @@ enum What {
     Changes,
     /// Time to hide and to purge one person in 2000, and the latency of counts meanwhile
     Erasure,
-    /// All benchmarks except `peers`, `console`, `changes` and `erasure`
+    /// Rate and latency of point reads over HTTP, compared with PostgreSQL, which it installs
+    Lookup,
+    /// All benchmarks except `peers`, `console`, `changes`, `erasure`, `undo`, `lookup` and `live`
     #[default]
     All,
 }
@@ -100,9 +107,14 @@ impl What {
     fn has(self, what: Self) -> bool {
         let is_separate = matches!(
             what,
-            Self::Peers | Self::Console | Self::Changes | Self::Erasure
+            Self::Peers | Self::Console | Self::Changes | Self::Erasure | Self::Undo | Self::Lookup
         );
-        self == what || self == Self::All && !is_separate
+        self == what || self == Self::All && !is_separate && what != Self::Live
+    }
+
+    /// Whether the benchmark accepts `--baseline` and `--scale`.
+    fn has_baseline(self) -> bool {
+        matches!(self, Self::Peers | Self::Undo)
     }
 }
 
@@ -113,6 +125,25 @@ impl Arguments {
             Some(program) => Ok(std::path::absolute(program)?),
             None => build(workspace),
         }
+    }
+
+    /// Rejects flags that the benchmark would ignore, and a baseline that does not exist.
+    fn check(&self) -> Result<()> {
+        ensure!(
+            self.what == What::Peers || self.peers == self.peers.shared(),
+            "the options under \"Options of `peers`\" in --help require `cargo xtask bench peers`"
+        );
+        ensure!(
+            self.what.has_baseline()
+                || (self.what == What::Live && self.peers.baseline().is_none())
+                || self.peers == peers::Options::default(),
+            "--baseline and --scale require a benchmark that compares binaries, such as `peers` \
+             or `undo`; `live` accepts only --scale"
+        );
+        if let Some(baseline) = self.peers.baseline() {
+            ensure!(baseline.is_file(), "cannot find {}", baseline.display());
+        }
+        Ok(())
     }
 
     fn folder(&self, workspace: &Workspace, default: &str) -> PathBuf {
@@ -140,21 +171,22 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     let with_cluster = [
         What::Load,
         What::World,
+        What::Undo,
+        What::Journey,
         What::Segment,
         What::Live,
+        What::LiveLoad,
         What::Events,
         What::SqlLimits,
         What::Cluster,
         What::Security,
+        What::Lookup,
         What::Delivery,
         What::Console,
         What::Changes,
         What::Erasure,
     ];
-    ensure!(
-        has(What::Peers) || arguments.peers == peers::Options::default(),
-        "the options under \"Options of `peers`\" in --help require `cargo xtask bench peers`"
-    );
+    arguments.check()?;
     if has(What::Peers) {
         compare(&workspace, arguments, &mut report)?;
     }
@@ -205,6 +237,11 @@ fn measure(
         What::Console => arguments.scale(0, 20_000_000),
         What::Changes => arguments.scale(changes::KEYS, changes::MEMBERS),
         What::Erasure => arguments.scale(0, erasure::PEOPLE),
+        What::Undo => arguments.scale(0, arguments.peers.scaled(world::undo::PEOPLE)),
+        What::Live => {
+            let scaled = |full| arguments.peers.scaled(full);
+            arguments.scale(scaled(live::HISTORY), scaled(live::PEOPLE))
+        }
         _ => arguments.scale(3_000_000, 2_000_000),
     };
     if arguments.what.has(What::Load) {
@@ -213,11 +250,18 @@ fn measure(
     if arguments.what.has(What::World) {
         world::measure(workspace, subject, &scale, report)?;
     }
+    if arguments.what.has(What::Undo) {
+        let baseline = arguments.peers.baseline();
+        world::undo::measure(workspace, subject, baseline, &scale, report)?;
+    }
     if arguments.what.has(What::Segment) {
         segment::measure(subject, &scale, report)?;
     }
     if arguments.what.has(What::Live) {
         live::measure(subject, &scale, report)?;
+    }
+    if arguments.what.has(What::LiveLoad) {
+        live::during_load::measure(subject, &scale, report)?;
     }
     if arguments.what.has(What::Events) {
         crate::bench::events::measure(subject, &scale, report)?;
@@ -227,6 +271,9 @@ fn measure(
     }
     if arguments.what.has(What::Cluster) {
         cluster::measure(subject, &scale, report)?;
+    }
+    if arguments.what.has(What::Lookup) {
+        lookup::measure(workspace, subject, &scale, report)?;
     }
     if arguments.what.has(What::Security) {
         security::measure(subject, &scale, report)?;
