@@ -63,6 +63,7 @@ impl ExportService for Exports {
         let members = request.members;
         let mut members = members.ok_or_else(|| invalid("`members` is required"))?;
         members.as_text = false;
+        members.packed = false;
         download.empty_schema = members_schema(&members);
         let request = Request::from_parts(metadata, extensions, members);
         let mut messages = self.segments.members(request).await?.into_inner();

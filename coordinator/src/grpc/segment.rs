@@ -138,6 +138,7 @@ impl SegmentService for Segments {
             identifiers: request.identifiers,
             after,
             limit: (request.limit > 0).then_some(request.limit),
+            packed: request.packed && !request.as_text,
             earlier: request.earlier.map(earlier).transpose()?,
         };
         let found = service.members(query).await.map_err(status)?;

@@ -16,7 +16,6 @@ mod members;
 mod moving;
 mod packs;
 mod person;
-mod person_range;
 mod person_sets;
 mod pool;
 mod recent_rows;
