@@ -17,13 +17,16 @@ use crate::stage::Stage;
 
 const SCRIPT: &str = "xtask/peers/compare.py";
 
+/// The heading in `--help` of the flags that other benchmarks share.
+const SHARED_HEADING: &str = "Options of comparisons";
+
 /// People with 11 tags, at full size.
 const PEOPLE: f64 = 20_000_000.0;
 /// People with 800 tags, at full size.
 const TAG_PEOPLE: f64 = 1_000_000.0;
 
 /// Values of `--only`. `table` selects the queries that follow it, and `800` every `800-…`.
-const PARTS: [&str; 28] = [
+const PARTS: [&str; 30] = [
     "table",
     "count",
     "city-age",
@@ -44,6 +47,7 @@ const PARTS: [&str; 28] = [
     "clients",
     "p99",
     "load",
+    "loading",
     "disk",
     "800",
     "800-run",
@@ -52,17 +56,19 @@ const PARTS: [&str; 28] = [
     "800-count",
     "lookalike",
     "event-chart",
+    "large",
 ];
 
-/// The flags that only this benchmark has.
+/// The flags of this benchmark. Others that compare two binaries share `--scale` and `--baseline`.
 #[derive(clap::Args, Default, PartialEq)]
 #[command(next_help_heading = "Options of `peers`")]
 pub(crate) struct Options {
     /// Fraction of the full size, such as 0.1 for a quick round [default: 1]
-    #[arg(long, value_name = "FRACTION", value_parser = fraction)]
+    #[arg(long, value_name = "FRACTION", value_parser = fraction, help_heading = SHARED_HEADING)]
     scale: Option<f64>,
-    /// Parts to measure; `table` is all 16 queries, and `800` all parts with 800 tags
-    /// [default: everything]
+    /// Parts to measure; `table` is all 16 queries, `800` all parts with 800 tags, `large` Tagma
+    /// alone with five times the people, and `loading` repeated loads into empty systems
+    /// [default: everything except `large` and `loading`]
     #[arg(long, value_name = "PART,…", value_delimiter = ',', value_parser = PARTS)]
     only: Vec<String>,
     /// Number of people with 800 tags [default: 1000000]
@@ -75,7 +81,7 @@ pub(crate) struct Options {
     #[arg(long)]
     no_peers: bool,
     /// Earlier `tagma` binary to measure in the same run, with its own copy of the data
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = SHARED_HEADING)]
     baseline: Option<PathBuf>,
     /// Discard the data that Tagma loaded in an earlier run, and load it again
     #[arg(long)]
@@ -106,7 +112,22 @@ impl Options {
         self.scaled(PEOPLE)
     }
 
-    fn scaled(&self, people: f64) -> u64 {
+    /// The earlier binary to measure in the same run.
+    pub(crate) fn baseline(&self) -> Option<&Path> {
+        self.baseline.as_deref()
+    }
+
+    /// These options without the flags that only `peers` has.
+    pub(crate) fn shared(&self) -> Self {
+        Self {
+            scale: self.scale,
+            baseline: self.baseline.clone(),
+            ..Self::default()
+        }
+    }
+
+    /// A number of people or rows, multiplied by `--scale`.
+    pub(crate) fn scaled(&self, people: f64) -> u64 {
         (people * self.scale.unwrap_or(1.0)).round().max(1.0) as u64
     }
 }

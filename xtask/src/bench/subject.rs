@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 
 use crate::demo::client::Client;
 use crate::demo::cluster;
@@ -34,6 +34,16 @@ impl Subject {
             program,
             folder: folder.to_owned(),
             interrupt: Interrupt::watch()?,
+        })
+    }
+
+    /// Another binary in the same directory. Only one of the two may run a cluster at a time.
+    pub(crate) fn with_program(&self, program: &Path) -> Result<Self> {
+        let found = program.canonicalize();
+        Ok(Self {
+            program: found.with_context(|| format!("cannot find {}", program.display()))?,
+            folder: self.folder.clone(),
+            interrupt: self.interrupt.clone(),
         })
     }
 

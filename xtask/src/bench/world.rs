@@ -3,6 +3,7 @@
 
 mod again;
 mod sources;
+pub(crate) mod undo;
 
 use std::fs;
 use std::time::Instant;
@@ -32,7 +33,7 @@ struct Sum {
     rates: Vec<(&'static str, f64)>,
 }
 
-/// Generates the world and loads it. Its files go even where that fails.
+/// Generates the world and loads it.
 pub(crate) fn measure(
     workspace: &Workspace,
     subject: &Subject,
@@ -43,31 +44,53 @@ pub(crate) fn measure(
         "\n==> world: the demo's five sources, {} people",
         scale.people
     );
-    let loaded = generate(subject, scale).and_then(|made| load(workspace, subject, &made));
+    let figure = with_files(subject, scale, |made| load(workspace, subject, made))?;
+    report.add(figure);
+    Ok(())
+}
+
+/// Generates the files for `work`, which gets their description. They are removed even if it fails.
+fn with_files<T>(
+    subject: &Subject,
+    scale: &Scale,
+    work: impl FnOnce(&Value) -> Result<T>,
+) -> Result<T> {
+    let result = generate(subject, scale).and_then(|made| work(&made));
     let files = subject.file(WORLD);
     if files.exists() {
         fs::remove_dir_all(files)?;
     }
-    report.add(loaded?);
-    Ok(())
+    result
 }
 
-/// Loads all sources and asks what became of their people.
-fn load(workspace: &Workspace, subject: &Subject, made: &Value) -> Result<Figure> {
+/// Starts an empty cluster with the definitions of the sources.
+fn defined_cluster(workspace: &Workspace, subject: &Subject) -> Result<Cluster> {
     let cluster = subject.cluster()?;
     let definitions = workspace.root().join(DEFINITIONS);
     let definitions = definitions
         .to_str()
         .context("the path is not valid UTF-8")?;
     cluster.client.ask_quietly(&["apply", "-f", definitions])?;
-    let before = spent(&cluster);
+    Ok(cluster)
+}
+
+/// Loads all sources. Also returns the served index from before the last one.
+fn load_sources(subject: &Subject, cluster: &Cluster, made: &Value) -> Result<(Sum, u64)> {
     let mut sum = Sum::default();
     let mut before_last = 0;
     for source in SOURCES {
         before_last = served_index(&cluster.client)?;
         let rows = number(made, &["tables", source])?;
-        sum.load(subject, &cluster, source, rows)?;
+        sum.load(subject, cluster, source, rows)?;
     }
+    Ok((sum, before_last))
+}
+
+/// Loads all sources and asks what became of their people.
+fn load(workspace: &Workspace, subject: &Subject, made: &Value) -> Result<Figure> {
+    let cluster = defined_cluster(workspace, subject)?;
+    let before = spent(&cluster);
+    let (sum, before_last) = load_sources(subject, &cluster, made)?;
     let spent = spent(&cluster).zip(before).map(|(now, then)| now - then);
     let status = cluster.client.ask_quietly(&["cluster", "status"])?;
     let pending = number(&status, &["pending_merges"])?;
