@@ -15,6 +15,11 @@ pub enum Error {
     UnknownTable { table: Name },
     #[error("table `{table}` has no column `{column}`")]
     UnknownColumn { table: Name, column: Name },
+    #[error(
+        "column `{column}` of table `{table}` cannot be a feature: include neither columns of a \
+         `reference` table nor the dates of events"
+    )]
+    UnusableColumn { table: Name, column: Name },
     #[error("column `{column}` of table `{table}` must be a number")]
     NotAnAmount { table: Name, column: Name },
     #[error(

@@ -63,6 +63,11 @@ fn is_time(column: &Column) -> bool {
     matches!(column.column_type, ColumnType::Date | ColumnType::Timestamp)
 }
 
+/// A further date of an event, such as its delivery, is often filled in after the cutoff.
+pub(super) fn can_be_feature(table: &TableSchema, column: &Column) -> bool {
+    table.kind.is_of_people() && !(is_activity(table) && is_time(column))
+}
+
 fn is_code(column: &Column) -> bool {
     let name = column.name.as_str();
     let is_english = name
@@ -136,7 +141,7 @@ impl PredictionSpec {
             let identifiers = table.identifiers.iter().map(|(_, source)| source);
             let mut technical = table.structural_columns().chain(identifiers);
             let is_technical = technical.any(|name| *name == column.name) || is_code(column);
-            let is_usable = table.kind.is_of_people() && !(is_activity(table) && is_time(column));
+            let is_usable = can_be_feature(table, column);
             is_usable && (is_included(column) || is_event(column) || !is_technical)
         }));
         columns.sort_by_key(|one| {

@@ -6,7 +6,7 @@ use tagma_core::{
     sql_text::{quoted, string_literal},
 };
 
-use super::{periods::check_horizon, plan::ColumnRef};
+use super::{derivation::can_be_feature, periods::check_horizon, plan::ColumnRef};
 use crate::{Error, Result};
 
 /// The cutoff. A date that is compared with a timestamp is its local midnight.
@@ -43,11 +43,12 @@ impl PredictionSpec {
             row_conditions(rows)?;
         }
         for ColumnRef { table, column } in self.included.iter().cloned() {
-            if find_table(&table, tables)?
-                .column(column.as_str())
-                .is_none()
-            {
+            let schema = find_table(&table, tables)?;
+            let Some(found) = schema.column(column.as_str()) else {
                 return Err(Error::UnknownColumn { table, column });
+            };
+            if !can_be_feature(schema, found) {
+                return Err(Error::UnusableColumn { table, column });
             }
         }
         Ok(())

@@ -199,6 +199,8 @@ fn an_invalid_question_names_its_problem() {
         problem("orders", &|spec| spec.outcome.days = Some(9)),
         Error::OutcomeWindow
     );
+    let date = problem("orders", &|spec| spec.included.push(column("visits.at")));
+    assert!(matches!(date, Error::UnusableColumn { .. }));
     let unknown = problem("orders", &|spec| spec.included.push(column("profile.sex")));
     assert_eq!(unknown.to_string(), "table `profile` has no column `sex`");
 }
