@@ -29,6 +29,8 @@ PACKAGES = [
 def main() -> None:
     # These need the packages of the environment.
     import event_chart
+    import large
+    import loading
     import lookalike
     import shop
     import wide
@@ -55,6 +57,11 @@ def main() -> None:
             lookalike.measure(session)
         with session.part("event-chart"):
             event_chart.measure(session)
+        with session.part("loading"):
+            loading.measure(session)
+        with session.part("large"):
+            large.measure(session)
+    session.judge_against_baseline()
     if session.failures:
         what = f"errors or different results ({', '.join(session.failures)})"
         report(what, len(session.failures), "parts", {}, at_most=0)

@@ -118,7 +118,7 @@ class Dataset:
         return self.root / f"{name}-{self.people}-{self.events}-{checksum:08x}"
 
     def tables(self) -> dict[str, str]:
-        tables = {"customers": self._customers()}
+        tables = {"customers": self.customers(range(self.people))}
         return tables | {"events": self._events()} if self.events else tables
 
     def file(self, table: str) -> Path:
@@ -137,14 +137,16 @@ class Dataset:
 
         kept(self.folder / "parquet", write)
 
-    def _rows(self, count: int, table: str) -> str:
+    def _rows(self, end: int, table: str, start: int = 0) -> str:
         salt = zlib.crc32(f"{table}{self.seed}".encode()) << 30
-        return f"(SELECT i, hash(i + {salt}) AS k FROM range({count}) AS numbers(i))"
+        bounds = f"{start}, {end}" if start else end
+        return f"(SELECT i, hash(i + {salt}) AS k FROM range({bounds}) AS numbers(i))"
 
-    def _customers(self) -> str:
+    def customers(self, people: range) -> str:
+        """The query that generates these people's rows."""
         attributes = WIDE_ATTRIBUTES if self.is_wide else ATTRIBUTES
         columns = ", ".join(f"{sql} AS {name}" for name, sql in attributes.items())
-        rows = self._rows(self.people, "customers")
+        rows = self._rows(people.stop, "customers", people.start)
         return f"SELECT printf('C%09d', i) AS crm_id, {columns} FROM {rows}"
 
     def _events(self) -> str:

@@ -2,12 +2,14 @@
 
 import statistics
 import time
+from contextlib import ExitStack
 from datetime import date, timedelta
 from typing import Any
 
 from data import WIDE_ATTRIBUTES
 from server import Client
 from session import Session, heading, report
+from timing import TAGMA
 
 FULL_SIZE = 5_000_000
 TAGS = {name: f"source: customers.{name}" for name in WIDE_ATTRIBUTES}
@@ -37,15 +39,23 @@ def measure(session: Session) -> None:
         return
     people = session.people // 4
     heading(f"{people:,} people with {len(TAGS)} tags")
-    server = session.servers(session.dataset(people, 0, is_wide=True))[0]
-    server.prepare(TAGS | SELECTOR, session.reload)
-    server.publish()
-    with server.running():
-        both(server.client, 0)
+    servers = session.servers(session.dataset(people, 0, is_wide=True))
+    for server in servers:
+        server.prepare(TAGS | SELECTOR, session.reload)
+        server.publish()
+    with ExitStack() as stack:
+        for server in servers:
+            stack.enter_context(server.running())
+        clients = {each.name: each.client for each in servers if each.client.serves("Lookalike")}
+        for client in clients.values():
+            both(client, 0)
         # Workers cache their counts of all people, which only helps if the deciles are the same.
         cases = {"the same": [0] * session.runs, "a new": list(range(1, session.runs + 1))}
         for case, numbers in cases.items():
-            rounds = [both(server.client, number) for number in numbers]
-            tgi_ms, ms = (statistics.median(times) for times in zip(*rounds, strict=True))
-            what, beside = f"lookalike, {case} audience each call", {"ms": ms, "TGI ms": tgi_ms}
+            rounds = [{name: both(client, n) for name, client in clients.items()} for n in numbers]
+            tgi_ms = statistics.median(each[TAGMA][0] for each in rounds)
+            costs = {name: statistics.median(each[name][1] for each in rounds) for name in clients}
+            what, ms = f"lookalike, {case} audience each call", costs[TAGMA]
+            session.record_costs(what, costs)
+            beside = {"ms": ms, "TGI ms": tgi_ms}
             report(what, ms / tgi_ms, "times TGI", beside, at_most=3, judged=people == FULL_SIZE)

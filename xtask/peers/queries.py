@@ -4,6 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
+import pyarrow.compute
 import pyarrow.ipc
 
 from data import ATTRIBUTES, CATEGORIES, quoted
@@ -53,20 +54,36 @@ def sql(text: str) -> Request:
     return request
 
 
+def oneids(client: Client, expr: str) -> list[Any]:
+    """The members as Int64 arrays, also if the server has packed them."""
+    arrays = []
+    for message in client.call("Members", expr=expr, **client.enabled("Members", "packed")):
+        for part in tables([message.members_ipc]):
+            if "oneid" in part.schema.names:
+                arrays.append(part["oneid"])
+                continue
+            rows = zip(part["oneid_base"], part["oneid_offsets"], strict=True)
+            arrays += [pyarrow.compute.add(offsets.values, base) for base, offsets in rows]
+    return arrays
+
+
 def members(expr: str) -> Request:
     def request(client: Client, _: int) -> Result:
-        messages = [message.members_ipc for message in client.call("Members", expr=expr)]
-        return lambda: [[sum(part.num_rows for part in tables(messages))]]
+        arrays = oneids(client, expr)
+        return lambda: [[sum(map(len, arrays))]]
 
     return request
 
 
 def members_check(expr: str, rows: str) -> Query:
-    """Compares the sum of the members' `ltv` with that of the peers' `rows`."""
+    """Compares the sum of the members' `ltv` with the peers' `rows`, and their packed OneIDs."""
 
     def request(client: Client, _: int) -> Result:
         stream = client.call("Members", expr=expr, **{"with": ["ltv"]})
         parts = tables([message.members_ipc for message in stream])
+        found = [oneid for array in oneids(client, expr) for oneid in array.to_pylist()]
+        if found != [oneid for part in parts for oneid in part["oneid"].to_pylist()]:
+            raise RuntimeError("the packed OneIDs are not those of the members")
         return lambda: [[sum(sum(part["ltv"].to_pylist()) for part in parts)]]
 
     peers = {"": f"SELECT coalesce(sum(ltv), 0) FROM (SELECT ltv FROM {rows})"}
@@ -255,7 +272,7 @@ QUERIES = {
         check=members_check("top(ltv, n => 1000)", TOP),
     ),
     "profile": Query(
-        "profile of one person", profile, wide(PROFILE), wide(PROFILE), target=2, varies=True
+        "profile of one person", profile, wide(PROFILE), wide(PROFILE), target=3, varies=True
     ),
     "members": Query(
         "stream a sixth of the people",
@@ -266,7 +283,7 @@ QUERIES = {
             f"bitmapAnd({bitmap('gender', 'f')}, {bitmap('app', 'true')}))) AS person"
         },
         wide(f"SELECT person FROM people WHERE {MEMBERS}"),
-        target=2,
+        target=3,
         streams=True,
         check=members_check(MEMBERS, f"people WHERE {MEMBERS}"),
     ),
@@ -319,7 +336,7 @@ QUERIES = {
         sql(RFM.replace("{events}", "events").replace("person", "oneid")),
         aggregations(RFM),
         layouts(RFM),
-        target=2,
+        target=3,
     ),
     "tag-job": Query(
         "tag job: one sum per person, published",
@@ -329,7 +346,7 @@ QUERIES = {
             f"AS SELECT * FROM {PAID_PER_PERSON}"
         ),
         layouts(f"CREATE OR REPLACE TABLE computed.paid AS FROM {PAID_PER_PERSON}"),
-        target=1.5,
+        target=3,
         check=Query(
             "published values",
             sql("SELECT count(paid), sum(paid) FROM people"),

@@ -24,12 +24,14 @@ from data import Dataset, kept
 
 METHODS = {
     "Count": "tagma.segment.v1.SegmentService",
+    "Contains": "tagma.segment.v1.SegmentService",
     "Members": "tagma.segment.v1.SegmentService",
     "Tgi": "tagma.insight.v1.InsightService",
     "AnalyzeEvents": "tagma.insight.v1.EventAnalysisService",
     "Lookalike": "tagma.insight.v1.LookalikeService",
     "Query": "tagma.sql.v1.SqlService",
     "Profile": "tagma.profile.v1.ProfileService",
+    "Lookup": "tagma.profile.v1.ProfileService",
     "Run": "tagma.tag.v1.TagService",
     "List": "tagma.tag.v1.TagService",
 }
@@ -72,10 +74,11 @@ class Client:
         pool, served = DescriptorPool(database), set(database.get_services())
         self._methods: dict[str, tuple[Any, Any]] = {}
         for name, service in METHODS.items():
-            # A baseline may be older than a service.
-            if service not in served:
+            # A baseline may be older than a service or a method.
+            methods = pool.FindServiceByName(service).methods_by_name if service in served else {}
+            if name not in methods:
                 continue
-            method = pool.FindServiceByName(service).methods_by_name[name]
+            method = methods[name]
             request, response = map(GetMessageClass, (method.input_type, method.output_type))
             kind = (
                 self.channel.unary_stream if method.server_streaming else self.channel.unary_unary
@@ -86,14 +89,17 @@ class Client:
     def serves(self, method: str) -> bool:
         return method in self._methods
 
+    def enabled(self, method: str, flag: str) -> dict[str, bool]:
+        """The request field that sets a flag, unless the binary is older than the flag."""
+        return {flag: True} if flag in self._methods[method][0].DESCRIPTOR.fields_by_name else {}
+
     def call(self, method: str, **fields: Any) -> Any:
         request, stub = self._methods[method]
         return stub(request(**fields))
 
     def run_tags(self, names: list[str]) -> Any:
         """Computes and publishes the tags, even if their inputs have not changed."""
-        can_skip = "force" in self._methods["Run"][0].DESCRIPTOR.fields_by_name
-        response = self.call("Run", names=names, **({"force": True} if can_skip else {}))
+        response = self.call("Run", names=names, **self.enabled("Run", "force"))
         published = sum(version.log_index == response.log_index for version in response.versions)
         if published != len(names):
             failure = response.failures[0] if response.failures else "the others were skipped"
@@ -110,6 +116,8 @@ class Server:
         self.name = name
         self.folder = dataset.folder / f"{program.name}-{zlib.crc32(bytes(program)):08x}"
         self.address = ""
+        # From the last start of the process until its first response.
+        self.start_seconds = 0.0
         self._program = program
         self._dataset = dataset
         self._flags = [f"--memory={memory}"] if memory else []
@@ -130,20 +138,31 @@ class Server:
         # With the default retention, the journal of a large data set would fill the disk.
         with self.running(self.cleanup_flags("30s", "1m")):
             for table in self._dataset.tables():
-                flags = ["--table", table, "--id", "crm_id", "--create", *LOAD_FLAGS[table]]
-                started = time.perf_counter()
-                output = self._command("load", str(self._dataset.file(table)), *flags)
-                record[table] = time.perf_counter() - started
-                if output["loads"][0]["rows"] != rows[table]:
-                    raise RuntimeError(f"expected {rows[table]} rows in {table}: {output}")
-            file = self.folder / "tags.yaml"
-            documents = (f"tag: {name}\nhistory: 1\n{body}\n" for name, body in tags.items())
-            file.write_text("---\n".join(documents))
+                record[table] = self.load(table, self._dataset.file(table), rows[table])
             if tags:
-                self._command("apply", "-f", str(file))
-            time.sleep(FLUSH_SECONDS)
-            self.wait_until_idle()
+                self.define(tags)
+            self.wait_until_flushed()
         return record
+
+    def load(self, table: str, file: Path, rows: int) -> float:
+        """Loads a file that has `rows` rows, and returns the seconds that it took."""
+        flags = ["--table", table, "--id", "crm_id", "--create", *LOAD_FLAGS[table]]
+        started = time.perf_counter()
+        output = self._command("load", str(file), *flags)
+        seconds = time.perf_counter() - started
+        if output["loads"][0]["rows"] != rows:
+            raise RuntimeError(f"expected {rows} rows in {table}: {output}")
+        return seconds
+
+    def define(self, tags: dict[str, str]) -> None:
+        file = self.folder / "tags.yaml"
+        documents = (f"tag: {name}\nhistory: 1\n{body}\n" for name, body in tags.items())
+        file.write_text("---\n".join(documents))
+        self._command("apply", "-f", str(file))
+
+    def wait_until_flushed(self) -> None:
+        time.sleep(FLUSH_SECONDS)
+        self.wait_until_idle()
 
     def cleanup_flags(self, interval: str, window: str) -> list[str]:
         """Flags with which garbage is deleted within minutes instead of a day."""
@@ -181,9 +200,10 @@ class Server:
         ]
         with open(self.folder / "server.log", "a") as log:
             process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self._pid = process.pid
+        self._pid, started = process.pid, time.perf_counter()
         try:
             self._connect(process)
+            self.start_seconds = time.perf_counter() - started
             with self.client.channel:
                 self.wait_until_idle()
                 yield
@@ -228,12 +248,20 @@ class Server:
                 return
 
     def peak_memory_bytes(self) -> int:
+        return self.memory_bytes("VmHWM")
+
+    def memory_bytes(self, field: str) -> int:
+        """A field of the process's status, such as `RssAnon`."""
         status = Path(f"/proc/{self._pid}/status").read_text()
-        return int(status.split("VmHWM:")[1].split()[0]) * 1024
+        return int(status.split(f"{field}:")[1].split()[0]) * 1024
 
     def objects(self) -> dict[str, int]:
         """The size of every object in the store, by key."""
-        root = self.folder / "data" / "objects"
+        return self.files("objects")
+
+    def files(self, directory: str = "") -> dict[str, int]:
+        """The size of every file below a directory of the server's data, by relative path."""
+        root = self.folder / "data" / directory
         sizes = {}
         for folder, _, files in os.walk(root):
             for path in (Path(folder) / file for file in files):

@@ -16,6 +16,10 @@ from server import Server
 from timing import BASELINE, TAGMA, Comparison, Contender, Result, race
 
 MIB = 1024 * 1024
+# A row is noticeably slower than with the baseline if it has less than this part of its speed.
+BASELINE_SPEED_MIN = 0.85
+# A query that seems slower gets this many times its rounds again, to tell that from noise.
+EXTRA_ROUNDS = 4
 
 
 @dataclass
@@ -36,6 +40,8 @@ class Session:
     reload: bool
     only: list[str]
     failures: list[str] = field(default_factory=list)
+    # For each row that the baseline also ran: its cost, such as a time, and the baseline's.
+    costs: dict[str, tuple[float, float]] = field(default_factory=dict)
 
     def selects(self, part: str, group: str = "") -> bool:
         return not self.only or part in self.only or group in self.only
@@ -75,11 +81,32 @@ class Session:
         for contender in everyone:
             comparison.time(contender)
         best = race(everyone, comparison, self.runs, self.calls)
+        if BASELINE in best and best[BASELINE].ms < BASELINE_SPEED_MIN * best[TAGMA].ms:
+            race([best[TAGMA], best[BASELINE]], comparison, EXTRA_ROUNDS * self.runs, self.calls)
+        self.record_costs(query.title, {name: each.ms for name, each in best.items()})
         if query.check:
             comparison = Comparison()
             for contender in contenders(query.check, dataset, servers, peers):
                 comparison.time(contender)
         return best
+
+    def record_costs(self, row: str, costs: dict[str, float]) -> None:
+        """Keeps a row's costs by system, of which less is better, if the baseline has one."""
+        if BASELINE in costs:
+            self.costs[row] = (costs[TAGMA], costs[BASELINE])
+
+    def judge_against_baseline(self) -> None:
+        """Prints all recorded rows. At any scale, the slowest must keep `BASELINE_SPEED_MIN`."""
+        speeds = {row: theirs / ours for row, (ours, theirs) in self.costs.items()}
+        if not speeds:
+            return
+        print("\n| Row | This binary | Baseline | Speed | |\n| --- | --: | --: | --: | --- |")
+        for row, (ours, theirs) in self.costs.items():
+            verdict = "slower" if speeds[row] < BASELINE_SPEED_MIN else ""
+            print(f"| {row} | {ours:,.2f} | {theirs:,.2f} | {speeds[row]:.2f} | {verdict} |")
+        row = min(speeds, key=speeds.__getitem__)
+        what, unit = f"slowest of {len(speeds)} rows ({row})", "times the baseline's speed"
+        report(what, speeds[row], unit, speeds, at_least=BASELINE_SPEED_MIN)
 
 
 def contenders(

@@ -45,7 +45,7 @@ def measure(session: Session) -> None:
             duckdb, loads[DuckDb.name] = DuckDb.open(dataset)
             peers.append(stack.enter_context(closing(duckdb)))
         if session.selects("load"):
-            load_time(dataset, loads)
+            load_time(session, dataset, loads)
         with ExitStack() as running:
             for server in servers if needs_servers else []:
                 running.enter_context(server.running())
@@ -55,11 +55,11 @@ def measure(session: Session) -> None:
                     throughput(session, dataset, servers, clickhouse)
             if session.selects("p99"):
                 with session.part("p99"):
-                    tail_latency("a tag run", QUERIES["tag-job"], dataset, servers)
-                    tail_latency("a funnel", QUERIES["funnel"], dataset, servers)
+                    tail_latency(session, "a tag run", QUERIES["tag-job"], dataset, servers)
+                    tail_latency(session, "a funnel", QUERIES["funnel"], dataset, servers)
         if session.selects("disk"):
             with session.part("disk"):
-                disk(dataset, servers, clickhouse)
+                disk(session, dataset, servers, clickhouse)
 
 
 def is_full(dataset: Dataset) -> bool:
@@ -101,13 +101,14 @@ def short(number: float) -> str:
     return f"{number:,.{2 if number < 1 else 1 if number < 100 else 0}f}"
 
 
-def load_time(dataset: Dataset, loads: dict[str, dict[str, Any]]) -> None:
+def load_time(session: Session, dataset: Dataset, loads: dict[str, dict[str, Any]]) -> None:
     """Reports the times that were recorded when the data was loaded; for a peer, one layout."""
     rows = dataset.people + dataset.events
     seconds = {
         name: sum(record.get(table, 0) for table in ["customers", "events", "people", "by_person"])
         for name, record in loads.items()
     }
+    session.record_costs("load, s", seconds)
     beside = {f"{name} s": value for name, value in seconds.items()}
     beside |= {f"Tagma {table} s": loads[TAGMA][table] for table in dataset.tables()}
     minimum = 0.9 * rows / seconds[BASELINE] if BASELINE in seconds else None
@@ -156,6 +157,8 @@ def throughput(
             for _ in range(session.runs)
         ]
     rates = {label: statistics.median(each[label] for each in rounds) for label in calls}
+    costs = {label: 1000 / rate for label, rate in rates.items()}
+    session.record_costs(f"ms per count with {CLIENTS} clients", costs)
     theirs = [rate for label, rate in rates.items() if label.startswith(ClickHouse.name)]
     beside = {f"{label} counts/s": rate for label, rate in rates.items() if label != TAGMA}
     minimum = 20 * max(theirs) if theirs else None
@@ -192,18 +195,25 @@ def latencies_beside(heavy: Query, server: Server) -> list[float]:
     return sorted(latencies)
 
 
-def tail_latency(what: str, heavy: Query, dataset: Dataset, servers: list[Server]) -> None:
+def tail_latency(
+    session: Session, what: str, heavy: Query, dataset: Dataset, servers: list[Server]
+) -> None:
     figures = {}
     for server in servers:
         latencies = latencies_beside(heavy, server)
         figures[f"{server.name} p50 ms"] = statistics.median(latencies)
         figures[f"{server.name} p99 ms"] = latencies[(len(latencies) * 99 - 1) // 100]
         figures[f"{server.name} max ms"] = latencies[-1]
+    # The p99 of a few hundred calls is too noisy to compare two binaries.
+    medians = {server.name: figures[f"{server.name} p50 ms"] for server in servers}
+    session.record_costs(f"count during {what}, p50", medians)
     p99 = figures.pop(f"{TAGMA} p99 ms")
     report(f"count during {what}", p99, "ms, p99", figures, at_most=50, judged=is_full(dataset))
 
 
-def disk(dataset: Dataset, servers: list[Server], clickhouse: ClickHouse | None) -> None:
+def disk(
+    session: Session, dataset: Dataset, servers: list[Server], clickhouse: ClickHouse | None
+) -> None:
     print("  waiting until the object store has not changed for 100 s")
     with ExitStack() as stack:
         for server in servers:
@@ -223,6 +233,7 @@ def disk(dataset: Dataset, servers: list[Server], clickhouse: ClickHouse | None)
                 figures[f"{server.name} {prefix}/"] += size
             if prefix != "identity":
                 figures[server.name] += size
+    session.record_costs("disk, MiB", {name: size / MIB for name, size in figures.items()})
     maximum = None
     if clickhouse:
         # The equivalent of Tagma's attributes, tags and events: one layout of each.

@@ -60,6 +60,10 @@ class Comparison:
         self._varies = varies
         self._first: dict[int, tuple[str, list[tuple[str, ...]]]] = {}
 
+    def expect(self, label: str, number: int, rows: Rows) -> None:
+        """Adds a result that was computed beforehand."""
+        self.check(label, number, lambda: rows)
+
     def check(self, label: str, number: int, result: Result) -> None:
         rows = sorted(tuple(map(normalized, row)) for row in result())
         source, expected = self._first.setdefault(number if self._varies else 0, (label, rows))

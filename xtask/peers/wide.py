@@ -133,6 +133,7 @@ def tag_run(session: Session, dataset: Dataset, servers: list[Server], peers: li
     everyone += [Contender(each.name, "", functools.partial(run_duckdb, each)) for each in peers]
     # A run is long, so the first one counts as a round.
     best = race(everyone, Comparison(), session.runs, calls=1)
+    session.record_costs("run of 800 tags", {name: each.ms for name, each in best.items()})
     mib |= {each.name: each.computed_bytes() / MIB for each in peers}
     judged = dataset.people == FULL_SIZE
     beside = times(best)
@@ -164,11 +165,11 @@ def profiles(
     row = "SELECT COLUMNS(* EXCLUDE person)::VARCHAR FROM computed.tags WHERE person = {person}"
     values = f"FROM ({row}) UNPIVOT INCLUDE NULLS (value FOR name IN (COLUMNS(*)))"
     check = Query("values", request, duckdb={"": values})
-    query = Query("profile", request, varies=True, check=check)
+    query = Query("profile with 800 tags", request, varies=True, check=check)
     best = session.measure(query, dataset, servers, peers)
     report("profile with 800 tags, a new person each call", best[TAGMA].ms, "ms", times(best))
-    best = session.measure(replace(query, varies=False, check=None), dataset, servers, peers)
     what, judged = "profile with 800 tags, warm", dataset.people >= FULL_SIZE
+    best = session.measure(Query(what, request), dataset, servers, peers)
     report(what, best[TAGMA].ms, "ms", times(best), at_most=10, judged=judged)
 
 
@@ -179,15 +180,16 @@ def count(session: Session, dataset: Dataset, servers: list[Server]) -> None:
     narrow.prepare(TAGS, session.reload)
     narrow.publish()
     with narrow.running():
-        best = session.measure(QUERIES["count"], dataset, [*servers, narrow], [])
+        query = replace(QUERIES["count"], title="count with 800 tags")
+        best = session.measure(query, dataset, [*servers, narrow], [])
     maximum, judged = 2 * best[narrow.name].ms, dataset.people >= FULL_SIZE
-    report("count with 800 tags", best[TAGMA].ms, "ms", times(best), at_most=maximum, judged=judged)
+    report(query.title, best[TAGMA].ms, "ms", times(best), at_most=maximum, judged=judged)
 
 
 def tgi_of_all(
     session: Session, dataset: Dataset, servers: list[Server], peers: list[DuckDb]
 ) -> None:
-    best = session.measure(Query("TGI", tgi([])), dataset, servers, [])
+    best = session.measure(Query("TGI of 800 tags", tgi([])), dataset, servers, [])
 
     # Tagma chooses the bins, so DuckDB verifies the sums of their counts.
     def request(client: Client, _: int) -> Result:
