@@ -134,7 +134,8 @@ def measure(session: Session) -> None:
         small = figures[0][what, unit]
         beside = {f"with {sizes[0]:,} people": small}
         report(f"{sizes[1]:,} people: {what}", large, unit, beside)
-        lines.append([f"{what}, {unit}", *map(short, [small, large, large / small])])
+        ratio = short(large / small) if small else ""
+        lines.append([f"{what}, {unit}", short(small), short(large), ratio])
     print("", *(f"| {' | '.join(line)} |" for line in lines), "", sep="\n")
 
 
