@@ -17,7 +17,7 @@ import type { Diagnostic } from "../../common/v1/error_pb";
 import { file_tagma_common_v1_error } from "../../common/v1/error_pb";
 import type { KnownIdentifier, Merge } from "../../identity/v1/identity_service_pb";
 import { file_tagma_identity_v1_identity_service } from "../../identity/v1/identity_service_pb";
-import type { ReadAt } from "../../segment/v1/segment_service_pb";
+import type { ReadAt, SegmentProblem } from "../../segment/v1/segment_service_pb";
 import { file_tagma_segment_v1_segment_service } from "../../segment/v1/segment_service_pb";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -25,7 +25,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/profile/v1/profile_service.proto.
  */
 export const file_tagma_profile_v1_profile_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9wcm9maWxlL3YxL3Byb2ZpbGVfc2VydmljZS5wcm90bxIQdGFnbWEucHJvZmlsZS52MSKOAQoOUHJvZmlsZVJlcXVlc3QSDgoGcGVyc29uGAEgASgJEiQKAmF0GAIgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQSEAoIdGVtcGxhdGUYAyABKAkSEQoEcm93cxgEIAEoDUgAiAEBEhgKEHdpdGhvdXRfdGVtcGxhdGUYBSABKAhCBwoFX3Jvd3MisAMKD1Byb2ZpbGVSZXNwb25zZRINCgVvbmVpZBgBIAEoAxI3CgtpZGVudGlmaWVycxgCIAMoCzIiLnRhZ21hLmlkZW50aXR5LnYxLktub3duSWRlbnRpZmllchIpCgR0YWdzGAMgAygLMhsudGFnbWEucHJvZmlsZS52MS5QZXJzb25UYWcSLQoGdGFibGVzGAQgAygLMh0udGFnbWEucHJvZmlsZS52MS5QZXJzb25UYWJsZRIxCghzZWdtZW50cxgFIAMoCzIfLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uU2VnbWVudBIoCgZtZXJnZXMYBiADKAsyGC50YWdtYS5pZGVudGl0eS52MS5NZXJnZRIsCgh0ZW1wbGF0ZRgHIAEoCzIaLnRhZ21hLnByb2ZpbGUudjEuVGVtcGxhdGUSEAoIcHJvYmxlbXMYCCADKAkSEQoJbG9nX2luZGV4GAkgASgEEhUKDWFzX29mX3VuaXhfdXMYCiABKAMSNAoPcHJvYmxlbV9kZXRhaWxzGAsgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMi3AEKCVBlcnNvblRhZxIMCgRuYW1lGAEgASgJEhAKCGNhdGVnb3J5GAIgASgJEjkKB2Rpc3BsYXkYAyADKAsyKC50YWdtYS5wcm9maWxlLnYxLlBlcnNvblRhZy5EaXNwbGF5RW50cnkSEgoFdmFsdWUYBCABKAlIAIgBARIPCgd2ZXJzaW9uGAUgASgEEhUKDWFzX29mX3VuaXhfdXMYBiABKAMaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCCAoGX3ZhbHVlIkYKC1BlcnNvblRhYmxlEgwKBG5hbWUYASABKAkSKQoEcm93cxgCIAMoCzIbLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uUm93Il8KCVBlcnNvblJvdxIXCgphdF91bml4X3VzGAEgASgDSACIAQESKgoGdmFsdWVzGAIgAygLMhoudGFnbWEucHJvZmlsZS52MS5Sb3dWYWx1ZUINCgtfYXRfdW5peF91cyIpCghSb3dWYWx1ZRIOCgZjb2x1bW4YASABKAkSDQoFdmFsdWUYAiABKAkieQoPVGltZWxpbmVSZXF1ZXN0Eg4KBnBlcnNvbhgBIAEoCRIOCgZ0YWJsZXMYAiADKAkSEQoJcGFnZV9zaXplGAMgASgNEg0KBWFmdGVyGAQgASgJEiQKAmF0GAUgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQiiwEKEFRpbWVsaW5lUmVzcG9uc2USDQoFb25laWQYASABKAMSMAoHZW50cmllcxgCIAMoCzIfLnRhZ21hLnByb2ZpbGUudjEuVGltZWxpbmVFbnRyeRIMCgRuZXh0GAMgASgJEhEKCWxvZ19pbmRleBgEIAEoBBIVCg1hc19vZl91bml4X3VzGAUgASgDIlcKDVRpbWVsaW5lRW50cnkSDQoFdGFibGUYASABKAkSDQoFZXZlbnQYAiABKAkSKAoDcm93GAMgASgLMhsudGFnbWEucHJvZmlsZS52MS5QZXJzb25Sb3cigAEKE1NlYXJjaFBlb3BsZVJlcXVlc3QSDQoFcXVlcnkYASABKAkSDAoEd2l0aBgCIAMoCRIRCglwYWdlX3NpemUYAyABKA0SEwoLYWZ0ZXJfb25laWQYBCABKAMSJAoCYXQYBSABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdCK5AQoUU2VhcmNoUGVvcGxlUmVzcG9uc2USLgoGcGVvcGxlGAEgAygLMh4udGFnbWEucHJvZmlsZS52MS5MaXN0ZWRQZXJzb24SGAoQbmV4dF9hZnRlcl9vbmVpZBgCIAEoAxISCgV0b3RhbBgDIAEoBEgAiAEBEhEKCW5hbWVfdGFncxgEIAMoCRITCgtwaG9uZV90eXBlcxgFIAMoCRIRCglsb2dfaW5kZXgYBiABKARCCAoGX3RvdGFsIrUBCgxMaXN0ZWRQZXJzb24SDQoFb25laWQYASABKAMSDAoEbmFtZRgCIAEoCRINCgVwaG9uZRgDIAEoCRIUCgxtYXRjaGVkX3R5cGUYBCABKAkSNgoEdGFncxgFIAMoCzIoLnRhZ21hLnByb2ZpbGUudjEuTGlzdGVkUGVyc29uLlRhZ3NFbnRyeRorCglUYWdzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJHCg9HZXROYW1lc1JlcXVlc3QSDgoGb25laWRzGAEgAygDEiQKAmF0GAIgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQiPwoQR2V0TmFtZXNSZXNwb25zZRIrCgVuYW1lcxgBIAMoCzIcLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uTmFtZSIpCgpQZXJzb25OYW1lEg0KBW9uZWlkGAEgASgDEgwKBG5hbWUYAiABKAki0gEKDVBlcnNvblNlZ21lbnQSDAoEbmFtZRgBIAEoCRI9CgdkaXNwbGF5GAIgAygLMiwudGFnbWEucHJvZmlsZS52MS5QZXJzb25TZWdtZW50LkRpc3BsYXlFbnRyeRIPCgdwcm9ibGVtGAMgASgJEjMKDnByb2JsZW1fZGV0YWlsGAQgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEigAIKCFRlbXBsYXRlEgwKBG5hbWUYASABKAkSEAoIcHJpb3JpdHkYAiABKA0SEQoJY29uZGl0aW9uGAMgASgJEjgKB2Rpc3BsYXkYBCADKAsyJy50YWdtYS5wcm9maWxlLnYxLlRlbXBsYXRlLkRpc3BsYXlFbnRyeRINCgVvd25lchgFIAEoCRITCgtkZXNjcmlwdGlvbhgGIAEoCRIzCghzZWN0aW9ucxgHIAMoCzIhLnRhZ21hLnByb2ZpbGUudjEuVGVtcGxhdGVTZWN0aW9uGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIlIKD1RlbXBsYXRlU2VjdGlvbhIPCgdoZWFkaW5nGAEgASgJEgwKBHRhZ3MYAiADKAkSDgoGdGFibGVzGAMgAygJEhAKCHNlZ21lbnRzGAQgAygJIjwKFExpc3RUZW1wbGF0ZXNSZXF1ZXN0EhYKCWxvZ19pbmRleBgBIAEoBEgAiAEBQgwKCl9sb2dfaW5kZXgiRgoVTGlzdFRlbXBsYXRlc1Jlc3BvbnNlEi0KCXRlbXBsYXRlcxgBIAMoCzIaLnRhZ21hLnByb2ZpbGUudjEuVGVtcGxhdGUiOQoVRGVsZXRlVGVtcGxhdGVSZXF1ZXN0EgwKBG5hbWUYASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoCSIrChZEZWxldGVUZW1wbGF0ZVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBDKsBAoOUHJvZmlsZVNlcnZpY2USTgoHUHJvZmlsZRIgLnRhZ21hLnByb2ZpbGUudjEuUHJvZmlsZVJlcXVlc3QaIS50YWdtYS5wcm9maWxlLnYxLlByb2ZpbGVSZXNwb25zZRJRCghUaW1lbGluZRIhLnRhZ21hLnByb2ZpbGUudjEuVGltZWxpbmVSZXF1ZXN0GiIudGFnbWEucHJvZmlsZS52MS5UaW1lbGluZVJlc3BvbnNlEl0KDFNlYXJjaFBlb3BsZRIlLnRhZ21hLnByb2ZpbGUudjEuU2VhcmNoUGVvcGxlUmVxdWVzdBomLnRhZ21hLnByb2ZpbGUudjEuU2VhcmNoUGVvcGxlUmVzcG9uc2USUQoIR2V0TmFtZXMSIS50YWdtYS5wcm9maWxlLnYxLkdldE5hbWVzUmVxdWVzdBoiLnRhZ21hLnByb2ZpbGUudjEuR2V0TmFtZXNSZXNwb25zZRJgCg1MaXN0VGVtcGxhdGVzEiYudGFnbWEucHJvZmlsZS52MS5MaXN0VGVtcGxhdGVzUmVxdWVzdBonLnRhZ21hLnByb2ZpbGUudjEuTGlzdFRlbXBsYXRlc1Jlc3BvbnNlEmMKDkRlbGV0ZVRlbXBsYXRlEicudGFnbWEucHJvZmlsZS52MS5EZWxldGVUZW1wbGF0ZVJlcXVlc3QaKC50YWdtYS5wcm9maWxlLnYxLkRlbGV0ZVRlbXBsYXRlUmVzcG9uc2VCRAoUZGV2LnRhZ21hLnByb2ZpbGUudjFQAVoqdGFnbWEuZGV2L3Byb3RvL3RhZ21hL3Byb2ZpbGUvdjE7cHJvZmlsZXYxYgZwcm90bzM", [file_tagma_common_v1_error, file_tagma_identity_v1_identity_service, file_tagma_segment_v1_segment_service]);
+  fileDesc("CiZ0YWdtYS9wcm9maWxlL3YxL3Byb2ZpbGVfc2VydmljZS5wcm90bxIQdGFnbWEucHJvZmlsZS52MSKOAQoOUHJvZmlsZVJlcXVlc3QSDgoGcGVyc29uGAEgASgJEiQKAmF0GAIgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQSEAoIdGVtcGxhdGUYAyABKAkSEQoEcm93cxgEIAEoDUgAiAEBEhgKEHdpdGhvdXRfdGVtcGxhdGUYBSABKAhCBwoFX3Jvd3MisAMKD1Byb2ZpbGVSZXNwb25zZRINCgVvbmVpZBgBIAEoAxI3CgtpZGVudGlmaWVycxgCIAMoCzIiLnRhZ21hLmlkZW50aXR5LnYxLktub3duSWRlbnRpZmllchIpCgR0YWdzGAMgAygLMhsudGFnbWEucHJvZmlsZS52MS5QZXJzb25UYWcSLQoGdGFibGVzGAQgAygLMh0udGFnbWEucHJvZmlsZS52MS5QZXJzb25UYWJsZRIxCghzZWdtZW50cxgFIAMoCzIfLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uU2VnbWVudBIoCgZtZXJnZXMYBiADKAsyGC50YWdtYS5pZGVudGl0eS52MS5NZXJnZRIsCgh0ZW1wbGF0ZRgHIAEoCzIaLnRhZ21hLnByb2ZpbGUudjEuVGVtcGxhdGUSEAoIcHJvYmxlbXMYCCADKAkSEQoJbG9nX2luZGV4GAkgASgEEhUKDWFzX29mX3VuaXhfdXMYCiABKAMSNAoPcHJvYmxlbV9kZXRhaWxzGAsgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMi3AEKCVBlcnNvblRhZxIMCgRuYW1lGAEgASgJEhAKCGNhdGVnb3J5GAIgASgJEjkKB2Rpc3BsYXkYAyADKAsyKC50YWdtYS5wcm9maWxlLnYxLlBlcnNvblRhZy5EaXNwbGF5RW50cnkSEgoFdmFsdWUYBCABKAlIAIgBARIPCgd2ZXJzaW9uGAUgASgEEhUKDWFzX29mX3VuaXhfdXMYBiABKAMaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCCAoGX3ZhbHVlIkYKC1BlcnNvblRhYmxlEgwKBG5hbWUYASABKAkSKQoEcm93cxgCIAMoCzIbLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uUm93Il8KCVBlcnNvblJvdxIXCgphdF91bml4X3VzGAEgASgDSACIAQESKgoGdmFsdWVzGAIgAygLMhoudGFnbWEucHJvZmlsZS52MS5Sb3dWYWx1ZUINCgtfYXRfdW5peF91cyIpCghSb3dWYWx1ZRIOCgZjb2x1bW4YASABKAkSDQoFdmFsdWUYAiABKAkiZQoNTG9va3VwUmVxdWVzdBIOCgZwZW9wbGUYASADKAkSDAoEdGFncxgCIAMoCRIQCghzZWdtZW50cxgDIAMoCRIkCgJhdBgEIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0ImoKDkxvb2t1cFJlc3BvbnNlEi4KBnBlb3BsZRgBIAMoCzIeLnRhZ21hLnByb2ZpbGUudjEuTG9va3VwUmVzdWx0EhEKCWxvZ19pbmRleBgCIAEoBBIVCg1hc19vZl91bml4X3VzGAMgASgDIrgCCgxMb29rdXBSZXN1bHQSDQoFb25laWQYASABKAMSNgoEdGFncxgCIAMoCzIoLnRhZ21hLnByb2ZpbGUudjEuTG9va3VwUmVzdWx0LlRhZ3NFbnRyeRI+CghzZWdtZW50cxgDIAMoCzIsLnRhZ21hLnByb2ZpbGUudjEuTG9va3VwUmVzdWx0LlNlZ21lbnRzRW50cnkSDwoHcHJvYmxlbRgEIAEoCRIyCghwcm9ibGVtcxgFIAMoCzIgLnRhZ21hLnNlZ21lbnQudjEuU2VnbWVudFByb2JsZW0aKwoJVGFnc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaLwoNU2VnbWVudHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAg6AjgBInkKD1RpbWVsaW5lUmVxdWVzdBIOCgZwZXJzb24YASABKAkSDgoGdGFibGVzGAIgAygJEhEKCXBhZ2Vfc2l6ZRgDIAEoDRINCgVhZnRlchgEIAEoCRIkCgJhdBgFIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0IosBChBUaW1lbGluZVJlc3BvbnNlEg0KBW9uZWlkGAEgASgDEjAKB2VudHJpZXMYAiADKAsyHy50YWdtYS5wcm9maWxlLnYxLlRpbWVsaW5lRW50cnkSDAoEbmV4dBgDIAEoCRIRCglsb2dfaW5kZXgYBCABKAQSFQoNYXNfb2ZfdW5peF91cxgFIAEoAyJXCg1UaW1lbGluZUVudHJ5Eg0KBXRhYmxlGAEgASgJEg0KBWV2ZW50GAIgASgJEigKA3JvdxgDIAEoCzIbLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uUm93IoABChNTZWFyY2hQZW9wbGVSZXF1ZXN0Eg0KBXF1ZXJ5GAEgASgJEgwKBHdpdGgYAiADKAkSEQoJcGFnZV9zaXplGAMgASgNEhMKC2FmdGVyX29uZWlkGAQgASgDEiQKAmF0GAUgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQiuQEKFFNlYXJjaFBlb3BsZVJlc3BvbnNlEi4KBnBlb3BsZRgBIAMoCzIeLnRhZ21hLnByb2ZpbGUudjEuTGlzdGVkUGVyc29uEhgKEG5leHRfYWZ0ZXJfb25laWQYAiABKAMSEgoFdG90YWwYAyABKARIAIgBARIRCgluYW1lX3RhZ3MYBCADKAkSEwoLcGhvbmVfdHlwZXMYBSADKAkSEQoJbG9nX2luZGV4GAYgASgEQggKBl90b3RhbCK1AQoMTGlzdGVkUGVyc29uEg0KBW9uZWlkGAEgASgDEgwKBG5hbWUYAiABKAkSDQoFcGhvbmUYAyABKAkSFAoMbWF0Y2hlZF90eXBlGAQgASgJEjYKBHRhZ3MYBSADKAsyKC50YWdtYS5wcm9maWxlLnYxLkxpc3RlZFBlcnNvbi5UYWdzRW50cnkaKwoJVGFnc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiRwoPR2V0TmFtZXNSZXF1ZXN0Eg4KBm9uZWlkcxgBIAMoAxIkCgJhdBgCIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0Ij8KEEdldE5hbWVzUmVzcG9uc2USKwoFbmFtZXMYASADKAsyHC50YWdtYS5wcm9maWxlLnYxLlBlcnNvbk5hbWUiKQoKUGVyc29uTmFtZRINCgVvbmVpZBgBIAEoAxIMCgRuYW1lGAIgASgJItIBCg1QZXJzb25TZWdtZW50EgwKBG5hbWUYASABKAkSPQoHZGlzcGxheRgCIAMoCzIsLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uU2VnbWVudC5EaXNwbGF5RW50cnkSDwoHcHJvYmxlbRgDIAEoCRIzCg5wcm9ibGVtX2RldGFpbBgEIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIoACCghUZW1wbGF0ZRIMCgRuYW1lGAEgASgJEhAKCHByaW9yaXR5GAIgASgNEhEKCWNvbmRpdGlvbhgDIAEoCRI4CgdkaXNwbGF5GAQgAygLMicudGFnbWEucHJvZmlsZS52MS5UZW1wbGF0ZS5EaXNwbGF5RW50cnkSDQoFb3duZXIYBSABKAkSEwoLZGVzY3JpcHRpb24YBiABKAkSMwoIc2VjdGlvbnMYByADKAsyIS50YWdtYS5wcm9maWxlLnYxLlRlbXBsYXRlU2VjdGlvbhouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJSCg9UZW1wbGF0ZVNlY3Rpb24SDwoHaGVhZGluZxgBIAEoCRIMCgR0YWdzGAIgAygJEg4KBnRhYmxlcxgDIAMoCRIQCghzZWdtZW50cxgEIAMoCSI8ChRMaXN0VGVtcGxhdGVzUmVxdWVzdBIWCglsb2dfaW5kZXgYASABKARIAIgBAUIMCgpfbG9nX2luZGV4IkYKFUxpc3RUZW1wbGF0ZXNSZXNwb25zZRItCgl0ZW1wbGF0ZXMYASADKAsyGi50YWdtYS5wcm9maWxlLnYxLlRlbXBsYXRlIjkKFURlbGV0ZVRlbXBsYXRlUmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAkiKwoWRGVsZXRlVGVtcGxhdGVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQy+QQKDlByb2ZpbGVTZXJ2aWNlEk4KB1Byb2ZpbGUSIC50YWdtYS5wcm9maWxlLnYxLlByb2ZpbGVSZXF1ZXN0GiEudGFnbWEucHJvZmlsZS52MS5Qcm9maWxlUmVzcG9uc2USSwoGTG9va3VwEh8udGFnbWEucHJvZmlsZS52MS5Mb29rdXBSZXF1ZXN0GiAudGFnbWEucHJvZmlsZS52MS5Mb29rdXBSZXNwb25zZRJRCghUaW1lbGluZRIhLnRhZ21hLnByb2ZpbGUudjEuVGltZWxpbmVSZXF1ZXN0GiIudGFnbWEucHJvZmlsZS52MS5UaW1lbGluZVJlc3BvbnNlEl0KDFNlYXJjaFBlb3BsZRIlLnRhZ21hLnByb2ZpbGUudjEuU2VhcmNoUGVvcGxlUmVxdWVzdBomLnRhZ21hLnByb2ZpbGUudjEuU2VhcmNoUGVvcGxlUmVzcG9uc2USUQoIR2V0TmFtZXMSIS50YWdtYS5wcm9maWxlLnYxLkdldE5hbWVzUmVxdWVzdBoiLnRhZ21hLnByb2ZpbGUudjEuR2V0TmFtZXNSZXNwb25zZRJgCg1MaXN0VGVtcGxhdGVzEiYudGFnbWEucHJvZmlsZS52MS5MaXN0VGVtcGxhdGVzUmVxdWVzdBonLnRhZ21hLnByb2ZpbGUudjEuTGlzdFRlbXBsYXRlc1Jlc3BvbnNlEmMKDkRlbGV0ZVRlbXBsYXRlEicudGFnbWEucHJvZmlsZS52MS5EZWxldGVUZW1wbGF0ZVJlcXVlc3QaKC50YWdtYS5wcm9maWxlLnYxLkRlbGV0ZVRlbXBsYXRlUmVzcG9uc2VCRAoUZGV2LnRhZ21hLnByb2ZpbGUudjFQAVoqdGFnbWEuZGV2L3Byb3RvL3RhZ21hL3Byb2ZpbGUvdjE7cHJvZmlsZXYxYgZwcm90bzM", [file_tagma_common_v1_error, file_tagma_identity_v1_identity_service, file_tagma_segment_v1_segment_service]);
 
 /**
  * @generated from message tagma.profile.v1.ProfileRequest
@@ -313,6 +313,134 @@ export const RowValueSchema: GenMessage<RowValue> = /*@__PURE__*/
   messageDesc(file_tagma_profile_v1_profile_service, 5);
 
 /**
+ * @generated from message tagma.profile.v1.LookupRequest
+ */
+export type LookupRequest = Message<"tagma.profile.v1.LookupRequest"> & {
+  /**
+   * The people to look up, 1 to 1,000, each as an identifier (`type:value`) or a OneID (`oneid:N`).
+   * Their number times the number of tags and segments must not exceed 100,000.
+   *
+   * @generated from field: repeated string people = 1;
+   */
+  people: string[];
+
+  /**
+   * Names of up to 500 tags. Empty: none.
+   *
+   * @generated from field: repeated string tags = 2;
+   */
+  tags: string[];
+
+  /**
+   * Names of up to 100 saved segments. Empty: none.
+   *
+   * @generated from field: repeated string segments = 3;
+   */
+  segments: string[];
+
+  /**
+   * Log index, time and time zone to read at. Absent: the served index, the current time and the
+   * cluster's time zone.
+   *
+   * @generated from field: tagma.segment.v1.ReadAt at = 4;
+   */
+  at?: ReadAt | undefined;
+};
+
+/**
+ * Describes the message tagma.profile.v1.LookupRequest.
+ * Use `create(LookupRequestSchema)` to create a new message.
+ */
+export const LookupRequestSchema: GenMessage<LookupRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 6);
+
+/**
+ * @generated from message tagma.profile.v1.LookupResponse
+ */
+export type LookupResponse = Message<"tagma.profile.v1.LookupResponse"> & {
+  /**
+   * One result per requested person, in request order.
+   *
+   * @generated from field: repeated tagma.profile.v1.LookupResult people = 1;
+   */
+  people: LookupResult[];
+
+  /**
+   * Log index at which the data was read.
+   *
+   * @generated from field: uint64 log_index = 2;
+   */
+  logIndex: bigint;
+
+  /**
+   * Value of `now()` used for this response, in microseconds since the Unix epoch (UTC).
+   *
+   * @generated from field: int64 as_of_unix_us = 3;
+   */
+  asOfUnixUs: bigint;
+};
+
+/**
+ * Describes the message tagma.profile.v1.LookupResponse.
+ * Use `create(LookupResponseSchema)` to create a new message.
+ */
+export const LookupResponseSchema: GenMessage<LookupResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 7);
+
+/**
+ * One person's tag values and segment memberships.
+ *
+ * @generated from message tagma.profile.v1.LookupResult
+ */
+export type LookupResult = Message<"tagma.profile.v1.LookupResult"> & {
+  /**
+   * OneID of the person. 0: no person whom the caller may see matches the requested value.
+   *
+   * @generated from field: int64 oneid = 1;
+   */
+  oneid: bigint;
+
+  /**
+   * The person's values as text, keyed by the names in the request. A tag for which the person has
+   * no value is omitted.
+   *
+   * @generated from field: map<string, string> tags = 2;
+   */
+  tags: { [key: string]: string };
+
+  /**
+   * Whether the person is in each segment, keyed by the names in the request. A segment that is
+   * listed in `problems` is omitted.
+   *
+   * @generated from field: map<string, bool> segments = 3;
+   */
+  segments: { [key: string]: boolean };
+
+  /**
+   * Why the requested value can never identify a person, for example because it is masked or
+   * blocked. Empty: the value is valid, even if no person has it.
+   *
+   * @generated from field: string problem = 4;
+   */
+  problem: string;
+
+  /**
+   * Segments that could not be evaluated for the person, by their position in the request. Empty:
+   * none.
+   *
+   * @generated from field: repeated tagma.segment.v1.SegmentProblem problems = 5;
+   */
+  problems: SegmentProblem[];
+};
+
+/**
+ * Describes the message tagma.profile.v1.LookupResult.
+ * Use `create(LookupResultSchema)` to create a new message.
+ */
+export const LookupResultSchema: GenMessage<LookupResult> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 8);
+
+/**
  * @generated from message tagma.profile.v1.TimelineRequest
  */
 export type TimelineRequest = Message<"tagma.profile.v1.TimelineRequest"> & {
@@ -359,7 +487,7 @@ export type TimelineRequest = Message<"tagma.profile.v1.TimelineRequest"> & {
  * Use `create(TimelineRequestSchema)` to create a new message.
  */
 export const TimelineRequestSchema: GenMessage<TimelineRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 6);
+  messageDesc(file_tagma_profile_v1_profile_service, 9);
 
 /**
  * @generated from message tagma.profile.v1.TimelineResponse
@@ -406,7 +534,7 @@ export type TimelineResponse = Message<"tagma.profile.v1.TimelineResponse"> & {
  * Use `create(TimelineResponseSchema)` to create a new message.
  */
 export const TimelineResponseSchema: GenMessage<TimelineResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 7);
+  messageDesc(file_tagma_profile_v1_profile_service, 10);
 
 /**
  * One row of a timeline.
@@ -441,7 +569,7 @@ export type TimelineEntry = Message<"tagma.profile.v1.TimelineEntry"> & {
  * Use `create(TimelineEntrySchema)` to create a new message.
  */
 export const TimelineEntrySchema: GenMessage<TimelineEntry> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 8);
+  messageDesc(file_tagma_profile_v1_profile_service, 11);
 
 /**
  * @generated from message tagma.profile.v1.SearchPeopleRequest
@@ -491,7 +619,7 @@ export type SearchPeopleRequest = Message<"tagma.profile.v1.SearchPeopleRequest"
  * Use `create(SearchPeopleRequestSchema)` to create a new message.
  */
 export const SearchPeopleRequestSchema: GenMessage<SearchPeopleRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 9);
+  messageDesc(file_tagma_profile_v1_profile_service, 12);
 
 /**
  * @generated from message tagma.profile.v1.SearchPeopleResponse
@@ -546,7 +674,7 @@ export type SearchPeopleResponse = Message<"tagma.profile.v1.SearchPeopleRespons
  * Use `create(SearchPeopleResponseSchema)` to create a new message.
  */
 export const SearchPeopleResponseSchema: GenMessage<SearchPeopleResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 10);
+  messageDesc(file_tagma_profile_v1_profile_service, 13);
 
 /**
  * A person in a page of `SearchPeople`.
@@ -596,7 +724,7 @@ export type ListedPerson = Message<"tagma.profile.v1.ListedPerson"> & {
  * Use `create(ListedPersonSchema)` to create a new message.
  */
 export const ListedPersonSchema: GenMessage<ListedPerson> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 11);
+  messageDesc(file_tagma_profile_v1_profile_service, 14);
 
 /**
  * @generated from message tagma.profile.v1.GetNamesRequest
@@ -623,7 +751,7 @@ export type GetNamesRequest = Message<"tagma.profile.v1.GetNamesRequest"> & {
  * Use `create(GetNamesRequestSchema)` to create a new message.
  */
 export const GetNamesRequestSchema: GenMessage<GetNamesRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 12);
+  messageDesc(file_tagma_profile_v1_profile_service, 15);
 
 /**
  * @generated from message tagma.profile.v1.GetNamesResponse
@@ -643,7 +771,7 @@ export type GetNamesResponse = Message<"tagma.profile.v1.GetNamesResponse"> & {
  * Use `create(GetNamesResponseSchema)` to create a new message.
  */
 export const GetNamesResponseSchema: GenMessage<GetNamesResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 13);
+  messageDesc(file_tagma_profile_v1_profile_service, 16);
 
 /**
  * The display name of a person.
@@ -671,7 +799,7 @@ export type PersonName = Message<"tagma.profile.v1.PersonName"> & {
  * Use `create(PersonNameSchema)` to create a new message.
  */
 export const PersonNameSchema: GenMessage<PersonName> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 14);
+  messageDesc(file_tagma_profile_v1_profile_service, 17);
 
 /**
  * A saved segment that contains the person or could not be evaluated for the person.
@@ -713,7 +841,7 @@ export type PersonSegment = Message<"tagma.profile.v1.PersonSegment"> & {
  * Use `create(PersonSegmentSchema)` to create a new message.
  */
 export const PersonSegmentSchema: GenMessage<PersonSegment> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 15);
+  messageDesc(file_tagma_profile_v1_profile_service, 18);
 
 /**
  * A profile template, which defines what is shown for the people that it matches.
@@ -777,7 +905,7 @@ export type Template = Message<"tagma.profile.v1.Template"> & {
  * Use `create(TemplateSchema)` to create a new message.
  */
 export const TemplateSchema: GenMessage<Template> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 16);
+  messageDesc(file_tagma_profile_v1_profile_service, 19);
 
 /**
  * A group of tags, tables and segments that is shown under one heading.
@@ -819,7 +947,7 @@ export type TemplateSection = Message<"tagma.profile.v1.TemplateSection"> & {
  * Use `create(TemplateSectionSchema)` to create a new message.
  */
 export const TemplateSectionSchema: GenMessage<TemplateSection> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 17);
+  messageDesc(file_tagma_profile_v1_profile_service, 20);
 
 /**
  * @generated from message tagma.profile.v1.ListTemplatesRequest
@@ -839,7 +967,7 @@ export type ListTemplatesRequest = Message<"tagma.profile.v1.ListTemplatesReques
  * Use `create(ListTemplatesRequestSchema)` to create a new message.
  */
 export const ListTemplatesRequestSchema: GenMessage<ListTemplatesRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 18);
+  messageDesc(file_tagma_profile_v1_profile_service, 21);
 
 /**
  * @generated from message tagma.profile.v1.ListTemplatesResponse
@@ -858,7 +986,7 @@ export type ListTemplatesResponse = Message<"tagma.profile.v1.ListTemplatesRespo
  * Use `create(ListTemplatesResponseSchema)` to create a new message.
  */
 export const ListTemplatesResponseSchema: GenMessage<ListTemplatesResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 19);
+  messageDesc(file_tagma_profile_v1_profile_service, 22);
 
 /**
  * @generated from message tagma.profile.v1.DeleteTemplateRequest
@@ -885,7 +1013,7 @@ export type DeleteTemplateRequest = Message<"tagma.profile.v1.DeleteTemplateRequ
  * Use `create(DeleteTemplateRequestSchema)` to create a new message.
  */
 export const DeleteTemplateRequestSchema: GenMessage<DeleteTemplateRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 20);
+  messageDesc(file_tagma_profile_v1_profile_service, 23);
 
 /**
  * @generated from message tagma.profile.v1.DeleteTemplateResponse
@@ -904,7 +1032,7 @@ export type DeleteTemplateResponse = Message<"tagma.profile.v1.DeleteTemplateRes
  * Use `create(DeleteTemplateResponseSchema)` to create a new message.
  */
 export const DeleteTemplateResponseSchema: GenMessage<DeleteTemplateResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 21);
+  messageDesc(file_tagma_profile_v1_profile_service, 24);
 
 /**
  * Returns the profile of a person and manages the templates that select what a profile shows.
@@ -922,6 +1050,17 @@ export const ProfileService: GenService<{
     methodKind: "unary";
     input: typeof ProfileRequestSchema;
     output: typeof ProfileResponseSchema;
+  },
+  /**
+   * Returns the values of named tags, and membership in named saved segments, for one person or a
+   * batch. It is the fastest way to read a person, and is meant for a program's request path.
+   *
+   * @generated from rpc tagma.profile.v1.ProfileService.Lookup
+   */
+  lookup: {
+    methodKind: "unary";
+    input: typeof LookupRequestSchema;
+    output: typeof LookupResponseSchema;
   },
   /**
    * Returns one page of a person's rows from several tables, merged into one list, newest first.
