@@ -72,8 +72,8 @@ fn expect_texts(shop: &Shop, expected: &[&str]) -> Result<()> {
     Ok(())
 }
 
-fn undo(shop: &Shop, load: &serde_json::Value) -> Result<()> {
-    let id = load["loads"][0]["id"].to_string();
+fn undo_last_load(shop: &Shop) -> Result<()> {
+    let id = shop.run("load list", &[])?["loads"][0]["id"].to_string();
     shop.run("load undo", &[&id]).map(drop)
 }
 
@@ -88,10 +88,10 @@ fn keyed_rows(shop: &Shop) -> Result<()> {
     shop.channel("hook", "webhook", "")?;
     shop.apply(DOCUMENTS)?;
     load(&[(0, 1, "booked"), (1, 2, "draft"), (2, 3, "booked")])?;
-    let cancellation = load(&[(2, 3, "cancelled")])?;
+    load(&[(2, 3, "cancelled")])?;
     shop.run("campaign start booked", &[])?;
     // An undo and a merge bring old rows, and a dump repeats them with one update and one new row.
-    undo(shop, &cancellation)?;
+    undo_last_load(shop)?;
     shop.run("identity merge member_no:M0 member_no:M3", &[])?;
     load(&[(0, 1, "booked"), (1, 2, "booked"), (1, 4, "booked")])?;
     expect_texts(shop, &["Booking 2 at S2", "Booking 4 at S4"])?;
@@ -119,10 +119,10 @@ fn appended_rows(shop: &Shop) -> Result<()> {
     shop.run("campaign start ordered", &[])?;
     shop.run("campaign pause ordered", &[])?;
     let rows = format!("{old}M6,502,2020-01-01T00:00:00Z\nM7,499,{at}\nM8,503,{at}\n");
-    let load = shop.load("orders", &rows)?;
+    shop.load("orders", &rows)?;
     shop.run("campaign resume ordered", &[])?;
     expect_texts(shop, &["Order of 503"])?;
-    undo(shop, &load)?;
+    undo_last_load(shop)?;
     shop.load("orders", &format!("{rows}M9,504,{at}\n"))?;
     expect_texts(shop, &["Order of 504"])?;
     assert_eq!(shop.run("campaign show ordered", &[])?["entered"], 3);
@@ -152,7 +152,7 @@ fn wrong_documents(shop: &Shop) -> Result<()> {
     let wait = "wait_for: {table: visits, where: bookin = 'a', timeout: 1d, then: end}";
     for (table, step, expected) in [
         ("customers", "wait: 1d", "of kind attributes"),
-        ("orders", hello, "orders.amout"),
+        ("orders", hello, "`amout` does not exist in `orders`"),
         ("orders", wait, "bookin"),
         ("orders", "set_tag: {tag: tier, value: a}", "is computed"),
         ("orders", "set_tag: {tag: came, value: perhaps}", "perhaps"),

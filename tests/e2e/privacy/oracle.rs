@@ -31,6 +31,9 @@ const MOMENT: LogIndex = LogIndex(1);
 const QUESTIONS: usize = 60;
 const DEPTH: usize = 3;
 
+/// The prefix of tags and columns that only the oracle has.
+const PLACEHOLDER: &str = "placeholder_";
+
 /// What a server must have at one of its indexes.
 pub(super) struct Remaining {
     client: Client,
@@ -42,6 +45,15 @@ pub(super) struct Remaining {
 
 fn name(text: &str) -> Name {
     Name::new(text).expect("a valid name")
+}
+
+/// The generator needs a tag and a column of each kind. Expressions that read these are skipped.
+fn placeholders() -> impl Iterator<Item = (Name, TagKind)> {
+    use TagKind::{Bool, Date, Int, Set, Text, Timestamp};
+    let kinds = [Bool, Int, Text, Set, Date, Timestamp].into_iter();
+    kinds
+        .enumerate()
+        .map(|(number, kind)| (name(&format!("{PLACEHOLDER}{number}")), kind))
 }
 
 impl Remaining {
@@ -64,6 +76,7 @@ impl Remaining {
             people.insert(member.to_owned(), oneid);
             world.add_person(oneid, MOMENT);
         }
+        placeholders().for_each(|(tag, kind)| world.add_tag(tag, kind));
         ensure!(people.keys().eq(&members), "other members: {people:?}");
         ensure!(world.people.len() == members.len(), "merged: {people:?}");
         Ok(Self {
@@ -92,12 +105,13 @@ impl Remaining {
             person: Some(self.people[&member]),
             index: MOMENT,
             until: None,
-            values,
+            values: [values, vec![Value::Null; placeholders().count()]].concat(),
         });
+        let named = columns.iter().map(|one| (name(one.0), one.1));
         let key = columns.iter().take(usize::from(kind.has_key()));
         let rows = Table {
             kind,
-            columns: columns.iter().map(|one| (name(one.0), one.1)).collect(),
+            columns: named.chain(placeholders()).collect(),
             time: first(TagKind::Timestamp),
             event: first(TagKind::Text).filter(|_| kind == TableKind::Events),
             key: key.map(|one| name(one.0)).collect(),
@@ -128,6 +142,7 @@ impl Remaining {
         let questions = std::iter::repeat_with(|| generator.question_at(MOMENT, DEPTH));
         // The oracle is not told about earlier versions.
         let questions = questions.filter(|one| one.expr.tag_versions().is_empty());
+        let questions = questions.filter(|one| !print(&one.expr).contains(PLACEHOLDER));
         let runtime = tokio::runtime::Runtime::new()?;
         for question in questions.take(QUESTIONS) {
             let compared = runtime.block_on(self.compare(&question));

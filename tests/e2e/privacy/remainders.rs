@@ -8,7 +8,7 @@ use tagma_tests::harness::{Server, wait_until};
 
 use super::{
     decode::{find_markers, marker},
-    max_age::{DEFINITIONS, FLAGS, VISITS, load, run, start, visit, wait_for_removal, write},
+    max_age::{VISITS, load, run, start, visit, wait_for_removal, write},
     tag_values::wait_for_count,
 };
 
@@ -70,11 +70,8 @@ fn a_purge_leaves_nothing_in_kept_values_and_earlier_definitions() -> Result<()>
 
 #[test]
 fn expired_values_leave_load_statistics_and_earlier_tag_versions() -> Result<()> {
-    let mut flags = Vec::from_iter(FLAGS.split_whitespace());
-    flags.push("--keep-history=1s");
-    let server = Server::start_with(&flags)?;
+    let server = start()?;
     let client = server.client();
-    apply(&server, DEFINITIONS)?;
     let tags = "{tag: card, kind: text, source: cards.note}\n---\n\
                 {tag: pinned, kind: bool, sql: 'SELECT oneid, true AS value FROM cards'}";
     apply(&server, tags)?;
@@ -107,6 +104,11 @@ fn expired_values_leave_load_statistics_and_earlier_tag_versions() -> Result<()>
     wait_for_count(&server, "EXISTS (SELECT 1 FROM cards)", 0)?;
     assert!(!describes("cards", "card")?);
     run(client, "tag run")?;
+    // A purge moves the floor past both runs, which otherwise takes `--keep-history`.
+    run(
+        client,
+        "privacy erase member:nobody --block-unknown --yes --purge",
+    )?;
     let versions = |tag: &str| {
         let history = run(client, &format!("tag history {tag}"))?;
         let versions = history["versions"].as_array().context("no versions")?;

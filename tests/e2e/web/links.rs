@@ -137,7 +137,7 @@ async fn check_library(client: &Client, browser: &mut Browser) -> Result<()> {
     };
     for (name, text, status, problem) in [
         ("offer", "Hi", 409, "maintained in a repository"),
-        ("own", "Hi {{ nobody }}", 400, "nobody"),
+        ("own", "Hi {{ nobody }}", 404, "nobody"),
         ("own", "{{ link('/book') }}", 400, "`link` needs"),
         ("own", &"€".repeat(81), 200, "\"origin\":\"console\""),
         ("own", "Hi", 409, "already exists"),
@@ -162,7 +162,7 @@ async fn check_library(client: &Client, browser: &mut Browser) -> Result<()> {
     let unknown = apply(client, &["apply"], &with(&document("new", "{{ m }}")));
     let problem = format!("{:#}", unknown.err().context("it reads an unknown tag")?);
     ensure!(problem.contains("message `new`: tag `m`"), "{problem}");
-    let pruned = change(&["apply", "--prune", "--yes"], DOCUMENTS)?;
+    let pruned = change(&["apply", "--prune"], DOCUMENTS)?;
     assert_eq!([&pruned["name"], &pruned["change"]], ["offer", "removed"]);
     client.ask(&["message", "delete", "own"])?;
     assert_eq!(client.ask(&["message", "list"])?["messages"], json!([]));
