@@ -57,7 +57,8 @@ async function prepareShop(name: string) {
       came: { zh: "如约到店", en: "Came to the store" },
     },
   };
-  const channel = { channel: name, kind: "sandbox", settings: { sms: "mainland" } };
+  const settings = { sms: "mainland", real_coupons: true };
+  const channel = { channel: name, kind: "sandbox", settings };
   const files = [table, { ...channel, title: "短信 SMS" }].map((each, index) => ({
     name: `${index}.yaml`,
     text: JSON.stringify(each),
