@@ -61,8 +61,11 @@ pub struct SetSearch {
     /// The channels that have a set.
     pub channels: Vec<String>,
     /// Those whose sets have some of the people, with the number of these people.
-    pub recipients: Pin<Box<dyn Future<Output = Result<Vec<(String, u64)>>> + Send>>,
+    pub recipients: Pin<Box<dyn Future<Output = Result<Recipients>> + Send>>,
 }
+
+/// Channels, each with a number of people.
+type Recipients = Vec<(String, u64)>;
 
 /// The arguments of a purge step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -187,17 +187,20 @@ impl<'r> Counter<'r> {
                     .or_default()
                     .push(version.number);
             }
-            for (node, slot) in journey.nodes.iter().zip(&version.slots) {
-                for (edge, &taken) in node.edges.iter().zip(&slot.taken) {
-                    if edge.to == Some(rank) {
-                        step.reached += taken;
-                        let rows = edge_rows(node.number, &edge.name);
-                        arrivals.entry(rows).or_default().push(version.number);
-                    } else if node.number == number {
-                        departed += taken;
-                        let own = step.edges.iter_mut().filter(|own| own.name == edge.name);
-                        own.for_each(|own| own.people += taken);
-                    }
+            let nodes = journey.nodes.iter().zip(&version.slots);
+            let edges = nodes.flat_map(|(node, slot)| {
+                let edges = node.edges.iter().zip(&slot.taken);
+                edges.map(move |(edge, &taken)| (node, edge, taken))
+            });
+            for (node, edge, taken) in edges {
+                if edge.to == Some(rank) {
+                    step.reached += taken;
+                    let rows = edge_rows(node.number, &edge.name);
+                    arrivals.entry(rows).or_default().push(version.number);
+                } else if node.number == number {
+                    departed += taken;
+                    let own = step.edges.iter_mut().filter(|own| own.name == edge.name);
+                    own.for_each(|own| own.people += taken);
                 }
             }
         }

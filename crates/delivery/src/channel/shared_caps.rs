@@ -120,10 +120,9 @@ impl Engine {
             if ledger.is_to_customers() {
                 let mut index = self.shared_caps.0.lock();
                 let messages = &mut index.messages[usize::from(delivery.header.simulated)];
-                for entry in ledger.entries() {
-                    if entry.may_arrive() && entry.time > since {
-                        messages.insert(entry.oneid, entry.time);
-                    }
+                let entries = ledger.entries().iter();
+                for entry in entries.filter(|one| one.may_arrive() && one.time > since) {
+                    messages.insert(entry.oneid, entry.time);
                 }
             }
             ledger.release_if_idle();

@@ -97,9 +97,8 @@ impl Engine {
                     };
                     let conversion = conversions.entry(oneid).or_insert(first);
                     conversion.first_at = conversion.first_at.min(time);
-                    if row.value.is_finite() {
-                        conversion.revenue += row.value;
-                    }
+                    let value = Some(row.value).filter(|value| value.is_finite());
+                    conversion.revenue += value.unwrap_or(0.0);
                 }
             }
         }

@@ -214,17 +214,17 @@ impl Runner {
 
     async fn wake_on_rows(&mut self, wait: &RowWait, rows: &[EventRow]) -> Result<()> {
         let host = self.engine.host.clone();
+        let ends_wait = |index: usize, row: &EventRow| {
+            let member = &self.roster.members()[index];
+            let rule = waits_at(member).and_then(|place| wait.rules.get(&place));
+            rule.is_some_and(|one| one.counts(member, row, &hash_key(&*host, &row.key)))
+        };
         for rows in rows.chunks(READ_PEOPLE_MAX) {
             let oneids = Vec::from_iter(rows.iter().map(|row| row.oneid));
             for (row, aliases) in rows.iter().zip(host.aliases(&oneids).await?) {
-                for index in self.roster.members_of(row.oneid, &aliases) {
-                    let member = &self.roster.members()[index];
-                    let rule = waits_at(member).and_then(|place| wait.rules.get(&place));
-                    if rule.is_some_and(|one| one.counts(member, row, &hash_key(&*host, &row.key)))
-                    {
-                        self.events.woken.insert(index);
-                    }
-                }
+                let own = self.roster.members_of(row.oneid, &aliases).into_iter();
+                let woken = own.filter(|&index| ends_wait(index, row));
+                self.events.woken.extend(woken);
             }
         }
         Ok(())
@@ -247,13 +247,14 @@ impl Runner {
                 let entries = new.filter_map(|&position| ledger.entries().get(position as usize));
                 entries.map(|entry| entry.oneid).collect()
             };
+            let waits_for_click = |&index: &usize| {
+                let place = waits_at(&self.roster.members()[index]);
+                place.is_some_and(|place| waits.clicks.contains_key(&place))
+            };
             for people in people.chunks(READ_PEOPLE_MAX) {
                 for (&oneid, aliases) in people.iter().zip(engine.host.aliases(people).await?) {
                     let mut own = self.roster.members_of(oneid, &aliases);
-                    own.retain(|&index| {
-                        let place = waits_at(&self.roster.members()[index]);
-                        place.is_some_and(|place| waits.clicks.contains_key(&place))
-                    });
+                    own.retain(waits_for_click);
                     self.events.woken.extend(own);
                 }
             }
