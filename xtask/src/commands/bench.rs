@@ -147,6 +147,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         What::Cluster,
         What::Security,
         What::Delivery,
+        What::Journey,
         What::Console,
         What::Changes,
         What::Erasure,
