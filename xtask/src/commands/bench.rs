@@ -182,6 +182,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         What::Security,
         What::Lookup,
         What::Delivery,
+        What::Journey,
         What::Console,
         What::Changes,
         What::Erasure,
