@@ -23,7 +23,11 @@ fn crash(server: &mut Server, point: &str, command: &str) -> Result<()> {
     if server.ready_or_ended()? {
         let client = server.client().with_timeout("2s");
         let words = Vec::from_iter(command.split(' '));
-        client.try_ask(&words, || Ok(server.process().ended()?.is_some()))?;
+        wait_until(command, || {
+            let answer = client.try_ask(&words, || Ok(server.process().ended()?.is_some()))?;
+            let is_over = answer.is_some() || server.process().ended()?.is_some();
+            Ok(is_over.then_some(()).ok_or("it has failed".to_owned()))
+        })?;
     }
     wait_until(point, || Ok(server.process().ended()?.ok_or(String::new()))).map(drop)
 }
