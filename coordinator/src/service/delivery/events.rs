@@ -194,7 +194,7 @@ impl Selection {
         let column = |name: &String| stored_column(&table, name).map(|name| quoted(&name));
         let or_null = |sql: Option<String>| sql.unwrap_or_else(|| "CAST(NULL AS INT)".to_owned());
         let mut columns = vec![
-            or_null(table.time.as_ref().map(|time| quoted(time))),
+            or_null(table.time.as_ref().map(quoted)),
             or_null(query.key.as_ref().map(column).transpose()?),
         ];
         for condition in &query.conditions {
@@ -205,7 +205,7 @@ impl Selection {
         }
         // A timestamp tells a person's events apart, which a date does not.
         if query.omits_repeats && table.kind == TableKind::Keyed {
-            columns.extend(table.key.iter().map(|name| quoted(name)));
+            columns.extend(table.key.iter().map(quoted));
         } else if query.omits_repeats && time_type(&table) != Some(ColumnType::Timestamp) {
             columns.extend(table.columns.iter().map(|column| quoted(&column.name)));
         }

@@ -1,5 +1,7 @@
 //! Applies the same actions to the engine and to the model, and compares them after each.
 
+#![expect(clippy::print_stdout, reason = "a failed test shows its history")]
+
 use std::{collections::BTreeSet, time::Duration};
 
 use rand::Rng;
