@@ -1,5 +1,6 @@
 //! A few people among many: asked about for every row that might be theirs.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use arrow::array::{BooleanArray, RecordBatch};
@@ -21,6 +22,8 @@ pub(super) struct FewPeople {
     people: Vec<i64>,
     /// A filter before the search: by the last bits of a OneID, whether any person has them.
     marks: Vec<u64>,
+    /// OneIDs that need no search: the people are so close together that no two share a mark.
+    exact: Range<i64>,
 }
 
 impl FewPeople {
@@ -31,7 +34,17 @@ impl FewPeople {
             let (word, mark) = mark_of(*person, marks.len());
             marks[word] |= mark;
         }
-        Self { people, marks }
+        let exact = match (people.first(), people.last()) {
+            (Some(first), Some(last)) if last.abs_diff(*first) < 64 * marks.len() as u64 => {
+                *first..*last
+            }
+            _ => 0..0,
+        };
+        Self {
+            people,
+            marks,
+            exact,
+        }
     }
 
     /// All of them, ascending.
@@ -43,7 +56,8 @@ impl FewPeople {
     #[inline]
     pub(super) fn has(&self, oneid: i64) -> bool {
         let (word, mark) = mark_of(oneid, self.marks.len());
-        self.marks[word] & mark != 0 && self.people.binary_search(&oneid).is_ok()
+        self.marks[word] & mark != 0
+            && (self.exact.contains(&oneid) || self.people.binary_search(&oneid).is_ok())
     }
 
     /// A snapshot that is valid only for their rows. It has only their departures, usually none,
@@ -86,5 +100,15 @@ mod tests {
         let found: Vec<i64> = (0..3 * apart).filter(|oneid| people.has(*oneid)).collect();
         assert_eq!(found, people.all());
         assert!(!people.has(-1) && !FewPeople::new(Vec::new()).has(0));
+    }
+
+    #[test]
+    fn people_close_together_are_found_at_any_distance_around_the_filter_size() {
+        // Two people have a filter of 2,048 bits.
+        for last in 2_100..2_200 {
+            let people = FewPeople::new(vec![100, last]);
+            let found: Vec<i64> = (0..9_000).filter(|oneid| people.has(*oneid)).collect();
+            assert_eq!(found, [100, last]);
+        }
     }
 }

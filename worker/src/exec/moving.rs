@@ -91,6 +91,7 @@ pub async fn collect_rows(
         leavers,
         people: &people,
         hidden_only: collect.hidden_only,
+        by_origin: leavers.iter().any(|leaver| !leaver.origins.is_empty()),
         added_after: collect
             .known_at
             .filter(|at| keep_rows_since(snapshot, &people, *at)),
@@ -168,6 +169,8 @@ struct Choice<'a> {
     /// The same, to be looked for.
     people: &'a Arc<FewPeople>,
     hidden_only: bool,
+    /// Whether any of the leavers is limited to some origins.
+    by_origin: bool,
     /// Only rows that were not yet there at this index.
     added_after: Option<LogIndex>,
 }
@@ -282,7 +285,7 @@ impl Choice<'_> {
         Ok(())
     }
 
-    /// The rows that move, laid out as [`Moving`] says.
+    /// Of rows of the people, those that move, laid out as [`Moving`] says.
     fn rows(&self, batch: &RecordBatch) -> Result<RecordBatch, ArrowError> {
         let [oneid, _, _, origin, _] = HIDDEN_COLUMNS;
         let (oneids, origins) = (numbers(batch, oneid)?, numbers(batch, origin)?);
@@ -291,9 +294,13 @@ impl Choice<'_> {
             false => oneids.value(row),
         };
         let moves = |row: usize| self.is_meant(oneids.value(row), origin_of(row));
+        let came_under = Int64Array::from_iter_values((0..batch.num_rows()).map(origin_of));
+        let rows = laid_out(batch, came_under)?;
+        if !self.by_origin {
+            return Ok(rows);
+        }
         let mask: BooleanArray = (0..batch.num_rows()).map(|row| Some(moves(row))).collect();
-        let came_under: Int64Array = (0..batch.num_rows()).map(origin_of).collect();
-        filter_record_batch(&laid_out(batch, came_under)?, &mask)
+        filter_record_batch(&rows, &mask)
     }
 
     fn is_meant(&self, oneid: i64, origin: i64) -> bool {

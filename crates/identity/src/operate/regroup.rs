@@ -25,6 +25,8 @@ pub struct RowsLeft {
     members: BTreeSet<(OneId, Mark)>,
     /// What rows came in under that do not tell their identifiers.
     untold: BTreeSet<OneId>,
+    /// The origin and `_ids` of the last row that had them. Most rows repeat these.
+    last: (Option<OneId>, Vec<u8>),
 }
 
 impl RowsLeft {
@@ -32,6 +34,13 @@ impl RowsLeft {
     /// identifiers counts as naming all that its origin has; one that has lost all of them goes
     /// with the others of its origin.
     pub fn add(&mut self, origin: OneId, ids: Option<&[u8]>) {
+        if let Some(ids) = ids {
+            if self.last.0 == Some(origin) && self.last.1 == ids {
+                return;
+            }
+            self.last.0 = Some(origin);
+            ids.clone_into(&mut self.last.1);
+        }
         let mark = mark_of_row(origin, ids);
         let others = marks_of(ids.unwrap_or_default()).skip(1);
         self.groups.row(std::iter::once(mark).chain(others));
