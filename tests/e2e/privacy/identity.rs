@@ -112,7 +112,9 @@ fn erasing_a_reassigned_identifier_spares_its_previous_owner() -> Result<()> {
     // The later backup brings the erasure log with it.
     ask(&server, &format!("backup create {place}"))?;
     let key = server.data().join("identity.key");
-    let restored = Server::start_on(|data| {
+    // Ann has Bob's device in the backup, so the operator is asked. No answer erases her.
+    let flags = ["--restore-conflicts", "erase"];
+    let restored = Server::start_configured(&flags, Vec::new(), None, |data| {
         let into = format!("--key {} --data {}", key.display(), data.display());
         let command = format!("backup restore {place} --at {backup} {into}");
         ask(&server, &command).map(drop)
