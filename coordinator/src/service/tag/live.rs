@@ -17,6 +17,7 @@ use tagma_core::{
     schema::{Name, TagDefinition, mentions_clock, words_of},
     time::TimeError,
 };
+use tagma_sql::tables::PEOPLE;
 
 use super::inputs::{RunReads, TagReads};
 use crate::{
@@ -166,10 +167,10 @@ fn recipe(
     index: LogIndex,
     as_of: AsOf,
 ) -> LiveRecipe {
-    // SQL must be planned with every name in it, also one that the optimizer removes.
+    // The reads of SQL over `people` omit what the optimizer removes, but planning needs it.
     let sql = tag.sql.to_lowercase();
     let words: BTreeSet<&str> = words_of(&sql).collect();
-    let is_named = |name: &Name| words.contains(name.as_str());
+    let is_named = |name: &Name| words.contains(PEOPLE) && words.contains(name.as_str());
     let tables = job.tables.iter();
     let tables = tables.filter(|table| reads.tables.contains(&table.name) || is_named(&table.name));
     let mut columns = job.people_columns(&tag.name);
