@@ -475,6 +475,7 @@ impl<'a> BatchRows<'a> {
         created: &[CreatedPeople],
         absorbed: &[OneId],
     ) -> Result<SectionDrafts, ArrowError> {
+        debug_assert!(self.attached.is_empty(), "only stored rows attach");
         let mut sections = self.sections;
         let name = |text| Name::new(text).expect("a name");
         for (shard, told) in self.identities {
