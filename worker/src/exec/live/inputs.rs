@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use tagma_core::LogIndex;
 use tagma_core::live::{InputVersion, VersionKey};
 use tagma_core::schema::{Name, OnMissing, TableSchema};
 use tagma_engine::section::{SectionBuilder, TagSection};
@@ -43,6 +44,8 @@ pub(super) struct Step {
     pub(super) tables: Vec<Arc<TableSchema>>,
     /// Whether it or a live input may have a value for a person without rows.
     pub(super) reads_people: bool,
+    /// Whether its run read the versions of its inputs that it has now.
+    is_base_valid: bool,
     /// Its values, if they are already known at the index.
     pub(super) current: Option<Arc<TagSection>>,
     /// A state to update; `None`: its inputs have changed since it was published.
@@ -137,8 +140,17 @@ impl<'a> Schedule<'a> {
             manifest: manifest.to_owned(),
             inputs: direct.clone(),
         };
+        // The newest publication among the inputs that its own run did not compute. A live input
+        // from another run was read with the earlier versions of its inputs, even of this run's.
+        let (mut newest, mut are_bases_valid) = (LogIndex::ZERO, true);
         for (name, own) in &direct {
             let (input, transitive) = self.resolve(name, &own.manifest, search).await?;
+            if own.manifest != manifest {
+                let read = transitive.values().map(|one| one.since);
+                newest = read.fold(newest.max(own.since), LogIndex::max);
+            } else if let Input::Live(step) = &input {
+                are_bases_valid &= self.steps[*step].is_base_valid;
+            }
             inputs.insert(name.clone(), input);
             version.inputs.extend(transitive);
         }
@@ -158,7 +170,8 @@ impl<'a> Schedule<'a> {
         if let Some(known) = self.steps.iter().position(is_same) {
             return Ok((Input::Live(known), version.inputs));
         }
-        let step = self.step(live, inputs, &version).await?;
+        let is_base_valid = are_bases_valid && newest <= live.recipe.index;
+        let step = self.step(live, inputs, &version, is_base_valid).await?;
         self.steps.push(step);
         Ok((Input::Live(self.steps.len() - 1), version.inputs))
     }
@@ -168,6 +181,7 @@ impl<'a> Schedule<'a> {
         tag: Arc<LiveTag>,
         inputs: BTreeMap<Name, Input>,
         version: &VersionKey,
+        is_base_valid: bool,
     ) -> Result<Step> {
         let (mut tables, mut reads_people) = (tag.tables.clone(), tag.reads_people);
         for input in inputs.values() {
@@ -188,14 +202,14 @@ impl<'a> Schedule<'a> {
             inputs,
             tables,
             reads_people,
+            is_base_valid,
         };
         if step.current.is_some() {
             return Ok(step);
         }
         step.is_loaded = step.start.is_none();
-        let was_read = |one: &InputVersion| one.since <= run || one.manifest == version.manifest;
         let is_farther = |one: &LiveState| one.index.0.abs_diff(index.0) > run.0.abs_diff(index.0);
-        if version.inputs.values().all(was_read) && step.start.as_ref().is_none_or(is_farther) {
+        if is_base_valid && step.start.as_ref().is_none_or(is_farther) {
             let values = self.published(&step.tag, version).await?;
             step.start = Some(LiveState {
                 index: run,
