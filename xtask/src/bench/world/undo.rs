@@ -1,5 +1,6 @@
 //! The time to undo the demo's last source, whose load merged people who already had most of their
 //! rows. An earlier binary can be measured beside it, on its own cluster with the same files.
+//! It must accept the present definitions of the demo, which version 0.2.0 does not.
 
 use std::path::Path;
 
@@ -16,7 +17,7 @@ use crate::cargo::Workspace;
 /// People at full size. The last source then has about 885,000 rows.
 pub(crate) const PEOPLE: f64 = 2_000_000.0;
 
-/// How many times as fast as version 0.2.0 the undo must be at full size.
+/// How many times as fast as the baseline the undo must be at full size.
 const RATIO_MIN: f64 = 5.0;
 
 /// Loads the sources and undoes the last one, with `subject` and then with `baseline`.
