@@ -11,7 +11,8 @@ export default {
     "人群已增至 {people:number} 人，超过了确认时的上限 {limit:number} 人。继续将发送给所有人，也可以取消",
   awaiting_approval: "涉及 {people:number} 人，正在等待他人审批",
   edit_awaits_approval: "最近的修改涉及 {people:number} 人，经他人审批后才会生效",
-  redefinition_awaits_approval: "所用人群的条件在批准后被修改过，涉及 {people:number} 人，正在等待他人重新审批",
+  redefinition_awaits_approval:
+    "所用人群的条件在批准后被修改过，涉及 {people:number} 人，正在等待他人重新审批",
   edit_needs_approval:
     "活动“{name}”涉及 {people:number} 人，本次修改经他人审批后才会生效，在此之前活动照常运行",
   approval_rejected: "{reviewer} 驳回了审批申请",

@@ -154,7 +154,7 @@ impl Runner {
         self.close_messages().await
     }
 
-    /// Looks at every member who has not finished, and at all rows and clicks that could end a wait.
+    /// Looks at every unfinished member, and at all rows and clicks that could end a wait.
     async fn review(&mut self, waits: &mut Waits) -> Result<()> {
         let (engine, author) = (self.engine.clone(), self.run.author.clone());
         // Stored properties must not outlast the author's right to read their columns.
