@@ -30,10 +30,11 @@ pub async fn preload_tags(
             shards.retain(|shard| seen.insert(*shard));
             for (tag, manifest) in &used {
                 for shard in &shards {
-                    if let Err(error) = tags.preload(manifest, tag, *shard).await {
-                        // A query that needs the tag gets the error.
-                        tracing::debug!(%shard, %tag, %error, "failed to preload a tag");
-                    }
+                    // A query that needs the tag gets the error.
+                    let log =
+                        |error| tracing::debug!(%shard, %tag, %error, "failed to preload a tag");
+                    let loaded = tags.preload(manifest, tag, *shard).await;
+                    loaded.unwrap_or_else(log);
                 }
             }
             if answers.changed().await.is_err() {

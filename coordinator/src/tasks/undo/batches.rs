@@ -131,13 +131,13 @@ impl RepairBatches {
                 }
                 if skipped.binary_search(person).is_ok() {
                     outcome.skipped.insert(*person);
-                } else {
-                    // An earlier batch may have skipped a person who has since been merged.
-                    for part in &parts {
-                        outcome.skipped.remove(part);
-                    }
-                    outcome.repaired.extend(parts);
+                    continue;
                 }
+                // An earlier batch may have skipped a person who has since been merged.
+                for part in &parts {
+                    outcome.skipped.remove(part);
+                }
+                outcome.repaired.extend(parts);
             }
         }
         Ok(outcome)
