@@ -218,7 +218,8 @@ async fn only_added_rows_are_collected_unless_some_were_removed() {
     world.catch_up(&upkeep.shard, UNDO).await;
     // Person 0 has the amounts 0 and 2 from index 10, and 4 has 6 and 8 from index 20. The losers
     // bring 4, 10 and 16.
-    let cases: [(&[u32], u64, u64, &[i64], bool); 7] = [
+    type Case = (&'static [u32], u64, u64, &'static [i64], bool);
+    let cases: [Case; 7] = [
         (&[0, 4], 15, 65, &[6, 8], true),
         (&[0, 4], 20, 65, &[], true),
         (&[0, 4], 15, LANDING, &[4, 6, 8, 10, 16], true),

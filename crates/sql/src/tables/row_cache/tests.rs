@@ -48,11 +48,16 @@ fn extreme_values_and_nulls_survive_packing() {
 /// Sections of several blocks, with a person whose rows span two of them.
 fn world() -> World {
     let numbered = |number: u32| {
-        let ordinal = if number % 3 == 0 { 900 } else { number % 2_000 };
+        let ordinal = if number.is_multiple_of(3) {
+            900
+        } else {
+            number % 2_000
+        };
         Row {
             row: number,
-            at: Some(MARCH + i64::from(number % 50) * 1_000_000).filter(|_| number % 11 > 0),
-            amount: Some(i128::from(number) - 99).filter(|_| number % 7 > 0),
+            at: Some(MARCH + i64::from(number % 50) * 1_000_000)
+                .filter(|_| !number.is_multiple_of(11)),
+            amount: Some(i128::from(number) - 99).filter(|_| !number.is_multiple_of(7)),
             price: Some(f64::from(number) / 3.0),
             day: Some(number.cast_signed() % 40 - 20),
             ..row(
