@@ -6,6 +6,7 @@ use tagma_core::{
     row_changes::RowChange,
 };
 use tagma_journal::JournalObject;
+use tagma_store::crash_point;
 use tokio::sync::oneshot;
 
 use super::TermLoop;
@@ -47,6 +48,7 @@ impl TermLoop<'_> {
             cutoff: Some(cutoff.clone()),
             ..RowChange::new(table.clone())
         }));
+        let expires_rows = !documents.cutoffs.is_empty();
         let mut command = Command::Apply(Box::new(documents));
         let sequencer = &*self.sequencer;
         if !row_changes.is_empty() {
@@ -57,6 +59,9 @@ impl TermLoop<'_> {
             stored.await?.assign_to(&mut command);
         }
         let applied = propose(&sequencer.raft, command, Some(request), Some(self.term)).await?;
+        if expires_rows {
+            crash_point("commit.after_propose");
+        }
         match applied.outcome {
             Outcome::Applied(changes) => {
                 // A repeated request is answered with its first outcome and takes no number.
