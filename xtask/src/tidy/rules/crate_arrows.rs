@@ -27,6 +27,8 @@ const ARROWS: &[(&str, &str)] = &[
     ("transport", "macros proto core"),
     ("client", "macros transport proto core"),
     ("web", "auth transport proto core"),
+    ("postgres", "auth cells macros transport proto core"),
+    ("mcp", "auth macros transport proto core"),
     ("fake-cluster", "proto core"),
     // The doubles share no code with the channels that they check.
     ("fake-channels", ""),
@@ -35,6 +37,8 @@ const ARROWS: &[(&str, &str)] = &[
     ("insight", "macros core"),
     ("predict", "core"),
     ("lookalike", "insight macros predict core"),
+    ("models", "macros predict core"),
+    ("snapshots", "macros store core"),
     ("partner", "identity insight macros core"),
     ("manual-tags", "macros core"),
     ("mapping", "core"),
@@ -44,16 +48,18 @@ const ARROWS: &[(&str, &str)] = &[
     // Nothing here reaches DataFusion or a server, so that a server can depend on it.
     ("load", "cells client kafka macros proto store core"),
     ("demo", "client load macros proto core"),
-    ("sql", "cells engine macros core"),
-    ("worker", "engine macros proto sql store core"),
+    ("sql", "cells engine macros predict core"),
+    ("worker", "engine macros predict proto sql store core"),
     (
         "coordinator",
         "audit auth cells channels client delivery identity insight journal load \
-         lookalike macros manual-tags mapping partner privacy proto sql store tag-health core",
+         lookalike macros manual-tags mapping models partner predict privacy proto snapshots \
+         sql store tag-health core",
     ),
     (
         "cli",
-        "coordinator worker cells client delivery demo load proto sql store transport web core",
+        "coordinator worker cells client delivery demo load mcp postgres proto sql store \
+         transport web core",
     ),
     ("tests", "proto store transport core"),
     ("segment-tests", "engine proto sql store tests core"),

@@ -1,0 +1,1 @@
+//! Training, publishing and reviewing the models of predicted tags.

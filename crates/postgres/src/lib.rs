@@ -1,0 +1,1 @@
+//! The read-only PostgreSQL protocol, over the public gRPC routes.

@@ -1,0 +1,1 @@
+//! Scheduled exports of tags, memberships and OneIDs.
