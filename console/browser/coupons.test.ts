@@ -46,6 +46,9 @@ test.each(languages)("a pool is created, filled, used and deleted: %s", async (l
   const send = ["deliver", "recency > 0", "--channel=simulated_sms", "--content", content];
   const { id } = await cli<{ id: string }>(...send);
   await expect.poll(() => cli("coupon", "show", pool)).toMatchObject({ issued: 2 });
+  await tab.visit(paths.delivery(id));
+  await page.getByText(t("coupons_empty", { title: pool }), { exact: true }).waitFor();
+  await tab.visit(paths.couponPool(pool));
   await cli("delivery", "cancel", id);
   await expect.poll(() => cli("coupon", "holders", pool)).toHaveProperty("holders.length", 2);
   await page.reload();

@@ -60,11 +60,15 @@ test.each(languages)("a tag that restates the audience gets a warning (%s)", asy
   const { page } = tab;
   await page.goto(server.url + withFragment(paths.draftAudience({ expr }), { tab: "lookalike" }));
   await page.getByText(useT.in(language)("auc.suspect")).waitFor();
-  await page
+  const warning = page
     .getByRole("status")
-    .filter({ hasText: language === "en" ? "gives the answer away" : "泄露了答案" })
-    .waitFor();
+    .filter({ hasText: language === "en" ? "gives the answer away" : "泄露了答案" });
+  await warning.waitFor();
   expect(await tab.axe()).toEqual([]);
+  const offer = await warning.getByRole("button").innerText();
+  await warning.getByRole("button").click();
+  await page.waitForURL(/exclude=/);
+  await page.getByRole("button", { name: offer, exact: true }).waitFor({ state: "hidden" });
 });
 
 test.each(languages)("a marketer matches a partner's list (%s)", async (language) => {

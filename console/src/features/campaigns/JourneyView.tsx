@@ -4,7 +4,7 @@ import { type ReactNode, useMemo, useState } from "react";
 import type { Campaign, CampaignStep } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { useFragment } from "@/app/navigation";
 import { LedgerCount } from "@/features/deliveries/Outcomes";
-import { useMessageText } from "@/i18n/errors";
+import { useProblemText } from "@/features/deliveries/ReportedProblem";
 import { useFormat } from "@/i18n/format";
 import { Canvas, focusCard } from "./canvas/Canvas";
 import classes from "./canvas/Canvas.module.css";
@@ -83,7 +83,7 @@ interface Props {
 }
 
 export function JourneyView({ campaign, editable, notices }: Props) {
-  const [t, f, messageText] = [useT(), useFormat(), useMessageText()];
+  const [t, f, problemText] = [useT(), useFormat(), useProblemText(campaign.steps)];
   const [chosen, setVersion] = useFragment("version", ALL);
   const [selected, setSelected] = useState<string>();
   const trial = useTrial(campaign.json);
@@ -122,8 +122,8 @@ export function JourneyView({ campaign, editable, notices }: Props) {
     );
   }
   function problemOf(id: string) {
-    const { problem, problemDetail } = progressOf(id) ?? {};
-    return problem ? messageText(problem, problemDetail) : undefined;
+    const progress = progressOf(id);
+    return progress?.problem ? problemText(progress) : undefined;
   }
   function select(id: string | undefined, byKeyboard?: boolean) {
     if (id !== undefined) trial.close();

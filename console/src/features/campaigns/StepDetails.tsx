@@ -6,10 +6,10 @@ import { type Delivery, DeliveryService } from "@/api/gen/tagma/delivery/v1/deli
 import { Link } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import { ExpressionWords } from "@/conditions";
-import { ReportedProblem } from "@/features/deliveries/Badges";
 import { ContentView, MessageView } from "@/features/deliveries/MessageView";
 import { LedgerCount, OutcomeBar } from "@/features/deliveries/Outcomes";
 import { POLL_MS, useChannel } from "@/features/deliveries/queries";
+import { ReportedProblem } from "@/features/deliveries/ReportedProblem";
 import type { Message } from "@/features/deliveries/spec";
 import { OUTCOME_COLORS, peopleOf, peopleWith } from "@/features/deliveries/status";
 import { useWords } from "@/features/deliveries/words";

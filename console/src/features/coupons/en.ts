@@ -69,4 +69,10 @@ export const en = {
   short:
     "The pool {{title}} has {{available}} codes for {{needed}} messages. The send pauses when they run out, until you add more.",
   enough: "Uses {{needed}} of the {{available}} codes in the pool {{title}}.",
+  coupons_empty:
+    "The coupon pool “{{title}}” has no codes left. Sending is paused, and continues when you add codes.",
+  coupons_expired:
+    "The remaining codes of the coupon pool “{{title}}” have expired. Sending is paused, and continues when you add codes.",
+  coupons_withheld:
+    "The codes of the coupon pool “{{title}}” may have been sent after the backup that was restored. Sending is paused until you add new codes or release the old ones.",
 };

@@ -66,4 +66,8 @@ export const zh: Translation<typeof en> = {
   short:
     "券池“{{title}}”只有 {{available}} 个券码，本次需要 {{needed}} 个。用完后发送会暂停，添加券码后自动继续。",
   enough: "将使用券池“{{title}}”的 {{needed}} 个券码（可发放 {{available}} 个）。",
+  coupons_empty: "券池“{{title}}”的券码已用完，发送已暂停，添加券码后自动继续。",
+  coupons_expired: "券池“{{title}}”剩余的券码已过期，发送已暂停，添加券码后自动继续。",
+  coupons_withheld:
+    "系统从备份恢复后，券池“{{title}}”的券码可能已经发出过，发送已暂停。请添加新的券码，或解冻原有券码。",
 };

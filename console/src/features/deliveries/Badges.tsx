@@ -1,6 +1,5 @@
-// The status of a delivery, the mark of simulated results, and a problem that the server reports.
+// The status of a delivery, the mark of simulated results, and a warning.
 import { Badge } from "@mantine/core";
-import type { Diagnostic } from "@/api/gen/tagma/common/v1/error_pb";
 import type { Delivery } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
 
 import { Warnings } from "@/ui/Warnings";
@@ -26,10 +25,4 @@ export function Simulated({ if: simulated }: { if: boolean }) {
 /** A warning that is already in the user's language. */
 export function Problem({ text }: { text: string | false | undefined }) {
   return <Warnings of={{ warnings: text ? [text] : [] }} />;
-}
-
-/** Why a delivery or campaign is paused or waits, as the server reports it. */
-export function ReportedProblem({ of }: { of: { problem: string; problemDetail?: Diagnostic } }) {
-  if (!of.problem) return null;
-  return <Warnings of={{ warnings: [of.problem], warningDetails: [of.problemDetail] }} />;
 }

@@ -10,6 +10,7 @@ import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
 import { ModelSelect, TagsSelect } from "./inputs";
 import { ModelReport } from "./ModelReport";
+import { ModelWarnings } from "./ModelWarnings";
 import { modelOf, type Spec } from "./model";
 import { SizeCurve } from "./SizeCurve";
 import { useT } from "./texts";
@@ -54,6 +55,10 @@ export function Lookalike({ people, partner = "" }: { people?: People; partner?:
         <Loaded query={query} height={400}>
           {(found) => (
             <Stack>
+              <ModelWarnings
+                found={found}
+                onExclude={(tag) => setExcluded([...new Set([...exclude, tag])].join(","))}
+              />
               <SizeCurve
                 spec={spec}
                 found={found}

@@ -16,7 +16,6 @@ import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
 import { PersonLink } from "@/ui/PersonLink";
 import { Section } from "@/ui/Section";
-import { Warnings } from "@/ui/Warnings";
 import { useTagValues } from "../tags/values";
 import { useTagNames } from "./inputs";
 import { featureValue, OMISSIONS, type Spec, verdict } from "./model";
@@ -43,7 +42,6 @@ export function ModelReport({
   }));
   return (
     <Stack>
-      <Warnings of={found} />
       <Section title={title}>
         <Facts
           items={[

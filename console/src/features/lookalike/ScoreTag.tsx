@@ -13,6 +13,7 @@ import { Loaded } from "@/ui/Loaded";
 import { notifyError } from "@/ui/notify";
 import { ModelSelect, TagsSelect, useTagNames } from "./inputs";
 import { ModelReport } from "./ModelReport";
+import { ModelWarnings } from "./ModelWarnings";
 import { type LookalikeKeys, modelOf, type Spec } from "./model";
 import { useT } from "./texts";
 
@@ -32,7 +33,12 @@ export function ScoreTagModel({ name }: { name: string }) {
   const [t, query] = [useT(), useRead(LookalikeService.method.lookalike, { spec })];
   return (
     <Loaded query={query}>
-      {(found) => <ModelReport title={t("current")} spec={spec} found={found} />}
+      {(found) => (
+        <Stack>
+          <ModelWarnings found={found} />
+          <ModelReport title={t("current")} spec={spec} found={found} />
+        </Stack>
+      )}
     </Loaded>
   );
 }

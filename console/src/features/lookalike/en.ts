@@ -50,4 +50,8 @@ export const en = {
   current: "Model on the current data",
   edit: "Edit the model",
   schedule: "Schedule (cron)",
+  leak: "A tag probably gives the answer away",
+  "leak.about":
+    "An AUC of {{auc}} is too good to be true. Check “{{name}}” first. Leave out any tag that restates the source audience or results from it, or the model finds only people who already meet its conditions.",
+  "leak.exclude": "Leave out “{{name}}”",
 };

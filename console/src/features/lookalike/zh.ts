@@ -52,4 +52,8 @@ export const zh: Translation<typeof en> = {
   current: "基于当前数据的模型",
   edit: "编辑模型",
   schedule: "更新计划（cron）",
+  leak: "可能有标签泄露了答案",
+  "leak.about":
+    "AUC 高达 {{auc}}，好得不太真实。请先检查“{{name}}”，并排除与种子人群条件含义相同或由其导致的标签，否则模型只会找到本来就符合条件的人。",
+  "leak.exclude": "不使用“{{name}}”",
 };

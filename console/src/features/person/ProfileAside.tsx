@@ -1,7 +1,8 @@
-// Beside every template: the person's identifiers, and all saved audiences that contain them.
+// Beside every template: the person's identifiers, predictions and saved audiences.
 import { Stack, Text } from "@mantine/core";
+import { lazy, Suspense } from "react";
 import { useRead } from "@/api";
-import { useSegments } from "@/api/catalog";
+import { useSegments, useTags } from "@/api/catalog";
 import type { ExplainResponse } from "@/api/gen/tagma/identity/v1/identity_service_pb";
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { Link } from "@/app/navigation";
@@ -9,9 +10,12 @@ import { paths, withFragment } from "@/app/paths";
 import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
+import { isModelMethod } from "../predictions/keys";
 import { AudienceLinks } from "./AudienceLinks";
 import classes from "./person.module.css";
 import { useT } from "./texts";
+
+const PersonPredictions = lazy(() => import("../predictions/PersonPredictions"));
 
 const VALUES_PER_TYPE = 3;
 
@@ -31,6 +35,7 @@ function Identifiers({ identifiers }: Pick<ExplainResponse, "identifiers">) {
 export function ProfileAside({ identity }: { identity: ExplainResponse }) {
   const t = useT();
   const saved = useSegments().data?.segments;
+  const predicted = useTags().data?.tags.filter(({ method }) => isModelMethod(method)) ?? [];
   const memberships = useRead(SegmentService.method.containsMany, {
     people: [`oneid:${identity.oneid}`],
   });
@@ -46,6 +51,11 @@ export function ProfileAside({ identity }: { identity: ExplainResponse }) {
       >
         <Identifiers identifiers={identity.identifiers} />
       </Section>
+      <Suspense>
+        {predicted.length > 0 && (
+          <PersonPredictions key={identity.oneid} oneid={identity.oneid} tags={predicted} />
+        )}
+      </Suspense>
       <Section title={t("profile.audiences")}>
         <Loaded query={memberships} height={64}>
           {({ segments, people: [person] }) => (

@@ -6,7 +6,13 @@ import { Field, type FormProps } from "./Field";
 import { withRows } from "./form";
 import { useT } from "./texts";
 
-export function EventFields({ form, onChange }: FormProps) {
+interface RowProps extends FormProps {
+  label?: string;
+  /** Offers only tables of these kinds that have a time column. */
+  kinds?: readonly string[];
+}
+
+export function EventRowFields({ form, onChange, label, kinds }: RowProps) {
   const t = useT();
   const { events } = form;
   // The field stays while the user clears it.
@@ -15,10 +21,11 @@ export function EventFields({ form, onChange }: FormProps) {
     value: events.rows,
     onChange: (next: typeof events.rows) => onChange(withRows(form, next)),
   };
+  const timed = Boolean(kinds) || ["firstLast", "rfm", "recommend"].includes(form.method);
   return (
     <>
-      <Field label={t("event")}>
-        <EventPicker {...rows} timed={["firstLast", "rfm", "recommend"].includes(form.method)} />
+      <Field label={label ?? t("event")}>
+        <EventPicker {...rows} timed={timed} kinds={kinds} />
         <div style={{ flexBasis: events.rows.filters.length > 0 ? "100%" : undefined }}>
           <RowFilters {...rows} />
         </div>
@@ -35,6 +42,15 @@ export function EventFields({ form, onChange }: FormProps) {
           />
         </Field>
       )}
+    </>
+  );
+}
+
+export function EventFields({ form, onChange }: FormProps) {
+  const [t, { events }] = [useT(), form];
+  return (
+    <>
+      <EventRowFields form={form} onChange={onChange} />
       <Field label={t("window")}>
         <TimeWindowInput
           value={events.window}

@@ -2,6 +2,7 @@
 import { Select, Stack, Text } from "@mantine/core";
 import {
   Code,
+  Coins,
   Columns3,
   Grid2x2,
   Heart,
@@ -10,6 +11,8 @@ import {
   Lightbulb,
   PenLine,
   Sigma,
+  Target,
+  TrendingUp,
 } from "lucide-react";
 import { lazy, Suspense, useRef } from "react";
 import { useTables } from "@/api/catalog";
@@ -28,10 +31,11 @@ import { Field, type FormProps } from "./Field";
 import { METHODS, type Method, withMethod } from "./form";
 import { Layers } from "./Layers";
 import type { Preview } from "./preview";
-import { proposePurchases, withPurchases } from "./purchases";
+import { proposePurchases, readsPurchases, withPurchases } from "./purchases";
 import { RfmForm } from "./RfmForm";
 import { useT } from "./texts";
 
+const ModelForm = lazy(() => import("../predictions/ModelForm"));
 const SqlForm = lazy(() => import("./SqlForm"));
 
 const ICONS = {
@@ -41,6 +45,9 @@ const ICONS = {
   preference: Heart,
   rfm: Grid2x2,
   recommend: Lightbulb,
+  predict: Target,
+  lifetime_value: Coins,
+  uplift: TrendingUp,
   manual: PenLine,
   source: Columns3,
   sql: Code,
@@ -90,6 +97,9 @@ const FORMS = {
   preference: PreferenceForm,
   rfm: RfmForm,
   recommend: RecommendForm,
+  predict: ModelForm,
+  lifetime_value: ModelForm,
+  uplift: ModelForm,
   manual: ManualForm,
   source: SourceForm,
   sql: SqlForm,
@@ -132,11 +142,11 @@ export function MethodSection({ form, onChange, preview }: FormProps & { preview
   async function choose(method: Method) {
     const next = withMethod(form, method);
     onChange(next);
-    if (method !== "rfm" || next.events.rows.table) return;
+    if (!readsPurchases(method) || next.events.rows.table) return;
     const purchases = await proposePurchases(tables);
     // Without a request to the server, this runs before the form has been rendered again.
     const now = latest.current === form ? next : latest.current;
-    if (purchases && now.method === "rfm" && !now.events.rows.table)
+    if (purchases && readsPurchases(now.method) && !now.events.rows.table)
       onChange(withPurchases(now, purchases));
   }
   return (

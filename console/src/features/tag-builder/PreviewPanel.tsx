@@ -2,6 +2,7 @@
 
 import { create } from "@bufbuild/protobuf";
 import { Stack, Text, Title } from "@mantine/core";
+import { lazy, Suspense } from "react";
 import type { GroupCounts } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { TagSchema } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { anyOf, everybody } from "@/api/people";
@@ -15,6 +16,7 @@ import { PersonLink } from "@/ui/PersonLink";
 import { Warnings } from "@/ui/Warnings";
 import { ManualHint } from "../manual-tags/definition";
 import { groupStart } from "../people-panel/groups";
+import { isModelMethod } from "../predictions/keys";
 import { ValueBars, type ValueRow } from "../tags/ValueBars";
 import { tagValues } from "../tags/values";
 import classes from "./Builder.module.css";
@@ -24,6 +26,8 @@ import { assignedPeople, overlappingPeople, unmatchedPeople } from "./layerPeopl
 import { valueWords } from "./layerValue";
 import type { Preview, PreviewState } from "./preview";
 import { useT } from "./texts";
+
+const ModelOutlook = lazy(() => import("../predictions/ModelOutlook"));
 
 export function GapList({ gaps }: { gaps: Gap[] }) {
   const t = useT();
@@ -170,7 +174,7 @@ export function PreviewPanel({
   form: TagForm;
   state: PreviewState;
 }) {
-  const t = useT();
+  const [t, { method }] = [useT(), form];
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
     <aside className={classes.preview} aria-label={t("preview")} aria-busy={pausing} tabIndex={0}>
@@ -178,10 +182,14 @@ export function PreviewPanel({
         {t("preview")}
       </Title>
       <Text size="xs" c="dimmed" mb="sm">
-        {t("preview.about")}
+        {t(isModelMethod(method) ? "preview.model" : "preview.about")}
       </Text>
-      {form.method === "manual" ? (
+      {method === "manual" ? (
         <ManualHint />
+      ) : isModelMethod(method) && methodGaps(form).length === 0 ? (
+        <Suspense>
+          <ModelOutlook method={method} form={form} />
+        </Suspense>
       ) : ready ? (
         <Loaded query={query} height={240}>
           {(preview) => <Result preview={preview} current={form} />}

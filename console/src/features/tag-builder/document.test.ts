@@ -51,6 +51,61 @@ async function reopened(document: TagDocument): Promise<TagDocument> {
 describe("a document is saved as it was opened", () => {
   const count = { ...visits, function: "count" } as const;
   test.each<[string, MethodKeys]>([
+    ["a prediction", { predict: { ...visits, horizon: 30 } }],
+    [
+      "a prediction with every key",
+      {
+        predict: {
+          ...visits,
+          where: where(expensive),
+          horizon: 90,
+          negate: true,
+          eligible: { table: "orders", where: where(twoColumns), days: 180 },
+          include: ["members.gender"],
+          exclude: ["clicks", "orders.coupon"],
+        },
+      },
+    ],
+    ["people who were ever eligible", { predict: { ...visits, horizon: 7, eligible: visits } }],
+    [
+      "a prediction with a condition on the time",
+      {
+        predict: {
+          ...visits,
+          horizon: 7,
+          where: where(windowToScalar({ kind: "dates", from: "2026-01-01", to: "2026-12-31" })),
+        },
+      },
+    ],
+    [
+      "expected spend",
+      {
+        lifetime_value: {
+          ...visits,
+          value: "spend",
+          amount: "paid",
+          horizon: 730,
+          model: "bg_nbd",
+        },
+      },
+    ],
+    [
+      "being active",
+      { lifetime_value: { ...visits, value: "active", horizon: 365, model: "modified_bg_nbd" } },
+    ],
+    ["the uplift of a campaign", { uplift: { ...visits, horizon: 14, campaign: "wake_up" } }],
+    [
+      "the uplift between two groups",
+      {
+        uplift: {
+          ...visits,
+          horizon: 7,
+          treated: packTree(cityIs("上海")),
+          control: packTree(cityIs("杭州")),
+          start: "2026-03-01",
+        },
+      },
+    ],
     ["rules", { rules: [{ when: packTree(cityIs("上海")), value: "east" }] }],
     [
       "a default rule",
@@ -274,6 +329,7 @@ test("a preview has the layers with a condition, and no default", async () => {
 test("a damaged draft is not opened", () => {
   const form = emptyForm();
   expect(readDraft(JSON.stringify(form))).toEqual(form);
+  expect(readDraft(JSON.stringify({ ...form, model: undefined }))?.rules).toEqual(form.rules);
   const damaged = [
     null,
     [],
@@ -281,6 +337,7 @@ test("a damaged draft is not opened", () => {
     { ...form, revision: "1e3" },
     { ...form, settings: null },
     { ...form, rules: { otherwise: "", layers: [null] } },
+    { ...form, model: { ...form.model, treated: { items: [1] } } },
     { ...form, rfm: { ...form.rfm, classes: [1] } },
   ];
   for (const value of damaged) expect(readDraft(JSON.stringify(value))).toBeUndefined();

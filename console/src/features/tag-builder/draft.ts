@@ -1,5 +1,6 @@
 // Checks a draft from the URL before it is used as a form.
 import { readGroup, readRows, readWindow } from "@/conditions/model/read";
+import { emptyModel, isModelDraft } from "../predictions/fields";
 import {
   AGGREGATE_FUNCTIONS,
   DEFAULT_RFM_CLASSES,
@@ -48,6 +49,7 @@ function isForm(value: unknown): value is TagForm {
     oneOf(FIRST_LAST_VALUES, firstLast.value) &&
     RFM_MEASURES.every((measure) => oneOf(THRESHOLD_MODES, rfm[measure].mode)) &&
     rfm.classes.length === DEFAULT_RFM_CLASSES.length &&
+    isModelDraft((value as TagForm).model) &&
     areStrings([...recommend.tags, ...recommend.only]) &&
     areStrings((value as TagForm).manual.values) &&
     areStrings([...rfm.classes, ...Object.values(settings.display)]) &&
@@ -71,7 +73,8 @@ function isForm(value: unknown): value is TagForm {
 /** Undefined for a link that is truncated or was edited by hand. */
 export function readDraft(text: string | undefined): TagForm | undefined {
   try {
-    const value: unknown = JSON.parse(text ?? "");
+    // Links from before predicted tags have no `model`.
+    const value: unknown = { model: emptyModel(), ...JSON.parse(text ?? "") };
     return isForm(value) ? value : undefined;
   } catch {
     return undefined;

@@ -26,6 +26,15 @@ export const en = {
   "method.preference": "Preference",
   "method.rfm": "RFM",
   "method.recommend": "Recommend",
+  "method.predict": "Prediction",
+  "method.lifetime_value": "Lifetime value",
+  "method.uplift": "Uplift",
+  "about.predict":
+    "How likely each person is to do something soon, or not to: who will buy, and who will leave.",
+  "about.lifetime_value":
+    "How much each customer is expected to buy, judged by how often and how recently they bought.",
+  "about.uplift":
+    "Whom a message moves: how much it changes each person's chance to convert, learned from an experiment.",
   "method.manual": "Manual",
   "about.manual": "Staff set a value on one person, and marketers on a list.",
   "method.source": "Column",
@@ -187,6 +196,7 @@ export const en = {
   "test.values": "Type a value and press Enter",
   preview: "Preview",
   "preview.about": "Computed from the current data. Nothing is saved.",
+  "preview.model": "The values appear when the model has been trained.",
   "preview.covered": "{{share}} of {{people}} get a value",
   "preview.coveredTitle": "People who get a value",
   "preview.nobody": "No person would get a value. Check the conditions and the period.",
@@ -207,6 +217,14 @@ export const en = {
   "gap.top": "Keep from 1 to 100 values.",
   "gap.reasons":
     "Fill in the first and last sentence. The last one can only use {item}, the others also {because}.",
+  "gap.horizon": "The period must be from 1 to 365 days.",
+  "gap.longHorizon": "The period must be from 1 to 3,650 days.",
+  "gap.eligible": "Complete the event that the people must have had.",
+  "gap.eligibleDays": "Enter a whole number of days for that event, or leave it empty.",
+  "gap.campaign": "Choose a campaign.",
+  "gap.treated": "Complete the condition for the people who got the message.",
+  "gap.control": "Complete the condition for the people who did not get it.",
+  "gap.start": "Enter the day on which the groups were assigned.",
   "gap.source": "Choose a table and a column.",
   "gap.sql": "Enter the SQL.",
   "gap.expiry": "Enter a whole number of days until expiry, or leave it empty.",

@@ -3,6 +3,8 @@ import { emptyGroup } from "@/conditions/model/fromTree";
 import { nodeId } from "@/conditions/model/ids";
 import { emptyRows } from "@/conditions/model/rows";
 import type { Group, RowSelection, TimeWindow } from "@/conditions/model/types";
+import { emptyModel, type ModelFields } from "../predictions/fields";
+import { isModelMethod, MODEL_METHODS } from "../predictions/keys";
 import { type RecommendFields, recommendFields } from "../recommend-tag/keys";
 import {
   type AggregateFunction,
@@ -12,7 +14,7 @@ import {
   type TagDocument,
   type ValueKeys,
 } from "../tags/document";
-import { DAILY, type Schedule } from "../tags/schedule";
+import { cronOf, DAILY, type Schedule } from "../tags/schedule";
 
 export const METHODS = [
   "rules",
@@ -21,6 +23,7 @@ export const METHODS = [
   "preference",
   "rfm",
   "recommend",
+  ...MODEL_METHODS,
   "manual",
   "source",
   "sql",
@@ -112,6 +115,7 @@ export interface TagForm {
   firstLast: { end: "first" | "last"; value: (typeof FIRST_LAST_VALUES)[number]; column: string };
   preference: { column: string; top: string; byAmount: boolean; amount: string };
   recommend: RecommendFields;
+  model: ModelFields;
   manual: { values: string[]; days: string };
   rfm: OrderLines &
     Record<RfmMeasureName, Threshold> & {
@@ -145,6 +149,7 @@ export function emptyForm(): TagForm {
     firstLast: { end: "last", value: "days_since", column: "" },
     preference: { column: "", top: "3", byAmount: false, amount: "" },
     recommend: recommendFields({ column: "" }),
+    model: emptyModel(),
     manual: { values: [], days: "" },
     rfm: {
       amount: "",
@@ -183,7 +188,8 @@ export const canBeZero = (aggregate: AggregateFunction) =>
 export const dependsOnOrders = (aggregate: AggregateFunction) =>
   ["count", "avg", "min", "max"].includes(aggregate);
 
-export const canBeLive = (method: Method) => method !== "recommend" && method !== "manual";
+export const canBeLive = (method: Method) =>
+  method !== "recommend" && method !== "manual" && !isModelMethod(method);
 
 /** Columns belong to a table, so choosing another table clears them. */
 export function withRows(form: TagForm, rows: RowSelection): TagForm {
@@ -196,13 +202,25 @@ export function withRows(form: TagForm, rows: RowSelection): TagForm {
     firstLast: { ...form.firstLast, column: "" },
     preference: { ...form.preference, column: "", amount: "" },
     recommend: { ...form.recommend, column: "" },
+    model: { ...form.model, amount: "" },
     rfm: { ...form.rfm, ...lines, amount: "" },
   };
+}
+
+/** Every run of a predicted tag trains a model, so a new one runs daily and not after each load. */
+function defaultUpdates({ revision, method, settings }: TagForm, next: Method): Partial<Settings> {
+  if (revision || isModelMethod(method) === isModelMethod(next)) return {};
+  const { schedule } = settings;
+  if (isModelMethod(next))
+    return { refresh: "manual", schedule: schedule.repeat === "manual" ? DAILY : schedule };
+  const isDefault = cronOf(schedule) === cronOf(DAILY);
+  return { refresh: "on_load", schedule: isDefault ? { ...DAILY, repeat: "manual" } : schedule };
 }
 
 /** The kind of a stored tag cannot change. That of a new tag is inferred again. */
 export function withMethod(form: TagForm, method: Method): TagForm {
   const shown = form.revision ? {} : { text: undefined, values: undefined };
-  const settings = { ...form.settings, ...shown, live: form.settings.live && canBeLive(method) };
+  const live = form.settings.live && canBeLive(method);
+  const settings = { ...form.settings, ...shown, ...defaultUpdates(form, method), live };
   return { ...form, method, kind: form.revision ? form.kind : "", settings };
 }

@@ -5,6 +5,8 @@ import { emptyRows, rowConjuncts, rowsFromConjuncts } from "@/conditions/model/r
 import { conjuncts } from "@/conditions/model/tree";
 import { printScaled, readScaled } from "@/conditions/model/values";
 import { lastDays, splitWindow } from "@/conditions/model/window";
+import { readModel } from "../predictions/document";
+import { isModelMethod } from "../predictions/keys";
 import { recommendFields } from "../recommend-tag/keys";
 import {
   DEFAULT_RFM_CLASSES,
@@ -91,6 +93,8 @@ async function readRules(
 async function readMethod(document: TagDocument, syntax: Syntax): Promise<Partial<TagForm>> {
   const { rules, aggregate, first, last, preference, rfm, source, sql = "" } = document;
   if (rules) return { method: "rules", rules: await readRules(rules, syntax) };
+  const predicted = await readModel(document, syntax);
+  if (predicted) return predicted;
   if (document.manual) {
     const { values = [], days } = document.manual === true ? {} : document.manual;
     return { method: "manual", manual: { values, days: String(days ?? "") } };
@@ -203,7 +207,7 @@ export function asCopy(
       ...form.settings,
       name: "",
       display: Object.fromEntries(titles),
-      refresh: form.settings.refresh ?? "on_load",
+      refresh: form.settings.refresh ?? (isModelMethod(form.method) ? undefined : "on_load"),
     },
   };
 }

@@ -3,6 +3,7 @@ import { hasConditions, isComplete } from "@/conditions/model/gaps";
 import { rowsComplete } from "@/conditions/model/rows";
 import { isReversed, readNumber, readScaled, readWhole } from "@/conditions/model/values";
 import { windowComplete } from "@/conditions/model/window";
+import { type ModelGapId, modelGaps } from "../predictions/fields";
 import { hasValidReasons } from "../recommend-tag/keys";
 import { RFM_MEASURES } from "../tags/document";
 import { cronOf } from "../tags/schedule";
@@ -24,6 +25,7 @@ export const PERCENT_DECIMALS = 4;
 const ROWS_MAX = 4_294_967_295;
 
 export type GapId =
+  | ModelGapId
   | "event"
   | "filter"
   | "window"
@@ -169,6 +171,13 @@ export function methodGaps(form: TagForm): Gap[] {
           rfm.classes.every((name) => name.trim()),
           "className",
         ),
+      ];
+    case "predict":
+    case "lifetime_value":
+    case "uplift":
+      return [
+        ...eventGaps({ ...form.events, window: { kind: "all" } }),
+        ...modelGaps(form.method, form.model).map((id) => ({ id })),
       ];
     case "manual":
       return unless(!form.manual.days.trim() || readWhole(form.manual.days), "expiry");

@@ -1,4 +1,4 @@
-// Proposes the rows and columns of an RFM model from the names and values of the user's tables.
+// Proposes the rows and columns of purchases from the names and values of the user's tables.
 import { call } from "@/api";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
@@ -7,7 +7,8 @@ import { nodeId } from "@/conditions/model/ids";
 import { emptyRows } from "@/conditions/model/rows";
 import type { RowFilter, RowSelection } from "@/conditions/model/types";
 import { bestAmount, isNamed, isOrderTable, isStatus, isVoid } from "../overview/orders";
-import { type TagForm, withRows } from "./form";
+import { isModelMethod } from "../predictions/keys";
+import { type Method, type TagForm, withRows } from "./form";
 
 const BUILT_IN_TABLE = /^(delivery_outcomes|manual_)/;
 const ORDER_NUMBER = /订单号|订单编号|订单id|^单号|order[_ ]?(no|id|number)|invoice/;
@@ -86,7 +87,10 @@ export async function proposePurchases(tables: Table[], wanted?: string) {
   return { ...guess, rows };
 }
 
+/** The methods whose form starts with the proposed purchases. */
+export const readsPurchases = (method: Method) => method === "rfm" || isModelMethod(method);
+
 export function withPurchases(form: TagForm, { rows, amount, order }: Purchases): TagForm {
   const next = withRows(form, rows);
-  return { ...next, rfm: { ...next.rfm, amount, order } };
+  return { ...next, rfm: { ...next.rfm, amount, order }, model: { ...next.model, amount } };
 }

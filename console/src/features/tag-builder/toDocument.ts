@@ -1,14 +1,14 @@
 // The document that a complete form describes.
 import { cardGap } from "@/conditions/model/gaps";
-import { rowsToScalar } from "@/conditions/model/rows";
 import { toExpression } from "@/conditions/model/toTree";
 import { printScaled, readNumber, readScaled, readWhole } from "@/conditions/model/values";
+import { modelKeys } from "../predictions/document";
+import { isModelMethod } from "../predictions/keys";
 import { recommendKeys } from "../recommend-tag/keys";
 import { folderParts } from "../tags/catalogue";
 import {
   DEFAULT_RFM_CLASSES,
   type MethodKeys,
-  type RowKeys,
   type TagDocument,
   type TestKeys,
   type ValueKeys,
@@ -17,7 +17,6 @@ import { cronOf } from "../tags/schedule";
 import {
   canBeZero,
   dependsOnOrders,
-  type Events,
   type Layer,
   needsColumn,
   type TagForm,
@@ -27,26 +26,11 @@ import {
 import { isBlank, methodGaps, PERCENT_DECIMALS } from "./gaps";
 import { ruleValue } from "./layerValue";
 import { nameOf } from "./names";
+import { rowKeys } from "./rowKeys";
 import type { Syntax } from "./syntax";
 
 /** `JSON.stringify` omits keys that are undefined. */
 const optional = (typed: string) => typed.trim() || undefined;
-
-export async function rowKeys({ rows, window, formula }: Events, syntax: Syntax): Promise<RowKeys> {
-  const days =
-    window.kind === "last" && window.unit === "day" ? readWhole(window.amount) : undefined;
-  const condition = rowsToScalar({ ...rows, events: [] }, days ? undefined : window);
-  const printed = condition && (await syntax.printRow(condition));
-  // The line break ends a comment at the end of the formula.
-  const where =
-    printed && formula.trim() ? `(${formula}\n) AND (${printed})` : (printed ?? optional(formula));
-  return {
-    table: rows.table,
-    event: rows.events.length > 0 ? rows.events : undefined,
-    where,
-    days,
-  };
-}
 
 function thresholdKey({ mode, fixed, percentile }: Threshold): string | undefined {
   if (mode === "fixed") return readNumber(fixed);
@@ -75,6 +59,7 @@ async function ruleKeys(
 async function methodKeys(form: TagForm, syntax: Syntax): Promise<MethodKeys> {
   const { method, aggregate, firstLast, preference, rfm, source } = form;
   if (method === "rules") return ruleKeys(form, syntax);
+  if (isModelMethod(method)) return modelKeys(method, form, syntax);
   if (method === "source") return { source: `${source.table}.${source.column}` };
   if (method === "sql") return { sql: form.sql, dialect: form.dialect };
   if (method === "manual") {
@@ -203,7 +188,7 @@ function placeholderValue(kind: string): string {
  * that it does not overlap every layer.
  */
 export function previewForm(form: TagForm): TagForm | undefined {
-  if (form.method === "manual") return undefined;
+  if (form.method === "manual" || isModelMethod(form.method)) return undefined;
   if (form.method !== "rules") return methodGaps(form).length > 0 ? undefined : form;
   const layers = form.rules.layers
     .filter(({ condition }) => hasCompleteCard(condition))

@@ -11,6 +11,7 @@ import { CodeBlock } from "@/ui/CodeBlock";
 import { Facts } from "@/ui/Facts";
 import { useLookalikeFacts } from "../lookalike/ScoreTag";
 import { useManualFacts } from "../manual-tags/definition";
+import { useModelFacts } from "../predictions/facts";
 import { useRecommendFacts } from "../recommend-tag/facts";
 import { readEvents, readThreshold } from "../tag-builder/fromDocument";
 import { typedValue, valueWords } from "../tag-builder/layerValue";
@@ -181,7 +182,11 @@ export function DefinitionWords({
   document: TagDocument;
   withSettings?: boolean;
 }) {
-  const facts = [...useMethodFacts(document), ...useManualFacts(document.manual)];
+  const facts = [
+    ...useMethodFacts(document),
+    ...useManualFacts(document.manual),
+    ...useModelFacts(document),
+  ];
   return (
     <Stack gap="xs">
       {document.rules && <Rules document={document} />}

@@ -16,6 +16,8 @@ import { useMessageText } from "@/i18n/errors";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { PersonLink } from "@/ui/PersonLink";
 import { Section } from "@/ui/Section";
+import { useT as useModelsT } from "../predictions/texts";
+import { isUnpublished, unpublishedWords } from "../predictions/unpublished";
 import { stateOf } from "../tags/catalogue";
 import type { TagDocument } from "../tags/document";
 import { useT as useTagsT } from "../tags/texts";
@@ -86,6 +88,7 @@ interface Defined {
 export function FailureReason({ failure, tag, document }: Defined & { failure: Failure }) {
   const [t, words, v, messageText] = [useT(), useTagsT(), useVocabulary(), useMessageText()];
   const { heldBy, error, overtakenBy } = failure;
+  const unpublished = unpublishedWords(useModelsT(), v.f, failure.errorDetail);
   function nameOf(test: string): string {
     // The document lists its tests in the same order. An earlier definition's test is shown as written.
     const keys = document?.tests?.[tag.tests.indexOf(test)];
@@ -114,14 +117,21 @@ export function FailureReason({ failure, tag, document }: Defined & { failure: F
           })}
         </Group>
       )}
-      {error && <div>{messageText(error, failure.errorDetail)}</div>}
+      {unpublished ? (
+        <>
+          <div>{unpublished.cause}</div>
+          <div>{unpublished.advice}</div>
+        </>
+      ) : (
+        error && <div>{messageText(error, failure.errorDetail)}</div>
+      )}
       {overtakenBy > 0n && <div>{t("failing.overtaken", { version: overtakenBy })}</div>}
     </Stack>
   );
 }
 
 export function LastRun({ tag, document, run }: Defined & { run?: TagRun }) {
-  const [t, messageText] = [useT(), useMessageText()];
+  const [t, models, messageText] = [useT(), useModelsT(), useMessageText()];
   const failure = stateOf(tag) === "failing" ? tag.failing : undefined;
   // A run that fails as a whole is recorded with the run, and not with its tags.
   const isLatest = run && isNewerThanTag(run, tag);
@@ -132,8 +142,13 @@ export function LastRun({ tag, document, run }: Defined & { run?: TagRun }) {
         {t("cancelled")}
       </Alert>
     ) : null;
+  // The run itself worked: the data does not support a model.
+  const lacksModel = !error && isUnpublished(failure?.errorDetail);
   return (
-    <Alert color="red" title={t("failing")}>
+    <Alert
+      color={lacksModel ? "yellow" : "red"}
+      title={lacksModel ? models("unpublished") : t("failing")}
+    >
       {error ? (
         <div>{messageText(error, run?.errorDetail)}</div>
       ) : (

@@ -1,6 +1,7 @@
 // One tag: its distribution, definition, versions and runs.
 import { SegmentedControl, Stack } from "@mantine/core";
 import { Play, SearchX } from "lucide-react";
+import { lazy, Suspense } from "react";
 import { problemOf, useRpc } from "@/api";
 import { type ShowResponse, type Tag, TagService } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { useSession } from "@/api/session";
@@ -10,11 +11,12 @@ import { useFormat } from "@/i18n/format";
 import { CodeBlock } from "@/ui/CodeBlock";
 import { Empty } from "@/ui/Empty";
 import { Facts } from "@/ui/Facts";
-import { Loaded } from "@/ui/Loaded";
+import { Loaded, Loading } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
 import { Section } from "@/ui/Section";
 import { TagLifecycle } from "../changes/TagLifecycle";
 import { ScoreTagModel } from "../lookalike/ScoreTag";
+import { isModelMethod } from "../predictions/keys";
 import { mayManageTag } from "../tags/access";
 import { parseDocument, useTagDocument } from "../tags/document";
 import { StateBadge } from "../tags/StateBadge";
@@ -31,6 +33,8 @@ import { useRuns } from "./runs";
 import { Sidebar } from "./Sidebar";
 import { useT } from "./texts";
 import { Versions } from "./Versions";
+
+const ModelPage = lazy(() => import("../predictions/ModelPage"));
 
 function Definition({ tag }: { tag: Tag }) {
   const [t, query] = [useT(), useTagDocument(tag.name)];
@@ -96,6 +100,11 @@ function Detail({ tag: loaded, shown }: { tag: Tag; shown: ShowResponse }) {
               <LastRun tag={tag} document={document} run={last} />
               <StaleNotice tag={tag} mayEdit={mayManage && saved?.origin === "console"} />
             </>
+          )}
+          {tag.newest && isModelMethod(tag.method) && session.can("count") && (
+            <Suspense fallback={<Loading height={320} />}>
+              <ModelPage tag={tag} versions={versions} />
+            </Suspense>
           )}
           {tag.newest && session.can("count") && (
             <Section title={t("distribution")}>

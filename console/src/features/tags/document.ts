@@ -2,6 +2,7 @@
 import { useRpc } from "@/api";
 import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import type { LookalikeKeys } from "../lookalike/model";
+import type { ModelKeys } from "../predictions/keys";
 import type { RecommendKeys } from "../recommend-tag/keys";
 
 export interface RowKeys {
@@ -83,7 +84,7 @@ export type TestKeys =
   | { accepted: Scalar[] };
 
 /** The keys that say how the values are computed. A document has exactly one. */
-export interface MethodKeys {
+export interface MethodKeys extends ModelKeys {
   sql?: string;
   dialect?: Dialect;
   source?: string;

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/sql/v1/sql_service.proto.
  */
 export const file_tagma_sql_v1_sql_service: GenFile = /*@__PURE__*/
-  fileDesc("Ch50YWdtYS9zcWwvdjEvc3FsX3NlcnZpY2UucHJvdG8SDHRhZ21hLnNxbC52MSKKAQoMUXVlcnlSZXF1ZXN0EgsKA3NxbBgBIAEoCRIkCgJhdBgCIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0EhAKCHJvd3NfbWF4GAMgASgEEhMKC3RpbWVfbWF4X21zGAQgASgEEg8KB2FzX3RleHQYBSABKAgSDwoHZGlhbGVjdBgGIAEoCSLAAQoNUXVlcnlSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSFQoNYXNfb2ZfdW5peF91cxgCIAEoAxIQCghyb3dzX2lwYxgDIAEoDBILCgNjdXQYBCABKAgSEAoId2FybmluZ3MYBSADKAkSLAoHY29sdW1ucxgGIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5UZXh0Q29sdW1uEiYKBHJvd3MYByADKAsyGC50YWdtYS5jb21tb24udjEuVGV4dFJvdzJQCgpTcWxTZXJ2aWNlEkIKBVF1ZXJ5EhoudGFnbWEuc3FsLnYxLlF1ZXJ5UmVxdWVzdBobLnRhZ21hLnNxbC52MS5RdWVyeVJlc3BvbnNlMAFCOAoQZGV2LnRhZ21hLnNxbC52MVABWiJ0YWdtYS5kZXYvcHJvdG8vdGFnbWEvc3FsL3YxO3NxbHYxYgZwcm90bzM", [file_tagma_common_v1_text_rows, file_tagma_segment_v1_segment_service]);
+  fileDesc("Ch50YWdtYS9zcWwvdjEvc3FsX3NlcnZpY2UucHJvdG8SDHRhZ21hLnNxbC52MSKkAgoMUXVlcnlSZXF1ZXN0EgsKA3NxbBgBIAEoCRIkCgJhdBgCIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0EhAKCHJvd3NfbWF4GAMgASgEEhMKC3RpbWVfbWF4X21zGAQgASgEEg8KB2FzX3RleHQYBSABKAgSDwoHZGlhbGVjdBgGIAEoCRIrCgpwYXJhbWV0ZXJzGAcgAygLMhcudGFnbWEuc3FsLnYxLlBhcmFtZXRlchI6CghzZXR0aW5ncxgIIAMoCzIoLnRhZ21hLnNxbC52MS5RdWVyeVJlcXVlc3QuU2V0dGluZ3NFbnRyeRovCg1TZXR0aW5nc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiNwoJUGFyYW1ldGVyEgwKBHR5cGUYASABKAkSEgoFdmFsdWUYAiABKAlIAIgBAUIICgZfdmFsdWUi3gEKD0Rlc2NyaWJlUmVxdWVzdBILCgNzcWwYASABKAkSJAoCYXQYAiABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdBIPCgdkaWFsZWN0GAMgASgJEhcKD3BhcmFtZXRlcl90eXBlcxgEIAMoCRI9CghzZXR0aW5ncxgFIAMoCzIrLnRhZ21hLnNxbC52MS5EZXNjcmliZVJlcXVlc3QuU2V0dGluZ3NFbnRyeRovCg1TZXR0aW5nc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiUQoQRGVzY3JpYmVSZXNwb25zZRIXCg9wYXJhbWV0ZXJfdHlwZXMYASADKAkSEgoKc2NoZW1hX2lwYxgCIAEoDBIQCgh0aW1lem9uZRgDIAEoCSLAAQoNUXVlcnlSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSFQoNYXNfb2ZfdW5peF91cxgCIAEoAxIQCghyb3dzX2lwYxgDIAEoDBILCgNjdXQYBCABKAgSEAoId2FybmluZ3MYBSADKAkSLAoHY29sdW1ucxgGIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5UZXh0Q29sdW1uEiYKBHJvd3MYByADKAsyGC50YWdtYS5jb21tb24udjEuVGV4dFJvdzKbAQoKU3FsU2VydmljZRJCCgVRdWVyeRIaLnRhZ21hLnNxbC52MS5RdWVyeVJlcXVlc3QaGy50YWdtYS5zcWwudjEuUXVlcnlSZXNwb25zZTABEkkKCERlc2NyaWJlEh0udGFnbWEuc3FsLnYxLkRlc2NyaWJlUmVxdWVzdBoeLnRhZ21hLnNxbC52MS5EZXNjcmliZVJlc3BvbnNlQjgKEGRldi50YWdtYS5zcWwudjFQAVoidGFnbWEuZGV2L3Byb3RvL3RhZ21hL3NxbC92MTtzcWx2MWIGcHJvdG8z", [file_tagma_common_v1_text_rows, file_tagma_segment_v1_segment_service]);
 
 /**
  * @generated from message tagma.sql.v1.QueryRequest
@@ -59,13 +59,28 @@ export type QueryRequest = Message<"tagma.sql.v1.QueryRequest"> & {
   asText: boolean;
 
   /**
-   * `spark` or `mysql`: the statement has the meaning that it has in that system. Empty: Tagma's own
-   * SQL, unless `sql` starts with `SET dialect = spark;`. Servers up to 0.2.0 ignore this field, but
-   * reject that prefix.
+   * `spark`, `mysql` or `postgres`: the statement has the meaning that it has in that system. Empty:
+   * Tagma's own SQL, unless `sql` starts with `SET dialect = spark;`. Servers up to 0.2.0 ignore this
+   * field, but reject that prefix.
    *
    * @generated from field: string dialect = 6;
    */
   dialect: string;
+
+  /**
+   * The values of `$1`, `$2` and so on, or of each `?` in order. Empty: the statement has none.
+   *
+   * @generated from field: repeated tagma.sql.v1.Parameter parameters = 7;
+   */
+  parameters: Parameter[];
+
+  /**
+   * With the dialect `postgres`: the session's settings by name, which `current_setting()` and
+   * `pg_settings` return. `session_authorization` is `current_user`. Empty: none.
+   *
+   * @generated from field: map<string, string> settings = 8;
+   */
+  settings: { [key: string]: string };
 };
 
 /**
@@ -74,6 +89,118 @@ export type QueryRequest = Message<"tagma.sql.v1.QueryRequest"> & {
  */
 export const QueryRequestSchema: GenMessage<QueryRequest> = /*@__PURE__*/
   messageDesc(file_tagma_sql_v1_sql_service, 0);
+
+/**
+ * The value of a bind parameter. It has the same effect as a literal in the statement.
+ *
+ * @generated from message tagma.sql.v1.Parameter
+ */
+export type Parameter = Message<"tagma.sql.v1.Parameter"> & {
+  /**
+   * `BOOLEAN`, `BIGINT`, `DECIMAL`, `DOUBLE`, `TEXT`, `DATE`, `TIMESTAMP`, `INTERVAL` or `OID`, with
+   * `[]` appended for an array. Empty: the type that `Describe` infers from the statement.
+   *
+   * @generated from field: string type = 1;
+   */
+  type: string;
+
+  /**
+   * The value as text, such as `12.50`, `2026-01-31`, `2026-01-31T08:00:00Z` or `2 days`. An array
+   * is written as `["a", "b"]` or `{a,b}`. Absent: NULL.
+   *
+   * @generated from field: optional string value = 2;
+   */
+  value?: string | undefined;
+};
+
+/**
+ * Describes the message tagma.sql.v1.Parameter.
+ * Use `create(ParameterSchema)` to create a new message.
+ */
+export const ParameterSchema: GenMessage<Parameter> = /*@__PURE__*/
+  messageDesc(file_tagma_sql_v1_sql_service, 1);
+
+/**
+ * @generated from message tagma.sql.v1.DescribeRequest
+ */
+export type DescribeRequest = Message<"tagma.sql.v1.DescribeRequest"> & {
+  /**
+   * The `SELECT` statement. Required.
+   *
+   * @generated from field: string sql = 1;
+   */
+  sql: string;
+
+  /**
+   * As in `QueryRequest`.
+   *
+   * @generated from field: tagma.segment.v1.ReadAt at = 2;
+   */
+  at?: ReadAt | undefined;
+
+  /**
+   * As in `QueryRequest`.
+   *
+   * @generated from field: string dialect = 3;
+   */
+  dialect: string;
+
+  /**
+   * The types of the first parameters, as in `Parameter.type`. An empty or missing type is inferred.
+   *
+   * @generated from field: repeated string parameter_types = 4;
+   */
+  parameterTypes: string[];
+
+  /**
+   * As in `QueryRequest`.
+   *
+   * @generated from field: map<string, string> settings = 5;
+   */
+  settings: { [key: string]: string };
+};
+
+/**
+ * Describes the message tagma.sql.v1.DescribeRequest.
+ * Use `create(DescribeRequestSchema)` to create a new message.
+ */
+export const DescribeRequestSchema: GenMessage<DescribeRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_sql_v1_sql_service, 2);
+
+/**
+ * @generated from message tagma.sql.v1.DescribeResponse
+ */
+export type DescribeResponse = Message<"tagma.sql.v1.DescribeResponse"> & {
+  /**
+   * The type of each parameter, as in `Parameter.type`. It is `TEXT` if the statement implies no
+   * other.
+   *
+   * @generated from field: repeated string parameter_types = 1;
+   */
+  parameterTypes: string[];
+
+  /**
+   * The columns of the result as an Arrow IPC stream without rows. The precision and scale of a
+   * decimal column can depend on the values of the parameters.
+   *
+   * @generated from field: bytes schema_ipc = 2;
+   */
+  schemaIpc: Uint8Array;
+
+  /**
+   * The time zone in which the statement would run.
+   *
+   * @generated from field: string timezone = 3;
+   */
+  timezone: string;
+};
+
+/**
+ * Describes the message tagma.sql.v1.DescribeResponse.
+ * Use `create(DescribeResponseSchema)` to create a new message.
+ */
+export const DescribeResponseSchema: GenMessage<DescribeResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_sql_v1_sql_service, 3);
 
 /**
  * @generated from message tagma.sql.v1.QueryResponse
@@ -135,7 +262,7 @@ export type QueryResponse = Message<"tagma.sql.v1.QueryResponse"> & {
  * Use `create(QueryResponseSchema)` to create a new message.
  */
 export const QueryResponseSchema: GenMessage<QueryResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_sql_v1_sql_service, 1);
+  messageDesc(file_tagma_sql_v1_sql_service, 4);
 
 /**
  * Runs SQL queries over the declared tables and the built-in `people` table, across all shards.
@@ -153,6 +280,16 @@ export const SqlService: GenService<{
     methodKind: "server_streaming";
     input: typeof QueryRequestSchema;
     output: typeof QueryResponseSchema;
+  },
+  /**
+   * Returns the types of a statement's parameters and the columns of its result, without running it.
+   *
+   * @generated from rpc tagma.sql.v1.SqlService.Describe
+   */
+  describe: {
+    methodKind: "unary";
+    input: typeof DescribeRequestSchema;
+    output: typeof DescribeResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_tagma_sql_v1_sql_service, 0);
