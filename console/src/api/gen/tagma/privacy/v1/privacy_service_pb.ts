@@ -420,14 +420,14 @@ export const ErasureSchema: GenMessage<Erasure> = /*@__PURE__*/
 export type RemainingCopy = Message<"tagma.privacy.v1.RemainingCopy"> & {
   /**
    * `channel`, `synced_set`, `source`, `connector`, `definition`, `removed_coordinator`, `backups`,
-   * `exports` or `audit_log`.
+   * `exports`, `scheduled_export`, `snapshot` or `audit_log`.
    *
    * @generated from field: string kind = 1;
    */
   kind: string;
 
   /**
-   * Name of the channel, table or connector; kind and name of the definition, such as
+   * Name of the channel, table, connector or export; kind and name of the definition, such as
    * `segment vip`; or the coordinator's node ID. Empty for the other kinds.
    *
    * @generated from field: string name = 2;

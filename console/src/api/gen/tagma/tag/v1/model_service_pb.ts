@@ -17,7 +17,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/tag/v1/model_service.proto.
  */
 export const file_tagma_tag_v1_model_service: GenFile = /*@__PURE__*/
-  fileDesc("CiB0YWdtYS90YWcvdjEvbW9kZWxfc2VydmljZS5wcm90bxIMdGFnbWEudGFnLnYxIl0KD0dldE1vZGVsUmVxdWVzdBILCgN0YWcYASABKAkSDwoHdmVyc2lvbhgCIAEoBBIMCgRjb3N0GAMgASgBEhMKBm1hcmdpbhgEIAEoAUgAiAEBQgkKB19tYXJnaW4izQIKEEdldE1vZGVsUmVzcG9uc2USDwoHdmVyc2lvbhgBIAEoBBIOCgZjdXRvZmYYAiABKAkSFAoMaG9yaXpvbl9kYXlzGAMgASgNEjEKB3ByZWRpY3QYBCABKAsyHi50YWdtYS50YWcudjEuUHJlZGljdGlvblJlcG9ydEgAEjYKDmxpZmV0aW1lX3ZhbHVlGAUgASgLMhwudGFnbWEudGFnLnYxLkxpZmV0aW1lUmVwb3J0SAASLAoGdXBsaWZ0GAYgASgLMhoudGFnbWEudGFnLnYxLlVwbGlmdFJlcG9ydEgAEjEKCGZlYXR1cmVzGAcgAygLMh8udGFnbWEudGFnLnYxLkZlYXR1cmVJbXBvcnRhbmNlEiwKB29taXR0ZWQYCCADKAsyGy50YWdtYS50YWcudjEuT21pdHRlZENvbHVtbkIICgZyZXBvcnQirgEKEFByZWRpY3Rpb25SZXBvcnQSGAoQdHJhaW5pbmdfY3V0b2ZmcxgBIAMoCRIZChF2YWxpZGF0aW9uX2N1dG9mZhgCIAEoCRIQCghleGFtcGxlcxgDIAEoBBInCgVtb2RlbBgEIAEoCzIYLnRhZ21hLnRhZy52MS5FdmFsdWF0aW9uEioKCGJhc2VsaW5lGAUgASgLMhgudGFnbWEudGFnLnYxLkV2YWx1YXRpb24ilgEKCkV2YWx1YXRpb24SDgoGcGVvcGxlGAEgASgEEgwKBHJhdGUYAiABKAESIwoDYXVjGAMgASgLMhYudGFnbWEudGFnLnYxLkVzdGltYXRlEioKB2RlY2lsZXMYBCADKAsyGS50YWdtYS50YWcudjEuU2NvcmVEZWNpbGUSGQoRY2FsaWJyYXRpb25fZXJyb3IYBSABKAEiNAoIRXN0aW1hdGUSDQoFdmFsdWUYASABKAESCwoDbG93GAIgASgBEgwKBGhpZ2gYAyABKAEiQAoLU2NvcmVEZWNpbGUSEQoJcHJlZGljdGVkGAEgASgBEhAKCG9ic2VydmVkGAIgASgBEgwKBGxpZnQYAyABKAEivQEKDkxpZmV0aW1lUmVwb3J0Eg0KBW1vZGVsGAEgASgJEhEKCWN1c3RvbWVycxgCIAEoBBIPCgdzYW1wbGVkGAMgASgEEhUKDXJlcGVhdF9idXllcnMYBCABKAQSCQoBchgFIAEoARISCgphbHBoYV9kYXlzGAYgASgBEgkKAWEYByABKAESCQoBYhgIIAEoARIsCgVzcGVuZBgJIAEoCzIdLnRhZ21hLnRhZy52MS5TcGVuZFBhcmFtZXRlcnMiTwoPU3BlbmRQYXJhbWV0ZXJzEgkKAXAYASABKAESCQoBcRgCIAEoARINCgVnYW1tYRgDIAEoARIXCg9wb3B1bGF0aW9uX21lYW4YBCABKAEi5wEKDFVwbGlmdFJlcG9ydBINCgVzdGFydBgBIAEoCRIPCgd0cmVhdGVkGAIgASgEEg8KB2NvbnRyb2wYAyABKAQSLgoOYXZlcmFnZV9lZmZlY3QYBCABKAsyFi50YWdtYS50YWcudjEuRXN0aW1hdGUSJAoEcWluaRgFIAEoCzIWLnRhZ21hLnRhZy52MS5Fc3RpbWF0ZRImCgVjdXJ2ZRgGIAMoCzIXLnRhZ21hLnRhZy52MS5RaW5pUG9pbnQSKAoEYmVzdBgHIAEoCzIaLnRhZ21hLnRhZy52MS5Db250YWN0U2hhcmUiKAoJUWluaVBvaW50Eg0KBXNoYXJlGAEgASgBEgwKBGdhaW4YAiABKAEiRAoMQ29udGFjdFNoYXJlEg0KBXNoYXJlGAEgASgBEg4KBnByb2ZpdBgCIAEoARIVCg1wcm9maXRfb2ZfYWxsGAMgASgBIpABCgxNb2RlbEZlYXR1cmUSDwoHbWVhc3VyZRgBIAEoCRINCgV0YWJsZRgCIAEoCRIOCgZldmVudHMYAyADKAkSDgoGZmlsdGVyGAQgASgJEg4KBmNvbHVtbhgFIAEoCRINCgV2YWx1ZRgGIAEoCRIMCgRkYXlzGAcgASgNEhMKC2Rlc2NyaXB0aW9uGAggASgJIk8KEUZlYXR1cmVJbXBvcnRhbmNlEisKB2ZlYXR1cmUYASABKAsyGi50YWdtYS50YWcudjEuTW9kZWxGZWF0dXJlEg0KBXNoYXJlGAIgASgBIj4KDU9taXR0ZWRDb2x1bW4SDQoFdGFibGUYASABKAkSDgoGY29sdW1uGAIgASgJEg4KBnJlYXNvbhgDIAEoCSI4ChhSZXZpZXdQcmVkaWN0aW9uc1JlcXVlc3QSCwoDdGFnGAEgASgJEg8KB3ZlcnNpb24YAiABKAQiogEKGVJldmlld1ByZWRpY3Rpb25zUmVzcG9uc2USDwoHdmVyc2lvbhgBIAEoBBIOCgZjdXRvZmYYAiABKAkSEAoIbGFzdF9kYXkYAyABKAkSEAoIY29tcGxldGUYBCABKAgSKgoIb2JzZXJ2ZWQYBSABKAsyGC50YWdtYS50YWcudjEuRXZhbHVhdGlvbhIUCgxyZXBvcnRlZF9hdWMYBiABKAEiWQoTRXhwbGFpblNjb3JlUmVxdWVzdBILCgN0YWcYASABKAkSDgoGcGVyc29uGAIgASgJEg8KB3ZlcnNpb24YAyABKAQSFAoMYWxsX2ZlYXR1cmVzGAQgASgIIp8BChRFeHBsYWluU2NvcmVSZXNwb25zZRIPCgd2ZXJzaW9uGAEgASgEEg4KBmN1dG9mZhgCIAEoCRINCgVzY29yZRgDIAEoCRIqCgdyZWFzb25zGAQgAygLMhkudGFnbWEudGFnLnYxLlNjb3JlUmVhc29uEisKCGZlYXR1cmVzGAUgAygLMhkudGFnbWEudGFnLnYxLlNjb3JlUmVhc29uIn4KC1Njb3JlUmVhc29uEisKB2ZlYXR1cmUYASABKAsyGi50YWdtYS50YWcudjEuTW9kZWxGZWF0dXJlEhMKBm51bWJlchgCIAEoAUgAiAEBEhQKDGNvbnRyaWJ1dGlvbhgDIAEoARIMCgR0ZXh0GAQgASgJQgkKB19udW1iZXIylgIKDE1vZGVsU2VydmljZRJJCghHZXRNb2RlbBIdLnRhZ21hLnRhZy52MS5HZXRNb2RlbFJlcXVlc3QaHi50YWdtYS50YWcudjEuR2V0TW9kZWxSZXNwb25zZRJkChFSZXZpZXdQcmVkaWN0aW9ucxImLnRhZ21hLnRhZy52MS5SZXZpZXdQcmVkaWN0aW9uc1JlcXVlc3QaJy50YWdtYS50YWcudjEuUmV2aWV3UHJlZGljdGlvbnNSZXNwb25zZRJVCgxFeHBsYWluU2NvcmUSIS50YWdtYS50YWcudjEuRXhwbGFpblNjb3JlUmVxdWVzdBoiLnRhZ21hLnRhZy52MS5FeHBsYWluU2NvcmVSZXNwb25zZUI4ChBkZXYudGFnbWEudGFnLnYxUAFaInRhZ21hLmRldi9wcm90by90YWdtYS90YWcvdjE7dGFndjFiBnByb3RvMw");
+  fileDesc("CiB0YWdtYS90YWcvdjEvbW9kZWxfc2VydmljZS5wcm90bxIMdGFnbWEudGFnLnYxIl0KD0dldE1vZGVsUmVxdWVzdBILCgN0YWcYASABKAkSDwoHdmVyc2lvbhgCIAEoBBIMCgRjb3N0GAMgASgBEhMKBm1hcmdpbhgEIAEoAUgAiAEBQgkKB19tYXJnaW4izQIKEEdldE1vZGVsUmVzcG9uc2USDwoHdmVyc2lvbhgBIAEoBBIOCgZjdXRvZmYYAiABKAkSFAoMaG9yaXpvbl9kYXlzGAMgASgNEjEKB3ByZWRpY3QYBCABKAsyHi50YWdtYS50YWcudjEuUHJlZGljdGlvblJlcG9ydEgAEjYKDmxpZmV0aW1lX3ZhbHVlGAUgASgLMhwudGFnbWEudGFnLnYxLkxpZmV0aW1lUmVwb3J0SAASLAoGdXBsaWZ0GAYgASgLMhoudGFnbWEudGFnLnYxLlVwbGlmdFJlcG9ydEgAEjEKCGZlYXR1cmVzGAcgAygLMh8udGFnbWEudGFnLnYxLkZlYXR1cmVJbXBvcnRhbmNlEiwKB29taXR0ZWQYCCADKAsyGy50YWdtYS50YWcudjEuT21pdHRlZENvbHVtbkIICgZyZXBvcnQirgEKEFByZWRpY3Rpb25SZXBvcnQSGAoQdHJhaW5pbmdfY3V0b2ZmcxgBIAMoCRIZChF2YWxpZGF0aW9uX2N1dG9mZhgCIAEoCRIQCghleGFtcGxlcxgDIAEoBBInCgVtb2RlbBgEIAEoCzIYLnRhZ21hLnRhZy52MS5FdmFsdWF0aW9uEioKCGJhc2VsaW5lGAUgASgLMhgudGFnbWEudGFnLnYxLkV2YWx1YXRpb24ilgEKCkV2YWx1YXRpb24SDgoGcGVvcGxlGAEgASgEEgwKBHJhdGUYAiABKAESIwoDYXVjGAMgASgLMhYudGFnbWEudGFnLnYxLkVzdGltYXRlEioKB2RlY2lsZXMYBCADKAsyGS50YWdtYS50YWcudjEuU2NvcmVEZWNpbGUSGQoRY2FsaWJyYXRpb25fZXJyb3IYBSABKAEiNAoIRXN0aW1hdGUSDQoFdmFsdWUYASABKAESCwoDbG93GAIgASgBEgwKBGhpZ2gYAyABKAEiQAoLU2NvcmVEZWNpbGUSEQoJcHJlZGljdGVkGAEgASgBEhAKCG9ic2VydmVkGAIgASgBEgwKBGxpZnQYAyABKAEi6QEKDkxpZmV0aW1lUmVwb3J0Eg0KBW1vZGVsGAEgASgJEhEKCWN1c3RvbWVycxgCIAEoBBIPCgdzYW1wbGVkGAMgASgEEhUKDXJlcGVhdF9idXllcnMYBCABKAQSCQoBchgFIAEoARISCgphbHBoYV9kYXlzGAYgASgBEgkKAWEYByABKAESCQoBYhgIIAEoARIsCgVzcGVuZBgJIAEoCzIdLnRhZ21hLnRhZy52MS5TcGVuZFBhcmFtZXRlcnMSKgoFY2hlY2sYCiABKAsyGy50YWdtYS50YWcudjEuTGlmZXRpbWVDaGVjayKkAQoNTGlmZXRpbWVDaGVjaxIOCgZjdXRvZmYYASABKAkSDAoEZGF5cxgCIAEoDRIRCgljdXN0b21lcnMYAyABKAQSGgoSZXhwZWN0ZWRfcHVyY2hhc2VzGAQgASgBEhgKEGFjdHVhbF9wdXJjaGFzZXMYBSABKAESFgoOZXhwZWN0ZWRfc3BlbmQYBiABKAESFAoMYWN0dWFsX3NwZW5kGAcgASgBIk8KD1NwZW5kUGFyYW1ldGVycxIJCgFwGAEgASgBEgkKAXEYAiABKAESDQoFZ2FtbWEYAyABKAESFwoPcG9wdWxhdGlvbl9tZWFuGAQgASgBIucBCgxVcGxpZnRSZXBvcnQSDQoFc3RhcnQYASABKAkSDwoHdHJlYXRlZBgCIAEoBBIPCgdjb250cm9sGAMgASgEEi4KDmF2ZXJhZ2VfZWZmZWN0GAQgASgLMhYudGFnbWEudGFnLnYxLkVzdGltYXRlEiQKBHFpbmkYBSABKAsyFi50YWdtYS50YWcudjEuRXN0aW1hdGUSJgoFY3VydmUYBiADKAsyFy50YWdtYS50YWcudjEuUWluaVBvaW50EigKBGJlc3QYByABKAsyGi50YWdtYS50YWcudjEuQ29udGFjdFNoYXJlIigKCVFpbmlQb2ludBINCgVzaGFyZRgBIAEoARIMCgRnYWluGAIgASgBIkQKDENvbnRhY3RTaGFyZRINCgVzaGFyZRgBIAEoARIOCgZwcm9maXQYAiABKAESFQoNcHJvZml0X29mX2FsbBgDIAEoASKQAQoMTW9kZWxGZWF0dXJlEg8KB21lYXN1cmUYASABKAkSDQoFdGFibGUYAiABKAkSDgoGZXZlbnRzGAMgAygJEg4KBmZpbHRlchgEIAEoCRIOCgZjb2x1bW4YBSABKAkSDQoFdmFsdWUYBiABKAkSDAoEZGF5cxgHIAEoDRITCgtkZXNjcmlwdGlvbhgIIAEoCSJPChFGZWF0dXJlSW1wb3J0YW5jZRIrCgdmZWF0dXJlGAEgASgLMhoudGFnbWEudGFnLnYxLk1vZGVsRmVhdHVyZRINCgVzaGFyZRgCIAEoASI+Cg1PbWl0dGVkQ29sdW1uEg0KBXRhYmxlGAEgASgJEg4KBmNvbHVtbhgCIAEoCRIOCgZyZWFzb24YAyABKAkiOAoYUmV2aWV3UHJlZGljdGlvbnNSZXF1ZXN0EgsKA3RhZxgBIAEoCRIPCgd2ZXJzaW9uGAIgASgEIqIBChlSZXZpZXdQcmVkaWN0aW9uc1Jlc3BvbnNlEg8KB3ZlcnNpb24YASABKAQSDgoGY3V0b2ZmGAIgASgJEhAKCGxhc3RfZGF5GAMgASgJEhAKCGNvbXBsZXRlGAQgASgIEioKCG9ic2VydmVkGAUgASgLMhgudGFnbWEudGFnLnYxLkV2YWx1YXRpb24SFAoMcmVwb3J0ZWRfYXVjGAYgASgBIlkKE0V4cGxhaW5TY29yZVJlcXVlc3QSCwoDdGFnGAEgASgJEg4KBnBlcnNvbhgCIAEoCRIPCgd2ZXJzaW9uGAMgASgEEhQKDGFsbF9mZWF0dXJlcxgEIAEoCCKfAQoURXhwbGFpblNjb3JlUmVzcG9uc2USDwoHdmVyc2lvbhgBIAEoBBIOCgZjdXRvZmYYAiABKAkSDQoFc2NvcmUYAyABKAkSKgoHcmVhc29ucxgEIAMoCzIZLnRhZ21hLnRhZy52MS5TY29yZVJlYXNvbhIrCghmZWF0dXJlcxgFIAMoCzIZLnRhZ21hLnRhZy52MS5TY29yZVJlYXNvbiJ+CgtTY29yZVJlYXNvbhIrCgdmZWF0dXJlGAEgASgLMhoudGFnbWEudGFnLnYxLk1vZGVsRmVhdHVyZRITCgZudW1iZXIYAiABKAFIAIgBARIUCgxjb250cmlidXRpb24YAyABKAESDAoEdGV4dBgEIAEoCUIJCgdfbnVtYmVyMpYCCgxNb2RlbFNlcnZpY2USSQoIR2V0TW9kZWwSHS50YWdtYS50YWcudjEuR2V0TW9kZWxSZXF1ZXN0Gh4udGFnbWEudGFnLnYxLkdldE1vZGVsUmVzcG9uc2USZAoRUmV2aWV3UHJlZGljdGlvbnMSJi50YWdtYS50YWcudjEuUmV2aWV3UHJlZGljdGlvbnNSZXF1ZXN0GicudGFnbWEudGFnLnYxLlJldmlld1ByZWRpY3Rpb25zUmVzcG9uc2USVQoMRXhwbGFpblNjb3JlEiEudGFnbWEudGFnLnYxLkV4cGxhaW5TY29yZVJlcXVlc3QaIi50YWdtYS50YWcudjEuRXhwbGFpblNjb3JlUmVzcG9uc2VCOAoQZGV2LnRhZ21hLnRhZy52MVABWiJ0YWdtYS5kZXYvcHJvdG8vdGFnbWEvdGFnL3YxO3RhZ3YxYgZwcm90bzM");
 
 /**
  * @generated from message tagma.tag.v1.GetModelRequest
@@ -374,6 +374,13 @@ export type LifetimeReport = Message<"tagma.tag.v1.LifetimeReport"> & {
    * @generated from field: tagma.tag.v1.SpendParameters spend = 9;
    */
   spend?: SpendParameters | undefined;
+
+  /**
+   * A backtest. Absent: the earlier history is too short for a model.
+   *
+   * @generated from field: tagma.tag.v1.LifetimeCheck check = 10;
+   */
+  check?: LifetimeCheck | undefined;
 };
 
 /**
@@ -382,6 +389,69 @@ export type LifetimeReport = Message<"tagma.tag.v1.LifetimeReport"> & {
  */
 export const LifetimeReportSchema: GenMessage<LifetimeReport> = /*@__PURE__*/
   messageDesc(file_tagma_tag_v1_model_service, 6);
+
+/**
+ * A model that was fitted only on the purchases before an earlier cutoff, against those after it.
+ *
+ * @generated from message tagma.tag.v1.LifetimeCheck
+ */
+export type LifetimeCheck = Message<"tagma.tag.v1.LifetimeCheck"> & {
+  /**
+   * That cutoff, as `YYYY-MM-DD`.
+   *
+   * @generated from field: string cutoff = 1;
+   */
+  cutoff: string;
+
+  /**
+   * The days from it on that are compared: the horizon, or a third of the history if that is less.
+   *
+   * @generated from field: uint32 days = 2;
+   */
+  days: number;
+
+  /**
+   * Number of sampled people who had bought before the cutoff.
+   *
+   * @generated from field: uint64 customers = 3;
+   */
+  customers: bigint;
+
+  /**
+   * The sum of their expected days with a purchase.
+   *
+   * @generated from field: double expected_purchases = 4;
+   */
+  expectedPurchases: number;
+
+  /**
+   * The sum of their actual days with a purchase.
+   *
+   * @generated from field: double actual_purchases = 5;
+   */
+  actualPurchases: number;
+
+  /**
+   * The sum of their expected amounts. 0 unless the tag has `value: spend`.
+   *
+   * @generated from field: double expected_spend = 6;
+   */
+  expectedSpend: number;
+
+  /**
+   * The sum of their actual amounts. 0 unless the tag has `value: spend`.
+   *
+   * @generated from field: double actual_spend = 7;
+   */
+  actualSpend: number;
+};
+
+/**
+ * Describes the message tagma.tag.v1.LifetimeCheck.
+ * Use `create(LifetimeCheckSchema)` to create a new message.
+ */
+export const LifetimeCheckSchema: GenMessage<LifetimeCheck> = /*@__PURE__*/
+  messageDesc(file_tagma_tag_v1_model_service, 7);
 
 /**
  * The parameters of the gamma-gamma model.
@@ -423,7 +493,7 @@ export type SpendParameters = Message<"tagma.tag.v1.SpendParameters"> & {
  * Use `create(SpendParametersSchema)` to create a new message.
  */
 export const SpendParametersSchema: GenMessage<SpendParameters> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_model_service, 7);
+  messageDesc(file_tagma_tag_v1_model_service, 8);
 
 /**
  * The experiment of an `uplift` model, and how well the model ranks people whom it has not seen.
@@ -486,7 +556,7 @@ export type UpliftReport = Message<"tagma.tag.v1.UpliftReport"> & {
  * Use `create(UpliftReportSchema)` to create a new message.
  */
 export const UpliftReportSchema: GenMessage<UpliftReport> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_model_service, 8);
+  messageDesc(file_tagma_tag_v1_model_service, 9);
 
 /**
  * The effect of contacting the people with the highest scores.
@@ -514,7 +584,7 @@ export type QiniPoint = Message<"tagma.tag.v1.QiniPoint"> & {
  * Use `create(QiniPointSchema)` to create a new message.
  */
 export const QiniPointSchema: GenMessage<QiniPoint> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_model_service, 9);
+  messageDesc(file_tagma_tag_v1_model_service, 10);
 
 /**
  * The most profitable share of an audience.
@@ -549,7 +619,7 @@ export type ContactShare = Message<"tagma.tag.v1.ContactShare"> & {
  * Use `create(ContactShareSchema)` to create a new message.
  */
 export const ContactShareSchema: GenMessage<ContactShare> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_model_service, 10);
+  messageDesc(file_tagma_tag_v1_model_service, 11);
 
 /**
  * A number that is computed for each person from the rows before a cutoff.
@@ -619,7 +689,7 @@ export type ModelFeature = Message<"tagma.tag.v1.ModelFeature"> & {
  * Use `create(ModelFeatureSchema)` to create a new message.
  */
 export const ModelFeatureSchema: GenMessage<ModelFeature> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_model_service, 11);
+  messageDesc(file_tagma_tag_v1_model_service, 12);
 
 /**
  * How much a model relies on a feature.
@@ -647,7 +717,7 @@ export type FeatureImportance = Message<"tagma.tag.v1.FeatureImportance"> & {
  * Use `create(FeatureImportanceSchema)` to create a new message.
  */
 export const FeatureImportanceSchema: GenMessage<FeatureImportance> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_model_service, 12);
+  messageDesc(file_tagma_tag_v1_model_service, 13);
 
 /**
  * A column without features.
@@ -682,7 +752,7 @@ export type OmittedColumn = Message<"tagma.tag.v1.OmittedColumn"> & {
  * Use `create(OmittedColumnSchema)` to create a new message.
  */
 export const OmittedColumnSchema: GenMessage<OmittedColumn> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_model_service, 13);
+  messageDesc(file_tagma_tag_v1_model_service, 14);
 
 /**
  * @generated from message tagma.tag.v1.ReviewPredictionsRequest
@@ -709,7 +779,7 @@ export type ReviewPredictionsRequest = Message<"tagma.tag.v1.ReviewPredictionsRe
  * Use `create(ReviewPredictionsRequestSchema)` to create a new message.
  */
 export const ReviewPredictionsRequestSchema: GenMessage<ReviewPredictionsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_model_service, 14);
+  messageDesc(file_tagma_tag_v1_model_service, 15);
 
 /**
  * @generated from message tagma.tag.v1.ReviewPredictionsResponse
@@ -764,7 +834,7 @@ export type ReviewPredictionsResponse = Message<"tagma.tag.v1.ReviewPredictionsR
  * Use `create(ReviewPredictionsResponseSchema)` to create a new message.
  */
 export const ReviewPredictionsResponseSchema: GenMessage<ReviewPredictionsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_model_service, 15);
+  messageDesc(file_tagma_tag_v1_model_service, 16);
 
 /**
  * @generated from message tagma.tag.v1.ExplainScoreRequest
@@ -804,7 +874,7 @@ export type ExplainScoreRequest = Message<"tagma.tag.v1.ExplainScoreRequest"> & 
  * Use `create(ExplainScoreRequestSchema)` to create a new message.
  */
 export const ExplainScoreRequestSchema: GenMessage<ExplainScoreRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_model_service, 16);
+  messageDesc(file_tagma_tag_v1_model_service, 17);
 
 /**
  * @generated from message tagma.tag.v1.ExplainScoreResponse
@@ -852,7 +922,7 @@ export type ExplainScoreResponse = Message<"tagma.tag.v1.ExplainScoreResponse"> 
  * Use `create(ExplainScoreResponseSchema)` to create a new message.
  */
 export const ExplainScoreResponseSchema: GenMessage<ExplainScoreResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_model_service, 17);
+  messageDesc(file_tagma_tag_v1_model_service, 18);
 
 /**
  * A person's value of a feature, and its effect on the score.
@@ -895,7 +965,7 @@ export type ScoreReason = Message<"tagma.tag.v1.ScoreReason"> & {
  * Use `create(ScoreReasonSchema)` to create a new message.
  */
 export const ScoreReasonSchema: GenMessage<ScoreReason> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_model_service, 18);
+  messageDesc(file_tagma_tag_v1_model_service, 19);
 
 /**
  * Reports on the models of `predict`, `lifetime_value` and `uplift` tags. A tag run trains a model
