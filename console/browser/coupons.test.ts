@@ -48,6 +48,7 @@ test.each(languages)("a pool is created, filled, used and deleted: %s", async (l
   await expect.poll(() => cli("coupon", "show", pool)).toMatchObject({ issued: 2 });
   await tab.visit(paths.delivery(id));
   await page.getByText(t("coupons_empty", { title: pool }), { exact: true }).waitFor();
+  await check(tab, `coupons-paused-${language}`);
   await tab.visit(paths.couponPool(pool));
   await cli("delivery", "cancel", id);
   await expect.poll(() => cli("coupon", "holders", pool)).toHaveProperty("holders.length", 2);

@@ -1,5 +1,6 @@
 // A lookalike from an audience to a daily score tag, and from a partner's hashes to a list.
 import { createHash } from "node:crypto";
+import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { SegmentService } from "../src/api/gen/tagma/segment/v1/segment_service_pb";
 import { paths, withFragment } from "../src/app/paths";
@@ -65,6 +66,8 @@ test.each(languages)("a tag that restates the audience gets a warning (%s)", asy
     .filter({ hasText: language === "en" ? "gives the answer away" : "泄露了答案" });
   await warning.waitFor();
   expect(await tab.axe()).toEqual([]);
+  const directory = process.env.TAGMA_SCREENSHOTS;
+  if (directory) await page.screenshot({ path: join(directory, `lookalike-leak-${language}.png`) });
   const offer = await warning.getByRole("button").innerText();
   await warning.getByRole("button").click();
   await page.waitForURL(/exclude=/);
