@@ -121,9 +121,13 @@ describe.each(languages)("%s", (language) => {
     const dropout = await figure(tab, t("lifetime.dropout"));
     const { report } = await models().getModel({ tag: name });
     if (report.case !== "lifetimeValue") return expect.unreachable();
-    const { a, b, spend } = report.value;
+    const { a, b, spend, check: backtest } = report.value;
     expect(dropout).toBe(f.percent(a / (a + b)));
     expect(await figure(tab, t("lifetime.value"))).toBe(f.number(spend?.populationMean));
+    const spent = page.getByRole("row", { name: t("check.spend") }).getByRole("cell");
+    expect((await spent.allInnerTexts()).slice(1, 3).map(digits)).toEqual(
+      [backtest?.expectedSpend ?? 0, backtest?.actualSpend ?? 0].map(Math.round),
+    );
     await check(tab, "lifetime-model");
   });
 

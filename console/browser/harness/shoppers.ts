@@ -69,7 +69,7 @@ export async function loadShoppers(server: Server): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), "tagma-shoppers-"));
   try {
     await writeFile(join(directory, "shop.yaml"), DEFINITIONS);
-    await cliOf(server, "apply", join(directory, "shop.yaml"));
+    await cliOf(server, "apply", "-f", join(directory, "shop.yaml"));
     for (const [table, lines] of Object.entries(simulate())) {
       const file = join(directory, `${table}.csv`);
       await writeFile(file, `${lines.join("\n")}\n`);

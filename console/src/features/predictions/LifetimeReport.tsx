@@ -1,7 +1,11 @@
-// What a `lifetime_value` model learned about the customers, and its parameters.
-import { Stack, Text } from "@mantine/core";
-import type { LifetimeReport as Report } from "@/api/gen/tagma/tag/v1/model_service_pb";
+// What a `lifetime_value` model learned about the customers, its parameters and its backtest.
+import { Stack, Text, Title } from "@mantine/core";
+import type {
+  LifetimeCheck,
+  LifetimeReport as Report,
+} from "@/api/gen/tagma/tag/v1/model_service_pb";
 import { useFormat } from "@/i18n/format";
+import { DataTable } from "@/ui/DataTable";
 import { Facts } from "@/ui/Facts";
 import { Figures } from "./Figures";
 import { PURCHASE_MODELS } from "./keys";
@@ -11,6 +15,40 @@ const listed = (parameters: Record<string, number>) =>
   Object.entries(parameters)
     .map(([name, value]) => `${name} = ${Number(value.toPrecision(4))}`)
     .join(" · ");
+
+function Check({ check, hasSpend }: { check: LifetimeCheck; hasSpend: boolean }) {
+  const [t, f] = [useT(), useFormat()];
+  function row(label: string, expected: number, actual: number) {
+    const sign = expected >= actual ? "+" : "−";
+    const difference = actual > 0 ? sign + f.percent(Math.abs(expected / actual - 1)) : "—";
+    return [label, f.number(Math.round(expected)), f.number(Math.round(actual)), difference];
+  }
+  const rows = [row(t("check.purchases"), check.expectedPurchases, check.actualPurchases)];
+  if (hasSpend) rows.push(row(t("check.spend"), check.expectedSpend, check.actualSpend));
+  const headers = [t("check.total"), t("predicted"), t("observed"), t("check.difference")];
+  return (
+    <>
+      <Text size="xs" c="dimmed" mb="xs">
+        {t("check", {
+          cutoff: check.cutoff,
+          customers: f.number(check.customers),
+          days: t("days", { count: check.days }),
+        })}
+      </Text>
+      <DataTable<string[]>
+        label={t("check.table")}
+        rows={rows}
+        rowKey={(_, index) => index}
+        columns={headers.map((header, index) => ({
+          key: header,
+          header,
+          align: index === 0 ? "left" : "right",
+          cell: (cells) => cells[index],
+        }))}
+      />
+    </>
+  );
+}
 
 export function LifetimeReport({ report }: { report: Report }) {
   const [t, f, { r, alphaDays, a, b, spend }] = [useT(), useFormat(), report];
@@ -43,6 +81,14 @@ export function LifetimeReport({ report }: { report: Report }) {
           },
         ]}
       />
+      <div>
+        <Title order={3}>{t("check.table")}</Title>
+        {report.check ? (
+          <Check check={report.check} hasSpend={Boolean(spend)} />
+        ) : (
+          <Text>{t("check.none")}</Text>
+        )}
+      </div>
       <Facts
         items={[
           { label: model ? t(model) : report.model, value: listed({ r, α: alphaDays, a, b }) },

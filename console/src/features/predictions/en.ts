@@ -79,7 +79,8 @@ export const en = {
   "steps.lifetime_value.1":
     "A model learns how often your customers buy, and how soon they leave. It needs 100 repeat buyers.",
   "steps.lifetime_value.2": "Everyone who has bought gets a value from their own purchases.",
-  "steps.lifetime_value.3": "The tag’s page shows what the model learned.",
+  "steps.lifetime_value.3":
+    "The tag’s page shows what the model learned, and how well it predicted an earlier period.",
   "steps.uplift.1":
     "A model compares the two groups to find who responds to the message. Each group needs 50 people who converted, and usually far more.",
   "steps.uplift.2":
@@ -150,7 +151,16 @@ export const en = {
   "lifetime.value.about": "Expected of a new customer",
   "lifetime.gamma": "Gamma-gamma",
   "lifetime.method":
-    "Purchases on one day count once, and α is in days. The model assumes steady habits, so it does not foresee seasons or promotions. It is not tested on a later period.",
+    "Purchases on one day count once, and α is in days. The model assumes steady habits, so it does not foresee seasons or promotions.",
+  check:
+    "A model of the purchases before {{cutoff}} was compared with what its {{customers}} customers did in the next {{days}}.",
+  "check.none":
+    "The history is too short to test the model on a later period, so treat its values as rough.",
+  "check.purchases": "Purchases",
+  "check.spend": "Spend",
+  "check.total": "Total",
+  "check.table": "Backtest",
+  "check.difference": "Difference",
   "uplift.verdict":
     "The message moves some people more than others, and the model can tell them apart.",
   "uplift.experiment":
