@@ -41,10 +41,27 @@ fn run(template: &str, flags: &[&str], campaigns: &[&str]) -> Result<Server> {
             Ok(is_done.then_some(()).ok_or_else(|| report.to_string()))
         })?;
     }
-    assert_eq!(empty_tags(client)?, Vec::<Value>::new());
+    assert_eq!(empty_tags(client)?, ["predicted_sensitivity"]);
+    check_predictions(client)?;
     let again = client.refused(&[&init[..], &["--install"]].concat())?;
     assert_eq!(again.kind, "conflict");
     Ok(server)
+}
+
+/// The samples have enough signal for both models. The uplift waits for its campaign.
+fn check_predictions(client: &Client) -> Result<()> {
+    for tag in ["predicted_potential", "predicted_churn"] {
+        let model = client.ask(&["tag", "model", tag])?;
+        let auc = model["predict"]["model"]["auc"]["value"].as_f64();
+        assert!(auc > Some(0.6), "{model}");
+    }
+    let shown = client.ask(&["tag", "show", "predicted_sensitivity"])?;
+    let reason = shown["tag"]["failing"]["error"].as_str();
+    assert!(
+        reason.is_some_and(|text| text.contains("campaign")),
+        "{shown}"
+    );
+    Ok(())
 }
 
 fn empty_tags(client: &Client) -> Result<Vec<Value>> {
@@ -140,7 +157,9 @@ fn clinic_has_five_member_classes_and_grows_to_800_tags() -> Result<()> {
     assert_eq!(grown["tags"], 800);
     let listed = client.ask(&["tag", "list"])?;
     let tags = listed["tags"].as_array().context("tags")?.iter();
-    assert_eq!(tags.filter(|tag| tag["newest"].is_object()).count(), 800);
+    let unpublished = tags.filter(|tag| !tag["newest"].is_object());
+    let unpublished = Vec::from_iter(unpublished.map(|tag| &tag["name"]));
+    assert_eq!(unpublished, ["predicted_sensitivity"]);
     // Of 1,000 people, none may have had a rare treatment in a short window.
     let empty = empty_tags(client)?;
     assert!(empty.len() < 80, "{empty:?}");

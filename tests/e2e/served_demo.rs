@@ -141,6 +141,24 @@ fn check_examples(server: &Server) -> Result<()> {
     Ok(())
 }
 
+/// Checks that each model has found what the generator put into the data.
+fn check_predictions(server: &Server) -> Result<()> {
+    let client = server.client();
+    let potential = client.ask(&["tag", "model", "predicted_potential"])?;
+    let occurred = potential["review"]["observed"]["auc"]["value"].as_f64();
+    assert!(occurred > Some(0.7), "{potential}");
+    let mean = |tag: &str, condition: &str| -> Result<f64> {
+        let sql = format!("SELECT avg(CAST({tag} AS DOUBLE)) AS n FROM people WHERE {condition}");
+        let answer = client.ask(&["sql", &sql])?;
+        answer["rows"][0]["n"].as_f64().context(answer.to_string())
+    };
+    let churn = |stage| mean("predicted_churn", &format!("lifecycle = '{stage}'"));
+    assert!(churn("沉睡")? > churn("活跃")? + 0.1);
+    let effect = |level| mean("predicted_sensitivity", &format!("coupon_share {level}"));
+    assert!(effect("> 0")? > effect("= 0")? + 0.1);
+    Ok(())
+}
+
 #[test]
 fn the_demo_ends_yesterday_and_is_loaded_once_even_if_it_was_interrupted() -> Result<()> {
     let mut server = Server::launch_with(&DEMO, None)?;
@@ -157,13 +175,14 @@ fn the_demo_ends_yesterday_and_is_loaded_once_even_if_it_was_interrupted() -> Re
     check_journeys(&server)?;
     check_history(&server)?;
     check_examples(&server)?;
+    check_predictions(&server)?;
     let before = loads(&server)?;
     let mut files = Vec::from_iter(before.as_array().into_iter().flatten().map(|l| &l["file"]));
     let count = files.len();
     files.sort_by_key(|file| file.as_str().map(str::to_owned));
     files.dedup();
-    // Two reference tables, four files of each source, the bookings and the responses.
-    assert_eq!((count, files.len()), (24, 24), "{before}");
+    // Two reference tables, four files of each source, the experiment, bookings and responses.
+    assert_eq!((count, files.len()), (25, 25), "{before}");
 
     server.set_flags(&["--demo", "--demo-people", "5000"]);
     server.relaunch(None)?;

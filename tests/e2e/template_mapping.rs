@@ -95,7 +95,12 @@ fn compare(template: &str) -> Result<()> {
     }
     let clock = client.ask(&["count", "TRUE"])?["as_of"].take();
     let as_of = ["--as-of", clock.as_str().context("as_of")?];
-    let tags = names(&answer, "tag", "new").join(", ");
+    let mut tags = names(&answer, "tag", "new");
+    // No campaign has run, and the other predictions also read the columns that are sensitive only
+    // in the template's own tables.
+    tags.retain(|tag| !tag.starts_with("predicted_"));
+    assert!(client.count("predicted_potential > 0 AND predicted_churn > 0")? > 50);
+    let tags = tags.join(", ");
     let sql = format!("SELECT oneid, {tags} FROM people ORDER BY oneid");
     let [expected, found] = [original.client(), client].map(|client| -> Result<Vec<Value>> {
         client.ask(&[&["tag", "run"][..], &as_of].concat())?;

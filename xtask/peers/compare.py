@@ -4,13 +4,6 @@ The only argument is the plan, as JSON. Each figure is printed as one line of JS
 of plain text. DuckDB generates the data, so it is needed even without the peers.
 """
 
-import fcntl
-import io
-import json
-import signal
-import sys
-from pathlib import Path
-
 import clickhouse
 import duckdb_peer
 import environment
@@ -34,19 +27,9 @@ def main() -> None:
     import lookalike
     import shop
     import wide
-    from session import Session, report
+    from session import open_session
 
-    session = Session(**json.loads(sys.argv[1]))
-    if isinstance(sys.stdout, io.TextIOWrapper):
-        sys.stdout.reconfigure(line_buffering=True)
-    # Exiting by an exception stops the servers.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("interrupted"))
-    with open(Path(session.data) / "lock", "w") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            print(f"waiting for another run that uses {session.data}")
-            fcntl.flock(lock, fcntl.LOCK_EX)
+    with open_session() as session:
         if session.no_peers:
             print("Without the peers, results are compared only between calls and binaries.")
         with session.part("11 tags"):
@@ -61,10 +44,6 @@ def main() -> None:
             loading.measure(session)
         with session.part("large"):
             large.measure(session)
-    session.judge_against_baseline()
-    if session.failures:
-        what = f"errors or different results ({', '.join(session.failures)})"
-        report(what, len(session.failures), "parts", {}, at_most=0)
 
 
 if __name__ == "__main__":

@@ -1,24 +1,21 @@
-"""What the tests of predictions can call: a temporary server, public data, and references.
+"""What the tests of predictions can call: writing public data, and references.
 
 The data sets are CDNOW (Fader and Hardie, in the package `lifetimes`), The Complete Journey
 (84.51°), and the MineThatData e-mail experiment (Kevin Hillstrom).
 """
 
-import csv
-import os
-import socket
-import subprocess
-import tempfile
-from contextlib import ExitStack
 from functools import cache
 from importlib.resources import files
-from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pandas as pd
 
 import prediction_references as references
 from journey_data import read_purchases
+
+# A tag's exported values, by customer.
+Scores = dict[str, str]
 
 
 @cache
@@ -26,6 +23,7 @@ def purchases(name: str) -> pd.DataFrame:
     """The columns `customer`, `at` and `amount`, and any further ones of the data set."""
     if name == "journey":
         rows = read_purchases().rename(columns={"household": "customer", "bought_at": "at"})
+        rows["customer"] = rows["customer"].astype(str)
         return rows[["customer", "at", "amount", "department", "brand"]].round({"amount": 2})
     columns = ["customer", "at", "items", "amount"]
     file = files("lifetimes") / "datasets" / f"CDNOW_{name}.txt"
@@ -37,64 +35,48 @@ def purchases(name: str) -> pd.DataFrame:
     return rows.assign(customer="c" + rows["customer"].astype(str))
 
 
-class Peer(ExitStack):
-    def __init__(self, program: str) -> None:
-        super().__init__()
-        self.program = program
-        self.address = ""
-        self.folder = Path()
+def write_purchases(name: str, cutoff: str, later_rows: str, file: str) -> None:
+    """Writes a data set, whose rows from `cutoff` on are `kept`, `dropped` or `changed`."""
+    rows = purchases(name)
+    earlier, later = rows[rows["at"] < cutoff], rows[rows["at"] >= cutoff]
+    changed = later.assign(customer=later["customer"].to_numpy()[::-1], amount=999)
+    changed["at"] = pd.Timestamp(cutoff)
+    later = {"kept": later, "dropped": later[:0], "changed": changed}[later_rows]
+    pd.concat([later, earlier]).to_csv(file, index=False)
 
-    def tagma(self, *arguments: str, text: str = "") -> str:
-        flags = [f"--endpoint=http://{self.address}", "--request-timeout=30m"]
-        command = [self.program, *arguments, *flags]
-        result = subprocess.run(command, input=text, text=True, capture_output=True)
-        if result.returncode:
-            raise RuntimeError(result.stdout + result.stderr)
-        return result.stdout
 
-    def start(self, shards: int, zone: str, tables: str) -> None:
-        """Replaces the server with a new one that has these table documents."""
-        self.close()
-        self.folder = Path(self.enter_context(tempfile.TemporaryDirectory()))
-        loopback = ("127.0.0.1", 0)
-        with socket.create_server(loopback) as first, socket.create_server(loopback) as second:
-            self.address, metrics = (f"127.0.0.1:{one.getsockname()[1]}" for one in (first, second))
-        flags = [f"--data={self.folder}/data", f"--listen={self.address}", f"--metrics={metrics}"]
-        command = [self.program, "up", f"--shards={shards}", f"--timezone={zone}", "--http=off"]
-        variables = os.environ | {"RUST_LOG": "error"}
-        server = subprocess.Popen([*command, *flags], env=variables, stdout=subprocess.DEVNULL)
-        self.enter_context(server)
-        self.callback(server.terminate)
-        (self.folder / "tables.yaml").write_text(tables)
-        self.tagma("apply", "-f", f"{self.folder}/tables.yaml", "--output=json")
+def write_draws(name: str, lotteries: int, file: str) -> None:
+    """Writes events of random customers on random days, about one per customer and lottery."""
+    rows, random = purchases(name), np.random.default_rng(1)
+    customers = np.sort(rows["customer"].unique())
+    days = pd.date_range(rows["at"].min().normalize(), rows["at"].max())
+    choices = {"customer": customers, "at": days, "lottery": np.arange(lotteries)}
+    size = len(customers) * lotteries
+    draws = {column: random.choice(values, size) for column, values in choices.items()}
+    pd.DataFrame(draws).to_csv(file, index=False)
 
-    def load(self, table: str, text: str) -> None:
-        (self.folder / "rows.csv").write_text(text)
-        self.tagma("load", f"{self.folder}/rows.csv", f"--table={table}", "--output=json")
 
-    def load_purchases(self, name: str, cutoff: str, later_rows: str) -> None:
-        """Loads a data set, whose rows from `cutoff` on are `kept`, `dropped` or `changed`."""
-        rows = purchases(name)
-        earlier, later = rows[rows["at"] < cutoff], rows[rows["at"] >= cutoff]
-        changed = later.assign(customer=later["customer"].to_numpy()[::-1], amount=999)
-        changed["at"] = pd.Timestamp(cutoff)
-        later = {"kept": later, "dropped": later[:0], "changed": changed}[later_rows]
-        self.load("purchases", pd.concat([later, earlier]).to_csv(index=False))
+def judge(
+    name: str, prediction: dict[str, Any], cutoffs: list[str], scores: Scores
+) -> dict[str, float]:
+    return references.later_results(purchases(name), prediction, cutoffs, as_numbers(scores))
 
-    def sql(self, query: str, as_of: str) -> list[list[str]]:
-        text = self.tagma("sql", "-", "--output=csv", f"--as-of={as_of}", text=query)
-        return list(csv.reader(text.splitlines()))[1:]
 
-    def lightgbm(self, name: str, question: dict[str, Any], cutoffs: list[int]) -> list[float]:
-        return references.lightgbm_result(purchases(name), question, cutoffs)
+def lifetimes(last_day: str, days: int) -> dict[str, dict[str, float]]:
+    return references.lifetime_forecasts(purchases("sample"), last_day, days)
 
-    def lifetimes(self, last_day: str, days: int) -> dict[str, list[float]]:
-        return references.lifetime_forecasts(purchases("sample"), last_day, days)
 
-    def hillstrom(self, file: str) -> list[list[float]]:
-        """Per person: the group, the visit, and the features."""
-        rows: list[list[float]] = references.hillstrom(file).to_numpy().tolist()
-        return rows
+def write_hillstrom(file: str, start: str, customers: str, visits: str) -> None:
+    rows = references.hillstrom(file)
+    rows.drop(columns="visit").to_csv(customers)
+    rows[rows["visit"] == 1].assign(at=start)["at"].to_csv(visits)
 
-    def qini(self, file: str, tested: list[int], scores: list[float]) -> list[float]:
-        return references.qini_coefficients(references.hillstrom(file), tested, scores)
+
+def qini(file: str, tested_folds: list[int], scores: Scores) -> list[float]:
+    rows = references.hillstrom(file)
+    tested = (rows["line"] % 10).isin(tested_folds).to_numpy()
+    return references.qini_coefficients(rows, tested, as_numbers(scores))
+
+
+def as_numbers(scores: Scores) -> pd.Series:
+    return pd.Series(scores).astype(float)

@@ -1,10 +1,11 @@
-"""The server, data sets and reference libraries for the tests in `crates/predict/tests`.
+"""The data sets and reference libraries for the tests in `tests/e2e/predictions`.
 
-Prints one line when it is ready. Each line of input is then a JSON array of a method of `Peer` and
-its arguments, and each line of output is the result. The first argument is the `tagma` binary.
+Prints one line when it is ready. Each line of input is then a JSON array of a function of
+`prediction_methods` and its arguments, and each line of output is the result.
 """
 
 import json
+import os
 import sys
 from contextlib import redirect_stdout
 
@@ -21,17 +22,18 @@ PACKAGES = [
 
 
 def main() -> None:
+    # Tests run side by side.
+    os.environ["OMP_NUM_THREADS"] = "1"
     environment.enter(PACKAGES)
     # This needs the packages of the environment.
-    from prediction_methods import Peer
+    import prediction_methods
 
-    with Peer(sys.argv[1]) as peer:
-        print("ready", flush=True)
-        for line in sys.stdin:
-            method, *arguments = json.loads(line)
-            with redirect_stdout(sys.stderr):
-                result = getattr(peer, method)(*arguments)
-            print(json.dumps(result), flush=True)
+    print("ready", flush=True)
+    for line in sys.stdin:
+        name, *arguments = json.loads(line)
+        with redirect_stdout(sys.stderr):
+            result = getattr(prediction_methods, name)(*arguments)
+        print(json.dumps(result), flush=True)
 
 
 if __name__ == "__main__":

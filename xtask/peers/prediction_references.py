@@ -14,6 +14,8 @@ from sklearn.linear_model import LogisticRegression
 from sklearn.metrics import roc_auc_score
 from sklearn.preprocessing import scale
 
+HILLSTROM_FEATURES = ["recency", "history", "mens", "womens", "newbie", "zip_code", "channel"]
+
 
 def rfm_features(rows: pd.DataFrame) -> pd.DataFrame:
     """From rows with `age`, the days before the cutoff."""
@@ -37,9 +39,8 @@ def rfm_features(rows: pd.DataFrame) -> pd.DataFrame:
     return table
 
 
-def examples(rows: pd.DataFrame, question: dict[str, Any], days_ago: int) -> pd.DataFrame:
-    cutoff = pd.Timestamp(question["today"]) - pd.Timedelta(days=days_ago)
-    rows = rows.assign(age=(cutoff - rows["at"].dt.normalize()).dt.days)
+def examples(rows: pd.DataFrame, question: dict[str, Any], cutoff: str) -> pd.DataFrame:
+    rows = rows.assign(age=(pd.Timestamp(cutoff) - rows["at"].dt.normalize()).dt.days)
     department = question["department"]
     events = rows[rows["department"] == department] if department else rows
     table = rfm_features(rows[rows["age"] > 0])
@@ -51,11 +52,11 @@ def examples(rows: pd.DataFrame, question: dict[str, Any], days_ago: int) -> pd.
     return table.assign(label=table.index.isin(buyers) != question["is_negated"])
 
 
-def lightgbm_result(
-    rows: pd.DataFrame, question: dict[str, Any], cutoffs: list[int]
-) -> list[float]:
-    """The AUC on the horizon after today, and that period's numbers of people and of positives."""
-    table = pd.concat([examples(rows, question, days_ago) for days_ago in cutoffs])
+def later_results(
+    rows: pd.DataFrame, question: dict[str, Any], cutoffs: list[str], scores: pd.Series
+) -> dict[str, float]:
+    """How `scores` did on the horizon after today, beside LightGBM trained at `cutoffs`."""
+    table = pd.concat([examples(rows, question, cutoff) for cutoff in cutoffs])
     labels = table.pop("label")
     held = np.array([zlib.crc32(customer.encode()) % 5 == 0 for customer in table.index])
     settings = {"objective": "binary", "learning_rate": 0.05, "num_leaves": 15, "verbosity": -1}
@@ -68,38 +69,46 @@ def lightgbm_result(
         callbacks=[lightgbm.early_stopping(30, verbose=False)],
     )
     model = lightgbm.train(settings, lightgbm.Dataset(table, labels), trial.best_iteration)
-    later = examples(rows, question, 0)
+    later = examples(rows, question, question["today"])
     outcomes = later.pop("label")
-    return [roc_auc_score(outcomes, model.predict(later)), len(later), int(outcomes.sum())]
+    if set(scores.index) != set(later.index):
+        raise ValueError(f"{len(scores)} people have a score, but {len(later)} are eligible")
+    scores = scores[later.index]
+    deciles = np.array_split((scores - outcomes).to_numpy()[np.argsort(scores, kind="stable")], 10)
+    return {
+        "auc": roc_auc_score(outcomes, scores),
+        "lightgbm_auc": roc_auc_score(outcomes, model.predict(later)),
+        "rate": outcomes.mean(),
+        "calibration_error": np.mean([abs(errors.mean()) for errors in deciles]),
+    }
 
 
-def lifetime_forecasts(rows: pd.DataFrame, last_day: str, days: int) -> dict[str, list[float]]:
-    """Per customer: purchases and P(alive) by BG/NBD and by its modified form, and their value."""
+def lifetime_forecasts(rows: pd.DataFrame, last_day: str, days: int) -> dict[str, dict[str, float]]:
+    """Purchases, P(alive) and spend by BG/NBD and by its modified form, each by customer."""
     summary = summary_data_from_transaction_data(
         rows, "customer", "at", "amount", observation_period_end=last_day
     )
     history = [summary["frequency"], summary["recency"], summary["T"]]
-    columns = []
-    for fitter in (BetaGeoFitter(), ModifiedBetaGeoFitter()):
-        fitter.fit(*history)
-        columns.append(fitter.conditional_expected_number_of_purchases_up_to_time(days, *history))
-        columns.append(fitter.conditional_probability_alive(*history))
     repeat = summary[summary["frequency"] > 0]
     spend = GammaGammaFitter().fit(repeat["frequency"], repeat["monetary_value"])
-    columns.append(
-        spend.conditional_expected_average_profit(summary["frequency"], summary["monetary_value"])
-    )
-    return dict(zip(summary.index, np.column_stack(columns).tolist(), strict=True))
+    value = spend.conditional_expected_average_profit(history[0], summary["monetary_value"])
+    table = pd.DataFrame(index=summary.index)
+    for name, fitter in (("bg_nbd", BetaGeoFitter()), ("modified_bg_nbd", ModifiedBetaGeoFitter())):
+        fitter.fit(*history)
+        purchases = fitter.conditional_expected_number_of_purchases_up_to_time(days, *history)
+        table[f"{name}_purchases"], table[f"{name}_spend"] = purchases, purchases * value
+        table[f"{name}_active"] = fitter.conditional_probability_alive(*history)
+    return dict(table.to_dict())
 
 
 @cache
 def hillstrom(file: str) -> pd.DataFrame:
-    """The women's e-mail and the hold-out."""
-    rows = pd.read_csv(file).rename(columns={"segment": "treatment"})
-    rows = rows[rows["treatment"] != "Mens E-Mail"]
-    known = ["recency", "history", "mens", "womens", "newbie", "zip_code", "channel"]
-    columns = [rows["treatment"] == "Womens E-Mail", rows["visit"], pd.get_dummies(rows[known])]
-    return pd.concat(columns, axis=1).astype(float)
+    """The women's e-mail and the hold-out, by customer."""
+    rows = pd.read_csv(file).rename(columns={"treatment": "segment"})
+    rows["arm"] = rows["segment"].map({"Womens E-Mail": "mail", "No E-Mail": "none"})
+    rows = rows.dropna(subset="arm")[["arm", "visit", *HILLSTROM_FEATURES]]
+    rows["line"] = range(len(rows))
+    return rows.set_index(("c" + rows["line"].astype(str)).rename("customer"))
 
 
 def qini_area(scores: Any, treated: Any, visited: Any) -> float:
@@ -112,12 +121,11 @@ def qini_area(scores: Any, treated: Any, visited: Any) -> float:
     return float(np.trapezoid(gain, share) - gain[-1] / 2)
 
 
-def qini_coefficients(rows: pd.DataFrame, tested: list[int], scores: list[float]) -> list[float]:
+def qini_coefficients(rows: pd.DataFrame, tested: Any, scores: pd.Series) -> list[float]:
     """Of `scores`, of two logistic regressions, and of two boosted models, on the tested people."""
-    treated, visited = rows["treatment"].to_numpy() == 1, rows["visit"].to_numpy()
-    inputs = scale(rows.drop(columns=["treatment", "visit"]))
-    fitted = ~np.isin(np.arange(len(rows)), tested)
-    rankings = [scores]
+    treated, visited = (rows["arm"] == "mail").to_numpy(), rows["visit"].to_numpy()
+    inputs, fitted = scale(pd.get_dummies(rows[HILLSTROM_FEATURES]).astype(float)), ~tested
+    rankings = [scores[rows.index[tested]].to_numpy()]
     for model in (
         LogisticRegression(),
         HistGradientBoostingClassifier(max_depth=3, random_state=0),

@@ -34,6 +34,8 @@ METHODS = {
     "Lookup": "tagma.profile.v1.ProfileService",
     "Run": "tagma.tag.v1.TagService",
     "List": "tagma.tag.v1.TagService",
+    "GetModel": "tagma.tag.v1.ModelService",
+    "ExplainScore": "tagma.tag.v1.ModelService",
 }
 LOAD_FLAGS = {
     "customers": ["--kind", "attributes"],
@@ -97,9 +99,9 @@ class Client:
         request, stub = self._methods[method]
         return stub(request(**fields))
 
-    def run_tags(self, names: list[str]) -> Any:
+    def run_tags(self, names: list[str], **fields: Any) -> Any:
         """Computes and publishes the tags, even if their inputs have not changed."""
-        response = self.call("Run", names=names, **self.enabled("Run", "force"))
+        response = self.call("Run", names=names, **self.enabled("Run", "force"), **fields)
         published = sum(version.log_index == response.log_index for version in response.versions)
         if published != len(names):
             failure = response.failures[0] if response.failures else "the others were skipped"

@@ -1,7 +1,11 @@
 """One run of the benchmark: its options, and the figures that it reports to `cargo xtask`."""
 
+import fcntl
 import functools
+import io
 import json
+import signal
+import sys
 import time
 import traceback
 from collections.abc import Iterator, Sequence
@@ -107,6 +111,27 @@ class Session:
         row = min(speeds, key=speeds.__getitem__)
         what, unit = f"slowest of {len(speeds)} rows ({row})", "times the baseline's speed"
         report(what, speeds[row], unit, speeds, at_least=BASELINE_SPEED_MIN)
+
+
+@contextmanager
+def open_session() -> Iterator[Session]:
+    """The run that the script's argument describes. It locks its data, and is judged at the end."""
+    session = Session(**json.loads(sys.argv[1]))
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(line_buffering=True)
+    # Exiting by an exception stops the servers.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("interrupted"))
+    with open(Path(session.data) / "lock", "w") as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            print(f"waiting for another run that uses {session.data}")
+            fcntl.flock(lock, fcntl.LOCK_EX)
+        yield session
+    session.judge_against_baseline()
+    if session.failures:
+        what = f"errors or different results ({', '.join(session.failures)})"
+        report(what, len(session.failures), "parts", {}, at_most=0)
 
 
 def contenders(

@@ -1,4 +1,4 @@
-//! Puts the clinic example into a cluster: definitions, generated rows, history and campaigns.
+//! Puts the clinic example into a cluster: definitions, rows, history, models and campaigns.
 
 use std::{
     fs, io,
@@ -19,7 +19,7 @@ use tagma_proto::pb::{
 
 use crate::{
     FileFormat, Settings, campaigns, generate,
-    served::{documents, history, partner},
+    served::{documents, history, partner, predictions},
     source::Source,
 };
 
@@ -85,6 +85,13 @@ pub async fn install(
         load(connection, table, root, vec![name]).await?;
     }
     Box::pin(history::replay(connection, settings, root, report)).await?;
+    Box::pin(predictions::publish(
+        connection,
+        settings.today,
+        root,
+        report,
+    ))
+    .await?;
     let has_campaigns = Box::pin(campaigns::run(connection, settings.seed, root, report)).await?;
     report("saving the demo's partner audience, analyses and dashboards");
     match partner::import(connection).await {
@@ -129,8 +136,12 @@ pub(crate) async fn apply(connection: &Connection, files: Vec<SourceFile>) -> Re
     Ok(())
 }
 
-/// Computes the named tags, or all, and waits until queries see them.
-pub(crate) async fn run_tags(connection: &Connection, names: Vec<String>) -> Result<(), Failure> {
+/// Computes the named tags, or all, and waits until queries see them. Returns a note for each
+/// predicted tag whose data allows no model, which is not an error.
+pub(crate) async fn run_tags(
+    connection: &Connection,
+    names: Vec<String>,
+) -> Result<Vec<String>, Failure> {
     run_tags_as_of(connection, names, None).await
 }
 
@@ -139,19 +150,24 @@ pub(crate) async fn run_tags_as_of(
     connection: &Connection,
     names: Vec<String>,
     as_of_unix_us: Option<i64>,
-) -> Result<(), Failure> {
+) -> Result<Vec<String>, Failure> {
     let request = RunRequest {
         names,
         as_of_unix_us,
         ..RunRequest::default()
     };
     let run = connection.run_tags(request).await?;
-    if let Some(failure) = run.failures.first() {
-        let what = format!("cannot compute the tag `{}`", failure.tag);
-        return Err(Failure::internal(&what, &failure.error));
+    let mut notes = Vec::new();
+    for failure in run.failures {
+        let (tag, error) = (failure.tag, failure.error);
+        if failure.error_detail.unwrap_or_default().id != "model_not_published" {
+            let what = format!("cannot compute the tag `{tag}`");
+            return Err(Failure::internal(&what, error));
+        }
+        notes.push(format!("tag {tag}: {error}"));
     }
     connection.wait_served(run.log_index).await?;
-    Ok(())
+    Ok(notes)
 }
 
 /// The files of a source, relative to `root`, in the order in which to load them.

@@ -15,7 +15,7 @@
 //! | `block` | people by the thousand, ready to be written |
 //! | `generate` | all blocks, written in order |
 //! | `install` | the example in a cluster: definitions, rows and tags |
-//! | `served` | its weekly history, editable documents, partner audience and change request |
+//! | `served` | its weekly history, predictions, editable documents, partner audience and change |
 //! | `campaigns` | campaigns and sends on a sandbox channel, with simulated responses |
 //! | `journeys` | two journeys with coupons, and simulated clicks |
 //! | `tag_catalog` | up to a thousand further tags |

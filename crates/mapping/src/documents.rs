@@ -80,17 +80,13 @@ impl<'a> Inputs<'a> {
             });
         }
         self.keep_available(form, "tags", "tag");
-        let Some(table) = self.rows(form, &["column", "amount", "order"]) else {
+        get(form, "campaign").inspect(|name| self.named("campaign", name));
+        if let Some(eligible) = get_mut(form, "eligible") {
+            self.selection(eligible);
+        }
+        let Some(table) = self.selection(form) else {
             return;
         };
-        rewrite_list(form, "event", |events| {
-            let events = events.iter().filter_map(as_text).map(str::to_owned);
-            let mut events = self.events(table, &Vec::from_iter(events));
-            if self.is_every_row(table, &events) {
-                events.clear();
-            }
-            Vec::from_iter(events.into_iter().map(|event| Node::Text(event.to_owned())))
-        });
         // With a key of several columns, a row is a line of an order. Stores that number their own
         // orders come first in the key.
         if let Some(key @ [_, _, ..]) = self.table(table).map(|own| own.key.as_slice())
@@ -99,6 +95,20 @@ impl<'a> Inputs<'a> {
         {
             set(form, "order", order);
         }
+    }
+
+    /// Rewrites the keys that select rows or name their columns. Returns the template's table.
+    fn selection(&mut self, node: &mut Node) -> Option<&'a TableSchema> {
+        let table = self.rows(node, &["column", "amount", "order"])?;
+        rewrite_list(node, "event", |events| {
+            let events = events.iter().filter_map(as_text).map(str::to_owned);
+            let mut events = self.events(table, &Vec::from_iter(events));
+            if self.is_every_row(table, &events) {
+                events.clear();
+            }
+            Vec::from_iter(events.into_iter().map(|event| Node::Text(event.to_owned())))
+        });
+        Some(table)
     }
 
     /// Rewrites `table`, `where` and the keys that name `columns`. Returns the template's table.

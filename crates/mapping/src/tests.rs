@@ -149,6 +149,8 @@ fn two_uploads_get_the_store_half_of_retail() {
     let tiles = r#"{"view":"revenue_by_store","width":6,"height":2},{"view":"store_repurchase""#;
     check(&mapped, "retail_dashboard", tiles, &online);
     check(&mapped, "revenue_by_store", r#""split_column":"门店""#, &[]);
+    let eligible = r#""eligible":{"table":"订单明细""#;
+    check(&mapped, "predicted_churn", eligible, &[]);
 }
 
 #[test]
@@ -157,7 +159,7 @@ fn a_missing_column_leaves_out_its_dependents() {
     let mapped = template!("retail")
         .map(&destination(UPLOADED), &none)
         .unwrap();
-    for name in ["marketing_consent", "follow_up"] {
+    for name in ["marketing_consent", "follow_up", "predicted_sensitivity"] {
         check(&mapped, name, "LeftOut", &["members.consent"]);
     }
     assert!(mapped.documents.iter().all(|one| one.kind != "channel"));

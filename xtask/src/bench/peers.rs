@@ -1,4 +1,4 @@
-//! The comparison with ClickHouse and DuckDB. Owns its options and the kept data directory.
+//! The comparisons with ClickHouse, DuckDB and LightGBM. Owns their options and the kept data.
 //!
 //! The scripts in `xtask/peers` take the measurements, because Python can embed both peers and
 //! call Tagma over gRPC. They receive a [`Plan`] and print each [`Figure`] as a line of JSON.
@@ -15,7 +15,10 @@ use crate::cargo::Workspace;
 use crate::scratch;
 use crate::stage::Stage;
 
-const SCRIPT: &str = "xtask/peers/compare.py";
+/// The script of `bench peers`.
+pub(crate) const SCRIPT: &str = "xtask/peers/compare.py";
+/// The script of `bench predict`.
+pub(crate) const PREDICT_SCRIPT: &str = "xtask/peers/predict.py";
 
 /// The heading in `--help` of the flags that other benchmarks share.
 const SHARED_HEADING: &str = "Options of comparisons";
@@ -74,23 +77,24 @@ pub(crate) struct Options {
     /// Number of people with 800 tags [default: 1000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     tag_people: Option<u64>,
-    /// Memory budget of each server, such as 12GiB [default: that of `tagma up`]
+    /// Memory budget of each server, such as 12GiB; also for `predict` [default: that of
+    /// `tagma up`, predict: 12GiB]
     #[arg(long, value_name = "SIZE")]
     memory: Option<String>,
-    /// Measure only Tagma
+    /// Measure only Tagma; also for `predict`
     #[arg(long)]
     no_peers: bool,
     /// Earlier `tagma` binary to measure in the same run, with its own copy of the data
     #[arg(long, value_name = "FILE", help_heading = SHARED_HEADING)]
     baseline: Option<PathBuf>,
-    /// Discard the data that Tagma loaded in an earlier run, and load it again
+    /// Discard the data that Tagma loaded in an earlier run, and load it again; also for `predict`
     #[arg(long)]
     reload: bool,
 }
 
 /// The script's argument; `Session` in `xtask/peers/session.py` has the same fields.
 #[derive(Serialize)]
-struct Plan<'a> {
+pub(crate) struct Plan<'a> {
     data: &'a Path,
     program: PathBuf,
     baseline: Option<PathBuf>,
@@ -126,6 +130,11 @@ impl Options {
         }
     }
 
+    /// Whether `predict` accepts all these options.
+    pub(crate) fn fits_predict(&self) -> bool {
+        self.only.is_empty() && self.tag_people.is_none()
+    }
+
     /// A number of people or rows, multiplied by `--scale`.
     pub(crate) fn scaled(&self, people: f64) -> u64 {
         (people * self.scale.unwrap_or(1.0)).round().max(1.0) as u64
@@ -138,49 +147,59 @@ fn fraction(text: &str) -> Result<f64, &'static str> {
     number.ok_or("must be a number greater than 0 and at most 1")
 }
 
-/// Measures `program` with the data in `folder`, which is generated and loaded if it is missing.
-pub(crate) fn measure(
-    workspace: &Workspace,
-    program: &Path,
-    folder: &Path,
-    scale: &Scale,
-    options: &Options,
-    report: &mut Report,
-) -> Result<()> {
-    let existing = |file: &Path| {
-        file.canonicalize()
-            .with_context(|| format!("cannot find {}", file.display()))
-    };
-    let plan = Plan {
-        data: folder,
-        program: existing(program)?,
-        baseline: options.baseline.as_deref().map(existing).transpose()?,
-        people: scale.people,
-        events: scale.rows,
-        tag_people: options.tag_people.unwrap_or(options.scaled(TAG_PEOPLE)),
-        seed: scale.seed,
-        runs: scale.runs,
-        calls: scale.calls,
-        memory: options.memory.as_deref(),
-        no_peers: options.no_peers,
-        reload: options.reload,
-        only: &options.only,
-    };
-    ensure!(
-        plan.baseline.as_ref() != Some(&plan.program),
-        "--baseline must be another file than the measured binary"
-    );
-    scratch::keep(folder)?;
-    let plan = serde_json::to_string(&plan)?;
-    let mut command = Command::new("python3");
-    command.arg(workspace.root().join(SCRIPT)).arg(&plan);
-    let shown = format!("python3 {SCRIPT} '{plan}'");
-    Stage::new("peers".to_owned(), command, shown)
-        .run_watched(|line| match serde_json::from_str::<Figure>(line) {
-            Ok(figure) => report.add(figure),
-            Err(_) => println!("{line}"),
-        })
-        .context("the comparison failed; it needs Linux, and python3 with venv and pip")
+impl<'a> Plan<'a> {
+    /// For `program`, with the data in `folder`, which is generated and loaded if it is missing.
+    pub(crate) fn new(
+        program: &Path,
+        folder: &'a Path,
+        scale: &Scale,
+        options: &'a Options,
+    ) -> Result<Self> {
+        let existing = |file: &Path| {
+            file.canonicalize()
+                .with_context(|| format!("cannot find {}", file.display()))
+        };
+        let plan = Self {
+            data: folder,
+            program: existing(program)?,
+            baseline: options.baseline.as_deref().map(existing).transpose()?,
+            people: scale.people,
+            events: scale.rows,
+            tag_people: options.tag_people.unwrap_or(options.scaled(TAG_PEOPLE)),
+            seed: scale.seed,
+            runs: scale.runs,
+            calls: scale.calls,
+            memory: options.memory.as_deref(),
+            no_peers: options.no_peers,
+            reload: options.reload,
+            only: &options.only,
+        };
+        ensure!(
+            plan.baseline.as_ref() != Some(&plan.program),
+            "--baseline must be another file than the measured binary"
+        );
+        Ok(plan)
+    }
+
+    /// Runs a script, and adds its figures to `report`.
+    pub(crate) fn measure(
+        &self,
+        workspace: &Workspace,
+        script: &str,
+        report: &mut Report,
+    ) -> Result<()> {
+        scratch::keep(self.data)?;
+        let plan = serde_json::to_string(self)?;
+        let mut command = Command::new("python3");
+        command.arg(workspace.root().join(script)).arg(&plan);
+        let shown = format!("python3 {script} '{plan}'");
+        Stage::new("peers".to_owned(), command, shown)
+            .run_watched(|line| match serde_json::from_str::<Figure>(line) {
+                Ok(figure) => report.add(figure),
+                Err(_) => println!("{line}"),
+            })
+            .context("the comparison failed; it needs Linux, and python3 with venv and pip")
+    }
 }
 
 #[cfg(test)]

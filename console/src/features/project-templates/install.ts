@@ -68,7 +68,9 @@ export function useInstall() {
     }
     if (withSamples) {
       setStep(t("step.run"));
-      const [failure] = (await write(TagService.method.run, {})).failures;
+      const { failures } = await write(TagService.method.run, {});
+      // An uplift tag has no model until its campaign has run.
+      const failure = failures.find(({ errorDetail }) => errorDetail?.id !== "model_not_published");
       if (failure) throw new Error(t("failed.tag", { tag: failure.tag }));
     }
     if (withCampaigns) await write(CatalogService.method.apply, { files: project.campaigns });

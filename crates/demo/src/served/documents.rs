@@ -101,7 +101,7 @@ fn tag_files() -> Vec<SourceFile> {
     files
 }
 
-fn example(is_wanted: fn(&str) -> bool) -> Vec<SourceFile> {
+pub(super) fn example(is_wanted: fn(&str) -> bool) -> Vec<SourceFile> {
     let files = DEFINITIONS.iter().filter(|(name, _)| is_wanted(name));
     Vec::from_iter(files.map(|(name, text)| SourceFile {
         name: format!("clinic/{name}"),

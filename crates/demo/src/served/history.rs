@@ -51,8 +51,7 @@ pub(crate) async fn replay(
                 load(connection, source.table(), root, vec![name.into()]).await?;
             }
         }
-        let morning = local_seconds(last_day + 1, RUN_SECOND) - AHEAD_SECONDS;
-        let as_of_unix_us = Some(morning * 1_000_000);
+        let as_of_unix_us = Some(morning_us(last_day + 1));
         run_tags(connection, week == 0, as_of_unix_us).await?;
         let request = RecordTrendsRequest { as_of_unix_us };
         let log_index = connection.record_trends(request).await?.log_index;
@@ -76,6 +75,11 @@ pub(crate) async fn replay(
     report("computing the demo tags");
     start_live_tags(connection).await?;
     run_tags(connection, weeks == 0, None).await
+}
+
+/// The time of a past day's run.
+pub(super) fn morning_us(day: i32) -> i64 {
+    (local_seconds(day, RUN_SECOND) - AHEAD_SECONDS) * 1_000_000
 }
 
 /// Makes tags live, and waits for the run that the leader then starts. It is their only run of the
@@ -113,5 +117,6 @@ async fn run_tags(
     let tags = connection.list_tags(ListRequest::default()).await?.tags;
     let names = tags.into_iter().filter(|tag| !tag.live).map(|tag| tag.name);
     let names = names.filter(|name| is_first || name != OUTDATED_TAG);
-    run_tags_as_of(connection, names.collect(), as_of_unix_us).await
+    run_tags_as_of(connection, names.collect(), as_of_unix_us).await?;
+    Ok(())
 }

@@ -4,6 +4,7 @@ mod change;
 pub(crate) mod documents;
 pub(crate) mod history;
 pub(crate) mod partner;
+pub(crate) mod predictions;
 #[cfg(test)]
 mod tests;
 

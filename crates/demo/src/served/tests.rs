@@ -9,7 +9,7 @@ use tagma_core::{
     time::print_date,
 };
 
-use super::{change::changed_lifecycle, documents};
+use super::{change::changed_lifecycle, documents, predictions};
 use crate::{
     Dataset, FileFormat, Settings, generate,
     install::{DEFINITIONS, files_in},
@@ -143,6 +143,11 @@ fn the_documents_are_valid_and_the_change_moves_one_threshold() {
     let neglected = tags(&documents::neglected_tags(TODAY).text);
     let mut names = neglected.iter().map(|tag| tag.name.as_str());
     assert!(names.any(|name| name == documents::OUTDATED_TAG));
+
+    let files = predictions::files(TODAY);
+    assert_eq!(files[0].text.matches("预测 Predictions").count(), 2);
+    let counts = Vec::from_iter(files.iter().map(|file| tags(&file.text).len()));
+    assert_eq!(counts, [0, 4]);
 
     let before = all.iter().find(|tag| tag.name.as_str() == "lifecycle");
     let after = tags(&changed_lifecycle().text).remove(0);

@@ -55,9 +55,10 @@ impl ProjectTemplate {
     pub fn definitions(self) -> Vec<SourceFile> {
         let files = match self {
             Self::Clinic => {
-                let own =
-                    files!("clinic": "member_classes.yaml", "names.yaml", "recommendations.yaml");
-                [DEFINITIONS, own.as_slice()].concat()
+                let own = files!("clinic": "member_classes.yaml", "names.yaml");
+                let models =
+                    files!("clinic": "predictions.yaml", "recommendations.yaml", "uplift.yaml");
+                [DEFINITIONS, own.as_slice(), models.as_slice()].concat()
             }
             Self::Beauty => files!("beauty"),
             Self::Retail => files!("retail"),

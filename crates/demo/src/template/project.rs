@@ -115,7 +115,9 @@ impl Project {
             load(connection, sample.table, root, vec![sample.path().into()]).await?;
         }
         report("computing the tags");
-        run_tags(connection, Vec::new()).await?;
+        for note in run_tags(connection, Vec::new()).await? {
+            report(&note);
+        }
         apply(connection, self.template.campaigns()).await
     }
 }

@@ -6,6 +6,8 @@ when: days_since_order IS NOT NULL
 sections:
   - heading: 推荐 Recommendations
     tags: [next_product_pitch, next_products]
+  - heading: 预测 Predictions
+    tags: [predicted_potential, predicted_churn, predicted_sensitivity]
   - heading: 肌肤 Skin
     tags: [skin_type, skin_concern]
     tables: [skin_tests]

@@ -151,3 +151,31 @@ schedule: '0 3 * * *'
 lookalike:
   source: segment('vip')
   tags: [age, city, signup_channel, skin_type, skin_concern, views_60d]
+---
+tag: predicted_potential
+display: {zh: 高潜（预测）, en: Predicted potential}
+description: 60 天内下单的概率。The probability of an order within 60 days.
+level: business
+category: 预测
+owner: marketing
+schedule: '0 3 * * *'
+predict: {table: orders, horizon: 60}
+---
+tag: predicted_churn
+display: {zh: 流失预警（预测）, en: Predicted churn}
+description: 已购会员 90 天内不再下单的概率。The probability that a customer places no order within 90 days.
+level: business
+category: 预测
+owner: marketing
+schedule: '0 3 * * *'
+predict: {table: orders, horizon: 90, negate: true, eligible: {table: orders, days: 365}}
+---
+# It has no values until the campaign has run, with 50 buyers in its hold-out alone.
+tag: predicted_sensitivity
+display: {zh: 营销敏感度（预测）, en: Predicted sensitivity}
+description: 推荐消息使下单的概率提高多少。How much the recommendation raises the probability of an order.
+level: business
+category: 预测
+owner: marketing
+schedule: '0 3 * * *'
+uplift: {table: orders, horizon: 14, campaign: recommend_products}

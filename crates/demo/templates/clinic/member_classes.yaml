@@ -9,7 +9,7 @@ sections:
     tags: [first_visit_on, first_channel, main_project, last_rating]
     tables: [visits]
   - heading: 促成复购 Second visit
-    tags: [next_treatment_pitch, next_appointment_at, online_interest]
+    tags: [predicted_potential, next_treatment_pitch, next_appointment_at, online_interest]
     segments: [second_visit]
   - heading: 客户 Customer details
     tags: [gender, age_band, city, member_level, value_tier]
@@ -34,7 +34,7 @@ priority: 13
 when: lifecycle = '流失预警'
 sections:
   - heading: 预警信号 Warning signs
-    tags: [churn_risk, recency, visit_interval_days, cancelled_since_visit, satisfaction]
+    tags: [churn_risk, predicted_churn, recency, visit_interval_days, cancelled_since_visit, satisfaction]
     tables: [appointments]
     segments: [keep_at_risk, no_show_rebook]
   - heading: 怎么联系 Contact details
@@ -48,7 +48,7 @@ priority: 14
 when: lifecycle = '沉睡'
 sections:
   - heading: 回店理由 Reasons to return
-    tags: [stored_value, sessions_left, marketing_sensitivity, next_treatment_pitch]
+    tags: [stored_value, sessions_left, marketing_sensitivity, predicted_sensitivity, next_treatment_pitch]
     tables: [miniapp_events]
     segments: [wake_valuable, idle_balance]
   - heading: 怎么联系 Contact details

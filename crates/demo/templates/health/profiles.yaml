@@ -20,6 +20,8 @@ sections:
   - heading: 会员 Member
     tags: [birthday, health_manager, days_since_checkup]
     segments: [checkup_due]
+  - heading: 预测 Predictions
+    tags: [predicted_potential, predicted_churn, predicted_sensitivity]
   - heading: 套餐 Packages
     tags: [next_package]
     tables: [orders]

@@ -259,3 +259,31 @@ recommend:
   column: package
   include_bought: true
   tags: [pressure_band, glucose_band, weight_band, activity_level]
+---
+tag: predicted_potential
+display: {zh: 高潜（预测）, en: Predicted potential}
+description: 180 天内购买套餐的概率。The probability of a package order within 180 days.
+level: business
+category: 预测
+owner: marketing
+schedule: '0 3 * * *'
+predict: {table: orders, horizon: 180}
+---
+tag: predicted_churn
+display: {zh: 流失预警（预测）, en: Predicted churn}
+description: 体检过的会员 180 天内不再体检的概率。The probability that a member with a check-up has no other within 180 days.
+level: business
+category: 预测
+owner: marketing
+schedule: '0 3 * * *'
+predict: {table: checkups, horizon: 180, negate: true, eligible: {table: checkups}}
+---
+# It has no values until the campaign has run, with 50 buyers in its hold-out alone.
+tag: predicted_sensitivity
+display: {zh: 营销敏感度（预测）, en: Predicted sensitivity}
+description: 年度提醒使购买套餐的概率提高多少。How much the annual reminder raises the probability of an order.
+level: business
+category: 预测
+owner: marketing
+schedule: '0 3 * * *'
+uplift: {table: orders, horizon: 30, campaign: annual_package}

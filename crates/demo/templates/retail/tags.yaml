@@ -161,3 +161,31 @@ category: 门店
 owner: marketing
 schedule: '0 3 * * *'
 recommend: {table: store_sales, column: category, tags: [online_interest]}
+---
+tag: predicted_potential
+display: {zh: 高潜（预测）, en: Predicted potential}
+description: 60 天内在门店购买的概率。The probability of a store purchase within 60 days.
+level: business
+category: 预测
+owner: marketing
+schedule: '0 3 * * *'
+predict: {table: store_sales, horizon: 60}
+---
+tag: predicted_churn
+display: {zh: 流失预警（预测）, en: Predicted churn}
+description: 门店顾客 90 天内不再到店购买的概率。The probability that a store customer buys nothing there within 90 days.
+level: business
+category: 预测
+owner: marketing
+schedule: '0 3 * * *'
+predict: {table: store_sales, horizon: 90, negate: true, eligible: {table: store_sales, days: 365}}
+---
+# It has no values until the campaign has run, with 50 buyers in its hold-out alone.
+tag: predicted_sensitivity
+display: {zh: 营销敏感度（预测）, en: Predicted sensitivity}
+description: 跟进消息使到店购买的概率提高多少。How much the follow-up raises the probability of a store purchase.
+level: business
+category: 预测
+owner: marketing
+schedule: '0 3 * * *'
+uplift: {table: store_sales, horizon: 14, campaign: follow_up}

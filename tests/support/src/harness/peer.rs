@@ -1,4 +1,4 @@
-//! ClickHouse or DuckDB as a reference: a process of its own that runs SQL in memory.
+//! A reference in a process of its own: ClickHouse, DuckDB, or Python's model libraries.
 
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
@@ -37,6 +37,14 @@ impl Peer {
         Self::start("duckdb_peer.py")
     }
 
+    /// Starts the references of predictions, like [`Self::clickhouse`]. They serve [`Self::call`].
+    ///
+    /// # Errors
+    /// They cannot be installed, or do not start.
+    pub fn predictions() -> Result<Option<Self>> {
+        Self::start("prediction_peer.py")
+    }
+
     fn start(script: &str) -> Result<Option<Self>> {
         let mut command = Command::new("python3");
         command
@@ -68,13 +76,22 @@ impl Peer {
     /// # Errors
     /// The peer rejects it, or has ended.
     pub fn ask(&mut self, sql: &str) -> Result<String> {
-        writeln!(self.questions, "{}", json!({ "sql": sql }))?;
-        let line = self.answers.next().context("the peer has ended")??;
-        let answer: Value = serde_json::from_str(&line)?;
+        let answer = self.call(&json!({ "sql": sql }))?;
         match answer["text"].as_str() {
             Some(text) => Ok(text.to_owned()),
             None => bail!("{}: {sql}", answer["error"]),
         }
+    }
+
+    /// Sends one line of JSON, and returns the line that follows.
+    ///
+    /// # Errors
+    /// The peer has ended.
+    pub fn call(&mut self, request: &Value) -> Result<Value> {
+        self.questions
+            .write_all(format!("{request}\n").as_bytes())?;
+        let line = self.answers.next().context("the peer has ended")??;
+        Ok(serde_json::from_str(&line)?)
     }
 }
 
