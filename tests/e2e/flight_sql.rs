@@ -253,7 +253,7 @@ async fn shown(driver: &mut Driver, info: FlightInfo) -> Result<Vec<Vec<String>>
 }
 
 /// The rows as text, in their order.
-fn texts(batches: &[RecordBatch]) -> Result<Vec<Vec<String>>> {
+pub(crate) fn texts(batches: &[RecordBatch]) -> Result<Vec<Vec<String>>> {
     let options = FormatOptions::default();
     let mut rows = Vec::new();
     for batch in batches {

@@ -8,7 +8,10 @@ use futures::{
     stream::{self},
 };
 use tagma_core::{ErrorKind, sql_text::SqlDialect};
-use tagma_proto::pb::sql::v1::{QueryRequest, QueryResponse, sql_service_server::SqlService};
+use tagma_proto::pb::sql::v1::{
+    DescribeRequest, DescribeResponse, Parameter, QueryRequest, QueryResponse,
+    sql_service_server::SqlService,
+};
 use tagma_proto::rpc::ResponseStream;
 use tonic::{Request, Response, Status};
 
@@ -19,7 +22,9 @@ use super::{
 };
 use crate::{
     error::Error,
-    service::{self, SqlQuery, SqlRows, to_ipc},
+    service::{
+        self, POSTGRES, ParameterType, ReadRequest, SqlQuery, SqlRows, declare_postgres, to_ipc,
+    },
 };
 
 pub(super) struct Sql {
@@ -32,21 +37,59 @@ impl Sql {
     }
 }
 
+/// `sql` with the declaration of a request's dialect.
+fn declared(sql: String, dialect: &str, settings: &[(String, String)]) -> Result<String, Error> {
+    Ok(match dialect {
+        "" => sql,
+        name if name.eq_ignore_ascii_case(POSTGRES) => declare_postgres(&sql, settings),
+        name => SqlDialect::from_name(name)
+            .map_err(|problem| Error::new(ErrorKind::Invalid, problem))?
+            .declare(&sql),
+    })
+}
+
+/// The type with this name; `None` for an empty name.
+fn parameter_type(name: &str) -> Result<Option<ParameterType>, Error> {
+    let parsed = (!name.is_empty()).then(|| name.parse::<ParameterType>());
+    let parsed = parsed.transpose();
+    parsed.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))
+}
+
+/// `sql` with the values of its parameters.
+///
+/// # Errors
+/// Invalid: the number of parameters, a type or a value is wrong.
+pub(super) async fn bound(
+    service: &service::SqlService,
+    sql: String,
+    parameters: Vec<Parameter>,
+    read: &ReadRequest,
+) -> Result<String, Error> {
+    if parameters.is_empty() {
+        return Ok(sql);
+    }
+    let mut typed = Vec::new();
+    for parameter in parameters {
+        typed.push((parameter_type(&parameter.r#type)?, parameter.value));
+    }
+    service.bind(&sql, &typed, read).await
+}
+
 /// What a request asks.
 ///
 /// # Errors
-/// Invalid: the dialect is unknown.
-pub(super) fn query(request: QueryRequest) -> Result<SqlQuery, Error> {
+/// Invalid: the dialect is unknown, or the parameters are wrong.
+pub(super) async fn query(
+    service: &service::SqlService,
+    request: QueryRequest,
+) -> Result<SqlQuery, Error> {
     let given = |number: u64| (number > 0).then_some(number);
-    let sql = match request.dialect.as_str() {
-        "" => request.sql,
-        name => SqlDialect::from_name(name)
-            .map_err(|problem| Error::new(ErrorKind::Invalid, problem))?
-            .declare(&request.sql),
-    };
+    let read = read_request(request.at);
+    let settings = Vec::from_iter(request.settings);
+    let sql = declared(request.sql, &request.dialect, &settings)?;
     Ok(SqlQuery {
-        sql,
-        read: read_request(request.at),
+        sql: bound(service, sql, request.parameters, &read).await?,
+        read,
         rows_max: given(request.rows_max),
         time_max: given(request.time_max_ms).map(Duration::from_millis),
     })
@@ -61,7 +104,7 @@ impl SqlService for Sql {
         let service = self.service.of(&request)?;
         let request = request.into_inner();
         let as_text = request.as_text;
-        let query = query(request).map_err(status)?;
+        let query = query(&service, request).await.map_err(status)?;
         let answer = service.query(query).await.map_err(status)?;
         let common = QueryResponse {
             log_index: answer.index.0,
@@ -87,6 +130,29 @@ impl SqlService for Sql {
         });
         let parts = stream::iter([Ok(head)]).chain(parts);
         Ok(Response::new(parts.boxed()))
+    }
+
+    async fn describe(
+        &self,
+        request: Request<DescribeRequest>,
+    ) -> Result<Response<DescribeResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let request = request.into_inner();
+        let settings = Vec::from_iter(request.settings);
+        let sql = declared(request.sql, &request.dialect, &settings).map_err(status)?;
+        let mut types = Vec::new();
+        for name in &request.parameter_types {
+            types.push(parameter_type(name).map_err(status)?);
+        }
+        let read = read_request(request.at);
+        let description = service.describe(&sql, types, &read).await.map_err(status)?;
+        let no_rows = to_ipc(&RecordBatch::new_empty(description.schema));
+        let types = description.parameter_types.iter();
+        Ok(Response::new(DescribeResponse {
+            parameter_types: types.map(ToString::to_string).collect(),
+            schema_ipc: no_rows.map_err(|error| status(internal(error)))?,
+            timezone: description.zone,
+        }))
     }
 }
 

@@ -1,6 +1,7 @@
-//! Loads from real PostgreSQL, PgBouncer and MariaDB servers.
+//! Loads from real PostgreSQL, PgBouncer and MariaDB servers, and queries of real PostgreSQL clients.
 
 mod changes;
+mod clients;
 mod cursors;
 mod loader;
 mod mariadb;

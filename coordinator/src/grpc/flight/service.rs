@@ -12,8 +12,10 @@ use arrow_flight::{
         ActionCreatePreparedStatementResult, CommandGetCatalogs, CommandGetCrossReference,
         CommandGetDbSchemas, CommandGetExportedKeys, CommandGetImportedKeys, CommandGetPrimaryKeys,
         CommandGetSqlInfo, CommandGetTableTypes, CommandGetTables, CommandGetXdbcTypeInfo,
-        CommandPreparedStatementQuery, CommandStatementQuery, ProstMessageExt, SqlInfo,
-        TicketStatementQuery, metadata::SqlInfoData, server::FlightSqlService,
+        CommandPreparedStatementQuery, CommandStatementQuery, DoPutPreparedStatementResult,
+        ProstMessageExt, SqlInfo, TicketStatementQuery,
+        metadata::SqlInfoData,
+        server::{FlightSqlService, PeekableFlightDataStream},
     },
 };
 use futures::{
@@ -21,7 +23,10 @@ use futures::{
     stream::{self, BoxStream},
 };
 use prost::Message;
-use tagma_proto::pb::{segment::v1::ReadAt, sql::v1::QueryRequest};
+use tagma_proto::pb::{
+    segment::v1::ReadAt,
+    sql::v1::{Parameter, QueryRequest},
+};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{
@@ -29,9 +34,10 @@ use super::{
         access::Accounts,
         convert::{invalid, status},
         guard::PerCaller,
-        sql::query,
+        sql::{bound, query},
     },
     abilities::abilities,
+    parameters::{bound_handle, parameter_schema, received_parameters, statement_of},
     state::{asked, columns},
     types::types,
 };
@@ -64,15 +70,13 @@ impl FlightSql {
     async fn announce(
         &self,
         sql: String,
+        parameters: Vec<Parameter>,
         request: Request<FlightDescriptor>,
     ) -> Result<Response<FlightInfo>, Status> {
-        let read = asked(request.metadata())?;
-        let outline = self
-            .sql
-            .of(&request)?
-            .outline(&sql, &read)
-            .await
-            .map_err(status)?;
+        let (service, read) = (self.sql.of(&request)?, asked(request.metadata())?);
+        let sql = bound(&service, sql, parameters, &read).await;
+        let sql = sql.map_err(status)?;
+        let outline = service.outline(&sql, &read).await.map_err(status)?;
         let schema = columns(&outline.schema, (outline.index, outline.as_of));
         let question = QueryRequest {
             sql,
@@ -145,7 +149,7 @@ impl FlightSqlService for FlightSql {
         statement: CommandStatementQuery,
         request: Request<FlightDescriptor>,
     ) -> Result<Response<FlightInfo>, Status> {
-        self.announce(statement.query, request).await
+        self.announce(statement.query, Vec::new(), request).await
     }
 
     async fn get_flight_info_prepared_statement(
@@ -153,11 +157,21 @@ impl FlightSqlService for FlightSql {
         statement: CommandPreparedStatementQuery,
         request: Request<FlightDescriptor>,
     ) -> Result<Response<FlightInfo>, Status> {
-        let sql = String::from_utf8(statement.prepared_statement_handle.to_vec());
-        let sql = sql.map_err(|_| {
-            invalid("invalid prepared statement handle: it was not issued by this server")
-        })?;
-        self.announce(sql, request).await
+        let (sql, parameters) = statement_of(&statement.prepared_statement_handle)?;
+        self.announce(sql, parameters, request).await
+    }
+
+    /// Returns a new handle that has the values of the parameters.
+    async fn do_put_prepared_statement_query(
+        &self,
+        statement: CommandPreparedStatementQuery,
+        request: Request<PeekableFlightDataStream>,
+    ) -> Result<DoPutPreparedStatementResult, Status> {
+        let (sql, _) = statement_of(&statement.prepared_statement_handle)?;
+        let parameters = received_parameters(request.into_inner()).await?;
+        Ok(DoPutPreparedStatementResult {
+            prepared_statement_handle: Some(bound_handle(sql, parameters).into()),
+        })
     }
 
     async fn do_get_statement(
@@ -168,12 +182,9 @@ impl FlightSqlService for FlightSql {
         let question = QueryRequest::decode(ticket.statement_handle);
         let question =
             question.map_err(|_| invalid("invalid ticket: it was not issued by this server"))?;
-        let answer = self
-            .sql
-            .of(&request)?
-            .query(query(question).map_err(status)?)
-            .await
-            .map_err(status)?;
+        let service = self.sql.of(&request)?;
+        let query = query(&service, question).await.map_err(status)?;
+        let answer = service.query(query).await.map_err(status)?;
         let schema = columns(&answer.schema, (answer.index, answer.as_of));
         let rows = answer.rows.map(|part| match part {
             Ok(part) => Ok(part.rows),
@@ -188,18 +199,17 @@ impl FlightSqlService for FlightSql {
         request: Request<Action>,
     ) -> Result<ActionCreatePreparedStatementResult, Status> {
         let read = asked(request.metadata())?;
-        let outline = self
-            .sql
-            .of(&request)?
-            .outline(&statement.query, &read)
-            .await;
-        let outline = outline.map_err(status)?;
-        let described = FlightInfo::new().try_with_schema(&outline.schema);
-        let described = described.map_err(FlightError::from)?;
+        let service = self.sql.of(&request)?;
+        let description = service.describe(&statement.query, Vec::new(), &read).await;
+        let description = description.map_err(status)?;
+        let encoded = |schema: &Schema| {
+            let info = FlightInfo::new().try_with_schema(schema);
+            info.map(|info| info.schema).map_err(FlightError::from)
+        };
         Ok(ActionCreatePreparedStatementResult {
             prepared_statement_handle: statement.query.into(),
-            dataset_schema: described.schema,
-            ..Default::default()
+            dataset_schema: encoded(&description.schema)?,
+            parameter_schema: encoded(&parameter_schema(&description.parameter_types))?,
         })
     }
 

@@ -12,7 +12,10 @@ use tagma_core::{
     segment::{Scope, TagSlot},
     time::zone,
 };
-use tagma_sql::global::{self, Answer, Question, answer_columns, ask, table_columns};
+use tagma_sql::{
+    global::{self, Answer, Question, answer_columns, ask, parameter_types, table_columns},
+    guard::ParameterType,
+};
 
 use super::refusals::scope_for_training;
 use crate::{
@@ -114,6 +117,25 @@ impl SqlSnapshot {
         let planning = async move { answer_columns(&runtime, &question).await };
         match context.sql.run(planning).await {
             Ok(columns) => columns.map_err(failed),
+            Err(broken) => Err(failed(broken.into())),
+        }
+    }
+
+    /// The type of each parameter of `sql`: the `declared` one, or the one that the SQL implies.
+    ///
+    /// # Errors
+    /// Invalid: the parameters are numbered wrongly, or are fewer than the declared types.
+    pub(super) async fn parameter_types(
+        &self,
+        context: &Context,
+        (sql, own_zone): (&str, &str),
+        declared: Vec<Option<ParameterType>>,
+    ) -> Result<Vec<ParameterType>> {
+        let question = planned_here(self.question((sql, own_zone, None)))?;
+        let runtime = context.sql.sql().clone();
+        let planning = async move { parameter_types(&runtime, &question, &declared).await };
+        match context.sql.run(planning).await {
+            Ok(types) => types.map_err(failed),
             Err(broken) => Err(failed(broken.into())),
         }
     }

@@ -8,8 +8,10 @@ use futures::{
     stream::{self, BoxStream},
 };
 use tagma_core::{AsOf, LogIndex};
+use tagma_sql::guard::{self, ParameterizedSql};
 pub(crate) use tagma_sql::{
     from_ipc,
+    guard::{POSTGRES, ParameterType, ScalarType, declare_postgres},
     session::{CATALOG, SCHEMA},
     to_ipc,
 };
@@ -21,7 +23,7 @@ use super::{
 };
 use crate::{
     concurrency_limits::{holding, until},
-    error::Result,
+    error::{Error, Result},
     service::Context,
 };
 
@@ -65,6 +67,13 @@ pub(crate) struct SqlOutline {
     pub(crate) as_of: AsOf,
     pub(crate) zone: String,
     pub(crate) schema: SchemaRef,
+}
+
+/// What is known of a statement whose parameters have no values yet.
+pub(crate) struct SqlDescription {
+    pub(crate) parameter_types: Vec<ParameterType>,
+    pub(crate) schema: SchemaRef,
+    pub(crate) zone: String,
 }
 
 impl SqlService {
@@ -119,6 +128,79 @@ impl SqlService {
         })
     }
 
+    /// The types of the parameters of `sql`, of which the first are `declared`, and the columns of
+    /// its result.
+    ///
+    /// # Errors
+    /// Those of [`Self::outline`].
+    pub(crate) async fn describe(
+        &self,
+        sql: &str,
+        declared: Vec<Option<ParameterType>>,
+        read: &ReadRequest,
+    ) -> Result<SqlDescription> {
+        let statement = ParameterizedSql::new(sql).map_err(rejected)?;
+        let mut parameter_types = Vec::new();
+        if statement.count() > 0 || !declared.is_empty() {
+            parameter_types = self.parameter_types(sql, declared, read).await?;
+        }
+        let mut samples = statement.samples(&parameter_types).map_err(rejected)?;
+        let mut outline = self.outline(&samples.remove(0), read).await;
+        for sample in samples {
+            if outline.is_err() {
+                outline = self.outline(&sample, read).await;
+            }
+        }
+        outline.map(|outline| SqlDescription {
+            parameter_types,
+            schema: outline.schema,
+            zone: outline.zone,
+        })
+    }
+
+    /// `sql` with its parameters replaced by literals. Each has a type or none, and a text or NULL.
+    ///
+    /// # Errors
+    /// Invalid: the number of parameters is wrong, or a value is not of its type.
+    pub(crate) async fn bind(
+        &self,
+        sql: &str,
+        parameters: &[(Option<ParameterType>, Option<String>)],
+        read: &ReadRequest,
+    ) -> Result<String> {
+        let declared: Vec<_> = parameters.iter().map(|(own, _)| *own).collect();
+        let types = match declared.iter().copied().collect() {
+            Some(types) => Ok(types),
+            None => self.parameter_types(sql, declared, read).await,
+        };
+        let bound = types.and_then(|types: Vec<ParameterType>| {
+            let values = parameters.iter().map(|(_, value)| value.as_deref());
+            let values: Vec<_> = types.into_iter().zip(values).collect();
+            let statement = ParameterizedSql::new(sql).map_err(rejected)?;
+            statement.bind(&values).map_err(rejected)
+        });
+        if bound.is_err() {
+            self.context.caller.note_query(|| sql.to_owned());
+        }
+        bound
+    }
+
+    async fn parameter_types(
+        &self,
+        sql: &str,
+        declared: Vec<Option<ParameterType>>,
+        read: &ReadRequest,
+    ) -> Result<Vec<ParameterType>> {
+        let point = ReadPoint::resolve(&self.context, read).await?;
+        let _place = self.context.gates.sql.enter().await?;
+        let at = (point.index, point.as_of);
+        let snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+        let query = (sql, point.zone.as_str());
+        snapshot
+            .parameter_types(&self.context, query, declared)
+            .await
+    }
+
     /// Every table that SQL may read, with its columns.
     ///
     /// # Errors
@@ -128,6 +210,10 @@ impl SqlService {
         let at = (point.index, point.as_of);
         SqlSnapshot::at(&point.catalog, at, &point.cluster_zone).table_columns(&point.zone)
     }
+}
+
+fn rejected(error: guard::Error) -> Error {
+    Error::wrap(error.kind(), &error).with_diagnostic(error.diagnostic())
 }
 
 /// The first `rows_max` rows. Whoever waits for more than that is told, and the rest is dropped.

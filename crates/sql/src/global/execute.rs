@@ -16,11 +16,10 @@ use futures::stream::{self, BoxStream};
 use futures::{StreamExt, TryStreamExt};
 use tagma_core::ErrorKind;
 
-use super::columns::columns_of;
 use super::error::Error;
 use super::exchange::{Prefetch, Topology, distribute, needs_exchange};
 use super::gather::{Gather, GatherError};
-use super::plan::{physical, with_warnings};
+use super::plan::{PlannedQuery, physical, planned};
 use super::query::Question;
 use super::scalars::{answered, row_of, subqueries};
 use super::split::{Part, Splitter};
@@ -68,8 +67,9 @@ pub async fn ask(
         gather,
         stop: stop.clone(),
     };
-    let (plan, warnings) = stop.within(asking.plan()).await??;
-    let (schema, rows) = stop.within(asking.rows(plan)).await??;
+    let query = stop.within(asking.plan()).await??;
+    let (schema, warnings) = (query.columns, query.warnings);
+    let rows = stop.within(asking.rows(query.plan)).await??;
     let told = Arc::clone(&schema);
     let rows = in_time(rows, stop.clone()).map(move |rows| as_told(&told, rows?));
     let rows = rows.boxed();
@@ -82,11 +82,7 @@ pub async fn ask(
 }
 
 impl Asking {
-    async fn rows(
-        &self,
-        plan: LogicalPlan,
-    ) -> Result<(SchemaRef, SendableRecordBatchStream), Error> {
-        let schema = columns_of(&plan);
+    async fn rows(&self, plan: LogicalPlan) -> Result<SendableRecordBatchStream, Error> {
         let mut answers = Vec::new();
         let asked = subqueries(&plan).map_err(Error::planning)?;
         for (query, subquery) in (1..).zip(asked) {
@@ -95,17 +91,17 @@ impl Asking {
         }
         let scalars = row_of(answers).map_err(Error::planning)?;
         let plan = answered(plan, scalars.as_ref()).map_err(Error::planning)?;
-        Ok((schema, self.run(plan, 0, scalars).await?))
+        self.run(plan, 0, scalars).await
     }
 
-    async fn plan(&self) -> Result<(LogicalPlan, Vec<String>), Error> {
+    async fn plan(&self) -> Result<PlannedQuery, Error> {
         let (context, question) = (self.context.clone(), self.question.clone());
         let planning = on_deep_stack(async move {
-            let (plan, warnings) = with_warnings(&context, &question).await?;
+            let query = planned(&context, &question).await?;
             if let Some(kind) = question.tag {
-                describe(&plan, kind, Reach::Everybody)?;
+                describe(&query.plan, kind, Reach::Everybody)?;
             }
-            Ok::<_, Error>((plan, warnings))
+            Ok::<_, Error>(query)
         });
         planning.await.map_err(|_| BrokenOff)?
     }

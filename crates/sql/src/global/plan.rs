@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use arrow::datatypes::SchemaRef;
 use datafusion::common::Result as DataFusionResult;
 use datafusion::logical_expr::{LogicalPlan, LogicalPlanBuilder, col};
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::prelude::SessionContext;
 
-use super::columns::table_columns;
+use super::columns::{columns_of, table_columns};
 use super::error::Error;
 use super::ordered::ordered;
 use super::query::Question;
@@ -21,17 +22,27 @@ pub(super) async fn optimised(
     context: &SessionContext,
     question: &Question,
 ) -> Result<LogicalPlan, Error> {
-    Ok(with_warnings(context, question).await?.0)
+    Ok(planned(context, question).await?.plan)
 }
 
-/// The same, and the warnings about its SQL.
-pub(super) async fn with_warnings(
+/// An optimised plan, and what a client learns about it before the rows.
+pub(super) struct PlannedQuery {
+    pub(super) plan: LogicalPlan,
+    pub(super) columns: SchemaRef,
+    pub(super) warnings: Vec<String>,
+}
+
+/// As [`optimised`], with the columns of the result and the warnings about the SQL.
+pub(super) async fn planned(
     context: &SessionContext,
     question: &Question,
-) -> Result<(LogicalPlan, Vec<String>), Error> {
-    let query = match question.tag {
-        Some(_) => read_query(&question.sql)?,
-        None => read_ad_hoc_query(&question.sql, &|| table_columns(question))?,
+) -> Result<PlannedQuery, Error> {
+    let (query, postgres_types) = match question.tag {
+        Some(_) => (read_query(&question.sql)?, Vec::new()),
+        None => {
+            let read = read_ad_hoc_query(&question.sql, &|| table_columns(question))?;
+            (read.query, read.postgres_types)
+        }
     };
     let written = written_plan(context, query).await;
     let written = written.map_err(Error::planning)?;
@@ -43,7 +54,11 @@ pub(super) async fn with_warnings(
     let optimised = optimise(context, written, question.tag.is_some());
     let optimised = optimised.map_err(Error::planning)?;
     check_times(&optimised)?;
-    Ok((optimised, warnings))
+    Ok(PlannedQuery {
+        columns: columns_of(&optimised, &postgres_types),
+        plan: optimised,
+        warnings,
+    })
 }
 
 fn optimise(

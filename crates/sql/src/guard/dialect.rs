@@ -8,7 +8,7 @@ use sqlparser::ast::{
     BinaryOperator, Expr, Ident, LambdaFunction, LambdaFunctionParameter, LambdaSyntax, ObjectName,
     OneOrManyWithParens, Statement,
 };
-use sqlparser::dialect::{Dialect, GenericDialect, Precedence};
+use sqlparser::dialect::{Dialect, GenericDialect, PostgreSqlDialect, Precedence};
 use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
@@ -36,6 +36,8 @@ const STEPS_MAX: usize = 1_000_000;
 #[derive(Debug, Default)]
 pub(super) struct TagmaDialect {
     steps_left: Cell<Option<usize>>,
+    /// Whether operators and their precedences are PostgreSQL's.
+    is_postgres: bool,
 }
 
 /// Unwinds out of the parser, which would catch an error and try its next alternative.
@@ -43,8 +45,22 @@ struct OutOfSteps;
 
 /// Parses the SQL of a user within limits on depth and work.
 pub(super) fn parse(tokens: Vec<TokenWithSpan>) -> Result<Vec<Statement>, ParserError> {
-    let steps_left = Cell::new(Some(STEPS_MAX));
-    let dialect = TagmaDialect { steps_left };
+    parse_limited(tokens, false)
+}
+
+/// As [`parse`], for the dialect `postgres`.
+pub(super) fn parse_postgres(tokens: Vec<TokenWithSpan>) -> Result<Vec<Statement>, ParserError> {
+    parse_limited(tokens, true)
+}
+
+fn parse_limited(
+    tokens: Vec<TokenWithSpan>,
+    is_postgres: bool,
+) -> Result<Vec<Statement>, ParserError> {
+    let dialect = TagmaDialect {
+        steps_left: Cell::new(Some(STEPS_MAX)),
+        is_postgres,
+    };
     let mut parser = Parser::new(&dialect)
         .with_recursion_limit(PARSER_DEPTH)
         .with_tokens_with_locations(tokens);
@@ -78,7 +94,11 @@ macro_rules! as_generic {
 impl Dialect for TagmaDialect {
     fn dialect(&self) -> TypeId {
         self.step();
-        TypeId::of::<GenericDialect>()
+        if self.is_postgres {
+            TypeId::of::<PostgreSqlDialect>()
+        } else {
+            TypeId::of::<GenericDialect>()
+        }
     }
 
     fn is_delimited_identifier_start(&self, ch: char) -> bool {
@@ -93,8 +113,14 @@ impl Dialect for TagmaDialect {
         GenericDialect {}.is_identifier_part(ch)
     }
 
+    fn get_next_precedence(&self, parser: &Parser) -> Option<Result<u8, ParserError>> {
+        let postgres = self.is_postgres.then_some(PostgreSqlDialect {});
+        postgres?.get_next_precedence(parser)
+    }
+
     fn prec_value(&self, precedence: Precedence) -> u8 {
         match precedence {
+            _ if self.is_postgres => PostgreSqlDialect {}.prec_value(precedence),
             Precedence::PgOther => ARROW_PRECEDENCE,
             other => GenericDialect {}.prec_value(other),
         }
@@ -111,7 +137,7 @@ impl Dialect for TagmaDialect {
             return is_column.then(|| parser.parse_identifier().map(Expr::Identifier));
         }
         let name = word.value.to_lowercase();
-        if name == "array" {
+        if name == "array" && !self.is_postgres {
             // The generic dialect expects a subquery here.
             let name = parser
                 .parse_identifier()

@@ -112,6 +112,12 @@ pub enum Error {
         /// What to do instead.
         instead: String,
     },
+    /// The parameters or their values are wrong.
+    #[error("invalid parameters: {reason}")]
+    Parameters {
+        /// What is wrong.
+        reason: String,
+    },
     /// A function that does not exist here.
     #[error("unknown function `{name}`{place}{hint}")]
     UnknownFunction {

@@ -100,6 +100,11 @@ fn check_value(value: &Value, expr: &Expr) -> Result<(), Error> {
         Value::Number(..) | Value::SingleQuotedString(_) | Value::Boolean(_) | Value::Null => {
             Ok(())
         }
+        Value::Placeholder(name) => Err(refused(
+            format!("the parameter `{name}` without a value"),
+            place_of(expr),
+            "send its value with the query, or write a literal",
+        )),
         other => Err(refused(
             format!("the literal `{other}`"),
             place_of(expr),

@@ -1,12 +1,14 @@
 //! From text to a query of the allowed forms.
 
-use sqlparser::ast::{Query, Statement};
+use sqlparser::ast::{Expr, Query, Statement};
 use tagma_core::sql_text::SqlDialect;
 
 use super::error::{self, Error};
 use super::metadata::{self, TableList};
+use super::syntax::{arguments, is_placeholder, plain_name, string};
 use super::translate::{portability_warnings, translate};
-use super::{allowed, dialect, rewrite, size, tables, tokens};
+use super::walk::{Node, Step, walk_query};
+use super::{allowed, dialect, postgres, rewrite, size, tables, tokens};
 
 /// Whether `sql` is one query of the allowed forms, whatever tables there are.
 ///
@@ -26,21 +28,73 @@ pub fn check_text(sql: &str) -> Result<(), Error> {
 /// [`Error`] says what is not allowed, where, and what to write instead.
 pub(crate) fn read_query(sql: &str) -> Result<Box<Query>, Error> {
     let mut query = rewritten(sql)?;
-    allowed::check(&mut query)?;
+    allowed::check(&mut query, false)?;
     tables::check(&mut query)?;
     size::check(&mut query)?;
     Ok(query)
 }
 
-/// As [`read_query`], and also allows `version()` and an `information_schema` that lists `visible`.
-pub(crate) fn read_ad_hoc_query(sql: &str, visible: &TableList<'_>) -> Result<Box<Query>, Error> {
-    let mut query = rewritten(sql)?;
+/// A query that is not a tag's, rewritten for planning.
+pub(crate) struct AdHocQuery {
+    pub(crate) query: Box<Query>,
+    /// Result columns whose type only PostgreSQL has, each with the OID of that type.
+    pub(crate) postgres_types: Vec<(String, u32)>,
+}
+
+/// As [`read_query`], and also allows `version()`, the dialect `postgres`, and an
+/// `information_schema` that lists `visible`.
+pub(crate) fn read_ad_hoc_query(sql: &str, visible: &TableList<'_>) -> Result<AdHocQuery, Error> {
+    let mut read = expanded(sql, visible)?;
+    allowed::check(&mut read.query, false)?;
+    Ok(read)
+}
+
+/// As [`read_ad_hoc_query`], and also allows `$1` and so on. With `has_text_arguments`, a string
+/// replaces each of them that is an argument of a function.
+pub(crate) fn read_with_placeholders(
+    sql: &str,
+    visible: &TableList<'_>,
+    has_text_arguments: bool,
+) -> Result<Box<Query>, Error> {
+    let mut query = expanded(sql, visible)?.query;
+    allowed::check(&mut query, true)?;
+    walk_query(&mut query, &mut |step| {
+        if let Step::Enter(Node::Expr(Expr::Function(function))) = step
+            && has_text_arguments
+            && plain_name(&function.name) != "coalesce"
+        {
+            let args = arguments(function).into_iter().flatten();
+            args.filter(|arg| is_placeholder(arg))
+                .for_each(|arg| *arg = string("day"));
+        }
+        Ok(())
+    })?;
+    Ok(query)
+}
+
+/// An ad-hoc query with its views replaced by their rows.
+fn expanded(sql: &str, visible: &TableList<'_>) -> Result<AdHocQuery, Error> {
+    let (mut query, postgres_types, translator) = match postgres::declared_query(sql) {
+        Some(sql) => {
+            let (statements, mut translator) = postgres::parse(sql, visible)?;
+            let mut query = only_query(statements)?;
+            let types = translator.translate(&mut query)?;
+            rewrite::rewrite(&mut query)?;
+            (query, types, Some(translator))
+        }
+        None => (rewritten(sql)?, Vec::new(), None),
+    };
     // Views count as tables, which bounds their expansion.
     tables::check(&mut query)?;
     size::check(&mut query)?;
+    if let Some(translator) = translator {
+        translator.expand_views(&mut query)?;
+    }
     metadata::expand(&mut query, visible)?;
-    allowed::check(&mut query)?;
-    Ok(query)
+    Ok(AdHocQuery {
+        query,
+        postgres_types,
+    })
 }
 
 /// The warnings that follow from the text of `sql` alone; none if it cannot be parsed.
@@ -75,10 +129,14 @@ fn parsed(
         return Err(Error::Syntax { reason });
     }
     let tokens = tokens::tokens(sql, dialect, warnings)?;
-    let mut statements = dialect::parse(tokens).map_err(error::syntax)?;
+    let statements = dialect::parse(tokens).map_err(error::syntax)?;
+    Ok((dialect, only_query(statements)?))
+}
+
+fn only_query(mut statements: Vec<Statement>) -> Result<Box<Query>, Error> {
     let statement = statements.pop().filter(|_| statements.is_empty());
     match statement {
-        Some(Statement::Query(query)) => Ok((dialect, query)),
+        Some(Statement::Query(query)) => Ok(query),
         Some(other) => Err(error::not_a_query(&other)),
         None => Err(Error::NotOneQuery),
     }

@@ -27,6 +27,10 @@ pub(super) fn null() -> Expr {
     Expr::value(Value::Null)
 }
 
+pub(super) fn boolean(value: bool) -> Expr {
+    Expr::value(Value::Boolean(value))
+}
+
 pub(super) fn number(value: u8) -> Expr {
     Expr::value(Value::Number(value.to_string(), false))
 }
@@ -101,6 +105,10 @@ pub(super) fn as_string(expr: &Expr) -> Option<&str> {
         },
         _ => None,
     }
+}
+
+pub(super) fn is_placeholder(expr: &Expr) -> bool {
+    matches!(expr, Expr::Value(own) if matches!(own.value, Value::Placeholder(_)))
 }
 
 pub(super) fn argument(expr: Expr) -> FunctionArg {

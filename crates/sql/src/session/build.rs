@@ -26,6 +26,7 @@ use super::allowance::Allowance;
 use super::conversions::ConversionPlanner;
 use super::functions::{aggregates, scalars, windows};
 use super::operators::Operators;
+use super::parameters::PlaceholderPlanner;
 use super::planning::optimiser_rules;
 use super::runtime::SqlRuntime;
 use super::stop::Stop;
@@ -157,6 +158,7 @@ fn execution_props(spec: &SessionSpec) -> ExecutionProps {
 
 fn planners(zone: Zone, allowance: Allowance) -> Vec<Arc<dyn ExprPlanner>> {
     vec![
+        Arc::new(PlaceholderPlanner),
         Arc::new(AccessPlanner {
             zone,
             allowance: allowance.clone(),

@@ -3,7 +3,7 @@
 //! The guard does not know types, so it marks a value as `value <conversion> NULL`, with an
 //! operator that SQL text cannot contain. Planning replaces the mark.
 
-use arrow::datatypes::DataType;
+use arrow::datatypes::{DataType, IntervalUnit};
 use datafusion::common::{DFSchema, DataFusionError, Result};
 use datafusion::logical_expr::planner::{ExprPlanner, PlannerResult, RawBinaryExpr};
 use datafusion::logical_expr::{Expr, ExprSchemable, cast, lit};
@@ -11,7 +11,7 @@ use sqlparser::ast::BinaryOperator;
 use tagma_core::time::Zone;
 
 use super::allowance::Allowance;
-use super::functions::{Op, arithmetic, call};
+use super::functions::{Op, arithmetic, call, is_arithmetic};
 use super::operators::{Family, family};
 
 /// What a dialect does with a value where it expects a certain type.
@@ -30,10 +30,17 @@ pub(crate) enum Conversion {
     MySqlPlus,
     /// Replaces `-`, and converts both operands.
     MySqlMinus,
+    /// Of the result of an operator: integers give an integer, and `/` of floats gives a float.
+    PostgresArithmetic,
+    /// Rounds a number before it is cast to an integer.
+    PostgresInteger,
+    /// To an exact number that is not an integer, and keeps the scale of a decimal.
+    PostgresNumeric,
+    PostgresInterval,
 }
 
 impl Conversion {
-    const ALL: [Self; 10] = [
+    const ALL: [Self; 14] = [
         Self::SparkText,
         Self::SparkNumber,
         Self::SparkDate,
@@ -44,6 +51,10 @@ impl Conversion {
         Self::MySqlTime,
         Self::MySqlPlus,
         Self::MySqlMinus,
+        Self::PostgresArithmetic,
+        Self::PostgresInteger,
+        Self::PostgresNumeric,
+        Self::PostgresInterval,
     ];
 
     /// The operator that marks it.
@@ -77,6 +88,10 @@ impl ExprPlanner for ConversionPlanner {
             None => return Ok(PlannerResult::Original(expr)),
             Some(Conversion::MySqlPlus) => BinaryOperator::Plus,
             Some(Conversion::MySqlMinus) => BinaryOperator::Minus,
+            Some(Conversion::PostgresArithmetic) => {
+                let result = self.postgres_arithmetic(expr.left, schema);
+                return result.map(PlannerResult::Planned);
+            }
             Some(other) => {
                 return self
                     .convert(expr.left, other, schema)
@@ -99,10 +114,34 @@ impl ConversionPlanner {
         call(name, args, self.zone, &self.allowance)
     }
 
+    fn postgres_arithmetic(&self, value: Expr, schema: &DFSchema) -> Result<Expr> {
+        let Expr::ScalarFunction(function) = &value else {
+            return Ok(value);
+        };
+        if !is_arithmetic(&function.func) && function.name() != "abs" {
+            return Ok(value);
+        }
+        let (mut are_integers, mut has_float) = (true, false);
+        for operand in &function.args {
+            let data_type = operand.get_type(schema)?;
+            are_integers &= data_type.is_integer();
+            has_float |= data_type.is_floating();
+        }
+        // Of the operators, only `/` computes floats as decimals.
+        if let (true, [left, right]) = (has_float, function.args.as_slice()) {
+            let [left, right] = [left, right].map(|side| cast(side.clone(), DataType::Float64));
+            return Ok(left / self.call("nullif", vec![right, lit(0.0)])?);
+        }
+        if are_integers {
+            return Ok(cast(value, DataType::Int64));
+        }
+        Ok(value)
+    }
+
     fn convert(&self, value: Expr, conversion: Conversion, schema: &DFSchema) -> Result<Expr> {
         use Conversion::{
-            MySqlInteger, MySqlNumber, MySqlText, MySqlTime, SparkDate, SparkNumber, SparkText,
-            SparkTimestamp,
+            MySqlInteger, MySqlNumber, MySqlText, MySqlTime, PostgresInteger, PostgresInterval,
+            PostgresNumeric, SparkDate, SparkNumber, SparkText, SparkTimestamp,
         };
         use Family::{Bool, Date, Float, Instant, Number};
         let data_type = value.get_type(schema)?;
@@ -121,8 +160,17 @@ impl ConversionPlanner {
             }
             (SparkTimestamp, Float | Number) => return self.call("to_timestamp", vec![value]),
             (MySqlNumber | MySqlInteger, Bool) => return Ok(cast(value, DataType::Int64)),
+            (PostgresInteger, Float) => return self.call("rint", vec![value]),
+            (PostgresNumeric, Number) if data_type.is_integer() => {
+                return Ok(cast(value, DataType::Decimal128(20, 0)));
+            }
+            (PostgresNumeric, Number) => return Ok(value),
+            (PostgresNumeric, _) => return Ok(cast(value, DataType::Decimal128(38, 9))),
+            (PostgresInterval, _) => {
+                return Ok(cast(value, DataType::Interval(IntervalUnit::MonthDayNano)));
+            }
             // Unlike a cast to BIGINT, this one rounds.
-            (MySqlInteger, Float | Number) if !data_type.is_integer() => {
+            (MySqlInteger | PostgresInteger, Float | Number) if !data_type.is_integer() => {
                 return Ok(cast(value, DataType::Decimal128(38, 0)));
             }
             (MySqlTime, Number) => return self.call("to_date", vec![text(value), lit("yyyyMMdd")]),

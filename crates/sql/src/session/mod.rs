@@ -27,6 +27,7 @@ mod conversions;
 mod functions;
 mod messages;
 mod operators;
+mod parameters;
 mod planning;
 mod reservation;
 mod runtime;

@@ -1,0 +1,189 @@
+//! The function calls of the dialect `postgres`.
+
+use std::sync::LazyLock;
+
+use sqlparser::ast::{Expr, Function, FunctionArguments, Value};
+use sqlparser::parser::Parser;
+
+use super::expressions::{bare, date_part, integer, marked};
+use super::query::Translator;
+use super::session::VERSION;
+use super::types::format_type_sql;
+use crate::guard::aliases::{Alias, AliasTable};
+use crate::guard::calls::move_clauses;
+use crate::guard::dialect::TagmaDialect;
+use crate::guard::error::{self, Error, place_of, refused};
+use crate::guard::syntax::{arguments, as_string, call, null, plain_name, rename, string, take};
+use crate::session::Conversion;
+
+static FUNCTIONS: LazyLock<AliasTable> =
+    LazyLock::new(|| AliasTable::new(include_str!("functions.txt")));
+
+/// Settings that change no result, so that `set_config` can ignore them.
+const IGNORED_SETTINGS: [&str; 4] = [
+    "application_name",
+    "extra_float_digits",
+    "jit",
+    "search_path",
+];
+
+/// Tagma's `date_trunc` has no unit below the minute.
+const WHOLE_SECONDS: &str = "to_timestamp_micros(unix_micros(t) - pmod(unix_micros(t), 1000000))";
+
+impl Translator<'_> {
+    /// Translates a call whose arguments are already translated.
+    pub(super) fn function(&mut self, expr: &mut Expr) -> Result<(), Error> {
+        let Expr::Function(function) = expr else {
+            return Ok(());
+        };
+        let name = plain_name(&function.name);
+        let replacement = match self.special(&name, function)? {
+            Some(replacement) => Some(replacement),
+            None => self.redefined(&name, function)?,
+        };
+        if let Some(mut replacement) = replacement {
+            if let Expr::Function(function) = take(expr) {
+                move_clauses(function, &mut replacement)?;
+            }
+            *expr = replacement;
+        }
+        match name.as_str() {
+            "abs" | "mod" => *expr = marked(take(expr), Conversion::PostgresArithmetic),
+            "div" | "sign" => *expr = marked(take(expr), Conversion::PostgresNumeric),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// The SQL that replaces a call, where a template cannot express it.
+    fn special(&mut self, name: &str, function: &mut Function) -> Result<Option<Expr>, Error> {
+        let place = place_of(&function.name);
+        let has_parentheses = !matches!(function.args, FunctionArguments::None);
+        let mut args = match arguments(function) {
+            Some(args) => args,
+            None if has_parentheses => return Ok(None),
+            None => Vec::new(),
+        };
+        let first = args.first_mut().map(|first| bare(first));
+        let is_null = first.as_deref().is_some_and(is_null);
+        let text = first.as_deref().and_then(as_string).map(str::to_owned);
+        Ok(Some(match (name, args.as_mut_slice(), text) {
+            ("version", [], _) => {
+                let own = env!("CARGO_PKG_VERSION");
+                string(format!("PostgreSQL {VERSION} (Tagma {own})"))
+            }
+            ("current_user" | "session_user", [], _) => string(self.settings.user()),
+            ("pg_backend_pid", [], _) => {
+                let pid = self.settings.get("backend_pid");
+                integer(pid.and_then(|pid| pid.parse().ok()).unwrap_or(0))
+            }
+            ("localtimestamp", [], _) => call("now", Vec::new()),
+            ("current_setting" | "set_config" | "to_regclass" | "to_regtype", ..) if is_null => {
+                null()
+            }
+            ("current_setting", args, Some(setting)) => match self.settings.get(&setting) {
+                Some(value) => string(value),
+                None if args.len() == 2 => null(),
+                None => {
+                    let what = format!("the setting `{setting:.60}`");
+                    return Err(refused(what, place, "pg_settings lists all settings"));
+                }
+            },
+            ("set_config", [_, value, _], Some(setting))
+                if IGNORED_SETTINGS.contains(&setting.as_str()) =>
+            {
+                take(value)
+            }
+            ("set_config", ..) => return Err(refused("`set_config`", place, "use SET")),
+            ("to_regclass" | "to_regtype", [_], Some(object)) => {
+                let kind = name.trim_start_matches("to_");
+                self.object_oid(&object, kind).unwrap_or_else(null)
+            }
+            ("date_part", [_, time], Some(part)) => date_part(&part, take(time)),
+            ("date_trunc", [_, time], Some(unit)) if unit.eq_ignore_ascii_case("second") => {
+                self.fill(WHOLE_SECONDS, &["t"], vec![take(time)])?
+            }
+            ("round", [value], _) => {
+                call(name, vec![marked(take(value), Conversion::PostgresInteger)])
+            }
+            ("format", [_, values @ ..], Some(pattern)) => {
+                let instead = "use %s, %I, %L or %%, with one argument for each value";
+                self.format(&pattern, values)?
+                    .ok_or_else(|| refused("this pattern of `format`", place, instead))?
+            }
+            ("format_type", [of_type, modifier], _) => {
+                let args = vec![take(of_type), take(modifier)];
+                self.fill(&format_type_sql(), &["t", "m"], args)?
+            }
+            _ => return Ok(None),
+        }))
+    }
+
+    /// `format(pattern, values…)`; `None` if the pattern is not supported or lacks a value.
+    fn format(&mut self, pattern: &str, values: &mut [&mut Expr]) -> Result<Option<Expr>, Error> {
+        let (mut parts, mut values, mut rest) = (Vec::new(), values.iter_mut(), pattern);
+        while let Some((text, specifier)) = rest.split_once('%') {
+            parts.push(string(text));
+            let mut letters = specifier.chars();
+            let letter = letters.next();
+            rest = letters.as_str();
+            if letter == Some('%') {
+                parts.push(string("%"));
+                continue;
+            }
+            let Some(value) = values.next() else {
+                return Ok(None);
+            };
+            let value = marked(take(value), Conversion::SparkText);
+            let mut part = match letter {
+                Some('s') => call("concat", vec![value]),
+                Some('I') => call("quote_ident", vec![value]),
+                Some('L') => call("quote_nullable", vec![value]),
+                _ => return Ok(None),
+            };
+            self.function(&mut part)?;
+            parts.push(part);
+        }
+        parts.push(string(rest));
+        Ok(Some(call("concat", parts)))
+    }
+
+    /// Applies `functions.txt`. Returns the SQL that replaces the call, if any.
+    fn redefined(&mut self, name: &str, function: &mut Function) -> Result<Option<Expr>, Error> {
+        let count = arguments(function).map(|args| args.len());
+        match count.and_then(|count| FUNCTIONS.find(name, count)) {
+            Some(Alias::Name(to)) => rename(function, to),
+            Some(Alias::Template(parameters, body)) => {
+                let args = arguments(function).into_iter().flatten().map(take);
+                let filled = self.rewriter.fill(body, parameters, args.collect());
+                return filled.map(Some);
+            }
+            None => {}
+        }
+        Ok(None)
+    }
+
+    /// The expression `sql` with `args` in place of its parameters. It counts as a copy, because it
+    /// can be large.
+    pub(super) fn fill(
+        &mut self,
+        sql: &str,
+        parameters: &[&str],
+        args: Vec<Expr>,
+    ) -> Result<Expr, Error> {
+        let dialect = TagmaDialect::default();
+        let parser = Parser::new(&dialect).try_with_sql(sql);
+        let body = parser.and_then(|mut parser| parser.parse_expr());
+        let body = self.rewriter.copy(&body.map_err(error::syntax)?)?;
+        self.rewriter.fill(&body, parameters, args)
+    }
+}
+
+fn is_null(expr: &Expr) -> bool {
+    match expr {
+        Expr::Value(own) => own.value == Value::Null,
+        Expr::Cast { expr, .. } => is_null(expr),
+        Expr::BinaryOp { left, op, .. } => Conversion::of(op).is_some() && is_null(left),
+        _ => false,
+    }
+}

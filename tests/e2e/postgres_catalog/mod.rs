@@ -1,0 +1,6 @@
+//! The SQL of the PostgreSQL port: `pg_catalog` as real clients read it, the meaning of the dialect
+//! `postgres`, and bind parameters.
+
+mod parameters;
+mod replay;
+pub(crate) mod shop;
