@@ -176,6 +176,13 @@ console:
     tlsSecret: ""
     annotations: {}
 
+# The read-only PostgreSQL protocol for BI tools, with the same TLS and authentication as the client
+# port. See docs/postgres.md.
+postgres:
+  enabled: false
+  # Its port on the Service.
+  port: 5432
+
 # What the channels and connectors that admins define may use. See docs/channels.md.
 channels:
   # Hosts for webhooks, SMTP, Kafka, databases and overridden endpoints: HOST, HOST:PORT or *.DOMAIN.
@@ -183,12 +190,12 @@ channels:
   # A Secret with the channels' credentials. A channel refers to its key KEY as
   # `file:/etc/tagma/channels/KEY`.
   existingSecret: ""
-  # Bucket URLs and mounted directories under which channels of kind `files` may write.
+  # Bucket URLs and mounted directories under which exports and `files` channels may write.
   fileRoots: []
 
 networkPolicy:
   enabled: true
-  # NetworkPolicy peers that may reach the client and console ports, and the metrics port. Default: all.
+  # NetworkPolicy peers that may reach the ports for clients, and the metrics port. Default: all.
   clientsFrom: []
   metricsFrom: []
 

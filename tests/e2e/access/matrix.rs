@@ -6,8 +6,12 @@ use arrow::util::display::array_value_to_string;
 use arrow_flight::sql::{CommandGetTables, client::FlightSqlServiceClient};
 use futures::TryStreamExt;
 use tagma_proto::channel::connect;
+use tagma_tests::harness::free_address;
 
-use super::store::{RAW_PHONE, Session, Store};
+use super::{
+    postgres,
+    store::{RAW_PHONE, Session, Store},
+};
 
 const LEVELS: [&str; 4] = ["public", "internal", "sensitive", "restricted"];
 
@@ -336,14 +340,19 @@ async fn check_flight_sql(caller: &Caller) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_role_sees_and_does_exactly_what_it_may() -> Result<()> {
+    let port = free_address()?;
+    let listen = format!("--postgres={port}");
     // Rows are read from flushed runs here, and from memory in the row scope tests.
-    let mut store = Store::open(&["--flush-rows", "100", "--slow-query", "1ms"])?;
+    let mut store = Store::open(&["--flush-rows", "100", "--slow-query", "1ms", &listen])?;
     for caller in callers(&store)? {
         check_actions(&store, &caller)?;
         check_probes(&store, &caller)?;
         check_whole_rows(&caller)?;
         check_flight_sql(&caller).await?;
+        let seen = postgres::seen_by(&caller.session, port, caller.may("sql")).await?;
+        caller.check_leaks("PostgreSQL", &seen)?;
     }
+    postgres::check_row_scope(&store, port).await?;
     let phone = format!("{RAW_PHONE}0007");
     store.admin.ask(&[
         "sql",

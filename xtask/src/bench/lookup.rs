@@ -7,6 +7,7 @@ mod driver;
 mod http;
 mod people;
 mod postgres;
+pub(crate) mod transfer;
 
 use std::fs;
 use std::net::SocketAddr;

@@ -75,8 +75,7 @@ impl TlsIncoming {
 
     fn report_failure(&mut self, info: &TcpConnectInfo, error: &io::Error) {
         let listener = self.tls.listener();
-        metrics::counter!("tagma_tls_handshake_failures_total", "listener" => listener)
-            .increment(1);
+        count_failure(&self.tls);
         let is_recent = |logged: Instant| logged.elapsed() < LOG_INTERVAL;
         if !self.last_logged.is_some_and(is_recent) {
             self.last_logged = Some(Instant::now());
@@ -84,6 +83,24 @@ impl TlsIncoming {
             tracing::warn!(listener, peer, %error, "a TLS handshake failed");
         }
     }
+}
+
+impl TlsConnection {
+    /// Accepts one connection of a protocol that starts TLS itself, and has the ALPN name `alpn`.
+    ///
+    /// # Errors
+    /// The handshake failed. The caller limits its duration.
+    pub async fn accept(tls: &ServerTls, socket: TcpStream, alpn: &[u8]) -> io::Result<Self> {
+        let mut config = tls.server_config();
+        Arc::make_mut(&mut config).alpn_protocols = vec![alpn.to_vec()];
+        let accepted = TlsAcceptor::from(config).accept(socket).await;
+        accepted.map(Self).inspect_err(|_| count_failure(tls))
+    }
+}
+
+fn count_failure(tls: &ServerTls) {
+    metrics::counter!("tagma_tls_handshake_failures_total", "listener" => tls.listener())
+        .increment(1);
 }
 
 /// `None` if the peer closed the connection without sending anything, as TCP health checks do.

@@ -57,6 +57,12 @@
 - --insecure
 - --http-hosts={{ concat $hosts $console.extraHosts | join "," }}
 {{- end }}
+{{- if (.Values.postgres).enabled }}
+- --postgres=0.0.0.0:5432
+{{- if not (or $console.enabled .Values.auth.enabled) }}
+- --insecure
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{/*

@@ -23,6 +23,9 @@ spec:
         {{- if .Values.console.enabled }}
         - {port: 7780, protocol: TCP}
         {{- end }}
+        {{- if (.Values.postgres).enabled }}
+        - {port: 5432, protocol: TCP}
+        {{- end }}
       {{- with .Values.networkPolicy.clientsFrom }}
       from:
         - podSelector:

@@ -10,6 +10,10 @@ metadata:
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
+  {{- if (.Values.postgres).enabled }}
+  # A cancel request is a connection of its own, and must reach the coordinator that runs the query.
+  sessionAffinity: ClientIP
+  {{- end }}
   selector: {{- include "tagma.selector" (dict "root" . "component" "coordinator") | nindent 4 }}
   ports:
     - name: grpc
@@ -21,6 +25,11 @@ spec:
       port: {{ .Values.console.port }}
       targetPort: console
       appProtocol: {{ ternary "https" "http" .Values.tls.enabled }}
+    {{- end }}
+    {{- if (.Values.postgres).enabled }}
+    - name: postgres
+      port: {{ .Values.postgres.port | default 5432 }}
+      targetPort: postgres
     {{- end }}
 {{- range $component := splitList " " (include "tagma.servers" .) }}
 ---

@@ -105,6 +105,9 @@ spec:
             {{- if $.Values.console.enabled }}
             - {name: console, containerPort: 7780}
             {{- end }}
+            {{- if ($.Values.postgres).enabled }}
+            - {name: postgres, containerPort: 5432}
+            {{- end }}
             {{- end }}
             {{- if $isCluster }}
             - {name: internal, containerPort: 7710}

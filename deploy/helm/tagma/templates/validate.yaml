@@ -76,12 +76,18 @@
 {{- if and $values.console.enabled (eq (int $values.console.port) (int $values.service.port)) }}
 {{- fail "console.port must differ from service.port" }}
 {{- end }}
+{{- if ($values.postgres).enabled }}
+{{- $port := int ($values.postgres.port | default 5432) }}
+{{- if or (eq $port (int $values.service.port)) (and $values.console.enabled (eq $port (int $values.console.port))) }}
+{{- fail "postgres.port must differ from service.port and console.port" }}
+{{- end }}
+{{- end }}
 {{- if lt (int $values.coordinator.terminationGracePeriodSeconds) (add $values.coordinator.shutdownDelaySeconds 30) }}
 {{- fail "coordinator.terminationGracePeriodSeconds must be at least coordinator.shutdownDelaySeconds plus 30, for the hand-over" }}
 {{- end }}
 
 {{- /* The chart passes these as flags, which would silently override the file. */}}
-{{- $managed := "^(id|name|cluster|listen|advertise|peers|join|auto-join|coordinators|zone|data|store|key|metrics|http|http-hosts|insecure|config|shards|timezone|log-format|shutdown-delay|auth|trusted-proxies|admin-(password|token)-file|tls-(cert|key)|internal-.*|channel-(hosts|file-roots|secret-dirs)|s3-(region|endpoint|path-style|allow-http|encryption))$" }}
+{{- $managed := "^(id|name|cluster|listen|advertise|peers|join|auto-join|coordinators|zone|data|store|key|metrics|http|http-hosts|insecure|postgres|config|shards|timezone|log-format|shutdown-delay|auth|trusted-proxies|admin-(password|token)-file|tls-(cert|key)|internal-.*|channel-(hosts|file-roots|secret-dirs)|s3-(region|endpoint|path-style|allow-http|encryption))$" }}
 {{- range $component := list "coordinator" "worker" }}
 {{- range keys (get $values $component).config }}
 {{- if regexMatch $managed . }}

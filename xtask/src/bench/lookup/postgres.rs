@@ -25,6 +25,8 @@ const CACHE_OF_ROOT: &str = "/var/cache/tagma-tests/postgres";
 /// The default table and its index fit into these buffers.
 const SETTINGS: &str = "-c shared_buffers=1GB -c fsync=off -c autovacuum=off -c max_wal_size=256MB";
 
+const READ_BUFFER_BYTES: usize = 64 * 1024;
+
 /// How a query is sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Statements {
@@ -43,7 +45,7 @@ pub(super) struct Postgres {
     password: String,
 }
 
-struct PostgresConnection {
+pub(super) struct PostgresConnection {
     stream: BufReader<TcpStream>,
     /// The messages of a query, in which each call replaces the key.
     request: Vec<u8>,
@@ -96,8 +98,12 @@ impl Postgres {
         Ok(server)
     }
 
+    pub(super) fn open(&self) -> Result<PostgresConnection> {
+        PostgresConnection::open(self.address, &self.password)
+    }
+
     pub(super) fn connect(&self, read: Read, form: Statements) -> Result<Box<dyn Connection>> {
-        let mut connection = PostgresConnection::open(self.address, &self.password)?;
+        let mut connection = self.open()?;
         let columns = match read {
             Read::Membership => CONDITION.to_owned(),
             Read::Tags => people::tags().join(", "),
@@ -148,7 +154,8 @@ impl Drop for Postgres {
 }
 
 impl PostgresConnection {
-    fn open(address: SocketAddr, password: &str) -> Result<Self> {
+    /// An empty `password` is for a server that requests none.
+    pub(super) fn open(address: SocketAddr, password: &str) -> Result<Self> {
         let mut stream = TcpStream::connect(address)?;
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(READ_TIMEOUT))?;
@@ -156,15 +163,44 @@ impl PostgresConnection {
         let startup = message(0, b"\0\x03\0\0user\0bench\0database\0postgres\0\0");
         stream.write_all(&startup[1..])?;
         let mut connection = Self {
-            stream: BufReader::new(stream),
+            stream: BufReader::with_capacity(READ_BUFFER_BYTES, stream),
             request: Vec::new(),
             key_offset: 0,
             message: Vec::new(),
             row: Vec::new(),
         };
-        ensure!(connection.receive()? == b'R', "no password was requested");
-        connection.exchange(&message(b'p', format!("{password}\0").as_bytes()))?;
+        ensure!(connection.receive()? == b'R', "no authentication message");
+        if password.is_empty() {
+            connection.wait_until_ready()?;
+        } else {
+            connection.exchange(&message(b'p', format!("{password}\0").as_bytes()))?;
+        }
         Ok(connection)
+    }
+
+    /// Runs an extended query, and passes the body of each `DataRow` message to `visit`.
+    pub(super) fn for_each_row(
+        &mut self,
+        sql: &str,
+        is_binary: bool,
+        mut visit: impl FnMut(&[u8]),
+    ) -> Result<()> {
+        let request = [
+            message(b'P', format!("\0{sql}\0\0\0").as_bytes()),
+            // No names and no parameters, and one format for all columns.
+            message(b'B', &[0, 0, 0, 0, 0, 0, 0, 1, 0, is_binary.into()]),
+            message(b'D', b"P\0"),
+            message(b'E', &[0; 5]),
+            message(b'S', b""),
+        ];
+        self.stream.get_mut().write_all(&request.concat())?;
+        loop {
+            match self.receive()? {
+                b'D' => visit(&self.message),
+                b'Z' => return Ok(()),
+                _ => {}
+            }
+        }
     }
 
     fn exchange(&mut self, messages: &[u8]) -> Result<()> {

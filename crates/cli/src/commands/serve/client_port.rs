@@ -8,6 +8,7 @@ use super::{
     auth::AuthArgs,
     grpc::{ErrorDetailsArgs, Listener},
     http_port::{HttpPort, HttpPortArgs},
+    postgres_port::{PostgresPort, PostgresPortArgs},
     process::parse_duration_or_zero,
     tls::ClientTlsArgs,
 };
@@ -27,6 +28,8 @@ pub(super) struct ClientPortArgs {
     auth: AuthArgs,
     #[command(flatten)]
     http: HttpPortArgs,
+    #[command(flatten)]
+    postgres: PostgresPortArgs,
 }
 
 impl ClientPortArgs {
@@ -56,6 +59,22 @@ impl ClientPortArgs {
         }
         let listener = listener.with_tls(self.tls.load()?).with_stream_limit();
         Ok(listener.with_error_details(&self.error_details))
+    }
+
+    /// Binds the PostgreSQL port if it is on, with the same TLS and authentication as `grpc`.
+    ///
+    /// # Errors
+    /// The address would expose the data, or cannot be listened on.
+    pub(super) async fn bind_postgres(
+        &self,
+        grpc: &Listener,
+    ) -> Result<Option<PostgresPort>, Failure> {
+        let (has_auth, has_tls) = (self.has_auth(), self.has_tls());
+        if let Some(address) = self.postgres.address() {
+            self.http
+                .check_exposure("--postgres", address, has_auth, has_tls)?;
+        }
+        self.postgres.bind(has_auth, grpc.tls()).await
     }
 
     /// Binds the HTTP port, with the same TLS and authentication as `grpc`. Call it after the other

@@ -18,6 +18,7 @@ use super::{
     load_limits::LoadLimitArgs,
     memory::Pools,
     peers::{parse_id, parse_peers},
+    postgres_port::with_postgres_line,
     process::{Process, ProcessArgs},
     project_templates::BuiltInTemplates,
     sql_limits::SqlLimitArgs,
@@ -144,6 +145,7 @@ pub(crate) async fn run(args: &CoordinatorArgs, console: &mut Console) -> Result
         let listener = Listener::bind(address).await?;
         internal = Some(internal_port::configure(listener, tls));
     }
+    let postgres = args.clients.bind_postgres(&listener).await?;
     let http = args.clients.bind_http(&listener).await?;
     let Some(started) = process.unless_stopped(starting).await else {
         return Ok(());
@@ -151,7 +153,7 @@ pub(crate) async fn run(args: &CoordinatorArgs, console: &mut Console) -> Result
     let coordinator = started?;
     let number = coordinator.number();
     let line = format!("ready: {} as coordinator {number}", listener.url());
-    let line = with_console_line(line, http.as_ref());
+    let line = with_postgres_line(with_console_line(line, http.as_ref()), postgres.as_ref());
     let mut running = match internal {
         None => vec![process.serve(listener, coordinator.routes())],
         Some(internal) => {
@@ -163,6 +165,7 @@ pub(crate) async fn run(args: &CoordinatorArgs, console: &mut Console) -> Result
         }
     };
     running.extend(process.serve_http(http, coordinator.public_routes()));
+    running.extend(postgres.map(|port| process.serve_postgres(port, coordinator.public_routes())));
     let ready = async {
         let ready = coordinator.ready().await;
         ready.map_err(|error| failed("the cluster did not become ready", error.kind(), &error))

@@ -39,8 +39,8 @@ pub(super) struct HttpPortArgs {
     /// With --auth, a port that listens beyond loopback accepts any name.
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     http_hosts: Vec<String>,
-    /// Allow --http to listen beyond loopback without --auth, which gives anyone who can connect
-    /// access to all data
+    /// Allow --http and --postgres to listen beyond loopback without --auth, which gives anyone who
+    /// can connect access to all data
     #[arg(long)]
     insecure: bool,
 }
@@ -79,7 +79,7 @@ impl HttpPortArgs {
             Some(HttpAddress::Off) => None,
             Some(HttpAddress::At(address)) => {
                 settings.is_exposed = !address.ip().to_canonical().is_loopback();
-                self.check_exposure(address, &settings)?;
+                self.check_exposure("--http", address, auth.is_enabled(), settings.has_tls)?;
                 Some(Listener::bind(address).await?)
             }
             None => bind_default().await,
@@ -101,15 +101,24 @@ impl HttpPortArgs {
         self.link_url.as_ref().map(|url| url.origin().to_owned())
     }
 
-    fn check_exposure(&self, address: SocketAddr, settings: &Settings) -> Result<(), Failure> {
-        let has_auth = settings.has_authentication;
-        if settings.is_exposed && !has_auth && !self.insecure {
+    /// Warns if other machines can reach the port of `flag` unprotected.
+    ///
+    /// # Errors
+    /// They can reach it without authentication, and `--insecure` is not set.
+    pub(super) fn check_exposure(
+        &self,
+        flag: &str,
+        address: SocketAddr,
+        has_auth: bool,
+        has_tls: bool,
+    ) -> Result<(), Failure> {
+        if !address.ip().to_canonical().is_loopback() && !has_auth && !self.insecure {
             return Err(Failure::Usage(format!(
-                "--http {address} listens beyond loopback without authentication: set --auth, or \
+                "{flag} {address} listens beyond loopback without authentication: set --auth, or \
                  --insecure to give anyone who can connect access to all data"
             )));
         }
-        if let Some(warning) = exposure(address.ip(), has_auth, settings.has_tls) {
+        if let Some(warning) = exposure(address.ip(), has_auth, has_tls) {
             tracing::warn!(%address, "{warning}");
         }
         Ok(())

@@ -15,6 +15,7 @@ mod log;
 mod memory;
 pub(crate) mod metrics;
 mod peers;
+mod postgres_port;
 mod process;
 mod project_templates;
 pub(crate) mod signals;

@@ -17,6 +17,7 @@ use super::{
     log::LogArgs,
     memory::{MemoryBudget, parse_memory, restart_with_compact_allocator},
     metrics,
+    postgres_port::PostgresPort,
     signals::StopSignals,
     status::{Roles, Status},
     telemetry::{Telemetry, TelemetryArgs},
@@ -135,6 +136,15 @@ impl Process {
         routes: tagma_proto::channel::Routes,
     ) -> Option<RunningListener> {
         Some(port?.serve(routes, &self.telemetry))
+    }
+
+    /// Serves the PostgreSQL protocol on `port`.
+    pub(super) fn serve_postgres(
+        &self,
+        port: PostgresPort,
+        routes: tagma_proto::channel::Routes,
+    ) -> RunningListener {
+        port.serve(routes, &self.telemetry)
     }
 
     /// Reports the health of `roles` until SIGTERM or Ctrl-C. Prints `ready_line` once `ready` has

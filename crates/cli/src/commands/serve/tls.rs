@@ -9,7 +9,8 @@ use tagma_transport::{Dialer, ServerTls, TlsFiles};
 /// Flags for TLS on the client port.
 #[derive(Debug, clap::Args)]
 pub(super) struct ClientTlsArgs {
-    /// PEM certificate chain with which --listen and --http serve TLS; reloaded when it changes
+    /// PEM certificate chain with which --listen, --http and --postgres serve TLS; reloaded when it
+    /// changes
     #[arg(long, value_name = "FILE", requires = "tls_key")]
     tls_cert: Option<PathBuf>,
     /// PEM private key of --tls-cert

@@ -22,6 +22,7 @@ use super::{
     key,
     load_limits::LoadLimitArgs,
     memory::Pools,
+    postgres_port::with_postgres_line,
     process::{Process, ProcessArgs},
     project_templates::BuiltInTemplates,
     sql_limits::SqlLimitArgs,
@@ -114,6 +115,7 @@ pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Fail
     let instance = listener.address().to_string();
     let mut process = Process::start(&args.process, "up", &instance, Some(args.metrics)).await?;
     let listener = args.clients.configure(listener)?;
+    let postgres = args.clients.bind_postgres(&listener).await?;
     let http = args.clients.bind_http(&listener).await?;
     let line = format!(
         "ready: {} (metrics: {}/metrics), data in {}",
@@ -121,7 +123,7 @@ pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Fail
         process.metrics_url.as_deref().unwrap_or_default(),
         data.path().display()
     );
-    let line = with_console_line(line, http.as_ref());
+    let line = with_postgres_line(with_console_line(line, http.as_ref()), postgres.as_ref());
     let starting = start_up(args, &data, listener.url(), process.memory.shared_pools());
     let Some(started) = process.unless_stopped(starting).await else {
         return Ok(());
@@ -134,6 +136,7 @@ pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Fail
     };
     let mut running = vec![process.serve(listener, routes)];
     running.extend(process.serve_http(http, coordinator.public_routes()));
+    running.extend(postgres.map(|port| process.serve_postgres(port, coordinator.public_routes())));
     let ready = async {
         let ready = coordinator.ready().await;
         ready.map_err(|error| failed("the cluster did not become ready", error.kind(), &error))?;

@@ -156,6 +156,24 @@ impl Listener {
         let task = tokio::spawn(serving.map(Ok));
         RunningListener { stop, task }
     }
+
+    /// Starts serving the PostgreSQL protocol, whose queries go to `routes`.
+    pub(in super::super) fn serve_postgres(
+        self,
+        routes: Routes,
+        settings: tagma_postgres::Settings,
+    ) -> RunningListener {
+        let (routes, stop) = (
+            ObservedRoutes::new(routes, self.calls),
+            CancellationToken::new(),
+        );
+        let sockets = TcpIncoming::from(self.socket).with_nodelay(Some(true));
+        // Otherwise a client that has vanished would count towards the connection limit forever.
+        let sockets = sockets.with_keepalive(Some(KEEP_ALIVE)).boxed();
+        let serving = tagma_postgres::serve(routes, settings, sockets, stop.clone());
+        let task = tokio::spawn(serving.map(Ok));
+        RunningListener { stop, task }
+    }
 }
 
 fn with_peer<S>(accepted: io::Result<S>) -> io::Result<(S, Option<SocketAddr>)>

@@ -1,0 +1,5 @@
+//! Calls to the gRPC routes in process.
+
+mod backend;
+
+pub(crate) use self::backend::{Backend, Responses};
