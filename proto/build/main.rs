@@ -29,6 +29,7 @@ const FILES: &[&str] = &[
     "tagma/delivery/v1/sms.proto",
     "tagma/delivery/v1/task_service.proto",
     "tagma/export/v1/export_service.proto",
+    "tagma/export/v1/scheduled_export_service.proto",
     "tagma/identity/v1/identity_service.proto",
     "tagma/ingest/v1/connector_service.proto",
     "tagma/ingest/v1/dead_letter_service.proto",
@@ -54,6 +55,7 @@ const FILES: &[&str] = &[
     "tagma/shard/v1/shard_service.proto",
     "tagma/sql/v1/sql_service.proto",
     "tagma/tag/v1/manual_tag_service.proto",
+    "tagma/tag/v1/model_service.proto",
     "tagma/tag/v1/tag_health_service.proto",
     "tagma/tag/v1/tag_service.proto",
 ];

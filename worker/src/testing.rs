@@ -519,6 +519,7 @@ pub(crate) async fn publish(store: &Store, pack: &Pack, kinds: &[TagKind]) -> St
         }],
         live: tag.live.clone(),
         recipe: None,
+        model: Vec::new(),
         inputs: TagInputs::default(),
     });
     let manifest = TagManifest {

@@ -53,6 +53,7 @@ mod tests {
             shards: shards.collect(),
             live: None,
             recipe: None,
+            model: Vec::new(),
             inputs: TagInputs::default(),
         }
     }

@@ -85,10 +85,12 @@ fn client_services(context: &Context, port: Port, slow_query: Option<Duration>) 
     let routes = audit::add_services(access::add_services(routes, context), context);
     let routes = super::policy::add_service(routes, context);
     let routes = super::connector::add_service(routes, context);
+    let routes = super::scheduled_export::add_service(routes, context);
     let routes = super::manual_tag::add_service(routes, context);
     let routes = super::affinity::add_service(routes, context);
     let routes = super::event_analysis::add_service(routes, context);
     let routes = super::lookalike::add_service(routes, context);
+    let routes = super::model::add_service(routes, context);
     let routes = super::partner::add_service(routes, context);
     let routes = super::privacy::add_service(routes, context);
     let routes = super::project::add_service(routes, context);

@@ -447,6 +447,30 @@ impl ShardCalls for ShardClients {
         Ok(rows.boxed())
     }
 
+    async fn scan_for_model(
+        &self,
+        address: &str,
+        cluster_id: &str,
+        index: LogIndex,
+        shard: (ShardId, ShardEpoch),
+        scan: Bytes,
+    ) -> Result<SqlRows> {
+        let request = pb::ScanForModelRequest {
+            cluster_id: cluster_id.to_owned(),
+            log_index: index.0,
+            removed_log_index: self.removed(),
+            shard: Some(to_epoch(shard)),
+            scan,
+        };
+        let parts = self.client(address)?.scan_for_model(request).await;
+        let parts = parts.map_err(|status| error(&status))?.into_inner();
+        let parts = parts.map(|message| match message {
+            Ok(message) => Ok(message.part),
+            Err(status) => Err(error(&status)),
+        });
+        Ok(parts.boxed())
+    }
+
     async fn purge_shard(
         &self,
         address: &str,

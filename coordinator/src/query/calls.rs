@@ -312,6 +312,15 @@ pub(crate) trait ShardCalls: Send + Sync {
         shard: (ShardId, ShardEpoch),
         scan: Bytes,
     ) -> Result<SqlRows>;
+    /// The result of a model's encoded scan over one shard, in parts to be joined.
+    async fn scan_for_model(
+        &self,
+        address: &str,
+        cluster_id: &str,
+        index: LogIndex,
+        shard: (ShardId, ShardEpoch),
+        scan: Bytes,
+    ) -> Result<SqlRows>;
     /// Requests a step of a purge, and returns its progress.
     async fn purge_shard(
         &self,

@@ -107,6 +107,7 @@ mod tests {
             rolled_back_to: None,
             reused: None,
             live: None,
+            model_inputs: Vec::new(),
         };
         let tag = TagState {
             versions: [published(1, 5), published(2, 8)].into_iter().collect(),

@@ -6,6 +6,7 @@
 
 mod keys;
 mod members;
+mod models;
 mod people;
 mod purge;
 

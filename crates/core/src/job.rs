@@ -132,7 +132,7 @@ pub struct SqlRowScope {
 /// were published, even if the tag is live.
 pub const EARLIER_VERSION_PREFIX: &str = "earlier:";
 
-/// The conditions of a tag of rules, or of a lookalike tag.
+/// The conditions of a tag of rules, a lookalike tag or a predicted tag.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RulePlan {
     /// The tag.
@@ -142,6 +142,9 @@ pub struct RulePlan {
     /// The trained model of a lookalike tag. The first predicate then has the people to score.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub model: Option<Model>,
+    /// The encoded scan that scores a predicted tag. Empty: it has no model, and gets no values.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub scoring: Vec<u8>,
 }
 
 /// What a worker made of a job for one shard: one result per tag, in the spec's order.
@@ -236,6 +239,9 @@ pub struct TagManifestEntry {
     /// What the values were computed from.
     #[serde(default)]
     pub inputs: TagInputs,
+    /// The encoded model of a predicted tag, with its report.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub model: Vec<u8>,
 }
 
 /// What a tag's SQL or rules read, by name.

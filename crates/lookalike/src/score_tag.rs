@@ -77,5 +77,6 @@ pub async fn scoring_plan(
             within: None,
         },
         model: Some(trained.model),
+        scoring: Vec::new(),
     })
 }

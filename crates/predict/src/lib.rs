@@ -2,7 +2,8 @@
 //!
 //! | Module | Purpose |
 //! | --- | --- |
-//! | [`features`] | Training periods, and the SQL for features from the rows before a cutoff |
+//! | [`features`] | Training periods, and which features a model has |
+//! | [`scan`] | What a shard computes from its rows: features, examples and scores |
 //! | [`propensity`] | The probability that a person does something, validated on a later period |
 //! | [`lifetime`] | Expected purchases and spend, by BG/NBD and gamma-gamma |
 //! | [`uplift`] | The effect of a message on each person, from a randomized experiment |
@@ -29,6 +30,7 @@ pub mod features;
 pub mod lifetime;
 pub mod model;
 pub mod propensity;
+pub mod scan;
 #[cfg(test)]
 mod test_data;
 pub mod uplift;

@@ -62,6 +62,7 @@ pub async fn repeated_values(
     }
     let new = tags
         .iter()
+        .filter(|tag| tag.model().is_none())
         .filter(|tag| is_new(catalog, tag) && original(catalog, tag).is_none());
     let new: Vec<&TagDefinition> = new.take(COMPARED_TAGS_MAX).collect();
     let deadline = Instant::now() + TIMEOUT;

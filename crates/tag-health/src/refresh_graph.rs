@@ -107,6 +107,7 @@ impl TagNode {
         let mut node = Self {
             reads_population: reads_population(tag),
             reads_clock: mentions_clock(&tag.sql)
+                || tag.model().is_some()
                 || conditions.any(|expr| mentions_clock(&print(expr))),
             ..Self::default()
         };

@@ -57,6 +57,9 @@ pub enum Error {
     /// Values of a tag are not of its kind.
     #[error("the values of a tag cannot be encoded")]
     Values(#[from] tagma_sql::tables::PeopleError),
+    /// A model does not fit the tables.
+    #[error("the model cannot be applied")]
+    Model(#[from] tagma_predict::Error),
     /// The computation panicked.
     #[error("the query did not complete")]
     BrokenOff(#[from] BrokenOff),
@@ -92,6 +95,7 @@ impl Error {
             Self::PersonRows(source) => source.kind(),
             Self::Everybody(source) => source.kind(),
             Self::Table(source) => source.kind(),
+            Self::Model(source) => source.kind(),
             Self::Zone(_) => ErrorKind::Invalid,
             Self::Arrow(_) | Self::BrokenOff(_) => ErrorKind::Internal,
         }

@@ -360,6 +360,27 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
         Ok(Response::new(messages.boxed()))
     }
 
+    async fn scan_for_model(
+        &self,
+        request: Request<pb::ScanForModelRequest>,
+    ) -> Result<Response<ResponseStream<pb::ScanForModelResponse>>, Status> {
+        let start = Instant::now();
+        let deadline = deadline(request.metadata(), start);
+        let request = request.into_inner();
+        let address = address(
+            (request.cluster_id, request.log_index),
+            request.removed_log_index,
+            deadline,
+        );
+        let shard = shard_epoch(request.shard)?;
+        let parts = self.service.scan_for_model(address, shard, &request.scan);
+        let messages = answer("scan_for_model", start, parts.await)?.map(|part| match part {
+            Ok(part) => Ok(pb::ScanForModelResponse { part }),
+            Err(error) => Err(status(&service::Error::from(error))),
+        });
+        Ok(Response::new(messages.boxed()))
+    }
+
     async fn purge_shard(
         &self,
         request: Request<pb::PurgeShardRequest>,

@@ -1,7 +1,10 @@
-//! Parts of global SQL queries, and scans of keys.
+//! Parts of global SQL queries, and scans of keys and for models.
 
 use tagma_core::catalog::codec;
+use tagma_core::job::SqlRowScope;
 use tagma_core::{ShardEpoch, ShardId};
+use tagma_engine::OrdinalSet;
+use tagma_predict::scan::Scan;
 
 use super::admission::Address;
 use super::error::{Error, Result};
@@ -24,6 +27,39 @@ impl Service {
         Ok(exec::scan_keys(&self.threads, &snapshot, scan).await?)
     }
 
+    /// What a model needs from one shard. `scan` is an encoded [`Scan`].
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub async fn scan_for_model(
+        &self,
+        address: Address,
+        shard: (ShardId, ShardEpoch),
+        scan: &[u8],
+    ) -> Result<PartStream> {
+        let scan: Scan = codec::decode(scan, "model scan").map_err(exec::Error::from)?;
+        let (snapshot, mut groups) = (self.admit(&address, shard).await?, Vec::new());
+        for group in &scan.groups {
+            groups.push(self.people_of(address.clone(), shard, group).await?);
+        }
+        Ok(exec::scan_for_model(&self.threads, snapshot, scan, groups))
+    }
+
+    async fn people_of(
+        &self,
+        address: Address,
+        shard: (ShardId, ShardEpoch),
+        set: &SqlRowScope,
+    ) -> Result<OrdinalSet> {
+        let read = Read {
+            address,
+            shards: vec![shard],
+            plan: codec::encode(&set.plan).into(),
+            tag_manifests: set.tag_manifests.clone(),
+        };
+        self.ordinals(read).await
+    }
+
     /// The rows of one part over one shard; see [`exec::sql_part`].
     ///
     /// # Errors
@@ -42,13 +78,7 @@ impl Service {
         let snapshot = self.admit(&address, shard).await?;
         let mut row_scope = None;
         if let Some(within) = &of.question.within {
-            let read = Read {
-                address,
-                shards: vec![shard],
-                plan: codec::encode(&within.plan).into(),
-                tag_manifests: within.tag_manifests.clone(),
-            };
-            row_scope = Some(self.ordinals(read).await?);
+            row_scope = Some(self.people_of(address, shard, within).await?);
         }
         Ok(exec::sql_part(&self.threads, &self.tags, &snapshot, of, row_scope).await?)
     }

@@ -212,6 +212,17 @@ impl ShardCalls for Workers {
         unreachable!("these tests scan no keys")
     }
 
+    async fn scan_for_model(
+        &self,
+        _: &str,
+        _: &str,
+        _: LogIndex,
+        _: (ShardId, ShardEpoch),
+        _: Bytes,
+    ) -> Result<SqlRows> {
+        unasked()
+    }
+
     async fn run_tags(&self, address: &str, call: RunTagsCall) -> Result<(String, Bytes)> {
         self.answer(address, &[call.shard]).await?;
         if self.dies(address) {

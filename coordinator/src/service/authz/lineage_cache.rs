@@ -44,6 +44,7 @@ struct Stamp {
     lists: LogIndex,
     floor: LogIndex,
     deliveries: Revision,
+    models: LogIndex,
 }
 
 #[derive(Default)]
@@ -51,6 +52,8 @@ struct State {
     labels: Option<(Stamp, Labels)>,
     /// The revision of campaigns and deliveries at the index that was last asked for.
     deliveries: (LogIndex, Revision),
+    /// [`Catalog::last_model_inputs`] at that index.
+    models: LogIndex,
     /// The inputs of tag SQL that could be planned, by its text.
     planned: BTreeMap<String, SqlReads>,
     /// The last change of a table and of a tag when they were planned.
@@ -94,12 +97,14 @@ impl State {
     async fn labels(&mut self, context: &Context, catalog: &Catalog) -> Labels {
         if self.deliveries.0 != catalog.applied {
             self.deliveries = (catalog.applied, Revision::of(catalog));
+            self.models = catalog.last_model_inputs();
         }
         let stamp = Stamp {
             definitions: catalog.defined,
             lists: last_change(catalog.lists.values()),
             floor: catalog.floor,
             deliveries: self.deliveries.1,
+            models: self.models,
         };
         if let Some((_, labels)) = self.labels.as_ref().filter(|(known, _)| *known == stamp) {
             return labels.clone();

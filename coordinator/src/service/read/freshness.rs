@@ -21,7 +21,7 @@ use crate::{clock::now_micros, service::Context};
 /// For this long after a send has checked, refreshes count as awaited. Sends check every second.
 const AWAITED_MICROS: i64 = 5_000_000;
 
-/// Shared by all requests of a coordinator. Each index is the `Catalog::defined` of its value.
+/// Shared by all requests of a coordinator. Each index is the last change of its value's inputs.
 #[derive(Default)]
 struct State {
     graph: Mutex<Option<(LogIndex, Arc<RefreshGraph>)>>,
@@ -37,12 +37,13 @@ pub(in crate::service) async fn tag_graph(
 ) -> Arc<RefreshGraph> {
     let state = context.state::<State>();
     let cached = state.graph.lock().clone();
-    if let Some((_, graph)) = cached.filter(|(defined, _)| *defined == catalog.defined) {
+    let changed = catalog.defined.max(catalog.last_model_inputs());
+    if let Some((_, graph)) = cached.filter(|(index, _)| *index == changed) {
         return graph;
     }
     let lineage = context.lineage_of(catalog).await;
     let graph = Arc::new(RefreshGraph::new(catalog, &lineage));
-    *state.graph.lock() = Some((catalog.defined, Arc::clone(&graph)));
+    *state.graph.lock() = Some((changed, Arc::clone(&graph)));
     graph
 }
 

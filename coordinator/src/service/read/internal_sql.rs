@@ -37,9 +37,22 @@ pub(in crate::service) async fn select(
     point: &ReadPoint,
     sql: &str,
 ) -> Result<Vec<Row>> {
-    let _permit = context.gates.insights.enter().await?;
     let at = (point.index, point.as_of);
-    let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+    let snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+    select_in(context, point, snapshot, sql).await
+}
+
+/// [`select`] over a snapshot of `point` in which the caller has chosen other versions of tags.
+///
+/// # Errors
+/// As [`select`].
+pub(in crate::service) async fn select_in(
+    context: &Context,
+    point: &ReadPoint,
+    mut snapshot: SqlSnapshot,
+    sql: &str,
+) -> Result<Vec<Row>> {
+    let _permit = context.gates.insights.enter().await?;
     snapshot.within = sql_row_scope(context, point).await?;
     let query = (sql, point.zone.as_str(), None);
     let answer = snapshot.ask(context, query, Duration::MAX).await?;

@@ -1,11 +1,12 @@
-//! The conditions of rule and lookalike tags: checked with every definition, bound for every run.
+//! The conditions of tags without SQL: checked with every definition, bound for every run.
 
 use std::collections::BTreeMap;
 
 use tagma_core::{
-    AsOf, Diagnostic, ErrorKind, ToMessage,
+    AsOf, Diagnostic, ErrorKind, Message, ToMessage,
     job::{RulePlan, ShardPlan},
-    schema::{Name, TagDefinition},
+    message,
+    schema::{ExperimentForm, ModelMethod, Name, TagDefinition},
     segment::{Expr, Scope, bind, bind_many, references},
 };
 use tagma_lookalike::check_score_tag;
@@ -50,6 +51,11 @@ pub(in crate::service) fn check_rules(
             return Err(Error::new(ErrorKind::Invalid, VERSION_IN_RULE).with_diagnostic(diagnostic));
         }
     }
+    if tag.model().is_some() {
+        for condition in bound_conditions(tag, scope) {
+            check_model_condition(&tag.name, condition, scope, as_of, zone)?;
+        }
+    }
     let (mut wrong, mut first) = (Vec::new(), Diagnostic::default());
     for (number, rule) in (1_usize..).zip(&tag.rules) {
         let (told, diagnostic) = match bind(&rule.expr, scope, as_of, zone) {
@@ -84,6 +90,43 @@ pub(in crate::service) fn check_rules(
     }
 }
 
+/// The conditions of a tag that must bind. An uplift tag may be defined before its campaign, and so
+/// before the table with the campaign's entries, which its last condition reads.
+fn bound_conditions<'t>(tag: &'t TagDefinition, scope: &dyn Scope) -> Vec<&'t Expr> {
+    let mut conditions: Vec<&Expr> = tag.conditions().collect();
+    if let Some(ModelMethod::Uplift(ExperimentForm::Campaign { entries, .. })) =
+        tag.model().map(|form| &form.method)
+        && scope.table(entries.table.as_str()).is_none()
+    {
+        conditions.pop();
+    }
+    conditions
+}
+
+fn check_model_condition(
+    tag: &Name,
+    condition: &Expr,
+    scope: &dyn Scope,
+    as_of: AsOf,
+    zone: &str,
+) -> Result<()> {
+    let invalid = |message: Message| Error::new(ErrorKind::Invalid, message);
+    let bound = bind(condition, scope, as_of, zone);
+    let (plan, _) = bound.map_err(|error| invalid(error.to_message()))?;
+    if selects_versions(condition, scope) {
+        let diagnostic = Diagnostic::new("version_in_rule");
+        return Err(invalid(Message::new(VERSION_IN_RULE, diagnostic)));
+    }
+    if plan.root.selection().is_some() || plan.tags.iter().any(|slot| slot.name == *tag) {
+        return Err(invalid(message!(
+            "model_group_not_fixed",
+            "`treated` and `control` cannot use top(), sample() or the tag's own values: name \
+             the tag or the lists that record who got the message"
+        )));
+    }
+    Ok(())
+}
+
 /// The conditions of those of a run's tags that have any. Training replaces a lookalike's plan.
 /// A tag in `live_as_of` has that time instead of `as_of`.
 ///
@@ -103,7 +146,7 @@ pub(in crate::service) fn rule_plans(
         let as_of = live_as_of.get(&tag.name).copied().unwrap_or(as_of);
         check_rules(tag, &scope, as_of, zone).map_err(told)?;
         let own = tag.timezone.as_deref().unwrap_or(zone);
-        let conditions: Vec<&Expr> = tag.conditions().collect();
+        let conditions = bound_conditions(tag, &scope);
         let bound = bind_many(&conditions, &scope, as_of, own);
         let bound = bound.map_err(|error| Error::new(error.kind(), error.to_message()))?;
         plans.push(RulePlan {
@@ -116,6 +159,7 @@ pub(in crate::service) fn rule_plans(
                 within: None,
             },
             model: None,
+            scoring: Vec::new(),
         });
     }
     Ok(plans)

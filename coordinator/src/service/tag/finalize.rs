@@ -125,6 +125,7 @@ mod tests {
             reads: BTreeMap::new(),
             skipped: Default::default(),
             live: Default::default(),
+            model_inputs: Default::default(),
         };
         let published = node.propose(Command::PublishTags(publish)).await;
         settle(&node.raft, job, unknown())

@@ -1,4 +1,4 @@
-//! Tags of a run whose SQL takes everybody (ranks, thresholds by an average), and lookalike tags.
+//! Tags of a run with global SQL (ranks, thresholds by an average), and those that train a model.
 //!
 //! Owns their order: each is computed after the tags of the run that it reads, whose new values
 //! are computed for it in a **step**, a run over some tags that publishes nothing. Then the shards
@@ -13,19 +13,20 @@ use std::{
 
 use tagma_core::{
     ErrorKind, TagVersion, ToMessage,
-    catalog::{Catalog, FailureReason, JobId, ObjectRef, Published, codec},
+    catalog::{Catalog, FailureReason, JobId, ObjectRef, Published, Purpose, codec},
     insight::lookalike::Model,
-    job::{GivenTag, RulePlan, ShardJobResult, TagJobSpec, TagManifest},
+    job::{GivenTag, RulePlan, ShardJobResult, ShardPlan, SqlRowScope, TagJobSpec, TagManifest},
     message,
-    schema::{LookalikeForm, Name, TagDefinition},
+    schema::{ExperimentForm, LookalikeForm, ModelForm, ModelMethod, Name, TagDefinition},
     segment::Predicate,
 };
 use tagma_lookalike::scoring_plan;
+use tagma_models::{TrainedModel, TrainingRun};
 use tagma_store::{Nonce, ObjectKind, encode_single};
 
 use super::{
     super::Context, active_runs::ActiveRuns, global_rows::RowWriter, inputs::RunReads,
-    values::empty_entry,
+    models::ModelHost, values::empty_entry,
 };
 use crate::{
     error::{Error, Result},
@@ -33,7 +34,7 @@ use crate::{
     service::{
         authz::View,
         insight::InsightSnapshot,
-        read::{global_sql::SqlSnapshot, point::ReadPoint},
+        read::{global_sql::SqlSnapshot, point::ReadPoint, refusals::refusing},
     },
 };
 
@@ -44,9 +45,11 @@ const ATTEMPTS: u32 = 3;
 #[derive(Debug, Default)]
 pub(super) struct GlobalTags {
     pub(super) tags: Vec<GivenTag>,
-    /// The job's rule plans, with the trained models of lookalike tags.
+    /// The job's rule plans, with the trained models.
     pub(super) rules: Vec<RulePlan>,
-    /// Lookalike tags that could not be trained. They get no values and must not be published.
+    /// The models of predicted tags.
+    pub(super) models: BTreeMap<Name, TrainedModel>,
+    /// Tags whose model could not be trained. They get no values and must not be published.
     pub(super) failed: BTreeMap<Name, FailureReason>,
     objects: Vec<String>,
 }
@@ -77,7 +80,8 @@ pub(super) async fn given_tags(
     let found = reads_within(spec, reads);
     let mut open: Vec<&TagDefinition> = spec.tags.iter().collect();
     open.retain(|tag| {
-        tag.lookalike().is_some() || reads.get(&tag.name).is_some_and(|reads| reads.is_global)
+        let is_global = reads.get(&tag.name).is_some_and(|reads| reads.is_global);
+        is_global || tag.lookalike().is_some() || tag.model().is_some()
     });
     let mut run = Run {
         context,
@@ -106,9 +110,10 @@ pub(super) async fn given_tags(
         run.step(&needed.collect()).await?;
         for tag in ready {
             run.tell(Some(&tag.name));
-            match tag.lookalike() {
-                Some(form) => run.train(tag, form).await?,
-                None => run.compute(tag).await?,
+            match (tag.lookalike(), tag.model()) {
+                (Some(form), _) => run.train(tag, form).await?,
+                (_, Some(form)) => run.train_model(tag, form).await?,
+                _ => run.compute(tag).await?,
             }
             run.tell(None);
         }
@@ -242,11 +247,12 @@ impl Run<'_> {
             rolled_back_to: None,
             reused: None,
             live: None,
+            model_inputs: Vec::new(),
         });
     }
 
-    /// Trains a lookalike tag. A source that has become too small fails only that tag.
-    async fn train(&mut self, tag: &TagDefinition, form: &LookalikeForm) -> Result<()> {
+    /// The run's index with the values of its steps, as the model of `tag` may read it.
+    fn snapshot_for(&self, tag: &TagDefinition) -> InsightSnapshot {
         let (context, seen) = (self.context.acting_for(Arc::default()), &self.seen);
         let mut catalog = self.catalog.clone();
         let filtered = self.spec.filtered_tables.get(&tag.name);
@@ -261,8 +267,58 @@ impl Run<'_> {
             &seen.cluster_zone,
         );
         let point = point.in_zone(tag.timezone.as_ref().unwrap_or(&seen.cluster_zone).clone());
-        let level = context.catalog().level;
-        let point = InsightSnapshot::new(context, point);
+        InsightSnapshot::new(context, point)
+    }
+
+    /// Trains a predicted tag. Data that gives no model fails only that tag.
+    #[tagma_macros::boxed]
+    async fn train_model(&mut self, tag: &TagDefinition, form: &ModelForm) -> Result<()> {
+        let host = ModelHost(self.snapshot_for(tag));
+        let mut plans = self.given.rules.iter_mut();
+        let plan = plans.find(|plan| plan.tag == tag.name);
+        let plan = plan.expect("each tag with conditions has a plan");
+        let mut groups = Vec::new();
+        if let ModelMethod::Uplift(ExperimentForm::Groups { .. }) = form.method {
+            let slots = plan.conditions.tags.iter();
+            let manifests =
+                slots.map(|slot| self.catalog.newest_key(slot.name.as_str(), self.seen.index));
+            let manifests: Vec<String> = manifests.collect();
+            for group in plan.conditions.predicates.iter().take(2) {
+                let plan = ShardPlan {
+                    predicates: vec![group.clone()],
+                    ..plan.conditions.clone()
+                };
+                let tag_manifests = manifests.clone();
+                groups.push(SqlRowScope {
+                    plan,
+                    tag_manifests,
+                });
+            }
+        }
+        let run = TrainingRun {
+            tag,
+            form,
+            refusing: refusing(self.context, Purpose::Personalization, None).await?,
+            groups,
+        };
+        match tagma_models::train(&host, run).await {
+            Ok(mut model) => {
+                plan.scoring = std::mem::take(&mut model.scoring);
+                self.given.models.insert(tag.name.clone(), model);
+            }
+            Err(error) if matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Exhausted) => {
+                let stored = error.to_message().to_stored(self.context.catalog().level);
+                let reason = FailureReason::Error(stored);
+                self.given.failed.insert(tag.name.clone(), reason);
+            }
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+
+    /// Trains a lookalike tag. A source that has become too small fails only that tag.
+    async fn train(&mut self, tag: &TagDefinition, form: &LookalikeForm) -> Result<()> {
+        let (point, level) = (self.snapshot_for(tag), self.context.catalog().level);
         let trained = scoring_plan(&point, &tag.name, form).await;
         let plan = self
             .given

@@ -12,6 +12,7 @@ mod global_rows;
 mod inputs;
 mod live;
 pub(super) mod manifests;
+mod models;
 pub(super) mod purge;
 mod recount;
 mod refresh;
@@ -23,6 +24,7 @@ mod values;
 mod versions;
 
 pub(crate) use self::due::DueTags;
+pub(crate) use self::models::ModelService;
 pub(crate) use self::runs::{OpenTagRun, TagRunService};
 pub(crate) use self::scores::ScoreRemoval;
 pub(crate) use self::values::OpenRun;

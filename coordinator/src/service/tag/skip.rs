@@ -10,6 +10,7 @@ use tagma_core::{
     catalog::{Catalog, JobId, Purpose, TAG_REUSE_LEVEL, codec},
     job::{TagInputs, TagJobSpec},
     schema::{Name, TagDefinition},
+    time::{local_date, zone},
 };
 
 use super::{
@@ -36,7 +37,7 @@ impl ChangeDetector<'_> {
                 continue;
             };
             let changes = &self.catalog.input_changes;
-            if changes.any_after(version.source_index, &reads.tables)
+            if changes.any_after(version.source_index, &self.tables(tag, reads))
                 || self.is_failing(&tag.name)
                 || reads.tags.iter().any(|input| self.is_failing(input))
             {
@@ -94,6 +95,14 @@ impl ChangeDetector<'_> {
         inputs.collect()
     }
 
+    /// The tables whose rows can change a tag's values. A model chooses among all of them.
+    fn tables(&self, tag: &TagDefinition, reads: &TagReads) -> BTreeSet<Name> {
+        let all = self.job.tables.iter().map(|table| &table.name);
+        let chosen =
+            all.filter(|name| tag.model().is_some() && self.catalog.check_user_table(name).is_ok());
+        chosen.chain(&reads.tables).cloned().collect()
+    }
+
     fn is_failing(&self, tag: &Name) -> bool {
         self.catalog.failing_at(tag.as_str(), self.index).is_some()
     }
@@ -131,15 +140,19 @@ impl ChangeDetector<'_> {
             (input, new.or(published.map(|one| one.computed_by())))
         });
         let upstream: BTreeMap<&Name, Option<JobId>> = upstream.collect();
-        let tables = reads.tables.iter();
+        let tables = self.tables(tag, reads).into_iter();
         let filtered = self.job.filtered_tables.get(&tag.name);
         let tables = tables.map(|name| {
-            let filtered = filtered.filter(|table| table.name == *name);
+            let filtered = filtered.filter(|table| table.name == name);
             filtered.or(self.catalog.table_at(name.as_str(), self.index))
         });
         let tables: Vec<_> = tables.collect::<Option<_>>()?;
         // Without `as_of` and the versions of the slots, which differ in every run.
         let rules = self.job.rules.iter().find(|plan| plan.tag == tag.name);
+        // A model reads the rows before the day of the run.
+        let calendar = zone(tag.timezone.as_ref().unwrap_or(&self.job.zone)).ok()?;
+        let day = tag.model().and(rules).map(|plan| plan.conditions.as_of.0);
+        let day = day.map(|now| local_date(now, calendar)).transpose().ok()?;
         let rules = rules.map(|plan| {
             let conditions = &plan.conditions;
             let slots = Vec::from_iter(conditions.tags.iter().map(|slot| &slot.name));
@@ -153,7 +166,7 @@ impl ChangeDetector<'_> {
             values: Vec::new(),
             ..tag.clone()
         };
-        let parts = (release, &self.job.zone, tag, rules, tables, upstream);
+        let parts = (release, &self.job.zone, tag, rules, tables, upstream, day);
         Some(blake3::hash(&codec::encode(&parts)).to_hex()[..32].to_owned())
     }
 }

@@ -19,6 +19,7 @@ use tagma_core::{
     schema::{Name, TagDefinition, TagTest},
     tag_checks::held,
 };
+use tagma_models::TrainedModel;
 use tagma_store::{Nonce, ObjectKind, Store, crash_point, encode_single};
 use tokio::time::Instant;
 
@@ -81,7 +82,9 @@ struct PreparedRun {
     /// Per tag of `spec`.
     inputs: Vec<TagInputs>,
     skipped: BTreeSet<Name>,
-    /// Lookalike tags whose training failed.
+    /// The models of predicted tags.
+    models: BTreeMap<Name, TrainedModel>,
+    /// Tags whose training failed.
     untrained: BTreeMap<Name, FailureReason>,
     live: LiveRun,
 }
@@ -208,6 +211,7 @@ impl TagService {
             name: tag.name.clone(),
             rows: tag.stats.rows,
         });
+        let models = prepared.models.into_iter();
         let publish = PublishTags {
             job: run.job,
             manifest: object,
@@ -219,6 +223,7 @@ impl TagService {
             reads: reads_in_run(&manifest),
             skipped: prepared.skipped,
             live: prepared.live.dependencies,
+            model_inputs: models.map(|(tag, model)| (tag, model.inputs)).collect(),
         };
         crash_point("publish.before_propose");
         let command = Command::PublishTags(publish);
@@ -326,6 +331,7 @@ impl TagService {
             reads,
             inputs,
             skipped,
+            models: BTreeMap::new(),
             untrained: BTreeMap::new(),
             live,
         })
@@ -342,6 +348,7 @@ impl TagService {
         let (context, reads) = (&self.context, &prepared.reads);
         let mut given = given_tags(context, catalog, run.job, seen, &spec, reads).await?;
         prepared.untrained = std::mem::take(&mut given.failed);
+        prepared.models = std::mem::take(&mut given.models);
         spec.rules = std::mem::take(&mut given.rules);
         spec.given = given.tags.clone();
         let spec = bytes::Bytes::from(codec::encode(&spec));
@@ -502,6 +509,11 @@ fn manifest_of(
     let elapsed = u64::try_from(run.started.elapsed().as_millis()).unwrap_or(u64::MAX);
     for ((entry, stats), inputs) in tags.iter_mut().zip(&stats).zip(&prepared.inputs) {
         entry.inputs.clone_from(inputs);
+        if let Some(model) = prepared.models.get(&entry.name) {
+            let tables = model.inputs.iter().map(|input| input.table.clone());
+            entry.inputs.tables.extend(tables);
+            entry.model.clone_from(&model.stored);
+        }
         let recipe = prepared.live.recipes.get(&entry.name);
         entry.recipe = recipe.cloned().map(Box::new);
         entry.duration_ms = elapsed;
@@ -521,5 +533,6 @@ pub(super) fn empty_entry(tag: &TagDefinition) -> TagManifestEntry {
         inputs: TagInputs::default(),
         live: None,
         recipe: None,
+        model: Vec::new(),
     }
 }

@@ -9,10 +9,11 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     readers::{DefinitionRef, Readers, SqlReads},
-    state::{Catalog, TagState},
+    state::{Catalog, Published, TagState},
 };
 use crate::{
     access::Label,
+    id::LogIndex,
     schema::{Name, TableSchema, TagDefinition},
     segment::{Expr, lists, parse, references},
 };
@@ -80,6 +81,23 @@ fn deleted_label(catalog: &Catalog, name: &Name, tag: &TagState) -> Label {
     labels.fold(Label::LOWEST, Label::join)
 }
 
+impl Catalog {
+    /// The last entry that published a model's inputs, which changes lineage without a definition.
+    pub fn last_model_inputs(&self) -> LogIndex {
+        let newest = self.tags.values().filter_map(|tag| tag.versions.back());
+        let models = newest.filter(|version| !version.model_inputs.is_empty());
+        models.map(|one| one.index).max().unwrap_or_default()
+    }
+}
+
+/// What a version's model has chosen to read, which no definition names.
+fn read_by_model(version: &Published) -> impl Iterator<Item = DataObject> + '_ {
+    version.model_inputs.iter().flat_map(|input| {
+        let column = DataObject::Column(input.table.clone(), input.column.clone());
+        [DataObject::Table(input.table.clone()), column]
+    })
+}
+
 impl Lineage {
     /// The lineage of a catalog. `sql` has the inputs of tag SQL, by its text.
     pub fn of(catalog: &Catalog, sql: &BTreeMap<String, SqlReads>) -> Self {
@@ -100,11 +118,14 @@ impl Lineage {
         for (name, tag) in &catalog.tags {
             let definitions = tag.retained_definitions();
             let inputs = definitions.flat_map(|tag| lineage.read_by_tag(tag, sql));
-            let inputs = inputs.collect();
+            let learned = tag.versions.iter().flat_map(read_by_model);
+            let inputs = inputs.chain(learned).collect();
             let label = tag.declared_label().join(deleted_label(catalog, name, tag));
             lineage.add(DataObject::Tag(name.clone()), label, inputs);
             if let Some(current) = tag.definitions.current() {
-                let inputs = lineage.read_by_tag(current, sql);
+                let mut inputs = lineage.read_by_tag(current, sql);
+                let newest = tag.versions.back().filter(|_| current.model().is_some());
+                inputs.extend(newest.into_iter().flat_map(read_by_model));
                 lineage.tag_inputs.insert(name.clone(), inputs);
             }
         }

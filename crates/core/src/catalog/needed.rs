@@ -197,6 +197,7 @@ mod tests {
             rolled_back_to: None,
             reused: None,
             live: None,
+            model_inputs: Vec::new(),
         });
         catalog.tags.insert(definition().name, tag);
         catalog.backups.insert(LogIndex(47), 0);

@@ -115,7 +115,7 @@ impl Catalog {
             "template" => current(self.templates.get(name)).map(Definition::said),
             "view" => self.views.get(name).map(Definition::said),
             // The catalog does not interpret their records.
-            "channel" | "campaign" | "policy" | "connector" | "message" => None,
+            "channel" | "campaign" | "policy" | "connector" | "message" | "export" => None,
             _ => current(self.segments.get(name)).map(Definition::said),
         };
         let mut said = said.unwrap_or_default();
@@ -197,6 +197,7 @@ fn is_computed_alike(one: &TagDefinition, other: &TagDefinition) -> bool {
         && one.source == other.source
         && one.rules == other.rules
         && one.lookalike() == other.lookalike()
+        && one.model() == other.model()
         && one.timezone == other.timezone
         && one.on_missing == other.on_missing
 }

@@ -135,9 +135,9 @@ impl Catalog {
 }
 
 impl TagDefinition {
-    /// Whether its values are a model's lookalike scores or recommendations.
+    /// Whether its values are a model's lookalike scores, predictions or recommendations.
     pub fn is_model_output(&self) -> bool {
-        self.lookalike().is_some() || trains_model(&self.sql)
+        self.lookalike().is_some() || self.model().is_some() || trains_model(&self.sql)
     }
 }
 

@@ -30,7 +30,8 @@ use crate::{
     id::{AsOf, LogIndex, NodeId, OneId, Ordinal, PeopleList, ShardId, TagVersion, Term},
     quality::{LoadCounts, LoadQuality},
     schema::{
-        IdentifierType, Name, TableSchema, TagDefinition, TemplateDefinition, ViewDefinition,
+        IdentifierType, Name, TableSchema, TagDefinition, TagSource, TemplateDefinition,
+        ViewDefinition,
     },
     segment::SegmentDefinition,
 };
@@ -401,6 +402,9 @@ pub struct Published {
     /// What a live version depends on; `None` also if it is from before feature level 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<LiveDependencies>,
+    /// The columns that the model of a predicted tag has chosen to read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub model_inputs: Vec<TagSource>,
 }
 
 /// A source of rows with exactly-once sequences.

@@ -12,8 +12,9 @@ use super::{
 use crate::{
     id::{LogIndex, TagVersion},
     job::EARLIER_VERSION_PREFIX,
-    schema::Name,
+    schema::{ModelMethod, Name},
     segment::{TagSlot, VersionChoice},
+    time::MICROS_PER_DAY,
 };
 
 /// By tag, the versions that definitions read with `previous()` and `at_version()`.
@@ -82,13 +83,30 @@ impl TagState {
                 .get(oldest + 1)
                 .is_some_and(|next| next.index <= floor)
         {
-            if is_selected(self.versions[oldest].version, in_use, at_floor) {
+            if is_selected(self.versions[oldest].version, in_use, at_floor)
+                || self.awaits_review(oldest)
+            {
                 oldest += 1;
             } else {
                 self.versions.remove(oldest);
             }
         }
         History::forget_below(&mut self.definitions, floor);
+    }
+
+    /// Whether the version at this position is the first prediction of one of the last three
+    /// horizons. Its outcome can then be reviewed, however short the tag's history is.
+    fn awaits_review(&self, position: usize) -> bool {
+        let form = self.versions[position].definition.model();
+        let Some(form) = form.filter(|form| matches!(form.method, ModelMethod::Predict { .. }))
+        else {
+            return false;
+        };
+        let length = i64::from(form.horizon_days.max(1)) * MICROS_PER_DAY;
+        let period = |position: usize| self.versions[position].as_of.0.div_euclid(length);
+        let own = period(position);
+        (0..3).contains(&(period(self.versions.len() - 1) - own))
+            && (0..position).all(|earlier| period(earlier) != own)
     }
 
     /// Whether nothing is left of it but that it was deleted.

@@ -7,13 +7,14 @@ use crate::{
     message,
     number::Decimal,
     schema::{
-        AggregateForm, AggregateFunction, Bin, Computation, EventValue, Name, OrderLines,
-        PreferenceForm, RFM_CLASSES, RfmForm, RowForm, RowSelection, TagForm, TagKind, Threshold,
+        AggregateForm, AggregateFunction, Bin, Computation, EventValue, ModelMethod, Name,
+        OrderLines, PreferenceForm, RFM_CLASSES, RfmForm, RowForm, RowSelection, TableSchema,
+        TagForm, TagKind, Threshold,
     },
 };
 
 /// The keys that hold a form.
-pub(super) const FORM_KEYS: [&str; 7] = [
+pub(super) const FORM_KEYS: [&str; 10] = [
     "aggregate",
     "first",
     "last",
@@ -21,10 +22,13 @@ pub(super) const FORM_KEYS: [&str; 7] = [
     "rfm",
     "recommend",
     "lookalike",
+    "predict",
+    "lifetime_value",
+    "uplift",
 ];
 
 /// The longest window: a century.
-const DAYS_MAX: u32 = 36_600;
+pub(super) const DAYS_MAX: u32 = 36_600;
 
 pub(super) const TOP_MAX: u32 = 100;
 
@@ -34,12 +38,12 @@ const BINS_HINT: &str = "for example [{below: 100, value: low}, {value: high}]";
 
 impl Fields<'_> {
     /// Reads every form key, and returns the first valid form.
-    pub(super) fn form(&mut self) -> Option<TagForm> {
-        let forms = FORM_KEYS.map(|key| self.form_under(key));
+    pub(super) fn form(&mut self, tables: &[TableSchema]) -> Option<TagForm> {
+        let forms = FORM_KEYS.map(|key| self.form_under(key, tables));
         forms.into_iter().flatten().next()
     }
 
-    fn form_under(&mut self, key: &'static str) -> Option<TagForm> {
+    fn form_under(&mut self, key: &'static str, tables: &[TableSchema]) -> Option<TagForm> {
         if key == "lookalike" {
             let hint = "for example {source: is_vip, tags: [age, city]}";
             return self.record(key, hint, |fields| {
@@ -47,6 +51,10 @@ impl Fields<'_> {
             });
         }
         let hint = "for example {table: orders, …}";
+        if ModelMethod::KEYS.contains(&key) {
+            let form = self.record(key, hint, |fields| fields.model(key, tables));
+            return form.map(Box::new).map(TagForm::Model);
+        }
         self.record(key, hint, |fields| fields.row_form(key).map(TagForm::Rows))
     }
 

@@ -6,6 +6,7 @@
 mod dashboard;
 mod error;
 mod event_query;
+mod export;
 mod fields;
 mod form;
 mod identifier;
@@ -14,6 +15,7 @@ mod key_values;
 mod limit;
 mod lookalike;
 mod manual;
+mod model;
 mod node;
 mod opaque;
 mod origin;
@@ -32,6 +34,7 @@ mod write;
 mod yaml;
 
 pub use self::error::{DocumentError, Fault};
+pub use self::export::{ExportDefinition, ExportDestination, ExportedNames};
 pub use self::fields::is_language;
 pub use self::identifier::{IdentifierSpec, SharingLimit};
 pub use self::json::parse_json_document;

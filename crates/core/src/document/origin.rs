@@ -54,7 +54,7 @@ impl Fields<'_> {
         }
         let line = self.line_of(given.first().copied().unwrap_or_default());
         let (sql, source) = (self.sql(), self.source());
-        let (rules, form) = (self.rules(kind), self.form());
+        let (rules, form) = (self.rules(kind), self.form(tables));
         if is_inferred {
             kind = self.inferred_kind(source.as_ref(), form.as_ref(), tables, line);
         }

@@ -8,8 +8,8 @@ use crate::{
     limits::TAG_HISTORY_DEFAULT,
     schedule::Schedule,
     schema::{
-        Name, OnMissing, Sensitivity, TableSchema, TagDefinition, TagKind, TagLevel, TagRefresh,
-        TagStatus, UniqueText, ValueLabel,
+        ModelMethod, Name, OnMissing, Sensitivity, TableSchema, TagDefinition, TagKind, TagLevel,
+        TagRefresh, TagStatus, UniqueText, ValueLabel,
     },
     time::Zone,
 };
@@ -203,7 +203,10 @@ fn live(fields: &mut Fields<'_>) -> bool {
     let Some((true, line)) = fields.flag("live") else {
         return false;
     };
-    for key in ["recommend", "lookalike"] {
+    for key in ["recommend", "lookalike"]
+        .into_iter()
+        .chain(ModelMethod::KEYS)
+    {
         if fields.has(key) {
             let problem = format!("a `{key}` tag is trained on all people, so it cannot be live");
             fields.fault(line, problem, "use `schedule` or `refresh: on_load`");
@@ -224,7 +227,7 @@ fn live(fields: &mut Fields<'_>) -> bool {
 }
 
 impl Fields<'_> {
-    fn schedule(&mut self) -> Option<String> {
+    pub(super) fn schedule(&mut self) -> Option<String> {
         let (text, line) = self.text("schedule")?;
         match Schedule::new(&text, Zone::UTC) {
             Ok(_) => Some(text),

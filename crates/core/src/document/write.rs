@@ -26,10 +26,10 @@ pub trait ToDocument {
 
 /// Builds a map. Absent values, false flags and empty collections are omitted.
 #[derive(Default)]
-struct Keys(Vec<(String, Node)>);
+pub(super) struct Keys(Vec<(String, Node)>);
 
 impl Keys {
-    fn with(mut self, key: &str, node: Node) -> Self {
+    pub(super) fn with(mut self, key: &str, node: Node) -> Self {
         let is_empty = match &node {
             Node::List(items) => items.is_empty(),
             Node::Map(entries) => entries.is_empty(),
@@ -42,18 +42,18 @@ impl Keys {
         self
     }
 
-    fn maybe(self, key: &str, node: Option<Node>) -> Self {
+    pub(super) fn maybe(self, key: &str, node: Option<Node>) -> Self {
         match node {
             Some(node) => self.with(key, node),
             None => self,
         }
     }
 
-    fn text(self, key: &str, value: impl ToString) -> Self {
+    pub(super) fn text(self, key: &str, value: impl ToString) -> Self {
         self.with(key, text(value))
     }
 
-    fn optional(self, key: &str, value: Option<impl ToString>) -> Self {
+    pub(super) fn optional(self, key: &str, value: Option<impl ToString>) -> Self {
         self.maybe(key, value.map(text))
     }
 
@@ -68,7 +68,7 @@ impl Keys {
             .optional("description", description)
     }
 
-    fn done(self) -> Node {
+    pub(super) fn done(self) -> Node {
         Node::Map(self.0)
     }
 }
@@ -77,7 +77,7 @@ fn text(value: impl ToString) -> Node {
     Node::Text(value.to_string())
 }
 
-fn list(items: impl IntoIterator<Item = impl ToString>) -> Node {
+pub(super) fn list(items: impl IntoIterator<Item = impl ToString>) -> Node {
     Node::List(items.into_iter().map(text).collect())
 }
 
@@ -205,23 +205,28 @@ impl ToDocument for TagForm {
             Self::Rows(form) => form.to_document(),
             Self::Lookalike(form) => form.to_document(),
             Self::Manual(form) => form.to_document(),
+            Self::Model(form) => form.to_document(),
         }
     }
 }
 
+pub(super) fn selection(rows: &RowSelection) -> Keys {
+    let RowSelection {
+        table,
+        events,
+        filter,
+        days,
+    } = rows;
+    Keys::default()
+        .text("table", table)
+        .with("event", list(events))
+        .optional("where", filter.as_ref())
+        .maybe("days", days.map(Node::Number))
+}
+
 impl ToDocument for RowForm {
     fn to_document(&self) -> Node {
-        let RowSelection {
-            table,
-            events,
-            filter,
-            days,
-        } = &self.rows;
-        let keys = Keys::default()
-            .text("table", table)
-            .with("event", list(events))
-            .optional("where", filter.as_ref())
-            .maybe("days", days.map(Node::Number));
+        let keys = selection(&self.rows);
         let keys = match &self.computation {
             Computation::Aggregate(form) => {
                 let bins = form.bins.iter().map(|bin| {

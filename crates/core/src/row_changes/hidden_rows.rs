@@ -107,6 +107,16 @@ impl HiddenRows {
         &self.deletions
     }
 
+    /// The same deletion markers and expired rows, but no replaced or outranked row.
+    #[must_use]
+    pub fn with_every_version(&self) -> Self {
+        Self {
+            deletions: self.deletions.clone(),
+            cutoff: self.cutoff.clone(),
+            ..Self::default()
+        }
+    }
+
     /// The `_seq` below which rows are replaced at `index`.
     pub fn replaced_before(&self, index: LogIndex) -> i64 {
         let last = self.replacements.iter().rev().find(|(at, _)| *at <= index);

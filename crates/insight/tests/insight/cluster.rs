@@ -112,6 +112,7 @@ impl Cluster {
             rolled_back_to: None,
             reused: None,
             live: None,
+            model_inputs: Vec::new(),
         });
         let key = (Name::new(name).unwrap(), Some(version));
         self.values

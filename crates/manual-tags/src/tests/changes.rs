@@ -218,6 +218,7 @@ fn end_run(host: &FakeHost, source: u64, is_published: bool) {
             rolled_back_to: None,
             reused: None,
             live: None,
+            model_inputs: Vec::new(),
         });
     } else {
         tag.failures.push_back(TagFailure {

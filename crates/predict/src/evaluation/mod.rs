@@ -7,4 +7,4 @@ mod tests;
 
 pub use self::calibration::Calibration;
 pub(crate) use self::ranking::Z_99;
-pub use self::ranking::{Auc, Decile, Evaluation};
+pub use self::ranking::{Auc, Decile, Evaluation, TieGroup};

@@ -45,10 +45,14 @@ pub struct Evaluation {
 }
 
 /// The people with one score.
-struct TieGroup {
-    score: f64,
-    positive: f64,
-    negative: f64,
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct TieGroup {
+    /// The score.
+    pub score: f64,
+    /// The number of them who had the outcome.
+    pub positive: f64,
+    /// The number who did not.
+    pub negative: f64,
 }
 
 impl Auc {
@@ -97,20 +101,24 @@ impl Evaluation {
         if scores.len() != labels.len() || !scores.iter().all(|score| score.is_finite()) {
             return Err(Error::Input("each label needs one finite score"));
         }
-        let groups = tie_groups(scores, labels);
+        Ok(Self::of_groups(&tie_groups(scores, labels), sampling))
+    }
+
+    /// The same for groups that are not empty, from the highest score to the lowest.
+    pub fn of_groups(groups: &[TieGroup], sampling: Sampling) -> Option<Self> {
         let positive: f64 = groups.iter().map(|group| group.positive).sum();
-        let negative = labels.len() as f64 - positive;
+        let negative: f64 = groups.iter().map(|group| group.negative).sum();
         if positive.min(negative) < 2.0 {
-            return Ok(None);
+            return None;
         }
         let people = positive * sampling.weight(true) + negative * sampling.weight(false);
         let rate = positive * sampling.weight(true) / people;
-        Ok(Some(Self {
+        Some(Self {
             people: people as u64,
             rate,
-            auc: Auc::of(&groups, positive, negative),
-            deciles: deciles(&groups, sampling, people, rate),
-        }))
+            auc: Auc::of(groups, positive, negative),
+            deciles: deciles(groups, sampling, people, rate),
+        })
     }
 
     /// The mean absolute difference between the predicted and observed rates of the deciles.

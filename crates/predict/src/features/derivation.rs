@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::{
-    schema::{Column, ColumnType, Name, RowSelection, Sensitivity, TableKind, TableSchema},
-    sql_text::quoted,
+use tagma_core::schema::{
+    Column, ColumnType, Name, RowSelection, Sensitivity, TableKind, TableSchema,
 };
 
 use super::{
     measure::Measure,
-    plan::{ColumnRef, Feature, FeaturePlan, Omission, RewoundTable, Source, SourceKind},
-    spec::{PredictionSpec, TODAY, find_table, is_activity},
+    plan::{ColumnRef, Feature, FeaturePlan, Omission, Source, SourceKind},
+    spec::{PredictionSpec, all_rows, find_table, is_activity},
 };
 use crate::Result;
 
@@ -25,7 +24,7 @@ const CATEGORIES_MAX: usize = 3;
 const VALUES_MAX: usize = 8;
 
 /// A rarer value gets no feature. A plan therefore never stores a value of only a few people.
-const VALUE_PEOPLE_MIN: u32 = 50;
+pub(crate) const VALUE_PEOPLE_MIN: u64 = 50;
 
 const WINDOWS: [u32; 5] = [7, 30, 90, 180, 365];
 
@@ -33,21 +32,10 @@ const WINDOWS: [u32; 5] = [7, 30, 90, 180, 365];
 const CODE_WORDS: [&str; 7] = ["id", "no", "number", "code", "key", "sku", "zip"];
 const CHINESE_CODE_ENDINGS: [&str; 3] = ["号", "码", "id"];
 
-/// The results of the [`ValueQuery`] of each column.
+/// The values of each column that many people had before the cutoff, the most common first.
 pub type CommonValues = BTreeMap<ColumnRef, Vec<String>>;
 
-/// A query for the most common values of a column before the cutoff.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ValueQuery {
-    /// The column.
-    pub column: ColumnRef,
-    /// Global SQL that returns `value` and `people`, the most common value first.
-    pub sql: String,
-    /// The table that the caller must provide, if any.
-    pub rewound: Option<RewoundTable>,
-}
-
-pub(crate) fn is_number(column: &Column) -> bool {
+pub(super) fn is_number(column: &Column) -> bool {
     let kind = column.column_type;
     matches!(
         kind,
@@ -85,43 +73,41 @@ fn column_ref(table: &TableSchema, column: &Column) -> ColumnRef {
     }
 }
 
+/// The column by which a table whose rows replace each other can be read as it was at a cutoff.
 /// `None` if rows never change, or if the table does not record when they do.
-fn rewound(table: &TableSchema) -> Option<RewoundTable> {
-    let dated_by = table.column(table.rank_column()?.as_str())?;
-    (table.kind != TableKind::Events && is_time(dated_by)).then(|| RewoundTable {
-        table: table.name.clone(),
-        dated_by: dated_by.name.clone(),
-    })
+pub(crate) fn dating_column(table: &TableSchema) -> Option<&Column> {
+    let column = table.column(table.rank_column()?.as_str())?;
+    (table.kind != TableKind::Events && is_time(column)).then_some(column)
+}
+
+fn is_sensitive(table: &TableSchema, column: &Name) -> bool {
+    table.declared_sensitivity(column) >= Some(Sensitivity::Sensitive)
+}
+
+/// Whether reading any row of the table would make a prediction sensitive.
+fn is_sensitive_table(table: &TableSchema) -> bool {
+    let (mut required, mut all) = (table.structural_columns(), table.columns.iter());
+    required.any(|name| is_sensitive(table, name)) || all.all(|one| is_sensitive(table, &one.name))
 }
 
 impl PredictionSpec {
-    /// The queries whose results [`FeaturePlan::derive`] needs.
-    pub fn value_queries(&self, tables: &[TableSchema]) -> Vec<ValueQuery> {
-        let mut queries = Vec::new();
+    /// The columns whose common values [`FeaturePlan::derive`] needs.
+    pub fn category_columns(&self, tables: &[TableSchema]) -> Vec<ColumnRef> {
+        let mut found = Vec::new();
         for table in tables {
-            let rewound = rewound(table);
-            let from = rewound
-                .as_ref()
-                .map_or(table.name.to_string(), RewoundTable::sql_name);
-            let before = is_activity(table).then(|| format!(" AND ts < {TODAY}"));
-            let before = before.unwrap_or_default();
-            for (column, _) in self.columns(table).filter(|one| one.1.is_none()) {
-                let name = quoted(&column.name);
-                let sql = format!(
-                    "SELECT value, count(*) AS people FROM (\n  \
-                     SELECT oneid, CAST({name} AS TEXT) AS value FROM \"{from}\"\n  \
-                     WHERE {name} IS NOT NULL{before} GROUP BY oneid, {name})\n\
-                     GROUP BY value HAVING count(*) >= {VALUE_PEOPLE_MIN}\n\
-                     ORDER BY people DESC, value LIMIT {VALUES_MAX}"
-                );
-                queries.extend(is_category(column).then(|| ValueQuery {
-                    column: column_ref(table, column),
-                    sql,
-                    rewound: rewound.clone(),
-                }));
-            }
+            let columns = self.columns(table);
+            let columns = columns.filter(|(one, omission)| omission.is_none() && is_category(one));
+            found.extend(columns.map(|(column, _)| column_ref(table, column)));
         }
-        queries
+        found
+    }
+
+    /// Whether the table's rows may have features. The user opts into a sensitive table by naming
+    /// it.
+    fn reads(&self, table: &TableSchema) -> bool {
+        let is_named = self.outcome.table == table.name
+            || self.included.iter().any(|one| one.table == table.name);
+        !self.excludes(&table.name, None) && (is_named || !is_sensitive_table(table))
     }
 
     /// The columns that could describe a person, each with the reason not to use it. Those that the
@@ -132,16 +118,21 @@ impl PredictionSpec {
     ) -> impl Iterator<Item = (&'a Column, Option<Omission>)> {
         let is_included = |column: &Column| self.included.contains(&column_ref(table, column));
         let is_event = |column: &Column| table.event.as_ref() == Some(&column.name);
+        let lacks_history = self.without_history.contains(&table.name);
+        let is_rewound = dating_column(table).is_some() && !lacks_history;
         let is_dated = |column: &Column| match table.kind {
             TableKind::Events => table.time.is_some(),
             // The status of an order changes after its time, but its amount rarely does.
-            _ => rewound(table).is_some() || (is_activity(table) && is_number(column)),
+            _ => is_rewound || (is_activity(table) && is_number(column)),
         };
         let mut columns = Vec::from_iter(table.columns.iter().filter(|column| {
             let identifiers = table.identifiers.iter().map(|(_, source)| source);
             let mut technical = table.structural_columns().chain(identifiers);
-            let is_technical = technical.any(|name| *name == column.name) || is_code(column);
-            let is_usable = can_be_feature(table, column);
+            let is_technical = technical.any(|name| *name == column.name)
+                || is_code(column)
+                || table.source_of_unparsed(&column.name).is_some();
+            let is_usable =
+                can_be_feature(table, column) && !self.excludes(&table.name, Some(&column.name));
             is_usable && (is_included(column) || is_event(column) || !is_technical)
         }));
         columns.sort_by_key(|one| {
@@ -154,8 +145,10 @@ impl PredictionSpec {
         let judged = columns.into_iter().map(|column| {
             let omission = if is_included(column) {
                 None
-            } else if table.declared_sensitivity(&column.name) >= Some(Sensitivity::Sensitive) {
+            } else if is_sensitive(table, &column.name) || !self.reads(table) {
                 Some(Omission::Sensitive)
+            } else if lacks_history {
+                (!is_dated(column)).then_some(Omission::NoHistory)
             } else {
                 (!is_dated(column)).then_some(Omission::Undated)
             };
@@ -182,7 +175,6 @@ impl FeaturePlan {
             spec: spec.clone(),
             sources: Vec::new(),
             features: Vec::new(),
-            rewound: Vec::new(),
             omitted: Vec::new(),
         };
         let mut builder = PlanBuilder {
@@ -191,7 +183,7 @@ impl FeaturePlan {
             history_days,
         };
         let (outcome, table) = (&spec.outcome, find_table(&spec.outcome.table, tables)?);
-        if *outcome != all_rows(table) {
+        if *outcome != all_rows(table) || !spec.reads(table) {
             let usable = spec
                 .columns(table)
                 .filter(|(one, omission)| omission.is_none() && is_number(one));
@@ -203,27 +195,7 @@ impl FeaturePlan {
         for table in ordered {
             builder.add_table(table);
         }
-        let mut plan = builder.plan;
-        let read = plan
-            .sources
-            .iter()
-            .map(|source| &source.rows)
-            .chain(&spec.eligible);
-        for rows in read {
-            let table = rewound(find_table(&rows.table, tables)?);
-            let table = table.filter(|table| !plan.rewound.contains(table));
-            plan.rewound.extend(table);
-        }
-        Ok(plan)
-    }
-}
-
-fn all_rows(table: &TableSchema) -> RowSelection {
-    RowSelection {
-        table: table.name.clone(),
-        events: Vec::new(),
-        filter: None,
-        days: None,
+        Ok(builder.plan)
     }
 }
 
@@ -244,7 +216,7 @@ impl PlanBuilder<'_> {
         }
         if !is_activity(table) {
             self.add_attributes(table, &usable);
-        } else if !self.is_full() {
+        } else if !self.is_full() && self.plan.spec.reads(table) {
             self.add_activity(table, all_rows(table), &usable);
         }
     }
@@ -311,8 +283,8 @@ impl PlanBuilder<'_> {
             }
         }
         // An `attributes` table has one row per person.
-        let latest_by = rewound(table).filter(|_| table.kind == TableKind::Keyed);
-        let latest_by = latest_by.map(|table| table.dated_by);
+        let latest_by = dating_column(table).filter(|_| table.kind == TableKind::Keyed);
+        let latest_by = latest_by.map(|column| column.name.clone());
         if !measures.is_empty() {
             self.add_source(
                 all_rows(table),

@@ -1,10 +1,7 @@
-//! What a feature computes, and its SQL over one person's rows.
+//! What a feature computes from one person's rows.
 
 use serde::{Deserialize, Serialize};
-use tagma_core::{
-    schema::Name,
-    sql_text::{quoted, string_literal},
-};
+use tagma_core::schema::Name;
 
 /// What a feature computes. A `days` field is the window that ends at the cutoff, and an *active
 /// day* has at least one row. All are missing for a person without rows.
@@ -54,47 +51,6 @@ pub enum Measure {
     AttributeIs { column: Name, value: String },
 }
 
-/// The aggregates of a person's rows on one day, or of a person's attributes, that measures read.
-#[derive(Debug, Default)]
-pub(super) struct InnerColumns {
-    /// The aggregate at position `n` is named `c{n}`.
-    pub(super) aggregates: Vec<String>,
-    /// Which row gives an attribute its value.
-    pub(super) latest_by: Option<Name>,
-}
-
-impl InnerColumns {
-    fn name(&mut self, aggregate: String) -> String {
-        let known = self.aggregates.iter().position(|one| *one == aggregate);
-        let number = known.unwrap_or_else(|| {
-            self.aggregates.push(aggregate);
-            self.aggregates.len() - 1
-        });
-        format!("c{number}")
-    }
-
-    fn rows(&mut self) -> String {
-        self.name("count(*)".to_owned())
-    }
-
-    fn sum(&mut self, column: &Name) -> String {
-        self.name(format!("sum({})", quoted(column)))
-    }
-
-    fn rows_with(&mut self, column: &Name, value: &str) -> String {
-        let condition = equals(&quoted(column), value);
-        self.name(format!("count(*) FILTER (WHERE {condition})"))
-    }
-
-    fn attribute(&mut self, column: &Name) -> String {
-        let aggregate = match &self.latest_by {
-            Some(order) => format!("max_by({}, {})", quoted(column), quoted(order)),
-            None => format!("max({})", quoted(column)),
-        };
-        self.name(aggregate)
-    }
-}
-
 impl Measure {
     /// The column that it reads, apart from the time.
     pub fn column(&self) -> Option<&Name> {
@@ -120,67 +76,26 @@ impl Measure {
         }
     }
 
-    /// An aggregate over one row per active day, which has `age` and the `inner` columns. For an
-    /// attribute, a plain expression over them. Sums are exact, so their order does not matter.
-    pub(super) fn sql(&self, inner: &mut InnerColumns) -> String {
-        let ratio =
-            |a: &str, b: &str| format!("CAST({a} AS DOUBLE) / CAST(nullif({b}, 0) AS DOUBLE)");
-        let span = "max(age) - min(age)";
+    /// The value of its column that it looks for.
+    pub fn value(&self) -> Option<&str> {
         match self {
-            Self::DaysSinceLast => "min(age)".to_owned(),
-            Self::DaysSinceFirst => "max(age)".to_owned(),
-            Self::ActiveDays { days } => total("1", *days),
-            Self::Rows { days } => total(&inner.rows(), Some(*days)),
-            Self::ActiveShare => ratio("count(*)", "max(age)"),
-            Self::MeanGap => ratio(span, "count(*) - 1"),
-            Self::GapsSinceLast => ratio("min(age) * (count(*) - 1)", span),
-            Self::ActivityTrend { days } => trend("1", *days),
-            Self::Amount { column, days } => total(&inner.sum(column), *days),
-            Self::MeanAmount { column } => ratio(&total(&inner.sum(column), None), "count(*)"),
-            Self::LastAmount { column } => format!("min_by({}, age)", inner.sum(column)),
-            Self::AmountTrend { column, days } => trend(&inner.sum(column), *days),
-            Self::ValueShare { column, value } => {
-                let rows = total(&inner.rows_with(column, value), None);
-                ratio(&rows, &total(&inner.rows(), None))
-            }
-            Self::ValueRows {
-                column,
-                value,
-                days,
-            } => total(&inner.rows_with(column, value), Some(*days)),
-            Self::DaysSinceValue { column, value } => {
-                format!(
-                    "min(age) FILTER (WHERE {} > 0)",
-                    inner.rows_with(column, value)
-                )
-            }
-            Self::Attribute { column } => inner.attribute(column),
-            Self::DaysSinceAttribute { column } => {
-                format!("days_between({}, now())", inner.attribute(column))
-            }
-            Self::AttributeIs { column, value } => {
-                let holds = equals(&inner.attribute(column), value);
-                format!("CASE WHEN {holds} THEN 1 WHEN NOT ({holds}) THEN 0 END")
-            }
+            Self::ValueShare { value, .. }
+            | Self::ValueRows { value, .. }
+            | Self::DaysSinceValue { value, .. }
+            | Self::AttributeIs { value, .. } => Some(value),
+            _ => None,
         }
     }
-}
 
-fn equals(column: &str, value: &str) -> String {
-    format!("CAST({column} AS TEXT) = {}", string_literal(value))
-}
-
-fn total(column: &str, days: Option<u32>) -> String {
-    let window = days.map_or(String::new(), |days| {
-        format!(" FILTER (WHERE age <= {days})")
-    });
-    format!("coalesce(sum({column}){window}, 0)")
-}
-
-fn trend(column: &str, days: u32) -> String {
-    let recent = total(column, Some(days));
-    format!(
-        "{recent} + {recent} - {}",
-        total(column, Some(days.saturating_mul(2)))
-    )
+    /// Its window in days.
+    pub fn days(&self) -> Option<u32> {
+        match self {
+            Self::ActiveDays { days } | Self::Amount { days, .. } => *days,
+            Self::Rows { days }
+            | Self::ActivityTrend { days }
+            | Self::AmountTrend { days, .. }
+            | Self::ValueRows { days, .. } => Some(*days),
+            _ => None,
+        }
+    }
 }

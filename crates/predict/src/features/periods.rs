@@ -29,8 +29,8 @@ pub struct Periods {
 }
 
 impl Periods {
-    /// Chooses the cutoffs from the row of [`super::PredictionSpec::history_sql`]: the days since
-    /// the event first and last occurred, or `None` if it never did.
+    /// Chooses the cutoffs from the days since the event first and last occurred, or `None` if it
+    /// never did.
     ///
     /// Days after the last event are not used. If their rows are only late, people would wrongly
     /// count as inactive.

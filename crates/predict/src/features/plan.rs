@@ -25,6 +25,8 @@ pub struct ColumnRef {
 pub enum Omission {
     /// Its value can change, and the table does not record when.
     Undated,
+    /// Its table lacks many earlier versions, whose absence would reveal who has changed since.
+    NoHistory,
     /// It is sensitive or restricted, which the prediction would inherit.
     Sensitive,
     /// The plan has reached a limit on the number of features.
@@ -62,18 +64,6 @@ pub struct Feature {
     pub measure: Measure,
 }
 
-/// A table whose rows replace each other, as it was at the cutoff.
-///
-/// Ordinary SQL sees only the rows that are in effect today. The caller must provide this table: it
-/// drops the stored rows whose `dated_by` is at or after the cutoff, and then combines the others.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RewoundTable {
-    /// The stored table.
-    pub table: Name,
-    /// Its version column, or the time column of an `attributes` table.
-    pub dated_by: Name,
-}
-
 /// The features of a prediction, in the order of a model's columns.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FeaturePlan {
@@ -83,17 +73,8 @@ pub struct FeaturePlan {
     pub sources: Vec<Source>,
     /// See [`RECENCY_FEATURE`].
     pub features: Vec<Feature>,
-    /// The tables that the SQL reads under [`RewoundTable::sql_name`].
-    pub rewound: Vec<RewoundTable>,
     /// The columns that a user may expect among the features.
     pub omitted: Vec<(ColumnRef, Omission)>,
-}
-
-impl RewoundTable {
-    /// The name in SQL. No user's table has it, so a query fails unless the caller provides it.
-    pub fn sql_name(&self) -> String {
-        format!("{}@cutoff", self.table)
-    }
 }
 
 impl FeaturePlan {

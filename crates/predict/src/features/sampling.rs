@@ -25,20 +25,32 @@ impl Sampling {
 
     /// The sampling for a period with these numbers of people.
     pub fn for_counts(positive: u64, negative: u64) -> Self {
-        let step = |people: u64| NonZeroU64::new(people.div_ceil(CLASS_EXAMPLES));
         Self {
-            positive_step: step(positive).unwrap_or(NonZeroU64::MIN),
-            negative_step: step(negative).unwrap_or(NonZeroU64::MIN),
+            positive_step: Self::step_for(positive, CLASS_EXAMPLES),
+            negative_step: Self::step_for(negative, CLASS_EXAMPLES),
+        }
+    }
+
+    /// The step that samples about `maximum` of `people`, or all of fewer.
+    pub fn step_for(people: u64, maximum: u64) -> NonZeroU64 {
+        NonZeroU64::new(people.div_ceil(maximum)).unwrap_or(NonZeroU64::MIN)
+    }
+
+    /// Whether a person of a class is sampled.
+    pub(crate) fn has(self, key: u64, class: bool) -> bool {
+        key % self.step(class) == 0
+    }
+
+    fn step(self, class: bool) -> NonZeroU64 {
+        if class {
+            self.positive_step
+        } else {
+            self.negative_step
         }
     }
 
     /// The number of people whom one example with this label represents.
     pub(crate) fn weight(self, label: bool) -> f64 {
-        let step = if label {
-            self.positive_step
-        } else {
-            self.negative_step
-        };
-        step.get() as f64
+        self.step(label).get() as f64
     }
 }

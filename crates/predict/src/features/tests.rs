@@ -1,11 +1,11 @@
-//! Periods, the choice of columns, and reasons. `tests/predictions` runs the SQL on a server.
+//! Periods, the choice of columns, and reasons.
 
 use std::collections::BTreeSet;
 
 use tagma_core::{
     catalog::codec,
     document::{Document, parse_documents},
-    schema::{Name, RowSelection, TableSchema},
+    schema::{Name, RowSelection, Sensitivity, TableSchema},
 };
 
 use super::*;
@@ -66,14 +66,17 @@ fn spec(table: &str) -> PredictionSpec {
         horizon_days: 30,
         is_negated: false,
         eligible: None,
+        needs_no_activity: false,
         included: vec![column("profile.age")],
+        excluded: Vec::new(),
+        without_history: Vec::new(),
     }
 }
 
 fn plan() -> FeaturePlan {
     let (spec, tables) = (spec("orders"), tables());
-    let queries = spec.value_queries(&tables).into_iter();
-    let values = queries.map(|query| (query.column, vec!["it's".to_owned()]));
+    let columns = spec.category_columns(&tables).into_iter();
+    let values = columns.map(|column| (column, vec!["it's".to_owned()]));
     FeaturePlan::derive(&spec, &tables, &values.collect(), 100).unwrap()
 }
 
@@ -153,25 +156,18 @@ fn only_dated_columns_that_are_not_sensitive_are_used_by_default() {
 }
 
 #[test]
-fn features_read_only_rows_before_the_cutoff_or_rewound_tables() {
-    let plan = plan();
-    let sql = plan
-        .scoring_sql(&(0..plan.features.len()).collect())
-        .unwrap();
-    let reads = sql
-        .split("FROM \"")
-        .skip(1)
-        .map(|rest| rest.split(" GROUP BY").next().unwrap());
-    let expected = [
-        "orders\" WHERE ts < CAST(now() AS DATE)",
-        "visits\" WHERE ts < CAST(now() AS DATE)",
-        "levels@cutoff\"",
-        "profile\"",
-    ];
-    assert_eq!(Vec::from_iter(reads), expected);
-    assert!(sql.contains("= 'it''s'"));
-    let few = plan.scoring_sql(&[RECENCY_FEATURE].into()).unwrap();
-    assert!(few.contains("\"visits\"") && !few.contains("levels") && !few.contains("amount"));
+fn excluded_and_sensitive_tables_have_no_features() {
+    let (mut spec, mut tables) = (spec("orders"), tables());
+    let ColumnRef { table, column } = column("levels.points");
+    spec.excluded = vec![(spec.outcome.table.clone(), None), (table, Some(column))];
+    let event = tables[1].event.clone().unwrap();
+    tables[1].sensitivity.push((event, Sensitivity::Restricted));
+    let plan = FeaturePlan::derive(&spec, &tables, &CommonValues::new(), 100).unwrap();
+    let read = plan.sources.iter().map(|source| source.rows.table.as_str());
+    assert_eq!(Vec::from_iter(read), ["orders", "levels", "profile"]);
+    let columns = plan.columns().into_iter();
+    let columns = columns.map(|one| one.column.to_string());
+    assert_eq!(Vec::from_iter(columns), ["joined", "age"]);
 }
 
 #[test]
@@ -191,14 +187,6 @@ fn an_invalid_question_names_its_problem() {
     ));
     let event = problem("orders", &|spec| spec.outcome.events.push("pay".to_owned()));
     assert!(matches!(event, Error::NoEventColumn { .. }));
-    let filter = problem("orders", &|spec| {
-        spec.outcome.filter = Some("1) OR (".to_owned())
-    });
-    assert!(matches!(filter, Error::Filter { .. }));
-    assert_eq!(
-        problem("orders", &|spec| spec.outcome.days = Some(9)),
-        Error::OutcomeWindow
-    );
     let date = problem("orders", &|spec| spec.included.push(column("visits.at")));
     assert!(matches!(date, Error::UnusableColumn { .. }));
     let unknown = problem("orders", &|spec| spec.included.push(column("profile.sex")));

@@ -12,8 +12,8 @@ use crate::{Error, Result};
 
 const HORIZON_DAYS_MAX: u32 = 3_650;
 
-/// A row of [`super::customers_sql`].
-#[derive(Debug, Clone, Copy, PartialEq)]
+/// A person's purchases before a cutoff.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Customer {
     /// When the person bought.
     pub history: PurchaseHistory,

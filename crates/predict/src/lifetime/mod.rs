@@ -7,11 +7,9 @@ mod forecast;
 mod optimizer;
 mod purchases;
 mod spend;
-mod summary;
 #[cfg(test)]
 mod tests;
 
 pub use self::forecast::{Customer, Forecast, LifetimeModel};
 pub use self::purchases::{Dropout, PurchaseHistory, PurchaseModel};
 pub use self::spend::SpendModel;
-pub use self::summary::customers_sql;

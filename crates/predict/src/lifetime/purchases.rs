@@ -34,7 +34,7 @@ pub enum Dropout {
 }
 
 /// A person's purchases, in days since the first one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct PurchaseHistory {
     /// The number of later days with a purchase: `x` in the literature.
     pub repeats: u32,

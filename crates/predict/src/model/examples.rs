@@ -102,11 +102,15 @@ impl Examples {
     }
 }
 
-/// The fold of a person, from 0 to `folds - 1`. The key is mixed first, with the finalizer of
-/// SplitMix64, because sampling has already selected keys by their remainder.
+/// The fold of a person, from 0 to `folds - 1`. The key is mixed first, because sampling has
+/// already selected keys by their remainder.
 pub(crate) fn fold(key: u64, purpose: FoldPurpose, folds: u64) -> u64 {
-    let mut mixed = key.wrapping_add((purpose as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15));
-    mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    (mixed ^ (mixed >> 31)) % folds
+    mix(key.wrapping_add((purpose as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15))) % folds
+}
+
+/// The finalizer of SplitMix64.
+pub(crate) fn mix(mut bits: u64) -> u64 {
+    bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    bits ^ (bits >> 31)
 }

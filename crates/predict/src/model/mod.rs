@@ -10,5 +10,5 @@ mod tests;
 
 pub use self::ensemble::Ensemble;
 pub use self::examples::Examples;
-pub(crate) use self::examples::{FoldPurpose, fold};
+pub(crate) use self::examples::{FoldPurpose, fold, mix};
 pub use self::matrix::FeatureMatrix;

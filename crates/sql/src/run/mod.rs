@@ -55,3 +55,4 @@ pub(crate) use self::timeline_directory::EventCode;
 pub(crate) use self::timeline_reader::{StoredBlock, TimelineReader};
 pub(crate) use self::timeline_writer::has_timeline;
 pub use self::verified::BlockReader;
+pub(crate) use self::whole_people::WholePeople;

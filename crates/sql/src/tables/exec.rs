@@ -25,6 +25,7 @@ use futures::TryStreamExt;
 use super::combine::{Absent, Combine};
 use super::event_filter::EventFilter;
 use super::exposure::{Exposure, TS};
+use super::rewind::Rewind;
 use super::scan::StoredRows;
 use super::windows::WindowSize;
 use crate::arrow_types::ONEID;
@@ -42,6 +43,8 @@ pub(super) struct ShardScan {
     /// Columns of the exposure.
     pub(super) projection: Vec<usize>,
     pub(super) combine: Combine,
+    /// Drops later versions before the rows are combined.
+    pub(super) rewind: Option<Rewind>,
     /// Where rows without a time go.
     pub(super) time_options: SortOptions,
     /// Rows, at most.
@@ -189,10 +192,13 @@ impl ExecutionPlan for ShardScanExec {
             )));
         }
         let (stored, columns) = (&self.scan.stored, &self.scan.columns);
-        let rows = match self.windows {
+        let mut rows = match self.windows {
             Some(size) => stored.in_windows(columns, size, &context)?,
             None => stored.merged(columns, &context)?,
         };
+        if let Some(rewind) = &self.scan.rewind {
+            rows = rewind.apply(rows);
+        }
         let pool = context.memory_pool();
         let rows = self.scan.combine.counting(rows, &self.scan.absent, pool)?;
         let (scan, schema) = (Arc::clone(&self.scan), self.schema());

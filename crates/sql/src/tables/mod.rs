@@ -36,6 +36,7 @@ mod people_exec;
 mod planned;
 mod predicate;
 mod retracted;
+mod rewind;
 mod row_cache;
 mod scan;
 #[cfg(test)]

@@ -17,6 +17,7 @@ use tagma_engine::OrdinalSet;
 use super::combine::{Absent, Combine, Counting};
 use super::exec::{ShardScan, ShardScanExec};
 use super::exposure::Exposure;
+use super::rewind::Rewind;
 use super::scan::StoredRows;
 use super::table_at::TableAt;
 use crate::arrow_types::{FROM, ONEID, ORIGIN, SEQ, stored_schema};
@@ -29,6 +30,7 @@ pub struct ShardTable {
     at: TableAt,
     exposure: Exposure,
     row_scope: Option<Arc<OrdinalSet>>,
+    rewind: Option<Rewind>,
 }
 
 impl ShardTable {
@@ -39,6 +41,7 @@ impl ShardTable {
             at,
             exposure,
             row_scope: None,
+            rewind: None,
         }
     }
 
@@ -46,6 +49,12 @@ impl ShardTable {
     pub(crate) fn within(self, row_scope: Option<Arc<OrdinalSet>>) -> Self {
         let row_scope = row_scope.filter(|_| self.at.schema.kind.is_of_people());
         Self { row_scope, ..self }
+    }
+
+    /// The same table as SQL would have read it before this value of its rank column, if any.
+    pub(crate) fn before(mut self, before: Option<i64>) -> Self {
+        self.rewind = before.and_then(|before| Rewind::of(&mut self.at, before));
+        self
     }
 
     /// The table's definition.
@@ -200,6 +209,7 @@ impl TableProvider for ShardTable {
             exposure: self.exposure.clone(),
             projection,
             combine: self.combine(),
+            rewind: self.rewind.clone(),
             time_options: self.time_options(),
             rows: self.rows(),
         };

@@ -70,6 +70,7 @@ impl Scenario {
             rolled_back_to: None,
             reused: None,
             live: None,
+            model_inputs: Vec::new(),
         });
         self
     }

@@ -118,6 +118,7 @@ impl FakeHost {
                 rolled_back_to: None,
                 reused: None,
                 live: None,
+                model_inputs: Vec::new(),
             });
         });
         self.values.insert(TagVersion(index.0), values);

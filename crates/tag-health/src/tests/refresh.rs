@@ -187,6 +187,7 @@ impl Leader {
                 reads: BTreeMap::new(),
                 skipped: Default::default(),
                 live: Default::default(),
+                model_inputs: Default::default(),
             }),
         });
         job

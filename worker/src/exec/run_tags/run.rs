@@ -25,6 +25,7 @@ use super::sql::SqlRunner;
 use crate::exec::error::Result;
 use crate::exec::global_values::by_given;
 use crate::exec::keep_last::keep_last;
+use crate::exec::models::by_model;
 use crate::exec::packs::PackWriter;
 use crate::exec::rules::by_rules;
 use crate::exec::snapshot::Snapshot;
@@ -189,6 +190,9 @@ impl ShardRun<'_> {
         let (snapshot, job) = (self.inputs.snapshot, self.inputs.job);
         let (tag, reads) = (&job.spec.tags[position], &self.plan.reads[position]);
         match &self.plan.methods[position] {
+            Method::Rules(plan) if tag.model().is_some() => {
+                by_model(self.threads, snapshot, tag, &plan.scoring, job.format).await
+            }
             Method::Rules(plan) => {
                 let sections = self.inputs.of_rules(plan).await?;
                 by_rules(self.threads, snapshot, (tag, *plan), &sections, job.format).await

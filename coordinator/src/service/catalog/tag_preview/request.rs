@@ -9,6 +9,7 @@ use tagma_core::{
     access::Permission,
     catalog::{ApplyDocuments, DataObject},
     document::{Document, parse_json_document},
+    message,
     schema::{Computation, TagDefinition, TagKind},
     segment::Expr,
     sql_text::SqlDialect,
@@ -149,6 +150,13 @@ async fn read_tag(context: &Context, point: &ReadPoint, json: &str) -> Result<Ta
     match parse_json_document(Json::Object(keys), &snapshot.tables) {
         Ok(Document::Tag(tag)) if tag.lookalike().is_some() => {
             let message = "preview a lookalike tag with `LookalikeService.Lookalike`";
+            Err(Error::new(ErrorKind::Invalid, message))
+        }
+        Ok(Document::Tag(tag)) if tag.model().is_some() => {
+            let message = message!(
+                "model_has_no_preview",
+                "a predicted tag has no preview: apply it, and run it to train its model"
+            );
             Err(Error::new(ErrorKind::Invalid, message))
         }
         Ok(Document::Tag(tag)) => Ok(tag),

@@ -148,8 +148,8 @@ fn expressions(document: &Document) -> Vec<(String, &Expr, Option<&str>)> {
             let zone = segment.timezone.as_deref();
             vec![("`expr`".to_owned(), &segment.expr, zone)]
         }
-        Document::Tag(tag) if tag.lookalike().is_some() => {
-            let part = |expr| ("`lookalike`".to_owned(), expr, tag.timezone.as_deref());
+        Document::Tag(tag) if tag.rules.is_empty() => {
+            let part = |expr| (format!("`{}`", tag.method()), expr, tag.timezone.as_deref());
             tag.conditions().map(part).collect()
         }
         Document::Tag(tag) => {
@@ -167,6 +167,7 @@ fn expressions(document: &Document) -> Vec<(String, &Expr, Option<&str>)> {
         | Document::Policy(_)
         | Document::Connector(_)
         | Document::Message(_)
+        | Document::Export(_)
         | Document::Channel(_)
         | Document::Campaign(_) => Vec::new(),
     }
@@ -219,6 +220,7 @@ impl<'d> Defined<'d> {
                 | Document::Policy(_)
                 | Document::Connector(_)
                 | Document::Message(_)
+                | Document::Export(_)
                 | Document::View(_)
                 | Document::Campaign(_) => {}
             }

@@ -6,6 +6,7 @@ pub(crate) mod health;
 pub(crate) mod history;
 pub(crate) mod list;
 pub(crate) mod manual;
+pub(crate) mod model;
 mod progress;
 pub(crate) mod rollback;
 pub(crate) mod run;
@@ -29,4 +30,6 @@ pub(crate) enum TagVerb {
     Delete(delete::DeleteArgs),
     #[command(flatten)]
     Manual(manual::ManualVerb),
+    #[command(flatten)]
+    Model(model::ModelVerb),
 }

@@ -24,7 +24,8 @@ use crate::{
 /// previous version, as do the tags that depend on it, and the exit code is 1.
 ///
 /// Without names, a tag whose definition and inputs are unchanged is skipped: its new version
-/// shares the stored values of the previous one. Named tags are always computed.
+/// shares the stored values of the previous one. Named tags are always computed. A predicted tag
+/// whose data gives no model is reported, and fails the command only if it is named.
 ///
 ///     tagma tag run                        # all tags
 ///     tagma tag run --force                # all tags, including unchanged ones
@@ -108,10 +109,20 @@ pub(crate) async fn run(
     if !console.json(&answer)? {
         tell(&run, console)?;
     }
-    match run.failures.as_slice() {
+    let mut failed = Vec::from_iter(&run.failures);
+    failed.retain(|failure| !args.names.is_empty() || !lacks_model(failure, &run.failures));
+    match failed.as_slice() {
         [] => Ok(()),
         failed => Err(not_taken(failed)),
     }
+}
+
+/// Whether the tag's data gives no model yet, or the tag is blocked by such a tag.
+fn lacks_model(failure: &tag::Failure, all: &[tag::Failure]) -> bool {
+    let blocker = |one: &&tag::Failure| all.iter().find(|other| other.tag == one.held_by);
+    let causes = std::iter::successors(Some(failure), blocker).take(all.len());
+    let mut details = causes.filter_map(|one| one.error_detail.as_ref());
+    details.any(|detail| detail.id == "model_not_published")
 }
 
 fn tell(run: &RunResponse, console: &mut Console) -> Result<(), Failure> {
@@ -133,7 +144,7 @@ fn tell(run: &RunResponse, console: &mut Console) -> Result<(), Failure> {
 }
 
 /// Scripts have to notice that not every tag has its new values.
-fn not_taken(failed: &[tag::Failure]) -> Failure {
+fn not_taken(failed: &[&tag::Failure]) -> Failure {
     let names: Vec<&str> = failed.iter().map(|failure| failure.tag.as_str()).collect();
     Failure::invalid(format!(
         "the new values of {} were not published; the previous version stays in effect",

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use tagma_client::{Connection, Failure};
-use tagma_core::time::print_timestamp;
+use tagma_core::{schema::ModelMethod, time::print_timestamp};
 use tagma_proto::pb::tag::v1::{ShowRequest, Tag, Version};
 
 use super::versions;
@@ -50,6 +50,9 @@ pub(crate) async fn run(
     match tag.rules.is_empty() {
         true if tag.method == "lookalike" => {
             console.line(&format!("model: tagma lookalike --score-tag {}", tag.name))?;
+        }
+        true if ModelMethod::KEYS.contains(&tag.method.as_str()) => {
+            console.line(&format!("model: tagma tag model {}", tag.name))?;
         }
         true => console.line(tag.sql.trim_end())?,
         false => console.grid(&rules(&tag))?,

@@ -118,6 +118,8 @@ impl Catalog {
         let shared = self.version_at(name.as_str(), job.index);
         let shared = shared.filter(|_| publish.skipped.contains(name));
         let computed = publish.tags.iter().find(|tag| tag.name == *name);
+        let model_inputs = shared.map(|old| &old.model_inputs);
+        let model_inputs = model_inputs.or(publish.model_inputs.get(name));
         Published {
             version: TagVersion(0),
             index,
@@ -131,6 +133,7 @@ impl Catalog {
             rolled_back_to: None,
             reused: shared.map(Published::for_reuse),
             live: publish.live.get(name).cloned(),
+            model_inputs: model_inputs.cloned().unwrap_or_default(),
         }
     }
 

@@ -10,7 +10,7 @@ use crate::{
         objects::ObjectRef,
         state::{FailureReason, JobId},
     },
-    schema::Name,
+    schema::{Name, TagSource},
 };
 
 /// A run's result.
@@ -34,6 +34,9 @@ pub struct PublishTags {
     /// What each live tag of the run depends on.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub live: BTreeMap<Name, LiveDependencies>,
+    /// The columns that the model of each predicted tag has chosen to read.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub model_inputs: BTreeMap<Name, Vec<TagSource>>,
 }
 
 /// A tag that is due.

@@ -49,6 +49,7 @@ fn lived_in() -> Log {
         reads: Default::default(),
         skipped: Default::default(),
         live: Default::default(),
+        model_inputs: Default::default(),
     }));
     for (key, replaces) in [("list/1/a", None), ("list/1/b", Some("list/1/a"))] {
         let list = KeptList {

@@ -89,6 +89,7 @@ impl World {
             reads: Default::default(),
             skipped: Default::default(),
             live: Default::default(),
+            model_inputs: Default::default(),
         };
         let published = self.at(second, Command::PublishTags(publish));
         assert!(!published.is_refusal(), "{published:?}");

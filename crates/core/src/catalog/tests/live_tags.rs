@@ -79,6 +79,7 @@ fn run(log: &mut Log, plain: &str, live: &[(&str, LiveDependencies)]) -> InputVe
         reads: BTreeMap::new(),
         skipped: BTreeSet::new(),
         live,
+        model_inputs: BTreeMap::new(),
     }));
     assert!(!outcome.is_refusal(), "{outcome:?}");
     let since = LogIndex(log.index);

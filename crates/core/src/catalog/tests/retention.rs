@@ -100,6 +100,7 @@ fn a_version_that_a_pin_reads_outlives_newer_ones_and_the_floor() {
             reads: Default::default(),
             skipped: Default::default(),
             live: Default::default(),
+            model_inputs: Default::default(),
         }));
     };
     run(&mut log);
@@ -192,6 +193,7 @@ fn history_that_a_saved_segment_reads_does_not_expire() {
             reads: Default::default(),
             skipped: Default::default(),
             live: Default::default(),
+            model_inputs: Default::default(),
         }));
     }
     assert_eq!(retained(&mut log), [2, 5, 6, 7]);

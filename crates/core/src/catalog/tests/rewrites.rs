@@ -39,6 +39,7 @@ fn result(job: JobId, tags: Vec<PublishedTag>) -> PublishTags {
         reads: Default::default(),
         skipped: Default::default(),
         live: Default::default(),
+        model_inputs: Default::default(),
     }
 }
 

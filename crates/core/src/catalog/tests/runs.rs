@@ -33,6 +33,7 @@ fn a_run_is_published_once_on_all_shards_or_not_at_all() {
             reads: Default::default(),
             skipped: Default::default(),
             live: Default::default(),
+            model_inputs: Default::default(),
         })
     };
     let job = open(&mut log);
@@ -98,6 +99,7 @@ fn what_a_run_has_published_is_told_by_its_job() {
         reads: Default::default(),
         skipped: Default::default(),
         live: Default::default(),
+        model_inputs: Default::default(),
     }));
     // Its values come back as another version, which no run has published.
     log.apply(Command::RollbackTag {
@@ -151,6 +153,7 @@ fn publish(log: &mut Log, job: JobId, tags: &[&str]) -> Vec<(String, u64)> {
         reads: BTreeMap::from(reads),
         skipped: Default::default(),
         live: Default::default(),
+        model_inputs: Default::default(),
     }));
     let Outcome::Published(versions) = outcome else {
         panic!("{outcome:?}");
@@ -211,6 +214,7 @@ fn a_run_with_an_overtaken_tag_is_refused_while_a_coordinator_is_older() {
         reads: Default::default(),
         skipped: Default::default(),
         live: Default::default(),
+        model_inputs: Default::default(),
     }));
     assert_eq!(refusal(refused), ErrorKind::Conflict);
 }
@@ -254,6 +258,7 @@ fn a_tag_whose_values_are_not_taken_keeps_its_version_and_says_why() {
             reads: Default::default(),
             skipped: Default::default(),
             live: Default::default(),
+            model_inputs: Default::default(),
         };
         (job, log.apply(Command::PublishTags(publish)))
     };

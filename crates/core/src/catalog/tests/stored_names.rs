@@ -55,7 +55,24 @@ fn stored_forms() -> Vec<Value> {
             "tags_expr": {"Leaf": {"IsNull": {"value": {"Tag": "age"}, "negated": true}}}}})
     });
     let manual = json!({"manual": {"table": "manual_skin", "values": ["dry"], "days": 90}});
-    over_rows.chain(lookalikes).chain([manual]).collect()
+    let others = lookalikes.into_iter().chain([manual]);
+    over_rows.chain(others).chain(stored_models()).collect()
+}
+
+/// `conditions` holds the encoded trees, here none.
+fn stored_models() -> [Value; 4] {
+    let rows = json!({"table": "visits", "events": [], "filter": null, "days": null});
+    let methods = [
+        json!({"predict": {"negate": true}}),
+        json!({"lifetime_value": {"value": "spend", "amount": "amount", "is_modified": true}}),
+        json!({"uplift": {"campaign": {"name": "hello", "entries": rows}}}),
+        json!({"uplift": {"groups": {"treated": "a", "control": "b", "start": 20_000}}}),
+    ];
+    methods.map(|method| {
+        json!({"model": {"rows": rows, "horizon_days": 30, "method": method, "eligible": rows,
+            "include": [{"table": "a", "column": "b"}], "exclude": [["a", null], ["b", "c"]],
+            "conditions": [1, 144]}})
+    })
 }
 
 #[test]
@@ -80,6 +97,10 @@ fn every_tag_form_survives_a_log_entry() {
                 0
             }
             TagForm::Manual(_) => 1,
+            TagForm::Model(form) => {
+                form.conditions = vec![parse("arm > 900").expect("an expression")];
+                8
+            }
             TagForm::Rows(form) => match form.computation {
                 Computation::Aggregate(_) => 2,
                 Computation::First(_) => 3,
@@ -102,7 +123,7 @@ fn every_tag_form_survives_a_log_entry() {
         let decoded = codec::decode_entry(&codec::encode_entry(&entry));
         assert_eq!(decoded.expect("just written"), entry);
     }
-    assert_eq!(variants, BTreeSet::from_iter(0..8));
+    assert_eq!(variants, BTreeSet::from_iter(0..9));
 }
 
 #[test]

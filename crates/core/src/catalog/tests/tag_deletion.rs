@@ -47,6 +47,7 @@ fn publish(log: &mut Log, job: JobId, text: &str) -> Outcome {
         reads: Default::default(),
         skipped: Default::default(),
         live: Default::default(),
+        model_inputs: Default::default(),
     }))
 }
 

@@ -35,6 +35,7 @@ fn run(log: &mut Log, is_skipped: bool) -> (JobId, Outcome) {
         reads: Default::default(),
         skipped: BTreeSet::from_iter(is_skipped.then(|| name("t"))),
         live: Default::default(),
+        model_inputs: Default::default(),
     });
     assert_eq!(publish.level() == TAG_REUSE_LEVEL, is_skipped);
     (job, log.apply(publish))

@@ -1,6 +1,9 @@
 //! The structure of a `lookalike` tag, whose model is trained again in every run.
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use serde::{
+    Deserialize, Deserializer, Serialize, Serializer,
+    de::{self, DeserializeOwned},
+};
 
 use crate::{
     catalog::codec,
@@ -28,13 +31,18 @@ pub struct LookalikeForm {
 
 /// [`TagForm`] has an untagged variant, so serde buffers it while decoding. That buffer cannot
 /// restore the 128-bit numbers of a tree, which is therefore encoded separately.
-fn encode_tree<S: Serializer>(tree: &Expr, serializer: S) -> Result<S::Ok, S::Error> {
+pub(super) fn encode_tree<T: Serialize, S: Serializer>(
+    tree: &T,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
     codec::encode(tree).serialize(serializer)
 }
 
-fn decode_tree<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Expr, D::Error> {
+pub(super) fn decode_tree<'de, T: DeserializeOwned, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<T, D::Error> {
     let bytes = Vec::<u8>::deserialize(deserializer)?;
-    codec::decode(&bytes, "lookalike source").map_err(de::Error::custom)
+    codec::decode(&bytes, "expression of a tag").map_err(de::Error::custom)
 }
 
 /// How the weights of a lookalike model are fitted.
@@ -83,16 +91,19 @@ impl TagDefinition {
         Some(form)
     }
 
-    /// Whether the engine computes it from segment expressions, so that it has no SQL.
+    /// Whether segment expressions say what it reads, so that it has no SQL.
     pub fn has_conditions(&self) -> bool {
         self.conditions().next().is_some()
     }
 
-    /// The segment expressions that it reads: its rules, or a lookalike's source and tags.
+    /// The segment expressions that it reads: its rules, a lookalike's source and tags, or what a
+    /// predicted tag names.
     pub fn conditions(&self) -> impl Iterator<Item = &Expr> {
         let lookalike = self.lookalike().into_iter();
         let rules = self.rules.iter().map(|rule| &rule.expr);
-        rules.chain(lookalike.flat_map(|form| [&form.source_expr, &form.tags_expr]))
+        let lookalike = lookalike.flat_map(|form| [&form.source_expr, &form.tags_expr]);
+        let model = self.model().into_iter().flat_map(|form| &form.conditions);
+        rules.chain(lookalike).chain(model)
     }
 }
 

@@ -4,6 +4,7 @@ mod condition_sql;
 mod definition;
 mod lookalike;
 mod manual;
+mod model;
 mod order_lines;
 mod recommend;
 mod sql;
@@ -16,6 +17,7 @@ pub use self::definition::{
 };
 pub use self::lookalike::{LookalikeForm, LookalikeModel};
 pub use self::manual::ManualForm;
+pub use self::model::{ExperimentForm, LifetimeValue, ModelForm, ModelMethod};
 pub use self::order_lines::OrderLines;
 pub use self::recommend::{ReasonTexts, RecommendForm, RecommendOptions};
 pub use self::tag_form::TagForm;

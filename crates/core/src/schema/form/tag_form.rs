@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::definition::{Computation, RowForm};
 use super::lookalike::LookalikeForm;
 use super::manual::ManualForm;
+use super::model::ModelForm;
 use crate::{
     catalog::{GOVERNANCE_LEVEL, ROW_CHANGES_LEVEL},
     schema::{Name, TableSchema, TagKind, TagSource},
@@ -18,6 +19,8 @@ pub enum TagForm {
     Lookalike(LookalikeForm),
     /// Values that users set by hand.
     Manual(ManualForm),
+    /// A prediction.
+    Model(Box<ModelForm>),
     /// A computation over the rows of one table. It is stored without the variant's name.
     #[serde(untagged)]
     Rows(RowForm),
@@ -29,6 +32,7 @@ impl TagForm {
         match self {
             Self::Lookalike(_) => "lookalike",
             Self::Manual(_) => "manual",
+            Self::Model(form) => form.method.key(),
             Self::Rows(form) => form.computation.key(),
         }
     }
@@ -37,13 +41,14 @@ impl TagForm {
     pub fn over_rows(&self) -> Option<&RowForm> {
         match self {
             Self::Rows(form) => Some(form),
-            Self::Lookalike(_) | Self::Manual(_) => None,
+            Self::Lookalike(_) | Self::Manual(_) | Self::Model(_) => None,
         }
     }
 
     /// The feature level from which nodes can read it.
     pub fn level(&self) -> u32 {
-        if self.over_rows().and_then(RowForm::order_lines).is_some() {
+        let has_order_lines = self.over_rows().and_then(RowForm::order_lines).is_some();
+        if has_order_lines || matches!(self, Self::Model(_)) {
             return ROW_CHANGES_LEVEL;
         }
         match self.over_rows().map(|form| &form.computation) {
@@ -61,6 +66,7 @@ impl TagForm {
             Self::Lookalike(form) => Ok(form.sql(kind)),
             Self::Rows(form) => form.sql(kind),
             Self::Manual(form) => Ok(form.sql(kind)),
+            Self::Model(_) => Ok(String::new()),
         }
     }
 
@@ -72,6 +78,7 @@ impl TagForm {
         match self {
             Self::Lookalike(_) => LookalikeForm::check_kind(kind),
             Self::Manual(_) => Ok(()),
+            Self::Model(form) => form.method.check_kind(kind),
             Self::Rows(form) => form.check_kind(kind),
         }
     }
@@ -84,6 +91,7 @@ impl TagForm {
         match self {
             Self::Lookalike(_) => Ok(LookalikeForm::KIND),
             Self::Manual(_) => Ok(TagKind::Category),
+            Self::Model(form) => Ok(form.method.inferred_kind()),
             Self::Rows(form) => kind_of_rows(form, tables),
         }
     }

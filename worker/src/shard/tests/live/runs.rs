@@ -240,6 +240,7 @@ impl Catalog {
                 within: None,
             },
             model: None,
+            scoring: Vec::new(),
         }
     }
 
@@ -293,6 +294,7 @@ pub(super) async fn store_manifest(
             shards: vec![result.placed(shard_id(1), &pack.key)],
             live: result.live.clone(),
             recipe: recipe.map(Box::new),
+            model: Vec::new(),
             inputs: TagInputs::default(),
         }
     });

@@ -1,0 +1,171 @@
+//! The structure of `predict`, `lifetime_value` and `uplift` tags, whose model every run trains.
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    definition::RowSelection,
+    lookalike::{decode_tree, encode_tree},
+};
+use crate::{
+    schema::{Name, TagDefinition, TagForm, TagKind, TagSource},
+    segment::Expr,
+};
+
+/// The keys that predicted tags have in common.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ModelForm {
+    /// The rows that are the event, the purchases or the conversions. It has no window.
+    pub rows: RowSelection,
+    /// The number of days that a value is about.
+    pub horizon_days: u32,
+    /// What is predicted.
+    pub method: ModelMethod,
+    /// A person gets a value only with one of these rows before the cutoff.
+    pub eligible: Option<RowSelection>,
+    /// Columns to use although they are undated or sensitive, or look like identifiers.
+    pub include: Vec<TagSource>,
+    /// Tables, or single columns of them, not to use.
+    pub exclude: Vec<(Name, Option<Name>)>,
+    /// Expressions that name all that the other fields read, through which lineage finds it. With
+    /// [`ExperimentForm::Groups`], the first two are the treated and the control group. With
+    /// [`ExperimentForm::Campaign`], the last one reads its entries.
+    #[serde(serialize_with = "encode_tree", deserialize_with = "decode_tree")]
+    pub conditions: Vec<Expr>,
+}
+
+/// What a model predicts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ModelMethod {
+    /// The probability of the event.
+    Predict {
+        /// Whether it is the probability that the event does not occur.
+        negate: bool,
+    },
+    /// A forecast from each customer's purchases.
+    LifetimeValue {
+        /// Which figure of the forecast.
+        value: LifetimeValue,
+        /// The column with the amounts; set exactly for [`LifetimeValue::Spend`].
+        amount: Option<Name>,
+        /// Whether a customer can leave after the first purchase.
+        is_modified: bool,
+    },
+    /// The effect of a message on the probability of the event.
+    Uplift(ExperimentForm),
+}
+
+/// The value of a `lifetime_value` tag.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum LifetimeValue {
+    /// The expected sum of the amounts.
+    Spend,
+    /// The expected number of days with a purchase.
+    Purchases,
+    /// The probability of still being a customer.
+    Active,
+}
+
+/// Who got the message, and who was held out.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ExperimentForm {
+    /// The people who entered a campaign.
+    Campaign {
+        /// Its name.
+        name: String,
+        /// Its rows of the outcomes table with the events of [`ExperimentForm::ENTRY_EVENTS`].
+        entries: RowSelection,
+    },
+    /// Two audiences that were drawn at random on one day.
+    Groups {
+        /// The people who got the message, as written.
+        treated: String,
+        /// The people who did not, as written.
+        control: String,
+        /// The day, since 1970-01-01.
+        start: i32,
+    },
+}
+
+impl ExperimentForm {
+    /// The events of the people who enter a campaign outside and inside its hold-out group.
+    pub const ENTRY_EVENTS: [&str; 2] = ["entered", "held_out"];
+}
+
+impl LifetimeValue {
+    /// All values.
+    pub const ALL: [Self; 3] = [Self::Spend, Self::Purchases, Self::Active];
+
+    /// The name in documents.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Spend => "spend",
+            Self::Purchases => "purchases",
+            Self::Active => "active",
+        }
+    }
+}
+
+impl ModelMethod {
+    /// The keys that hold a [`ModelForm`].
+    pub const KEYS: [&str; 3] = ["predict", "lifetime_value", "uplift"];
+
+    /// The name of a purchase model in documents and in the API.
+    pub fn purchase_model_name(is_modified: bool) -> &'static str {
+        if is_modified {
+            "modified_bg_nbd"
+        } else {
+            "bg_nbd"
+        }
+    }
+
+    /// Its key in a document.
+    pub fn key(&self) -> &'static str {
+        match self {
+            Self::Predict { .. } => Self::KEYS[0],
+            Self::LifetimeValue { .. } => Self::KEYS[1],
+            Self::Uplift(_) => Self::KEYS[2],
+        }
+    }
+
+    /// The kind of a tag whose document has none.
+    pub(super) fn inferred_kind(&self) -> TagKind {
+        let (precision, scale) = match self.lifetime_value() {
+            Some(LifetimeValue::Spend) => (18, 2),
+            Some(LifetimeValue::Purchases) => (12, 4),
+            Some(LifetimeValue::Active) | None => (5, 4),
+        };
+        TagKind::Decimal { precision, scale }
+    }
+
+    pub(super) fn check_kind(&self, kind: TagKind) -> Result<(), &'static str> {
+        let (digits, expected) = match self.lifetime_value() {
+            Some(LifetimeValue::Spend) => (10, "decimal with 10 or more digits before the point"),
+            Some(LifetimeValue::Purchases) => (4, "decimal with 4 or more digits before the point"),
+            Some(LifetimeValue::Active) | None => (1, "decimal with a digit before the point"),
+        };
+        match kind {
+            TagKind::Decimal { precision, scale } if precision >= scale + digits => Ok(()),
+            _ => Err(expected),
+        }
+    }
+
+    fn lifetime_value(&self) -> Option<LifetimeValue> {
+        match self {
+            Self::LifetimeValue { value, .. } => Some(*value),
+            Self::Predict { .. } | Self::Uplift(_) => None,
+        }
+    }
+}
+
+impl TagDefinition {
+    /// Its form, if it is a predicted tag.
+    pub fn model(&self) -> Option<&ModelForm> {
+        match self.form.as_deref()? {
+            TagForm::Model(form) => Some(form),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! A table whose rows replace each other, as it was before a time that its rows record.
+//!
+//! Versions that are dated later are dropped before the others are combined. A version that a
+//! replacing dump or a table-wide key hides counts again only if its key has such a later version,
+//! so rows that the source has removed stay removed.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use arrow::array::{AsArray, BooleanArray, RecordBatch};
+use arrow::compute::{cast, filter_record_batch};
+use arrow::datatypes::{DataType, Int64Type};
+use arrow::error::ArrowError;
+use arrow::row::{RowConverter, SortField};
+use datafusion::common::DataFusionError;
+use datafusion::execution::SendableRecordBatchStream;
+use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
+use futures::{StreamExt, TryStreamExt, stream};
+use tagma_core::row_changes::HiddenAt;
+
+use super::table_at::TableAt;
+use crate::arrow_types::{ONEID, SEQ};
+use crate::columns::numbers;
+use crate::run::{RunMeta, WholePeople};
+
+/// Selects the versions of a table that existed before a time.
+#[derive(Debug, Clone)]
+pub(super) struct Rewind {
+    /// The table's rank column.
+    dated_by: String,
+    /// In that column's unit: microseconds, or days.
+    before: i64,
+    /// `oneid` and the table's key.
+    key: Vec<String>,
+    hidden: HiddenAt,
+}
+
+impl Rewind {
+    /// Makes `at` show every stored version. `None` if the table has no rank column.
+    pub(super) fn of(at: &mut TableAt, before: i64) -> Option<Self> {
+        let key = at.schema.key.iter().map(ToString::to_string);
+        let rewind = Self {
+            dated_by: at.schema.rank_column()?.to_string(),
+            before,
+            key: key.chain([ONEID.to_owned()]).collect(),
+            hidden: at.hidden_at(),
+        };
+        at.hidden = at.hidden.with_every_version();
+        for run in at.runs.iter_mut().filter(|run| run.superseded_at.is_some()) {
+            *run = Arc::new(RunMeta {
+                superseded_at: None,
+                ..RunMeta::clone(run)
+            });
+        }
+        Some(rewind)
+    }
+
+    /// The earlier versions among `rows`, which are in the table's order.
+    pub(super) fn apply(&self, rows: SendableRecordBatchStream) -> SendableRecordBatchStream {
+        let (schema, rewind, mut people) = (rows.schema(), self.clone(), WholePeople::default());
+        let with_end = rows.map_ok(Some).chain(stream::iter([Ok(None)]));
+        let earlier = with_end.try_filter_map(move |batch| {
+            let complete = people.push(batch);
+            let kept = complete.and_then(|rows| rows.map(|rows| rewind.earlier(&rows)).transpose());
+            std::future::ready(kept.map_err(DataFusionError::from))
+        });
+        Box::pin(RecordBatchStreamAdapter::new(schema, earlier))
+    }
+
+    /// `rows` are all rows of their people. A row without a date is the oldest.
+    fn earlier(&self, rows: &RecordBatch) -> Result<RecordBatch, ArrowError> {
+        let column = |name: &String| {
+            let position = rows.schema_ref().index_of(name)?;
+            Ok::<_, ArrowError>(Arc::clone(rows.column(position)))
+        };
+        let dates = cast(&column(&self.dated_by)?, &DataType::Int64)?;
+        let dates = dates.as_primitive::<Int64Type>().iter();
+        let mut kept = Vec::from_iter(dates.map(|date| date < Some(self.before)));
+        if !self.hidden.is_empty() {
+            let is_shown = self.hidden.shows_each(numbers(rows, SEQ)?.values());
+            let key = self.key.iter().map(column).collect::<Result<Vec<_>, _>>()?;
+            let types = key
+                .iter()
+                .map(|one| SortField::new(one.data_type().clone()));
+            let keys = RowConverter::new(types.collect())?.convert_columns(&key)?;
+            let later = (0..kept.len()).filter(|row| is_shown[*row] && !kept[*row]);
+            let changed: HashSet<_> = later.map(|row| keys.row(row)).collect();
+            for (row, is_kept) in kept.iter_mut().enumerate() {
+                *is_kept &= is_shown[row] || changed.contains(&keys.row(row));
+            }
+        }
+        filter_record_batch(rows, &BooleanArray::from(kept))
+    }
+}

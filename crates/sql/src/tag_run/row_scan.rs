@@ -1,0 +1,73 @@
+//! Streams rows of one table for a tag that computes its values without SQL, such as a model.
+
+use std::sync::Arc;
+
+use arrow::array::RecordBatch;
+use datafusion::common::TableReference;
+use datafusion::physical_plan::execute_stream;
+use futures::StreamExt;
+use futures::stream::BoxStream;
+use tagma_core::OneId;
+
+use super::error::Error;
+use super::job::{ShardAt, TagSpec};
+use super::plan::{physical, unplanned};
+use crate::guard::read_query;
+use crate::session::{SqlRuntime, Stop, build_session, on_deep_stack, written_plan};
+use crate::tables::{ShardTable, TableAt};
+
+/// The table of a row scan, and which of its rows exist.
+#[derive(Debug, Clone)]
+pub struct ScannedTable {
+    /// The table.
+    pub at: TableAt,
+    /// If set, the table is read as it was before this value of its rank column, which is in
+    /// microseconds or in days.
+    pub before: Option<i64>,
+    /// If set, the SQL selects only this person's rows.
+    pub person: Option<OneId>,
+}
+
+/// The rows of `spec.sql`, which selects `oneid` and other columns from `table`. They are in the
+/// table's order: by person, and then by time. The tables of `shard` are not read. Stack as for
+/// [`super::run_tag`].
+///
+/// # Errors
+/// Those of [`super::run_tag`] about the SQL, also in the place of later rows.
+#[tagma_macros::boxed]
+pub async fn scan_rows(
+    runtime: &SqlRuntime,
+    spec: &TagSpec,
+    shard: &ShardAt,
+    table: ScannedTable,
+    stop: &Stop,
+) -> Result<BoxStream<'static, Result<RecordBatch, Error>>, Error> {
+    let mut session = shard.session(spec.zone);
+    session.tables.clear();
+    let (runtime, own, stop) = (runtime.clone(), spec.clone(), stop.clone());
+    let planning = on_deep_stack(async move {
+        let query = read_query(&own.sql).map_err(|source| Error::Refused {
+            tag: own.name.clone(),
+            source,
+        })?;
+        let opened = async {
+            let at = match table.person {
+                Some(person) => table.at.of_person(person)?,
+                None => table.at,
+            };
+            let context = build_session(&runtime, &session, &stop)?;
+            let name = TableReference::bare(at.schema.name.as_str());
+            let provider = ShardTable::new(at, own.zone).before(table.before);
+            context.register_table(name, Arc::new(provider))?;
+            let written = written_plan(&context, query).await?;
+            let (_, plan) = physical(&context, written, &stop).await?;
+            execute_stream(plan, context.task_ctx())
+        };
+        opened.await.map_err(|error| unplanned(&own, &error))
+    });
+    let tag = spec.name.clone();
+    let rows = planning.await;
+    let rows = rows.map_err(|_| Error::Planner { tag: tag.clone() })??;
+    let failed = move |source| Error::running(&tag, source);
+    Ok(rows.map(move |batch| batch.map_err(&failed)).boxed())
+}

@@ -1,0 +1,5 @@
+//! Predicted tags on generated data with known causes. `predictions` has the public data sets.
+
+mod cutoff;
+mod life_cycle;
+mod shop;

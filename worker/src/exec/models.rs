@@ -1,0 +1,180 @@
+//! Runs the scans of predicted tags over one shard: for training, and for the tag's values.
+
+use std::sync::Arc;
+
+use arrow::array::{Array, ArrayRef, AsArray, RecordBatch};
+use arrow::compute::cast;
+use arrow::datatypes::{DataType, Decimal128Type, Float64Type, Int64Type};
+use arrow::error::ArrowError;
+use bytes::Bytes;
+use futures::stream::{self, StreamExt, TryStreamExt};
+use tagma_core::catalog::codec;
+use tagma_core::journal::is_about_people;
+use tagma_core::schema::{TagDefinition, TagKind};
+use tagma_core::time;
+use tagma_core::{AsOf, OneId};
+use tagma_engine::OrdinalSet;
+use tagma_engine::section::{SectionBuilder, SectionFormat};
+use tagma_predict::scan::{Cells, Membership, RowBatch, Scan, ScanResult, Scanner, Scores};
+use tagma_sql::columns::numbers;
+use tagma_sql::tables::EnginePeople;
+use tagma_sql::tag_run::{ScannedTable, scan_rows};
+use tagma_sql::{ShardAt, SqlRuntime, SqlThreads, Stop, TagPart, TagSpec};
+
+use super::error::Result;
+use super::run_tags::{self, Computed};
+use super::snapshot::Snapshot;
+use super::sql_part::PartStream;
+
+/// The size of the messages in which a result is returned.
+const PART_BYTES: usize = 1 << 20;
+
+/// Streams the encoded result of `scan`, in parts to be joined. `groups` are the people of
+/// [`Scan::groups`]. Dropping the stream ends the work.
+pub fn scan_for_model(
+    threads: &SqlThreads,
+    snapshot: Snapshot,
+    scan: Scan,
+    groups: Vec<OrdinalSet>,
+) -> PartStream {
+    let sql = threads.sql().clone();
+    let stop = Stop::after(sql.time_limit());
+    let until = stop.clone();
+    let encoded = stream::once(async move {
+        let result = run(&sql, &snapshot, scan, &groups, &until).await?;
+        Result::<_>::Ok(Bytes::from(result.encode()))
+    });
+    let parts = encoded.map_ok(|bytes| {
+        let starts = (0..bytes.len()).step_by(PART_BYTES);
+        stream::iter(starts.map(move |at| Ok(bytes.slice(at..bytes.len().min(at + PART_BYTES)))))
+    });
+    threads.ahead(parts.try_flatten().boxed(), stop)
+}
+
+/// The values of a predicted tag. `scoring` is an encoded [`Scan`], or empty without a model.
+///
+/// # Errors
+/// See [`super::Error`].
+pub(super) async fn by_model(
+    threads: &SqlThreads,
+    snapshot: &Snapshot,
+    tag: &TagDefinition,
+    scoring: &[u8],
+    format: SectionFormat,
+) -> Result<Computed> {
+    let scan = (!scoring.is_empty()).then(|| codec::decode::<Scan>(scoring, "model scan"));
+    let (scan, sql, snapshot) = (scan.transpose()?, threads.sql().clone(), snapshot.clone());
+    let (name, kind) = (tag.name.clone(), tag.kind);
+    let computing = async move {
+        let mut scores = Scores::default();
+        if let Some(scan) = scan {
+            let stop = Stop::after(sql.time_limit());
+            scores = run(&sql, &snapshot, scan, &[], &stop).await?.scores;
+        }
+        let mut builder = SectionBuilder::new(kind, snapshot.state.ordinals).with_format(format);
+        let written = builder.push_raws(&scores.ordinals, &scores.values);
+        written.map_err(|source| run_tags::Error::Values { tag: name, source })?;
+        Result::<_>::Ok(Computed::from(builder.finish()))
+    };
+    threads.run(computing).await?
+}
+
+#[tagma_macros::boxed]
+async fn run(
+    sql: &SqlRuntime,
+    snapshot: &Snapshot,
+    scan: Scan,
+    groups: &[OrdinalSet],
+    stop: &Stop,
+) -> Result<ScanResult> {
+    let (tag, person, zone) = (scan.tag.clone(), scan.person, time::zone(&scan.zone)?);
+    let failed = |error| run_tags::Error::of_sql(&tag, error);
+    let alive = snapshot.state.people.at(snapshot.index)?;
+    let shard = ShardAt {
+        shard: snapshot.shard,
+        // No input reads the clock.
+        as_of: AsOf(0),
+        tables: Vec::new(),
+        people: Arc::new(EnginePeople::new(alive.clone(), Vec::new())),
+    };
+    let (mut scanner, mut inputs) = (Scanner::new(scan)?, Vec::new());
+    for query in scanner.queries() {
+        let mut at = snapshot.table(Arc::new(query.table), zone)?;
+        if is_about_people(at.schema.name.as_str()) {
+            at.retracted = Arc::default();
+        }
+        let spec = TagSpec {
+            name: tag.clone(),
+            kind: TagKind::Int,
+            sql: query.sql,
+            zone,
+            timeout: None,
+            part: TagPart::Values,
+        };
+        let before = query.before;
+        let rows = scan_rows(
+            sql,
+            &spec,
+            &shard,
+            ScannedTable { at, before, person },
+            stop,
+        );
+        inputs.push((rows.await.map_err(failed)?, query.has_time));
+    }
+    let membership = |person: OneId| {
+        let ordinal = person.ordinal();
+        let is_in = |group: usize| groups.get(group).is_some_and(|set| set.contains(ordinal));
+        match (alive.contains(ordinal), is_in(0), is_in(1)) {
+            (false, ..) => Membership::Absent,
+            (_, true, false) => Membership::Treated,
+            (_, false, true) => Membership::Control,
+            _ => Membership::Other,
+        }
+    };
+    while let Some(input) = scanner.wanted() {
+        let (rows, has_time) = &mut inputs[input];
+        let batch = stop.within(rows.try_next()).await?.map_err(failed)?;
+        let batch = batch.as_ref().map(|batch| row_batch(batch, *has_time));
+        scanner.push(batch.transpose()?, &membership)?;
+        tokio::task::yield_now().await;
+    }
+    Ok(scanner.finish()?)
+}
+
+fn row_batch(batch: &RecordBatch, has_time: bool) -> Result<RowBatch<'_>, ArrowError> {
+    let (mut columns, mut times) = (batch.columns().iter().skip(1), Vec::new());
+    if has_time && let Some(column) = columns.next() {
+        let column = cast(column, &DataType::Int64)?;
+        times = column.as_primitive::<Int64Type>().iter().collect();
+    }
+    Ok(RowBatch {
+        oneids: numbers(batch, "oneid")?.values(),
+        times,
+        columns: columns.map(cells).collect::<Result<_, _>>()?,
+    })
+}
+
+fn cells(column: &ArrayRef) -> Result<Cells<'_>, ArrowError> {
+    let mut numbers: Vec<f64> = match column.data_type() {
+        DataType::Utf8 => return Ok(Cells::Texts(column.as_string::<i32>().iter().collect())),
+        DataType::Decimal128(..) => {
+            // Converting 64 bits is much faster.
+            let nearest =
+                |wide: &i128| i64::try_from(*wide).map_or_else(|_| *wide as f64, |n| n as f64);
+            let unscaled = column.as_primitive::<Decimal128Type>().values();
+            unscaled.iter().map(nearest).collect()
+        }
+        DataType::Float64 => column.as_primitive::<Float64Type>().values().to_vec(),
+        _ => {
+            let integers = cast(column, &DataType::Int64)?;
+            let integers = integers.as_primitive::<Int64Type>().values();
+            integers.iter().map(|integer| *integer as f64).collect()
+        }
+    };
+    if let Some(nulls) = column.nulls() {
+        for row in (!nulls.inner()).set_indices() {
+            numbers[row] = f64::NAN;
+        }
+    }
+    Ok(Cells::Numbers(numbers))
+}
