@@ -162,6 +162,7 @@ pub(crate) fn documents(yaml: &str) -> ApplyDocuments {
             | Document::Campaign(_)
             | Document::Policy(_)
             | Document::Message(_)
+            | Document::Export(_)
             | Document::Connector(_) => panic!("not a definition"),
         }
     }

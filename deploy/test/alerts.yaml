@@ -201,6 +201,15 @@ tests:
       - expr: *firing
         eval_time: 30m
         exp_samples: [{labels: '{alertname="TagmaConnectorFailing",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaExportFailing
+    interval: 1m
+    input_series:
+      - {series: 'tagma_export_failing{tagma_cluster="bad",export="lake"}', values: 1x30}
+      - {series: 'tagma_export_failing{tagma_cluster="good",export="lake"}', values: 0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaExportFailing",tagma_cluster="bad"}', value: 1}]
   - name: TagmaChannelFailing
     interval: 1m
     input_series:

@@ -35,6 +35,10 @@ pub enum CopyKind {
     Backups,
     /// Files and results that users have exported.
     Exports,
+    /// The systems that have loaded the snapshots of a scheduled export.
+    ScheduledExport,
+    /// A scheduled export with a snapshot that could not be deleted in time.
+    Snapshot,
     /// OneIDs in the audit log, and the keyed hashes of suppressions and opt-outs.
     AuditLog,
 }
@@ -51,6 +55,8 @@ impl CopyKind {
             Self::RemovedCoordinator => "removed_coordinator",
             Self::Backups => "backups",
             Self::Exports => "exports",
+            Self::ScheduledExport => "scheduled_export",
+            Self::Snapshot => "snapshot",
             Self::AuditLog => "audit_log",
         }
     }
@@ -106,6 +112,9 @@ pub(crate) fn with_common_copies(own: &[RemainingCopy], catalog: &Catalog) -> Ve
     }
     for (name, _) in catalog.records_under("connector/") {
         add(CopyKind::Connector, name.to_owned());
+    }
+    for (name, _) in catalog.records_under("export/") {
+        add(CopyKind::ScheduledExport, name.to_owned());
     }
     for (node, _) in catalog.coordinators.iter().filter(|(_, one)| one.removed) {
         add(CopyKind::RemovedCoordinator, node.to_string());

@@ -34,7 +34,7 @@ pub enum Step {
     History,
     /// Rewrites static lists and partner audiences.
     Lists,
-    /// Rewrites the state of deliveries, campaigns and tasks.
+    /// Rewrites the state of deliveries, campaigns and tasks, and deletes exported snapshots.
     Deliveries,
     /// Rewrites table rows.
     Shards,
@@ -332,6 +332,9 @@ async fn receipt(
     let channels = host.unreachable_channels(index).await?.into_iter();
     let sets = channels.map(|channel| RemainingCopy::new(CopyKind::SyncedSet, channel));
     receipt.copies.extend(sets);
+    let exports = host.exports_with_snapshots_before(index)?.into_iter();
+    let snapshots = exports.map(|export| RemainingCopy::new(CopyKind::Snapshot, export));
+    receipt.copies.extend(snapshots);
     receipt.copies = with_common_copies(&receipt.copies, catalog);
     receipt.completed = Some(host.now());
     receipt.bytes_rewritten = purge.bytes_rewritten;

@@ -276,6 +276,15 @@ impl Store {
         outcome.map_err(|source| Error::access("delete", key, source))
     }
 
+    /// Removes the directory `prefix` if it is empty. A bucket has no empty directories. This
+    /// handle must not write under `prefix` afterwards.
+    pub fn remove_empty_directory(&self, prefix: &str) {
+        if let (Some(root), Ok(_)) = (self.folder(), object_path(prefix)) {
+            // It fails if the directory is missing or has files, and both are fine.
+            let _removed = std::fs::remove_dir(root.join(prefix));
+        }
+    }
+
     /// Shows that the store is fit: it looks for an object that is not there, creates it, tries
     /// to create it again, reads it back and deletes it. Call it at start.
     ///

@@ -14,6 +14,9 @@ use super::{
     marked_shop::{LABELS, MarkedShop, OTHERS, dump, marked},
 };
 
+/// The directory of a test is not known when its servers start.
+const FILE_ROOTS: &str = "--channel-file-roots=/";
+
 /// Rows reach runs, and identifiers checkpoints, before the erasure. Garbage collection and the
 /// floor keep their defaults, which a purge must override.
 const FLAGS: Flags = Flags {
@@ -21,6 +24,7 @@ const FLAGS: Flags = Flags {
         "--erasure-deadline=10s",
         "--checkpoint-identifiers=100",
         "--checkpoint-interval=100ms",
+        FILE_ROOTS,
     ],
     worker: &["--flush-rows=50"],
 };
@@ -35,6 +39,7 @@ fn no_marker_is_left_after_the_deadline_despite_loads_merges_runs_and_kills() ->
 fn erase_under_faults(cluster: &mut Cluster) -> Result<()> {
     let shop = MarkedShop::fill(cluster.client())?;
     let folder = cluster.folder().to_owned();
+    export_into(&shop, &folder)?;
     check_planted(&folder)?;
     let before = shop.run("count TRUE --linearizable", &[])?;
     ensure!(before["count"] == OTHERS + 1, "{before}");
@@ -103,7 +108,17 @@ fn erase_and_kill(cluster: &mut Cluster, shop: &MarkedShop, before: &str) -> Res
     Ok(())
 }
 
-/// Checks that the search finds every marker, also in runs and in tag packs.
+/// Writes a snapshot of all tags and identifiers into the directory that is searched.
+fn export_into(shop: &MarkedShop, folder: &Path) -> Result<()> {
+    let document = format!(
+        "export: lake\ndestination: {{location: {}}}\ntags: all\nidentifiers: [member, email]\n",
+        folder.join("exports").display()
+    );
+    shop.run("apply -f", &[&shop.file("lake.yaml", &document)?])?;
+    shop.run("export run lake", &[]).map(drop)
+}
+
+/// Checks that the search finds every marker, also in runs, tag packs and exported snapshots.
 fn check_planted(folder: &Path) -> Result<()> {
     wait_until("the markers are in every store", || {
         let found = find_markers(folder)?;
@@ -115,6 +130,8 @@ fn check_planted(folder: &Path) -> Result<()> {
             && is_in("oldname", "/run-")
             && is_in("city", "/tag/")
             && is_in("member", "/journal/")
+            && is_in("name", "exports/lake/")
+            && is_in("alias", "exports/lake/")
             && is_in("property", "/delivery/")
             && is_in("tasknote", "/delivery/");
         Ok(is_complete.then_some(()).ok_or(format!("{found:#?}")))
@@ -133,9 +150,11 @@ fn known_bug_dead_letters_that_an_erasure_leaves_are_found() -> Result<()> {
         eprintln!("skipped: the binary has no known bugs");
         return Ok(());
     }
-    let mut server = Server::launch(Some("bug.keeps_erased_dead_letters=return"))?;
+    let bug = Some("bug.keeps_erased_dead_letters=return");
+    let mut server = Server::launch_with(&[FILE_ROOTS], bug)?;
     server.wait_ready()?;
     let shop = MarkedShop::fill(server.client())?;
+    export_into(&shop, server.folder())?;
     shop.run("privacy erase --yes --purge", &[&marked()])?;
     let found = find_markers(server.folder())?;
     // Exactly what the two dead letters contain: every other store is clean.

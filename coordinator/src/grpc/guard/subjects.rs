@@ -7,7 +7,7 @@ use std::any::Any;
 use tagma_core::schema::Name;
 use tagma_delivery::spec::DeliverySpec;
 use tagma_proto::pb::{
-    catalog::v1 as catalog, cluster::v1 as cluster, delivery::v1 as delivery,
+    catalog::v1 as catalog, cluster::v1 as cluster, delivery::v1 as delivery, export::v1 as export,
     identity::v1 as identity, ingest::v1 as ingest, profile::v1 as profile, segment::v1 as segment,
     tag::v1 as tag,
 };
@@ -95,11 +95,13 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
     }
 }
 
-/// Connectors and manual values. Settings, values and notes are never noted.
+/// Connectors, exports and manual values. Settings, values and notes are never noted.
 fn note_input(caller: &Caller, message: &dyn Any) {
     note_fields! { caller, message;
         ingest::ControlConnectorRequest => name action allow_deletions allow_duplicates;
         ingest::DeleteConnectorRequest => name;
+        export::ControlScheduledExportRequest => name action;
+        export::DeleteScheduledExportRequest => name keep_files;
         tag::SetManualValueRequest => tag remove;
         tag::SetManualValueResponse => people log_index;
     }

@@ -1,11 +1,12 @@
 //! Active deliveries and campaigns as readers of definitions: plans name them, and what they read
-//! cannot be deleted.
+//! cannot be deleted. Neither can what a scheduled export names.
 
 use std::collections::BTreeSet;
 
 use tagma_core::{
-    ErrorKind,
+    Diagnostic, ErrorKind,
     catalog::{Catalog, ChangeKind, DataObject, DefinitionRef, PlannedChange},
+    document::ExportDefinition,
     message,
     schema::Name,
 };
@@ -13,6 +14,7 @@ use tagma_delivery::{
     campaign::{self, CampaignState},
     channel, list_specs,
 };
+use tagma_snapshots::Export;
 
 use crate::{
     error::{Error, Result},
@@ -36,16 +38,20 @@ pub(crate) struct DeliveryReader {
 }
 
 impl Context {
-    /// Rejects deleting what an active delivery or campaign reads directly. Whatever it reads
-    /// indirectly is protected by the definition in between.
+    /// Rejects deleting what an active delivery or campaign, or an export, reads directly. Whatever
+    /// it reads indirectly is protected by the definition in between.
     ///
     /// # Errors
     /// Conflict, naming the readers that the caller may see.
     pub(in crate::service) async fn refuse_delivered(&self, kind: &str, name: &Name) -> Result<()> {
-        refuse_read(&self.delivery_readers(&self.catalog()).await?, kind, name)
+        let catalog = self.catalog();
+        let exports = Export::all(&catalog)?;
+        let defined = Vec::from_iter(exports.iter().filter_map(Export::definition));
+        refuse_exported(&defined, kind, name)?;
+        refuse_read(&self.delivery_readers(&catalog).await?, kind, name)
     }
 
-    /// As [`Context::refuse_delivered`], for the definitions that pruning removes.
+    /// The same for deliveries and campaigns, and the definitions that pruning removes.
     pub(in crate::service) async fn refuse_pruning_delivered(
         &self,
         removed: &[DefinitionRef],
@@ -148,6 +154,30 @@ impl Context {
         readers.sort_by(|one, other| (one.kind, &one.name).cmp(&(other.kind, &other.name)));
         Ok(readers)
     }
+}
+
+/// Rejects deleting a tag or segment that one of `exports` lists.
+///
+/// # Errors
+/// Conflict.
+pub(in crate::service) fn refuse_exported(
+    exports: &[&ExportDefinition],
+    kind: &str,
+    name: &Name,
+) -> Result<()> {
+    let users = exports.iter().filter(|export| match kind {
+        "tag" => export.tags.listed().contains(name),
+        "segment" => export.segments.listed().contains(name),
+        _ => false,
+    });
+    let users = Vec::from_iter(users.map(|export| key("export", &export.name)));
+    if users.is_empty() {
+        return Ok(());
+    }
+    let listed = users.join(", ");
+    let message = format!("{kind} `{name}` is used by {listed}: remove it there first");
+    let diagnostic = Diagnostic::in_use(kind, name, &users);
+    Err(Error::new(ErrorKind::Conflict, message).with_diagnostic(diagnostic))
 }
 
 fn refuse_read(readers: &[DeliveryReader], kind: &str, name: &Name) -> Result<()> {

@@ -11,7 +11,7 @@ use tagma_core::{
         ApplyDocuments, Catalog, ChangeKind, DataObject, Expected, ObjectChange, Origin, Preview,
         RecordAction, RecordChange,
     },
-    document::{KeyChange, OpaqueDocument, TagPolicy},
+    document::{ExportDefinition, KeyChange, OpaqueDocument, TagPolicy},
     message,
     segment::Scope,
 };
@@ -29,7 +29,7 @@ use super::{
 use crate::{
     error::Result,
     service::{
-        Context, connector,
+        Context, connector, snapshots,
         staging::{
             delivery_inputs::address_objects, staged::StagedCatalog, takeover::takeover_warning,
         },
@@ -67,6 +67,7 @@ pub(super) struct DeliveryDocuments {
     /// Each with its JSON.
     pub(super) campaigns: Vec<(CampaignSpec, String)>,
     pub(super) connectors: Vec<OpaqueDocument>,
+    pub(super) exports: Vec<ExportDefinition>,
     pub(super) messages: Vec<OpaqueDocument>,
     /// Staged by [`super::policy`].
     pub(super) policies: Vec<TagPolicy>,
@@ -91,6 +92,8 @@ impl DeliveryDocuments {
     ) -> Result<Vec<tagma_core::Message>> {
         context.refuse_pruning_delivered(&documents.removed).await?;
         let mut warnings = connector::stage(context, &self.connectors, documents, prunes)?;
+        let exports = snapshots::stage(context, &self.exports, documents, prunes);
+        warnings.extend(exports.await?);
         if self.is_empty() && !prunes {
             return Ok(warnings);
         }
@@ -240,6 +243,9 @@ pub(super) fn add_key_changes(before: &Catalog, preview: &mut Preview) -> Result
         );
         if planned.change.change == ChangeKind::Changed && kind == "connector" {
             planned.keys = connector::key_changes(before, &preview.after, name)?;
+        }
+        if planned.change.change == ChangeKind::Changed && kind == "export" {
+            planned.keys = snapshots::key_changes(before, &preview.after, name)?;
         }
         if planned.change.change == ChangeKind::Changed && kind == "message" {
             planned.keys = message_documents::key_changes(before, &preview.after, name)?;

@@ -243,6 +243,7 @@ fn add(
         }
         Document::Message(message) => deliveries.messages.push(message),
         Document::Connector(connector) => deliveries.connectors.push(connector),
+        Document::Export(export) => deliveries.exports.push(*export),
         Document::Channel(channel) => {
             let channel = ChannelDocument::from_json(&channel.json)?;
             deliveries.channels.push(channel);
@@ -271,7 +272,10 @@ fn refuse_double_records(deliveries: &DeliveryDocuments) -> Result<()> {
         .map(|(one, _)| ("campaign", one.name.as_str()));
     let messages = deliveries.messages.iter();
     let messages = messages.map(|one| ("message", one.name.as_str()));
-    let (mut all, mut seen) = (channels.chain(campaigns).chain(messages), BTreeSet::new());
+    let exports = deliveries.exports.iter();
+    let exports = exports.map(|one| ("export", one.name.as_str()));
+    let mut all = channels.chain(campaigns).chain(messages).chain(exports);
+    let mut seen = BTreeSet::new();
     let Some((kind, name)) = all.find(|one| !seen.insert(*one)) else {
         return Ok(());
     };

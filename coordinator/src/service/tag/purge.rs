@@ -66,6 +66,25 @@ pub(super) async fn drop_values_of_former_holders(context: &Context) -> Result<(
     Ok(())
 }
 
+/// Whether [`drop_values_of_former_holders`] has yet to rewrite a version of `catalog`.
+///
+/// # Errors
+/// Unavailable if the identity map lags.
+pub(in crate::service) async fn has_values_of_former_holders(
+    context: &Context,
+    catalog: &Catalog,
+) -> Result<bool> {
+    if !catalog.erasures.has_unpurged() {
+        return Ok(false);
+    }
+    context
+        .directory
+        .reached_soon(catalog.erasures.last)
+        .await?;
+    let has_holders = |version: &Published| !former_holders(context, version).is_empty();
+    Ok(!by_manifest(catalog, &has_holders).is_empty())
+}
+
 /// Drops the unused versions that were computed longer ago than the maximum age of a table that
 /// their tag reads. Versions that share their packs are copied first, so that the packs are freed.
 ///

@@ -7,23 +7,18 @@
 //!
 //! A purge drops the `add` lines of erased people, and empties the address in their `remove` lines.
 
-use std::{
-    collections::HashMap,
-    path::{Path, PathBuf},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::HashMap, path::PathBuf, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use serde_json::json;
 use tagma_core::{ErrorKind, spreadsheet::neutralized};
 use tagma_store::{BucketOptions, BucketUrl, Credentials, Patience, Store};
-use tokio::sync::{Mutex, OnceCell};
+use tokio::sync::Mutex;
 
 use super::clock;
 use crate::{
-    AddressType, Channel, ChannelError, Environment, ErasureFilter, FieldInfo, FieldType, KindInfo,
-    Limits, Mode, SetChange, SetChanged, SyncSummary, settings::Settings,
+    AddressType, Channel, ChannelError, ErasureFilter, FieldInfo, FieldType, FileLocation,
+    KindInfo, Limits, Mode, SetChange, SetChanged, SyncSummary, settings::Settings,
 };
 
 pub(crate) static KIND: KindInfo = KindInfo {
@@ -57,26 +52,15 @@ pub(crate) static KIND: KindInfo = KindInfo {
 };
 
 fn open(settings: &Settings<'_>) -> Result<Arc<dyn Channel>, ChannelError> {
-    let location = settings.text("location")?;
-    let location = if BucketUrl::is_meant(&location) {
-        Location::Bucket(bucket(settings, &location)?)
-    } else {
-        let path = settings.environment.check_directory(Path::new(&location))?;
-        Location::Directory {
-            path,
-            environment: Box::new(settings.environment.clone()),
-            store: OnceCell::new(),
-        }
-    };
     Ok(Arc::new(Files {
-        location,
+        location: FileLocation::new(settings.values, settings.environment)?,
         is_raw: settings.flag("raw").unwrap_or(false),
         last_numbers: Mutex::default(),
     }))
 }
 
 /// Opens a bucket with the channel's keys, and never with the coordinator's own credentials.
-fn bucket(settings: &Settings<'_>, location: &str) -> Result<Store, ChannelError> {
+pub(crate) fn bucket(settings: &Settings<'_>, location: &str) -> Result<Store, ChannelError> {
     settings.environment.check_bucket(location)?;
     let url = location
         .parse::<BucketUrl>()
@@ -118,17 +102,8 @@ fn bucket(settings: &Settings<'_>, location: &str) -> Result<Store, ChannelError
         .map_err(|error| ChannelError::Invalid(error.to_string().into()))
 }
 
-enum Location {
-    Directory {
-        path: PathBuf,
-        environment: Box<Environment>,
-        store: OnceCell<Store>,
-    },
-    Bucket(Store),
-}
-
 struct Files {
-    location: Location,
+    location: FileLocation,
     is_raw: bool,
     /// The number of each set's last file, while it is known.
     last_numbers: Mutex<HashMap<String, u64>>,
@@ -144,21 +119,11 @@ impl Files {
             let rule = "a set's name must be 1 to 128 bytes of letters, digits, `_` and `-`";
             return Err(ChannelError::Invalid(rule.into()));
         }
-        match &self.location {
-            Location::Bucket(store) => Ok(store),
-            Location::Directory {
-                path,
-                environment,
-                store,
-            } => {
-                environment.check_directory(&path.join(set).join("changes"))?;
-                store.get_or_try_init(|| open_directory(path.clone())).await
-            }
-        }
+        self.location.store(&format!("{set}/changes")).await
     }
 }
 
-async fn open_directory(path: PathBuf) -> Result<Store, ChannelError> {
+pub(crate) async fn open_directory(path: PathBuf) -> Result<Store, ChannelError> {
     let opened = tokio::task::spawn_blocking(move || Store::open_local(&path)).await;
     opened
         .map_err(|_| ChannelError::retry("opening the directory was interrupted"))?
@@ -186,12 +151,12 @@ fn number(key: &str) -> Option<u64> {
 }
 
 /// Omits the error's sources, because a bucket's response can quote the access key.
-fn classify(error: tagma_store::Error) -> ChannelError {
+pub(crate) fn classify(error: tagma_store::Error) -> ChannelError {
     // The bucket client reports a status only in its text.
     let causes = tagma_core::error::chain(&error);
     let has_status = |status: &u16| causes.contains(&format!("status code: {status}"));
     if [400, 401, 403, 404].iter().any(has_status) || causes.contains("redirect") {
-        let advice = "check its name, and the channel's keys, region and endpoint";
+        let advice = "check its name, keys, region and endpoint";
         return ChannelError::Fatal(format!("the bucket rejected the request: {advice}").into());
     }
     match error.kind() {

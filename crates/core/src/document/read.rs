@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{
     error::{DocumentError, FAULTS_MAX, Fault},
+    export::{ExportDefinition, export},
     fields::Fields,
     identifier::{IdentifierSpec, identifier},
     opaque::{OpaqueDocument, opaque},
@@ -20,7 +21,7 @@ use crate::{
 };
 
 /// The key that a document is known by; exactly one of them is there.
-const KINDS: [&str; 11] = [
+const KINDS: [&str; 12] = [
     "identifier",
     "table",
     "tag",
@@ -32,6 +33,7 @@ const KINDS: [&str; 11] = [
     "policy",
     "connector",
     "message",
+    "export",
 ];
 
 /// One declaration.
@@ -59,6 +61,8 @@ pub enum Document {
     Connector(OpaqueDocument),
     /// A saved message.
     Message(OpaqueDocument),
+    /// A scheduled export.
+    Export(Box<ExportDefinition>),
 }
 
 impl Document {
@@ -76,6 +80,7 @@ impl Document {
             Self::Policy(_) => KINDS[8],
             Self::Connector(_) => KINDS[9],
             Self::Message(_) => KINDS[10],
+            Self::Export(_) => KINDS[11],
         }
     }
 
@@ -88,6 +93,7 @@ impl Document {
             Self::Segment(definition) => &definition.name,
             Self::Template(definition) => &definition.name,
             Self::View(definition) => &definition.name,
+            Self::Export(definition) => &definition.name,
             Self::Channel(document)
             | Self::Campaign(document)
             | Self::Policy(document)
@@ -239,6 +245,7 @@ fn read(kind: &str, mut fields: Fields<'_>, tables: &[TableSchema]) -> Option<Do
         "table" => table(&mut fields).map(Document::Table),
         "tag" => tag(&mut fields, tables).map(Document::Tag),
         "view" => view(&mut fields).map(|view| Document::View(Box::new(view))),
+        "export" => export(&mut fields).map(|export| Document::Export(Box::new(export))),
         "template" => template(&mut fields).map(Document::Template),
         _ => segment(&mut fields).map(Document::Segment),
     };

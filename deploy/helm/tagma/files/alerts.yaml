@@ -144,6 +144,14 @@ groups:
         annotations:
           summary: "Connector {{ $labels.connector }} cannot read its source."
           runbook: docs/runbook.md#tagmaconnectorfailing
+      - alert: TagmaExportFailing
+        expr: |
+          max by (tagma_cluster, export) (tagma_export_failing) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Export {{ $labels.export }} cannot write or delete its snapshots."
+          runbook: docs/runbook.md#tagmaexportfailing
       - alert: TagmaChannelFailing
         expr: |
           sum by (tagma_cluster, channel) (rate(tagma_channel_calls_total{result!="ok"}[10m]))

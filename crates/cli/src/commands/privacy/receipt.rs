@@ -262,6 +262,8 @@ fn describe(copy: &RemainingCopy) -> String {
         "removed_coordinator" => format!("the data directory of removed coordinator {name}"),
         "backups" => "backups from before the purge, until they are pruned".to_owned(),
         "exports" => "files and query results that users have exported".to_owned(),
+        "scheduled_export" => format!("the systems that have loaded snapshots of export `{name}`"),
+        "snapshot" => format!("a snapshot of export `{name}` could not be deleted in time"),
         "audit_log" => "OneIDs in the audit log, and keyed hashes that suppress the identifiers \
                         and keep opt-outs"
             .to_owned(),

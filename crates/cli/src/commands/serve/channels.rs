@@ -24,7 +24,7 @@ pub(super) struct ChannelArgs {
     /// Directories whose files channels may use as `file:PATH` secrets [default: none]
     #[arg(long, value_name = "DIR,…", value_delimiter = ',')]
     channel_secret_dirs: Vec<PathBuf>,
-    /// Directories and bucket URLs under which channels of kind `files` may write [default: none]
+    /// Directories and bucket URLs to which exports and `files` channels may write [default: none]
     #[arg(long, value_name = "DIR|URL,…", value_delimiter = ',',
         value_parser = clap::builder::NonEmptyStringValueParser::new())]
     channel_file_roots: Vec<String>,

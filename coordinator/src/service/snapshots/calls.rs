@@ -1,0 +1,122 @@
+//! Listing, controlling and deleting exports. Only the leader serves these.
+
+use std::sync::Arc;
+
+use tagma_core::{
+    ErrorKind, LogIndex, Message, access::Permission, catalog::DataObject, message, schema::Name,
+    segment::nearest,
+};
+use tagma_snapshots::{Action, Export, Failure};
+
+use super::{
+    host::ExportHost,
+    source::{author, authorize_contents},
+};
+use crate::{
+    error::{Error, Result},
+    service::{Context, authz::View},
+};
+
+/// The exports as one caller may see them.
+pub(crate) struct VisibleExports {
+    pub(crate) exports: Vec<Export>,
+    view: Arc<View>,
+}
+
+impl VisibleExports {
+    /// Whether the caller may know of a segment.
+    pub(crate) fn shows_segment(&self, name: &Name) -> bool {
+        !self.view.hides(&DataObject::Segment(name.clone()))
+    }
+
+    /// The message of a failure, unless it names something that the caller may not see.
+    pub(crate) fn message(&self, failure: &Failure) -> Message {
+        let message = failure.message();
+        let words = message.text.split('`').skip(1).step_by(2);
+        let mut names = words.filter_map(|word| Name::new(word).ok());
+        let kinds = [
+            DataObject::Tag,
+            DataObject::Segment,
+            DataObject::Table,
+            DataObject::List,
+        ];
+        if names.any(|name| {
+            kinds
+                .iter()
+                .any(|kind| self.view.hides(&kind(name.clone())))
+        }) {
+            return message!(
+                "export_error_hidden",
+                "the error is about data above your clearance"
+            );
+        }
+        message
+    }
+}
+
+/// Whether the export names a tag or segment that is hidden in `view`.
+pub(super) fn is_hidden(export: &Export, view: &View) -> bool {
+    export.definition().is_some_and(|definition| {
+        let tags = definition.tags.listed().iter().cloned();
+        let segments = definition.segments.listed().iter().cloned();
+        let mut named = tags
+            .map(DataObject::Tag)
+            .chain(segments.map(DataObject::Segment));
+        named.any(|object| view.hides(&object))
+    })
+}
+
+/// The exports that the caller may see, by name.
+///
+/// # Errors
+/// Corrupt if a record cannot be read.
+pub(crate) async fn list(context: &Context) -> Result<VisibleExports> {
+    context.leads().await;
+    let view = context.view().await;
+    let mut exports = Export::all(view.whole())?;
+    exports.retain(|export| !is_hidden(export, &view));
+    Ok(VisibleExports { exports, view })
+}
+
+async fn named(context: &Context, name: &str) -> Result<Export> {
+    let (mut exports, name) = (list(context).await?.exports, name.to_lowercase());
+    let names = exports.iter().map(|export| export.name.as_str());
+    let Some(found) = names.clone().position(|known| known == name) else {
+        return Err(Error::unknown("export", &name, nearest(&name, names)));
+    };
+    Ok(exports.swap_remove(found))
+}
+
+/// Runs, pauses, resumes or takes over an export. Returns the number of a request for a run.
+///
+/// # Errors
+/// NotFound; Invalid for another action; PermissionDenied; Conflict if it cannot run.
+pub(crate) async fn control(context: &Context, name: &str, action: &str) -> Result<u64> {
+    let export = named(context, name).await?;
+    let action = match action {
+        "run" => Action::Run,
+        "pause" => Action::Pause,
+        "resume" => Action::Resume,
+        "take_over" => {
+            context.caller.require(Permission::ManageChannels)?;
+            if let Some(definition) = export.definition() {
+                authorize_contents(context, definition)?;
+            }
+            Action::TakeOver(author(context))
+        }
+        _ => {
+            let message = "`action` must be run, pause, resume or take_over";
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+    };
+    tagma_snapshots::control(&ExportHost::new(context), &export, action).await
+}
+
+/// Deletes an export, and its snapshots unless `keeps_files` is set.
+///
+/// # Errors
+/// NotFound; those of proposing.
+pub(crate) async fn delete(context: &Context, name: &str, keeps_files: bool) -> Result<LogIndex> {
+    let export = named(context, name).await?;
+    tagma_snapshots::delete(&ExportHost::new(context), &export, keeps_files).await
+}

@@ -1,0 +1,112 @@
+//! Implements the host of `tagma_snapshots`: the log, and the files that the operator allows.
+
+use std::sync::{Arc, OnceLock};
+
+use serde_json::{Value as Json, json};
+use tagma_channels::{ChannelError, Environment, FileLocation};
+use tagma_core::{
+    ErrorKind, Term, ToMessage,
+    catalog::{Catalog, Command, Outcome},
+    document::ExportDestination,
+    message,
+};
+use tagma_snapshots::{Files, Host, Source, StoredDocument};
+
+use super::source::ExportSource;
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    proposal::propose,
+    service::Context,
+};
+
+/// The `--channel-…` settings of this coordinator.
+#[derive(Default)]
+struct ExportEnvironment(OnceLock<Environment>);
+
+/// Sets the file roots, hosts and secrets that exports may use. Until then, they may use none.
+pub(crate) fn set_environment(context: &Context, environment: Environment) {
+    context
+        .state::<ExportEnvironment>()
+        .0
+        .get_or_init(|| environment);
+}
+
+/// This coordinator. Its commits are rejected once the term in which it was created is over.
+pub(crate) struct ExportHost {
+    context: Context,
+    term: Term,
+}
+
+impl ExportHost {
+    pub(crate) fn new(context: &Context) -> Self {
+        Self {
+            term: context.raft.leadership().borrow().term,
+            context: context.clone(),
+        }
+    }
+}
+
+#[tagma_macros::async_impl]
+impl Host for ExportHost {
+    fn now(&self) -> i64 {
+        now_micros()
+    }
+
+    fn catalog(&self) -> Arc<Catalog> {
+        self.context.catalog()
+    }
+
+    async fn commit(&self, command: Command) -> Result<()> {
+        let applied = propose(&self.context.raft, command, None, Some(self.term)).await?;
+        match applied.outcome {
+            Outcome::Refused(refusal) => Err(refusal.into()),
+            _ => Ok(()),
+        }
+    }
+
+    fn open(&self, destination: &ExportDestination) -> Result<Box<dyn Files>> {
+        let Json::Object(settings) = json!(destination) else {
+            return Err(Error::new(ErrorKind::Internal, "a destination is a map"));
+        };
+        let shared = self.context.state::<ExportEnvironment>();
+        let environment = shared.0.get().cloned().unwrap_or_default();
+        let location = FileLocation::new(&settings, &environment).map_err(failed)?;
+        Ok(Box::new(DestinationFiles(location)))
+    }
+
+    async fn read(&self, document: &StoredDocument) -> Result<Box<dyn Source>> {
+        Ok(Box::new(ExportSource::open(&self.context, document).await?))
+    }
+}
+
+struct DestinationFiles(FileLocation);
+
+#[tagma_macros::async_impl]
+impl Files for DestinationFiles {
+    async fn write(&self, key: &str, content: Vec<u8>) -> Result<()> {
+        self.0.write(key, content).await.map_err(failed)
+    }
+
+    async fn list(&self, directory: &str) -> Result<Vec<(String, u64)>> {
+        self.0.list(directory).await.map_err(failed)
+    }
+
+    async fn children(&self, directory: &str) -> Result<Vec<String>> {
+        self.0.children(directory).await.map_err(failed)
+    }
+
+    async fn delete(&self, key: &str) -> Result<()> {
+        self.0.delete(key).await.map_err(failed)
+    }
+
+    async fn remove_empty(&self, directory: &str) -> Result<()> {
+        self.0.remove_empty(directory).await.map_err(failed)
+    }
+}
+
+fn failed(error: ChannelError) -> Error {
+    let problem = error.to_message();
+    let message = message!("export_destination", "`destination`: {problem}", problem);
+    Error::new(error.kind(), message)
+}

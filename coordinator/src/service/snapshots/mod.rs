@@ -1,0 +1,10 @@
+//! Scheduled exports. The logic is in `tagma_snapshots`, and `tasks::snapshots` runs it.
+
+mod calls;
+mod documents;
+mod host;
+mod source;
+
+pub(crate) use self::calls::{VisibleExports, control, delete, list};
+pub(super) use self::documents::{key_changes, stage};
+pub(crate) use self::host::{ExportHost, set_environment};

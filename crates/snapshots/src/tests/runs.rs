@@ -1,0 +1,150 @@
+//! When snapshots are written, and what remains of a run that does not end well.
+
+use tagma_core::{ErrorKind, catalog::Command};
+
+use super::fake_host::{DAY, EVERYTHING, FakeHost, HOUR, World};
+use crate::{Action, Author, control, stage_deletion};
+
+/// Calls `change` when the second file is written.
+fn midway(host: &FakeHost, change: fn(&mut World)) {
+    let mut writes = 0;
+    host.0.lock().hook = Some(Box::new(move |world, path| {
+        let is_write = !world.files.contains_key(path);
+        writes += usize::from(is_write);
+        if is_write && writes == 2 {
+            change(world);
+        }
+        Ok(())
+    }));
+}
+
+#[tokio::test]
+async fn one_run_serves_all_missed_times_also_after_a_leader_change() {
+    let host = FakeHost::new("tags: all\nschedule: '0 12 * * *'\ntimezone: Asia/Shanghai");
+    for (elapsed, snapshots) in [(4 * HOUR - 1, 0), (1, 1), (HOUR, 1), (3 * DAY, 2), (0, 2)] {
+        host.advance(elapsed);
+        host.job().poll().await.unwrap();
+        host.assert_snapshots(snapshots);
+    }
+    host.act(Action::Pause).await;
+    host.advance(DAY);
+    host.job().poll().await.unwrap();
+    host.assert_snapshots(2);
+    let refused = control(&host, &host.export(), Action::Run).await;
+    assert_eq!(refused.unwrap_err().kind(), ErrorKind::Conflict);
+    host.act(Action::Resume).await;
+    host.job().poll().await.unwrap();
+    host.assert_snapshots(3);
+}
+
+#[tokio::test]
+async fn a_failed_run_is_retried_with_growing_delays() {
+    let host = FakeHost::new("tags: all");
+    let mut job = host.job();
+    host.0.lock().is_unreachable = true;
+    host.run(&mut job).await;
+    for seconds in [30, 60, 120, 240, 480, 960, 1_920, 3_600, 3_600] {
+        let (export, now) = (host.export(), host.0.lock().now);
+        assert_eq!(
+            (export.state_name(), export.is_failing()),
+            ("failing", true)
+        );
+        assert_eq!(export.state.retry_at, Some(now + seconds * 1_000_000));
+        host.advance(seconds * 1_000_000);
+        job.poll().await.unwrap();
+    }
+    host.0.lock().is_unreachable = false;
+    host.advance(HOUR);
+    job.poll().await.unwrap();
+    host.assert_snapshots(1);
+    assert!(!host.export().is_failing());
+}
+
+#[tokio::test]
+async fn a_death_at_any_step_leaves_only_whole_snapshots_and_the_next_leader_cleans_up() {
+    for steps in 0.. {
+        let host = FakeHost::new(&format!("{EVERYTHING}\nkeep: 1"));
+        let mut job = host.job();
+        host.run(&mut job).await;
+        let (first, _) = host.manifests().remove(0);
+        host.advance(HOUR);
+        host.act(Action::Run).await;
+        host.0.lock().steps_left = Some(steps);
+        let has_survived = job.poll().await.is_ok();
+        assert!(!host.manifests().is_empty(), "after {steps} steps");
+        host.0.lock().steps_left = None;
+        host.job().poll().await.unwrap();
+        host.assert_snapshots(1);
+        assert_ne!(host.manifests()[0].0, first, "after {steps} steps");
+        assert_eq!(host.export().state_name(), "waiting");
+        if has_survived {
+            assert!(steps > 20);
+            return;
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_run_that_is_interrupted_again_waits_before_its_next_attempt() {
+    let host = FakeHost::new(EVERYTHING);
+    host.act(Action::Run).await;
+    for _ in 0..2 {
+        midway(&host, |world| world.is_deposed = true);
+        assert!(host.job().poll().await.is_err());
+        assert_eq!(host.manifests(), [], "a deposed leader writes no manifest");
+        host.0.lock().is_deposed = false;
+    }
+    host.job().poll().await.unwrap();
+    host.assert_snapshots(0);
+    assert_eq!(host.export().state_name(), "failing");
+}
+
+#[tokio::test]
+async fn no_manifest_is_written_if_a_file_has_gone() {
+    let host = FakeHost::new(EVERYTHING);
+    midway(&host, |world| world.files.clear());
+    host.run(&mut host.job()).await;
+    host.assert_snapshots(0);
+    let failure = host.export().state.failure.unwrap();
+    assert!(failure.message().contains("people/part-00000.parquet"));
+}
+
+#[tokio::test]
+async fn a_run_stops_when_its_author_loses_access() {
+    let host = FakeHost::new(EVERYTHING);
+    midway(&host, |world| world.is_denied = true);
+    let mut job = host.job();
+    host.run(&mut job).await;
+    host.assert_snapshots(0);
+    assert_eq!(host.0.lock().audited, [Err(ErrorKind::PermissionDenied)]);
+    host.0.lock().is_denied = false;
+    host.act(Action::TakeOver(Author::default())).await;
+    job.poll().await.unwrap();
+    host.assert_snapshots(1);
+}
+
+#[tokio::test]
+async fn a_run_starts_again_when_the_document_changes() {
+    let host = FakeHost::new(EVERYTHING);
+    midway(&host, |world| world.define("tags: all"));
+    let mut job = host.job();
+    host.run(&mut job).await;
+    host.assert_snapshots(0);
+    assert_eq!(host.export().state.failure, None);
+    job.poll().await.unwrap();
+    host.assert_snapshots(1);
+    assert!(host.manifests()[0].1["datasets"]["identifiers"].is_null());
+}
+
+#[tokio::test]
+async fn a_run_stops_when_the_export_is_deleted() {
+    let host = FakeHost::new(EVERYTHING);
+    midway(&host, |world| {
+        let changes = stage_deletion(&world.export().unwrap(), false);
+        world.apply(Command::ChangeRecords(changes)).unwrap();
+    });
+    host.run(&mut host.job()).await;
+    let world = host.0.lock();
+    assert!(world.files.is_empty() && world.catalog.records.is_empty());
+    assert!(world.catalog.pins.is_empty());
+}
