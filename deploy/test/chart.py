@@ -4,6 +4,7 @@ import base64
 import functools
 import json
 import re
+import shutil
 import sys
 import tempfile
 import tomllib
@@ -77,6 +78,8 @@ REJECTIONS = {
     "auth.trustedProxies={0.0.0.0/0}": "trustedProxies",
     "coordinator.config.trusted-proxies=10.0.0.1": "which the chart sets",
     "console.port=7700": "must differ from service.port",
+    "postgres.enabled=true,postgres.port=7780": "postgres.port must differ",
+    "coordinator.config.postgres=0.0.0.0:1": "which the chart sets",
     "coordinator.config.http=off": "which the chart sets",
     "coordinator.shutdownDelaySeconds=45": "terminationGracePeriodSeconds must be",
     "worker.config.store=/tmp": "which the chart sets",
@@ -220,6 +223,30 @@ def the_console_is_exposed_and_can_be_turned_off() -> None:
     expect_equal(client_ports(without), [[7700]] * 2, "ports without the console")
 
 
+def the_postgresql_port_is_off_unless_it_is_enabled() -> None:
+    def flags(*values: str) -> list[str]:
+        given = arguments(render(OWN_SECRETS, *values), "StatefulSet/tagma-coordinator")
+        return sorted(flag for flag in given if flag.startswith(("--postgres", "--insecure")))
+
+    expect("5432" not in json.dumps(list(find(render(OWN_SECRETS), "ports"))), "the port is open")
+    expect_equal(flags(), [], "flags by default")
+    on, listen = "postgres.enabled=true,postgres.port=15432", "--postgres=0.0.0.0:5432"
+    expect_equal(flags(on), [listen], "flags with the port")
+    for console in ["console.enabled=true", "console.enabled=false"]:
+        expect_equal(flags(on, OPEN, console), ["--insecure", listen], f"flags with {console}")
+    manifests = render(OWN_SECRETS, on)
+    service = manifests["Service/tagma"]["spec"]
+    port = {"name": "postgres", "port": 15432, "targetPort": "postgres"}
+    expect(port in service["ports"], "the Service lacks the port")
+    expect_equal(service["sessionAffinity"], "ClientIP", "the affinity for cancel requests")
+    clients = manifests["NetworkPolicy/tagma"]["spec"]["ingress"][1]
+    expect({"port": 5432, "protocol": "TCP"} in clients["ports"], "the policy blocks the port")
+    for role, expected in [("coordinator", [5432]), ("worker", [])]:
+        ports = find(manifests[f"StatefulSet/tagma-{role}"], "containerPort")
+        own = [one["containerPort"] for one in ports if one["name"] == "postgres"]
+        expect_equal(own, expected, f"the port of a {role}")
+
+
 def the_public_ingress_serves_only_public_paths() -> None:
     manifests = render(OWN_SECRETS, EVERYTHING)
     paths = [one["path"] for one in find(manifests["Ingress/tagma-public"], "path")]
@@ -357,6 +384,23 @@ def scripts_pass_their_linters() -> None:
         run("mypy", ".", cwd=scripts)
 
 
+def the_python_client_and_the_test_scripts_pass_their_linters() -> None:
+    client, tests = ROOT / "clients/python", ROOT / "tests/e2e"
+    for scripts in [client, tests]:
+        run("ruff", "check", cwd=scripts)
+        run("ruff", "format", "--check", cwd=scripts)
+    protos = sorted(ROOT.glob("proto/tagma/**/*.proto"))
+    with tempfile.TemporaryDirectory() as build:
+        # The package as it is installed: its sources, and the stubs of the protos.
+        shutil.copytree(client / "src/tagma", Path(build) / "tagma")
+        outputs = [f"--{kind}_out={build}" for kind in ("pyi", "grpc_python")]
+        protoc = [sys.executable, "-m", "grpc_tools.protoc", f"--proto_path={ROOT / 'proto'}"]
+        run(*protoc, *outputs, *protos)
+        typed_tests = [tests / "python/daily_work.py", tests / "python/mcp_sdk.py"]
+        settings = f"--config-file={client / 'pyproject.toml'}"
+        run("mypy", settings, *Path(build).glob("tagma/*.py"), *typed_tests, cwd=Path(build))
+
+
 if __name__ == "__main__":
     checks = [
         helm_lint,
@@ -365,6 +409,7 @@ if __name__ == "__main__":
         only_settings_restart_pods,
         optional_parts_render,
         the_console_is_exposed_and_can_be_turned_off,
+        the_postgresql_port_is_off_unless_it_is_enabled,
         the_public_ingress_serves_only_public_paths,
         images_volumes_and_nodes_can_be_constrained,
         erasures_reach_backups_and_restores,
@@ -376,5 +421,6 @@ if __name__ == "__main__":
         metrics_exist_in_the_code,
         workflow_and_compose_file_are_valid,
         scripts_pass_their_linters,
+        the_python_client_and_the_test_scripts_pass_their_linters,
     ]
     sys.exit(0 if run_tests(checks, stop_at_failure=False) else 1)

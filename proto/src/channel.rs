@@ -30,6 +30,10 @@ pub enum ChannelError {
     Refused,
 }
 
+/// Header with which a client gives up the `reveal` permission for one call, also on a server
+/// without authentication. Its value is ignored.
+pub const HIDE_IDENTIFIERS: &str = "tagma-hide-identifiers";
+
 /// Header of a request from node to node: the cluster that both are to be of.
 const CLUSTER: &str = "tagma-cluster";
 

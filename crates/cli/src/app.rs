@@ -20,12 +20,14 @@ use crate::{
         delivery::{self, DeliveryCommand},
         demo::{self, DemoArgs},
         document::{apply, change, plan, policy, validate},
+        export::{self, ExportVerb},
         identity::{self, IdentityVerb},
         init,
         insight::{self, InsightVerb},
         list::{self, ListVerb},
         load::{self, LoadVerb, files::LoadArgs},
         max_age::{self, MaxAgeVerb},
+        mcp,
         person::{lookup, profile, search},
         privacy::{self, PrivacyVerb},
         segment::{self, SegmentVerb},
@@ -117,6 +119,9 @@ enum Command {
     #[command(subcommand)]
     Template(TemplateVerb),
     Sql(sql::SqlArgs),
+    #[command(subcommand)]
+    Export(ExportVerb),
+    Mcp(mcp::McpArgs),
     #[command(flatten)]
     Insight(InsightVerb),
     #[command(subcommand)]
@@ -288,6 +293,9 @@ fn last_words(command: &Command) -> String {
             "interrupted: a started erasure or purge continues in the cluster; see `tagma privacy \
              list`"
         }
+        Command::Export(ExportVerb::Run(_) | ExportVerb::Delete(_)) => {
+            "interrupted: the work continues in the cluster; see `tagma export list`"
+        }
         Command::Tag(TagVerb::Run(_)) => {
             "interrupted: the run continues in the cluster; see `tagma tag runs`, or stop it with \
              `tagma tag cancel`"
@@ -347,6 +355,7 @@ async fn execute(
     check_format(cli)?;
     match &cli.command {
         Command::Sql(args) => sql::run(args, &line, console).await,
+        Command::Mcp(args) => mcp::run(args, line).await,
         Command::Up(args) => serve::up::run(args, console).await,
         Command::Coordinator(args) => serve::coordinator::run(args, console).await,
         Command::Worker(args) => serve::worker::run(args, console).await,
@@ -361,6 +370,7 @@ async fn execute(
         },
         Command::Validate(args) => validate::run(args, console).await,
         Command::Connector(verb) => connector::run(verb, &line, console).await,
+        Command::Export(verb) => export::run(verb, &line, console).await,
         Command::Plan(args) => plan::run(args, &line, console).await,
         Command::Apply(args) => apply::run(args, &line, console).await,
         Command::Change(verb) => change::run(verb, &line, console).await,
@@ -377,6 +387,7 @@ async fn execute(
             TagVerb::Rollback(args) => tag::rollback::run(args, &line, console).await,
             TagVerb::Delete(args) => tag::delete::run(args, &line, console).await,
             TagVerb::Manual(verb) => tag::manual::run(verb, &line, console).await,
+            TagVerb::Model(verb) => tag::model::run(verb, &line, console).await,
         },
         Command::Count(args) => segment::count::run(args, &line, console).await,
         Command::Members(args) => segment::members::run(args, &line, console).await,
@@ -395,13 +406,7 @@ async fn execute(
         Command::Privacy(verb) => privacy::run(verb, &line, console).await,
         Command::MaxAge(verb) => max_age::run(verb, &line, console).await,
         Command::DeadLetter(verb) => run_dead_letter(verb, &line, console).await,
-        Command::Table(verb) => match verb {
-            TableVerb::List(_) => table::list::run(&line, console).await,
-            TableVerb::Show(args) => table::show::run(args, &line, console).await,
-            TableVerb::Rename(args) => table::rename::run(args, &line, console).await,
-            TableVerb::Convert(args) => table::convert::run(args, &line, console).await,
-            TableVerb::Delete(args) => table::delete::run(args, &line, console).await,
-        },
+        Command::Table(verb) => run_table(verb, &line, console).await,
         Command::Access(verb) => access::run(verb, &line, console).await,
         Command::Cluster(verb) => cluster::run(verb, &line, console).await,
         Command::Backup(verb) => backup::run(verb, &line, console).await,
@@ -410,6 +415,20 @@ async fn execute(
         Command::Bench(verb) => bench::run(verb, &line, console).await,
         Command::Completion(args) => completion::run(args, console),
         Command::ConfigReference => config::reference::run(&Cli::command(), console),
+    }
+}
+
+async fn run_table(
+    verb: &TableVerb,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    match verb {
+        TableVerb::List(_) => table::list::run(connection, console).await,
+        TableVerb::Show(args) => table::show::run(args, connection, console).await,
+        TableVerb::Rename(args) => table::rename::run(args, connection, console).await,
+        TableVerb::Convert(args) => table::convert::run(args, connection, console).await,
+        TableVerb::Delete(args) => table::delete::run(args, connection, console).await,
     }
 }
 

@@ -1,4 +1,4 @@
-//! The HTTP port: the API in the Connect protocol, browser sign-in, and the console's files.
+//! The HTTP port: the API in the Connect protocol, MCP, browser sign-in, and the console's files.
 //!
 //! Every call goes to the coordinator's public gRPC routes in process, so authentication,
 //! permissions, the audit log and leader forwarding are the same as on the gRPC port. This crate
@@ -26,6 +26,7 @@ mod callbacks;
 mod events;
 mod grpc;
 mod links;
+mod mcp;
 mod origin;
 mod request;
 mod response;

@@ -1,4 +1,4 @@
-//! Routes each request to the API, events, the sign-in, callbacks, links or the console's files.
+//! Routes each request to the API, MCP, events, sign-in, callbacks, links or the console's files.
 
 use std::net::SocketAddr;
 
@@ -12,6 +12,7 @@ use crate::{
     events::{Endpoint, MemoryBudget, allow_any_origin},
     grpc::{Backend, Error, Result},
     links::Links,
+    mcp,
     origin::{check_host, check_origin},
     response::{self, Response},
     settings::Settings,
@@ -61,11 +62,12 @@ impl Site {
                 check_origin(&head.headers, &host, &self.settings)?;
             }
             let backend = Backend::new(self.routes.clone(), &head.headers, peer)?;
-            let response =
-                endpoint.respond(backend, &self.event_memory, &self.settings, head, body);
-            let mut response = response.await.unwrap_or_else(|error| error.response());
-            allow_any_origin(&head.headers, &mut response);
-            return Ok(response);
+            return Ok(self.collect(endpoint, backend, head, body).await);
+        }
+        if matches!(head.uri.path(), "/mcp" | "/mcp/") {
+            check_origin(&head.headers, &host, &self.settings)?;
+            let backend = Backend::new(self.routes.clone(), &head.headers, peer)?;
+            return mcp::respond(backend, &self.settings, &host, head, body).await;
         }
         if !is_get && head.method != Method::POST {
             return Ok(wrong_method("GET, HEAD, POST"));
@@ -112,6 +114,19 @@ impl Site {
             }
             (true, _, _) => assets::page(&head.headers).await,
         }
+    }
+
+    async fn collect(
+        &self,
+        endpoint: Endpoint<'_>,
+        backend: Backend,
+        head: &Parts,
+        body: Body,
+    ) -> Response {
+        let response = endpoint.respond(backend, &self.event_memory, &self.settings, head, body);
+        let mut response = response.await.unwrap_or_else(|error| error.response());
+        allow_any_origin(&head.headers, &mut response);
+        response
     }
 }
 

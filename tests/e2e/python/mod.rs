@@ -1,6 +1,7 @@
 //! Clients of other languages: the package in Python, a script that knows nothing of Tagma, and
 //! stubs for Java and Go.
 
+mod daily_work;
 pub(crate) mod environment;
 mod package;
 mod plugins;

@@ -11,18 +11,24 @@ what it has no method for: see `Client.call`.
 """
 
 from tagma.client import Client, Expression, Profile, ReadAt, at
+from tagma.definitions import TagRunError
 from tagma.errors import PermissionDeniedError, TagmaError, TlsError, UnauthenticatedError
+from tagma.exports import Exported
+from tagma.loads import LoadError
 from tagma.lookup import Lookup
 from tagma.push import Pushed
 
 __all__ = [
     "Client",
+    "Exported",
     "Expression",
+    "LoadError",
     "Lookup",
     "PermissionDeniedError",
     "Profile",
     "Pushed",
     "ReadAt",
+    "TagRunError",
     "TagmaError",
     "TlsError",
     "UnauthenticatedError",

@@ -19,19 +19,24 @@ import grpc
 import pandas as pd
 
 from tagma import frames
+from tagma.bulk_lookup import BulkLookupMethods
 from tagma.catalog.v1 import catalog_service_pb2 as catalog
 from tagma.catalog.v1.catalog_service_pb2_grpc import CatalogServiceStub
 from tagma.credentials import Credentials
+from tagma.definitions import DefinitionMethods
 from tagma.delivery.v1 import channel_service_pb2 as channels
 from tagma.delivery.v1 import delivery_service_pb2 as deliveries
 from tagma.delivery.v1.channel_service_pb2_grpc import ChannelServiceStub
 from tagma.delivery.v1.delivery_service_pb2_grpc import DeliveryServiceStub
 from tagma.errors import TagmaError
+from tagma.exports import ExportMethods
 from tagma.identity.v1 import identity_service_pb2 as identity
 from tagma.identity.v1.identity_service_pb2_grpc import IdentityServiceStub
 from tagma.insight.v1 import insight_service_pb2 as insight
 from tagma.insight.v1.insight_service_pb2_grpc import InsightServiceStub
 from tagma.line import Attempts, Line
+from tagma.lists import ListMethods
+from tagma.loads import LoadMethods
 from tagma.lookup import Lookup, names, results
 from tagma.profile.v1.profile_service_pb2 import LookupRequest
 from tagma.profile.v1.profile_service_pb2_grpc import ProfileServiceStub
@@ -90,7 +95,7 @@ def at(answer: Any) -> ReadAt:
     return ReadAt(log_index=answer.log_index, as_of_unix_us=answer.as_of_unix_us)
 
 
-class Client:
+class Client(BulkLookupMethods, DefinitionMethods, ExportMethods, ListMethods, LoadMethods):
     """A line to a cluster. Opened when it is first used; threads may share it.
 
     Calls are repeated as far as that does no harm, for `timeout` seconds each; then they raise

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
 use http::{HeaderMap, HeaderValue, Request, Response, header::AUTHORIZATION, request::Parts};
 use tagma_core::{ErrorKind, ErrorReason, message};
-use tagma_proto::from_status;
+use tagma_proto::{channel::HIDE_IDENTIFIERS, from_status};
 use tagma_tag_health::TagHealthState;
 use tonic::{Code, Status, body::Body, service::Routes};
 use tower::{Service, ServiceExt, layer::layer_fn};
@@ -147,8 +147,9 @@ where
 impl Guard {
     /// The caller of a request, if it may make it. A rejection is recorded.
     async fn admit(&self, rule: Option<Rule>, request: &mut Parts) -> Result<Arc<Caller>> {
+        let hides = request.headers.contains_key(HIDE_IDENTIFIERS);
         let Some(access) = &self.context.access else {
-            return Ok(Arc::default());
+            return Ok(Arc::new(Caller::default().hiding_identifiers(hides)));
         };
         // A relayed request comes from a node, but all of its headers are a client's.
         let relayed = request.headers.remove(RELAYED);
@@ -188,7 +189,7 @@ impl Guard {
             }
             Err(error) => (Identity::Anonymous, Err(error)),
         };
-        let caller = Caller::new(identity, address, trail);
+        let caller = Caller::new(identity, address, trail).hiding_identifiers(hides);
         verdict =
             verdict.and_then(|()| permissions.iter().try_for_each(|one| caller.require(*one)));
         let Err(error) = verdict else {

@@ -51,6 +51,8 @@ pub(crate) struct AuditTrail {
 pub(crate) struct Caller {
     identity: Identity,
     address: Option<IpAddr>,
+    /// Whether the request has given up the `reveal` permission.
+    hides_identifiers: bool,
     /// `None` on an open server, and for a request that the forwarding coordinator records.
     trail: Option<AuditTrail>,
     details: Mutex<BTreeMap<String, String>>,
@@ -74,6 +76,12 @@ impl Caller {
             trail,
             ..Self::default()
         }
+    }
+
+    /// The same caller, without the `reveal` permission if `hides_identifiers` is set.
+    pub(crate) fn hiding_identifiers(mut self, hides_identifiers: bool) -> Self {
+        self.hides_identifiers = hides_identifiers;
+        self
     }
 
     /// The authenticated user or token; `None` on an open server and before a login.
@@ -101,6 +109,7 @@ impl Caller {
 
     pub(crate) fn allows(&self, permission: Permission) -> bool {
         match &self.identity {
+            _ if self.hides_identifiers && permission == Permission::Reveal => false,
             Identity::Unrestricted => true,
             Identity::Anonymous => false,
             Identity::Known(principal) => principal.grant.allows(permission),
@@ -127,11 +136,13 @@ impl Caller {
 
     /// The highest label of the data that the caller may see.
     pub(crate) fn label_limit(&self) -> Label {
-        match &self.identity {
+        let mut limit = match &self.identity {
             Identity::Unrestricted => Label::HIGHEST,
             Identity::Anonymous => Label::LOWEST,
             Identity::Known(principal) => principal.grant.label_limit(),
-        }
+        };
+        limit.identifying &= !self.hides_identifiers;
+        limit
     }
 
     /// The expression for the only people whom the caller may see.

@@ -9,9 +9,10 @@ use std::{
 use futures::future::BoxFuture;
 use tagma_proto::{
     MESSAGE_BYTES_MAX, RemoteError,
+    channel::HIDE_IDENTIFIERS,
     rpc::{AnyMessage, Client, Method, UnaryRequest, WireMessage, downcast, erase},
 };
-use tonic::Request;
+use tonic::{Request, metadata::MetadataValue};
 
 use crate::{Connection, retries::Repeat};
 
@@ -38,9 +39,21 @@ impl Connection {
         repeat: Repeat,
     ) -> PendingResponse<'_, Q::Response> {
         PendingResponse {
-            reply: self.call_method(Q::method(), erase(request), repeat),
+            reply: self.call_method(Q::method(), erase(request), repeat, false),
             response: PhantomData,
         }
+    }
+
+    /// Calls `method`, which must be safe to retry, without the `reveal` permission.
+    ///
+    /// # Errors
+    /// The coordinator's error, or `Unavailable` if none responds.
+    pub fn call_hiding_identifiers(
+        &self,
+        method: &'static Method,
+        request: AnyMessage,
+    ) -> BoxFuture<'_, Result<AnyMessage, RemoteError>> {
+        self.call_method(method, request, Repeat::Freely, true)
     }
 
     #[tagma_macros::boxed]
@@ -49,9 +62,14 @@ impl Connection {
         method: &'static Method,
         request: AnyMessage,
         repeat: Repeat,
+        hides_identifiers: bool,
     ) -> Result<AnyMessage, RemoteError> {
         let attempt = |channel, headers: Request<()>| {
-            let request = headers.map(|()| method.clone_request(&request));
+            let mut request = headers.map(|()| method.clone_request(&request));
+            if hides_identifiers {
+                let value = MetadataValue::from_static("1");
+                request.metadata_mut().insert(HIDE_IDENTIFIERS, value);
+            }
             let mut client = Client::new(channel)
                 .max_decoding_message_size(MESSAGE_BYTES_MAX)
                 .max_encoding_message_size(MESSAGE_BYTES_MAX);

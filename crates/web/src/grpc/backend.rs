@@ -4,7 +4,7 @@ use std::{net::SocketAddr, time::Duration};
 
 use bytes::Bytes;
 use futures::{
-    StreamExt, TryStreamExt,
+    StreamExt, TryFutureExt, TryStreamExt,
     stream::{self, BoxStream},
 };
 use http::{
@@ -16,10 +16,11 @@ use http_body_util::StreamBody;
 use prost::Message;
 use tagma_auth::FORWARDED_FOR;
 use tagma_core::ErrorKind;
+use tagma_proto::channel::{ChannelError, GrpcChannel};
 use tagma_transport::ObservedRoutes;
 use tokio::time::{Instant, timeout_at};
 use tonic::{Code, Status, body::Body, transport::server::TcpConnectInfo};
-use tower::ServiceExt;
+use tower::{ServiceExt, service_fn};
 
 use super::{Error, FrameReader, Result, frame};
 use crate::request::header;
@@ -117,18 +118,31 @@ impl Backend {
         R::decode(response).map_err(|error| Error::new(ErrorKind::Internal, error.to_string()))
     }
 
+    /// A channel for generated clients, which adds the request's credentials and address.
+    pub(crate) fn into_channel(self) -> GrpcChannel {
+        GrpcChannel::new(service_fn(move |request: Request<Body>| {
+            let response = self.routes.clone().oneshot(self.with_caller(request));
+            response.map_err(|never| -> ChannelError { match never {} })
+        }))
+    }
+
+    fn with_caller(&self, mut request: Request<Body>) -> Request<Body> {
+        request.headers_mut().extend(self.headers.clone());
+        // Login throttling and the audit log read the client's address from here.
+        request.extensions_mut().insert(TcpConnectInfo {
+            local_addr: None,
+            remote_addr: self.peer,
+        });
+        request
+    }
+
     async fn send(&self, method: &str, requests: Messages) -> Result<http::Response<Body>> {
         let mut request = Request::new(request_body(requests));
         let uri = format!("/{method}").parse();
         *request.uri_mut() = uri.map_err(|_| Error::invalid("the method name is malformed"))?;
         *request.method_mut() = Method::POST;
         *request.version_mut() = Version::HTTP_2;
-        *request.headers_mut() = self.headers.clone();
-        // Login throttling and the audit log read the client's address from here.
-        request.extensions_mut().insert(TcpConnectInfo {
-            local_addr: None,
-            remote_addr: self.peer,
-        });
+        let request = self.with_caller(request);
         let Ok(response) = until(self.deadline, self.routes.clone().oneshot(request)).await?;
         Ok(response)
     }

@@ -1,0 +1,60 @@
+"""What the groups of `Client`'s methods share."""
+
+from __future__ import annotations
+
+import os
+import uuid
+import warnings
+from collections.abc import Callable, Iterable
+from typing import Any, TypeVar
+
+import grpc
+from google.protobuf.message import Message
+
+from tagma.line import Line
+from tagma.segment.v1.expression_pb2 import Expression
+from tagma.segment.v1.segment_service_pb2 import CountRequest, CountResponse, ReadAt
+from tagma.segment.v1.segment_service_pb2_grpc import SegmentServiceStub
+
+FilePath = str | os.PathLike[str]
+Response = TypeVar("Response", bound=Message)
+
+
+class ClientBase:
+    """The connection of a `Client`."""
+
+    _line: Line
+
+    def _call(
+        self,
+        stub: Callable[[grpc.Channel], Any],
+        method: str,
+        request: Message,
+        response_type: type[Response],
+    ) -> Response:
+        """Calls a unary method that is safe to retry."""
+        response = self._line.call(stub, method, request)
+        assert isinstance(response, response_type)
+        return response
+
+    def _wait_served(self, log_index: int) -> None:
+        """Returns when queries see the change at this index."""
+        request = CountRequest(expr="TRUE", at=ReadAt(at_least=log_index))
+        self._call(SegmentServiceStub, "Count", request, CountResponse)
+
+
+def expression_field(expr: str | Expression) -> dict[str, Any]:
+    """An expression as the keyword argument of a request."""
+    return {"expr": expr} if isinstance(expr, str) else {"tree": expr}
+
+
+def request_id() -> str:
+    """An idempotency key, by which the server recognizes a retry."""
+    return uuid.uuid4().hex
+
+
+def warn(messages: Iterable[str]) -> None:
+    """Issues each message as a `UserWarning` at the caller of a `Client` method."""
+    for message in messages:
+        if message:
+            warnings.warn(message, stacklevel=3)

@@ -1,0 +1,141 @@
+//! Which stored values a result may show.
+//!
+//! The coordinator already hides identifier columns, and all that is derived from them. These rules
+//! are for identifiers that were loaded as ordinary data, such as an e-mail address in an event's
+//! property. Every stored value passes through them on its way into a result.
+
+use serde_json::{Value, json};
+use tagma_core::time::parse_timestamp;
+use tagma_proto::pb::{
+    insight::v1::{Group, group},
+    tag::v1::{ListRequest, Tag, ValueLabel},
+};
+
+use crate::call::{Result, ToolCall};
+
+/// How many people must have a value for it to be shown.
+const PEOPLE_MIN: u64 = 2;
+
+/// Consecutive digits from which a value is taken for a phone, card or ID number.
+const NUMBER_DIGITS: usize = 10;
+
+/// The tags that the caller can see, which declare what their values are.
+pub(crate) struct Disclosure<'a> {
+    call: &'a ToolCall<'a>,
+    pub(crate) tags: Vec<Tag>,
+}
+
+impl<'a> Disclosure<'a> {
+    pub(crate) async fn load(call: &'a ToolCall<'a>) -> Result<Self> {
+        let tags = call.rpc(ListRequest::default()).await?.tags;
+        Ok(Self { call, tags })
+    }
+
+    /// The tag with this name or display name.
+    pub(crate) fn tag(&self, name: &str) -> Option<&Tag> {
+        let name = name.to_lowercase();
+        let is_shown_as = |tag: &&Tag| tag.display.values().any(|one| one.to_lowercase() == name);
+        let named = self.tags.iter().find(|tag| tag.name == name);
+        named.or_else(|| self.tags.iter().find(is_shown_as))
+    }
+
+    /// The declaration of a value in the definition of its tag.
+    pub(crate) fn declared(&self, tag: &str, value: &str) -> Option<&ValueLabel> {
+        self.tag(tag)?.values.iter().find(|one| one.value == value)
+    }
+
+    /// Whether a tag is declared to hold people's names or codes.
+    pub(crate) fn is_personal_tag(&self, tag: &str) -> bool {
+        self.tag(tag).is_some_and(|tag| !tag.text.is_empty())
+    }
+
+    /// Whether such a tag is copied from this column.
+    pub(crate) fn is_personal_column(&self, table: &str, column: &str) -> bool {
+        let source = format!("{table}.{column}").to_lowercase();
+        let mut personal = self.tags.iter().filter(|tag| !tag.text.is_empty());
+        personal.any(|tag| tag.source == source)
+    }
+
+    /// Whether a value of a tag, which so many people have, may be shown.
+    pub(crate) fn shows(&self, tag: &str, value: &str, people: u64) -> bool {
+        if self.is_personal_tag(tag) {
+            self.call.note_withheld();
+            return false;
+        }
+        let is_bool = self.tag(tag).is_some_and(|tag| tag.kind == "bool");
+        is_bool || self.declared(tag, value).is_some() || shows(self.call, value, Some(people))
+    }
+
+    /// A value or a bin of a tag as an object; `None` if it is withheld.
+    pub(crate) fn group(&self, tag: &str, group: Option<&Group>, people: u64) -> Option<Value> {
+        match group?.values.as_ref()? {
+            group::Values::Value(value) => {
+                let is_shown = self.shows(tag, value, people);
+                is_shown.then(|| json!({"value": value}))
+            }
+            group::Values::Bin(_) if self.is_personal_tag(tag) => {
+                self.call.note_withheld();
+                None
+            }
+            group::Values::Bin(bin) => {
+                let low = shows(self.call, &bin.low, None).then_some(&bin.low);
+                let high = shows(self.call, &bin.high, None).then_some(&bin.high);
+                let end = if bin.closed { "at_most" } else { "below" };
+                Some(json!({"at_least": low, end: high}))
+            }
+        }
+    }
+}
+
+/// Whether a value without a declaration may be shown. `people` is `None` for one that describes no
+/// person, such as a value of a reference table. The result mentions that something was withheld.
+pub(crate) fn shows(call: &ToolCall<'_>, value: &str, people: Option<u64>) -> bool {
+    let is_shown = people.is_none_or(|people| people >= PEOPLE_MIN) && !has_contact_details(value);
+    if !is_shown {
+        call.note_withheld();
+    }
+    is_shown
+}
+
+/// Whether a value contains an e-mail address or a long number, also one with separators.
+fn has_contact_details(value: &str) -> bool {
+    if parse_timestamp(value).is_ok() {
+        return false;
+    }
+    let after_at = value.split_once('@').or_else(|| value.split_once("%40"));
+    let is_in_number = |char: char| char.is_numeric() || " -()".contains(char);
+    let mut numbers = value.split(|char| !is_in_number(char));
+    let digits = |number: &str| number.chars().filter(|char| char.is_numeric()).count();
+    after_at.is_some_and(|(_, domain)| domain.contains('.'))
+        || numbers.any(|number| digits(number) >= NUMBER_DIGITS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_and_long_numbers_are_recognized_inside_a_value() {
+        for value in [
+            "li@example.com",
+            "/signup?mail=li%40example.com",
+            "13800138000",
+            "+86 138-0013-8000",
+            "(415) 555-0100",
+            "回电１３８００１３８０００",
+            "11010519491231002X",
+        ] {
+            assert!(has_contact_details(value), "{value}");
+        }
+        for value in [
+            "上海",
+            "@home",
+            "12345678.90",
+            "2026-05-17",
+            "2026-05-17 10:00:00",
+            "SKU-20260517",
+        ] {
+            assert!(!has_contact_details(value), "{value}");
+        }
+    }
+}

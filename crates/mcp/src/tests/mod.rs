@@ -1,0 +1,5 @@
+//! The server against a scripted API, in memory.
+
+mod fake_api;
+mod tools;
+mod transports;

@@ -1,0 +1,185 @@
+//! `analyze_events`.
+
+use serde_json::{Value, json};
+use tagma_proto::pb::{
+    insight::v1::{
+        AnalyzeEventsRequest, AnalyzeEventsResponse, EventMeasure, EventQuery, EventRange,
+        EventSeries, EventSeriesKind, EventValues,
+    },
+    segment::v1::{CountManyRequest, DateUnit, ReadAt, SegmentInput, segment_input},
+};
+
+use super::insights::AUDIENCE;
+use crate::{
+    call::{Result, ToolCall, present},
+    disclosure::Disclosure,
+    parameters::{Kind, ToolSpec, parameter},
+    unknown_values,
+};
+
+pub(super) const ANALYZE_EVENTS: ToolSpec = ToolSpec {
+    name: "analyze_events",
+    description: "Measures the rows of a table over time, such as revenue by week and store. The \
+        default range is the last 30 days, 12 weeks or 12 months. Numbers are exact decimals in \
+        strings. With a split, each period's `groups` follow the order of the result's `groups`.",
+    parameters: &[
+        parameter(
+            "rows",
+            Kind::RequiredText,
+            "The rows as one EXISTS, such as: EXISTS (SELECT 1 FROM events WHERE event = 'pay')",
+        ),
+        parameter(
+            "measure",
+            Kind::Choice(&["count", "people", "sum", "average"]),
+            "Default: count, the number of rows.",
+        ),
+        parameter("column", Kind::Text, "The column of a sum or an average."),
+        parameter(
+            "time_column",
+            Kind::Text,
+            "The column that dates a row. Default: the table's time column.",
+        ),
+        parameter(
+            "period",
+            Kind::Choice(&["day", "week", "month"]),
+            "Default: day.",
+        ),
+        parameter("from", Kind::Text, "First day, as YYYY-MM-DD."),
+        parameter("to", Kind::Text, "Last day, as YYYY-MM-DD. Default: today."),
+        parameter("split_column", Kind::Text, "A column to split by."),
+        parameter("split_tag", Kind::Text, "A tag to split by instead."),
+        parameter(
+            "compare",
+            Kind::Flag,
+            "Also returns the totals of the previous range of the same length.",
+        ),
+        AUDIENCE,
+    ],
+    is_read_only: true,
+    run: |call| Box::pin(analyze_events(call)),
+};
+
+async fn analyze_events(call: &ToolCall<'_>) -> Result<Value> {
+    let request = AnalyzeEventsRequest {
+        query: Some(query(call)),
+        audience: call.audience("audience"),
+        at: None,
+    };
+    let response = call.rpc(request).await?;
+    call.warn(response.warnings.iter().cloned());
+    let expressions = ["rows", "audience"].map(|name| call.arguments.text(name));
+    unknown_values::flag(call, &expressions).await;
+    let groups = shown_groups(call, &response).await?;
+    let all = response.all.clone().unwrap_or_default();
+    let mut periods = Vec::new();
+    let range = response.range.iter().flat_map(|range| &range.periods);
+    for (position, period) in range.enumerate() {
+        let split = groups.iter().map(|series| point(series, position));
+        periods.push(json!({
+            "from": period.from,
+            "to": (period.to != period.from).then_some(&period.to),
+            "partial": period.partial.then_some(true),
+            "value": point(&all, position),
+            "groups": (!groups.is_empty()).then(|| split.collect::<Vec<_>>()),
+        }));
+    }
+    let groups: Vec<Value> = groups.into_iter().map(described).collect();
+    Ok(json!({
+        "timezone": response.timezone,
+        "range": days(response.range.as_ref()),
+        "total": total(all.current.as_ref()),
+        "previous_range": days(response.previous_range.as_ref()),
+        "previous_total": total(all.previous.as_ref()),
+        "groups": (!groups.is_empty()).then_some(groups),
+        "periods": periods,
+    }))
+}
+
+fn query(call: &ToolCall<'_>) -> EventQuery {
+    let text = |name: &str| call.arguments.text(name).to_owned();
+    let measure = match call.arguments.text("measure") {
+        "people" => EventMeasure::People,
+        "sum" => EventMeasure::Sum,
+        "average" => EventMeasure::Average,
+        _ => EventMeasure::Count,
+    };
+    let period = match call.arguments.text("period") {
+        "week" => DateUnit::Week,
+        "month" => DateUnit::Month,
+        _ => DateUnit::Day,
+    };
+    EventQuery {
+        rows: call.audience("rows"),
+        measure: measure.into(),
+        column: text("column"),
+        time: text("time_column"),
+        period: period.into(),
+        from: text("from"),
+        to: text("to"),
+        split_column: text("split_column"),
+        split_tag: text("split_tag"),
+        compare: call.arguments.flag("compare"),
+        ..EventQuery::default()
+    }
+}
+
+/// The series of the split whose values may be shown, which depends on their numbers of people.
+async fn shown_groups<'a>(
+    call: &ToolCall<'_>,
+    response: &'a AnalyzeEventsResponse,
+) -> Result<Vec<&'a EventSeries>> {
+    let is_value = |series: &&EventSeries| series.kind() == EventSeriesKind::Value;
+    let (values, rest): (Vec<_>, Vec<_>) = response.groups.iter().partition(is_value);
+    let whole = response.range.as_ref().and_then(|all| all.whole.as_ref());
+    let Some(whole) = whole.filter(|_| !values.is_empty()) else {
+        return Ok(rest);
+    };
+    let segments = values.iter().map(|series| {
+        let text = format!("{}{}", series.segment_start, whole.segment_end);
+        let expression = Some(segment_input::Expression::Expr(text));
+        SegmentInput { expression }
+    });
+    let request = CountManyRequest {
+        segments: segments.collect(),
+        at: Some(ReadAt {
+            log_index: Some(response.log_index),
+            as_of_unix_us: Some(response.as_of_unix_us),
+            ..ReadAt::default()
+        }),
+    };
+    let counts = call.rpc(request).await?.results;
+    let disclosure = Disclosure::load(call).await?;
+    let tag = call.arguments.text("split_tag");
+    let mut shown = Vec::new();
+    for (series, people) in values.into_iter().zip(counts) {
+        if disclosure.shows(tag, &series.value, people.count.unwrap_or(0)) {
+            shown.push(series);
+        }
+    }
+    shown.extend(rest);
+    Ok(shown)
+}
+
+fn described(series: &EventSeries) -> Value {
+    let mut group = match series.kind() {
+        EventSeriesKind::Value => json!({"value": series.value}),
+        EventSeriesKind::NoValue => json!({"rows": "without a value"}),
+        _ => json!({"rows": "with other values"}),
+    };
+    group["total"] = json!(total(series.current.as_ref()));
+    group["previous_total"] = json!(total(series.previous.as_ref()));
+    group
+}
+
+fn days(range: Option<&EventRange>) -> Option<Value> {
+    let whole = range?.whole.as_ref()?;
+    Some(json!({"from": whole.from, "to": whole.to}))
+}
+
+fn total(values: Option<&EventValues>) -> Option<&str> {
+    present(&values?.total.as_ref()?.value)
+}
+
+fn point(series: &EventSeries, position: usize) -> Option<&str> {
+    present(&series.current.as_ref()?.points.get(position)?.value)
+}

@@ -1,0 +1,28 @@
+//! The tools, one file per topic.
+
+mod audiences;
+mod campaigns;
+mod events;
+mod insights;
+mod tables;
+mod tags;
+mod values;
+
+use crate::parameters::ToolSpec;
+
+/// In the order in which an assistant usually needs them.
+pub(crate) const TOOLS: &[&ToolSpec] = &[
+    &audiences::SEGMENT_LANGUAGE,
+    &tags::SEARCH_TAGS,
+    &values::SEARCH_VALUES,
+    &tables::DESCRIBE_TABLES,
+    &audiences::SEARCH_AUDIENCES,
+    &audiences::COUNT_AUDIENCE,
+    &audiences::SAVE_DRAFT_AUDIENCE,
+    &insights::EXPLAIN_AUDIENCE,
+    &insights::COMPARE_AUDIENCES,
+    &insights::ANALYZE_FUNNEL,
+    &events::ANALYZE_EVENTS,
+    &campaigns::LIST_CAMPAIGNS,
+    &campaigns::CAMPAIGN_REPORT,
+];

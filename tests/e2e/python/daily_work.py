@@ -1,0 +1,225 @@
+"""A data engineer's day with the package: load, apply, run tags, lists, exports and lookups.
+
+Arguments: the endpoint, a directory to work in, and the part to run. During `crash`, the server
+kills itself in the middle of a load, and the caller starts it again.
+"""
+
+import contextlib
+import datetime
+import sys
+import warnings
+import zipfile
+from collections.abc import Iterator
+from decimal import Decimal
+from pathlib import Path
+
+import pandas as pd
+import tagma
+
+CUSTOMERS = 2_500
+# Several requests and several parts of an upload.
+VISITS = 100_000
+
+TAGS = """
+tag: spent
+kind: decimal(12,2)
+sql: SELECT oneid, sum(amount) AS value FROM orders GROUP BY oneid
+---
+tag: age_days
+kind: int
+sql: SELECT oneid, min(datediff(CAST(now() AS DATE), day)) AS value FROM orders GROUP BY oneid
+"""
+FAILING_TAG = """
+tag: refunds
+kind: int
+sql: SELECT oneid, -1 AS value FROM people
+tests: [{range: {min: 0}}]
+"""
+
+
+@contextlib.contextmanager
+def raises(error_type: type[Exception], text: str) -> Iterator[None]:
+    try:
+        yield
+    except error_type as error:
+        assert text in str(error), error
+    else:
+        raise AssertionError(f"no {error_type.__name__} with `{text}`")
+
+
+@contextlib.contextmanager
+def warns(text: str) -> Iterator[None]:
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        yield
+    assert any(text in str(warning.message) for warning in caught), caught
+
+
+def phone(customer: int) -> int:
+    return 13_800_130_000 + customer
+
+
+def load_files(client: tagma.Client, directory: Path) -> None:
+    orders = directory / "orders.csv"
+    rows = "".join(f"{phone(n)},2026-01-02,{n}.50,上海\n" for n in range(CUSTOMERS))
+    orders.write_text(f"mobile,day,amount,city\n{rows}", encoding="gb18030")
+    with raises(tagma.LoadError, "does not exist"):
+        client.load(orders, "orders")
+    first, second = (
+        client.load(
+            orders,
+            "orders",
+            create=True,
+            ids={"phone": "mobile"},
+            normalize={"phone": "phone:CN"},
+            time="day",
+            encoding="gb18030",
+        )
+        for _ in range(2)
+    )
+    assert (first.rows, first.created, first.already_loaded) == (CUSTOMERS, CUSTOMERS, False)
+    assert (second.load, second.already_loaded) == (first.load, True)
+
+    more = directory / "more.csv"
+    more.write_text(
+        f"mobile,day,amount,city\n{phone(9_000)},2026-01-03,1,x\n{phone(1)},never,1,x\n"
+    )
+    with raises(tagma.LoadError, "never"):
+        client.load(more, "orders", strict=True)
+    with warns("1 rows"):
+        report = client.load(more, "orders")
+    (rejected,) = client.dead_letters(load=report.load)
+    assert "never" in rejected.reason and client.count("TRUE").count == CUSTOMERS + 1
+    assert [load.file for load in client.loads("orders")] == ["more.csv", "orders.csv"]
+    assert client.undo_load(report.load).people_gone == 1
+    assert client.undo_load(report.load).was_undone
+    totals = client.sql("SELECT count(*) AS n, max(city) AS city FROM orders")
+    assert totals.values.tolist() == [[CUSTOMERS, "上海"]]
+
+    stores = directory / "stores.csv"
+    stores.write_text("store,city\n" + "".join(f"s{n},x\n" for n in range(1_000)))
+    client.load(stores, "stores", create=True, kind="reference", key=["store"])
+    stores.write_text("store,city\ns1,y\n")
+    with raises(tagma.LoadError, "(conflict)"):
+        client.load(stores, "stores", replace=True)
+    replaced = client.load(stores, "stores", replace=True, allow_deletions=True)
+    assert replaced.replacement.deleted == 999
+    assert client.sql("SELECT store, city FROM stores").values.tolist() == [["s1", "y"]]
+
+
+def define_and_run(client: tagma.Client, directory: Path) -> None:
+    project = directory / "project"
+    (project / "audiences").mkdir(parents=True)
+    (project / "tags.yaml").write_text(TAGS)
+    (project / "audiences/big.yml").write_text("segment: big\nexpr: spent >= 2000\n")
+    (project / ".backup.yaml").write_text("not: a document")
+    plan = client.plan(project)
+    assert {change.name for change in plan.changes} == {"big", "spent", "age_days"}, plan
+    assert not client.tags()
+    assert {change.change for change in client.apply(project, plan=plan).changes} == {"added"}
+    with raises(tagma.TagmaError, "(conflict)"):
+        client.apply(project, text=FAILING_TAG, plan=plan)
+    with raises(ValueError, "nothing to apply"):
+        client.apply(prune=True)
+
+    assert not client.run_tags([]).versions
+    run = client.run_tags(as_of=datetime.datetime.fromisoformat("2026-01-12T04:00:00+00:00"))
+    assert [version.rows for version in run.versions] == [CUSTOMERS, CUSTOMERS]
+    assert client.count("segment('big') AND age_days = 10").count == 500
+    client.apply(text=FAILING_TAG)
+    with raises(tagma.TagRunError, "`refunds`: the test range"):
+        client.run_tags(["refunds"])
+    removed = client.apply(project, prune=True).changes[-1]
+    assert (removed.name, removed.change) == ("refunds", "removed")
+    assert [tag.name for tag in client.tags()] == ["age_days", "spent"]
+
+
+def change_lists(client: tagma.Client) -> None:
+    # The missing value makes pandas store the numbers as floats.
+    staff = pd.DataFrame({"phone": [phone(1), None, phone(2), phone(2_400)]})
+    assert client.write_list("staff", staff).list.identifiers == 3
+    with raises(tagma.TagmaError, "(already_exists)"):
+        client.write_list("staff", staff)
+    with warns("1 entries"):
+        client.write_list("staff", {"phone": [str(phone(3)), "no number"]}, mode="add")
+    client.write_list("staff", {"phone": [phone(1)]}, mode="remove")
+    assert client.count("list('staff')").count == 3
+    with raises(ValueError, "lost digits"):
+        client.write_list("staff", {"phone": [1.1010519491231002e17]}, mode="replace")
+    with raises(TypeError, "not one string"):
+        client.write_list("staff", {"phone": "13800130001"}, mode="replace")
+    client.freeze("list('staff') AND segment('big')", "big_staff")
+    client.write_list("staff", client.members("segment('big')"), mode="replace")
+    assert [client.count(f"list('{one.name}')").count for one in client.lists()] == [1, 500]
+    client.delete_list("staff")
+    assert [one.name for one in client.lists()] == ["big_staff"]
+
+
+def export_files(client: tagma.Client, directory: Path) -> None:
+    total = sum(Decimal(f"{n}.50") for n in range(2_000, CUSTOMERS))
+    out = directory / "out"
+    out.mkdir()
+    for suffix in ["parquet", "csv", "xlsx"]:
+        for name, expr in [("big", "segment('big')"), ("none", "FALSE")]:
+            path = out / f"{name}.{suffix}"
+            client.export_members(expr, path, with_tags=["spent"], identifiers=["phone"])
+        query = "SELECT amount AS spent FROM orders WHERE amount >= 2000"
+        assert client.export_sql(query, out / f"sql.{suffix}").log_index > 0
+        with raises(tagma.TagmaError, "spnet"):
+            client.export_members("spnet > 1", out / f"big.{suffix}", overwrite=True)
+    for name in ["big", "sql"]:
+        assert pd.read_parquet(out / f"{name}.parquet")["spent"].sum() == total
+        assert pd.read_csv(out / f"{name}.csv")["spent"].sum() == total
+        sheet = zipfile.ZipFile(out / f"{name}.xlsx").read("xl/worksheets/sheet1.xml")
+        assert sheet.count(b"<row ") == 501
+    for empty in [pd.read_parquet(out / "none.parquet"), pd.read_csv(out / "none.csv")]:
+        assert (list(empty.columns), len(empty)) == (["oneid", "spent", "phone"], 0)
+    with raises(FileExistsError, "overwrite=True"):
+        client.export_sql("SELECT 1", out / "big.csv")
+    assert len(list(out.iterdir())) == 9, "a failed export leaves no file"
+
+
+def run_a_scheduled_export(client: tagma.Client, directory: Path) -> None:
+    destination = f"{{location: '{directory / 'lake'}'}}"
+    client.apply(text=f"export: warehouse\ndestination: {destination}\ntags: all")
+    snapshot = client.run_export("warehouse")
+    assert snapshot.people == CUSTOMERS and Path(snapshot.location, "manifest.json").is_file()
+    assert [list(export.snapshots) for export in client.scheduled_exports()] == [[snapshot]]
+    with raises(tagma.TagmaError, "(not_found)"):
+        client.run_export("lake")
+
+
+def look_up(client: tagma.Client) -> None:
+    customers = range(CUSTOMERS, -1, -1)
+    people = pd.Series([f"phone:{phone(n)}" for n in customers], index=list(customers))
+    found = client.lookup_frame(people, tags=["spent"], segments=["big"])
+    assert found["oneid"].isna().tolist() == [True] + [False] * CUSTOMERS
+    assert found.loc[[7, 2_499], "spent"].tolist() == ["7.50", "2499.50"]
+    assert found["big"].sum() == client.count("segment('big')", at=tagma.at(found)).count == 500
+    assert list(client.lookup_frame([], tags=["spent"])) == ["person", "oneid", "problem", "spent"]
+
+
+def load_through_a_crash(client: tagma.Client, directory: Path) -> None:
+    visits = directory / "visits.csv"
+    rows = "".join(f"{phone(n % CUSTOMERS)},2026-01-02,{n}\n" for n in range(VISITS))
+    visits.write_text(f"mobile,day,number\n{rows}")
+    report = client.load(visits, "visits", create=True, ids={"phone": "mobile"}, time="day")
+    loaded = client.sql("SELECT count(*) AS n, count(DISTINCT number) AS numbers FROM visits")
+    assert [report.rows, *loaded.iloc[0]] == [VISITS] * 3, (report, loaded)
+
+
+def main(endpoint: str, directory: str, part: str) -> None:
+    with tagma.Client(endpoint, timeout=120) as client:
+        if part == "crash":
+            load_through_a_crash(client, Path(directory))
+            return
+        load_files(client, Path(directory))
+        define_and_run(client, Path(directory))
+        change_lists(client)
+        export_files(client, Path(directory))
+        look_up(client)
+        run_a_scheduled_export(client, Path(directory))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
