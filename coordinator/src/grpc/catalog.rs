@@ -74,6 +74,7 @@ impl Catalog {
         });
         let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
         Ok(ApplyResponse {
+            started_reresolution: service.started_reresolution(index),
             log_index: index.0,
             changes: changes.collect(),
             warnings,
@@ -219,6 +220,13 @@ impl CatalogService for Catalog {
             normalize_version: declared.normalize_version.into(),
             sharing_limit: declared.sharing_limit,
             allowed: declared.allowed,
+            spelling: (declared.hash_of.as_ref())
+                .and_then(|one| one.spelling)
+                .map_or("", |spelling| spelling.name())
+                .to_owned(),
+            hash_of: (declared.hash_of)
+                .map(|one| one.identifier.to_string())
+                .unwrap_or_default(),
         });
         Ok(Response::new(ListIdentifierTypesResponse {
             types: types.collect(),

@@ -6,7 +6,7 @@
 //! answered, or a timeout is over.
 
 use tagma_core::{ErrorKind, LogIndex, OneId};
-use tagma_journal::{AffectedPeople, PeopleChange, PeopleHistory};
+use tagma_journal::{AffectedPeople, MissingDigests, PeopleChange, PeopleHistory};
 use tokio::sync::oneshot;
 
 use super::waiting::IndexReply;
@@ -31,6 +31,8 @@ pub(crate) enum IdentityRepair {
     Undone(AffectedPeople, oneshot::Sender<Vec<OneId>>),
     /// They are resolved anew.
     Anew(PeopleHistory),
+    /// They get digests, during the re-resolution that began at this index.
+    Digests(MissingDigests, LogIndex),
     /// A change that is only valid if they have received no rows since.
     Change(PeopleChange),
 }

@@ -27,9 +27,9 @@ mod tests;
 mod waiting;
 
 pub(crate) use tagma_journal::{
-    AffectedPeople, DeadRow, Erasure, MergedRows, NamedIdentifier, NamedPerson, PeopleChange,
-    PeopleHistory, PreparedWrite, Preparer, RawWrite, ReplayedLetters, ReresolveContext, RowValue,
-    SingleRow, StoredDeadLetter, UnmergedRows, foresee,
+    AffectedPeople, DeadRow, Erasure, MergedRows, MissingDigests, NamedIdentifier, NamedPerson,
+    PeopleChange, PeopleHistory, PreparedWrite, Preparer, RawWrite, ReplayedLetters,
+    ReresolveContext, RowValue, SingleRow, StoredDeadLetter, UnmergedRows, foresee,
 };
 
 pub(crate) use self::barrier::{IdentityRepair, WriteBarrier};

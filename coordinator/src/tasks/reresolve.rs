@@ -1,7 +1,8 @@
 //! Makes people what the rules of now say, once somebody has asked for it.
 //!
-//! Owns the order: what is on its way lands first, then people are looked at part by part, and
-//! whoever is not as the rules say is made so by one entry. What goes on stands in the catalog.
+//! Owns the order: what is on its way lands first, then people get the digests that they lack,
+//! then they are looked at part by part, and whoever is not as the rules say is made so by one
+//! entry. What goes on stands in the catalog.
 //! Whoever leads next begins from the front, and finds nothing to do where that is done.
 
 use std::{
@@ -22,7 +23,7 @@ use tracing::{info, warn};
 use crate::{
     error::Result,
     proposal::propose_accepted,
-    sequencer::{IdentityRepair, PeopleHistory},
+    sequencer::{IdentityRepair, MissingDigests, PeopleHistory},
     service::{Context, Groups, HistoryScan, MergeWaiters, ReresolveBacklog, halve, population},
 };
 
@@ -75,6 +76,7 @@ async fn carry_out(context: &Context, reresolution: &Reresolution) -> Result<()>
     let _waiting = MergeWaiters::shared(context).wait();
     others_have_landed(context, reresolution.begun).await;
     crash_point("reresolve.after_begin");
+    add_digests(context, reresolution.begun).await?;
     let parts = HistoryScan::new(context, &context.catalog()).await?;
     let parts = parts.concerned().await?;
     let people = |part: &Groups| {
@@ -104,6 +106,51 @@ async fn carry_out(context: &Context, reresolution: &Reresolution) -> Result<()>
         .store(0, Ordering::Relaxed);
     info!(log_index = finished.index.0, "re-resolution finished");
     Ok(())
+}
+
+/// Attaches the digests of stored plain values, unless another person has them. Rows that arrive
+/// after the declaration of a hashed form bring their digests along, so one index is enough.
+async fn add_digests(context: &Context, begun: LogIndex) -> Result<()> {
+    let scan = HistoryScan::new(context, &context.catalog()).await?;
+    if !scan.ground.has_hashed_forms() {
+        return Ok(());
+    }
+    let backlog = ReresolveBacklog::shared(context);
+    let shards = Vec::from_iter(scan.catalog.shards.keys().copied());
+    let mut later: usize = shards.iter().map(|shard| scan.ordinals(*shard).len()).sum();
+    for shard in shards {
+        let mut rest = scan.ordinals(shard);
+        later -= rest.len();
+        while !rest.is_empty() {
+            let left = (later + rest.len()) as u64;
+            backlog.0.store(left, Ordering::Relaxed);
+            let missing = scan.missing_digests(shard, &mut rest).await?;
+            if !missing.is_empty() {
+                commit_digests(context, missing, begun).await?;
+                crash_point("reresolve.after_change");
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Waits for undos, whose repair has read the identifiers of people and would miss new ones.
+async fn commit_digests(context: &Context, missing: MissingDigests, begun: LogIndex) -> Result<()> {
+    let is_undoing = || !context.catalog().pending_undos.is_empty();
+    loop {
+        if !is_undoing() {
+            match context.sequencer.still().await {
+                Ok(barrier) if !is_undoing() => {
+                    let repair = IdentityRepair::Digests(missing, begun);
+                    return barrier.settle(repair).await.map(drop);
+                }
+                // Exhausted: writes fill the queue.
+                Err(error) if error.kind() != ErrorKind::Exhausted => return Err(error),
+                _ => {}
+            }
+        }
+        wait_for_more(context).await;
+    }
 }
 
 /// Merges and unmerges from before, and loads that were undone, change whose rows are whose.

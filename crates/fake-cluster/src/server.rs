@@ -374,8 +374,7 @@ impl catalog::catalog_service_server::CatalogService for Fake {
         Ok(Response::new(catalog::ApplyResponse {
             log_index: 7,
             changes,
-            warnings: Vec::new(),
-            warning_details: Vec::new(),
+            ..catalog::ApplyResponse::default()
         }))
     }
 

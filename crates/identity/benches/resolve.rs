@@ -60,6 +60,7 @@ fn weekly_limits() -> Rules {
         quarantine: 50,
         sharing_limit: None,
         allowed: Vec::new(),
+        hash_of: None,
     };
     Rules::new(&[1, 2, 3].map(declared))
 }

@@ -36,7 +36,7 @@ pub use self::key::{HashKey, IdentifierHash, KeyFingerprint};
 pub use self::layer::{Layer, LayerBuilder, NewIdentifier};
 pub use self::listed::{Entries, Meant};
 pub use self::map::{Attached, IdentityMap, Origin, utc_day};
-pub use self::normalize::{NORMALIZE_VERSION, Normalized, TypeRule, normalize};
+pub use self::normalize::{HashedForm, NORMALIZE_VERSION, Normalized, TypeRule, normalize};
 pub use self::resolve::{
     CreationOrder, DropReason, Dropped, Merge, Placement, RecordIdentifier, Records, Rejection,
     Resolution, Resolved, Resolver, RuleCounts, Rules,

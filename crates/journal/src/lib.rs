@@ -21,6 +21,7 @@ pub use tagma_identity::operate::{Erasure, ErasureTarget, PEOPLE_PER_ERASURE};
 
 pub use self::compression::{decompress, is_compressed};
 pub use self::identity::apply_merges::{MergedRows, UnmergedRows, build_landing};
+pub use self::identity::digests::MissingDigests;
 pub use self::identity::dropped_identifiers::identifiers_of;
 pub use self::identity::entry::BuiltPeople;
 pub use self::identity::history::{PeopleHistory, ReresolveContext, foresee};

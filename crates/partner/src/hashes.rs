@@ -44,8 +44,12 @@ impl PartnerHashes {
     }
 
     /// Whether a normalized identifier was hashed. A phone number also matches without its `+`,
-    /// and without its country code if that is the type's default.
+    /// and without its country code if that is the type's default. A digest is compared as it is.
     pub(crate) fn matches(&self, rule: &TypeRule, value: &str) -> bool {
+        if rule.has_digests() {
+            let digest = hex::decode(value).unwrap_or_default();
+            return self.md5.contains(digest.as_slice()) || self.sha256.contains(digest.as_slice());
+        }
         if self.contains(value) {
             return true;
         }

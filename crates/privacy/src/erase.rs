@@ -65,7 +65,10 @@ pub async fn erase(host: &dyn Host, target: &Target, options: &EraseOptions) -> 
     let (request, entries) = match earlier {
         Some(request) => (Some(request), resolved.entries(Outcome::Found, &[])),
         None => {
-            let blocked = resolved.unowned(&|old| is_blocked(old, options));
+            let mut blocked = resolved.unowned(&|old| is_blocked(old, options));
+            blocked.extend(resolved.other_forms(options.suppression != SuppressionMode::None));
+            blocked.sort_unstable();
+            blocked.dedup();
             let entries = resolved.entries(Outcome::Erased, &blocked);
             if blocked.is_empty() && resolved.people().is_empty() {
                 check_known(&entries)?;
@@ -245,7 +248,7 @@ fn check_capacity(host: &dyn Host) -> Result<()> {
 /// NotFound if it is not suppressed; those of the host.
 #[tagma_macros::boxed]
 pub async fn unblock(host: &dyn Host, identifier: &str, request: RequestId) -> Result<LogIndex> {
-    let (hash, is_suppressed) = host.suppressed(identifier).await?;
+    let (forms, is_suppressed) = host.suppressed(identifier).await?;
     if !is_suppressed && !host.catalog().requests.contains_key(&request) {
         let message = message!(
             "identifier_not_suppressed",
@@ -254,7 +257,7 @@ pub async fn unblock(host: &dyn Host, identifier: &str, request: RequestId) -> R
         );
         return Err(Error::new(ErrorKind::NotFound, message));
     }
-    let index = host.lift(hash, request).await?;
+    let index = host.lift(forms, request).await?;
     host.sync_erasure_log().await?;
     Ok(index)
 }

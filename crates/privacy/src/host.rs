@@ -96,11 +96,12 @@ pub trait Host: Send + Sync {
     /// A hash under the cluster's secret key.
     fn keyed_hash(&self, bytes: &[u8]) -> [u8; 32];
 
-    /// Looks up each name in the current identity map.
+    /// Looks up each name in the current identity map. A plain identifier has a further result for
+    /// each of its hashed forms.
     ///
     /// # Errors
     /// NotFound for an unknown identifier type.
-    async fn look_up(&self, names: &[String]) -> Result<Vec<Lookup>>;
+    async fn look_up(&self, names: &[String]) -> Result<Vec<Vec<Lookup>>>;
 
     /// The members of a static list.
     async fn list_members(&self, list: &str) -> Result<Vec<OneId>>;
@@ -125,20 +126,24 @@ pub trait Host: Send + Sync {
     /// The channels with a synced set that may still contain people of the erasure at `index`.
     async fn unreachable_channels(&self, index: LogIndex) -> Result<Vec<String>>;
 
+    /// The scheduled exports that still have a snapshot from before the erasure at `index`.
+    fn exports_with_snapshots_before(&self, index: LogIndex) -> Result<Vec<String>>;
+
     /// Commits the entry that hides people, at most once for each `request`.
     async fn hide(&self, hide: Hide, request: RequestId) -> Result<LogIndex>;
 
     /// The index of the entry that [`Host::hide`] committed for `request` within the last day.
     fn hidden_at(&self, request: &RequestId) -> Option<LogIndex>;
 
-    /// Whether a suppression of the identifier `type:value` is in effect, with its hash.
+    /// Whether a suppression of the identifier `type:value` is in effect, with the hashes of its
+    /// forms.
     ///
     /// # Errors
     /// Invalid or NotFound if the text is not a usable identifier.
-    async fn suppressed(&self, identifier: &str) -> Result<(IdentifierHash, bool)>;
+    async fn suppressed(&self, identifier: &str) -> Result<(Vec<IdentifierHash>, bool)>;
 
     /// Commits the entry that lifts a suppression, at most once for each `request`.
-    async fn lift(&self, identifier: IdentifierHash, request: RequestId) -> Result<LogIndex>;
+    async fn lift(&self, forms: Vec<IdentifierHash>, request: RequestId) -> Result<LogIndex>;
 
     /// Makes all committed erasures durable in the erasure log, which restores read.
     async fn sync_erasure_log(&self) -> Result<()>;

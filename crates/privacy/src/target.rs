@@ -99,7 +99,8 @@ pub struct Preview {
 
 /// The entries of a target, looked up at one moment.
 pub(crate) struct ResolvedTarget {
-    pub(crate) lookups: Vec<Lookup>,
+    /// For each entry, one for each form of its identifier.
+    lookups: Vec<Vec<Lookup>>,
 }
 
 impl ResolvedTarget {
@@ -126,9 +127,13 @@ impl ResolvedTarget {
         Ok(Self { lookups })
     }
 
+    fn all_lookups(&self) -> impl Iterator<Item = &Lookup> {
+        self.lookups.iter().flatten()
+    }
+
     /// The distinct people, ascending.
     pub(crate) fn people(&self) -> Vec<&Person> {
-        let people = self.lookups.iter().filter_map(|lookup| match lookup {
+        let people = self.all_lookups().filter_map(|lookup| match lookup {
             Lookup::Person(person) | Lookup::Undone(person, _) => Some((person.oneid, person)),
             _ => None,
         });
@@ -137,7 +142,7 @@ impl ResolvedTarget {
 
     /// The distinct identifiers by which undone people were named.
     pub(crate) fn undone(&self) -> Vec<IdentifierHash> {
-        let undone = self.lookups.iter().filter_map(|lookup| match lookup {
+        let undone = self.all_lookups().filter_map(|lookup| match lookup {
             Lookup::Undone(_, hash) => Some(*hash),
             _ => None,
         });
@@ -149,11 +154,30 @@ impl ResolvedTarget {
         &self,
         test: &dyn Fn(Option<Suppression>) -> bool,
     ) -> Vec<IdentifierHash> {
-        let unowned = self.lookups.iter().filter_map(|lookup| match lookup {
+        let unowned = self.all_lookups().filter_map(|lookup| match lookup {
             Lookup::Unowned(hash, suppression) if test(*suppression) => Some(*hash),
             _ => None,
         });
         BTreeSet::from_iter(unowned).into_iter().collect()
+    }
+
+    /// The unowned and unsuppressed forms of the identifiers that a person has in another form.
+    /// `with_erased` adds those of identifiers that are suppressed in another form.
+    pub(crate) fn other_forms(&self, with_erased: bool) -> Vec<IdentifierHash> {
+        let is_known = |lookup: &Lookup| match lookup {
+            Lookup::Person(_) | Lookup::Undone(..) => true,
+            Lookup::Unowned(_, Some(_)) => with_erased,
+            _ => false,
+        };
+        let known = self
+            .lookups
+            .iter()
+            .filter(|forms| forms.iter().any(is_known));
+        let others = known.flatten().filter_map(|lookup| match lookup {
+            Lookup::Unowned(hash, None) => Some(*hash),
+            _ => None,
+        });
+        others.collect()
     }
 
     /// The result of each entry, given the outcome for people and the ascending `blocked` hashes.
@@ -178,7 +202,11 @@ impl ResolvedTarget {
                 problem,
             }
         };
-        self.lookups.iter().map(entry).collect()
+        let order = [found, Outcome::Blocked, Outcome::AlreadyErased];
+        let rank =
+            |entry: &Entry| Reverse(order.iter().rev().position(|one| *one == entry.outcome));
+        let best = |forms: &Vec<Lookup>| forms.iter().map(entry).min_by_key(rank);
+        self.lookups.iter().filter_map(best).collect()
     }
 
     /// A digest of the people and their merges. A new identifier alone does not change it, so that
@@ -211,7 +239,8 @@ pub async fn preview(host: &dyn Host, target: &Target) -> Result<Preview> {
     let (people_count, mut identifiers) = (people.len(), identifiers_of(&people));
     identifiers.extend(resolved.undone());
     let unknown = resolved.unowned(&|suppression| suppression.is_none());
-    let mut dead_letters = host.dead_letters(&identifiers).await?;
+    let searched = [identifiers.clone(), resolved.other_forms(false)].concat();
+    let mut dead_letters = host.dead_letters(&searched).await?;
     dead_letters.sort_unstable();
     let mut unknown_dead_letters = host.dead_letters(&unknown).await?;
     unknown_dead_letters.retain(|letter| dead_letters.binary_search(letter).is_err());

@@ -1,6 +1,6 @@
 // Where a channel takes each person's address from.
 import { Select } from "@mantine/core";
-import { useTables, useTags } from "@/api/catalog";
+import { useIdentifierTypes, useTables, useTags } from "@/api/catalog";
 import type { ChannelKind } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { useFormat } from "@/i18n/format";
 import type { ChannelDocument } from "./document";
@@ -11,11 +11,16 @@ const ADDRESS_TYPES = ["any", "phone", "email", "service_id", "wecom_contact", "
 /** The label of each identifier, column and tag that can hold an address, by its key. */
 export function useAddressLabels(): Map<string, string> {
   const [t, f, tables, tags] = [useT(), useFormat(), useTables(), useTags()];
+  const types = useIdentifierTypes().data?.types ?? [];
+  const isDigest = (type: string) =>
+    types.some(({ name, normalize }) => name === type && ["md5", "sha256"].includes(normalize));
   const labels = new Map<string, string>();
   for (const table of tables.data?.tables.filter(({ identifiers }) => identifiers.length) ?? []) {
     const identifiers = table.identifiers.map((one) => ({ ...one, name: one.column }));
     for (const column of [...identifiers, ...table.columns])
       labels.set(`${table.name}.${column.name}`, `${f.name(column)} · ${f.name(table)}`);
+    for (const { type, column } of table.identifiers)
+      if (isDigest(type)) labels.delete(`${table.name}.${column}`);
   }
   for (const tag of tags.data?.tags ?? []) labels.set(tag.name, `${f.name(tag)} · ${t("tag")}`);
   return labels;

@@ -17,7 +17,7 @@ import {
   withUse,
 } from "./mapping";
 import classes from "./sources.module.css";
-import { identifierName, typeName, useT } from "./texts";
+import { identifierRole, typeName, useT } from "./texts";
 
 const TYPES = ["text", "int", "decimal(18,2)", "float", "bool", "date", "timestamp"];
 
@@ -45,7 +45,7 @@ function ColumnHeader({
     const name = use.slice(3);
     const target = existing && tableColumns(existing).find((one) => one.name === name);
     if (target && !target.identifier) return f.name(target);
-    return t("map.id", { type: identifierName(t, target?.identifier ?? name) });
+    return identifierRole(t, target?.identifier ?? name, catalog.types);
   }
   const uses = usesFor(column, mapping, catalog);
   const isTyped = hasType(column.use);

@@ -1,5 +1,6 @@
 // A table's columns, with their statistics in one loaded file.
 import { Box, Group, Text } from "@mantine/core";
+import { useIdentifierTypes } from "@/api/catalog";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import type { LoadQuality } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
 import { Bar } from "@/charts/Bar";
@@ -9,18 +10,19 @@ import { type Column, DataTable } from "@/ui/DataTable";
 import { Section } from "@/ui/Section";
 import { tableColumns } from "./mapping";
 import classes from "./sources.module.css";
-import { identifierName, typeName, useT } from "./texts";
+import { identifierRole, typeName, useT } from "./texts";
 
 type Row = ReturnType<typeof tableColumns>[number];
 
 export function TableColumns({ table, quality }: { table: Table; quality?: LoadQuality }) {
   const [t, f] = [useT(), useFormat()];
+  const types = useIdentifierTypes().data?.types ?? [];
   const rows = quality?.profile?.rows ?? 0n;
   const profileOf = ({ name }: Row) => quality?.profile?.columns.find((one) => one.name === name);
   const typeOf = ({ name }: Row) => table.columns.find((one) => one.name === name)?.type ?? "text";
 
   function role({ name, identifier }: Row): string {
-    if (identifier) return t("map.id", { type: identifierName(t, identifier) });
+    if (identifier) return identifierRole(t, identifier, types);
     if (name === table.time) return t("map.time");
     if (name === table.event) return t("map.event");
     return table.key.includes(name) ? t("map.key") : "";

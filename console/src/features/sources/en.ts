@@ -196,6 +196,7 @@ export const en = {
   "map.key": "Order no. or key",
   "map.deleted": "Marks rows to delete",
   "map.id": "Identifier: {{type}}",
+  "map.hashedId": "Identifier: {{type}} (hash of {{plain}}: {{how}})",
   "id.phone": "phone",
   "id.email": "email",
   "map.skipped": "Not loaded: {{columns}}",

@@ -5,6 +5,7 @@ import { IdentifierTypeSchema, TableSchema } from "@/api/gen/tagma/catalog/v1/ca
 import {
   type Catalog,
   type FileColumn,
+  guessIdentifier,
   mappingOf,
   missing,
   nameFor,
@@ -203,4 +204,14 @@ test("a reserved header is renamed, and names are valid and free", () => {
   expect(nameFor("Orders (1).csv.gz", ["orders_1", "orders_1_2"])).toBe("orders_1_3");
   expect(nameFor(`${"客".repeat(60)}.csv`, [])).toBe("客".repeat(41));
   expect(nameFor("--.csv", [])).toBe("upload");
+});
+
+test("a column of digests is the hashed form of the type that its header names", () => {
+  const form = { name: "mobile_md5", normalize: "md5", hashOf: "mobile" };
+  const catalog = { ...shop, types: [...types, create(IdentifierTypeSchema, form)] };
+  const digest = "5DEF6BD8960D1A9D65BE27780F67FC8C";
+  const guess = (name: string, value: string) =>
+    guessIdentifier(column(name, "text", value), catalog);
+  expect([guess("手机号", digest), guess("tel", digest)]).toEqual(["mobile_md5", "mobile_md5"]);
+  expect([guess("tel", "13700000001"), guess("checksum", digest)]).toEqual(["mobile", undefined]);
 });

@@ -121,9 +121,15 @@ export function guessIdentifier(
   const { name, samples } = column;
   const known = tables.flatMap((table) => table.identifiers).find((id) => id.column === name);
   const named = types.find((type) => type.name === name)?.name ?? known?.type;
-  if (named) return named;
   const mostly = (test: (value: string) => boolean) =>
     samples.filter(test).length * 2 > samples.length;
+  // A marketplace's column of digests often has the header of the plain values.
+  const header = PHONE_HEADER.test(name) ? "phone" : EMAIL_HEADER.test(name) && "email";
+  const plain = named ?? types.find((type) => type.normalize === header)?.name;
+  const isOfLength = (rule: string) => (value: string) =>
+    /^[\da-f]+$/i.test(value) && value.length === (rule === "md5" ? 32 : 64);
+  const form = types.find((type) => type.hashOf === plain && mostly(isOfLength(type.normalize)));
+  if (form || named) return form?.name ?? named;
   const normalizing = (rule: string) => types.find((type) => type.normalize === rule)?.name ?? rule;
   // A header alone is not enough: 手机型号 holds no phone numbers.
   const hasDigits = mostly((value) => /^\+?[\d\s().-]{7,}$/.test(value));

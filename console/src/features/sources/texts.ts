@@ -1,4 +1,5 @@
 // The texts of the sources screens, and the names of table kinds and column types.
+import type { IdentifierType } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { defineTexts } from "@/i18n";
 import { en } from "./en";
 import { zh } from "./zh";
@@ -19,6 +20,17 @@ export function kindName(t: T, kind: string): string {
 /** An identifier type, of which uploads name two in English. */
 export function identifierName(t: T, type: string): string {
   return type === "phone" || type === "email" ? t(`id.${type}`) : type;
+}
+
+/** The role of an identifier column. That of a hashed form says what is hashed, and how. */
+export function identifierRole(t: T, type: string, types: readonly IdentifierType[]): string {
+  const form = types.find(({ name, hashOf }) => name === type && hashOf);
+  if (!form) return t("map.id", { type: identifierName(t, type) });
+  return t("map.hashedId", {
+    type,
+    plain: identifierName(t, form.hashOf),
+    how: [form.normalize === "md5" ? "MD5" : "SHA-256", form.spelling].filter(Boolean).join(", "),
+  });
 }
 
 /** A decimal keeps its precision and scale. */

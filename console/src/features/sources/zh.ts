@@ -188,6 +188,7 @@ export const zh: Translation<typeof en> = {
   "map.key": "订单号或编号",
   "map.deleted": "删除标记",
   "map.id": "客户标识：{{type}}",
+  "map.hashedId": "客户标识：{{type}}（{{plain}}的哈希值：{{how}}）",
   "id.phone": "手机号",
   "id.email": "邮箱",
   "map.skipped": "以下列不会导入：{{columns}}",

@@ -14,6 +14,21 @@ export default {
   people_not_separated: "这两位客户之间没有拆分限制",
   not_quarantined: "该客户标识未被隔离{kind:omit}{value:omit}",
   identities_busy: "客户归并正在调整，请稍后重试",
+  invalid_digest: "不是有效的哈希值（MD5 为 32 位、SHA-256 为 64 位十六进制数）",
+  hashed_form_changed:
+    "客户标识“{name}”是“{plain}”的哈希形式，算法和写法不能修改或取消；如需其他形式，请新建一种客户标识",
+  hashed_form_without_plain_type: "客户标识“{name}”对应的“{plain}”必须是已定义的明文客户标识",
+  hashed_form_without_spelling:
+    "客户标识“{name}”是手机号的哈希，请用 spelling 指明号码的写法：national、e164 或 e164_digits",
+  hashed_form_with_spelling: "“{plain}”不是手机号，请去掉客户标识“{name}”的 spelling",
+  hashed_form_without_region:
+    "“{plain}”没有设置地区，客户标识“{name}”不能使用 national 写法，请改用 e164 或 e164_digits",
+  hashed_form_repeated: "客户标识“{name}”和“{other}”是“{plain}”的同一种哈希形式，请只保留一种",
+  hashed_form_reresolves:
+    "定义“{names}”后会重新归并客户：为现有客户补上哈希值，并对他们应用当前的全部归并规则",
+  hashed_form_misses_erased:
+    "此前删除的客户不会按“{names}”拦截，因为明文已被删除；导入哈希数据前，请用明文再执行一次删除",
+  address_is_digest: "“{name}”是“{identifier}”的哈希值，不能作为发送地址，请改用明文字段",
   unmerge_too_large:
     "客户 {loser} 由 {count:number} 位客户合并而成，一次最多拆分 {limit:number} 位，请先拆分并入它的客户",
 };

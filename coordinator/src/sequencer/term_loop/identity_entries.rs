@@ -133,6 +133,10 @@ impl TermLoop<'_> {
                 };
                 self.stage_people(build, waiting).await
             }
+            IdentityRepair::Digests(missing, begun) => {
+                let build = move |map: &IdentityMap, place| missing.build(begun, map, place);
+                self.stage_people(build, waiting).await
+            }
             IdentityRepair::Change(change) => self.stage_change(change, Vec::new(), waiting).await,
         }
     }

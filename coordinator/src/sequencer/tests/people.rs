@@ -223,7 +223,7 @@ async fn separations_identifiers_and_quarantine_are_judged_where_they_stand_in_t
     );
     assert_eq!(refused(&desk, lift).await.0, ErrorKind::Conflict);
 
-    let unbind = PeopleChange::Unbind(phone(&desk, "200"));
+    let unbind = PeopleChange::Unbind(vec![phone(&desk, "200")]);
     let too_new = refused(&desk, unbind.clone()).await;
     assert_eq!(too_new.0, ErrorKind::Unavailable, "{}", too_new.1);
     let level = UNBIND_LEVEL;
@@ -238,7 +238,7 @@ async fn separations_identifiers_and_quarantine_are_judged_where_they_stand_in_t
     );
     assert_eq!(refused(&desk, unbind).await, unknown);
     assert_eq!(refused(&desk, merge).await, unknown);
-    let release = PeopleChange::Release(phone(&desk, "100"));
+    let release = PeopleChange::Release(vec![phone(&desk, "100")]);
     let not_in = "phone:100 is not in quarantine".to_owned();
     assert_eq!(refused(&desk, release).await, (ErrorKind::Conflict, not_in));
     let nobody = PeopleChange::Unmerge(NamedPerson::OneId(OneId::new(person(1).shard(), 9)));

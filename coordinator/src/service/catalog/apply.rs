@@ -10,7 +10,7 @@ use tagma_core::{
 
 use super::{
     add_columns::keep_added_columns, campaign_checks::adopt_edits, definitions::CatalogService,
-    drafts::Drafts, likely_mistakes::priority_warning,
+    drafts::Drafts, hashed_forms::check_new_forms, likely_mistakes::priority_warning,
 };
 use crate::{
     error::Result,
@@ -66,6 +66,12 @@ impl CatalogService {
             }
             attempt += 1;
         }
+    }
+
+    /// Whether the definitions that were applied at `index` started the latest re-resolution.
+    pub(crate) fn started_reresolution(&self, index: LogIndex) -> bool {
+        let latest = self.context.catalog().reresolution;
+        latest.is_some_and(|latest| latest.begun == index)
     }
 
     async fn apply_once(
@@ -144,6 +150,7 @@ impl CatalogService {
                 .await?,
         );
         warnings.extend(self.capture_warning(view.visible(), &documents).await);
+        warnings.extend(check_new_forms(context, view.whole(), &documents)?);
         warnings.extend(priority_warning(view.visible(), &documents));
         warnings.extend(self.event_warnings(&view, &documents).boxed().await);
         warnings.extend(context.outcome_warnings(&view, &documents).await);

@@ -132,7 +132,12 @@ fn unprotected_pairs<'a>(
     let mut pairs = BTreeSet::new();
     for table in tables.values() {
         let names = table.identifiers.iter().map(|(name, _)| name);
-        let mut own = Vec::from_iter(names.filter_map(|name| types.get(name).copied()));
+        // A hashed form has the rules of its plain type.
+        let plain = |one: &'a IdentifierType| match &one.hash_of {
+            Some(hash_of) => types.get(&hash_of.identifier).copied(),
+            None => Some(one),
+        };
+        let mut own = Vec::from_iter(names.filter_map(|name| plain(types.get(name).copied()?)));
         own.retain(|one| !one.unique && one.limit.is_none());
         for first in &own {
             for second in own.iter().filter(|second| first.name < second.name) {

@@ -8,6 +8,7 @@ pub(super) mod definitions;
 mod delivery_documents;
 pub(crate) mod documents;
 pub(super) mod drafts;
+mod hashed_forms;
 mod likely_mistakes;
 mod max_age;
 mod message_documents;

@@ -170,7 +170,8 @@ impl CatalogService {
         let effects: Vec<_> = effects.collect();
         let segments = stream::iter(effects).buffered(AT_ONCE);
         let segments = segments.try_collect().await?;
-        let people = match changes_rules(&preview) {
+        let starts_reresolution = preview.after.reresolution != catalog.reresolution;
+        let people = match starts_reresolution || changes_rules(&preview) {
             true => Some(foretell(&self.context, &preview.after, extent.people).await?),
             false => None,
         };

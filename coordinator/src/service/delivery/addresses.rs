@@ -6,7 +6,7 @@
 use std::mem::replace;
 
 use tagma_core::{
-    OneId, Value,
+    ErrorKind, OneId, Value, message,
     schema::{Computation, EventValue, Name, TableKind, TableSchema, TagDefinition},
     segment::Expr,
 };
@@ -15,7 +15,7 @@ use super::{
     people::{MemberQuery, PeopleReader, column_values},
     table_rows::stored_column,
 };
-use crate::error::Result;
+use crate::error::{Error, Result};
 
 /// A source of addresses, and whether all values are read or only the newest.
 pub(super) struct AddressSource {
@@ -33,6 +33,7 @@ enum Origin {
 impl AddressSource {
     /// The value of a tag, or the newest non-null value of `table.column`.
     pub(super) fn newest(reader: &PeopleReader, name: &str) -> Result<Self> {
+        reject_digests(reader, name)?;
         let origin = match name.split_once('.') {
             Some((table, column)) => column_origin(reader, table, column)?,
             None => Origin::Tag(reader.query(&Expr::All, &[name.to_owned()], &[])?),
@@ -88,6 +89,34 @@ impl AddressSource {
         });
         Ok(values.collect())
     }
+}
+
+/// A digest reaches no one, and would disclose the number to the channel.
+fn reject_digests(reader: &PeopleReader, name: &str) -> Result<()> {
+    let (catalog, index, name) = (
+        &reader.point.catalog,
+        reader.point.index,
+        name.to_lowercase(),
+    );
+    let copied = catalog.tag_called(&name, index).and_then(copied_column);
+    let Some((table, column)) = copied.as_deref().unwrap_or(&name).split_once('.') else {
+        return Ok(());
+    };
+    let table = catalog.table_at(table, index);
+    let mapped = table.into_iter().flat_map(|table| &table.identifiers);
+    let mapped = mapped.filter(|(_, source)| source.as_str() == column);
+    let mut types = mapped.filter_map(|(kind, _)| catalog.identifiers.get(kind));
+    let Some(declared) = types.find(|declared| declared.normalize.is_digest()) else {
+        return Ok(());
+    };
+    let message = message!(
+        "address_is_digest",
+        "`{name}` has digests of the identifier type `{identifier}`, which cannot be used as \
+         addresses: set the channel's `address` to a column with plain values",
+        name,
+        identifier = declared.name
+    );
+    Err(Error::new(ErrorKind::Invalid, message))
 }
 
 fn column_origin(reader: &PeopleReader, table: &str, column: &str) -> Result<Origin> {

@@ -5,6 +5,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Range,
     sync::Arc,
 };
 
@@ -25,12 +26,15 @@ use tagma_identity::{
 use crate::{
     error::{Error, Result},
     query::{CollectedRows, Leavers, named},
-    sequencer::{PeopleHistory, ReresolveContext, foresee},
+    sequencer::{MissingDigests, PeopleHistory, ReresolveContext, foresee},
     service::Context,
 };
 
 /// People of one shard whose lost identifiers are asked for by one call.
 const PEOPLE_PER_CALL: u32 = 1 << 16;
+
+/// People of one shard who get their digests by one entry.
+const PEOPLE_PER_ENTRY: u32 = 1 << 14;
 
 /// People whose rows are looked at together, but for those who hang together with more.
 const PEOPLE_AT_ONCE: usize = 4_096;
@@ -101,32 +105,66 @@ impl<'a> HistoryScan<'a> {
     ) -> Result<()> {
         let mut tables = vec![LEFT_OUT.to_owned()];
         // Only where rows lie is known what values look like.
-        let has_patterns = self.ground.has_patterns();
-        tables.extend(has_patterns.then(|| IDENTITIES.to_owned()));
-        let place = usize::from(shard.get()) - 1;
-        let end = self.catalog.people.next_ordinal.get(place);
-        let (mut next, end) = (0, end.copied().unwrap_or(0));
-        while next < end {
-            let last = end.min(next.saturating_add(PEOPLE_PER_CALL));
-            let leavers = Leavers {
-                shard,
-                people: (next..last)
-                    .map(|ordinal| OneId::new(shard, ordinal))
-                    .collect(),
-                origins: Vec::new(),
-                tables: tables.clone(),
-                bytes_max: PERSON_BYTES_MAX,
-                hidden_only: false,
-                known_at: None,
-            };
-            let found = self.collect(&leavers).await?;
-            // Of one who has more than fits, the first rows are enough to know who is concerned.
-            next += u32::try_from(found.people.max(1)).unwrap_or(last - next);
-            for (table, stream) in &found.tables {
-                self.ground.classify(table, stream, left_out, blocked)?;
+        let needs_values = self.ground.has_patterns() || self.ground.has_hashed_forms();
+        tables.extend(needs_values.then(|| IDENTITIES.to_owned()));
+        let mut rest = self.ordinals(shard);
+        while !rest.is_empty() {
+            let found = self
+                .page(shard, &mut rest, PEOPLE_PER_CALL, &tables)
+                .await?;
+            let map = self.context.directory.snapshot();
+            for (table, stream) in &found {
+                let table = table.as_str();
+                self.ground
+                    .classify(&map, table, stream, left_out, blocked)?;
             }
         }
         Ok(())
+    }
+
+    /// The ordinals of all people who were ever created in a shard.
+    pub(crate) fn ordinals(&self, shard: ShardId) -> Range<u32> {
+        let ends = &self.catalog.people.next_ordinal;
+        0..ends.get(usize::from(shard.get()) - 1).copied().unwrap_or(0)
+    }
+
+    /// The digests that the first people of `rest` lack; removes these people from `rest`.
+    ///
+    /// # Errors
+    /// Those of workers and of the identity map.
+    pub(crate) async fn missing_digests(
+        &self,
+        shard: ShardId,
+        rest: &mut Range<u32>,
+    ) -> Result<MissingDigests> {
+        let tables = [IDENTITIES.to_owned(), LEFT_OUT.to_owned()];
+        let found = self.page(shard, rest, PEOPLE_PER_ENTRY, &tables).await?;
+        let (map, ground) = (self.context.directory.snapshot(), Arc::clone(&self.ground));
+        blocking(move || MissingDigests::find(&found, &ground, &map)).await
+    }
+
+    /// The rows in `tables` of up to `most` people, whom it removes from the start of `rest`.
+    async fn page(
+        &self,
+        shard: ShardId,
+        rest: &mut Range<u32>,
+        most: u32,
+        tables: &[String],
+    ) -> Result<Tables> {
+        let ordinals = rest.start..rest.end.min(rest.start.saturating_add(most));
+        let leavers = Leavers {
+            shard,
+            people: ordinals.map(|ordinal| OneId::new(shard, ordinal)).collect(),
+            origins: Vec::new(),
+            tables: tables.to_vec(),
+            bytes_max: PERSON_BYTES_MAX,
+            hidden_only: false,
+            known_at: None,
+        };
+        let found = self.collect(&leavers).await?;
+        // Of one who has more than fits, the first rows are enough to know who is concerned.
+        rest.start += found.people.clamp(1, leavers.people.len()) as u32;
+        named(found.tables)
     }
 
     /// What the rules make of some people, as far as their rows are known; with these, for an entry

@@ -4,8 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::Mutex;
 use tagma_core::{
-    Diagnostic, ErrorKind, LogIndex, OneId, catalog::Catalog, message, schema::IdentifierType,
-    segment::Expr,
+    Diagnostic, ErrorKind, LogIndex, OneId, catalog::Catalog, message, segment::Expr,
 };
 use tagma_identity::{Normalized, TypeRule};
 
@@ -27,10 +26,10 @@ pub(crate) struct IdentityService {
     context: Context,
 }
 
-/// The prepared rule of each identifier type by name, with the declaration that it was made from.
-/// Preparing one normalizes its blocked values and compiles its patterns.
+/// The prepared rule of each identifier type by name, with the index of the definitions that it was
+/// made from. Preparing one normalizes its blocked values and compiles its patterns.
 #[derive(Default)]
-struct TypeRules(Mutex<BTreeMap<String, (IdentifierType, Arc<TypeRule>)>>);
+struct TypeRules(Mutex<BTreeMap<String, (LogIndex, Arc<TypeRule>)>>);
 
 /// A person as a user writes it: `type:value` or `oneid:N`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -160,12 +159,23 @@ impl IdentityService {
                 Ok(map.forest().alias_at(*oneid, index))
             }
             PersonName::Identifier(type_name, raw) => {
-                let identifier = self.identifier(type_name, raw)?;
+                let forms = self.forms(type_name, raw)?;
                 self.map_reached(index).await?;
-                let person = self.context.directory.person_at(identifier.hash, index)?;
+                let person = self.first_owner(&forms, index)?;
                 person.ok_or_else(|| not_found(name, index))
             }
         }
+    }
+
+    /// The person who has the first of the forms of an identifier that anybody has at `index`.
+    pub(in crate::service) fn first_owner(
+        &self,
+        forms: &[NamedIdentifier],
+        index: LogIndex,
+    ) -> Result<Option<OneId>> {
+        let owners = forms.iter();
+        let mut owners = owners.map(|form| self.context.directory.person_at(form.hash, index));
+        owners.find_map(Result::transpose).transpose()
     }
 
     /// Waits until the identity map has reached `index`, and the last erasure, which applies to
@@ -199,21 +209,38 @@ impl IdentityService {
         })
     }
 
-    /// As [`type_rule`], cached until the type's declaration changes.
+    /// As [`type_rule`], cached until a definition changes.
     pub(in crate::service) fn type_rule(&self, type_name: &str) -> Result<Arc<TypeRule>> {
         let (catalog, rules) = (self.context.catalog(), self.context.state::<TypeRules>());
-        let declared = catalog.identifiers.get(type_name);
-        if let Some((known, rule)) = rules.0.lock().get(type_name)
-            && Some(known) == declared
+        if let Some((defined, rule)) = rules.0.lock().get(type_name)
+            && *defined == catalog.defined
         {
             return Ok(Arc::clone(rule));
         }
         let rule = Arc::new(type_rule(&catalog, type_name)?);
-        if let Some(declared) = declared {
-            let entry = (declared.clone(), Arc::clone(&rule));
-            rules.0.lock().insert(type_name.to_owned(), entry);
-        }
+        let entry = (catalog.defined, Arc::clone(&rule));
+        rules.0.lock().insert(type_name.to_owned(), entry);
         Ok(rule)
+    }
+
+    /// [`IdentityService::identifier`], followed by its digests.
+    pub(in crate::service) fn forms(
+        &self,
+        type_name: &str,
+        raw: &str,
+    ) -> Result<Vec<NamedIdentifier>> {
+        let (rule, key) = (self.type_rule(type_name)?, self.context.directory.key());
+        let mut forms = vec![self.identifier(type_name, raw)?];
+        for form in rule.forms() {
+            if let Some((identifier, value)) = form.identifier(key, &forms[0].value) {
+                forms.push(NamedIdentifier {
+                    kind: form.name().to_string(),
+                    value,
+                    hash: identifier.hash,
+                });
+            }
+        }
+        Ok(forms)
     }
 
     /// An identifier as its type normalises it, known to anybody or not.
@@ -286,5 +313,5 @@ pub(in crate::service) fn type_rule(catalog: &Catalog, type_name: &str) -> Resul
         );
         return Err(Error::new(ErrorKind::NotFound, message));
     };
-    TypeRule::new(declared).map_err(|e| Error::wrap(e.kind(), &e))
+    TypeRule::among(declared, &catalog.identifiers).map_err(|e| Error::wrap(e.kind(), &e))
 }

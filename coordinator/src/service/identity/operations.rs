@@ -67,7 +67,7 @@ impl IdentityService {
         let deadline = Instant::now() + MOVING_PATIENCE;
         let _waiting = MergeWaiters::shared(context).wait();
         let is_unmerge = matches!(operation, Operation::Unmerge(_));
-        let change = self.change(&operation)?;
+        let change = self.change(&operation).await?;
         if let Operation::Merge(a, b) = &operation {
             self.refuse_gone([a, b]).await?;
         }
@@ -104,26 +104,55 @@ impl IdentityService {
     }
 
     /// The operation with its names looked up as far as that needs no place in the log.
-    fn change(&self, operation: &Operation) -> Result<PeopleChange> {
+    async fn change(&self, operation: &Operation) -> Result<PeopleChange> {
         Ok(match operation {
             Operation::Merge(a, b) => PeopleChange::Merge(self.named(a)?, self.named(b)?),
             Operation::Unmerge(person) => PeopleChange::Unmerge(self.named(person)?),
             Operation::Lift(a, b) => PeopleChange::Lift(self.named(a)?, self.named(b)?),
-            Operation::Unbind(name) => PeopleChange::Unbind(self.written(name)?),
-            Operation::Release(name) => PeopleChange::Release(self.written(name)?),
+            Operation::Unbind(name) => PeopleChange::Unbind(self.all_forms(name).await?),
+            Operation::Release(name) => PeopleChange::Release(self.all_forms(name).await?),
         })
     }
 
     fn named(&self, name: &PersonName) -> Result<NamedPerson> {
-        match name {
-            PersonName::OneId(oneid) => Ok(NamedPerson::OneId(*oneid)),
-            PersonName::Identifier(..) => self.written(name).map(NamedPerson::Identifier),
+        if let PersonName::OneId(oneid) = name {
+            return Ok(NamedPerson::OneId(*oneid));
         }
+        let (mut forms, map) = (self.written(name)?, self.context().directory.snapshot());
+        // The sequencer reports an unknown identifier, and an unreadable map.
+        let is_known = |form: &NamedIdentifier| matches!(map.lookup(form.hash), Ok(Some(_)));
+        let known = forms.iter().position(is_known).unwrap_or_default();
+        Ok(NamedPerson::Identifier(forms.swap_remove(known)))
     }
 
-    fn written(&self, name: &PersonName) -> Result<NamedIdentifier> {
+    /// An identifier and its other forms. A digest has some only if its person has the plain value.
+    async fn all_forms(&self, name: &PersonName) -> Result<Vec<NamedIdentifier>> {
+        let (context, mut forms) = (self.context(), self.written(name)?);
+        let catalog = context.catalog();
+        let declared = catalog.identifiers.get(forms[0].kind.as_str());
+        let Some(hash_of) = declared.and_then(|declared| declared.hash_of.as_ref()) else {
+            return Ok(forms);
+        };
+        self.map_reached(catalog.applied).await?;
+        let Some(owner) = self.first_owner(&forms, catalog.applied)? else {
+            return Ok(forms);
+        };
+        let stored = context.router.identifiers(&catalog, catalog.applied, owner);
+        let stored = stored.await?.into_iter().flatten();
+        let plain = stored.filter(|(kind, _)| kind == hash_of.identifier.as_str());
+        let mut plain = plain.filter_map(|(kind, value)| self.forms(&kind, &value).ok());
+        let mut others = plain
+            .find(|own| own.contains(&forms[0]))
+            .unwrap_or_default();
+        others.retain(|other| *other != forms[0]);
+        forms.extend(others);
+        Ok(forms)
+    }
+
+    /// An identifier, followed by its digests.
+    fn written(&self, name: &PersonName) -> Result<Vec<NamedIdentifier>> {
         match name {
-            PersonName::Identifier(kind, raw) => self.identifier(kind, raw),
+            PersonName::Identifier(kind, raw) => self.forms(kind, raw),
             PersonName::OneId(oneid) => {
                 let message = message!(
                     "identifier_not_oneid",

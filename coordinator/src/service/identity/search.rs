@@ -129,8 +129,8 @@ impl IdentityService {
             };
             Some(self.any_person(&PersonName::OneId(oneid), index).await?)
         } else {
-            match self.identifier(type_name, value) {
-                Ok(identifier) => self.context().directory.person_at(identifier.hash, index)?,
+            match self.forms(type_name, value) {
+                Ok(forms) => self.first_owner(&forms, index)?,
                 Err(error) if error.kind() == ErrorKind::Invalid => {
                     return Ok(LookupOutcome::Unusable);
                 }

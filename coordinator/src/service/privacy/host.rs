@@ -31,6 +31,7 @@ use crate::{
         ingest,
         read::point::{ReadPoint, ReadRequest},
         segment::{list_purge, lists::members_of},
+        snapshots::ExportHost,
         tag::{self, TagRunService},
     },
 };
@@ -95,7 +96,7 @@ impl Host for PrivacyHost {
         blake3::keyed_hash(&key, bytes).into()
     }
 
-    async fn look_up(&self, names: &[String]) -> Result<Vec<Lookup>> {
+    async fn look_up(&self, names: &[String]) -> Result<Vec<Vec<Lookup>>> {
         lookup::look_up(&self.context, names.to_vec()).await
     }
 
@@ -166,19 +167,25 @@ impl Host for PrivacyHost {
         }
     }
 
-    async fn suppressed(&self, identifier: &str) -> Result<(IdentifierHash, bool)> {
+    async fn suppressed(&self, identifier: &str) -> Result<(Vec<IdentifierHash>, bool)> {
         let PersonName::Identifier(kind, raw) = PersonName::parse(identifier)? else {
             let message = "only identifiers are suppressed: use type:value, not a OneID";
             return Err(Error::new(ErrorKind::Invalid, message));
         };
         let identity = IdentityService::new(self.context.clone());
-        let hash = identity.identifier(&kind, &raw)?.hash;
+        let forms = identity.forms(&kind, &raw)?;
+        let hashes = Vec::from_iter(forms.iter().map(|form| form.hash));
         let map = lookup::current_map(&self.context).await?;
-        Ok((hash, map.suppression(hash).is_some()))
+        let is_suppressed = hashes.iter().any(|hash| map.suppression(*hash).is_some());
+        Ok((hashes, is_suppressed))
     }
 
-    async fn lift(&self, identifier: IdentifierHash, request: RequestId) -> Result<LogIndex> {
-        erase::lift_suppression(&self.unrestricted, vec![identifier], request).await
+    async fn lift(&self, forms: Vec<IdentifierHash>, request: RequestId) -> Result<LogIndex> {
+        erase::lift_suppression(&self.unrestricted, forms, request).await
+    }
+
+    fn exports_with_snapshots_before(&self, index: LogIndex) -> Result<Vec<String>> {
+        tagma_snapshots::exports_with_snapshots_before(&self.context.catalog(), index)
     }
 
     async fn sync_erasure_log(&self) -> Result<()> {
@@ -233,7 +240,13 @@ impl Host for PrivacyHost {
                 lookup::redact_earlier_definitions(context).await?;
                 list_purge::purge(context, through).boxed()
             }
-            Step::Deliveries => delivery::erasure::purge(context, through, is_out_of_time).boxed(),
+            Step::Deliveries => {
+                let exports = ExportHost::new(context);
+                if !tagma_snapshots::purge(&exports, through, is_out_of_time).await? {
+                    return Ok(PurgeProgress::default());
+                }
+                delivery::erasure::purge(context, through, is_out_of_time).boxed()
+            }
             Step::Shards => storage::purge_shards(context, through).boxed(),
             Step::Tags => tag::purge::purge(context, through).boxed(),
             Step::Identity => erase::purge(context, through).boxed(),

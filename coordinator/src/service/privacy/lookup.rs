@@ -34,14 +34,14 @@ pub(super) async fn current_map(context: &Context) -> Result<IdentityMap> {
     Ok(context.directory.snapshot())
 }
 
-/// What each of `names` refers to now.
-pub(super) async fn look_up(context: &Context, names: Vec<String>) -> Result<Vec<Lookup>> {
+/// What each of `names` refers to now, in each of its forms.
+pub(super) async fn look_up(context: &Context, names: Vec<String>) -> Result<Vec<Vec<Lookup>>> {
     let (map, context) = (current_map(context).await?, context.clone());
     let lookups = tokio::task::spawn_blocking(move || {
         let (catalog, mut rules) = (context.catalog(), HashMap::new());
         let before_undos = before_undos(&catalog, map.index());
         let lookups = names.iter().map(|name| match PersonName::parse(name) {
-            Ok(PersonName::OneId(oneid)) => by_oneid(&map, &catalog, oneid),
+            Ok(PersonName::OneId(oneid)) => Ok(vec![by_oneid(&map, &catalog, oneid)?]),
             Ok(PersonName::Identifier(kind, raw)) => {
                 let rule = match rules.entry(kind.clone()) {
                     Entry::Occupied(known) => known.into_mut(),
@@ -49,13 +49,13 @@ pub(super) async fn look_up(context: &Context, names: Vec<String>) -> Result<Vec
                 };
                 // The slower call has the message for an unusable value.
                 let identity = || IdentityService::new(context.clone());
-                let checked = || identity().identifier(&kind, &raw).map(|known| known.hash);
-                match hash_of(&context, rule, &raw).map_or_else(checked, Ok) {
-                    Ok(hash) => by_identifier(&map, hash, &before_undos),
-                    Err(error) => Ok(Lookup::Invalid(error.to_message())),
+                let checked = || identity().identifier(&kind, &raw).map(|one| vec![one.hash]);
+                match hashes_of(&context, rule, &raw).map_or_else(checked, Ok) {
+                    Ok(forms) => by_forms(&map, &forms, &before_undos),
+                    Err(error) => Ok(vec![Lookup::Invalid(error.to_message())]),
                 }
             }
-            Err(error) => Ok(Lookup::Invalid(error.to_message())),
+            Err(error) => Ok(vec![Lookup::Invalid(error.to_message())]),
         });
         lookups.collect()
     });
@@ -63,12 +63,13 @@ pub(super) async fn look_up(context: &Context, names: Vec<String>) -> Result<Vec
     lookups.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
 }
 
-fn hash_of(context: &Context, rule: &TypeRule, raw: &str) -> Option<IdentifierHash> {
+/// The hashes of a usable value and of its digests.
+fn hashes_of(context: &Context, rule: &TypeRule, raw: &str) -> Option<Vec<IdentifierHash>> {
     let Normalized::Value(value) = rule.normalize(raw) else {
         return None;
     };
-    let key = context.directory.key();
-    Some(key.hash(rule.number(), value.as_bytes()))
+    let forms = rule.identifiers(context.directory.key(), &value);
+    Some(forms.map(|form| form.hash).collect())
 }
 
 fn by_oneid(map: &IdentityMap, catalog: &Catalog, oneid: OneId) -> Result<Lookup> {
@@ -92,17 +93,26 @@ fn before_undos(catalog: &Catalog, through: LogIndex) -> Vec<LogIndex> {
     newest.map(|index| LogIndex(index.0 - 1)).collect()
 }
 
+fn by_forms(
+    map: &IdentityMap,
+    forms: &[IdentifierHash],
+    before_undos: &[LogIndex],
+) -> Result<Vec<Lookup>> {
+    if forms.iter().any(|hash| is_shared(map, *hash)) {
+        return Ok(vec![Lookup::Invalid(message!(
+            "erasure_identifier_shared",
+            "several people share this identifier: name the person by another one, or by OneID"
+        ))]);
+    }
+    let lookup = |hash: &IdentifierHash| by_identifier(map, *hash, before_undos);
+    forms.iter().map(lookup).collect()
+}
+
 fn by_identifier(
     map: &IdentityMap,
     hash: IdentifierHash,
     before_undos: &[LogIndex],
 ) -> Result<Lookup> {
-    if is_shared(map, hash) {
-        return Ok(Lookup::Invalid(message!(
-            "erasure_identifier_shared",
-            "several people share this identifier: name the person by another one, or by OneID"
-        )));
-    }
     let origin = map.lookup(hash);
     if let Some(origin) = origin.map_err(|error| Error::wrap(error.kind(), &error))? {
         return person(map, origin.oneid).map(Lookup::Person);
@@ -198,14 +208,14 @@ pub(super) async fn definitions_quoting(
     let context = context.clone();
     let definitions = tokio::task::spawn_blocking(move || {
         let catalog = context.catalog();
-        let rules = catalog.identifiers.values().map(TypeRule::new);
-        let rules: Vec<TypeRule> = rules.filter_map(|rule| rule.ok()).collect();
+        let types = catalog.identifiers.values();
+        let rules = types.filter_map(|one| TypeRule::among(one, &catalog.identifiers).ok());
+        let rules: Vec<TypeRule> = rules.collect();
         let mut literals = quoted_literals(&catalog);
         literals.retain(|literal, _| {
-            let mut hashes = rules
-                .iter()
-                .filter_map(|one| hash_of(&context, one, literal));
-            hashes.any(|hash| erased.contains(&hash))
+            let hashes = rules.iter();
+            let hashes = hashes.filter_map(|one| hashes_of(&context, one, literal));
+            hashes.flatten().any(|hash| erased.contains(&hash))
         });
         literals.into_values().flatten().collect()
     });

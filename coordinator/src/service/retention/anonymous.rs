@@ -119,8 +119,11 @@ impl ExpiryCheck {
 
 async fn find(context: &Context, expiry: &AnonymousExpiry) -> Result<(ExpiryCheck, Vec<OneId>)> {
     let catalog = context.catalog();
-    let types = expiry.identifier_types.iter();
-    let types = types.filter_map(|name| Some(catalog.identifiers.get(name)?.number));
+    let types = catalog.identifiers.values().filter_map(|one| {
+        let mut names = expiry.identifier_types.iter();
+        let is_anonymous = names.any(|name| one.name == *name || one.is_hash_of(name));
+        is_anonymous.then_some(one.number)
+    });
     let mut check = ExpiryCheck {
         types: types.collect(),
         active: RowSet::default(),

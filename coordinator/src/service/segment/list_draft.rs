@@ -23,6 +23,7 @@ const ONEID: &str = "oneid";
 pub(crate) struct ListDraft {
     rules: BTreeMap<String, TypeRule>,
     identifiers: Vec<IdentifierHash>,
+    digests: Vec<IdentifierHash>,
     people: Vec<OneId>,
     /// How many identified nobody.
     pub(crate) rejected: u64,
@@ -56,7 +57,9 @@ impl ListDraft {
             self.rules.insert(type_name.clone(), rule);
         }
         let rule = &self.rules[&type_name];
-        for (value, reason) in hash_values(rule, key, values, &mut self.identifiers) {
+        for (value, reason) in
+            hash_values(rule, key, values, &mut self.identifiers, &mut self.digests)
+        {
             self.reject(&type_name, value, reason);
         }
         if self.identifiers.len() > LIST_IDENTIFIERS_MAX {
@@ -72,7 +75,7 @@ impl ListDraft {
 
     /// The entries, each once.
     pub(super) fn into_entries(self) -> Entries {
-        Entries::new(self.identifiers, self.people)
+        Entries::new(self.identifiers, self.people).with_digests(self.digests)
     }
 
     fn reject(&mut self, type_name: &str, value: &str, reason: Message) {

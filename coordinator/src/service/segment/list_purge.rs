@@ -57,7 +57,7 @@ async fn purge_version(context: &Context, list: &KeptList) -> Result<Option<(Str
     let remaining = tokio::task::spawn_blocking(move || without_erased(&entries, &map, changed));
     let remaining = remaining.await;
     let remaining = remaining.map_err(|error| Error::wrap(ErrorKind::Internal, &error))??;
-    if remaining.len() == before.len() {
+    if remaining == *before {
         return Ok(None);
     }
     let new = context.lists.put(&remaining, term).await?;
@@ -78,15 +78,19 @@ async fn purge_version(context: &Context, list: &KeptList) -> Result<Option<(Str
 
 /// `changed` is when the entries were written, in UTC microseconds.
 fn without_erased(entries: &Entries, map: &IdentityMap, changed: i64) -> Result<Entries> {
-    let mut identifiers = Vec::with_capacity(entries.identifiers().len());
-    for hash in entries.identifiers() {
-        if !is_of_erased_person(map, *hash, changed)? {
-            identifiers.push(*hash);
+    let remaining = |hashes: &[IdentifierHash]| -> Result<Vec<IdentifierHash>> {
+        let mut remaining = Vec::with_capacity(hashes.len());
+        for hash in hashes {
+            if !is_of_erased_person(map, *hash, changed)? {
+                remaining.push(*hash);
+            }
         }
-    }
+        Ok(remaining)
+    };
     let people = entries.people().iter();
     let people = people.filter(|person| !map.is_erased(*person));
-    Ok(Entries::new(identifiers, people))
+    let kept = Entries::new(remaining(entries.identifiers())?, people);
+    Ok(kept.with_digests(remaining(entries.digests())?))
 }
 
 fn is_of_erased_person(map: &IdentityMap, hash: IdentifierHash, changed: i64) -> Result<bool> {

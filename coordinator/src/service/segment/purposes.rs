@@ -185,7 +185,7 @@ impl PurposeService {
             ..ReadRequest::default()
         };
         let point = ReadPoint::resolve(context, &read).await?;
-        let (mut people, unknown) = self.named_people(&point, &change.people).await?;
+        let (mut people, unknown, forms) = self.named_people(&point, &change.people).await?;
         if !change.list.is_empty() {
             let name = Name::new(&change.list);
             let name = name.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
@@ -206,7 +206,7 @@ impl PurposeService {
             context.caller.note("oneid", person);
         }
         let map = context.directory.snapshot();
-        let entries = spawn_blocking(move || entries_of(&map, &people, unknown)).await;
+        let entries = spawn_blocking(move || entries_of(&map, &people, forms)).await;
         let entries = entries.map_err(|error| Error::wrap(ErrorKind::Internal, &error))??;
         Ok(ChangedRefusals {
             index: self.store(purpose, entries, change.withdraw).await?,
@@ -215,29 +215,35 @@ impl PurposeService {
         })
     }
 
-    /// The people that the entries name, and the identifiers that no person has.
+    /// The people that the entries name, the identifiers that no person has, and the hashes of all
+    /// forms of the identifiers.
     async fn named_people(
         &self,
         point: &ReadPoint,
         entries: &[String],
-    ) -> Result<(Vec<OneId>, Vec<IdentifierHash>)> {
+    ) -> Result<(Vec<OneId>, Vec<IdentifierHash>, Vec<IdentifierHash>)> {
         let (context, identity) = (&self.context, IdentityService::new(self.context.clone()));
         context.directory.reached_soon(point.index).await?;
         let (mut named, mut unknown, mut charged) = (Vec::new(), Vec::new(), Vec::new());
+        let mut hashes = Vec::new();
         for (position, entry) in entries.iter().enumerate() {
             let name = PersonName::parse(entry).map_err(|error| in_entry(position, &error))?;
             let person = match &name {
                 PersonName::OneId(_) => identity.any_person(&name, point.index).await?,
                 PersonName::Identifier(kind, value) => {
-                    let identifier = identity.identifier(kind, value);
-                    let hash = identifier.map_err(|error| in_entry(position, &error))?.hash;
-                    match context.directory.person_at(hash, point.index)? {
+                    let forms = identity.forms(kind, value);
+                    let forms = forms.map_err(|error| in_entry(position, &error))?;
+                    // Another form can belong to a person outside a row scope.
+                    if context.caller.row_scope().is_none() {
+                        hashes.extend(forms.iter().map(|form| form.hash));
+                    }
+                    match identity.first_owner(&forms, point.index)? {
                         Some(person) => person,
                         None if context.caller.row_scope().is_some() => {
                             return Err(no_person(position));
                         }
                         None => {
-                            unknown.push(hash);
+                            unknown.push(forms[0].hash);
                             continue;
                         }
                     }
@@ -255,7 +261,7 @@ impl PurposeService {
         context.spend_people(&charged).await?;
         unknown.sort_unstable();
         unknown.dedup();
-        Ok((visible.iter().collect(), unknown))
+        Ok((visible.iter().collect(), unknown, hashes))
     }
 
     async fn store(&self, purpose: Purpose, change: Entries, withdraw: bool) -> Result<LogIndex> {

@@ -21,6 +21,10 @@ const END_CHARS_MAX: usize = 3;
 /// assert_eq!(mask_identifier("+8613800131234", Normalizer::Phone), "+86138****1234");
 /// ```
 pub fn mask_identifier(value: &str, normalizer: Normalizer) -> String {
+    // A few digits of a digest are enough to find the hidden digits of its masked number.
+    if normalizer.is_digest() {
+        return MASK.to_owned();
+    }
     let chars: Vec<char> = value.chars().collect();
     let keep = |start: usize, end: usize| {
         let (start, end) = (&chars[..start], &chars[chars.len() - end..]);
@@ -61,6 +65,7 @@ mod tests {
             ("会员卡号一二三四", Normalizer::Trim, "会员****三四"),
             ("00003", Normalizer::Trim, "****"),
             ("", Normalizer::None, "****"),
+            ("5def6bd8960d1a9d65be27780f67fc8c", Normalizer::Md5, "****"),
         ] {
             assert_eq!(mask_identifier(value, normalizer), masked);
         }

@@ -202,6 +202,10 @@ impl ApplyDocuments {
     /// The level from which on they may be proposed: older versions overlook templates, patterns of
     /// columns, which segments are standing, what goes, and the sensitivity of columns.
     pub fn level(&self) -> u32 {
+        let mut digests = self.identifiers.iter();
+        if let Some(digest) = digests.find(|one| one.normalize.is_digest()) {
+            return digest.level();
+        }
         if !self.cutoffs.is_empty() || self.tables.iter().any(|table| table.max_age.is_some()) {
             return PRIVACY_LEVEL;
         }

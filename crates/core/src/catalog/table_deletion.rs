@@ -103,12 +103,18 @@ impl Catalog {
             && !self.is_identifier_used(name, None)
     }
 
-    /// Whether a table uses an identifier type, or a pending deletion other than `except`.
+    /// Whether a table uses an identifier type, or a pending deletion other than `except`. A hashed
+    /// form and its plain type use each other.
     pub(super) fn is_identifier_used(&self, name: &Name, except: Option<ProducerId>) -> bool {
         let pending = self.pending_undos.keys().filter(|id| Some(**id) != except);
         let pending = pending.filter_map(|id| Some(&self.table_deletions.get(id)?.schema));
         let tables = self.tables.values().filter_map(|table| table.current());
+        let mut forms = self
+            .identifiers
+            .values()
+            .filter(|one| one.hash_of.is_some());
         tables.chain(pending).any(|table| uses(table, name))
+            || forms.any(|form| form.name == *name || form.is_hash_of(name))
     }
 }
 

@@ -10,6 +10,7 @@ mod dead_letters;
 mod definitions;
 mod due;
 mod erasures;
+mod hashed_identifiers;
 mod lists;
 mod live_tags;
 mod outcomes_table;

@@ -5,16 +5,20 @@ use std::fmt;
 use super::fields::Fields;
 use crate::{
     limits::{IDENTIFIER_QUARANTINE_DEFAULT, REGEX_BYTES_MAX},
-    schema::{BlockedPatterns, IdentifierType, Name, Normalizer, PersonLimit},
+    schema::{
+        BlockedPatterns, HashOf, IdentifierType, Name, Normalizer, PersonLimit, PhoneSpelling,
+    },
 };
 
-const NORMALIZERS: [Normalizer; 6] = [
-    Normalizer::None,
-    Normalizer::Trim,
-    Normalizer::Lower,
-    Normalizer::Upper,
-    Normalizer::Email,
-    Normalizer::Phone,
+/// The keys for which a hashed form follows its plain type.
+const INHERITED_KEYS: [&str; 7] = [
+    "priority",
+    "limit",
+    "unique",
+    "sharing_limit",
+    "quarantine",
+    "blocked_patterns",
+    "allowed",
 ];
 
 /// Priorities go from 1, the strongest.
@@ -68,6 +72,8 @@ pub struct IdentifierSpec {
     pub sharing_limit: SharingLimit,
     /// Built-in blocked values that identify a person in this type, as written.
     pub allowed: Vec<String>,
+    /// The values of which this type has the digests.
+    pub hash_of: Option<HashOf>,
 }
 
 impl IdentifierSpec {
@@ -93,6 +99,7 @@ impl IdentifierSpec {
             quarantine: self.quarantine,
             sharing_limit,
             allowed: self.allowed,
+            hash_of: self.hash_of,
         }
     }
 }
@@ -108,7 +115,15 @@ impl fmt::Display for IdentifierSpec {
         if let Some(region) = &self.region {
             writeln!(f, "region: {}", quoted(region))?;
         }
-        writeln!(f, "priority: {}", self.priority)?;
+        match &self.hash_of {
+            None => writeln!(f, "priority: {}", self.priority)?,
+            Some(hash_of) => {
+                writeln!(f, "hash_of: {}", quoted(hash_of.identifier.as_str()))?;
+                if let Some(spelling) = hash_of.spelling {
+                    writeln!(f, "spelling: {}", spelling.name())?;
+                }
+            }
+        }
         if let Some(limit) = &self.limit {
             writeln!(f, "limit: {limit}")?;
         }
@@ -145,9 +160,10 @@ fn quoted(text: &str) -> String {
 pub(super) fn identifier(fields: &mut Fields<'_>) -> Option<IdentifierSpec> {
     let name = fields.required_name("identifier");
     let normalize = fields
-        .choice("normalize", &NORMALIZERS.map(|one| (one.name(), one)))
+        .choice("normalize", &Normalizer::ALL.map(|one| (one.name(), one)))
         .unwrap_or(Normalizer::Trim);
     let region = region(fields, normalize);
+    let hash_of = hash_of(fields, normalize);
     let priority = fields.count("priority", 1, PRIORITY_MAX).unwrap_or(1);
     let blocked = fields.texts("blocked");
     let blocked_patterns = blocked_patterns(fields);
@@ -171,6 +187,32 @@ pub(super) fn identifier(fields: &mut Fields<'_>) -> Option<IdentifierSpec> {
         normalize_version: normalize_version.map(|version| version as u16),
         sharing_limit,
         allowed,
+        hash_of,
+    })
+}
+
+fn hash_of(fields: &mut Fields<'_>, normalize: Normalizer) -> Option<HashOf> {
+    let (is_hashed, spelling_line) = (fields.has("hash_of"), fields.line_of("spelling"));
+    let spelling = fields.choice("spelling", &PhoneSpelling::ALL.map(|one| (one.name(), one)));
+    if spelling.is_some() && !is_hashed {
+        let hint = "set `hash_of` to the type of the phone numbers that are hashed";
+        fields.fault(spelling_line, "`spelling` requires `hash_of`", hint);
+    }
+    let (identifier, line) = fields.optional_name("hash_of")?;
+    if !normalize.is_digest() {
+        let hint = "set `normalize: md5` or `normalize: sha256`";
+        fields.fault(line, "`hash_of` applies only to digests", hint);
+    }
+    for key in INHERITED_KEYS {
+        if fields.has(key) {
+            let problem = format!("`{key}` cannot be combined with `hash_of`");
+            let hint = format!("set it on `{identifier}`: a hashed form has the same rules");
+            fields.fault(fields.line_of(key), problem, &hint);
+        }
+    }
+    Some(HashOf {
+        identifier,
+        spelling,
     })
 }
 

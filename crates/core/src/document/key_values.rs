@@ -70,10 +70,19 @@ impl Definition for IdentifierType {
             quarantine,
             sharing_limit,
             allowed,
+            hash_of,
         } = self;
         let mut said = vec![("normalize", normalize.name().to_owned())];
         said.push(("normalize_version", normalize_version.to_string()));
         said.extend(optional("region", region.clone()));
+        if let Some(hash_of) = hash_of {
+            said.push(("hash_of", hash_of.identifier.to_string()));
+            said.extend(
+                hash_of
+                    .spelling
+                    .map(|one| ("spelling", one.name().to_owned())),
+            );
+        }
         said.push(("priority", priority.to_string()));
         said.extend(optional("limit", limit.map(|limit| limit.to_string())));
         said.extend(unique.then(|| ("unique", "true".to_owned())));
@@ -358,6 +367,7 @@ mod tests {
             Document::Segment(segment) => segment.said(),
             Document::Template(template) => template.said(),
             Document::View(view) => view.said(),
+            Document::Export(export) => export.said(),
             Document::Channel(_)
             | Document::Campaign(_)
             | Document::Policy(_)

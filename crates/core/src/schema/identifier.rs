@@ -21,9 +21,30 @@ pub enum Normalizer {
     Email,
     /// E.164 with the type's default region.
     Phone,
+    /// An MD5 digest: 32 hexadecimal digits, in lower case.
+    Md5,
+    /// A SHA-256 digest: 64 hexadecimal digits, in lower case.
+    Sha256,
 }
 
 impl Normalizer {
+    /// Every normalizer.
+    pub const ALL: [Self; 8] = [
+        Self::None,
+        Self::Trim,
+        Self::Lower,
+        Self::Upper,
+        Self::Email,
+        Self::Phone,
+        Self::Md5,
+        Self::Sha256,
+    ];
+
+    /// Whether its values are digests of other values.
+    pub fn is_digest(self) -> bool {
+        matches!(self, Self::Md5 | Self::Sha256)
+    }
+
     /// As it is written in a document.
     pub fn name(self) -> &'static str {
         match self {
@@ -33,8 +54,45 @@ impl Normalizer {
             Self::Upper => "upper",
             Self::Email => "email",
             Self::Phone => "phone",
+            Self::Md5 => "md5",
+            Self::Sha256 => "sha256",
         }
     }
+}
+
+/// How a phone number is written before it is hashed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PhoneSpelling {
+    /// `+8613800138000`.
+    E164,
+    /// `8613800138000`.
+    E164Digits,
+    /// `13800138000`. Only numbers with the calling code of the type's region have this spelling.
+    National,
+}
+
+impl PhoneSpelling {
+    /// Every spelling.
+    pub const ALL: [Self; 3] = [Self::E164, Self::E164Digits, Self::National];
+
+    /// As it is written in a document.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::E164 => "e164",
+            Self::E164Digits => "e164_digits",
+            Self::National => "national",
+        }
+    }
+}
+
+/// The values of which a *hashed form* has the digests (ADR 120).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HashOf {
+    /// The plain type.
+    pub identifier: Name,
+    /// `None` unless the plain type has phone numbers: the normalized value is hashed.
+    pub spelling: Option<PhoneSpelling>,
 }
 
 /// Which values of a type count against its limit.
@@ -92,6 +150,9 @@ pub struct IdentifierType {
     /// Values that identify a person although the built-in list blocks them, as written.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub allowed: Vec<String>,
+    /// Set if this type is a hashed form of another. It then has that type's priority and limits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hash_of: Option<HashOf>,
 }
 
 impl IdentifierType {
@@ -101,10 +162,34 @@ impl IdentifierType {
     /// The feature level that version 2, sharing limits and allowed values require.
     pub const VERSION_2_LEVEL: u32 = 2;
 
+    /// The feature level that digests require.
+    pub const DIGESTS_LEVEL: u32 = 6;
+
+    /// Whether this type is a hashed form of the type `plain`.
+    pub fn is_hash_of(&self, plain: &Name) -> bool {
+        let hash_of = self.hash_of.as_ref();
+        hash_of.is_some_and(|hash_of| hash_of.identifier == *plain)
+    }
+
+    /// This type with the priority and limits of `other`.
+    #[must_use]
+    pub fn with_rules_of(&self, other: &Self) -> Self {
+        Self {
+            priority: other.priority,
+            limit: other.limit,
+            unique: other.unique,
+            quarantine: other.quarantine,
+            sharing_limit: other.sharing_limit,
+            ..self.clone()
+        }
+    }
+
     /// The feature level from which every coordinator interprets this type in the same way.
     pub fn level(&self) -> u32 {
         let has_new_keys = self.sharing_limit.is_some() || !self.allowed.is_empty();
-        if self.normalize_version > 1 || has_new_keys {
+        if self.normalize.is_digest() {
+            Self::DIGESTS_LEVEL
+        } else if self.normalize_version > 1 || has_new_keys {
             Self::VERSION_2_LEVEL
         } else {
             0

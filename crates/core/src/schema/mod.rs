@@ -23,11 +23,14 @@ pub use self::blocked::{BlockedPatterns, InvalidPattern};
 pub use self::dashboard::{TILES_MAX, Tile, TileKind};
 pub use self::evolution::NoSuccessor;
 pub use self::form::{
-    AggregateForm, AggregateFunction, Bin, Computation, EventValue, LookalikeForm, LookalikeModel,
-    ManualForm, OrderLines, PreferenceForm, RFM_CLASSES, ReasonTexts, RecommendForm,
-    RecommendOptions, RfmForm, RowForm, RowSelection, TagForm, Threshold,
+    AggregateForm, AggregateFunction, Bin, Computation, EventValue, ExperimentForm, LifetimeValue,
+    LookalikeForm, LookalikeModel, ManualForm, ModelForm, ModelMethod, OrderLines, PreferenceForm,
+    RFM_CLASSES, ReasonTexts, RecommendForm, RecommendOptions, RfmForm, RowForm, RowSelection,
+    TagForm, Threshold,
 };
-pub use self::identifier::{IdentifierType, LimitWindow, Normalizer, PersonLimit};
+pub use self::identifier::{
+    HashOf, IdentifierType, LimitWindow, Normalizer, PersonLimit, PhoneSpelling,
+};
 pub use self::live_tag::{has_short_interval, mentions_clock, words_of};
 pub use self::max_age::MaxAge;
 pub use self::name::{InvalidName, Name};

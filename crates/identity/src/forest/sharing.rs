@@ -49,6 +49,11 @@ impl Sharing {
         self.shared.contains_key(&identifier)
     }
 
+    /// How an identifier exceeded its sharing limit, if it did.
+    pub(crate) fn shared_value(&self, identifier: IdentifierHash) -> Option<SharedValue> {
+        self.shared.get(&identifier).map(|(_, value)| *value)
+    }
+
     /// The index at which an identifier was quarantined for exceeding its sharing limit.
     pub(crate) fn shared_since(&self, identifier: IdentifierHash) -> Option<LogIndex> {
         self.shared.get(&identifier).map(|(index, _)| *index)

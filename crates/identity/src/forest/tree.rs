@@ -99,6 +99,13 @@ impl Forest {
         people
     }
 
+    /// Every alias at `index` with the person whom it meant, in the order of the aliases.
+    pub fn aliases_at(&self, index: LogIndex) -> impl Iterator<Item = (OneId, OneId)> + '_ {
+        let edges = self.edges.values();
+        let landed = edges.filter(move |edge| edge.is_alias_at(index));
+        landed.map(move |edge| (edge.loser, self.alias_at(edge.survivor, index)))
+    }
+
     /// The newest merge of `loser`, if it is not cut.
     pub fn open_edge(&self, loser: OneId) -> Option<Edge> {
         let newest = self.edges_of(loser).next_back().copied();

@@ -3,10 +3,11 @@
 //! | bytes | what |
 //! | --- | --- |
 //! | 0–7 | `TAGMALST` |
-//! | 8–9 | version, 1 |
+//! | 8–9 | version: 1, or 2 if there are digests |
 //! | 10–15 | zero |
 //! | 16–23 | number of identifiers, n |
 //! | 16 n | their hashes, ascending |
+//! | 8, 16 d | version 2: number of digests, d, and their hashes, ascending |
 //! | the rest | OneIDs, as [`PeopleList`] encodes them |
 //!
 //! Numbers are little-endian. Values themselves are nowhere in it.
@@ -18,6 +19,7 @@ use crate::key::IdentifierHash;
 
 const MAGIC: [u8; 8] = *b"TAGMALST";
 const VERSION: u16 = 1;
+const VERSION_WITH_DIGESTS: u16 = 2;
 const HASH_BYTES: usize = 16;
 
 /// Identifiers, whoever has them or will have them, and people by number.
@@ -25,6 +27,8 @@ const HASH_BYTES: usize = 16;
 pub struct Entries {
     /// Ascending, distinct.
     identifiers: Vec<IdentifierHash>,
+    /// The hashed forms of those, which match people but do not count as entries. Ascending.
+    digests: Vec<IdentifierHash>,
     people: PeopleList,
 }
 
@@ -52,8 +56,22 @@ impl Entries {
         identifiers.dedup();
         Self {
             identifiers,
+            digests: Vec::new(),
             people: PeopleList::new(people),
         }
+    }
+
+    /// The same entries with these digests of their identifiers, in any order.
+    #[must_use]
+    pub fn with_digests(self, mut digests: Vec<IdentifierHash>) -> Self {
+        digests.sort_unstable();
+        digests.dedup();
+        Self { digests, ..self }
+    }
+
+    /// The digests of the identifiers, ascending.
+    pub fn digests(&self) -> &[IdentifierHash] {
+        &self.digests
     }
 
     /// The identifiers, ascending.
@@ -79,6 +97,7 @@ impl Entries {
     /// Whether the identifier stands in it.
     pub fn has(&self, identifier: IdentifierHash) -> bool {
         self.identifiers.binary_search(&identifier).is_ok()
+            || self.digests.binary_search(&identifier).is_ok()
     }
 
     /// Everything of either.
@@ -86,15 +105,19 @@ impl Entries {
     pub fn with(&self, other: &Self) -> Self {
         let identifiers = [&self.identifiers[..], &other.identifiers].concat();
         Self::new(identifiers, self.people.iter().chain(other.people.iter()))
+            .with_digests([&self.digests[..], &other.digests].concat())
     }
 
     /// What does not stand in `other`.
     #[must_use]
     pub fn without(&self, other: &Self) -> Self {
-        let identifiers = self.identifiers.iter().copied();
+        let rest = |hashes: &[IdentifierHash]| {
+            Vec::from_iter(hashes.iter().copied().filter(|hash| !other.has(*hash)))
+        };
         let left = |person: &OneId| !other.people.contains(*person);
         Self {
-            identifiers: identifiers.filter(|id| !other.has(*id)).collect(),
+            identifiers: rest(&self.identifiers),
+            digests: rest(&self.digests),
             people: PeopleList::new(self.people.iter().filter(left)),
         }
     }
@@ -103,11 +126,17 @@ impl Entries {
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(24 + self.identifiers.len() * HASH_BYTES);
         bytes.extend_from_slice(&MAGIC);
-        bytes.extend_from_slice(&VERSION.to_le_bytes());
+        let has_digests = !self.digests.is_empty();
+        let version = if has_digests {
+            VERSION_WITH_DIGESTS
+        } else {
+            VERSION
+        };
+        bytes.extend_from_slice(&version.to_le_bytes());
         bytes.extend_from_slice(&[0; 6]);
-        bytes.extend_from_slice(&(self.identifiers.len() as u64).to_le_bytes());
-        for identifier in &self.identifiers {
-            bytes.extend_from_slice(&identifier.0);
+        write_hashes(&self.identifiers, &mut bytes);
+        if has_digests {
+            write_hashes(&self.digests, &mut bytes);
         }
         bytes.extend_from_slice(&self.people.encode());
         bytes
@@ -124,25 +153,48 @@ impl Entries {
             return Err(Damaged("wrong magic number"));
         }
         let version = reader.u16().map_err(short)?;
-        if version != VERSION || reader.array::<6>().map_err(short)? != [0; 6] {
+        if ![VERSION, VERSION_WITH_DIGESTS].contains(&version)
+            || reader.array::<6>().map_err(short)? != [0; 6]
+        {
             return Err(Damaged("unknown format version"));
         }
-        let count = usize::try_from(reader.u64().map_err(short)?).ok();
-        let length = count.and_then(|count| count.checked_mul(HASH_BYTES));
-        let length = length.ok_or(Damaged("entry count out of range"))?;
-        let (hashes, _) = reader
-            .bytes(length)
-            .map_err(short)?
-            .as_chunks::<HASH_BYTES>();
-        let identifiers: Vec<IdentifierHash> = hashes.iter().copied().map(IdentifierHash).collect();
-        if !identifiers.is_sorted_by(|a, b| a < b) {
-            return Err(Damaged("identifiers out of order"));
+        let identifiers = read_hashes(&mut reader)?;
+        let digests = match version {
+            VERSION => Vec::new(),
+            _ => read_hashes(&mut reader)?,
+        };
+        if version != VERSION && digests.is_empty() {
+            return Err(Damaged("version 2 without digests"));
         }
         let rest = reader.bytes(reader.remaining()).map_err(short)?;
         let people = PeopleList::decode(rest).ok_or(Damaged("invalid list of people"))?;
         Ok(Self {
             identifiers,
+            digests,
             people,
         })
     }
+}
+
+fn write_hashes(hashes: &[IdentifierHash], bytes: &mut Vec<u8>) {
+    bytes.extend_from_slice(&(hashes.len() as u64).to_le_bytes());
+    for hash in hashes {
+        bytes.extend_from_slice(&hash.0);
+    }
+}
+
+fn read_hashes(reader: &mut Reader<'_>) -> Result<Vec<IdentifierHash>, Damaged> {
+    let short = |_| Damaged("unexpected end of data");
+    let count = usize::try_from(reader.u64().map_err(short)?).ok();
+    let length = count.and_then(|count| count.checked_mul(HASH_BYTES));
+    let length = length.ok_or(Damaged("entry count out of range"))?;
+    let (hashes, _) = reader
+        .bytes(length)
+        .map_err(short)?
+        .as_chunks::<HASH_BYTES>();
+    let identifiers: Vec<IdentifierHash> = hashes.iter().copied().map(IdentifierHash).collect();
+    if !identifiers.is_sorted_by(|a, b| a < b) {
+        return Err(Damaged("identifiers out of order"));
+    }
+    Ok(identifiers)
 }

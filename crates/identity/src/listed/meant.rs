@@ -33,7 +33,7 @@ impl Meant {
     /// Those of looking up: the map has not reached the index, or is damaged.
     pub fn at(map: &IdentityMap, entries: &Entries, index: LogIndex) -> Result<Self, Error> {
         let mut origins: Vec<OneId> = Vec::with_capacity(entries.len());
-        for identifier in entries.identifiers() {
+        for identifier in entries.identifiers().iter().chain(entries.digests()) {
             origins.extend(map.lookup_at(*identifier, index)?.map(|found| found.oneid));
         }
         origins.extend(entries.people().iter().filter(|one| !map.is_erased(*one)));

@@ -185,3 +185,22 @@ fn entries_are_added_and_taken_away() {
     assert!(a.without(&both).is_empty());
     assert_eq!(both.people(), &PeopleList::new([person(2), person(1)]));
 }
+
+#[test]
+fn digests_match_people_but_are_not_entries() {
+    let identifier = |first| IdentifierHash([first; 16]);
+    let entries = Entries::new(vec![identifier(1)], []).with_digests(vec![identifier(2)]);
+    let golden = concat!(
+        "5441474d414c5354", // TAGMALST
+        "0200000000000000", // version
+        "0100000000000000", // identifiers
+        "01010101010101010101010101010101",
+        "0100000000000000", // digests
+        "02020202020202020202020202020202",
+    );
+    assert_eq!(hex::encode(entries.encode()), golden);
+    assert_eq!(Entries::decode(&entries.encode()), Ok(entries.clone()));
+    assert!(entries.has(identifier(2)) && entries.len() == 1);
+    assert_eq!(Entries::default().with(&entries), entries);
+    assert_eq!(entries.without(&entries), Entries::default());
+}

@@ -6,6 +6,7 @@
 
 mod blocked;
 mod email;
+mod hashed;
 mod invisible;
 mod normalized;
 mod numbering_plan;
@@ -16,9 +17,12 @@ mod region;
 mod rule;
 mod text;
 
+pub use self::hashed::HashedForm;
 pub use self::normalized::{NORMALIZE_VERSION, Normalized, normalize};
 pub use self::rule::{InvalidRule, TypeRule};
 
+#[cfg(test)]
+mod hashed_tests;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]

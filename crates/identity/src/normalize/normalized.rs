@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use tagma_core::schema::{IdentifierType, Normalizer};
 
-use super::{blocked, email, invisible, phone, phone_v2, placeholder, text};
+use super::{blocked, email, hashed, invisible, phone, phone_v2, placeholder, text};
 
 /// The newest version of the normalisers and the built-in blocked values; all from 1 are supported.
 pub const NORMALIZE_VERSION: u16 = IdentifierType::NEWEST_VERSION;
@@ -57,7 +57,9 @@ fn is_normal_code(normalizer: Normalizer, raw: &str) -> bool {
         Normalizer::None | Normalizer::Trim => (true, true),
         Normalizer::Lower => (true, false),
         Normalizer::Upper => (false, true),
-        Normalizer::Email | Normalizer::Phone => return false,
+        Normalizer::Email | Normalizer::Phone | Normalizer::Md5 | Normalizer::Sha256 => {
+            return false;
+        }
     };
     let (mut is_code, mut has_digit) = (true, false);
     for byte in raw.bytes() {
@@ -118,6 +120,7 @@ pub(super) fn canonical<'a>(
         (Normalizer::Email, _) => email::normalize(raw),
         (Normalizer::Phone, 1) => phone::normalize(region, raw),
         (Normalizer::Phone, _) => phone_v2::normalize(region, raw),
+        (Normalizer::Md5 | Normalizer::Sha256, _) => hashed::normalize(normalizer, trimmed),
     }
 }
 

@@ -34,6 +34,12 @@ pub(super) fn is_region(name: &str) -> bool {
     name.to_ascii_uppercase().parse::<Id>().is_ok()
 }
 
+/// The calling code of a region.
+pub(super) fn calling_code(region: &str) -> Option<String> {
+    let metadata = DATABASE.by_id(&region.to_ascii_uppercase())?;
+    Some(metadata.country_code().to_string())
+}
+
 pub(super) fn normalize<'a>(region: Option<&str>, raw: &'a str) -> Normalized<'a> {
     let dialled = match strip(&with_ascii_digits(without_decimals(raw.trim()))) {
         Ok(dialled) => dialled,

@@ -63,7 +63,7 @@ const MAILBOXES: [&str; 9] = [
 ];
 
 /// Phone numbers that are a run along the keyboard.
-const DIGIT_RUNS: [&str; 5] = [
+pub(super) const DIGIT_RUNS: [&str; 5] = [
     "12345678",
     "123456789",
     "1234567890",

@@ -2,12 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use tagma_core::schema::{BlockedPatterns, IdentifierType, InvalidPattern, Normalizer};
+use imbl::OrdMap;
+use tagma_core::schema::{BlockedPatterns, IdentifierType, InvalidPattern, Name, Normalizer};
 use tagma_core::{Diagnostic, ErrorKind, Message};
 
+use super::hashed::{self, HashedForm};
 use super::normalized::canonical;
 use super::region::Region;
 use super::{NORMALIZE_VERSION, Normalized, normalize, phone_v2};
+use crate::key::HashKey;
+use crate::resolve::RecordIdentifier;
 
 /// Normaliser, region, blocked values and patterns of one [`IdentifierType`].
 #[derive(Debug, Clone)]
@@ -20,6 +24,8 @@ pub struct TypeRule {
     blocked: BTreeSet<String>,
     patterns: BlockedPatterns,
     allowed: BTreeSet<String>,
+    /// The hashed forms of this type.
+    forms: Vec<HashedForm>,
 }
 
 /// Why a declared type cannot be used by this version.
@@ -57,7 +63,42 @@ impl InvalidRule {
 }
 
 impl TypeRule {
-    /// Prepares a declared type. Its blocked and allowed values count as written and as normalised.
+    /// Prepares one of `types`, with its hashed forms. A hashed form also blocks the digests of
+    /// what its plain type blocks.
+    ///
+    /// # Errors
+    /// As [`TypeRule::new`].
+    pub fn among(
+        declared: &IdentifierType,
+        types: &OrdMap<Name, IdentifierType>,
+    ) -> Result<Self, InvalidRule> {
+        let mut rule = Self::new(declared)?;
+        rule.forms = HashedForm::all_of(declared, types);
+        let hash_of = declared.hash_of.as_ref();
+        if let Some(plain) = hash_of.and_then(|hash_of| types.get(&hash_of.identifier)) {
+            let (form, plain) = (HashedForm::new(declared, plain), Self::new(plain)?);
+            let placeholders = hashed::placeholders();
+            let is_junk = |text: &&String| {
+                matches!(
+                    plain.normalize(text),
+                    Normalized::Blocked(_) | Normalized::Empty
+                )
+            };
+            for text in placeholders.iter().filter(is_junk).chain(&plain.blocked) {
+                rule.blocked.extend(form.digests_of_junk(text));
+            }
+        } else if declared.normalize.is_digest() {
+            let placeholders = hashed::placeholders();
+            let digests = placeholders.iter();
+            let digests = digests.map(|text| hashed::digest(declared.normalize, text));
+            let junk = Vec::from_iter(digests.filter(|digest| !rule.allowed.contains(digest)));
+            rule.blocked.extend(junk);
+        }
+        Ok(rule)
+    }
+
+    /// Prepares a type without regard to other types; see [`TypeRule::among`]. Its blocked and
+    /// allowed values count as written and as normalised.
     ///
     /// # Errors
     /// [`InvalidRule`] for an unknown version, an unknown region of a phone type, or a pattern that
@@ -98,7 +139,34 @@ impl TypeRule {
             blocked: with_normal_forms(&declared.blocked),
             patterns: BlockedPatterns::new(&declared.blocked_patterns)?,
             allowed: with_normal_forms(&declared.allowed),
+            forms: Vec::new(),
         })
+    }
+
+    /// The hashed forms of this type.
+    pub fn forms(&self) -> &[HashedForm] {
+        &self.forms
+    }
+
+    /// Whether the values of this type are digests.
+    pub fn has_digests(&self) -> bool {
+        self.normalizer.is_digest()
+    }
+
+    /// A normalized value as an identifier, followed by its digests.
+    pub fn identifiers<'a>(
+        &'a self,
+        key: &'a HashKey,
+        value: &'a str,
+    ) -> impl Iterator<Item = RecordIdentifier> + 'a {
+        let own = RecordIdentifier {
+            type_number: self.number,
+            priority: self.priority,
+            hash: key.hash(self.number, value.as_bytes()),
+        };
+        let forms = self.forms.iter();
+        let digests = forms.filter_map(move |form| Some(form.identifier(key, value)?.0));
+        std::iter::once(own).chain(digests)
     }
 
     /// The type's own blocked values, as written and as normalised.
@@ -123,6 +191,7 @@ impl TypeRule {
             _ if is_blocked => Diagnostic::new("blocked_identifier"),
             Normalizer::Phone => Diagnostic::new("invalid_phone"),
             Normalizer::Email => Diagnostic::new("invalid_email"),
+            Normalizer::Md5 | Normalizer::Sha256 => Diagnostic::new("invalid_digest"),
             _ => Diagnostic::new("invalid_identifier"),
         };
         Message::new(reason, diagnostic)
@@ -145,6 +214,9 @@ impl TypeRule {
             }
             Normalized::Value(value) if self.patterns.block(&value) => {
                 Normalized::Blocked("blocked by a pattern of its identifier type")
+            }
+            Normalized::Value(value) if self.forms.iter().any(|form| form.blocks(&value)) => {
+                Normalized::Blocked("a blocked value of its identifier type")
             }
             other => other,
         }

@@ -165,6 +165,7 @@ pub(super) fn declared(normalizer: Normalizer, region: Option<&str>) -> Identifi
         quarantine: 50,
         sharing_limit: None,
         allowed: Vec::new(),
+        hash_of: None,
     }
 }
 

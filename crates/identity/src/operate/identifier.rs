@@ -13,13 +13,13 @@ use crate::map::IdentityMap;
 pub struct Unbound {
     /// Carries it out.
     pub layer: Layer,
-    /// The identifier, with the person that it came to first.
-    pub identifier: NewIdentifier,
-    /// Who that person is now.
+    /// Its forms that a person had, each with the person that it came to first.
+    pub identifiers: Vec<NewIdentifier>,
+    /// Who had the first of them.
     pub person: OneId,
 }
 
-/// Takes an identifier from its person.
+/// Takes an identifier from its person. `forms` are its plain value and its digests, each once.
 ///
 /// From the layer's index nobody has it, and the next record that names it attaches it anew; at
 /// older indexes it is found as before. Rows that came in under it stay where they are, and none
@@ -27,36 +27,46 @@ pub struct Unbound {
 ///
 /// # Errors
 /// [`Error::UnknownIdentifier`] where nobody has it.
-pub fn unbind(map: &IdentityMap, identifier: IdentifierHash) -> Result<Unbound, Error> {
-    let known = map.lookup(identifier)?.ok_or(Error::UnknownIdentifier)?;
-    let identifier = NewIdentifier {
-        hash: identifier,
-        type_number: known.type_number,
-        origin: known.oneid,
-    };
-    let mut layer = LayerBuilder::default();
-    layer.unbind_as_said(identifier);
+pub fn unbind(map: &IdentityMap, forms: &[IdentifierHash]) -> Result<Unbound, Error> {
+    let (mut layer, mut identifiers) = (LayerBuilder::default(), Vec::new());
+    for hash in forms {
+        if let Some(known) = map.lookup(*hash)? {
+            let identifier = NewIdentifier {
+                hash: *hash,
+                type_number: known.type_number,
+                origin: known.oneid,
+            };
+            layer.unbind_as_said(identifier);
+            identifiers.push(identifier);
+        }
+    }
+    let first = identifiers.first().ok_or(Error::UnknownIdentifier)?;
     Ok(Unbound {
         layer: layer.finish()?,
-        identifier,
-        person: map.forest().root(known.oneid),
+        person: map.forest().root(first.origin),
+        identifiers,
     })
 }
 
-/// Lets an identifier out of quarantine: records that name it count again.
+/// Lets an identifier out of quarantine, in each of its `forms`: records that name it count again.
 ///
 /// The merges that it decided still count, so the next one that it would decide sends it back;
 /// raise its type's `quarantine` first where it should link more.
 ///
 /// # Errors
-/// [`Error::NotQuarantined`].
-pub fn release(map: &IdentityMap, identifier: IdentifierHash) -> Result<Layer, Error> {
-    if !map.forest().is_quarantined(identifier) {
-        return Err(Error::NotQuarantined(identifier));
-    }
+/// [`Error::NotQuarantined`] if no form is in quarantine.
+pub fn release(map: &IdentityMap, forms: &[IdentifierHash]) -> Result<Layer, Error> {
     let mut layer = LayerBuilder::default();
-    layer.change(ForestChange::Released { identifier });
-    Ok(layer.finish()?)
+    for &identifier in forms {
+        if map.forest().is_quarantined(identifier) {
+            layer.change(ForestChange::Released { identifier });
+        }
+    }
+    let layer = layer.finish()?;
+    match forms.first() {
+        Some(first) if layer.is_empty() => Err(Error::NotQuarantined(*first)),
+        _ => Ok(layer),
+    }
 }
 
 /// Releases the identifiers that exceeded their sharing limit with a record of one of `loads`,

@@ -4,6 +4,7 @@
 //! Pure: each function looks at a map, staged layers included, and gives the layer that carries the
 //! change out once it is staged, or says why there is none. Must not change the map or wait.
 
+mod digest;
 mod erase;
 mod error;
 mod former_holders;
@@ -11,6 +12,7 @@ mod identifier;
 mod people;
 mod regroup;
 
+pub use self::digest::{DigestChange, digest_change};
 pub use self::erase::{
     Erasure, ErasureTarget, PEOPLE_PER_ERASURE, PlannedErasure, erase, lift_suppression,
 };

@@ -13,6 +13,7 @@ use tagma_core::groups::{Groups, Mark, marks_of};
 
 use super::Error;
 use crate::forest::{Evidence, Forest, ForestChange};
+use crate::key::IdentifierHash;
 use crate::layer::{LayerBuilder, NewIdentifier};
 use crate::map::{self, Attached, IdentityMap};
 use crate::resolve::Placement;
@@ -27,9 +28,17 @@ pub struct RowsLeft {
     untold: BTreeSet<OneId>,
     /// The origin and `_ids` of the last row that had them. Most rows repeat these.
     last: (Option<OneId>, Vec<u8>),
+    /// Plain identifiers, each with one of its digests.
+    digests: Vec<(IdentifierHash, IdentifierHash)>,
 }
 
 impl RowsLeft {
+    /// Makes the rows that name `plain` name `digest` too. Rows from before the hashed form was
+    /// declared do not record it.
+    pub fn add_digest(&mut self, plain: IdentifierHash, digest: IdentifierHash) {
+        self.digests.push((plain, digest));
+    }
+
     /// Adds a row by what it came in under and its column `_ids`. A row that does not tell its
     /// identifiers counts as naming all that its origin has; one that has lost all of them goes
     /// with the others of its origin.
@@ -248,6 +257,7 @@ impl<'a> Person<'a> {
             untold: left.untold,
         };
         person.join_untold();
+        person.join_digests(&left.digests);
         person.join_nameless();
         person.join_as_said();
         Ok(person)
@@ -274,6 +284,16 @@ impl<'a> Person<'a> {
             if self.untold.contains(&identifier.origin) {
                 let untold = Mark::Origin(identifier.origin);
                 self.groups.join(untold, identifier.hash.mark());
+            }
+        }
+    }
+
+    /// A digest stays with the rows that name its plain value, if the person has both.
+    fn join_digests(&mut self, digests: &[(IdentifierHash, IdentifierHash)]) {
+        for (plain, digest) in digests {
+            let has = |hash: &IdentifierHash| self.identifiers.iter().any(|one| one.hash == *hash);
+            if has(plain) && has(digest) && self.groups.of(plain.mark()).is_some() {
+                self.groups.join(plain.mark(), digest.mark());
             }
         }
     }

@@ -102,15 +102,15 @@ fn unbind_hides_an_identifier_from_its_index_on() {
     let mut map = four();
     let merged = merge(&map, person(0), person(1)).expect("two people");
     push(&mut map, merged.layer);
-    let unbound = unbind(&map, hash(1)).expect("known");
+    let unbound = unbind(&map, &[hash(1)]).expect("known");
     assert_eq!(
-        (unbound.person, unbound.identifier.origin),
+        (unbound.person, unbound.identifiers[0].origin),
         (person(0), person(1))
     );
     let layer = Arc::new(unbound.layer);
     map.stage(Arc::clone(&layer), 7).expect("follows");
     assert_eq!(map.lookup(hash(1)).expect("readable"), None);
-    let again = unbind(&map, hash(1)).expect_err("unbound");
+    let again = unbind(&map, &[hash(1)]).expect_err("unbound");
     assert_eq!(again.kind(), ErrorKind::NotFound);
     map.unstage(0);
     assert!(map.lookup(hash(1)).expect("readable").is_some());
@@ -154,9 +154,9 @@ fn what_does_not_exist_cannot_be_changed() {
         merge(&map, person(0), person(9)).map(|_| ()),
         unmerge(&map, person(9)).map(|_| ()),
         unmerge(&map, person(1)).map(|_| ()),
-        unbind(&map, hash(9)).map(|_| ()),
+        unbind(&map, &[hash(9)]).map(|_| ()),
         lift(&map, person(0), person(1)).map(|_| ()),
-        release(&map, hash(1)).map(|_| ()),
+        release(&map, &[hash(1)]).map(|_| ()),
     ]
     .map(|outcome| outcome.expect_err("refused").kind());
     let (unknown, conflict) = (ErrorKind::NotFound, ErrorKind::Conflict);
@@ -173,7 +173,7 @@ fn an_identifier_leaves_quarantine() {
     let identifier = hash(1);
     layer.change(ForestChange::Quarantined { identifier });
     push(&mut map, layer.finish().expect("a layer"));
-    let layer = release(&map, identifier).expect("in quarantine");
+    let layer = release(&map, &[identifier]).expect("in quarantine");
     push(&mut map, layer);
     assert_eq!(map.forest().quarantined().len(), 0);
 }

@@ -18,4 +18,6 @@ pub use self::owners::Joined;
 pub use self::past::{Past, PastRow};
 
 #[cfg(test)]
+mod hashed_tests;
+#[cfg(test)]
 mod tests;

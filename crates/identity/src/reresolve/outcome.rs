@@ -112,6 +112,9 @@ pub fn reresolve(
     }
     identifiers.sort_unstable_by_key(|one| (one.index.is_none(), one.index, one.hash));
     let mut past = Cow::Borrowed(past);
+    if !past.digests.is_empty() {
+        past.to_mut().add_digests(map)?;
+    }
     let resolved = resolve_without_shared(map, rules, &mut past, &identifiers, layer)?;
     let past = past.as_ref();
     let mut found = Found {
@@ -149,6 +152,10 @@ fn resolve_without_shared(
     let resolved = loop {
         if !shared.is_empty() {
             past.to_mut().blocked.extend(shared.drain(..));
+        }
+        if !past.digests.is_empty() {
+            let blocked = past.with_forms(&past.blocked);
+            past.to_mut().blocked = blocked;
         }
         let resolved = Resolved::of(map, rules, past)?;
         for (_, value) in resolved.sharing.shared_after(LogIndex::ZERO) {

@@ -36,7 +36,8 @@ pub(super) struct Resolved {
 impl Resolved {
     /// Resolves the rows, which stand in the order of their arrival, each on its day.
     pub(super) fn of(map: &IdentityMap, rules: &Rules, past: &Past) -> Result<Self, Error> {
-        let (foreign, unbound) = (foreign(map, past)?, unbound_as_said(map, past)?);
+        let foreign = past.with_forms(&foreign(map, past)?);
+        let unbound = unbound_as_said(map, past)?;
         let counts = |row: &PastRow, one: &RecordIdentifier| {
             let is_known = row.kept.iter().any(|kept| kept.hash == one.hash);
             let unbound = unbound.get(&one.hash);
@@ -51,7 +52,12 @@ impl Resolved {
             run.records.clear();
             for row in rows {
                 let named = row.named().filter(|one| counts(row, one));
-                run.records.push(named.copied());
+                if rules.has_hashed_forms() {
+                    let named = Vec::from_iter(named.copied());
+                    run.records.push(past.in_record_order(&named, rules));
+                } else {
+                    run.records.push(named.copied());
+                }
             }
             run.resolve(day(&rows[0]))?;
         }

@@ -61,6 +61,7 @@ impl Said {
                 quarantine: 50,
                 sharing_limit: self.sharing_limit,
                 allowed: Vec::new(),
+                hash_of: None,
             }
         });
         Rules::new(&types.collect::<Vec<_>>())
@@ -187,6 +188,7 @@ impl World {
                 },
                 people,
                 blocked: blocked.clone(),
+                digests: BTreeMap::new(),
             };
             changed += self.reresolve(&past).changed.len();
         }
@@ -376,7 +378,7 @@ fn a_value_beyond_its_sharing_limit_links_no_users_until_it_is_released() {
         assert!(world.map.forest().sharing().is_shared(hash(junk)));
         assert_eq!(world.map.lookup(hash(junk)).expect("readable"), None);
         assert_eq!(world.change(&limited(4)), 0, "it is still quarantined");
-        world.push(operate::release(&world.map, hash(junk)).expect("quarantined"));
+        world.push(operate::release(&world.map, &[hash(junk)]).expect("quarantined"));
         world.change(&limited(4));
         assert_eq!(people(&world), [[1, 2, 3, 4]]);
     }
@@ -422,7 +424,7 @@ fn what_an_operator_has_unbound_does_not_come_back_by_rows_from_before() {
         world.record(number * APART, &named.iter().copied().collect(), 0);
     }
     assert_eq!(people(&world), [vec![1, 3], vec![2]], "the third lost it");
-    let unbound = operate::unbind(&world.map, hash(taken)).expect("somebody's");
+    let unbound = operate::unbind(&world.map, &[hash(taken)]).expect("somebody's");
     world.push(unbound.layer);
     // Rows are read as naming only what is somebody's.
     world.rows[1].kept.retain(|one| one.hash != hash(taken));

@@ -4,7 +4,7 @@
 //! look at no reverse list, and at no rule where the map knows all that they name. All others go to
 //! [`super::settle`].
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{LogIndex, OneId};
 
@@ -45,6 +45,7 @@ pub(super) struct Batch<'a> {
     pub(super) merges: Vec<Merge>,
     dropped: Vec<Dropped>,
     attached: Vec<(u32, IdentifierHash)>,
+    pub(super) other_origins: BTreeMap<IdentifierHash, OneId>,
     pub(super) counts: RuleCounts,
     /// Origin of each identifier of the record at hand.
     pub(super) origins: Vec<Option<OneId>>,
@@ -99,6 +100,7 @@ impl<'a> Batch<'a> {
             merges: Vec::new(),
             dropped: Vec::new(),
             attached: Vec::new(),
+            other_origins: BTreeMap::new(),
             counts: RuleCounts::default(),
             origins: Vec::new(),
             place: Place::default(),
@@ -222,6 +224,7 @@ impl<'a> Batch<'a> {
             resolutions,
             layer: self.layer.finish()?,
             attached: self.attached,
+            other_origins: self.other_origins,
             merges: self.merges,
             dropped: self.dropped,
             counts: self.counts,
@@ -289,9 +292,16 @@ impl<'a> Batch<'a> {
             Some((link, ..)) if self.has_sharing_limits && new_priority < link.priority => {
                 Quick::Rules
             }
+            Some(_) if self.rules.has_hashed_forms() && self.has_forms(record) => Quick::Rules,
             Some((_, origin, person)) => Quick::Known { origin, person },
             None => Quick::Nobody,
         }
+    }
+
+    /// Whether the record has a value with several forms. Only the rules rank and attach those.
+    fn has_forms(&self, record: &[RecordIdentifier]) -> bool {
+        let mut types = record.iter().map(|one| one.type_number);
+        types.any(|number| self.rules.has_other_forms(number))
     }
 
     /// The next person.

@@ -102,7 +102,7 @@ impl Batch<'_> {
         if !self.has_limits {
             return Ok(None);
         }
-        let new = candidates.new_identifiers();
+        let new = candidates.new_values();
         let limited = new.filter(|identifier| self.rules.is_limited(identifier.type_number));
         let limited = limited.map(|identifier| Value::new(identifier.type_number, None));
         let mut counted: Vec<Value> = limited.collect();
@@ -110,7 +110,7 @@ impl Batch<'_> {
             return Ok(None);
         }
         let grows = |type_number| {
-            let mut new = candidates.new_identifiers();
+            let mut new = candidates.new_values();
             candidates.joins() || new.any(|identifier| identifier.type_number == type_number)
         };
         for person in &candidates.people {

@@ -46,6 +46,9 @@ impl Records {
     }
 
     /// Adds a record with these identifiers, possibly none.
+    ///
+    /// A digest that follows a value of its plain type is that value's digest. Digests without a
+    /// plain value must therefore come first.
     pub fn push(&mut self, identifiers: impl IntoIterator<Item = RecordIdentifier>) {
         self.identifiers.extend(identifiers);
         self.ends.push(self.identifiers.len());

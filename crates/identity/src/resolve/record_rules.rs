@@ -11,6 +11,7 @@ use super::candidates::{Candidate, Candidates, Known};
 use super::objection::Objection;
 use super::{DropReason, Error, Merge, RecordIdentifier, Rejection, Resolution};
 use crate::forest::{Evidence, ForestChange};
+use crate::key::IdentifierHash;
 
 impl Batch<'_> {
     /// Decides a record by the rules.
@@ -39,56 +40,74 @@ impl Batch<'_> {
             person: self.forest.root(origin),
         };
         let identifiers = record.iter().zip(&self.origins).enumerate();
-        let mut list: Vec<Candidate> = identifiers
-            .map(|(at, (identifier, origin))| Candidate {
-                identifier: *identifier,
-                at: at as u32,
-                known: origin.map(known),
-            })
-            .collect();
-        list.sort_by_key(|candidate| candidate.identifier.rank());
-        list.dedup_by_key(|candidate| candidate.identifier.hash);
-        Candidates {
-            list,
-            people: Vec::new(),
-        }
+        let list = identifiers.map(|(at, (identifier, origin))| Candidate {
+            identifier: *identifier,
+            at: at as u32,
+            known: origin.map(known),
+            value: identifier.hash,
+        });
+        Candidates::new(list.collect(), self.rules)
     }
 
     pub(super) fn leave_out_quarantined(&mut self, candidates: &mut Candidates) {
-        let mut kept = Vec::with_capacity(candidates.list.len());
-        for candidate in candidates.list.drain(..) {
-            let hash = candidate.identifier.hash;
-            if !self.forest.is_quarantined(hash) {
-                kept.push(candidate);
-            } else if self.forest.sharing().is_shared(hash) {
-                self.note_dropped(candidate.at, DropReason::Shared);
+        let list = &mut candidates.list;
+        while let Some(found) = list
+            .iter()
+            .find(|one| self.forest.is_quarantined(one.identifier.hash))
+        {
+            let value = found.value;
+            let why = if self.forest.sharing().is_shared(found.identifier.hash) {
+                DropReason::Shared
             } else {
-                self.note_dropped(candidate.at, DropReason::Quarantined);
-            }
+                DropReason::Quarantined
+            };
+            self.drop_value(list, value, why);
         }
-        candidates.list = kept;
+    }
+
+    /// Drops all forms of a value.
+    fn drop_value(&mut self, list: &mut Vec<Candidate>, value: IdentifierHash, why: DropReason) {
+        for form in list.iter().filter(|one| one.value == value) {
+            self.note_dropped(form.at, why);
+        }
+        list.retain(|one| one.value != value);
+    }
+
+    fn drop_weakest(&mut self, list: &mut Vec<Candidate>, why: DropReason) {
+        let Some(weakest) = list.last().map(|one| one.value) else {
+            return;
+        };
+        if list[0].value != weakest {
+            return self.drop_value(list, weakest, why);
+        }
+        // The forms of the only value belong to people who must not be merged.
+        let known = list.iter().rposition(|one| one.known.is_some());
+        let form = list.remove(known.unwrap_or_default());
+        self.note_dropped(form.at, why);
     }
 
     fn give_way(&mut self, objection: Objection, candidates: &mut Candidates) -> Result<(), Error> {
         match objection {
-            Objection::Weakest(reason) => {
-                if let Some(weakest) = candidates.list.pop() {
-                    self.note_dropped(weakest.at, reason);
-                }
-            }
+            Objection::Weakest(reason) => self.drop_weakest(&mut candidates.list, reason),
             Objection::Person(person) => {
                 self.counts.barred += 1;
-                let means = |one: &Candidate| one.known.is_some_and(|k| k.person == person);
-                for candidate in candidates.list.iter().filter(|one| means(one)) {
+                let is_barred = |one: &&Candidate| {
+                    let known = one.known.or_else(|| candidates.known_value(one));
+                    known.is_some_and(|known| known.person == person)
+                };
+                let (barred, kept): (Vec<Candidate>, _) =
+                    candidates.list.iter().partition(is_barred);
+                for candidate in barred {
                     self.note_dropped(candidate.at, DropReason::Barred);
                 }
-                candidates.list.retain(|one| !means(one));
+                candidates.list = kept;
             }
             Objection::Quarantine(at) => {
-                let candidate = candidates.list.remove(at);
-                let identifier = candidate.identifier.hash;
-                self.change(ForestChange::Quarantined { identifier })?;
-                self.note_dropped(candidate.at, DropReason::Quarantined);
+                for form in candidates.forms_of(&candidates.list[at]) {
+                    let identifier = form.identifier.hash;
+                    self.change(ForestChange::Quarantined { identifier })?;
+                }
+                self.leave_out_quarantined(candidates);
             }
         }
         Ok(())
@@ -115,8 +134,13 @@ impl Batch<'_> {
         };
         if let Resolution::Existing { origin, .. } | Resolution::Created { origin, .. } = resolution
         {
-            for identifier in candidates.new_identifiers() {
-                self.attach(identifier, origin);
+            for new in candidates.list.iter().filter(|one| one.known.is_none()) {
+                // The forms of a value have one origin, so that an unmerge does not separate them.
+                let own = candidates.known_value(new).map_or(origin, |one| one.origin);
+                self.attach(&new.identifier, own);
+                if own != origin {
+                    self.other_origins.insert(new.identifier.hash, own);
+                }
             }
         }
         Ok(resolution)

@@ -1,5 +1,7 @@
 //! What becomes of a batch: of each record, of the people, and how often each rule spoke.
 
+use std::collections::BTreeMap;
+
 use tagma_core::{Diagnostic, Message, OneId, ToMessage};
 
 use crate::key::IdentifierHash;
@@ -162,6 +164,9 @@ pub struct Resolved {
     pub layer: Layer,
     /// Each identifier of the layer after the number of the record that attached it, by record.
     pub attached: Vec<(u32, IdentifierHash)>,
+    /// The origins of those that do not have their record's, but that of another form of their
+    /// value.
+    pub other_origins: BTreeMap<IdentifierHash, OneId>,
     /// People merged away, in order; the layer has the same.
     pub merges: Vec<Merge>,
     /// Identifiers left out, in order of the records.

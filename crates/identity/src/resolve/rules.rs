@@ -11,6 +11,7 @@ pub struct Rules {
     /// By type number; types beyond its end have no limit.
     types: Vec<TypeRules>,
     people_per_merge: usize,
+    has_hashed_forms: bool,
 }
 
 impl Default for Rules {
@@ -18,6 +19,7 @@ impl Default for Rules {
         Self {
             types: Vec::new(),
             people_per_merge: PEOPLE_PER_MERGE_MAX,
+            has_hashed_forms: false,
         }
     }
 }
@@ -31,6 +33,8 @@ struct TypeRules {
     sharing_limit: Option<u32>,
     /// The lowest sharing limit among the weaker types.
     weaker_sharing_limit: Option<u32>,
+    /// The number of the plain type, for a hashed form and for a type that has one.
+    plain_type: Option<u16>,
 }
 
 impl Default for TypeRules {
@@ -41,6 +45,7 @@ impl Default for TypeRules {
             quarantine: IDENTIFIER_QUARANTINE_DEFAULT,
             sharing_limit: None,
             weaker_sharing_limit: None,
+            plain_type: None,
         }
     }
 }
@@ -56,7 +61,16 @@ impl Rules {
             if rules.types.len() <= at {
                 rules.types.resize(at + 1, TypeRules::default());
             }
+            let plain = match types.iter().find(|one| declared.is_hash_of(&one.name)) {
+                Some(plain) => Some(plain.number),
+                None => {
+                    let has_forms = types.iter().any(|one| one.is_hash_of(&declared.name));
+                    has_forms.then_some(declared.number)
+                }
+            };
+            rules.has_hashed_forms |= plain.is_some();
             rules.types[at] = TypeRules {
+                plain_type: plain,
                 limit: declared.limit,
                 unique: declared.unique,
                 quarantine: declared.quarantine,
@@ -65,6 +79,27 @@ impl Rules {
             };
         }
         rules
+    }
+
+    /// Whether any type is a hashed form of another.
+    #[inline]
+    pub(crate) fn has_hashed_forms(&self) -> bool {
+        self.has_hashed_forms
+    }
+
+    /// Whether a type is a hashed form, or has one.
+    pub(super) fn has_other_forms(&self, type_number: u16) -> bool {
+        self.of(type_number).plain_type.is_some()
+    }
+
+    /// The plain type of a hashed form; any other type itself.
+    pub(super) fn plain_type(&self, type_number: u16) -> u16 {
+        self.of(type_number).plain_type.unwrap_or(type_number)
+    }
+
+    /// Whether a type is a hashed form of another.
+    pub(crate) fn is_hashed_form(&self, type_number: u16) -> bool {
+        self.plain_type(type_number) != type_number
     }
 
     /// Origins that one person may consist of after a merge.

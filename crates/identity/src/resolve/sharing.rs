@@ -86,11 +86,8 @@ impl Batch<'_> {
             }
             let is_stronger = |one: &Candidate| one.identifier.priority < strongest.priority;
             let stronger = &candidates.list[..candidates.list.partition_point(is_stronger)];
-            let same_type =
-                |a: &Candidate, b: &Candidate| a.identifier.type_number == b.identifier.type_number;
-            let matches = |one: &&Candidate| one.known.is_some_and(|known| known.person == person);
-            for values in stronger.chunk_by(same_type) {
-                for own in candidates.list.iter().filter(matches) {
+            for values in count_by_type(stronger) {
+                for own in candidates.list.iter().filter(|one| one.means(person)) {
                     links.extend(self.link(own.identifier, person, values)?);
                 }
             }
@@ -98,18 +95,17 @@ impl Batch<'_> {
         Ok(links)
     }
 
-    /// How `identifier` of `person` would link `values`, which are of one type; `None` if its type
+    /// How `identifier` of `person` would link a number of values of one type; `None` if its type
     /// has no limit.
     fn link(
         &mut self,
         identifier: RecordIdentifier,
         person: OneId,
-        values: &[Candidate],
+        (stronger_type, values): (u16, u32),
     ) -> Result<Option<Link>, Error> {
         let Some(limit) = self.rules.sharing_limit(identifier.type_number) else {
             return Ok(None);
         };
-        let stronger_type = values[0].identifier.type_number;
         // The first link is not stored. A stored count is too high after an undo or a split, but
         // the values that the person still has are an upper bound.
         let stored = self.forest.sharing().links(identifier.hash, stronger_type);
@@ -118,7 +114,7 @@ impl Batch<'_> {
             identifier,
             stronger_type,
             before,
-            after: before.saturating_add(values.len() as u32),
+            after: before.saturating_add(values),
             limit,
         }))
     }
@@ -139,4 +135,13 @@ impl Batch<'_> {
         }
         Ok(count.min(most))
     }
+}
+
+/// Each type of the candidates with their number, in the order of the first of each.
+fn count_by_type(candidates: &[Candidate]) -> impl Iterator<Item = (u16, u32)> + '_ {
+    let types = move || candidates.iter().map(|one| one.identifier.type_number);
+    let is_first = move |(at, number): &(usize, u16)| !types().take(*at).any(|one| one == *number);
+    let count = move |number| types().filter(|one| *one == number).count() as u32;
+    let firsts = types().enumerate().filter(is_first);
+    firsts.map(move |(_, number)| (number, count(number)))
 }

@@ -68,7 +68,8 @@ impl ReresolveContext {
     pub fn new(catalog: &Catalog, key: &HashKey) -> Result<Self> {
         let declared = || catalog.identifiers.values();
         let rule = |one: &IdentifierType| -> Result<(u16, TypeRule)> {
-            let rule = TypeRule::new(one).map_err(|e| Error::wrap(e.kind(), &e))?;
+            let rule = TypeRule::among(one, &catalog.identifiers);
+            let rule = rule.map_err(|e| Error::wrap(e.kind(), &e))?;
             Ok((one.number, rule))
         };
         let names = declared().map(|one| (one.number, one.name.clone()));
@@ -97,28 +98,49 @@ impl ReresolveContext {
         self.has_patterns
     }
 
+    /// Whether any type has a hashed form.
+    pub fn has_hashed_forms(&self) -> bool {
+        !self.ground.forms.is_empty()
+    }
+
     /// The rules alone.
     pub fn rules(&self) -> &Rules {
         &self.rules
     }
 
     /// Reads the rows of a built-in table about identifiers. Adds those that rules have dropped to
-    /// `left_out`, with their people, and others that mean nobody any more to `blocked`.
+    /// `left_out`, with their people, and others that mean nobody any more to `blocked`. A digest
+    /// counts as dropped if its plain value was, or if the two have different owners.
     ///
     /// # Errors
-    /// Corrupt where these are no such rows.
+    /// Corrupt where these are no such rows; those of the identity map.
     pub fn classify(
         &self,
+        map: &IdentityMap,
         table: &str,
         stream: &[u8],
         left_out: &mut BTreeSet<(OneId, IdentifierHash)>,
         blocked: &mut BTreeSet<IdentifierHash>,
     ) -> Result<()> {
         for (person, kind, value) in identifiers_of(stream)? {
-            match self.judge(&kind, &value) {
-                Some((hash, _)) if table == LEFT_OUT => drop(left_out.insert((person, hash))),
-                Some((hash, true)) => drop(blocked.insert(hash)),
-                _ => {}
+            let Some((hash, is_blocked)) = self.judge(&kind, &value) else {
+                continue;
+            };
+            let digests = self.ground.digests(&kind, &value);
+            let digests = digests.iter().map(|digest| digest.identifier.hash);
+            if table == LEFT_OUT {
+                left_out.extend(digests.chain([hash]).map(|hash| (person, hash)));
+                continue;
+            }
+            if is_blocked {
+                blocked.insert(hash);
+            }
+            for digest in digests {
+                if let (Some(person), Some(other)) = (owner(map, hash)?, owner(map, digest)?)
+                    && person != other
+                {
+                    left_out.insert((person, digest));
+                }
             }
         }
         Ok(())
@@ -147,6 +169,12 @@ impl ReresolveContext {
             hash,
         }
     }
+}
+
+/// The person who has an identifier.
+fn owner(map: &IdentityMap, hash: IdentifierHash) -> Result<Option<OneId>> {
+    let origin = map.lookup(hash).map_err(|e| Error::wrap(e.kind(), &e))?;
+    Ok(origin.map(|origin| map.forest().root(origin.oneid)))
 }
 
 /// What the rules make of people: the difference that an entry would make, without making it.
@@ -198,6 +226,11 @@ fn past(
     };
     let known = Known::of(&remembered.people, ground, map)?;
     let damaged = |error: ArrowError| Error::wrap(ErrorKind::Corrupt, &error);
+    let plain = ground.ground.plain_identifiers(tables).map_err(damaged)?;
+    past.digests = plain
+        .into_iter()
+        .map(|one| (one.hash, one.digests))
+        .collect();
     let mut lost: BTreeMap<RowSeq, Vec<RecordIdentifier>> = BTreeMap::new();
     for rows in tables {
         let is_lost = rows.table.as_str() == LEFT_OUT;

@@ -2,6 +2,7 @@
 //! people after an undo, and re-resolve them.
 
 pub(crate) mod apply_merges;
+pub(crate) mod digests;
 pub(crate) mod dropped_identifiers;
 pub(crate) mod entry;
 mod erase;

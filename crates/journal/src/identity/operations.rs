@@ -36,10 +36,10 @@ pub enum PeopleChange {
     Unmerge(NamedPerson),
     /// Two people may be joined again.
     Lift(NamedPerson, NamedPerson),
-    /// An identifier becomes nobody's.
-    Unbind(NamedIdentifier),
-    /// An identifier leaves quarantine.
-    Release(NamedIdentifier),
+    /// An identifier becomes nobody's, in all of these forms. The first is the one that was named.
+    Unbind(Vec<NamedIdentifier>),
+    /// An identifier leaves quarantine, in all of these forms.
+    Release(Vec<NamedIdentifier>),
     /// A load is undone: its rows are nobody's.
     Retract(ProducerId),
     /// A table is deleted: its rows no longer count.
@@ -118,10 +118,10 @@ pub fn build_change(
         }
         PeopleChange::Unmerge(person) => unmerge(map, person)?,
         PeopleChange::Lift(a, b) => lift(map, a, b)?,
-        PeopleChange::Unbind(identifier) => unbind(map, identifier)?,
-        PeopleChange::Release(identifier) => {
-            let layer = operate::release(map, identifier.hash);
-            let layer = layer.map_err(|error| refused(&error, Some(identifier)))?;
+        PeopleChange::Unbind(forms) => unbind(map, forms)?,
+        PeopleChange::Release(forms) => {
+            let layer = operate::release(map, &hashes(forms));
+            let layer = layer.map_err(|error| refused(&error, forms.first()))?;
             (layer, PeopleOperation::Release, BTreeMap::new())
         }
         PeopleChange::Retract(load) => retract(catalog, *load, outranked)?,
@@ -218,22 +218,33 @@ fn lift(map: &IdentityMap, a: &NamedPerson, b: &NamedPerson) -> Result<Parts> {
     Ok((layer, operation, BTreeMap::new()))
 }
 
-fn unbind(map: &IdentityMap, identifier: &NamedIdentifier) -> Result<Parts> {
-    let unbound = operate::unbind(map, identifier.hash);
-    let unbound = unbound.map_err(|error| refused(&error, Some(identifier)))?;
-    let known = (identifier.kind.clone(), identifier.value.clone());
-    let mut rows = Identities::default();
-    let whose = (unbound.person, unbound.identifier.origin);
-    rows.push_unbound(known, identifier.hash, whose, 0);
-    let rows = rows.into_batch().and_then(|rows| table(IDENTITIES, &rows));
-    let section = SectionParts {
-        tables: vec![rows.map_err(internal)?],
-        ..SectionParts::default()
-    };
+fn hashes(forms: &[NamedIdentifier]) -> Vec<IdentifierHash> {
+    forms.iter().map(|form| form.hash).collect()
+}
+
+fn unbind(map: &IdentityMap, forms: &[NamedIdentifier]) -> Result<Parts> {
+    let unbound = operate::unbind(map, &hashes(forms));
+    let unbound = unbound.map_err(|error| refused(&error, forms.first()))?;
+    let mut identities: BTreeMap<ShardId, Identities> = BTreeMap::new();
+    for (number, form) in (0..).zip(forms) {
+        if let Some(one) = unbound.identifiers.iter().find(|one| one.hash == form.hash) {
+            let (known, person) = (
+                (form.kind.clone(), form.value.clone()),
+                map.forest().root(one.origin),
+            );
+            let rows = identities.entry(person.shard()).or_default();
+            rows.push_unbound(known, form.hash, (person, one.origin), number);
+        }
+    }
+    let mut sections: BTreeMap<ShardId, SectionParts> = BTreeMap::new();
+    for (shard, rows) in identities {
+        let rows = rows.into_batch().and_then(|rows| table(IDENTITIES, &rows));
+        let section = sections.entry(shard).or_default();
+        section.tables.push(rows.map_err(internal)?);
+    }
     let operation = PeopleOperation::Unbind {
         person: unbound.person,
     };
-    let sections = BTreeMap::from([(unbound.person.shard(), section)]);
     Ok((unbound.layer, operation, sections))
 }
 

@@ -14,10 +14,10 @@ use tagma_core::{
     journal::{IDENTITIES, LEFT_OUT, MERGES},
     schema::{HIDDEN_COLUMNS, Name},
 };
-use tagma_identity::{HashKey, IdentifierHash};
+use tagma_identity::{HashKey, HashedForm, IdentifierHash, RecordIdentifier};
 
 use super::moved_rows::{self, Address, unreadable};
-use crate::Result;
+use crate::{Result, write::built_in_rows::IdentifierEvidence};
 
 /// What reading rows comes to.
 pub(super) type ArrowResult<T> = std::result::Result<T, ArrowError>;
@@ -27,6 +27,8 @@ pub struct PeopleContext {
     pub(crate) shard_count: u16,
     /// Numbers of identifier types by name.
     pub(crate) types: BTreeMap<String, u16>,
+    /// The hashed forms of the types that have any, by name.
+    pub(crate) forms: BTreeMap<String, Vec<HashedForm>>,
     pub(crate) key: HashKey,
 }
 
@@ -35,12 +37,77 @@ impl PeopleContext {
     pub fn new(catalog: &Catalog, key: &HashKey) -> Self {
         let types = catalog.identifiers.values();
         let cluster = catalog.cluster.as_ref();
+        let forms = catalog.identifiers.values().filter_map(|plain| {
+            let forms = HashedForm::all_of(plain, &catalog.identifiers);
+            (!forms.is_empty()).then(|| (plain.name.to_string(), forms))
+        });
         Self {
+            forms: forms.collect(),
             shard_count: cluster.map_or(0, |cluster| cluster.shard_count),
             types: types.map(|t| (t.name.to_string(), t.number)).collect(),
             key: key.clone(),
         }
     }
+
+    /// The digests of a stored value of the type `kind`.
+    pub(super) fn digests(&self, kind: &str, value: &str) -> Vec<Digest<'_>> {
+        let forms = self.forms.get(kind).into_iter().flatten();
+        let digests = forms.filter_map(|form| {
+            let (identifier, value) = form.identifier(&self.key, value)?;
+            Some(Digest {
+                kind: form.name(),
+                value,
+                identifier,
+            })
+        });
+        digests.collect()
+    }
+
+    /// Each plain identifier that `tables` have a row about, with its person and its digests.
+    pub(super) fn plain_identifiers(&self, tables: &[Rows<'_>]) -> ArrowResult<Vec<PlainRow>> {
+        let mut found = Vec::new();
+        let batches = tables.iter().flat_map(|rows| &rows.batches);
+        for batch in batches.filter(|one| !self.forms.is_empty() && !one.identifiers.is_empty()) {
+            let (kinds, values) = (texts(&batch.rows, "type")?, texts(&batch.rows, "value")?);
+            for (row, hash) in batch.identifiers.iter().enumerate() {
+                let digests = self.digests(kinds.value(row), values.value(row));
+                if let Some(hash) = hash.filter(|_| !digests.is_empty()) {
+                    found.push(PlainRow {
+                        person: batch.places[row].0,
+                        hash,
+                        digests: digests.iter().map(|digest| digest.identifier).collect(),
+                    });
+                }
+            }
+        }
+        Ok(found)
+    }
+}
+
+/// A digest that was computed from a stored value.
+pub(super) struct Digest<'a> {
+    pub(super) kind: &'a Name,
+    pub(super) value: String,
+    pub(super) identifier: RecordIdentifier,
+}
+
+impl Digest<'_> {
+    /// Its evidence, given that of its plain value.
+    pub(super) fn evidence(self, plain: &IdentifierEvidence) -> IdentifierEvidence {
+        IdentifierEvidence {
+            kind: self.kind.to_string(),
+            value: self.value,
+            source: plain.source.clone(),
+            source_row: plain.source_row,
+        }
+    }
+}
+
+/// A row about a plain identifier that has digests.
+pub(super) struct PlainRow {
+    pub(super) person: OneId,
+    pub(super) hash: IdentifierHash,
+    pub(super) digests: Vec<RecordIdentifier>,
 }
 
 /// Every table's rows, as workers send them.

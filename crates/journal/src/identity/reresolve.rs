@@ -32,7 +32,7 @@ use super::{
     history::{PeopleHistory, ReresolveContext, decide},
     moved_rows::{Address, MovedRows, unreadable},
     operations::table,
-    people_rows::{About, ArrowResult, Batch, Rows, read_all},
+    people_rows::{About, ArrowResult, Batch, PeopleContext, Rows, read_all},
 };
 use crate::{
     Error, Result,
@@ -67,7 +67,7 @@ pub fn build_reresolution(
     let whole = read_all(&remembered.whole, &ground.ground)?;
     let internal = |error: ArrowError| Error::wrap(ErrorKind::Internal, &error);
     let mut writing = Writing {
-        told: told(&hidden).map_err(internal)?,
+        told: told(&hidden, &ground.ground).map_err(internal)?,
         ground,
         outcome,
         lost: BTreeSet::new(),
@@ -96,8 +96,12 @@ pub fn build_reresolution(
     Ok(Some(built))
 }
 
-/// What is told of identifiers by the first rows that named them.
-fn told(tables: &[Rows<'_>]) -> ArrowResult<BTreeMap<IdentifierHash, IdentifierEvidence>> {
+/// What is told of identifiers by the first rows that named them. A digest without such a row has
+/// the source of its plain value.
+pub(super) fn told(
+    tables: &[Rows<'_>],
+    ground: &PeopleContext,
+) -> ArrowResult<BTreeMap<IdentifierHash, IdentifierEvidence>> {
     let mut first: BTreeMap<IdentifierHash, (i64, IdentifierEvidence)> = BTreeMap::new();
     let tells = |rows: &&Rows<'_>| {
         rows.about == Some(About::Identifiers) || rows.table.as_str() == LEFT_OUT
@@ -129,10 +133,15 @@ fn told(tables: &[Rows<'_>]) -> ArrowResult<BTreeMap<IdentifierHash, IdentifierE
             }
         }
     }
-    Ok(first
-        .into_iter()
-        .map(|(hash, (_, told))| (hash, told))
-        .collect())
+    let mut all = BTreeMap::new();
+    for (hash, (_, told)) in first {
+        for digest in ground.digests(&told.kind, &told.value) {
+            let evidence = all.entry(digest.identifier.hash);
+            evidence.or_insert_with(|| digest.evidence(&told));
+        }
+        all.insert(hash, told);
+    }
+    Ok(all)
 }
 
 /// The entry in the making.
@@ -271,7 +280,7 @@ impl Writing<'_> {
         for one in &self.outcome.attached {
             let rows = identities.entry(one.origin.shard()).or_default();
             let told = self.tell_of(one.hash, one.type_number);
-            rows.push_told(told, one.hash, one.origin, number);
+            rows.push_told(told, one.hash, (one.origin, one.origin), number);
             number += 1;
         }
         for joined in &self.outcome.joined {

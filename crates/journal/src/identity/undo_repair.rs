@@ -68,7 +68,8 @@ pub fn build_settling(
     let placement = map.placement(ground.shard_count);
     let mut placement = placement.map_err(|error| Error::wrap(error.kind(), &error))?;
     let mut layer = LayerBuilder::new(ground.shard_count, map.creation_count());
-    let (people, skipped) = regroup(touched, &tables, map, (&mut placement, &mut layer))?;
+    let left = rows_left(touched, &tables, ground)?;
+    let (people, skipped) = regroup(touched, left, map, (&mut placement, &mut layer))?;
     if people.is_empty() {
         return Ok((None, skipped));
     }
@@ -105,13 +106,12 @@ pub fn build_settling(
     Ok((Some(built), skipped))
 }
 
-/// Who people are by the rows that are left, without those who are as before; and who is skipped.
-fn regroup(
+/// What the remaining rows of each person name.
+fn rows_left(
     touched: &AffectedPeople,
     tables: &[Rows<'_>],
-    map: &IdentityMap,
-    (placement, layer): (&mut Placement, &mut LayerBuilder),
-) -> Result<(BTreeMap<OneId, Regrouped>, Vec<OneId>)> {
+    ground: &PeopleContext,
+) -> Result<BTreeMap<OneId, RowsLeft>> {
     let none = touched.people.iter().map(|one| (*one, RowsLeft::default()));
     let mut left: BTreeMap<OneId, RowsLeft> = none.collect();
     for rows in tables.iter().filter(|rows| rows.about.is_none()) {
@@ -125,6 +125,24 @@ fn regroup(
             }
         }
     }
+    let plain = ground.plain_identifiers(tables);
+    for plain in plain.map_err(|error| Error::wrap(ErrorKind::Corrupt, &error))? {
+        if let Some(left) = left.get_mut(&plain.person) {
+            for digest in &plain.digests {
+                left.add_digest(plain.hash, digest.hash);
+            }
+        }
+    }
+    Ok(left)
+}
+
+/// Who people are by the rows that are left, without those who are as before; and who is skipped.
+fn regroup(
+    touched: &AffectedPeople,
+    left: BTreeMap<OneId, RowsLeft>,
+    map: &IdentityMap,
+    (placement, layer): (&mut Placement, &mut LayerBuilder),
+) -> Result<(BTreeMap<OneId, Regrouped>, Vec<OneId>)> {
     let (mut changed, mut skipped) = (BTreeMap::new(), Vec::new());
     for (person, left) in left {
         let output = (&mut *placement, &mut *layer);

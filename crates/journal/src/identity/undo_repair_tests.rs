@@ -84,6 +84,7 @@ fn hidden_columns_repair_all_people_whose_rows_do_not_move() {
     let context = PeopleContext {
         shard_count: 1,
         types: [("letter".to_owned(), 1)].into(),
+        forms: BTreeMap::new(),
         key: key(),
     };
     let repair = |people: &[u32], hidden_only| {

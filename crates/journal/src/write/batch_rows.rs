@@ -31,6 +31,7 @@ use super::{
 pub(super) struct BatchRows<'a> {
     /// The identifiers that later records attach.
     attached: &'a [(u32, IdentifierHash)],
+    other_origins: &'a BTreeMap<IdentifierHash, OneId>,
     type_names: &'a BTreeMap<u16, Name>,
     shard_count: u16,
     dead_shard: ShardId,
@@ -114,6 +115,7 @@ impl<'a> BatchRows<'a> {
         let spread = (chain % u64::from(shard_count)) as u16 + 1;
         Self {
             attached: &resolved.attached,
+            other_origins: &resolved.other_origins,
             type_names,
             shard_count,
             dead_shard: ShardId::new(spread).expect("at most the shard count"),
@@ -390,6 +392,7 @@ impl<'a> BatchRows<'a> {
             let share = self.attached.len() / usize::from(self.shard_count) + 1;
             let told = self.identities.entry(oneid.shard());
             let told = told.or_insert_with(|| Identities::with_capacity(share, &write.source));
+            let origin = self.other_origins.get(&hash).copied().unwrap_or(origin);
             told.hidden.push(oneid, number, origin);
             told.hidden.name([hash]);
             told.push(kind, known, write, row);

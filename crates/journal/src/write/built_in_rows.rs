@@ -143,10 +143,10 @@ impl Identities {
         &mut self,
         told: IdentifierEvidence,
         hash: IdentifierHash,
-        person: OneId,
+        (person, origin): (OneId, OneId),
         number: i64,
     ) {
-        self.hidden.push(person, number, person);
+        self.hidden.push(person, number, origin);
         self.hidden.name([hash]);
         self.types.append_value(told.kind);
         self.values.append_value(told.value);

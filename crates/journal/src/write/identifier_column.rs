@@ -32,6 +32,10 @@ pub(super) struct IdentifierColumn {
     codes: Vec<u32>,
     usable: Vec<RowIdentifier>,
     unusable: Vec<IdentifierCell<'static>>,
+    /// The digests of the usable values, and where those of each value end. Both are empty if the
+    /// type has no hashed form.
+    digests: Vec<RowIdentifier>,
+    digest_ends: Vec<usize>,
 }
 
 impl IdentifierColumn {
@@ -44,6 +48,8 @@ impl IdentifierColumn {
             codes: Vec::new(),
             usable: Vec::new(),
             unusable: Vec::new(),
+            digests: Vec::new(),
+            digest_ends: Vec::new(),
         }
     }
 
@@ -87,6 +93,35 @@ impl IdentifierColumn {
         self.usable = usable.collect();
         self.unusable = unusable.into_iter().map(|(_, cell)| cell).collect();
         self.codes = codes;
+        if !self.rule.forms().is_empty() {
+            self.compute_digests(key, values);
+        }
+    }
+
+    fn compute_digests(&mut self, key: &HashKey, values: &mut String) {
+        for RowIdentifier { value: plain, .. } in &self.usable {
+            for form in self.rule.forms() {
+                let plain = &values[plain.0 as usize..plain.1 as usize];
+                if let Some((identifier, digest)) = form.identifier(key, plain) {
+                    let start = values.len() as u32;
+                    values.push_str(&digest);
+                    let value = (start, values.len() as u32);
+                    self.digests.push(RowIdentifier { identifier, value });
+                }
+            }
+            self.digest_ends.push(self.digests.len());
+        }
+    }
+
+    /// Appends the digests of a row's usable value.
+    #[inline]
+    pub(super) fn add_digests(&self, row: usize, identifiers: &mut Vec<RowIdentifier>) {
+        if self.digests.is_empty() {
+            return;
+        }
+        let code = self.codes[row] as usize;
+        let start = code.checked_sub(1).map_or(0, |last| self.digest_ends[last]);
+        identifiers.extend_from_slice(&self.digests[start..self.digest_ends[code]]);
     }
 
     /// The cell of a row that was read.

@@ -39,7 +39,7 @@ impl IdentifierScanner {
     /// Scans for the `types` that this version can normalize.
     pub fn new(types: &OrdMap<Name, IdentifierType>, key: &HashKey) -> Self {
         let rules = types.iter().filter_map(|(name, declared)| {
-            let rule = TypeRule::new(declared).ok()?;
+            let rule = TypeRule::among(declared, types).ok()?;
             Some((name.clone(), (rule, declared.normalize)))
         });
         Self {
@@ -63,10 +63,10 @@ impl IdentifierScanner {
             let own = cells.iter().filter(|cell| cell.0.as_ref() == Some(column));
             for (_, value) in own {
                 let whole = self.hash_text(kind, value);
-                has_usable |= whole.is_some();
+                has_usable |= !whole.is_empty();
+                let parts = tokens(value).into_iter().filter(|_| whole.is_empty());
+                found.extend(parts.flat_map(|token| self.hash_text(kind, token)));
                 found.extend(whole);
-                let parts = tokens(value).into_iter().filter(|_| whole.is_none());
-                found.extend(parts.filter_map(|token| self.hash_text(kind, token)));
             }
         }
         for (_, value) in cells.iter().filter(|_| !has_usable) {
@@ -78,10 +78,11 @@ impl IdentifierScanner {
     /// The identifiers of which `value` as a whole could be one, by every type.
     pub fn in_value(&self, value: &str) -> Vec<IdentifierHash> {
         let kinds = self.rules.keys();
-        Vec::from_iter(kinds.filter_map(|kind| self.hash_text(kind, value)))
+        Vec::from_iter(kinds.flat_map(|kind| self.hash_text(kind, value)))
     }
 
-    /// The usable identifiers in those identifier columns of `table` that `rows` has.
+    /// The usable identifiers in those identifier columns of `table` that `rows` has, in the order
+    /// of a prepared row.
     pub(super) fn in_row(
         &self,
         table: &TableSchema,
@@ -91,9 +92,13 @@ impl IdentifierScanner {
         let found = table.identifiers.iter().filter_map(|(kind, column)| {
             let values = rows.column_by_name(column.as_str())?;
             let values = values.as_string_opt::<i32>()?;
-            self.identifier(kind, values.is_valid(row).then(|| values.value(row))?)
+            let value = values.is_valid(row).then(|| values.value(row))?;
+            let is_plain = !self.rules.get(kind)?.1.is_digest();
+            Some((is_plain, self.identifiers(kind, value)))
         });
-        found.collect()
+        let mut found = Vec::from_iter(found);
+        found.sort_by_key(|(is_plain, _)| *is_plain);
+        found.into_iter().flat_map(|(_, forms)| forms).collect()
     }
 
     /// Tries the tokens of `text` as the table's types, and as any phone number or email address.
@@ -116,29 +121,34 @@ impl IdentifierScanner {
                 let is_possible = match normalizer {
                     Normalizer::Phone => digits >= NUMBER_DIGITS_MIN,
                     Normalizer::Email => token.contains('@'),
+                    Normalizer::Md5 | Normalizer::Sha256 => true,
                     _ => is_used(kind),
                 };
-                found.extend(is_possible.then(|| self.hash_text(kind, token)).flatten());
+                if is_possible {
+                    found.extend(self.hash_text(kind, token));
+                }
             }
         }
     }
 
-    /// The hash of a value as a file has it, where `10023.0` means `10023`.
-    fn hash_text(&self, kind: &Name, text: &str) -> Option<IdentifierHash> {
-        let meant = tagma_cells::identifier(text).ok()?;
-        Some(self.identifier(kind, &meant)?.hash)
+    /// The hashes of a value as a file has it, where `10023.0` means `10023`.
+    fn hash_text(&self, kind: &Name, text: &str) -> Vec<IdentifierHash> {
+        let Ok(meant) = tagma_cells::identifier(text) else {
+            return Vec::new();
+        };
+        let forms = self.identifiers(kind, &meant);
+        forms.iter().map(|form| form.hash).collect()
     }
 
-    fn identifier(&self, kind: &Name, value: &str) -> Option<RecordIdentifier> {
-        let (rule, _) = self.rules.get(kind)?;
-        let Normalized::Value(value) = rule.normalize(value) else {
-            return None;
+    /// A value and its digests; nothing if it is not usable.
+    fn identifiers(&self, kind: &Name, value: &str) -> Vec<RecordIdentifier> {
+        let Some((rule, _)) = self.rules.get(kind) else {
+            return Vec::new();
         };
-        Some(RecordIdentifier {
-            type_number: rule.number(),
-            priority: rule.priority(),
-            hash: self.key.hash(rule.number(), value.as_bytes()),
-        })
+        match rule.normalize(value) {
+            Normalized::Value(value) => rule.identifiers(&self.key, &value).collect(),
+            _ => Vec::new(),
+        }
     }
 }
 

@@ -335,13 +335,16 @@ impl<'a> Preparer<'a> {
                 let message = format!("identifier column `{name}` must be sent as text");
                 return Err(Error::new(ErrorKind::Invalid, message));
             };
-            let rule = TypeRule::new(declared).map_err(|e| Error::wrap(e.kind(), &e))?;
+            let rule = TypeRule::among(declared, &self.catalog.identifiers);
+            let rule = rule.map_err(|e| Error::wrap(e.kind(), &e))?;
             let mut column = IdentifierColumn::new(rule, type_name.clone(), name.clone());
             if is_resolved {
                 column.read(texts, self.key, &mut write.values);
             }
             columns.push(column);
         }
+        // The resolver takes a digest that follows a plain value for that value's digest.
+        columns.sort_by_key(|column| !column.rule.has_digests());
         Ok(columns)
     }
 }
@@ -361,6 +364,7 @@ fn identify(
         tally.count(number, cell);
         if let IdentifierCell::Usable(identifier) = cell {
             identifiers.push(*identifier);
+            column.add_digests(row, identifiers);
         }
     }
     identifiers.len() > start

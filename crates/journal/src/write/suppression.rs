@@ -9,6 +9,7 @@
 //! A permanently suppressed identifier is blocked in every row. Any other is blocked in rows that
 //! are older than its cutoff or were stored at the erasure, and in undated rows until a newer row
 //! has brought it back. A row that was dated in the future when it first arrived counts as undated.
+//! A plain value and its digests count as one identifier.
 
 use std::collections::HashMap;
 
@@ -85,6 +86,8 @@ enum Verdict {
 struct IdentifierColumns<'t> {
     table: &'t TableSchema,
     columns: Vec<(u16, &'t Name)>,
+    /// The number of each hashed form, with that of its plain type.
+    forms: Vec<(u16, u16)>,
 }
 
 impl<'a> SuppressionFilter<'a> {
@@ -174,7 +177,7 @@ impl<'a> SuppressionFilter<'a> {
             can_return: true,
         };
         for hash in values.iter().flat_map(|value| scanner.in_value(value)) {
-            if self.is_blocked(hash, age)? {
+            if self.is_blocked(hash, age, &[])? {
                 return Ok(true);
             }
         }
@@ -300,7 +303,7 @@ impl<'a> SuppressionFilter<'a> {
                 dated: None,
                 can_return: false,
             };
-            if self.is_blocked(hash, age)? {
+            if self.is_blocked(hash, age, &[])? {
                 return Ok(true);
             }
         }
@@ -314,15 +317,17 @@ impl<'a> SuppressionFilter<'a> {
         columns: &IdentifierColumns<'_>,
     ) -> Result<Verdict> {
         let (mut blocked, mut others) = (Vec::new(), Vec::new());
-        for one in named {
-            if self.is_blocked(one.hash, age)? {
-                blocked.push(one);
-            } else {
-                others.push(one);
+        for forms in columns.values(named) {
+            for one in forms {
+                if self.is_blocked(one.hash, age, forms)? {
+                    blocked.push(one);
+                } else {
+                    others.push(one);
+                }
             }
         }
         // The order of strength in which the resolver considers identifiers.
-        let rank = |one: &RecordIdentifier| (one.priority, one.type_number);
+        let rank = |one: &RecordIdentifier| (one.priority, columns.plain_type(one.type_number));
         let Some(strongest) = blocked.iter().map(|one| rank(one)).min() else {
             return Ok(Verdict::Keep);
         };
@@ -331,14 +336,21 @@ impl<'a> SuppressionFilter<'a> {
         }
         for one in others.into_iter().filter(|one| rank(one) < strongest) {
             if !self.map.forest().is_quarantined(one.hash) && self.has_owner(one.hash)? {
-                let types = blocked.iter().map(|one| one.type_number);
+                let types = blocked.iter();
+                let types = types.flat_map(|one| columns.with_forms(one.type_number));
                 return Ok(Verdict::Strip(types.collect()));
             }
         }
         Ok(Verdict::Drop)
     }
 
-    fn is_blocked(&self, hash: IdentifierHash, age: RowAge<'_>) -> Result<bool> {
+    /// `forms` are those of the identifier's value. Any of them can have brought the person back.
+    fn is_blocked(
+        &self,
+        hash: IdentifierHash,
+        age: RowAge<'_>,
+        forms: &[RecordIdentifier],
+    ) -> Result<bool> {
         match self.map.suppression(hash) {
             None => return Ok(false),
             Some(Suppression::Permanent) => return Ok(true),
@@ -350,7 +362,15 @@ impl<'a> SuppressionFilter<'a> {
             Some(_) => return Ok(true),
             None => age.can_return && age.time_us.is_some() && !self.is_early(age),
         };
-        Ok(!is_new && !self.has_owner(hash)?)
+        if is_new || self.has_owner(hash)? {
+            return Ok(false);
+        }
+        for form in forms.iter().filter(|form| form.hash != hash) {
+            if self.map.suppression(form.hash).is_some() && self.has_owner(form.hash)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     fn is_early(&self, age: RowAge<'_>) -> bool {
@@ -425,15 +445,49 @@ impl<'t> IdentifierColumns<'t> {
     fn of(table: &'t TableSchema, types: &OrdMap<Name, IdentifierType>) -> Self {
         let columns = table.identifiers.iter();
         let columns = columns.filter_map(|(kind, column)| Some((types.get(kind)?.number, column)));
+        let forms = types.values().filter_map(|form| {
+            let plain = types.get(&form.hash_of.as_ref()?.identifier)?;
+            Some((form.number, plain.number))
+        });
         Self {
             table,
             columns: columns.collect(),
+            forms: forms.collect(),
         }
     }
 
+    /// The plain type of a hashed form; any other type itself.
+    fn plain_type(&self, type_number: u16) -> u16 {
+        let form = self.forms.iter().find(|(form, _)| *form == type_number);
+        form.map_or(type_number, |(_, plain)| *plain)
+    }
+
+    /// The plain type of a type, and all its hashed forms.
+    fn with_forms(&self, type_number: u16) -> Vec<u16> {
+        let plain = self.plain_type(type_number);
+        let forms = self.forms.iter().filter(|(_, own)| *own == plain);
+        forms.map(|(form, _)| *form).chain([plain]).collect()
+    }
+
+    /// Splits a row's identifiers into values: a plain one with its digests, or a single one.
+    fn values<'r>(&self, mut named: &'r [RecordIdentifier]) -> Vec<&'r [RecordIdentifier]> {
+        let mut values = Vec::with_capacity(named.len());
+        while let [first, rest @ ..] = named {
+            let is_digest = |one: &&RecordIdentifier| {
+                self.forms.contains(&(one.type_number, first.type_number))
+            };
+            let (value, later) = named.split_at(1 + rest.iter().take_while(is_digest).count());
+            values.push(value);
+            named = later;
+        }
+        values
+    }
+
     fn is_key(&self, type_number: u16) -> bool {
-        let mut columns = self.columns.iter();
-        columns.any(|(number, column)| *number == type_number && self.table.key.contains(column))
+        let (plain, mut columns) = (self.plain_type(type_number), self.columns.iter());
+        columns.any(|(number, column)| {
+            self.plain_type(*number) == plain && self.table.key.contains(column)
+        })
     }
 
     /// `rows` with nulls in place of the identifiers that `verdicts` strip.

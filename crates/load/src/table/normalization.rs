@@ -12,15 +12,6 @@ use tagma_proto::pb::catalog::v1::IdentifierType;
 
 use crate::{LoadError, LoadOptions};
 
-const NORMALIZERS: [Normalizer; 6] = [
-    Normalizer::None,
-    Normalizer::Trim,
-    Normalizer::Lower,
-    Normalizer::Upper,
-    Normalizer::Email,
-    Normalizer::Phone,
-];
-
 /// The highest priority number that a document may have.
 const PRIORITY_MAX: u32 = 1_000;
 
@@ -54,10 +45,13 @@ impl FromStr for Normalization {
             Some((rule, region)) => (rule, Some(region.to_uppercase())),
             None => (rule, None),
         };
-        let mut known = NORMALIZERS.into_iter();
+        let mut known = Normalizer::ALL.into_iter();
         let normalizer = known.find(|known| known.name() == rule.trim());
         let normalizer = normalizer.ok_or_else(|| {
-            format!("unknown rule `{rule}`: use phone:REGION, email, lower, upper, trim or none")
+            format!(
+                "unknown rule `{rule}`: use phone:REGION, email, md5, sha256, lower, upper, trim \
+                 or none"
+            )
         })?;
         if region.is_some() && normalizer != Normalizer::Phone {
             return Err("a region applies only to phone numbers".to_owned());

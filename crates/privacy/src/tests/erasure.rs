@@ -255,3 +255,16 @@ async fn people_are_hidden_before_the_synced_sets_are_searched() {
         assert_eq!(channels(&erasure.request), expected);
     }
 }
+
+#[tokio::test]
+async fn a_plain_value_erases_the_person_who_has_only_its_digest() {
+    let host = FakeHost::new(1);
+    let buyer = (vec!["digest:7".to_owned()], Vec::new());
+    host.world.lock().people.insert(oneid(2), buyer);
+    let erased = host.erase(&["number:7", "number:8"]).await.expect("erased");
+    assert_eq!(outcomes(&erased.entries), ["erased", "unknown"]);
+    assert_eq!(host.people(), [oneid(1)]);
+    let is_suppressed = |name| host.world.lock().suppressed.contains_key(&hash(name));
+    let names = ["number:7", "digest:7", "number:8", "digest:8"];
+    assert_eq!(names.map(is_suppressed), [true, true, false, false]);
+}

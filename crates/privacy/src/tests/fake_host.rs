@@ -206,8 +206,16 @@ impl Host for FakeHost {
         blake3::hash(bytes).into()
     }
 
-    async fn look_up(&self, names: &[String]) -> Result<Vec<Lookup>> {
-        Ok(names.iter().map(|name| self.lookup(name)).collect())
+    async fn look_up(&self, names: &[String]) -> Result<Vec<Vec<Lookup>>> {
+        let forms = |name: &String| {
+            // Numbers have a hashed form.
+            let digest = name
+                .strip_prefix("number:")
+                .map(|one| format!("digest:{one}"));
+            let forms = [name].into_iter().chain(&digest);
+            forms.map(|form| self.lookup(form)).collect()
+        };
+        Ok(names.iter().map(forms).collect())
     }
 
     /// Every list has the people with an even number.
@@ -262,6 +270,13 @@ impl Host for FakeHost {
         Ok(Vec::from_iter(gave_up.then(|| "ads".to_owned())))
     }
 
+    fn exports_with_snapshots_before(&self, _: LogIndex) -> Result<Vec<String>> {
+        let world = self.world.lock();
+        let mut steps = world.steps.iter();
+        let gave_up = steps.any(|(step, input)| *step == Step::Deliveries && input.is_out_of_time);
+        Ok(Vec::from_iter(gave_up.then(|| "lake".to_owned())))
+    }
+
     async fn hide(&self, hide: Hide, request: RequestId) -> Result<LogIndex> {
         let mut world = self.world.lock();
         if let Some(kind) = world.hide_error.take() {
@@ -289,14 +304,14 @@ impl Host for FakeHost {
         }
     }
 
-    async fn suppressed(&self, identifier: &str) -> Result<(IdentifierHash, bool)> {
+    async fn suppressed(&self, identifier: &str) -> Result<(Vec<IdentifierHash>, bool)> {
         let hash = hash(identifier);
-        Ok((hash, self.world.lock().suppressed.contains_key(&hash)))
+        Ok((vec![hash], self.world.lock().suppressed.contains_key(&hash)))
     }
 
-    async fn lift(&self, identifier: IdentifierHash, request: RequestId) -> Result<LogIndex> {
+    async fn lift(&self, forms: Vec<IdentifierHash>, request: RequestId) -> Result<LogIndex> {
         let mut world = self.world.lock();
-        world.suppressed.remove(&identifier);
+        world.suppressed.retain(|hash, _| !forms.contains(hash));
         Ok(world.change_people(PeopleOperation::LiftSuppression, Some(request)))
     }
 

@@ -147,6 +147,9 @@ async fn a_failing_step_is_shown_and_an_outside_service_is_abandoned_before_the_
     assert_eq!(status(&host).expect("status").problem, None);
     let set = get(&host, &id).await.expect("a receipt").request.copies[1].clone();
     assert_eq!((set.kind.name(), set.name.as_str()), ("synced_set", "ads"));
+    let copies = get(&host, &id).await.expect("a receipt").request.copies;
+    let snapshot = copies.iter().find(|copy| copy.kind.name() == "snapshot");
+    assert_eq!(snapshot.map(|copy| copy.name.as_str()), Some("lake"));
 }
 
 #[tokio::test]

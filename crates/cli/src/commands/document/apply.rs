@@ -7,7 +7,7 @@ use tagma_client::{Connection, Failure, request_id};
 use tagma_proto::pb::catalog::v1::ApplyRequest;
 
 use super::{plan::changed_rules_warning, plan_file::PlanFile, source_files};
-use crate::{console::Console, output::Grid};
+use crate::{commands::identity::reresolve, console::Console, output::Grid};
 
 /// Create or update identifier types, tables, tags, segments, channels and more from YAML
 ///
@@ -28,9 +28,9 @@ pub(crate) struct ApplyArgs {
     /// Plan file from `tagma plan --out`; rejected if definitions have changed since it was saved
     #[arg(long, value_name = "FILE", conflicts_with = "files")]
     plan: Option<PathBuf>,
-    /// Delete the tags, segments, templates, views, connectors, channels and campaigns that no
-    /// document defines,
-    /// unless they were made in the console; preview this with `tagma plan --prune`
+    /// Delete the tags, segments, templates, views, connectors, exports, channels and campaigns
+    /// that no document defines, unless they were made in the console; preview this with
+    /// `tagma plan --prune`
     #[arg(long, conflicts_with = "plan")]
     prune: bool,
 }
@@ -42,6 +42,9 @@ struct Answer {
     /// SQL that is valid but probably not what was meant.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
+    /// The result of the re-resolution that a new hashed form started.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reresolution: Option<reresolve::Answer>,
 }
 
 #[derive(Debug, Serialize)]
@@ -77,7 +80,11 @@ pub(crate) async fn run(
     let applied = connection.apply(request).await?;
     connection.wait_served(applied.log_index).await?;
     let mut warnings = applied.warnings;
-    for change in &applied.changes {
+    let mut reresolution = None;
+    if applied.started_reresolution {
+        reresolution = Some(reresolve::wait(connection, console, applied.log_index).await?);
+    }
+    for change in applied.changes.iter().filter(|_| reresolution.is_none()) {
         if change.document == "identifier" && change.change == "changed" {
             warnings.push(changed_rules_warning(&change.name));
         }
@@ -91,6 +98,7 @@ pub(crate) async fn run(
         index: applied.log_index,
         changes: changes.collect(),
         warnings,
+        reresolution,
     };
     if console.json(&answer)? {
         return Ok(());
@@ -104,5 +112,8 @@ pub(crate) async fn run(
         console.note(&format!("warning: {warning}"));
     }
     console.note(&format!("applied at index {}", answer.index));
+    for line in answer.reresolution.iter().flat_map(reresolve::lines) {
+        console.note(&line);
+    }
     Ok(())
 }

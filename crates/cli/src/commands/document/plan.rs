@@ -153,7 +153,10 @@ fn consequences(changes: &[PlannedChange]) -> Vec<String> {
         keys.map(|key| key.key.as_str())
             .any(|key| ORIGINS.contains(&key))
     });
-    let rules: Vec<&str> = named("identifier", |planned| planned.change == "changed");
+    let rules: Vec<&str> = named("identifier", |planned| {
+        // A new hashed form applies to existing people by itself.
+        planned.change == "changed" && planned.keys.iter().all(|key| key.key != "hash_of")
+    });
     let unrun = |tags: &[&str], [one, several]: [&str; 2]| match tags {
         [] => None,
         [tag] => Some(format!(

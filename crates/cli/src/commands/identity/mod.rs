@@ -5,7 +5,7 @@ mod lift;
 mod merge;
 mod pair;
 mod release;
-mod reresolve;
+pub(crate) mod reresolve;
 mod resolve;
 mod types;
 mod unbind;

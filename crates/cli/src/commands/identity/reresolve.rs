@@ -23,7 +23,7 @@ use crate::{
 pub(crate) struct ReresolveArgs {}
 
 #[derive(Debug, Serialize)]
-struct Answer {
+pub(crate) struct Answer {
     people_merged: u64,
     people_split: u64,
     people_created: u64,
@@ -38,9 +38,23 @@ struct Answer {
 }
 
 pub(crate) async fn run(connection: &Connection, console: &mut Console) -> Result<(), Failure> {
-    let done = finished(connection, console).await?;
+    let answer = wait(connection, console, 0).await?;
+    if console.json(&answer)? {
+        return Ok(());
+    }
+    lines(&answer).iter().for_each(|line| console.note(line));
+    Ok(())
+}
+
+/// Waits for the re-resolution that began at `begun`; 0 starts one.
+pub(crate) async fn wait(
+    connection: &Connection,
+    console: &Console,
+    begun: u64,
+) -> Result<Answer, Failure> {
+    let done = finished(connection, console, begun).await?;
     connection.wait_served(done.finished_log_index).await?;
-    let answer = Answer {
+    Ok(Answer {
         people_merged: done.people_merged,
         people_split: done.people_split,
         people_created: done.people_created,
@@ -49,22 +63,17 @@ pub(crate) async fn run(connection: &Connection, console: &mut Console) -> Resul
         people_kept: done.people_kept,
         index: done.begun_log_index,
         finished_index: done.finished_log_index,
-    };
-    if console.json(&answer)? {
-        return Ok(());
-    }
-    lines(&answer).iter().for_each(|line| console.note(line));
-    Ok(())
+    })
 }
 
-/// Begins, and asks again until nobody is left to be looked at.
+/// Asks again until nobody is left to be looked at.
 async fn finished(
     connection: &Connection,
     console: &Console,
+    mut begun_log_index: u64,
 ) -> Result<ReresolveResponse, Failure> {
     let bars = Bars::new(console.shows_progress());
     let mut bar: Option<(Bar, u64)> = None;
-    let mut begun_log_index = 0;
     loop {
         let request = ReresolveRequest { begun_log_index };
         let answer = connection.reresolve(request).await?;
@@ -87,7 +96,7 @@ async fn finished(
     }
 }
 
-fn lines(answer: &Answer) -> Vec<String> {
+pub(crate) fn lines(answer: &Answer) -> Vec<String> {
     let mut lines = vec![format!(
         "{} people merged into others, {} split, {} created by splits, {} unchanged (finished at \
          index {})",

@@ -28,12 +28,18 @@ struct TypeAnswer {
     normalize_version: u32,
     sharing_limit: Option<u32>,
     allowed: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hash_of: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    spelling: Option<String>,
 }
 
 pub(crate) async fn run(connection: &Connection, console: &mut Console) -> Result<(), Failure> {
     let listed = connection.list_identifier_types(ListIdentifierTypesRequest {});
     let types = listed.await?.types.into_iter().map(|declared| TypeAnswer {
         region: text(&declared.region),
+        hash_of: text(&declared.hash_of),
+        spelling: text(&declared.spelling),
         name: declared.name,
         normalize: declared.normalize,
         priority: declared.priority,
@@ -59,10 +65,17 @@ pub(crate) async fn run(connection: &Connection, console: &mut Console) -> Resul
     ]);
     for declared in answer.types {
         let sharing_limit = declared.sharing_limit.map(|limit| limit.to_string());
+        let normalize = match (declared.hash_of, declared.spelling) {
+            (Some(plain), Some(spelling)) => {
+                format!("{} of {plain} ({spelling})", declared.normalize)
+            }
+            (Some(plain), None) => format!("{} of {plain}", declared.normalize),
+            (None, _) => declared.normalize,
+        };
         grid.row([
             declared.name,
             declared.priority.to_string(),
-            declared.normalize,
+            normalize,
             declared.region.unwrap_or_default(),
             declared.blocked.len().to_string(),
             declared.normalize_version.to_string(),

@@ -14,7 +14,7 @@ use crate::{
     id::LogIndex,
     journal::BUILT_IN,
     message,
-    schema::{IdentifierType, Name, TableSchema, TagDefinition, TemplateDefinition},
+    schema::{IdentifierType, Name, Normalizer, TableSchema, TagDefinition, TemplateDefinition},
     segment::{Expr, SegmentDefinition, lists, references},
 };
 
@@ -119,10 +119,7 @@ impl Catalog {
         self.check_revisions(documents)?;
         self.refuse_deleted_since(documents)?;
         self.refuse_table_deleted_since(documents)?;
-        let mut changes = Vec::new();
-        for identifier in &documents.identifiers {
-            changes.push(self.declare_identifier(identifier, documents.keep_identifiers)?);
-        }
+        let mut changes = self.declare_identifiers(index, documents)?;
         for table in &documents.tables {
             changes.push(self.define_table(index, table)?);
         }
@@ -155,7 +152,11 @@ impl Catalog {
     }
 
     /// `keep_existing` is set by a load that creates its table.
-    fn declare_identifier(&mut self, new: &IdentifierType, keep_existing: bool) -> Defined {
+    pub(super) fn declare_identifier(
+        &mut self,
+        new: &IdentifierType,
+        keep_existing: bool,
+    ) -> Defined {
         let name = &new.name;
         let change = match self.replace_identifier(new, keep_existing) {
             Some(change) => {
@@ -176,11 +177,15 @@ impl Catalog {
     fn define_identifier(&mut self, new: &IdentifierType) -> Defined {
         let known = self.identifiers.get(&new.name);
         let number = known.map_or(self.identifiers.len() as u16 + 1, |k| k.number);
-        let numbered = IdentifierType {
+        let mut numbered = IdentifierType {
             number,
             ..new.clone()
         };
-        if known.is_some_and(|k| k.normalize != new.normalize || k.region != new.region) {
+        if let Some(known) = known.filter(|_| new.hash_of.is_some()) {
+            // Its document has no rules: they are copied from the plain type.
+            numbered = numbered.with_rules_of(known);
+        }
+        if known.is_some_and(|known| !keeps_values(known, new)) {
             let message = format!(
                 "the normalisation of identifier type `{}` cannot be changed: its stored values \
                  are hashed with the old rule and cannot be re-resolved; declare a new identifier \
@@ -351,6 +356,12 @@ impl Catalog {
         }
         false
     }
+}
+
+/// Whether the stored values of a type are still normal under its new declaration.
+fn keeps_values(known: &IdentifierType, new: &IdentifierType) -> bool {
+    let becomes_digest = known.normalize == Normalizer::Lower && new.hash_of.is_some();
+    becomes_digest || (known.normalize == new.normalize && known.region == new.region)
 }
 
 fn change_of<T: PartialEq>(known: Option<&T>, new: &T) -> ChangeKind {

@@ -8,6 +8,7 @@ mod definitions;
 mod due;
 mod entry;
 mod erasures;
+mod hashed_identifiers;
 mod jobs;
 mod lists;
 mod loads;

@@ -117,6 +117,7 @@ fn identifier_types_get_numbers_for_ever_and_cannot_be_hashed_anew() {
         quarantine: 50,
         sharing_limit: None,
         allowed: Vec::new(),
+        hash_of: None,
     };
     let apply = |chain, identifiers| {
         Command::Apply(Box::new(ApplyDocuments {
@@ -150,6 +151,7 @@ fn identifier_types_that_exist_are_kept_where_that_is_asked_for() {
         quarantine: 50,
         sharing_limit: None,
         allowed: Vec::new(),
+        hash_of: None,
     };
     let apply = |chain, keep_identifiers, identifiers| {
         Command::Apply(Box::new(ApplyDocuments {

@@ -67,6 +67,7 @@ fn rules_rest_while_people_are_resolved_by_them() {
             quarantine: 50,
             sharing_limit: None,
             allowed: Vec::new(),
+            hash_of: None,
         };
         log.apply(Command::Apply(Box::new(ApplyDocuments {
             chain,

@@ -65,6 +65,7 @@ fn declared(number: u16) -> IdentifierType {
         quarantine: 50,
         sharing_limit: None,
         allowed: Vec::new(),
+        hash_of: None,
     }
 }
 

@@ -207,8 +207,8 @@ impl<'a> World<'a> {
             Chosen::Merge(a, b) => operate::merge(map, person(a), person(b))?.layer,
             Chosen::Unmerge(loser) => operate::unmerge(map, person(loser))?.layer,
             Chosen::Lift(a, b) => operate::lift(map, person(a), person(b))?,
-            Chosen::Release(id) => operate::release(map, identifier(id).hash)?,
-            Chosen::Unbind(id) => operate::unbind(map, identifier(id).hash)?.layer,
+            Chosen::Release(id) => operate::release(map, &[identifier(id).hash])?,
+            Chosen::Unbind(id) => operate::unbind(map, &[identifier(id).hash])?.layer,
             Chosen::Erase(number) => {
                 let target = operate::ErasureTarget {
                     person: person(number),

@@ -1,0 +1,54 @@
+//! Brings the digest of a stored plain identifier into the state of that identifier (ADR 120).
+
+use super::Error;
+use crate::forest::{ForestChange, SharedValue};
+use crate::key::IdentifierHash;
+use crate::layer::NewIdentifier;
+use crate::map::IdentityMap;
+use crate::resolve::RecordIdentifier;
+
+/// What a digest lacks, if its plain value arrived before the hashed form was declared.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DigestChange {
+    /// It goes to the origin of the plain value.
+    Attach(NewIdentifier),
+    /// It is quarantined like the plain value.
+    Quarantine(ForestChange),
+}
+
+/// What must change about `digest`, which is a form of `plain`. A digest that has an owner stays
+/// there, because only a re-resolution may merge people. So does one that was unbound or erased.
+///
+/// # Errors
+/// Those of the map.
+pub fn digest_change(
+    map: &IdentityMap,
+    plain: IdentifierHash,
+    digest: RecordIdentifier,
+) -> Result<Option<DigestChange>, Error> {
+    let (forest, identifier, type_number) = (map.forest(), digest.hash, digest.type_number);
+    if forest.is_quarantined(identifier) {
+        return Ok(None);
+    }
+    if forest.is_quarantined(plain) {
+        let change = match forest.sharing().shared_value(plain) {
+            Some(shared) => ForestChange::Shared(SharedValue {
+                identifier,
+                type_number,
+                ..shared
+            }),
+            None => ForestChange::Quarantined { identifier },
+        };
+        return Ok(Some(DigestChange::Quarantine(change)));
+    }
+    if map.lookup(identifier)?.is_some() || map.unbound_as_said(identifier)?.is_some() {
+        return Ok(None);
+    }
+    Ok(map.lookup(plain)?.map(|origin| {
+        DigestChange::Attach(NewIdentifier {
+            hash: identifier,
+            type_number,
+            origin: origin.oneid,
+        })
+    }))
+}
