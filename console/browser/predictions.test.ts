@@ -80,8 +80,9 @@ describe.each(languages)("%s", (language) => {
     if (report.case !== "predict") return expect.unreachable();
     expect(auc).toBe(report.value.model?.auc?.value.toFixed(3));
     expect(await figure(tab, t("auc.baseline"))).toBe(report.value.baseline?.auc?.value.toFixed(3));
-    await page.getByText(t("review.waiting", { version, cutoff, lastDay: daysAgo(-29) })).waitFor();
-    await page.getByText(meaning).waitFor();
+    const { lastDay } = await models().reviewPredictions({ tag: name });
+    await page.getByText(t("review.waiting", { version, cutoff, lastDay })).waitFor();
+    await page.getByText(meaning, { exact: true }).waitFor();
     expect(await notice.count()).toBe(0);
     await check(tab, "predict-model");
     await page.getByRole("button", { name: t("lift") }).click();

@@ -10,6 +10,9 @@ const HISTORY_DAYS = 400;
 /** The e-mail went to every second person this many days ago. */
 export const EMAIL_DAYS_AGO = 60;
 
+/** Fixed, so that a test that runs over midnight keeps its dates. */
+const NOW_MS = Date.now();
+
 const DEFINITIONS = `
 identifier: member
 normalize: trim
@@ -37,7 +40,7 @@ source: members.arm
 
 /** The date in UTC, which is the test server's time zone. */
 export const daysAgo = (days: number) =>
-  new Date(Date.now() - days * 86_400_000).toISOString().slice(0, 10);
+  new Date(NOW_MS - days * 86_400_000).toISOString().slice(0, 10);
 
 function simulate() {
   let state = 1;

@@ -18,7 +18,7 @@ const TOPICS: RegExp[][] = [
     /ltv|lifetime.?value|total.?(spen|amount)|累计.?(消费|金额)|消费总/i,
     /spen[dt]|monetary|消费金额|金额/i,
   ],
-  [/life.?cycle|生命周期/i, /rfm|stage|阶段|分层/i],
+  [/life.?cycle|生命周期(?!价值)/i, /rfm|stage|阶段|分层/i],
 ];
 
 const wordsOf = (tag: TagInfo) => [tag.name, ...Object.values(tag.display)].join(" ");

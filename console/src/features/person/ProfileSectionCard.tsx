@@ -5,6 +5,7 @@ import { useTables, useTags } from "@/api/catalog";
 import type { PersonTable, PersonTag } from "@/api/gen/tagma/profile/v1/profile_service_pb";
 import { history, Link } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
+import { points } from "@/features/predictions/quality";
 import { useTagValues } from "@/features/tags/values";
 import { useFormat } from "@/i18n/format";
 import { Section } from "@/ui/Section";
@@ -19,12 +20,13 @@ function TagValues({ tags }: { tags: PersonTag[] }) {
   const [t, f] = [useT(), useFormat()];
   const values = useTagValues();
   const definitions = useTags().data?.tags;
-  const kinds = useMemo(
-    () => new Map(definitions?.map((tag) => [tag.name, tag.kind])),
-    [definitions],
-  );
+  const known = useMemo(() => new Map(definitions?.map((tag) => [tag.name, tag])), [definitions]);
   function shown({ name, value }: PersonTag): string {
-    if (kinds.get(name) !== "set" || !value) return values.text(name, value);
+    const { kind, method } = known.get(name) ?? {};
+    if (value && method === "predict") return f.percent(Number(value));
+    if (value && method === "uplift")
+      return t("profile.points", { points: points(Number(value), 1) });
+    if (kind !== "set" || !value) return values.text(name, value);
     return f.list(value.split(";").map((item) => values.label(name, item)));
   }
   return (

@@ -164,4 +164,5 @@ export const en = {
   "gap.condition": "Complete or remove the marked conditions",
   "gap.heading": "Enter a heading",
   "gap.content": "Choose at least one tag, table or audience",
+  "profile.points": "{{points}} points",
 };

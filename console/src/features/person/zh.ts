@@ -161,4 +161,5 @@ export const zh: Translation<typeof en> = {
   "gap.condition": "请补全或删除未完成的条件",
   "gap.heading": "请填写标题",
   "gap.content": "请至少选择一个标签、数据表或人群",
+  "profile.points": "{{points}} 个百分点",
 };

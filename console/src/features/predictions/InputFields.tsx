@@ -2,7 +2,7 @@
 import { MultiSelect, SegmentedControl, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { EventPicker, RowFilters, type RowSelection } from "@/conditions";
-import { Phrase, TokenInput } from "@/conditions/inputs/Token";
+import { TokenInput } from "@/conditions/inputs/Token";
 import { useVocabulary, type Vocabulary } from "@/conditions/vocabulary";
 import { filterOptions } from "../people-panel/options";
 import classes from "../tag-builder/Builder.module.css";
@@ -41,7 +41,7 @@ function EligibleRows({ model, set }: FieldsProps) {
   return (
     <Field label={t("eligible.rows")}>
       <EventPicker {...rows} timed kinds={ACTIVITY_KINDS} />
-      <Phrase>{t.rich("eligible.within", { days })}</Phrase>
+      {t.rich("eligible.within", { days })}
       <div style={{ flexBasis: eligible.rows.filters.length > 0 ? "100%" : undefined }}>
         <RowFilters {...rows} />
       </div>

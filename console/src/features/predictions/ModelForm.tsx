@@ -1,7 +1,7 @@
 // The tag builder's forms for a prediction, a lifetime value and an uplift.
 import { Box, SegmentedControl, Select, Text } from "@mantine/core";
 import { ConditionEditor } from "@/conditions";
-import { Phrase, TokenInput } from "@/conditions/inputs/Token";
+import { TokenInput } from "@/conditions/inputs/Token";
 import classes from "../tag-builder/Builder.module.css";
 import { EventColumn, EventRowFields } from "../tag-builder/EventFields";
 import { Field, type FormProps } from "../tag-builder/Field";
@@ -26,7 +26,7 @@ function Horizon({ method, model, set }: FieldsProps & { method: ModelMethod }) 
   );
   return (
     <Field label={t("horizon")}>
-      <Phrase>{t.rich(method === "uplift" ? "horizon.after" : "horizon.next", { days })}</Phrase>
+      {t.rich(method === "uplift" ? "horizon.after" : "horizon.next", { days })}
     </Field>
   );
 }

@@ -12,7 +12,9 @@ import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
 import classes from "../tag-detail/Detail.module.css";
+import { useMeaning } from "./facts";
 import { featureName } from "./featureWords";
+import type { ModelKeys } from "./keys";
 import { LifetimeReport } from "./LifetimeReport";
 import { inputName, useNamedFeatures } from "./names";
 import { PredictionReport, Review } from "./PredictionReport";
@@ -76,8 +78,14 @@ function Report({ tag, model }: { tag: Tag; model: GetModelResponse }) {
   return <UpliftReport tag={tag.name} report={report.value} {...{ version, isNewest }} />;
 }
 
-/** `versions` are the retained ones, the newest first. */
-export default function ModelPage({ tag, versions }: { tag: Tag; versions: Version[] }) {
+interface Props {
+  tag: Tag;
+  document?: ModelKeys;
+  /** The retained versions, the newest first. */
+  versions: Version[];
+}
+
+export default function ModelPage({ tag, document = {}, versions }: Props) {
   const [t, { scope }, [chosen, setChosen]] = [useT(), useSession(), useFragment("model")];
   const newest = tag.newest?.version ?? 0n;
   const earlier = versions.find(({ version }) => version !== newest && String(version) === chosen);
@@ -86,6 +94,10 @@ export default function ModelPage({ tag, versions }: { tag: Tag; versions: Versi
   const request = scope ? undefined : { tag: tag.name, version };
   const query = useRpc(ModelService.method.getModel, request);
   const model = query.error ? undefined : query.data;
+  const meaning = useMeaning(document);
+  // The definition may have changed since an earlier or outdated version.
+  const isCurrent = !earlier && !tag.failing && tag.stale?.cause !== "definition";
+  const about = [isCurrent && meaning, model && t("report.about", { cutoff: model.cutoff })];
   const select = versions.length > 1 && !scope && (
     <Select
       w={140}
@@ -101,11 +113,7 @@ export default function ModelPage({ tag, versions }: { tag: Tag; versions: Versi
   );
   return (
     <>
-      <Section
-        title={t("report")}
-        description={model && t("report.about", { cutoff: model.cutoff })}
-        actions={select}
-      >
+      <Section title={t("report")} description={about.filter(Boolean).join(" · ")} actions={select}>
         {scope ? (
           <Text c="dimmed">{t("report.scoped")}</Text>
         ) : (

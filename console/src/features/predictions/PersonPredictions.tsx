@@ -13,6 +13,7 @@ import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
 import { reasonText } from "./featureWords";
 import { useNamedFeatures } from "./names";
+import { points } from "./quality";
 import { useT } from "./texts";
 
 /** Each prediction that is shown reads the person's rows. */
@@ -53,7 +54,7 @@ function Prediction({ person, tag, method }: PredictionProps) {
   const [t, f, { name, version }] = [useT(), useFormat(), tag];
   const query = useRpc(ModelService.method.explainScore, { tag: name, person, version });
   const value = Number(tag.value);
-  const effect = t("points", { points: `${value > 0 ? "+" : ""}${(100 * value).toFixed(1)}` });
+  const effect = t("points", { points: points(value, 1) });
   return (
     <div data-prediction={name}>
       <Group justify="space-between" align="baseline" wrap="nowrap" mb={4}>

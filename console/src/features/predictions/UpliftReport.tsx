@@ -14,6 +14,7 @@ import { readNumber } from "@/conditions/model/values";
 import { useFormat } from "@/i18n/format";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Figures } from "./Figures";
+import { points } from "./quality";
 import { useT } from "./texts";
 
 /** Gains and profits are shown for an audience of this size. */
@@ -21,7 +22,6 @@ const PEOPLE = 10_000;
 const TYPING_PAUSE_MS = 200;
 
 const percentOf = (share: number) => Math.round(100 * share);
-const points = (share: number) => `${share > 0 ? "+" : ""}${(100 * share).toFixed(2)}`;
 
 function QiniChart({ curve, best }: Pick<Report, "curve" | "best">) {
   const [t, f] = [useT(), useFormat()];
@@ -168,7 +168,7 @@ export function UpliftReport({ tag, version, isNewest, report }: Props) {
         ]}
       />
       <QiniChart curve={report.curve} best={best} />
-      <Stack gap="xs">
+      <Stack gap="sm">
         <Title order={3}>{t("best")}</Title>
         <Group align="flex-start">
           {inputs.map(({ key, value, set, isValid }) => (

@@ -51,17 +51,18 @@ export const en = {
   campaign: "Campaign",
   "campaign.none":
     "You have no started campaign with a hold-out. Run one first, or use two random groups.",
-  treated: "Got the message",
-  control: "Did not get it",
+  treated: "Treated",
+  control: "Hold-out",
   start: "Assigned on",
-  "groups.about": "The groups must have been drawn at random on that day.",
+  "groups.about":
+    "Both groups were drawn at random that day, and only the treated got the message.",
   "meaning.predict": "The probability, from 0 to 1, of “{{rows}}” in the next {{horizon}}",
   "meaning.negated": "The probability, from 0 to 1, of no “{{rows}}” in the next {{horizon}}",
   "meaning.spend": "The expected spend on “{{rows}}” in the next {{horizon}}",
   "meaning.purchases": "The expected number of days with “{{rows}}” in the next {{horizon}}",
   "meaning.active": "The probability, from 0 to 1, of still being a customer, judged by “{{rows}}”",
   "meaning.uplift":
-    "How much the message changes the probability of “{{rows}}” within {{horizon}}. 0.05 is 5 points more.",
+    "How much the message changes the probability of “{{rows}}” within {{horizon}} (0.05 is 5 points more)",
   "history.found": "This event has {{found}} days of history.",
   "history.enough": "This event has {{found}} days of history, and the model needs {{needed}}.",
   "history.short":
@@ -87,7 +88,7 @@ export const en = {
     "It is tested on people whom it has not seen, and is published only if it can tell them apart.",
   "steps.uplift.3": "The tag’s page shows which share of people is worth contacting.",
   report: "Model",
-  "report.about": "Its scores use the data before {{cutoff}}.",
+  "report.about": "Based on the data before {{cutoff}}",
   "report.scoped": "The report describes all people, and you can see only some of them.",
   version: "Version {{version}}",
   "version.choose": "Version of the model",
@@ -101,11 +102,11 @@ export const en = {
   "quality.same": "and about as well as sorting by recency",
   "quality.worse": "but worse than sorting by recency",
   "quality.top":
-    "The prediction came true for {{top}} of the 10% with the highest scores, against {{all}} of all people: {{lift}} times as often.",
+    "Of the top 10% by score, {{top}} had the outcome. That is {{lift}} times the overall rate of {{all}}.",
   "quality.captured":
-    "The top {{percent}}% include {{model}} of all such people. Sorting by recency finds {{baseline}}.",
+    "The top {{percent}}% include {{model}} of everyone who had it. Sorting by recency finds {{baseline}}.",
   "quality.method":
-    "Trained on {{examples}} earlier examples, then tested on what {{people}} people did in the {{horizon}} from {{cutoff}}. An AUC of 0.5 is guessing, and 1 is a perfect ranking.",
+    "Trained on {{examples}} earlier examples, then tested on what {{people}} people did in the {{horizon}} from {{cutoff}}. The published probabilities are adjusted to that period. An AUC of 0.5 is guessing, and 1 is a perfect ranking.",
   auc: "AUC of the model",
   "auc.baseline": "AUC of sorting by recency",
   "auc.observed": "Actual AUC",
@@ -113,7 +114,7 @@ export const en = {
   model: "Model",
   baseline: "Sort by recency",
   lift: "Lift by decile",
-  "lift.about": "How often the prediction came true. 1× is the average.",
+  "lift.about": "How often the outcome occurred. 1× is the average.",
   calibration: "Predicted and actual rates",
   "calibration.about": "Similar bars mean that the probabilities are accurate.",
   "calibration.error": "Calibration error",
@@ -191,7 +192,7 @@ export const en = {
   "cost.invalid": "Enter a number from 0.",
   margin: "Profit of one conversion",
   "margin.invalid": "Enter a number above 0.",
-  unpublished: "No model was published",
+  unpublished: "The last run found no usable model",
   model_short_history:
     "There is too little history. Predicting {{horizon}} days needs {{needed}} days of this event, to learn from one period and test on a later one, but there are {{found}}.",
   "model_short_history.advice": "Choose a shorter period, or load older data.",
@@ -245,7 +246,7 @@ export const en = {
   "feature.mean_gap": "Usual time between “{{rows}}”",
   "feature.gaps_since_last": "How overdue the next “{{rows}}” is",
   "feature.activity_trend": "Change in “{{rows}}” {{period}}",
-  "feature.amount": "Total {{column}} of “{{rows}}” {{period}}",
+  "feature.amount": "{{column}} of “{{rows}}” {{period}}",
   "feature.mean_amount": "Average {{column}} per day with “{{rows}}”",
   "feature.last_amount": "{{column}} on the last day with “{{rows}}”",
   "feature.amount_trend": "Change in {{column}} of “{{rows}}” {{period}}",

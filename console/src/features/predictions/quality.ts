@@ -16,3 +16,7 @@ export function againstBaseline({ low, high }: Pick<Estimate, "low" | "high">, b
 export function captured({ deciles }: Pick<Evaluation, "deciles">, count: number): number {
   return deciles.slice(0, count).reduce((sum, { lift }) => sum + lift, 0) / deciles.length;
 }
+
+/** A change of a probability in percentage points, with its sign. */
+export const points = (change: number, decimals = 2) =>
+  `${change > 0 ? "+" : ""}${(100 * change).toFixed(decimals)}`;

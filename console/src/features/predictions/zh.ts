@@ -51,13 +51,13 @@ export const zh: Translation<typeof en> = {
   treated: "触达组",
   control: "对照组",
   start: "分组日期",
-  "groups.about": "两组客户必须是当天随机分配的。",
+  "groups.about": "两组须为当天随机分配，且只触达了触达组。",
   "meaning.predict": "未来 {{horizon}}内发生“{{rows}}”的概率（0 至 1）",
   "meaning.negated": "未来 {{horizon}}内不发生“{{rows}}”的概率（0 至 1）",
   "meaning.spend": "未来 {{horizon}}内“{{rows}}”的预计消费金额",
   "meaning.purchases": "未来 {{horizon}}内“{{rows}}”的预计次数（同一天计一次）",
   "meaning.active": "根据“{{rows}}”判断的仍活跃概率（0 至 1）",
-  "meaning.uplift": "触达使 {{horizon}}内发生“{{rows}}”的概率改变多少，0.05 表示提高 5 个百分点",
+  "meaning.uplift": "触达使 {{horizon}}内发生“{{rows}}”的概率改变多少（0.05 即提高 5 个百分点）",
   "history.found": "该行为有 {{found}} 天的历史数据。",
   "history.enough": "该行为有 {{found}} 天的历史数据，模型需要 {{needed}} 天。",
   "history.short":
@@ -77,7 +77,7 @@ export const zh: Translation<typeof en> = {
   "steps.uplift.2": "再用它没见过的客户检验，只有确实能区分客户才会发布。",
   "steps.uplift.3": "标签详情页会给出值得触达的客户比例。",
   report: "模型效果",
-  "report.about": "得分基于 {{cutoff}} 之前的数据。",
+  "report.about": "基于 {{cutoff}} 之前的数据",
   "report.scoped": "模型报告涉及全部客户，而你只能查看部分客户。",
   version: "版本 {{version}}",
   "version.choose": "模型版本",
@@ -95,7 +95,7 @@ export const zh: Translation<typeof en> = {
   "quality.captured":
     "只选前 {{percent}}% 的客户，就能覆盖 {{model}} 的目标客户；按最近一次行为排序可覆盖 {{baseline}}。",
   "quality.method":
-    "模型用 {{examples}} 个较早的样本训练，再用 {{people}} 位客户自 {{cutoff}} 起 {{horizon}}内的实际行为检验。AUC 为 0.5 相当于随机猜测，1 为完全准确。",
+    "模型用 {{examples}} 个较早的样本训练，再用 {{people}} 位客户自 {{cutoff}} 起 {{horizon}}内的实际行为检验，发布的概率已按该时段校准。AUC 为 0.5 相当于随机猜测，1 为完全准确。",
   auc: "模型 AUC",
   "auc.baseline": "按最近一次行为排序的 AUC",
   "auc.observed": "实际 AUC",
@@ -174,7 +174,7 @@ export const zh: Translation<typeof en> = {
   "cost.invalid": "请输入不小于 0 的数字。",
   margin: "每次转化的利润",
   "margin.invalid": "请输入大于 0 的数字。",
-  unpublished: "模型未发布",
+  unpublished: "最近一次计算没有得到可用的模型",
   model_short_history:
     "历史数据不足。预测未来 {{horizon}} 天需要该行为有 {{needed}} 天的数据，用于先学习、后检验，目前只有 {{found}} 天。",
   "model_short_history.advice": "请缩短时间范围，或导入更早的数据。",

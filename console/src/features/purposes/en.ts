@@ -4,7 +4,7 @@ export const en = {
   "person.note": "A refusal applies on every channel.",
   personalization: "Personalization",
   "personalization.about":
-    "Customers who refuse are left out of model training, get no lookalike scores or recommendations, and receive only the default version of a message.",
+    "Customers who refuse are left out of model training, get no predictions, lookalike scores or recommendations, and receive only the default version of a message.",
   sharing: "Sharing with third parties",
   "sharing.about":
     "Customers who refuse are never matched with a partner's list, or synced to an ad platform or a partner.",

@@ -7,7 +7,7 @@ export const zh: Translation<typeof en> = {
   "person.note": "客户的拒绝对所有渠道生效。",
   personalization: "个性化推荐",
   "personalization.about":
-    "拒绝的客户不参与模型训练，没有相似度评分和推荐结果，只会收到默认版本的消息。",
+    "拒绝的客户不参与模型训练，没有预测值、相似度评分和推荐结果，只会收到默认版本的消息。",
   sharing: "向第三方提供",
   "sharing.about": "拒绝的客户不会与合作方名单匹配，也不会同步到广告平台或合作方。",
   allowed: "允许",

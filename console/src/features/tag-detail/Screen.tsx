@@ -103,7 +103,7 @@ function Detail({ tag: loaded, shown }: { tag: Tag; shown: ShowResponse }) {
           )}
           {tag.newest && isModelMethod(tag.method) && session.can("count") && (
             <Suspense fallback={<Loading height={320} />}>
-              <ModelPage tag={tag} versions={versions} />
+              <ModelPage tag={tag} document={document} versions={versions} />
             </Suspense>
           )}
           {tag.newest && session.can("count") && (
@@ -116,10 +116,12 @@ function Detail({ tag: loaded, shown }: { tag: Tag; shown: ShowResponse }) {
             <Section flush>
               <Empty
                 icon={Play}
-                title={t("neverRun")}
+                title={t(tag.failing ? "noValues" : "neverRun")}
                 description={
                   tag.nextDueUnixUs !== undefined &&
-                  t("neverRun.next", { time: f.time(tag.nextDueUnixUs) })
+                  t(tag.failing ? "noValues.next" : "neverRun.next", {
+                    time: f.time(tag.nextDueUnixUs),
+                  })
                 }
                 action={mayManage && <RunButton tag={tag} primary />}
               />

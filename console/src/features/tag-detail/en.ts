@@ -12,6 +12,8 @@ export const en = {
   cancelled: "The last run was cancelled.",
   neverRun: "This tag has not been computed yet",
   "neverRun.next": "Its first run is scheduled for {{time}}.",
+  noValues: "This tag has no values yet",
+  "noValues.next": "Its next run is scheduled for {{time}}.",
   failing: "The last run failed",
   "failing.live": "Version {{version}} stays live.",
   "failing.none": "No version has been published.",

@@ -14,6 +14,8 @@ export const zh: Translation<typeof en> = {
   cancelled: "上一次计算已取消。",
   neverRun: "这个标签还没有计算过",
   "neverRun.next": "首次计算安排在 {{time}}。",
+  noValues: "这个标签还没有标签值",
+  "noValues.next": "下次计算安排在 {{time}}。",
   failing: "最近一次计算失败",
   "failing.live": "版本 {{version}} 继续生效。",
   "failing.none": "目前还没有已发布的版本。",
