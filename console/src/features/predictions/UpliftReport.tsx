@@ -54,7 +54,7 @@ function QiniChart({ curve, best }: Pick<Report, "curve" | "best">) {
         height={280}
         option={(colors) => ({
           tooltip: { trigger: "axis" },
-          legend: { top: 0, left: 0 },
+          legend: { top: 0, left: 0, icon: "roundRect" },
           grid: { top: 44, right: 24, bottom: 44 },
           xAxis: {
             type: "value",

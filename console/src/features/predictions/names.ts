@@ -52,16 +52,25 @@ const rowsOf = ({ table, events, filter }: ModelFeature) => ({
   where: filter,
 });
 
+/** A measure of one value of the event column reads better as a measure of that event. */
+const EVENT_MEASURES = new Map([
+  ["days_since_value", "days_since_last"],
+  ["value_rows", "rows"],
+]);
+
 /** Returns a function that gives one of `features` its display names. */
 export function useNamedFeatures(features: ModelFeature[]) {
   const [v, rowsWords] = [useVocabulary(), useRowsWords(features.map(rowsOf))];
   return (feature: ModelFeature): NamedFeature => {
-    const { table, column, value } = feature;
+    const { table, events, filter, column, value } = feature;
     const isEvent = column === v.tables.get(table)?.event;
+    const measure = isEvent && !filter && EVENT_MEASURES.get(feature.measure);
+    if (measure) return { ...feature, measure, rows: eventName(v, table, value) };
     const isBool = findColumn(v, table, column)?.type === "bool";
+    const event = events.length === 1 && !filter ? events[0] : undefined;
     return {
       ...feature,
-      rows: rowsWords(rowsOf(feature)),
+      rows: event ? eventName(v, table, event) : rowsWords(rowsOf(feature)),
       column: columnName(v, table, column),
       value: isEvent ? eventName(v, table, value) : v.f.value(isBool ? "bool" : "", value),
     };
