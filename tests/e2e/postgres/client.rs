@@ -6,7 +6,7 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
-use serde_json::Value;
+use serde_json::{Value, from_str};
 use tagma_tests::harness::PATIENCE;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_postgres::{Client, Config, NoTls, SimpleQueryMessage, SimpleQueryRow};
@@ -62,7 +62,7 @@ pub(crate) fn check_same_rows(rows: &[SimpleQueryRow], result: &Value) -> Result
             let is_same = match (value, text) {
                 (Value::Null, None) => true,
                 (Value::Bool(value), Some(text)) => text == if *value { "t" } else { "f" },
-                (Value::Number(value), Some(text)) => value.as_f64() == Some(text.parse()?),
+                (Value::Number(value), Some(text)) => value.as_f64() == Some(from_str(text)?),
                 (Value::String(value), Some(text)) => match text.strip_suffix("+00") {
                     Some(instant) => *value == format!("{}Z", instant.replace(' ', "T")),
                     None => value == text,

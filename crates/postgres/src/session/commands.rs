@@ -21,10 +21,15 @@ impl Session<'_> {
                 let saved = self.transaction.save(name, &self.settings);
                 saved.map(|()| "SAVEPOINT")
             }
-            Command::Release(name) => self.transaction.release(name).map(|()| "RELEASE"),
+            Command::Release(name) => {
+                self.transaction.release(name)?;
+                self.portals.release(self.transaction.depth());
+                Ok("RELEASE")
+            }
             Command::RollbackTo(name) => {
-                let rolled_back = self.transaction.roll_back_to(name, &mut self.settings);
-                rolled_back.map(|()| "ROLLBACK")
+                self.transaction.roll_back_to(name, &mut self.settings)?;
+                self.portals.roll_back(self.transaction.depth());
+                Ok("ROLLBACK")
             }
             Command::Set(assignments) => self.set(assignments).map(|()| "SET"),
             Command::Reset(name) => self.reset(name.clone()).map(|()| "RESET"),

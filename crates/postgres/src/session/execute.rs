@@ -94,7 +94,9 @@ impl Session<'_> {
                 let formats = (!is_move).then_some(&portal.formats);
                 let limit = if *is_move { left } else { left.min(rows_max) };
                 let (result, zone) = (self.portals.cursor(cursor)?, self.settings.zone());
-                let sent = result.send(&mut self.link, formats, zone, limit).await?;
+                let sent = result.send(&mut self.link, formats, zone, limit).await;
+                // The client discards the rows before an error, so a later fetch would leave a gap.
+                let sent = sent.inspect_err(|_| drop(self.portals.0.remove(cursor)))?;
                 portal.fetched += sent;
                 let verb = if *is_move { "MOVE" } else { "FETCH" };
                 (sent < limit || limit == left).then(|| format!("{verb} {sent}"))
@@ -160,6 +162,7 @@ impl Session<'_> {
             self.transaction.require_explicit("DECLARE CURSOR")?;
         }
         self.portals.make_room(name)?;
+        portal.depth = self.transaction.depth();
         self.open(&mut portal).await?;
         self.portals.0.insert(name.to_owned(), portal);
         Ok(())

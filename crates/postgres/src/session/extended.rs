@@ -71,6 +71,7 @@ impl Session<'_> {
         let portal = Portal {
             parameters: parameters.collect::<Result<_>>()?,
             formats: Formats::new(&message.result_column_format_codes)?,
+            depth: self.transaction.depth(),
             ..Portal::new(Arc::clone(&prepared))
         };
         self.portals.0.insert(name, portal);

@@ -37,6 +37,8 @@ pub(super) struct Portal {
     pub(super) fetched: u64,
     /// Whether it outlasts its transaction.
     pub(super) is_held: bool,
+    /// The depth of the transaction that opened it; 0 once that has been committed.
+    pub(super) depth: usize,
 }
 
 /// A session's prepared statements by name, each with its size in bytes. The unnamed one is `""`.
@@ -81,6 +83,7 @@ impl Portal {
             result: None,
             fetched: 0,
             is_held: false,
+            depth: 0,
         }
     }
 }
@@ -133,6 +136,18 @@ impl Portals {
         let portal = self.0.get_mut(name);
         let result = portal.and_then(|portal| portal.result.as_mut());
         result.ok_or_else(|| no_cursor(name))
+    }
+
+    /// Closes the portals that were opened at this depth of the transaction, or deeper.
+    pub(super) fn roll_back(&mut self, depth: usize) {
+        self.0.retain(|_, portal| portal.depth < depth);
+    }
+
+    /// Passes the portals of deeper levels, which have ended successfully, to this depth.
+    pub(super) fn release(&mut self, depth: usize) {
+        for portal in self.0.values_mut() {
+            portal.depth = portal.depth.min(depth);
+        }
     }
 
     /// Checks that a portal of this name can be added. The unnamed one replaces its predecessor.

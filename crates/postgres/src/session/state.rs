@@ -197,7 +197,11 @@ impl<'a> Session<'a> {
 
     pub(super) fn end_transaction(&mut self, commits: bool) {
         self.transaction.end(commits, &mut self.settings);
+        if !commits {
+            self.portals.roll_back(1);
+        }
         self.portals.0.retain(|_, portal| portal.is_held);
+        self.portals.release(0);
     }
 
     pub(super) fn send(&mut self, message: &Response) {

@@ -39,6 +39,11 @@ impl Transaction {
         self.status != TransactionStatus::Idle
     }
 
+    /// 1, and one more for each savepoint.
+    pub(super) fn depth(&self) -> usize {
+        self.savepoints.len() + 1
+    }
+
     /// After an error, only statements that end the transaction or its failed part may run.
     pub(super) fn admit(&self, statement: &Statement) -> Result<()> {
         let is_exit = matches!(
