@@ -49,11 +49,16 @@ impl<'a> Disclosure<'a> {
         self.tag(tag).is_some_and(|tag| !tag.text.is_empty())
     }
 
-    /// Whether such a tag is copied from this column.
+    /// Whether such a tag may be made from this column: its source or its SQL names the column and
+    /// the table. Event names are never personal.
     pub(crate) fn is_personal_column(&self, table: &str, column: &str) -> bool {
-        let source = format!("{table}.{column}").to_lowercase();
+        let (table, column) = (table.to_lowercase(), column.to_lowercase());
+        let reads = |tag: &Tag| {
+            let text = format!("{} {}", tag.source, tag.sql).to_lowercase();
+            words(&text).any(|word| word == table) && words(&text).any(|word| word == column)
+        };
         let mut personal = self.tags.iter().filter(|tag| !tag.text.is_empty());
-        personal.any(|tag| tag.source == source)
+        column != "event" && personal.any(reads)
     }
 
     /// Whether a value of a tag, which so many people have, may be shown.
@@ -95,6 +100,12 @@ pub(crate) fn shows(call: &ToolCall<'_>, value: &str, people: Option<u64>) -> bo
         call.note_withheld();
     }
     is_shown
+}
+
+/// The names and keywords of SQL or of an expression.
+pub(crate) fn words(text: &str) -> impl Iterator<Item = &str> {
+    let words = text.split(|char: char| !char.is_alphanumeric() && char != '_');
+    words.filter(|word| !word.is_empty())
 }
 
 /// Whether a value contains an e-mail address or a long number, also one with separators.

@@ -124,6 +124,10 @@ fn hint(error: &RemoteError) -> Option<&'static str> {
         (_, ErrorKind::Invalid) => {
             "correct the arguments as the message says; segment_language explains expressions"
         }
+        (Some("campaign" | "delivery"), _) => "find its name or ID with list_campaigns",
+        (_, ErrorKind::NotFound) => {
+            "check the names; if an audience is empty, count_audience shows the reason"
+        }
         (_, ErrorKind::PermissionDenied) => "do not retry: the user lacks a permission",
         (_, ErrorKind::Unauthenticated) => {
             "do not retry: the user must give this MCP server a valid token, and reconnect it"

@@ -196,6 +196,8 @@ def look_up(client: tagma.Client) -> None:
     assert found["oneid"].isna().tolist() == [True] + [False] * CUSTOMERS
     assert found.loc[[7, 2_499], "spent"].tolist() == ["7.50", "2499.50"]
     assert found["big"].sum() == client.count("segment('big')", at=tagma.at(found)).count == 500
+    gaps = client.lookup_frame(pd.Series([None, f"phone:{phone(7)}"]), tags=["spent"])
+    assert gaps["spent"].fillna("missing").tolist() == ["missing", "7.50"]
     assert list(client.lookup_frame([], tags=["spent"])) == ["person", "oneid", "problem", "spent"]
 
 

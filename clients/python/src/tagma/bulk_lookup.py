@@ -30,9 +30,12 @@ class BulkLookupMethods(ClientBase):
         """As `lookup_many`, for any number of people, all read at one log index.
 
         Returns one row per person, in their order and with the index of a Series: `person`,
-        `oneid`, `problem`, each tag as text, and each segment as a boolean.
+        `oneid`, `problem`, each tag as text, and each segment as a boolean. A missing value in
+        `people` gives a row of missing values.
         """
-        wanted = names("people", people)
+        given = names("people", people)
+        positions = [position for position, person in enumerate(given) if not pd.isna(person)]
+        wanted = [given[position] for position in positions]
         tags, segments = names("tags", tags), names("segments", segments)
         columns = [*OWN_COLUMNS, *tags, *segments]
         if len(set(columns)) < len(columns):
@@ -61,8 +64,10 @@ class BulkLookupMethods(ClientBase):
                     for segment in segments
                 },
             },
-            index=people.index if isinstance(people, pd.Series) else None,
-        )
+            index=positions,
+        ).reindex(range(len(given)))
+        if isinstance(people, pd.Series):
+            frame.index = people.index
         if found:
             frame.attrs = {"log_index": found[0].log_index, "as_of_unix_us": found[0].as_of_unix_us}
         return frame

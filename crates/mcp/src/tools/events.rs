@@ -12,7 +12,7 @@ use tagma_proto::pb::{
 use super::insights::AUDIENCE;
 use crate::{
     call::{Result, ToolCall, present},
-    disclosure::Disclosure,
+    disclosure::{Disclosure, words},
     parameters::{Kind, ToolSpec, parameter},
     unknown_values,
 };
@@ -134,6 +134,15 @@ async fn shown_groups<'a>(
     let Some(whole) = whole.filter(|_| !values.is_empty()) else {
         return Ok(rest);
     };
+    let disclosure = Disclosure::load(call).await?;
+    // The column belongs to one of the tables that `rows` names.
+    let mut tables = words(call.arguments.text("rows"));
+    if let Some(column) = words(call.arguments.text("split_column")).last()
+        && tables.any(|table| disclosure.is_personal_column(table, column))
+    {
+        call.note_withheld();
+        return Ok(rest);
+    }
     let segments = values.iter().map(|series| {
         let text = format!("{}{}", series.segment_start, whole.segment_end);
         let expression = Some(segment_input::Expression::Expr(text));
@@ -148,7 +157,6 @@ async fn shown_groups<'a>(
         }),
     };
     let counts = call.rpc(request).await?.results;
-    let disclosure = Disclosure::load(call).await?;
     let tag = call.arguments.text("split_tag");
     let mut shown = Vec::new();
     for (series, people) in values.into_iter().zip(counts) {

@@ -59,7 +59,7 @@ async fn search_values(call: &ToolCall<'_>) -> Result<Value> {
     let found = found.filter_map(|found| shown_value(call, &disclosure, &source, found));
     let mut found: Vec<Value> = found.collect();
     let limit = call.arguments.number("limit") as usize;
-    if response.has_more || found.len() > limit {
+    if found.len() > limit || (response.has_more && !found.is_empty()) {
         call.note_truncated("more values match: narrow `query`, or raise `limit`".to_owned());
         found.truncate(limit);
     }

@@ -128,6 +128,12 @@ pub(super) fn even_an_admin_gets_no_identifier(admin: &Assistant) -> Result<()> 
             json!({"rows": PAYMENTS, "split_tag": "nickname"}),
         ),
     ]);
+    let by_name = json!({
+        "rows": "EXISTS (SELECT 1 FROM profiles)",
+        "time_column": "last_order",
+        "split_column": "full_name",
+    });
+    calls.push(("analyze_events", by_name));
     for (tool, arguments) in calls {
         let result = admin.call(tool, arguments.clone())?;
         assert_no_identifier(tool, &result);

@@ -62,7 +62,7 @@ sql: SELECT oneid, interest AS value FROM profiles
 ---
 tag: full_name
 kind: category
-source: profiles.full_name
+sql: SELECT oneid, trim(full_name) AS value FROM profiles
 text: name
 ---
 tag: card
