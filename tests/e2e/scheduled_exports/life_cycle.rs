@@ -61,7 +61,7 @@ fn check_documents(shop: &Shop) -> Result<()> {
         ("/out}", "/out/../x}", "--channel-file-roots"),
         ("tags: all", "tags: [cty]", "did you mean `city`"),
         ("device]", "fax]", "`fax`"),
-        ("keep: 1", "keep: 0", "line 7"),
+        ("keep: 1", "keep: 0", "wrong.yaml:7:"),
     ] {
         let file = shop.file("wrong.yaml", &document.replace(from, to))?;
         let error = shop.error(&format!("apply -f {file}"))?;
