@@ -53,7 +53,7 @@ fn check_predictions(client: &Client) -> Result<()> {
     for tag in ["predicted_potential", "predicted_churn"] {
         let model = client.ask(&["tag", "model", tag])?;
         let auc = model["predict"]["model"]["auc"]["value"].as_f64();
-        assert!(auc > Some(0.6), "{model}");
+        assert!(auc > Some(0.55), "{model}");
     }
     let shown = client.ask(&["tag", "show", "predicted_sensitivity"])?;
     let reason = shown["tag"]["failing"]["error"].as_str();

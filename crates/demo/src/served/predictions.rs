@@ -29,7 +29,7 @@ const DAYS_AGO: i32 = 63;
 /// Each group of the experiment, and the percentage who convert: of the people who had used a
 /// coupon before, and of the others.
 const GROUPS: [(&str, &str, [u32; 2]); 2] = [
-    ("offer", "sample(percent => 50, seed => 23)", [52, 10]),
+    ("offer", "sample(percent => 50, seed => 23)", [65, 10]),
     ("control", "NOT sample(percent => 50, seed => 23)", [14, 9]),
 ];
 
