@@ -19,7 +19,9 @@ const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/e2e/databases/client
 const UNAVAILABLE: i32 = 3;
 
 /// The clients' query, with literals in place of its parameters.
-const QUERY: &str = "SELECT city, count(*) AS n, sum(amount) AS total, max(due) AS due FROM orders \
+/// The sum is text, because a JSON number would lose its scale.
+const QUERY: &str = "SELECT city, count(*) AS n, CAST(sum(amount) AS TEXT) AS total, \
+    max(due) AS due FROM orders \
     WHERE amount > 19.99 AND paid_at >= '2026-01-10T00:00:00Z' AND due < '2026-04-15' \
     AND city <> 'su''zhou' AND quantity IN (2, 3) GROUP BY city ORDER BY city";
 

@@ -11,7 +11,7 @@ use sqlparser::ast::BinaryOperator;
 use tagma_core::time::Zone;
 
 use super::allowance::Allowance;
-use super::functions::{Op, arithmetic, call, is_arithmetic};
+use super::functions::{Op, arithmetic, as_postgres, call};
 use super::operators::{Family, family};
 
 /// What a dialect does with a value where it expects a certain type.
@@ -89,8 +89,7 @@ impl ExprPlanner for ConversionPlanner {
             Some(Conversion::MySqlPlus) => BinaryOperator::Plus,
             Some(Conversion::MySqlMinus) => BinaryOperator::Minus,
             Some(Conversion::PostgresArithmetic) => {
-                let result = self.postgres_arithmetic(expr.left, schema);
-                return result.map(PlannerResult::Planned);
+                return Ok(PlannerResult::Planned(as_postgres(expr.left)));
             }
             Some(other) => {
                 return self
@@ -112,30 +111,6 @@ impl ExprPlanner for ConversionPlanner {
 impl ConversionPlanner {
     fn call(&self, name: &'static str, args: Vec<Expr>) -> Result<Expr> {
         call(name, args, self.zone, &self.allowance)
-    }
-
-    fn postgres_arithmetic(&self, value: Expr, schema: &DFSchema) -> Result<Expr> {
-        let Expr::ScalarFunction(function) = &value else {
-            return Ok(value);
-        };
-        if !is_arithmetic(&function.func) && function.name() != "abs" {
-            return Ok(value);
-        }
-        let (mut are_integers, mut has_float) = (true, false);
-        for operand in &function.args {
-            let data_type = operand.get_type(schema)?;
-            are_integers &= data_type.is_integer();
-            has_float |= data_type.is_floating();
-        }
-        // Of the operators, only `/` computes floats as decimals.
-        if let (true, [left, right]) = (has_float, function.args.as_slice()) {
-            let [left, right] = [left, right].map(|side| cast(side.clone(), DataType::Float64));
-            return Ok(left / self.call("nullif", vec![right, lit(0.0)])?);
-        }
-        if are_integers {
-            return Ok(cast(value, DataType::Int64));
-        }
-        Ok(value)
     }
 
     fn convert(&self, value: Expr, conversion: Conversion, schema: &DFSchema) -> Result<Expr> {
@@ -161,16 +136,19 @@ impl ConversionPlanner {
             (SparkTimestamp, Float | Number) => return self.call("to_timestamp", vec![value]),
             (MySqlNumber | MySqlInteger, Bool) => return Ok(cast(value, DataType::Int64)),
             (PostgresInteger, Float) => return self.call("rint", vec![value]),
-            (PostgresNumeric, Number) if data_type.is_integer() => {
-                return Ok(cast(value, DataType::Decimal128(20, 0)));
+            // Until types are coerced, a CASE or a UNION has the type of its first branch. So these
+            // two treat integers and decimals alike.
+            (PostgresInteger, Number) => return Ok(cast(value, DataType::Decimal128(38, 0))),
+            (PostgresNumeric, Number) => {
+                let (op, left, right) = (BinaryOperator::Plus, value, lit(0_i64));
+                return arithmetic(Op::Add, RawBinaryExpr { op, left, right });
             }
-            (PostgresNumeric, Number) => return Ok(value),
             (PostgresNumeric, _) => return Ok(cast(value, DataType::Decimal128(38, 9))),
             (PostgresInterval, _) => {
                 return Ok(cast(value, DataType::Interval(IntervalUnit::MonthDayNano)));
             }
             // Unlike a cast to BIGINT, this one rounds.
-            (MySqlInteger | PostgresInteger, Float | Number) if !data_type.is_integer() => {
+            (MySqlInteger, Float | Number) if !data_type.is_integer() => {
                 return Ok(cast(value, DataType::Decimal128(38, 0)));
             }
             (MySqlTime, Number) => return self.call("to_date", vec![text(value), lit("yyyyMMdd")]),

@@ -2,18 +2,21 @@
 
 use std::sync::LazyLock;
 
-use sqlparser::ast::{Expr, Function, FunctionArguments, Value};
+use sqlparser::ast::{BinaryOperator, Expr, Function, FunctionArguments, Value};
 use sqlparser::parser::Parser;
 
 use super::expressions::{bare, date_part, integer, marked};
+use super::patterns::strftime_pattern;
 use super::query::Translator;
 use super::session::VERSION;
 use super::types::format_type_sql;
 use crate::guard::aliases::{Alias, AliasTable};
 use crate::guard::calls::move_clauses;
 use crate::guard::dialect::TagmaDialect;
-use crate::guard::error::{self, Error, place_of, refused};
-use crate::guard::syntax::{arguments, as_string, call, null, plain_name, rename, string, take};
+use crate::guard::error::{self, Error, Place, place_of, refused};
+use crate::guard::syntax::{
+    arguments, as_string, binary, call, null, plain_name, rename, string, take,
+};
 use crate::session::Conversion;
 
 static FUNCTIONS: LazyLock<AliasTable> =
@@ -48,7 +51,7 @@ impl Translator<'_> {
             *expr = replacement;
         }
         match name.as_str() {
-            "abs" | "mod" => *expr = marked(take(expr), Conversion::PostgresArithmetic),
+            "mod" => *expr = marked(take(expr), Conversion::PostgresArithmetic),
             "div" | "sign" => *expr = marked(take(expr), Conversion::PostgresNumeric),
             _ => {}
         }
@@ -65,7 +68,7 @@ impl Translator<'_> {
             None => Vec::new(),
         };
         let first = args.first_mut().map(|first| bare(first));
-        let is_null = first.as_deref().is_some_and(is_null);
+        let is_null = first.as_deref().is_some_and(is_null_literal);
         let text = first.as_deref().and_then(as_string).map(str::to_owned);
         Ok(Some(match (name, args.as_mut_slice(), text) {
             ("version", [], _) => {
@@ -99,9 +102,43 @@ impl Translator<'_> {
                 let kind = name.trim_start_matches("to_");
                 self.object_oid(&object, kind).unwrap_or_else(null)
             }
+            (_, args, text) => return self.value_call(name, args, text, place),
+        }))
+    }
+
+    /// As [`Self::special`], for functions of values. `text` is a constant first argument.
+    fn value_call(
+        &mut self,
+        name: &str,
+        args: &mut [&mut Expr],
+        text: Option<String>,
+        place: Place,
+    ) -> Result<Option<Expr>, Error> {
+        Ok(Some(match (name, args, text) {
             ("date_part", [_, time], Some(part)) => date_part(&part, take(time)),
             ("date_trunc", [_, time], Some(unit)) if unit.eq_ignore_ascii_case("second") => {
                 self.fill(WHOLE_SECONDS, &["t"], vec![take(time)])?
+            }
+            ("abs", [value], _) => {
+                let copy = self.rewriter.copy(value)?;
+                let negative = binary(integer(0), BinaryOperator::Minus, copy);
+                let negative = marked(negative, Conversion::PostgresArithmetic);
+                call("greatest", vec![take(value), negative])
+            }
+            ("to_char" | "to_date" | "to_timestamp", [value, pattern], _)
+                if !is_null_literal(pattern) =>
+            {
+                let instead = "write a constant such as 'YYYY-MM-DD HH24:MI:SS'";
+                let pattern = as_string(bare(pattern)).and_then(strftime_pattern);
+                let pattern = pattern.ok_or_else(|| refused("this pattern", place, instead))?;
+                call(name, vec![take(value), string(pattern)])
+            }
+            ("regexp_matches", ..) => {
+                return Err(refused(
+                    "`regexp_matches`",
+                    place,
+                    "use regexp_match or `~`",
+                ));
             }
             ("round", [value], _) => {
                 call(name, vec![marked(take(value), Conversion::PostgresInteger)])
@@ -179,11 +216,11 @@ impl Translator<'_> {
     }
 }
 
-fn is_null(expr: &Expr) -> bool {
+fn is_null_literal(expr: &Expr) -> bool {
     match expr {
         Expr::Value(own) => own.value == Value::Null,
-        Expr::Cast { expr, .. } => is_null(expr),
-        Expr::BinaryOp { left, op, .. } => Conversion::of(op).is_some() && is_null(left),
+        Expr::Cast { expr, .. } => is_null_literal(expr),
+        Expr::BinaryOp { left, op, .. } => Conversion::of(op).is_some() && is_null_literal(left),
         _ => false,
     }
 }

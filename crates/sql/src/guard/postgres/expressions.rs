@@ -1,17 +1,20 @@
 //! The operators and special syntax of PostgreSQL.
 
 use sqlparser::ast::{
-    AccessExpr, BinaryOperator as Op, DataType, Expr, Subscript, UnaryOperator, Value,
-    ValueWithSpan,
+    AccessExpr, BinaryOperator as Op, DataType, Expr, Subscript, TimezoneInfo, UnaryOperator,
+    Value, ValueWithSpan,
 };
 
 use super::names::is_current_schema;
 use super::query::Translator;
-use crate::guard::error::Error;
+use crate::guard::error::{Error, place_of, refused};
 use crate::guard::operators::negated_if;
 use crate::guard::parameters::{array_elements, interval_text};
 use crate::guard::syntax::{as_string, binary, boolean, call, null, number, string, take};
 use crate::session::{Conversion, SCHEMA};
+
+/// A longer IN list remains a list of strings.
+const QUOTED_INTEGERS_MAX: usize = 100;
 
 /// `expr` with a mark for a conversion that planning chooses by its type.
 pub(super) fn marked(expr: Expr, conversion: Conversion) -> Expr {
@@ -31,7 +34,7 @@ pub(super) fn bare(expr: &mut Expr) -> &mut Expr {
 }
 
 /// Rewrites what depends on the operands as they were written.
-pub(super) fn enter(whole: &mut Expr) {
+pub(super) fn enter(whole: &mut Expr) -> Result<(), Error> {
     match whole {
         // `-2 ^ 2` is 4.
         Expr::UnaryOp {
@@ -60,8 +63,29 @@ pub(super) fn enter(whole: &mut Expr) {
                 access_chain.iter_mut().for_each(count_from_one);
             }
         }
+        Expr::AtTimeZone { timestamp, .. } if has_no_zone(timestamp) => {
+            let what = "AT TIME ZONE of a timestamp without a time zone";
+            let instead = "use convert_tz(t, 'Asia/Shanghai', 'UTC')";
+            return Err(refused(what, place_of(&**timestamp), instead));
+        }
         _ => {}
     }
+    Ok(())
+}
+
+/// Whether PostgreSQL gives `expr` the type `timestamp`, which AT TIME ZONE shifts the other way.
+fn has_no_zone(expr: &Expr) -> bool {
+    let data_type = match expr {
+        Expr::Nested(inner) => return has_no_zone(inner),
+        Expr::AtTimeZone { .. } => return true,
+        Expr::Cast { data_type, .. } => data_type,
+        Expr::TypedString(typed) => &typed.data_type,
+        _ => return false,
+    };
+    matches!(
+        data_type,
+        DataType::Timestamp(_, TimezoneInfo::None | TimezoneInfo::WithoutTimeZone)
+    )
 }
 
 fn count_from_one(access: &mut AccessExpr) {
@@ -101,6 +125,13 @@ impl Translator<'_> {
                 right,
                 ..
             } => Some(membership(take(left), right, false)),
+            Expr::InList {
+                expr,
+                list,
+                negated,
+            } if are_quoted_integers(list) => {
+                Some(negated_if(*negated, self.any_equal(expr, list)?))
+            }
             Expr::AllOp {
                 left,
                 compare_op: Op::NotEq,
@@ -134,6 +165,22 @@ impl Translator<'_> {
         }
         Ok(())
     }
+
+    /// `value = a OR value = b …`. Unlike IN, `=` reads a string as the type of the value.
+    fn any_equal(&mut self, value: &Expr, list: &mut [Expr]) -> Result<Expr, Error> {
+        if let [only] = list {
+            return Ok(binary(self.rewriter.copy(value)?, Op::Eq, take(only)));
+        }
+        let (first, second) = list.split_at_mut(list.len() / 2);
+        let first = self.any_equal(value, first)?;
+        Ok(binary(first, Op::Or, self.any_equal(value, second)?))
+    }
+}
+
+/// Whether a list has only strings such as `'12'`, which tools write for numbers too.
+fn are_quoted_integers(list: &[Expr]) -> bool {
+    let is_integer = |own: &Expr| as_string(own).is_some_and(|text| text.parse::<i64>().is_ok());
+    (1..=QUOTED_INTEGERS_MAX).contains(&list.len()) && list.iter().all(is_integer)
 }
 
 fn operator(whole: &mut Expr) -> Option<Expr> {

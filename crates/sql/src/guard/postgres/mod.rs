@@ -18,6 +18,7 @@ mod empty;
 mod expressions;
 mod lexer;
 mod names;
+mod patterns;
 mod query;
 mod rows;
 mod session;

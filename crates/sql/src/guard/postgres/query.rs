@@ -7,6 +7,7 @@ use sqlparser::ast::{Expr, LimitClause, Query, Select, SelectItem, Statement, Ta
 use sqlparser::tokenizer::Token;
 
 use super::empty::simplify;
+use super::expressions::enter;
 use super::lexer::postgres_tokens;
 use super::names::{item_name, name_columns};
 use super::rows::{Relation, relations, source_sql};
@@ -90,10 +91,7 @@ impl Translator<'_> {
             types.extend(items.flat_map(|own| &own.projection).filter_map(item_type));
         }
         walk_query(query, &mut |step| match step {
-            Step::Enter(Node::Expr(expr)) => {
-                super::expressions::enter(expr);
-                Ok(())
-            }
+            Step::Enter(Node::Expr(expr)) => enter(expr),
             Step::Leave(Node::Expr(expr)) => self.expression(expr),
             _ => Ok(()),
         })?;

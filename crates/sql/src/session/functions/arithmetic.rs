@@ -1,11 +1,13 @@
 //! `+ - * / %` over integers and decimals: exact up to 38 digits, then an error.
 //!
-//! `/` has nine digits after the point, truncated, and a zero divisor gives NULL.
+//! `/` has nine digits after the point, truncated, and a zero divisor gives NULL. In the dialect
+//! `postgres`, two integers give an integer, and `/` of a float gives a float.
 
 use std::fmt;
 
-use arrow::array::{Array, Decimal128Array};
-use arrow::datatypes::DataType;
+use arrow::array::{Array, ArrayRef, AsArray, Decimal128Array, Float64Array};
+use arrow::compute::{CastOptions, cast, cast_with_options};
+use arrow::datatypes::{DataType, Float64Type};
 use datafusion::common::{DataFusionError, Result};
 use datafusion::logical_expr::expr::ScalarFunction;
 use datafusion::logical_expr::planner::RawBinaryExpr;
@@ -49,6 +51,7 @@ pub(in crate::session) fn arithmetic(op: Op, expr: RawBinaryExpr) -> Result<Expr
     let text = format!("{} {op} {}", expr.left, expr.right);
     let function = Arithmetic {
         op,
+        is_postgres: false,
         text: text.chars().take(SHOWN_CHARS).collect(),
         signature: Signature::user_defined(Volatility::Immutable),
     };
@@ -58,9 +61,24 @@ pub(in crate::session) fn arithmetic(op: Op, expr: RawBinaryExpr) -> Result<Expr
     )))
 }
 
-#[derive(Debug, PartialEq, Eq, Hash)]
+/// `expr` with PostgreSQL's types of results, if it is exact arithmetic.
+pub(in crate::session) fn as_postgres(mut expr: Expr) -> Expr {
+    if let Expr::ScalarFunction(call) = &mut expr
+        && let Some(own) = call.func.inner().downcast_ref::<Arithmetic>()
+    {
+        let function = Arithmetic {
+            is_postgres: true,
+            ..own.clone()
+        };
+        call.func = Arc::new(ScalarUDF::new_from_impl(function));
+    }
+    expr
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 struct Arithmetic {
     op: Op,
+    is_postgres: bool,
     /// As an error names it.
     text: String,
     signature: Signature,
@@ -88,6 +106,18 @@ impl Arithmetic {
         })
     }
 
+    /// The type of the result if it is not a decimal.
+    fn postgres_type(&self, left: &DataType, right: &DataType) -> Option<DataType> {
+        match (left, self.op, right) {
+            _ if !self.is_postgres => None,
+            (DataType::Int64, _, DataType::Int64) => Some(DataType::Int64),
+            (DataType::Float64, Op::Divide, _) | (_, Op::Divide, DataType::Float64) => {
+                Some(DataType::Float64)
+            }
+            _ => None,
+        }
+    }
+
     fn apply(&self, left: Decimal, right: Decimal) -> Result<Option<Decimal>, NumberError> {
         match self.op {
             Op::Add => left.add(right).map(Some),
@@ -109,6 +139,15 @@ fn remainder(left: Decimal, right: Decimal) -> Result<Option<Decimal>, NumberErr
     Decimal::new(left.unscaled() % right.unscaled(), scale).map(Some)
 }
 
+fn float_quotients(left: &ArrayRef, right: &ArrayRef) -> Result<ArrayRef> {
+    let left = cast(left, &DataType::Float64)?;
+    let right = cast(right, &DataType::Float64)?;
+    let left = left.as_primitive::<Float64Type>().iter();
+    let pairs = left.zip(right.as_primitive::<Float64Type>());
+    let quotients = pairs.map(|(left, right)| Some(left? / right.filter(|right| *right != 0.0)?));
+    Ok(Arc::new(quotients.collect::<Float64Array>()))
+}
+
 /// Whether it is an operator's function. Those of one operator differ only in error messages.
 pub(crate) fn is_arithmetic(function: &ScalarUDF) -> bool {
     function.inner().downcast_ref::<Arithmetic>().is_some()
@@ -116,13 +155,14 @@ pub(crate) fn is_arithmetic(function: &ScalarUDF) -> bool {
 
 impl ScalarUDFImpl for Arithmetic {
     fn name(&self) -> &str {
-        match self.op {
-            Op::Add => "plus",
-            Op::Subtract => "minus",
-            Op::Multiply => "times",
-            Op::Divide => "divided_by",
-            Op::Modulo => "modulo",
-        }
+        let names = match self.op {
+            Op::Add => ["plus", "postgres_plus"],
+            Op::Subtract => ["minus", "postgres_minus"],
+            Op::Multiply => ["times", "postgres_times"],
+            Op::Divide => ["divided_by", "postgres_divided_by"],
+            Op::Modulo => ["modulo", "postgres_modulo"],
+        };
+        names[usize::from(self.is_postgres)]
     }
 
     fn signature(&self) -> &Signature {
@@ -131,6 +171,9 @@ impl ScalarUDFImpl for Arithmetic {
 
     fn coerce_types(&self, arg_types: &[DataType]) -> Result<Vec<DataType>> {
         let types = arg_types.iter().map(|t| {
+            if self.is_postgres && t.is_integer() {
+                return Ok(DataType::Int64);
+            }
             coerced(t).ok_or_else(|| {
                 DataFusionError::Plan(format!("`{}`: {t} is not a number", self.text))
             })
@@ -144,6 +187,9 @@ impl ScalarUDFImpl for Arithmetic {
                 "an operator requires two operands".into(),
             ));
         };
+        if let Some(data_type) = self.postgres_type(left, right) {
+            return Ok(data_type);
+        }
         let (digits, scale) = self.result(digits_and_scale(left)?, digits_and_scale(right)?)?;
         Ok(DataType::Decimal128(digits, scale.cast_signed()))
     }
@@ -156,6 +202,10 @@ impl ScalarUDFImpl for Arithmetic {
         };
         let left = left.to_array(args.number_rows)?;
         let right = right.to_array(args.number_rows)?;
+        let postgres_type = self.postgres_type(left.data_type(), right.data_type());
+        if postgres_type == Some(DataType::Float64) {
+            return float_quotients(&left, &right).map(ColumnarValue::Array);
+        }
         let (left_digits, left_scale) = digits_and_scale(left.data_type())?;
         let (right_digits, right_scale) = digits_and_scale(right.data_type())?;
         let (digits, scale) =
@@ -173,10 +223,14 @@ impl ScalarUDFImpl for Arithmetic {
             let result = self.apply(l, r).map_err(|e| number_error(e, &self.text))?;
             results.append_option(result.map(Decimal::unscaled));
         }
-        Ok(ColumnarValue::Array(decimals(
-            results.finish(),
-            digits,
-            scale,
-        )?))
+        let mut results = decimals(results.finish(), digits, scale)?;
+        if let Some(integer) = postgres_type {
+            let options = CastOptions {
+                safe: false,
+                ..CastOptions::default()
+            };
+            results = cast_with_options(&results, &integer, &options)?;
+        }
+        Ok(ColumnarValue::Array(results))
     }
 }

@@ -10,7 +10,7 @@ use datafusion::logical_expr::{Expr, col};
 use sqlparser::ast::BinaryOperator;
 use tagma_core::time::Zone;
 
-use super::{Op, arithmetic, joined, mean, midnight, shift};
+use super::{Op, arithmetic, as_postgres, joined, mean, midnight, shift};
 use crate::session::allowance::Allowance;
 use crate::session::stop::{Stop, stop_check};
 
@@ -36,7 +36,8 @@ pub(crate) fn register_operators(state: &mut SessionState, zone: Zone, stop: &St
         (Op::Modulo, BinaryOperator::Modulo),
     ] {
         let (left, right) = (col("x"), col("y"));
-        calls.push(arithmetic(own, RawBinaryExpr { op, left, right })?);
+        let call = arithmetic(own, RawBinaryExpr { op, left, right })?;
+        calls.extend([as_postgres(call.clone()), call]);
     }
     for call in calls {
         if let Expr::ScalarFunction(call) = call {

@@ -1,0 +1,53 @@
+//! The date patterns of PostgreSQL's `to_char`, `to_date` and `to_timestamp`, as strftime patterns.
+//!
+//! Tagma's own functions would read `yyyy-mm-dd` as Spark does, with `mm` as the minute.
+
+/// The first field that matches is used. Numbers ignore case, and the prefix `FM` removes their
+/// padding. Names are never padded.
+const NUMBERS: &str = "YYYY=Y YY=y IYYY=G IW=V ID=u Q=q MM=m DDD=j DD=d HH24=H HH12=I HH=I MI=M \
+    SS=S MS=3f US=6f";
+const NAMES: &str = "Month=B Mon=b Day=A Dy=a AM=p PM=p am=P pm=P";
+
+/// `None` if the pattern has a field that is not supported.
+pub(super) fn strftime_pattern(pattern: &str) -> Option<String> {
+    let (mut translated, mut rest, mut is_quoted) = (String::new(), pattern, false);
+    while let Some(next) = rest.chars().next() {
+        let mut length = next.len_utf8();
+        if next == '"' {
+            is_quoted = !is_quoted;
+        } else if next == '%' {
+            translated.push_str("%%");
+        } else if is_quoted || !next.is_ascii_alphabetic() {
+            translated.push(next);
+        } else {
+            let is_unpadded = starts_with(rest, "FM");
+            rest = &rest[if is_unpadded { 2 } else { 0 }..];
+            let (name, code) = field(rest)?;
+            let has_padding = "dmjHIMSV".contains(code);
+            translated.push_str(if is_unpadded && has_padding {
+                "%-"
+            } else {
+                "%"
+            });
+            translated.push_str(code);
+            length = name.len();
+        }
+        rest = &rest[length..];
+    }
+    translated.contains('%').then_some(translated)
+}
+
+fn starts_with(text: &str, name: &str) -> bool {
+    let start = text.get(..name.len());
+    start.is_some_and(|start| start.eq_ignore_ascii_case(name))
+}
+
+/// The field at the start of `text`, and its code in strftime.
+fn field(text: &str) -> Option<(&'static str, &'static str)> {
+    let fields = |table: &'static str| table.split(' ').filter_map(|own| own.split_once('='));
+    // `SSSS` is the seconds since midnight, not `SS` twice.
+    let is_number = |name: &str| starts_with(text, name) && !starts_with(text, "SSSS");
+    fields(NAMES)
+        .find(|(name, _)| text.starts_with(name))
+        .or_else(|| fields(NUMBERS).find(|(name, _)| is_number(name)))
+}
