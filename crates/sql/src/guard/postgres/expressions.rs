@@ -1,13 +1,14 @@
 //! The operators and special syntax of PostgreSQL.
 
 use sqlparser::ast::{
-    AccessExpr, BinaryOperator as Op, DataType, Expr, Subscript, TimezoneInfo, UnaryOperator,
-    Value, ValueWithSpan,
+    AccessExpr, BinaryOperator as Op, DataType, Expr, Subscript, UnaryOperator, Value,
+    ValueWithSpan,
 };
 
 use super::names::is_current_schema;
 use super::query::Translator;
-use crate::guard::error::{Error, place_of, refused};
+use super::zones::read_clock_times;
+use crate::guard::error::Error;
 use crate::guard::operators::negated_if;
 use crate::guard::parameters::{array_elements, interval_text};
 use crate::guard::syntax::{as_string, binary, boolean, call, null, number, string, take};
@@ -34,7 +35,7 @@ pub(super) fn bare(expr: &mut Expr) -> &mut Expr {
 }
 
 /// Rewrites what depends on the operands as they were written.
-pub(super) fn enter(whole: &mut Expr) -> Result<(), Error> {
+pub(super) fn enter(whole: &mut Expr) {
     match whole {
         // `-2 ^ 2` is 4.
         Expr::UnaryOp {
@@ -63,29 +64,8 @@ pub(super) fn enter(whole: &mut Expr) -> Result<(), Error> {
                 access_chain.iter_mut().for_each(count_from_one);
             }
         }
-        Expr::AtTimeZone { timestamp, .. } if has_no_zone(timestamp) => {
-            let what = "AT TIME ZONE of a timestamp without a time zone";
-            let instead = "use convert_tz(t, 'Asia/Shanghai', 'UTC')";
-            return Err(refused(what, place_of(&**timestamp), instead));
-        }
-        _ => {}
+        _ => read_clock_times(whole),
     }
-    Ok(())
-}
-
-/// Whether PostgreSQL gives `expr` the type `timestamp`, which AT TIME ZONE shifts the other way.
-fn has_no_zone(expr: &Expr) -> bool {
-    let data_type = match expr {
-        Expr::Nested(inner) => return has_no_zone(inner),
-        Expr::AtTimeZone { .. } => return true,
-        Expr::Cast { data_type, .. } => data_type,
-        Expr::TypedString(typed) => &typed.data_type,
-        _ => return false,
-    };
-    matches!(
-        data_type,
-        DataType::Timestamp(_, TimezoneInfo::None | TimezoneInfo::WithoutTimeZone)
-    )
 }
 
 fn count_from_one(access: &mut AccessExpr) {

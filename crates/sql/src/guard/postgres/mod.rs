@@ -24,6 +24,7 @@ mod rows;
 mod session;
 mod types;
 mod views;
+mod zones;
 
 pub(super) use self::query::parse;
 pub(super) use self::session::declared_query;

@@ -91,7 +91,10 @@ impl Translator<'_> {
             types.extend(items.flat_map(|own| &own.projection).filter_map(item_type));
         }
         walk_query(query, &mut |step| match step {
-            Step::Enter(Node::Expr(expr)) => enter(expr),
+            Step::Enter(Node::Expr(expr)) => {
+                enter(expr);
+                Ok(())
+            }
             Step::Leave(Node::Expr(expr)) => self.expression(expr),
             _ => Ok(()),
         })?;
