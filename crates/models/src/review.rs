@@ -1,9 +1,10 @@
 //! Compares the published values of a `predict` tag with what happened within their horizon.
 
 use tagma_core::{
-    ErrorKind, TagVersion, Value,
+    ErrorKind, TagVersion,
     catalog::Published,
     error::ServiceError as Error,
+    id::PeopleList,
     message,
     schema::{ModelForm, ModelMethod},
     sql_text::{count_in, quoted},
@@ -12,7 +13,7 @@ use tagma_core::{
 use tagma_predict::{
     evaluation::{Evaluation, TieGroup},
     features::Sampling,
-    scan::row_conditions,
+    scan::{Scan, Task, row_conditions},
 };
 
 use crate::{
@@ -124,15 +125,19 @@ impl<'h> Predictions<'h> {
         Ok((time, rows))
     }
 
-    /// The last day before today on which the event occurred.
+    /// The last day before today on which the event occurred, also outside the caller's row scope.
     async fn last_event(&self, host: &dyn Host) -> Result<Option<i32>> {
-        let (time, rows) = self.rows_before(host, day_of(host.as_of().0, &self.zone)?)?;
-        let sql = format!("SELECT CAST(max({time}) AS DATE) AS last_day {rows}");
-        let found = host.select(&sql, &self.zone, self.version).await?;
-        Ok(match found.first().and_then(|row| row.first()) {
-            Some(Value::Date(day)) => Some(*day),
-            _ => None,
-        })
+        let (rows, today) = (self.form.rows.clone(), day_of(host.as_of().0, &self.zone)?);
+        let scan = Scan {
+            tag: self.version.definition.name.clone(),
+            zone: self.zone.clone(),
+            tables: host.tables(),
+            without: PeopleList::default(),
+            person: None,
+            groups: Vec::new(),
+            task: Task::History { rows, today },
+        };
+        Ok(host.scan(scan).await?.days.map(|(_, last)| last))
     }
 
     async fn evaluate(&self, host: &dyn Host) -> Result<Option<Evaluation>> {

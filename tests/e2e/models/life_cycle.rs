@@ -158,10 +158,9 @@ fn noise_is_not_published_and_harms_no_other_tag(shop: &Shop) -> Result<()> {
         shop.refused("tag model noise")?
             .contains("no published model")
     );
-    assert!(
-        shop.refused(&shop.run_on(0, "noise"))?
-            .contains("not published")
-    );
+    let named = shop.run_on(0, "noise");
+    let named = Vec::from_iter(named.split(' '));
+    assert_eq!(shop.server.client().try_ask(&named, || Ok(false))?, None);
     for (form, problem) in [
         (
             "table: profile, horizon: 7",

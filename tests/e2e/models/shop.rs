@@ -56,7 +56,7 @@ const TAGS: &str = "
 ---
 tag: arm
 kind: category
-rules: [{when: n % 2 = 0, value: email}, {when: 'TRUE', value: none}]
+sql: SELECT oneid, if(n % 2 = 0, 'email', 'none') AS value FROM people
 ---
 tag: will_buy
 kind: decimal(10,9)

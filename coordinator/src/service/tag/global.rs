@@ -273,7 +273,10 @@ impl Run<'_> {
     /// Trains a predicted tag. Data that gives no model fails only that tag.
     #[tagma_macros::boxed]
     async fn train_model(&mut self, tag: &TagDefinition, form: &ModelForm) -> Result<()> {
-        let host = ModelHost(self.snapshot_for(tag));
+        let host = ModelHost {
+            snapshot: self.snapshot_for(tag),
+            is_run: true,
+        };
         let mut plans = self.given.rules.iter_mut();
         let plan = plans.find(|plan| plan.tag == tag.name);
         let plan = plan.expect("each tag with conditions has a plan");

@@ -27,7 +27,11 @@ use crate::{
 };
 
 /// This coordinator at one snapshot, acting for one request or tag run.
-pub(crate) struct ModelHost(pub(super) InsightSnapshot);
+pub(crate) struct ModelHost {
+    pub(super) snapshot: InsightSnapshot,
+    /// The scans of a run wait for no permit, because it has no caller who could retry.
+    pub(super) is_run: bool,
+}
 
 /// Opens a [`ModelHost`] for each request.
 #[derive(Clone)]
@@ -46,26 +50,29 @@ impl ModelService {
     /// Unavailable without contact to a leader.
     pub(crate) async fn host(self) -> Result<ModelHost> {
         let point = ReadPoint::resolve(&self.context, &ReadRequest::default()).await?;
-        Ok(ModelHost(InsightSnapshot::new(self.context, point)))
+        Ok(ModelHost {
+            snapshot: InsightSnapshot::new(self.context, point),
+            is_run: false,
+        })
     }
 }
 
 #[tagma_macros::async_impl]
 impl Host for ModelHost {
     fn catalog(&self) -> &Catalog {
-        &self.0.point.catalog
+        &self.snapshot.point.catalog
     }
 
     fn index(&self) -> LogIndex {
-        self.0.point.index
+        self.snapshot.point.index
     }
 
     fn as_of(&self) -> AsOf {
-        self.0.point.as_of
+        self.snapshot.point.as_of
     }
 
     fn cluster_zone(&self) -> &str {
-        &self.0.point.cluster_zone
+        &self.snapshot.point.cluster_zone
     }
 
     fn tables(&self) -> Vec<TableSchema> {
@@ -77,15 +84,15 @@ impl Host for ModelHost {
     }
 
     fn sees_statistics(&self) -> bool {
-        self.0.context.caller.sees_statistics()
+        self.snapshot.context.caller.sees_statistics()
     }
 
     async fn scan(&self, scan: Scan) -> Result<ScanResult> {
-        let (context, shard) = (&self.0.context, scan.person.map(OneId::shard));
-        // A run has no caller who could retry.
-        let _permit = match shard {
-            Some(_) => Some(context.gates.insights.enter().await?),
-            None => None,
+        let (context, shard) = (&self.snapshot.context, scan.person.map(OneId::shard));
+        let _permit = if self.is_run {
+            None
+        } else {
+            Some(context.gates.insights.enter().await?)
         };
         let (cluster, scan) = (self.catalog().cluster_id(), codec::encode(&scan).into());
         let shards = context
@@ -107,14 +114,14 @@ impl Host for ModelHost {
     }
 
     async fn stored_model(&self, version: &Published) -> Result<Vec<u8>> {
-        let context = &self.0.context;
+        let context = &self.snapshot.context;
         context.caller.note("tag", &version.definition.name);
         let mut manifests = ManifestReader::new(&context.store);
         Ok(manifests.entry(version).await?.model.clone())
     }
 
     async fn select(&self, sql: &str, zone: &str, version: &Published) -> Result<Vec<Vec<Value>>> {
-        let point = self.0.point.clone().in_zone(zone.to_owned());
+        let point = self.snapshot.point.clone().in_zone(zone.to_owned());
         let at = (point.index, point.as_of);
         let mut seen = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
         let tag = &version.definition;
@@ -122,10 +129,10 @@ impl Host for ModelHost {
             seen.published[slot].kind = tag.kind;
             seen.manifests[slot].clone_from(&version.manifest.key);
         }
-        select_in(&self.0.context, &point, seen, sql).await
+        select_in(&self.snapshot.context, &point, seen, sql).await
     }
 
     async fn find_person(&self, name: &str) -> Result<OneId> {
-        tagma_lookalike::Snapshot::find_person(&self.0, name).await
+        tagma_lookalike::Snapshot::find_person(&self.snapshot, name).await
     }
 }

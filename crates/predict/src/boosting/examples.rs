@@ -19,6 +19,8 @@ pub struct BinnedExamples {
     bins: Vec<u32>,
     /// Each example's part of `bins`.
     examples: Vec<Range<usize>>,
+    /// The examples that have each bin.
+    by_bin: Vec<Vec<u32>>,
 }
 
 impl BinnedExamples {
@@ -29,6 +31,7 @@ impl BinnedExamples {
             let start = empty.bin_count();
             empty.features.push((start..start + count, order));
         }
+        empty.by_bin = vec![Vec::new(); empty.bin_count()];
         empty
     }
 
@@ -42,6 +45,7 @@ impl BinnedExamples {
             let range = &self.features[feature].0;
             assert!(bin < range.len(), "feature {feature} has no bin {bin}");
             self.bins.push((range.start + bin) as u32);
+            self.by_bin[range.start + bin].push(self.examples.len() as u32);
         }
         self.bins[start..].sort_unstable();
         self.examples.push(start..self.bins.len());
@@ -67,14 +71,13 @@ impl BinnedExamples {
         &self.features
     }
 
+    #[inline]
     pub(super) fn bins_of(&self, example: usize) -> &[u32] {
         &self.bins[self.examples[example].clone()]
     }
 
-    pub(super) fn has_bin_in(&self, example: usize, range: &Range<usize>) -> bool {
-        let bins = self.bins_of(example);
-        let first = bins.partition_point(|bin| (*bin as usize) < range.start);
-        bins.get(first)
-            .is_some_and(|bin| (*bin as usize) < range.end)
+    /// The examples that have each of these bins, in ascending order.
+    pub(super) fn examples_of(&self, bins: &Range<usize>) -> &[Vec<u32>] {
+        &self.by_bin[bins.clone()]
     }
 }

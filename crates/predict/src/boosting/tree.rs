@@ -91,10 +91,10 @@ impl TreeGrower<'_> {
                 break;
             };
             let mut inside_count = 0;
-            for (example, leaf) in leaves.iter_mut().enumerate() {
-                let is_inside = self.examples.has_bin_in(example, &split);
-                *leaf |= u8::from(is_inside) << level;
-                inside_count += usize::from(is_inside);
+            for example in self.examples.examples_of(&split).iter().flatten() {
+                let leaf = &mut leaves[*example as usize];
+                inside_count += usize::from(*leaf >> level == 0);
+                *leaf |= 1 << level;
             }
             let sides = Vec::from_iter(histograms.iter().map(|one| one.split(&split)));
             totals = sides.iter().map(|[_, outside]| *outside).collect();

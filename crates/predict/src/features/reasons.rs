@@ -20,7 +20,7 @@ pub struct Reason {
     pub contribution: f64,
 }
 
-/// Features of one source that a user would see as the same reason.
+/// Features of one table that a user would see as the same reason.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Topic<'a> {
     Recency,
@@ -59,7 +59,8 @@ impl FeaturePlan {
         }
         let mut topics: BTreeMap<_, Vec<usize>> = BTreeMap::new();
         for (number, feature) in self.features.iter().enumerate() {
-            let topic = (feature.source, Topic::of(&feature.measure));
+            let table = self.sources.get(feature.source).map(|one| &one.rows.table);
+            let topic = (table, Topic::of(&feature.measure));
             topics.entry(topic).or_default().push(number);
         }
         let reasons = topics.into_values().filter_map(|features| {

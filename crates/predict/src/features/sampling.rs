@@ -4,7 +4,8 @@ use std::num::NonZeroU64;
 
 use serde::{Deserialize, Serialize};
 
-/// A period has about this many examples of each class at most.
+/// A period has about this many examples of each class at most, and half as many if both classes
+/// are frequent.
 const CLASS_EXAMPLES: u64 = 20_000;
 
 /// A person is sampled if their key is a multiple of their class's step.
@@ -25,9 +26,11 @@ impl Sampling {
 
     /// The sampling for a period with these numbers of people.
     pub fn for_counts(positive: u64, negative: u64) -> Self {
+        let are_frequent = positive.min(negative) >= CLASS_EXAMPLES / 2;
+        let maximum = CLASS_EXAMPLES / (1 + u64::from(are_frequent));
         Self {
-            positive_step: Self::step_for(positive, CLASS_EXAMPLES),
-            negative_step: Self::step_for(negative, CLASS_EXAMPLES),
+            positive_step: Self::step_for(positive, maximum),
+            negative_step: Self::step_for(negative, maximum),
         }
     }
 

@@ -17,6 +17,10 @@ const TRAINING_CLASS_MIN: usize = 100;
 /// The minimum number of people of each class in the validation period.
 const VALIDATION_CLASS_MIN: usize = 50;
 
+/// With fewer trees, the people who were held out of training have shown no signal. Noise passes
+/// validation once in 200 runs, which a daily schedule would reach.
+const TREES_MIN: usize = 3;
+
 /// The recency of a person who never had the event, in days.
 const NEVER_DAYS: f64 = 1e6;
 
@@ -56,7 +60,7 @@ pub struct ValidationReport {
 pub struct Training {
     /// How good the model is.
     pub report: ValidationReport,
-    /// `None` unless the 99% interval of the AUC is above 0.5.
+    /// `None` unless the 99% interval of the AUC is above 0.5, and training has found a signal too.
     pub model: Option<PropensityModel>,
 }
 
@@ -90,7 +94,8 @@ pub fn train(data: &TrainingData) -> Result<Training> {
         baseline: evaluate(recency_scores(data))?,
         examples: examples.labels().len() as u64,
     };
-    let model = report.model.auc.is_above_chance().then(|| PropensityModel {
+    let has_signal = report.model.auc.is_above_chance() && trees.tree_count() >= TREES_MIN;
+    let model = has_signal.then(|| PropensityModel {
         trees,
         calibration: Calibration::fit(&scores, labels, sampling),
     });

@@ -171,6 +171,7 @@ impl<'a> Activity<'a> {
     }
 
     /// The days between a row and the cutoff. Yesterday is 1.
+    #[inline]
     fn age(&self, row: usize) -> f64 {
         f64::from(self.cutoff - self.input.days[row])
     }
@@ -188,6 +189,7 @@ impl<'a> Activity<'a> {
         start..self.rows.end
     }
 
+    #[inline]
     fn active_days(&self, days: Option<u32>) -> f64 {
         let days = &self.input.days[self.within(days)];
         days.chunk_by(|one, next| one == next).count() as f64
@@ -211,6 +213,7 @@ impl<'a> Activity<'a> {
         match feature.measure {
             Measure::DaysSinceLast => last,
             Measure::DaysSinceFirst => first,
+            Measure::ActiveDays { days: None } => active_days,
             Measure::ActiveDays { days } => self.active_days(days),
             Measure::Rows { days } => self.within(Some(days)).len() as f64,
             Measure::ActiveShare => active_days / first,
