@@ -24,7 +24,10 @@ use crate::{
     error::Result,
     proposal::propose_accepted,
     sequencer::{IdentityRepair, MissingDigests, PeopleHistory},
-    service::{Context, Groups, HistoryScan, MergeWaiters, ReresolveBacklog, halve, population},
+    service::{
+        Context, Groups, HistoryScan, MergeWaiters, PurposeService, ReresolveBacklog, halve,
+        population,
+    },
 };
 
 /// Pause after people could not be looked at, and longest wait for rows on their way.
@@ -93,6 +96,7 @@ async fn carry_out(context: &Context, reresolution: &Reresolution) -> Result<()>
         left -= people(&part);
         kept += change(context, Some(reresolution.begun), part).await?;
     }
+    PurposeService::new(context.clone()).add_digests().await?;
     crash_point("reresolve.before_finish");
     let finish = Command::FinishReresolve {
         begun: reresolution.begun,

@@ -70,16 +70,24 @@ fn a_phone_number_and_its_digest_are_treated_alike() -> Result<()> {
     members.extend(["s1", "s2", "s3", "s4"].map(|card| (card, number(90))));
     add(&server, "members", &members)?;
     ask(&server, &format!("privacy erase --yes phone:{}", number(5)))?;
+    ask(
+        &server,
+        &format!("privacy refuse sharing phone:{}", number(1)),
+    )?;
     let applied = apply(&server, MARKETPLACE)?;
     ensure!(applied["reresolution"]["people_merged"] == 0, "{applied}");
     let warnings = applied["warnings"].to_string();
     ensure!(warnings.contains("earlier erasures"), "{warnings}");
+    ensure!(warnings.contains("earlier refusals"), "{warnings}");
     let orders = [1, 2, 11, 12].map(|value| ("", digest(value)));
     assert_eq!(add(&server, "orders", &orders)?, json!([4, 0, 0, 2]));
 
     junk_links_nobody(&server)?;
     either_form_finds_a_person(&server)?;
     either_form_erases_both(&server)?;
+    // The person who refused before the declaration was erased, and has returned by the digest.
+    let purposes = ask(&server, "privacy purposes")?;
+    ensure!(purposes["purposes"][1]["people"] == 1, "{purposes}");
     let refused = server.client().refused(&[
         "deliver",
         "TRUE",

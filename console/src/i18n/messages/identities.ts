@@ -27,7 +27,11 @@ export default {
   hashed_form_reresolves:
     "定义“{names}”后会重新归并客户：为现有客户补上哈希值，并对他们应用当前的全部归并规则",
   hashed_form_misses_erased:
-    "此前删除的客户不会按“{names}”拦截，因为明文已被删除；导入哈希数据前，请用明文再执行一次删除",
+    "此前删除的客户不会按“{names}”拦截，因为明文已被删除；导入哈希数据前，请用明文和相同的拦截方式再执行一次删除",
+  hashed_form_has_erased_digests:
+    "此前按“{names}”删除的哈希值，如有客户持有其明文，该客户不会被删除，但其新数据会被拦截；请用明文删除该客户",
+  hashed_form_misses_refusals:
+    "此前登记的拒绝记录，如其客户标识目前不属于任何客户，则不覆盖“{names}”；请用明文重新登记",
   address_is_digest: "“{name}”是“{identifier}”的哈希值，不能作为发送地址，请改用明文字段",
   unmerge_too_large:
     "客户 {loser} 由 {count:number} 位客户合并而成，一次最多拆分 {limit:number} 位，请先拆分并入它的客户",

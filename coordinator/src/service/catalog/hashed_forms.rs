@@ -3,38 +3,60 @@
 use tagma_core::{
     Message,
     access::Permission,
-    catalog::{ApplyDocuments, Catalog},
+    catalog::{ApplyDocuments, Catalog, Purpose},
     message,
 };
 
 use crate::{error::Result, service::Context};
 
-/// Returns warnings about the hashed forms that the documents add to a cluster with people.
+/// Returns warnings about the hashed forms that the documents add.
 ///
 /// # Errors
-/// PermissionDenied if the caller may not re-resolve people, which such a form does.
+/// PermissionDenied if the caller may not re-resolve people, as such a form does if any exist.
 pub(super) fn check_new_forms(
     context: &Context,
     catalog: &Catalog,
     documents: &ApplyDocuments,
 ) -> Result<Vec<Message>> {
     let forms = catalog.new_hashed_forms(documents);
-    if forms.is_empty() || catalog.people.created == 0 {
-        return Ok(Vec::new());
+    let mut warnings = Vec::new();
+    if forms.is_empty() {
+        return Ok(warnings);
     }
-    context.caller.require(Permission::EditIdentity)?;
     let names = Vec::from_iter(forms.iter().map(|form| form.name.as_str())).join("`, `");
-    let mut warnings = vec![message!(
-        "hashed_form_reresolves",
-        "declaring `{names}` starts a re-resolution, which gives existing people their digests and \
-         applies all current identifier rules to them",
-        names
-    )];
+    if catalog.people.created > 0 {
+        context.caller.require(Permission::EditIdentity)?;
+        warnings.push(message!(
+            "hashed_form_reresolves",
+            "declaring `{names}` starts a re-resolution, which gives existing people their digests \
+             and applies all current identifier rules to them",
+            names
+        ));
+    }
     if context.directory.snapshot().has_suppressions() {
         warnings.push(message!(
             "hashed_form_misses_erased",
             "earlier erasures do not suppress the digests of `{names}`, because the erased values \
-             are gone: repeat `tagma privacy erase` with the plain values before you load digests",
+             are gone: repeat `tagma privacy erase` with the plain values and the same --suppress \
+             before you load digests",
+            names
+        ));
+        let mut known = forms.iter();
+        if known.any(|form| catalog.identifiers.contains_key(&form.name)) {
+            warnings.push(message!(
+                "hashed_form_has_erased_digests",
+                "a person who has the plain value of an erased digest of `{names}` is not erased, \
+                 but their rows with that value are suppressed: erase them by the plain value",
+                names
+            ));
+        }
+    }
+    let has_refusals = |purpose| !catalog.refusals(purpose).parts.is_empty();
+    if Purpose::ALL.into_iter().any(has_refusals) {
+        warnings.push(message!(
+            "hashed_form_misses_refusals",
+            "earlier refusals of identifiers that no person has now do not cover the digests of \
+             `{names}`: repeat `tagma privacy refuse` with the plain values",
             names
         ));
     }

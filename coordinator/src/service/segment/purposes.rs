@@ -265,8 +265,48 @@ impl PurposeService {
     }
 
     async fn store(&self, purpose: Purpose, change: Entries, withdraw: bool) -> Result<LogIndex> {
+        let writer = self.context.state::<RefusalWriter>();
+        let _turn = writer.0.lock().await;
+        self.store_in_turn(purpose, change, withdraw).await
+    }
+
+    /// Adds the digests of the people who refuse a purpose to its refusals, so that a refusal from
+    /// before a hashed form was declared survives an erasure in that form too.
+    ///
+    /// # Errors
+    /// Those of the store, of the identity map and of proposing.
+    pub(crate) async fn add_digests(&self) -> Result<()> {
         let (context, writer) = (&self.context, self.context.state::<RefusalWriter>());
         let _turn = writer.0.lock().await;
+        let catalog = context.catalog();
+        let forms = catalog.identifiers.values();
+        let forms = forms.filter(|one| one.hash_of.is_some());
+        let forms = Vec::from_iter(forms.map(|one| one.number));
+        if forms.is_empty() {
+            return Ok(());
+        }
+        context.directory.reached(catalog.applied).await?;
+        for purpose in Purpose::ALL {
+            for part in &catalog.refusals(purpose).parts {
+                let (entries, forms) = (context.lists.entries(part).await?, forms.clone());
+                let map = context.directory.snapshot();
+                let digests = spawn_blocking(move || digests_of(&map, &entries, &forms)).await;
+                let digests =
+                    digests.map_err(|error| Error::wrap(ErrorKind::Internal, &error))??;
+                self.store_in_turn(purpose, digests, false).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The caller holds the [`RefusalWriter`].
+    async fn store_in_turn(
+        &self,
+        purpose: Purpose,
+        change: Entries,
+        withdraw: bool,
+    ) -> Result<LogIndex> {
+        let context = &self.context;
         let (catalog, term) = (context.catalog(), context.raft.leadership().borrow().term);
         let (before, mut stored) = (catalog.refusals(purpose), Vec::new());
         for part in &before.parts {
@@ -385,6 +425,23 @@ fn entries_of(
     }
     let people = with_merged(map.forest(), people.as_slice());
     Ok(Entries::new(identifiers, people.iter()))
+}
+
+/// The identifiers of the types `forms` that the people of `entries` have.
+fn digests_of(map: &IdentityMap, entries: &Entries, forms: &[u16]) -> Result<Entries> {
+    let unreadable = |error: tagma_identity::map::Error| Error::wrap(error.kind(), &error);
+    let mut origins = Vec::from_iter(entries.people().iter());
+    for hash in entries.identifiers() {
+        origins.extend(map.lookup(*hash).map_err(unreadable)?.map(|one| one.oneid));
+    }
+    let people = PeopleList::new(origins.into_iter().map(|one| map.forest().root(one)));
+    let mut digests = Vec::new();
+    for person in people.iter() {
+        let own = map.identifiers_of(person).map_err(unreadable)?.into_iter();
+        let own = own.filter(|one| forms.contains(&one.type_number));
+        digests.extend(own.map(|one| one.hash));
+    }
+    Ok(Entries::new(digests, []))
 }
 
 /// The parts after entries are added or withdrawn. No part is empty.
