@@ -8,12 +8,12 @@ use std::{
     sync::Arc,
 };
 
-use serde::Deserialize;
 use tagma_core::{OneId, time::MICROS_PER_SECOND};
 use tokio::sync::Mutex;
 
 use super::{
     addresses::AddressReader,
+    items::Items,
     journal::Journal,
     person_index::PersonIndex,
     state::{Member, Run},
@@ -25,41 +25,15 @@ use crate::{Engine, Error, Field, Host, READ_PEOPLE_MAX, Result, storage::Addres
 const REFRESH_MIN: i64 = 5 * MICROS_PER_SECOND;
 const REFRESH_FACTOR: i64 = 20;
 
-/// The part of a [`Member`] that the index needs.
-#[derive(Debug, Deserialize)]
-#[serde(from = "Member")]
-pub(super) struct Entry {
-    pub(super) oneid: OneId,
-    pub(super) entered_at: i64,
-    pub(super) held_out: bool,
-    pub(super) version: u16,
-    /// As [`Member::path`].
-    pub(super) path: u64,
-    /// As [`Member::draws`].
-    pub(super) draws: Box<[OneId]>,
-}
-
-impl From<Member> for Entry {
-    fn from(member: Member) -> Self {
-        Self {
-            oneid: member.oneid,
-            entered_at: member.entered_at,
-            held_out: member.held_out,
-            version: member.version,
-            path: member.path(),
-            draws: member.draws,
-        }
-    }
-}
-
 #[derive(Debug, Default)]
 pub(super) struct EntryIndex {
-    journal: Journal<Entry>,
+    /// Shares its memory with the roster while the campaign runs.
+    pub(super) journal: Journal<Member>,
     by_oneid: PersonIndex,
     /// What the addresses below were read from.
     fields: Vec<Field>,
     /// The addresses of treated people, each with one of their entries. Only new entries need it.
-    treated: HashMap<AddressHash, usize>,
+    treated: HashMap<AddressHash, u32>,
     /// (address, entry) for all held-out entries.
     held_out: BTreeSet<(AddressHash, usize)>,
     /// How many entries have been read for `treated`, and for `held_out`.
@@ -83,7 +57,7 @@ impl Engine {
 }
 
 impl EntryIndex {
-    pub(super) fn entries(&self) -> &[Entry] {
+    pub(super) fn entries(&self) -> &Items<Member> {
         self.journal.items()
     }
 
@@ -153,7 +127,7 @@ impl EntryIndex {
             let oneids = Vec::from_iter(chunk.iter().map(|&entry| self.entries()[entry].oneid));
             for (&entry, addresses) in chunk.iter().zip(reader.read(host, &oneids).await?) {
                 for address in addresses {
-                    self.treated.entry(address).or_insert(entry);
+                    self.treated.entry(address).or_insert(entry as u32);
                 }
             }
         }
@@ -176,7 +150,7 @@ impl EntryIndex {
 
     /// A treated and a held-out entry whose person has `address`, where there is one.
     pub(super) fn entries_at(&self, address: AddressHash) -> impl Iterator<Item = usize> {
-        let treated = self.treated.get(&address).copied();
+        let treated = self.treated.get(&address).map(|&entry| entry as usize);
         treated.into_iter().chain(self.held_out_at(address).next())
     }
 
@@ -210,7 +184,7 @@ impl EntryIndex {
     pub(super) fn record_contact(&mut self, address: AddressHash, own: &[usize]) {
         let entry = own.iter().find(|&&entry| !self.entries()[entry].held_out);
         if let Some(&entry) = entry.filter(|&&entry| entry < self.treated_read) {
-            self.treated.entry(address).or_insert(entry);
+            self.treated.entry(address).or_insert(entry as u32);
         }
     }
 }

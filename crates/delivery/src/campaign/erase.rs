@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use tagma_core::catalog::{Expected, RecordChange};
 
 use super::{
+    items::Items,
     journal::{Journal, unchanged},
     state::{CONVERSIONS_PREFIX, Member, Phase, RUN_PREFIX, Run, run_key},
     waves::{HeldEntry, held_key},
@@ -132,7 +133,7 @@ impl Engine {
 /// The new state of the members who are erased, or whose group an erased person's draw decided.
 /// A OneID has the same placeholder everywhere, so people who shared a draw still do. An event of a
 /// former holder can have been the erased person's, so its properties are dropped.
-fn replace_erased(members: &[Member], erased: &dyn ErasedPeople) -> BTreeMap<usize, Member> {
+fn replace_erased(members: &Items<Member>, erased: &dyn ErasedPeople) -> BTreeMap<usize, Member> {
     let mut placeholders = HashMap::new();
     for (index, member) in members.iter().enumerate() {
         if erased.contains(member.oneid) {

@@ -4,7 +4,7 @@
 //! one with the same index. Items are arrays of their fields, without names, because a campaign can
 //! have millions: only add fields at the end, with a default.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use serde::{Serialize, de::DeserializeOwned};
 use tagma_core::{
@@ -12,6 +12,7 @@ use tagma_core::{
     catalog::{Expected, ObjectRef, Record, RecordChange},
 };
 
+use super::items::Items;
 use crate::{Error, Host, Result, codec::put_record};
 
 /// Maximum number of items in one object.
@@ -19,18 +20,18 @@ const OBJECT_ITEMS_MAX: usize = 20_000;
 /// Number of objects that are not full at which they are compacted.
 const SMALL_OBJECTS_MAX: usize = 24;
 
-/// The items of a record, and the objects that they were read from.
-#[derive(Debug)]
+/// The items of a record, and the objects that they were read from. Clones share their memory.
+#[derive(Debug, Clone)]
 pub(crate) struct Journal<T> {
-    items: Vec<T>,
+    items: Items<T>,
     /// Each object, with the indexes that it sets.
-    objects: Vec<(ObjectRef, Vec<u32>)>,
+    objects: Vec<(ObjectRef, Arc<[u32]>)>,
 }
 
 impl<T> Default for Journal<T> {
     fn default() -> Self {
         Self {
-            items: Vec::new(),
+            items: Items::default(),
             objects: Vec::new(),
         }
     }
@@ -70,8 +71,8 @@ pub(super) async fn write_object<T: Serialize + Sync>(
     host.put(bytes.into()).await
 }
 
-impl<T: DeserializeOwned + Send + Sync> Journal<T> {
-    pub(crate) fn items(&self) -> &[T] {
+impl<T: Clone + DeserializeOwned + Send + Sync> Journal<T> {
+    pub(crate) fn items(&self) -> &Items<T> {
         &self.items
     }
 
@@ -119,10 +120,7 @@ impl<T: DeserializeOwned + Send + Sync> Journal<T> {
                     return Err(corrupt(&object, &problem));
                 }
                 on_change(index, self.items.get(index), &mut item);
-                match self.items.get_mut(index) {
-                    Some(slot) => *slot = item,
-                    None => self.items.push(item),
-                }
+                self.items.set(index, item);
             }
             self.objects.push((object, indexes));
         }
@@ -141,7 +139,7 @@ impl<T: Serialize + Send + Sync> Journal<T> {
         let (kept, compacted) = self.objects.split_at(self.objects_to_keep());
         let mut pairs = Vec::from_iter(changes.iter().rev().map(|(index, item)| (*index, item)));
         let mut is_listed = vec![false; self.items.len() * usize::from(!compacted.is_empty())];
-        for &index in compacted.iter().flat_map(|(_, indexes)| indexes) {
+        for &index in compacted.iter().flat_map(|(_, indexes)| &**indexes) {
             if !std::mem::replace(&mut is_listed[index as usize], true) {
                 pairs.push((index as usize, &self.items[index as usize]));
             }

@@ -20,6 +20,7 @@ mod events;
 mod graph;
 mod holdout;
 mod info;
+mod items;
 pub(crate) mod journal;
 mod matching;
 mod person_index;

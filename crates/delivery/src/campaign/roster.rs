@@ -8,6 +8,7 @@ use std::{
 use tagma_core::{OneId, catalog::Record};
 
 use super::{
+    items::Items,
     journal::Journal,
     person_index::PersonIndex,
     state::{Member, Phase, Run},
@@ -43,7 +44,7 @@ fn due_time(member: &Member) -> Option<i64> {
 }
 
 impl Roster {
-    pub(super) fn members(&self) -> &[Member] {
+    pub(super) fn members(&self) -> &Items<Member> {
         self.journal.items()
     }
 

@@ -346,8 +346,17 @@ impl Runner {
         if self.run.state != CampaignState::Running {
             return Ok(false);
         }
-        self.roster.load(host, &self.record).await?;
-        Ok(true)
+        // The index gives up its clone meanwhile, so that the roster changes its chunks in place.
+        // If a sender is using the index, a later turn shares the roster with it.
+        let mut index = self.entry_index.try_lock().ok();
+        if let Some(index) = &mut index {
+            index.journal = Journal::default();
+        }
+        let loaded = self.roster.load(host, &self.record).await;
+        if let Some(index) = &mut index {
+            index.journal = self.roster.journal.clone();
+        }
+        loaded.map(|()| true)
     }
 
     async fn pause(&self, problem: tagma_core::Message) -> Result<Option<Duration>> {

@@ -181,7 +181,7 @@ impl StepMessage<'_> {
         let entries = own.iter().map(|&entry| &index.entries()[entry]);
         let mut queued = entries.clone().rev().filter(|entry| {
             let number = self.step.step as usize - 1;
-            self.run.has_passed(entry.version, entry.path, number)
+            self.run.has_passed(entry.version, entry.path(), number)
                 && (self.step.is_alert || !entry.held_out)
         });
         let entry = queued.nth(later).or_else(|| entries.clone().next());

@@ -97,6 +97,7 @@ impl World {
             rolled_back_to: None,
             reused: None,
             live: None,
+            model_inputs: Vec::new(),
         };
         state.versions = [version].into_iter().collect();
     }

@@ -12,6 +12,7 @@ use crate::{
     campaign::{
         entry::{Newcomer, POSITION_INTERVAL, oneids},
         entry_event::{EntryEvent, EntryKey},
+        items::Items,
         runner::Runner,
         state::Run,
         waves::{Batch, HeldEntry},
@@ -80,10 +81,11 @@ impl Runner {
     /// campaign can have a new version.
     pub(in crate::campaign) async fn held_events(
         &self,
-        held: &[HeldEntry],
+        held: &Items<HeldEntry>,
     ) -> Result<Vec<Newcomer>> {
         let (host, mut query, mut all) = (&*self.engine.host, self.entry_query()?, Vec::new());
-        for chunk in held.chunks(READ_PEOPLE_MAX) {
+        for first in (0..held.len()).step_by(READ_PEOPLE_MAX) {
+            let chunk = Vec::from_iter(held.iter_from(first).take(READ_PEOPLE_MAX).copied());
             let oneids = Vec::from_iter(chunk.iter().map(HeldEntry::oneid));
             let mut times: HashMap<(OneId, EntryKey), i64> = HashMap::new();
             for (entry, aliases) in chunk.iter().zip(host.aliases(&oneids).await?) {

@@ -167,9 +167,11 @@ impl Runner {
         let (members, events) = (self.roster.members(), &mut self.events);
         let is_finished =
             |member: &&Member| !member.is_active() && !member.event.has_open_message();
-        let rest = members[events.first_unfinished..].iter();
+        let rest = members.iter_from(events.first_unfinished);
         events.first_unfinished += rest.take_while(is_finished).count();
-        for (index, member) in members.iter().enumerate().skip(events.first_unfinished) {
+        for (index, member) in
+            (events.first_unfinished..).zip(members.iter_from(events.first_unfinished))
+        {
             events.open_messages.note(index, member);
             let Some(place) = waits_at(member) else {
                 continue;
