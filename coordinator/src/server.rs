@@ -342,11 +342,13 @@ impl Coordinator {
         self.tasks.spawn(tasks::split_shared(context, stop));
     }
 
-    /// The tasks that run connectors and publish manual values.
+    /// The tasks that run connectors and exports, and publish manual values.
     fn spawn_input_tasks(&mut self, settings: &Settings) {
         let (context, stop) = (self.context.clone(), self.stop.clone());
         let connection = Connection::in_process(in_process_routes(self.own_routes()), None);
         let limits = settings.delivery.environment.clone();
+        let exports = tasks::run_exports(context.clone(), limits.clone(), stop.clone());
+        self.tasks.spawn(exports);
         let connectors = tasks::run_connectors(context.clone(), connection, limits, stop.clone());
         self.tasks.spawn(connectors);
         self.tasks.spawn(tasks::run_manual_tags(context, stop));

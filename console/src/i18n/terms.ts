@@ -12,6 +12,7 @@ export const KINDS: Terms = {
   column: "字段",
   template: "模板",
   connector: "连接器",
+  export: "定时导出",
   view: "视图",
   campaign: "活动",
   set: "同步目标",

@@ -3,9 +3,9 @@
 //! An area imports only from earlier areas, as the tidy rule `service-area` checks. The base, which
 //! alone adds methods to [`Context`], is `authn`, `area_states`, `context`, `staging` and `authz`.
 //! Then come `approval`, `read`, `identity`, `ingest`, `segment`, `manual`, `delivery`, `insight`,
-//! `partner`, `lookalike`, `tag`, `tag_health`, `connector`, `catalog`, `events`, `access`,
-//! `cluster`, `retention`, `privacy` and `project`. Of the re-exports below, the areas themselves
-//! use only `Context`.
+//! `partner`, `lookalike`, `tag`, `tag_health`, `connector`, `snapshots`, `catalog`, `events`,
+//! `access`, `cluster`, `retention`, `privacy` and `project`. Of the re-exports below, the areas
+//! themselves use only `Context`.
 
 pub(crate) mod access;
 mod approval;
@@ -29,6 +29,7 @@ pub(crate) mod project;
 mod read;
 pub(crate) mod retention;
 mod segment;
+pub(crate) mod snapshots;
 mod staging;
 mod tag;
 pub(crate) mod tag_health;
@@ -65,6 +66,7 @@ pub(crate) use self::ingest::undo::UndoProgress;
 pub(crate) use self::insight::InsightHost;
 pub(crate) use self::read::point::ReadRequest;
 pub(crate) use self::read::sql::{CATALOG, SCHEMA, SqlQuery, SqlRows, SqlService};
+pub(crate) use self::read::sql::{POSTGRES, ParameterType, ScalarType, declare_postgres};
 pub(crate) use self::read::sql::{from_ipc, to_ipc};
 pub(crate) use self::segment::changes::{Moment, Moved, SegmentAt};
 pub(crate) use self::segment::lists::{ListChange, ListService, NamedList};
@@ -72,7 +74,6 @@ pub(crate) use self::segment::person;
 pub(crate) use self::segment::purposes::{PurposeService, RefusalChange};
 pub(crate) use self::segment::queries::{MembersQuery, SegmentService};
 pub(crate) use self::segment::{count_many::COUNTED_SEGMENTS_MAX, list_draft::ListDraft};
-pub(crate) use self::tag::{
-    DueTags, ListedTag, OpenRun, OpenTagRun, PublishedVersion, TagRunService, TagService,
-};
+pub(crate) use self::tag::{DueTags, ListedTag, ModelService, OpenRun, OpenTagRun};
+pub(crate) use self::tag::{PublishedVersion, TagRunService, TagService};
 pub(crate) use self::tag::{ScoreRemoval, active_runs::ActiveRuns, purge::drop_expired_versions};

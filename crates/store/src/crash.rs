@@ -71,6 +71,10 @@ pub const CRASH_POINTS: &[&str] = &[
     // A backup on its way to its place.
     "backup.after_copy",  // an object is copied, others are not
     "backup.before_keep", // all are, no backup names them
+    // The snapshots of a scheduled export.
+    "export.after_part",      // a Parquet file is stored, others are not
+    "export.before_manifest", // all are, and the catalog has the manifest
+    "export.during_deletion", // the manifest is deleted, the Parquet files are not
     // The erasure log.
     "erasure_log.before_append", // an erasure is committed and not logged
     "erasure_log.after_replay",  // a restored cluster has replayed one more entry

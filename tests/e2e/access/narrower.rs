@@ -107,6 +107,7 @@ fn level(word: &str) -> usize {
 impl Probe {
     fn open() -> Result<Self> {
         let shop = Shop::open(&[])?;
+        super::models::add_models(&shop)?;
         let mut members = Vec::new();
         for scope in SCOPES {
             let sql = format!("SELECT oneid FROM people WHERE {scope}");

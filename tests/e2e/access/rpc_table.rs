@@ -75,6 +75,8 @@ Lookalike | count | Lookalike |
 Lookalike | define_segments count | | SaveLookalike
 ManualTag | browse | ListManualTags |
 ManualTag | browse set_tags | | SetManualValue
+Model | count | GetModel ReviewPredictions |
+Model | lookup | ExplainScore |
 Message | deliver | ListSavedMessages | SaveMessage DeleteSavedMessage
 Purpose | count | ListPurposes |
 Purpose | lookup | GetRefusals |
@@ -93,12 +95,14 @@ Project | browse | GetProject |
 Quality | browse | ListQuality |
 Retention | browse | GetRetention |
 Retention | privacy | | SetRetention
+ScheduledExport | export define | ListScheduledExports | ControlScheduledExport
+ScheduledExport | manage_channels | | DeleteScheduledExport
 Segment | count | Count CountMany Diff |
 Segment | list_members | Members |
 Segment | export | Watch |
 Segment | lookup | Contains ContainsMany |
 Segment | browse | Explain Parse Print |
-Sql | sql | Query |
+Sql | sql | Query Describe |
 Tag | browse | List Show ListRuns |
 Tag | define_tags | | Run CancelRun Rollback Delete
 TagHealth | browse count | ListHealth |

@@ -1,4 +1,4 @@
-//! Loads from real PostgreSQL, PgBouncer and MariaDB servers, and queries of real PostgreSQL clients.
+//! Loads from real PostgreSQL, PgBouncer and MariaDB servers, and real PostgreSQL clients.
 
 mod changes;
 mod clients;

@@ -19,11 +19,11 @@ pub(crate) struct Arguments {
     #[arg(value_enum, default_value_t)]
     what: What,
     /// Rows per loaded file [default: 3000000, changes: 20000000, live: 50000000, peers: 2.5 events
-    /// per person]
+    /// per person, postgres: 1000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
     rows: Option<u64>,
     /// Number of people [default: 2000000, changes: 200000, delivery: 5000000, console, erasure,
-    /// live and peers: 20000000]
+    /// live, peers and predict: 20000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     people: Option<u64>,
     /// Loads per file, each into an empty cluster; for other benchmarks, the number of rounds
@@ -50,7 +50,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     /// Directory for generated and server data; must be empty or new, and is removed at the end,
-    /// except by `peers` [default: target/bench, peers: target/bench-peers]
+    /// except by `peers` and `predict` [default: target/bench, for these two: target/bench-NAME]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
     /// Existing `tagma` binary to measure instead of building one
@@ -90,6 +90,8 @@ enum What {
     Identity,
     /// Queries and tag runs compared with ClickHouse and DuckDB; needs Python, and installs them
     Peers,
+    /// Training and scoring a predicted tag, compared with DuckDB and LightGBM, which it installs
+    Predict,
     /// Time from a click in the audience builder to the painted count; needs Node.js and Chromium
     Console,
     /// Queries after many full dumps, and loads with table-wide keys compared with keys per person
@@ -98,7 +100,10 @@ enum What {
     Erasure,
     /// Rate and latency of point reads over HTTP, compared with PostgreSQL, which it installs
     Lookup,
-    /// All benchmarks except `peers`, `console`, `changes`, `erasure`, `undo`, `lookup` and `live`
+    /// Time to read a million rows over the PostgreSQL protocol, compared with PostgreSQL
+    Postgres,
+    /// All benchmarks except `peers`, `predict`, `console`, `changes`, `erasure`, `undo`, `lookup`,
+    /// `postgres` and `live`
     #[default]
     All,
 }
@@ -109,12 +114,14 @@ impl What {
             what,
             Self::Peers | Self::Console | Self::Changes | Self::Erasure | Self::Undo | Self::Lookup
         );
-        self == what || self == Self::All && !is_separate && what != Self::Live
+        let is_separate =
+            is_separate || matches!(what, Self::Live | Self::Predict | Self::Postgres);
+        self == what || self == Self::All && !is_separate
     }
 
     /// Whether the benchmark accepts `--baseline` and `--scale`.
     fn has_baseline(self) -> bool {
-        matches!(self, Self::Peers | Self::Undo)
+        matches!(self, Self::Peers | Self::Predict | Self::Undo)
     }
 }
 
@@ -130,7 +137,9 @@ impl Arguments {
     /// Rejects flags that the benchmark would ignore, and a baseline that does not exist.
     fn check(&self) -> Result<()> {
         ensure!(
-            self.what == What::Peers || self.peers == self.peers.shared(),
+            self.what == What::Peers
+                || (self.what == What::Predict && self.peers.fits_predict())
+                || self.peers == self.peers.shared(),
             "the options under \"Options of `peers`\" in --help require `cargo xtask bench peers`"
         );
         ensure!(
@@ -181,6 +190,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         What::Cluster,
         What::Security,
         What::Lookup,
+        What::Postgres,
         What::Delivery,
         What::Journey,
         What::Console,
@@ -188,13 +198,18 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         What::Erasure,
     ];
     arguments.check()?;
-    if has(What::Peers) {
+    if has(What::Peers) || has(What::Predict) {
         compare(&workspace, arguments, &mut report)?;
     }
     if with_cluster.into_iter().any(has) {
         let folder = arguments.folder(&workspace, "target/bench");
         let subject = Subject::new(arguments.program(&workspace)?, &folder)?;
-        let measured = measure(&workspace, arguments, &subject, &mut report);
+        let measured = if has(What::Postgres) {
+            let scale = arguments.scale(lookup::transfer::ROWS, 0);
+            lookup::transfer::measure(&workspace, &subject, &scale, &mut report)
+        } else {
+            measure(&workspace, arguments, &subject, &mut report)
+        };
         if subject.is_interrupted() {
             subject.remove()?;
             bail!("interrupted; nothing is left behind");
@@ -223,8 +238,13 @@ fn compare(workspace: &Workspace, arguments: &Arguments, report: &mut Report) ->
     let people = arguments.people.unwrap_or(options.default_people());
     let scale = arguments.scale(people * 5 / 2, people);
     let program = arguments.program(workspace)?;
-    let folder = arguments.folder(workspace, "target/bench-peers");
-    peers::measure(workspace, &program, &folder, &scale, options, report)
+    let (script, folder) = match arguments.what {
+        What::Predict => (peers::PREDICT_SCRIPT, "target/bench-predict"),
+        _ => (peers::SCRIPT, "target/bench-peers"),
+    };
+    let folder = arguments.folder(workspace, folder);
+    let plan = peers::Plan::new(&program, &folder, &scale, options)?;
+    plan.measure(workspace, script, report)
 }
 
 /// What needs a cluster.

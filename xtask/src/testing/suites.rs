@@ -40,10 +40,12 @@ pub(crate) enum Suite {
     Postgres,
     /// With --all: sequences and funnels compared with ClickHouse
     Clickhouse,
-    /// With --all: random event analyses compared with DuckDB
+    /// With --all: random event analyses and exported snapshots compared with DuckDB
     Duckdb,
     /// With --all: predictive models compared with LightGBM, lifetimes and scikit-learn
     Predictions,
+    /// With --all: the official Python SDK as a client of the MCP server
+    Mcp,
     /// With --all: Java and Go stubs generated from the protos
     Stubs,
     /// With --all: every kind of fault, many times (needs root on Linux)
@@ -67,6 +69,9 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
     ("e2e", "connectors::faults::", Suite::ConnectorFaults),
     ("e2e", "databases::", Suite::Postgres),
     ("e2e", "event_analysis::duckdb::", Suite::Duckdb),
+    ("e2e", "scheduled_exports::duckdb::", Suite::Duckdb),
+    ("e2e", "predictions::", Suite::Predictions),
+    ("e2e", "access::mcp::sdk::", Suite::Mcp),
     ("e2e", "python::stubs::", Suite::Stubs),
     ("e2e", "people::random::", Suite::LongE2e),
     ("e2e", "privacy::faults::", Suite::LongE2e),
@@ -89,7 +94,6 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
         Suite::MoreSegments,
     ),
     ("delivery", "holdout::the_interval_covers_", Suite::Uplift),
-    ("predictions", "", Suite::Predictions),
     ("segments", "order::clickhouse::", Suite::Clickhouse),
     ("demo", "every_figure_of_a_small_chain", Suite::Demo),
     ("demo", "", Suite::MoreDemos),

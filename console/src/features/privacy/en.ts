@@ -91,6 +91,8 @@ export const en = {
   "copy.removed_coordinator": "The data directory of removed coordinator {{name}}",
   "copy.backups": "Backups from before the purge, until they are pruned",
   "copy.exports": "Files and query results that users have exported",
+  "copy.scheduled_export": "The systems that have loaded snapshots of export “{{name}}”",
+  "copy.snapshot": "A snapshot of export “{{name}}”, which could not be deleted in time",
   "copy.audit_log": "OneIDs in the audit log, and the keyed hashes that keep blocks and opt-outs",
   export: "Export personal data",
   "export.hint": "Everything that is stored about one person, including tags and messages.",

@@ -92,6 +92,8 @@ export const zh: Translation<typeof en> = {
   "copy.removed_coordinator": "已移除的协调节点 {{name}} 的数据目录",
   "copy.backups": "清除之前创建的备份（过期清理前）",
   "copy.exports": "用户此前导出的文件和查询结果",
+  "copy.scheduled_export": "已加载定时导出“{{name}}”快照的下游系统",
+  "copy.snapshot": "定时导出“{{name}}”中有快照未能按时删除",
   "copy.audit_log": "审计日志中的 OneID，以及用于屏蔽和退订的加密哈希",
   export: "导出个人信息",
   "export.hint": "导出一位客户的全部信息，包括标签和消息记录。",

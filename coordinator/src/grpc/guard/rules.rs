@@ -113,6 +113,7 @@ const RULES: &[Rule] = rules! {
         SetPurposeSegment => Needs(&[Permission::Privacy]), Some(Category::Change);
     }
     "tagma.sql.v1.SqlService" {
+        Describe => Needs(&[Sql]), None;
         Query => Needs(&[Sql]), Some(Category::Export);
     }
     "arrow.flight.protocol.FlightService" {
@@ -160,6 +161,11 @@ const RULES: &[Rule] = rules! {
         ListManualTags => Needs(&[Browse]), Some(Category::View);
         SetManualValue => Needs(&[Browse, Permission::SetTags]), Some(Category::Change);
     }
+    "tagma.export.v1.ScheduledExportService" {
+        ListScheduledExports => Needs(&[Export, Define]), None;
+        ControlScheduledExport => Needs(&[Export, Define]), Some(Category::Change);
+        DeleteScheduledExport => Needs(&[ManageChannels]), Some(Category::Change);
+    }
     "tagma.export.v1.ExportService" {
         ExportMembers => Needs(&[ListMembers]), Some(Category::Export);
         ExportQuery => Needs(&[Sql]), Some(Category::Export);
@@ -190,6 +196,10 @@ const RULES: &[Rule] = rules! {
         ListHealth => Needs(&[Browse, Count]), None;
         CheckHealth => Needs(&[Define]), Some(Category::Change);
         GetLineage ExportLineage => Needs(&[Browse]), Some(Category::View);
+    }
+    "tagma.tag.v1.ModelService" {
+        GetModel ReviewPredictions => Needs(&[Count]), Some(Category::View);
+        ExplainScore => Needs(&[Lookup]), Some(Category::View);
     }
     "tagma.tag.v1.TagService" {
         List Show ListRuns => Needs(&[Browse]), None;
@@ -284,7 +294,7 @@ const RULES: &[Rule] = rules! {
     }
     "tagma.shard.v1.ShardService" {
         Count Tally Members Person People RecentRows Identifiers CollectRows FindUnsettled
-            DeadLetters HoldPeople SqlPart ScanKeys PurgeShard RunTags => Nodes, None;
+            DeadLetters HoldPeople SqlPart ScanKeys ScanForModel PurgeShard RunTags => Nodes, None;
     }
 };
 

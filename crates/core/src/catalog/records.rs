@@ -188,9 +188,10 @@ impl RecordChange {
     /// The kind and name of the document, if the key is that of one, such as `channel/NAME`.
     pub fn document(&self) -> Option<(&str, Name)> {
         match self.key.split_once('/')? {
-            (kind @ ("channel" | "campaign" | "policy" | "connector" | "message"), name) => {
-                Some((kind, Name::new(name).ok()?))
-            }
+            (
+                kind @ ("channel" | "campaign" | "policy" | "connector" | "message" | "export"),
+                name,
+            ) => Some((kind, Name::new(name).ok()?)),
             _ => None,
         }
     }
@@ -220,6 +221,8 @@ impl RecordChange {
             Some(("message" | "link" | "clicks", _)) if self.action != RecordAction::Delete => {
                 super::JOURNEYS_LEVEL
             }
+            // Older versions would neither write nor delete snapshots.
+            Some(("export" | "export-state" | "export-purge", _)) => super::PRIVACY_LEVEL,
             // Older versions would never complete these requests.
             Some(("privacy", _)) => super::PRIVACY_LEVEL,
             // Older versions send to these addresses.

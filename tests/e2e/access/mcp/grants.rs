@@ -139,6 +139,10 @@ pub(super) fn even_an_admin_gets_no_identifier(admin: &Assistant) -> Result<()> 
         assert_no_identifier(tool, &result);
         assert!(result["withheld"].is_string(), "{arguments}: {result}");
     }
+    raw_identifiers_do_not_exist(admin)
+}
+
+fn raw_identifiers_do_not_exist(admin: &Assistant) -> Result<()> {
     // The command line shows these to the same token.
     let shown = admin
         .session

@@ -26,7 +26,7 @@ const ARROWS: &[(&str, &str)] = &[
     ("audit", "macros store core"),
     ("transport", "macros proto core"),
     ("client", "macros transport proto core"),
-    ("web", "auth transport proto core"),
+    ("web", "auth mcp transport proto core"),
     ("postgres", "auth cells macros transport proto core"),
     ("mcp", "auth macros transport proto core"),
     ("fake-cluster", "proto core"),

@@ -31,6 +31,7 @@ const AREAS: &[&str] = &[
     "tag",
     "tag_health",
     "connector",
+    "snapshots",
     "catalog",
     "events",
     "access",

@@ -78,6 +78,7 @@ fn written(document: &Document) -> Option<Node> {
         Document::Segment(segment) => Some(segment.to_document()),
         Document::Template(template) => Some(template.to_document()),
         Document::View(view) => Some(view.to_document()),
+        Document::Export(export) => Some(export.to_document()),
     }
 }
 

@@ -1,0 +1,1 @@
+var e=[`predict`,`lifetime_value`,`uplift`],t=t=>e.some(e=>e===t),n=[`spend`,`purchases`,`active`],r=[`modified_bg_nbd`,`bg_nbd`];export{t as i,e as n,r,n as t};

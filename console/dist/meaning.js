@@ -1,0 +1,1 @@
+function e(e,t,n,r){let{negate:i,value:a=`spend`,horizon:o=365}=n;return e(`meaning.${t===`lifetime_value`?a:t===`predict`&&i?`negated`:t}`,{rows:r,horizon:e(`days`,{count:o})})}export{e as t};

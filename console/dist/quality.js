@@ -1,0 +1,1 @@
+function e(e){return e>=.8?`strong`:e>=.65?`useful`:`weak`}function t({low:e,high:t},n){return n<e?`better`:n>t?`worse`:`same`}function n({deciles:e},t){return e.slice(0,t).reduce((e,{lift:t})=>e+t,0)/e.length}var r=(e,t=2)=>`${e>0?`+`:``}${(100*e).toFixed(t)}`;export{e as i,n,r,t};
