@@ -16,6 +16,7 @@ use super::{
     items::Items,
     journal::Journal,
     person_index::PersonIndex,
+    roster::Roster,
     state::{Member, Run},
 };
 use crate::{Engine, Error, Field, Host, READ_PEOPLE_MAX, Result, storage::AddressHash};
@@ -27,8 +28,8 @@ const REFRESH_FACTOR: i64 = 20;
 
 #[derive(Debug, Default)]
 pub(super) struct EntryIndex {
-    /// Shares its memory with the roster while the campaign runs.
-    pub(super) journal: Journal<Member>,
+    /// These two share their memory with the roster.
+    journal: Journal<Member>,
     by_oneid: PersonIndex,
     /// What the addresses below were read from.
     fields: Vec<Field>,
@@ -71,6 +72,11 @@ impl EntryIndex {
     pub(super) fn last_entries_of(&self, oneid: OneId, aliases: &[OneId]) -> Vec<usize> {
         let last = |&oneid: &OneId| self.entries_of(oneid, &[]).pop();
         aliases.iter().chain([&oneid]).filter_map(last).collect()
+    }
+
+    /// Replaces the members with those of `roster`. [`Self::load`] continues from there.
+    pub(super) fn share(&mut self, roster: &Roster) {
+        (self.journal, self.by_oneid) = (roster.journal.clone(), roster.by_oneid.clone());
     }
 
     /// Catches up with the stored members.

@@ -1,12 +1,15 @@
 //! `PersonIndex`: the positions of a campaign's entries by OneID, in 6 to 12 bytes each.
 
+use std::sync::Arc;
+
 use hashbrown::HashTable;
 use tagma_core::OneId;
 
 /// It stores only positions, so each call needs `oneid_at`, which returns the OneID at one. An
-/// entry whose OneID has been replaced by an erasure is not found any more.
-#[derive(Debug, Default)]
-pub(super) struct PersonIndex(HashTable<u32>);
+/// entry whose OneID has been replaced by an erasure is not found any more. Clones share their
+/// memory until one of them grows.
+#[derive(Debug, Clone, Default)]
+pub(super) struct PersonIndex(Arc<HashTable<u32>>);
 
 fn hash(oneid: OneId) -> u64 {
     let number = oneid.get().cast_unsigned();
@@ -17,10 +20,14 @@ fn hash(oneid: OneId) -> u64 {
 impl PersonIndex {
     /// Adds the positions below `len` that it lacks.
     pub(super) fn catch_up(&mut self, len: usize, oneid_at: impl Fn(usize) -> OneId) {
+        if len == self.0.len() {
+            return;
+        }
+        let table = Arc::make_mut(&mut self.0);
         let hash_at = |position: &u32| hash(oneid_at(*position as usize));
-        self.0.reserve(len - self.0.len(), hash_at);
-        for position in self.0.len() as u32..len as u32 {
-            self.0.insert_unique(hash_at(&position), position, hash_at);
+        table.reserve(len - table.len(), hash_at);
+        for position in table.len() as u32..len as u32 {
+            table.insert_unique(hash_at(&position), position, hash_at);
         }
     }
 

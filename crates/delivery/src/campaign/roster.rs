@@ -28,7 +28,7 @@ pub(super) struct Roster {
     /// (step, ledger position, member) of those who may need a fallback.
     sending: BTreeSet<(u16, u32, u32)>,
     /// By the OneID at entry.
-    by_oneid: PersonIndex,
+    pub(super) by_oneid: PersonIndex,
     /// The layers of all members.
     pub(super) layers: HashSet<Arc<String>>,
     /// The number of members by the clock hour of their entry.

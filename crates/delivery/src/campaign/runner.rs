@@ -350,11 +350,11 @@ impl Runner {
         // If a sender is using the index, a later turn shares the roster with it.
         let mut index = self.entry_index.try_lock().ok();
         if let Some(index) = &mut index {
-            index.journal = Journal::default();
+            index.share(&Roster::default());
         }
         let loaded = self.roster.load(host, &self.record).await;
         if let Some(index) = &mut index {
-            index.journal = self.roster.journal.clone();
+            index.share(&self.roster);
         }
         loaded.map(|()| true)
     }
