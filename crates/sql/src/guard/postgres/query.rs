@@ -14,6 +14,7 @@ use super::rows::{Relation, relations, source_sql};
 use super::session::Settings;
 use super::types::{CHAR_OID, OID_OID};
 use super::views::{derived, own_query, view_of};
+use super::zones::check_clock_columns;
 use crate::guard::dialect::parse_postgres;
 use crate::guard::error::{self, Error};
 use crate::guard::metadata::TableList;
@@ -84,6 +85,7 @@ impl Translator<'_> {
             }
             Ok(())
         })?;
+        check_clock_columns(query)?;
         let mut types = Vec::new();
         if reads_catalog {
             simplify(query)?;

@@ -2,11 +2,82 @@
 //!
 //! Such a value is represented by the instant at which the query's zone shows that time. Where the
 //! text of an expression gives it the type `timestamp`, `AT TIME ZONE` and `epoch` read it as a
-//! clock time.
+//! clock time. Where only a subquery's text does, the query is rejected.
 
-use sqlparser::ast::{BinaryOperator, DataType, Expr, TimezoneInfo};
+use std::collections::BTreeSet;
 
-use crate::guard::syntax::{arguments, as_string, call, number, plain_name, string, take};
+use sqlparser::ast::{BinaryOperator, DataType, Expr, Query, SelectItem, TimezoneInfo};
+
+use crate::guard::error::{Error, place_of, refused};
+use crate::guard::syntax::{
+    arguments, as_string, call, column_of, normalized, number, plain_name, string, take,
+};
+use crate::guard::walk::{Node, Step, walk_query};
+
+/// The names of columns that may have the type `timestamp`.
+type ClockColumns = BTreeSet<String>;
+
+/// Rejects a query whose result depends on whether a subquery's column has a time zone. Names are
+/// not resolved yet, so any earlier subquery's column with the same name counts.
+pub(super) fn check_clock_columns(query: &mut Query) -> Result<(), Error> {
+    // For each enclosing SELECT. Its subqueries are known only when it is left.
+    let mut operands: Vec<Vec<Expr>> = Vec::new();
+    let mut columns = ClockColumns::new();
+    walk_query(query, &mut |step| {
+        match step {
+            Step::Enter(Node::Select(_)) => operands.push(Vec::new()),
+            Step::Enter(Node::Expr(expr)) => {
+                if let Some(own) = operands.last_mut() {
+                    own.extend(zone_dependent_operand(expr).as_deref().cloned());
+                }
+            }
+            Step::Leave(Node::Select(select)) => {
+                let mut own = operands.pop().unwrap_or_default().into_iter();
+                own.try_for_each(|mut operand| check_operand(&mut operand, &columns))?;
+                let items = select.projection.iter_mut();
+                let names = Vec::from_iter(items.filter_map(|item| clock_column(item, &columns)));
+                columns.extend(names);
+            }
+            _ => {}
+        }
+        Ok(())
+    })
+}
+
+fn check_operand(operand: &mut Expr, columns: &ClockColumns) -> Result<(), Error> {
+    if is_clock_time(operand, columns) == has_no_zone(operand) {
+        return Ok(());
+    }
+    let what = "AT TIME ZONE or `epoch` on a subquery's column without a time zone";
+    let instead = "cast the column, with `::timestamp` for a clock time or `::timestamptz`";
+    Err(refused(what, place_of(operand), instead))
+}
+
+fn clock_column(item: &mut SelectItem, columns: &ClockColumns) -> Option<String> {
+    let SelectItem::ExprWithAlias { expr, alias } = item else {
+        return None;
+    };
+    is_clock_time(expr, columns).then(|| normalized(alias))
+}
+
+/// The operand that [`read_clock_times`] treats differently if it has no zone.
+fn zone_dependent_operand(whole: &mut Expr) -> Option<&mut Expr> {
+    match whole {
+        Expr::AtTimeZone { timestamp, .. } => Some(timestamp),
+        Expr::Extract { field, expr, .. } => is_epoch(&field.to_string()).then_some(expr),
+        Expr::Function(function) => {
+            let name = plain_name(&function.name);
+            let [first, time]: [&mut Expr; 2] = arguments(function)?.try_into().ok()?;
+            let is_of_epoch = name == "date_part" && as_string(first).is_some_and(is_epoch);
+            (name == "timezone" || is_of_epoch).then_some(time)
+        }
+        _ => None,
+    }
+}
+
+fn is_epoch(part: &str) -> bool {
+    part.trim_matches('\'').eq_ignore_ascii_case("epoch")
+}
 
 /// Rewrites `whole` if it depends on the zone of an operand that has none. The operands must not
 /// be translated yet.
@@ -51,26 +122,34 @@ fn instant(time: &mut Expr, zone: &mut Expr) -> Option<Expr> {
 }
 
 fn read_as_utc(part: &str, time: &mut Expr) {
-    if part.trim_matches('\'').eq_ignore_ascii_case("epoch") && has_no_zone(time) {
+    if is_epoch(part) && has_no_zone(time) {
         *time = call("to_local_time", vec![take(time)]);
     }
 }
 
 /// Whether the text of `expr` shows that PostgreSQL gives it the type `timestamp`.
 fn has_no_zone(expr: &mut Expr) -> bool {
+    is_clock_time(expr, &ClockColumns::new())
+}
+
+/// As [`has_no_zone`], if `columns` have that type.
+fn is_clock_time(expr: &mut Expr, columns: &ClockColumns) -> bool {
     let data_type: &DataType = match expr {
-        Expr::Nested(inner) => return has_no_zone(inner),
-        Expr::AtTimeZone { timestamp, .. } => return !has_no_zone(timestamp),
+        Expr::Identifier(_) | Expr::CompoundIdentifier(_) => {
+            return column_of(expr).is_some_and(|name| columns.contains(&name));
+        }
+        Expr::Nested(inner) => return is_clock_time(inner, columns),
+        Expr::AtTimeZone { timestamp, .. } => return !is_clock_time(timestamp, columns),
         Expr::BinaryOp { left, op, right } => {
             let is_shift = *op == BinaryOperator::Plus || is_interval(right);
-            return is_shift && (has_no_zone(left) || has_no_zone(right));
+            return is_shift && (is_clock_time(left, columns) || is_clock_time(right, columns));
         }
         Expr::Function(function) => {
             let name = plain_name(&function.name);
             return match (name.as_str(), arguments(function).as_deref_mut()) {
-                ("timezone", Some([_, time])) => !has_no_zone(time),
+                ("timezone", Some([_, time])) => !is_clock_time(time, columns),
                 ("date_trunc", Some([_, time]))
-                | ("coalesce" | "max" | "min", Some([time, ..])) => has_no_zone(time),
+                | ("coalesce" | "max" | "min", Some([time, ..])) => is_clock_time(time, columns),
                 _ => false,
             };
         }
