@@ -142,7 +142,7 @@ fn readable_tables(host: &dyn Host, form: &ModelForm) -> Vec<TableSchema> {
     tables
 }
 
-/// The columns of the used features, and the time of each table that can make a person eligible.
+/// The columns of the used features, and one of each table that can make a person eligible.
 fn inputs(scorer: &Scorer, tables: &[TableSchema]) -> Vec<TagSource> {
     let Scorer::Trees(scorer) = scorer else {
         return Vec::new();
@@ -159,6 +159,14 @@ fn inputs(scorer: &Scorer, tables: &[TableSchema]) -> Vec<TagSource> {
             .column()
             .filter(|_| used.contains(&position));
         columns.extend(column.or(time).map(|column| (&source.rows.table, column)));
+    }
+    if plan.spec.needs_no_activity && plan.spec.eligible.is_none() {
+        for feature in &plan.features {
+            let table = &plan.sources[feature.source].rows.table;
+            if !columns.iter().any(|(known, _)| *known == table) {
+                columns.extend(feature.measure.column().map(|column| (table, column)));
+            }
+        }
     }
     let sources = columns.into_iter().map(|(table, column)| TagSource {
         table: table.clone(),

@@ -1,4 +1,5 @@
 // The tag builder: the form on the left, and its preview on the right.
+
 import { Alert, Button, Stack } from "@mantine/core";
 import { type ReactNode, useMemo, useRef, useState } from "react";
 import { useTags } from "@/api/catalog";
@@ -10,6 +11,7 @@ import { ChangeError } from "@/ui/ChangeError";
 import { Page } from "@/ui/Page";
 import { PlanDialog } from "@/ui/PlanDialog";
 import { useT as useChangesT } from "../changes/texts";
+import { isModelMethod } from "../predictions/keys";
 import { useT as useTagsT } from "../tags/texts";
 import classes from "./Builder.module.css";
 import { Conflict } from "./Conflict";
@@ -109,6 +111,7 @@ export function Builder({ form, onChange, saved, notice, onDiscard }: Props) {
               stored={form.revision !== ""}
               offersLive={canBeLive(form.method)}
               computed={form.method !== "manual"}
+              canKeepLast={form.method !== "manual" && !isModelMethod(form.method)}
               nameGap={attempted || nameProblem !== "title" ? nameProblem : undefined}
               onChange={(next) => onChange({ ...form, settings: next })}
             />

@@ -95,6 +95,7 @@ interface Props {
   offersLive: boolean;
   /** False for a manual tag, which the server updates by itself. */
   computed: boolean;
+  canKeepLast: boolean;
   nameGap: GapId | undefined;
   onChange(settings: Settings): void;
 }
@@ -104,6 +105,7 @@ export function SettingsSection({
   stored,
   offersLive,
   computed,
+  canKeepLast,
   nameGap,
   onChange,
 }: Props) {
@@ -221,8 +223,8 @@ export function SettingsSection({
           </SimpleGrid>
           <Checkbox
             label={t("keepLast")}
-            disabled={!computed}
-            checked={settings.keepLast}
+            disabled={!canKeepLast}
+            checked={canKeepLast && settings.keepLast}
             onChange={({ target }) => set({ keepLast: target.checked, live: false })}
           />
         </details>

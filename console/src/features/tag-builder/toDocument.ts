@@ -165,7 +165,7 @@ export async function toDocument(
     timezone: optional(settings.timezone),
     schedule: optional(cronOf(settings.schedule) ?? ""),
     history: readWhole(settings.history),
-    on_missing: settings.keepLast ? "keep_last" : undefined,
+    on_missing: settings.keepLast && !isModelMethod(form.method) ? "keep_last" : undefined,
     live: settings.live || undefined,
     refresh: isAlwaysCurrent ? undefined : settings.refresh,
     text: settings.text,

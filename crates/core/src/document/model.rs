@@ -347,6 +347,10 @@ mod tests {
                 "live: true\npredict: {table: t, horizon: 9}",
                 "cannot be live",
             ),
+            (
+                "on_missing: keep_last\npredict: {table: t, horizon: 9}",
+                "earlier models",
+            ),
             ("lifetime_value: {table: t}", "`amount` is missing"),
             (
                 "lifetime_value: {table: t, value: active, amount: n}",

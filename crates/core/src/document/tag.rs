@@ -54,6 +54,11 @@ pub(super) fn tag(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<Tag
         "on_missing",
         &MISSING.map(|missing| (missing.name(), missing)),
     );
+    let is_predicted = ModelMethod::KEYS.into_iter().any(|key| fields.has(key));
+    if is_predicted && on_missing == Some(OnMissing::KeepLast) {
+        let problem = "a predicted tag cannot keep the scores of earlier models";
+        fields.fault(fields.line_of("on_missing"), problem, "remove `on_missing`");
+    }
     let history = fields
         .count("history", 1, HISTORY_MAX)
         .unwrap_or(TAG_HISTORY_DEFAULT);

@@ -1,6 +1,7 @@
 //! Whether the current person is an example, with which label, and by which key.
 
 use tagma_core::{
+    OneId,
     journal::IDENTITIES,
     schema::{Column, ColumnType, ExperimentForm, Name, TableKind, TableLabels, TableSchema},
 };
@@ -30,6 +31,7 @@ struct Entries {
     input: usize,
     /// The code of the event of treated people, in the input's only column.
     treated: f64,
+    keys: KeyReader,
     today: i32,
 }
 
@@ -62,6 +64,7 @@ impl LabelReader {
                 let entries = Entries {
                     input,
                     treated: column.code(ExperimentForm::ENTRY_EVENTS[0]),
+                    keys: KeyReader::new(inputs)?,
                     today: *today,
                 };
                 (vec![*start], Some(entries))
@@ -81,7 +84,13 @@ impl LabelReader {
     }
 
     /// `None` if the person is not part of the experiment.
-    pub(super) fn read(&self, inputs: &[Input], member: Membership, period: usize) -> Option<Case> {
+    pub(super) fn read(
+        &self,
+        inputs: &[Input],
+        oneid: OneId,
+        member: Membership,
+        period: usize,
+    ) -> Option<Case> {
         let (mut cutoff, mut since) = (self.cutoffs[period], i64::MIN);
         let mut is_treated = member == Membership::Treated;
         if let Some(entries) = &self.entries {
@@ -91,8 +100,9 @@ impl LabelReader {
             if cutoff.saturating_add_unsigned(self.horizon_days) > entries.today {
                 return None;
             }
-            // After a merge, one message has reached the person.
-            is_treated = input.columns[0].cells[input.rows.clone()].contains(&entries.treated);
+            let key = entries.keys.read(inputs, oneid.get());
+            let drawn = first + drawn_entry(&input.times[input.rows.clone()], key);
+            is_treated = input.columns[0].cells[drawn] == entries.treated;
         } else if self.is_experiment && member == Membership::Other {
             return None;
         }
@@ -114,6 +124,17 @@ impl LabelReader {
             group,
         })
     }
+}
+
+/// Which of a person's entries, by their ascending times, decides the group: the first, or a
+/// random one of those that are tied after a merge.
+///
+/// Whether people merge or enter again can depend on their outcome. If any treated entry made a
+/// person treated, the groups would no longer be comparable.
+fn drawn_entry(times: &[i64], key: u64) -> usize {
+    let tied = times.partition_point(|time| *time == times[0]);
+    // Sampling uses the key itself.
+    (mix(key) % tied as u64) as usize
 }
 
 /// Hashes a person's identifiers into a key that, unlike a OneID, is the same in every cluster.
@@ -164,5 +185,25 @@ impl KeyReader {
         let hashes = input.columns[0].cells[input.rows.clone()].iter();
         let lowest = hashes.map(|hash| *hash as u64).min();
         mix(lowest.unwrap_or(oneid.cast_unsigned()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_entry_decides_the_group_and_ties_are_drawn_evenly() {
+        let counts = |times: &[i64]| {
+            let mut counts = [0; 3];
+            (0..1_000).for_each(|key| counts[drawn_entry(times, key)] += 1);
+            counts
+        };
+        assert_eq!(counts(&[5, 6, 6]), [1_000, 0, 0]);
+        let [first, _, later] = counts(&[5, 5, 6]);
+        assert!(
+            (450..=550).contains(&first) && later == 0,
+            "{first}, {later}"
+        );
     }
 }

@@ -235,7 +235,10 @@ impl Visitor for Survey {
     fn visit(&mut self, person: &Person<'_>, result: &mut ScanResult) -> Result<()> {
         self.counters.iter_mut().for_each(|one| one.add(person));
         for (period, features) in self.eligibility.iter().enumerate() {
-            let Some(case) = self.labels.read(person.inputs, person.member, period) else {
+            let Some(case) = self
+                .labels
+                .read(person.inputs, person.oneid, person.member, period)
+            else {
                 continue;
             };
             let is_eligible = features.is_eligible(person.inputs, case.cutoff);
@@ -300,7 +303,9 @@ impl Visitor for Sampler {
             return Ok(());
         }
         for (period, features) in self.features.iter().enumerate() {
-            if let Some(case) = self.labels.read(person.inputs, person.member, period)
+            if let Some(case) = self
+                .labels
+                .read(person.inputs, person.oneid, person.member, period)
                 && is_sampled[usize::from(case.class)]
                 && features.is_eligible(person.inputs, case.cutoff)
             {
