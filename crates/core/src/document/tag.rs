@@ -38,6 +38,8 @@ pub(super) fn tag(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<Tag
     let name = fields.required_name("tag");
     let live = live(fields);
     let refresh = refresh(fields, live);
+    let is_predicted = ModelMethod::KEYS.into_iter().any(|key| fields.has(key));
+    let on_missing_line = fields.line_of("on_missing");
     let (kind, origin) = if fields.has("manual") {
         fields.manual(name.as_ref())
     } else {
@@ -54,10 +56,9 @@ pub(super) fn tag(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<Tag
         "on_missing",
         &MISSING.map(|missing| (missing.name(), missing)),
     );
-    let is_predicted = ModelMethod::KEYS.into_iter().any(|key| fields.has(key));
     if is_predicted && on_missing == Some(OnMissing::KeepLast) {
         let problem = "a predicted tag cannot keep the scores of earlier models";
-        fields.fault(fields.line_of("on_missing"), problem, "remove `on_missing`");
+        fields.fault(on_missing_line, problem, "remove `on_missing`");
     }
     let history = fields
         .count("history", 1, HISTORY_MAX)
