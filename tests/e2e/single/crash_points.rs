@@ -59,11 +59,12 @@ const WAYS: [Way; 7] = [
 ];
 
 /// Ways that have tests of their own.
-const ELSEWHERE: [&str; 6] = [
+const ELSEWHERE: [&str; 7] = [
     "clean.",
     "undo.",
     "reresolve.",
     "backup.",
+    "export.",
     "erasure_log.",
     "rewrite.",
 ];

@@ -19,6 +19,8 @@ use crate::demo::client::number;
 /// Later than any run of the benchmark, so that no row is too old to count.
 const AT: &str = "2099-01-01T00:00:00Z";
 
+const SETTLING_TIME: Duration = Duration::from_secs(30);
+
 /// The goal and the hold-out group add their indexes. The group is too small to get an event.
 const DOCUMENTS: &str = "table: bookings
 kind: events
@@ -53,7 +55,7 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
     book(subject, &cluster, scale.people)?;
     // The rows are not part of the journey, nor is what the allocator has kept from their load.
     let cluster = subject.restart(cluster)?;
-    let (before, started) = (resident_mib(&cluster)?, Instant::now());
+    let (before, started) = (settled_mib(&cluster)?, Instant::now());
     let resume = ["campaign", "resume", "journey"];
     cluster.client.ask_quietly(&resume)?;
     let peak = until_all_wait(&cluster, scale.people)?;
@@ -82,6 +84,18 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
 fn resident_mib(cluster: &Cluster) -> Result<f64> {
     let bytes = resident_bytes(cluster.server_process());
     Ok(bytes.context("cannot read the server's memory use")? as f64 / MIB)
+}
+
+/// The lowest memory of an idle server. Just after a start, it still includes what recovery has
+/// freed, which the journey would use without seeming to need any.
+fn settled_mib(cluster: &Cluster) -> Result<f64> {
+    let (started, mut lowest) = (Instant::now(), f64::MAX);
+    while started.elapsed() < SETTLING_TIME {
+        cluster.client.ask_quietly(&["count", "TRUE"])?;
+        thread::park_timeout(Duration::from_secs(1));
+        lowest = resident_mib(cluster)?.min(lowest);
+    }
+    Ok(lowest)
 }
 
 /// Loads a booking for each person while the journey is paused. Its number is the person's.
