@@ -325,6 +325,7 @@ impl ShardCalls for ShardClients {
             bytes_max: leavers.bytes_max as u64,
             tables: leavers.tables.clone(),
             hidden_only: leavers.hidden_only,
+            distinct_only: leavers.distinct_only,
             known_log_index: leavers.known_at.map_or(0, |index| index.0),
         };
         let answer = self

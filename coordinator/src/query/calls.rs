@@ -146,6 +146,8 @@ pub(crate) struct Leavers {
     pub(crate) bytes_max: usize,
     /// Of rows of declared tables only whose they are and what they are known by.
     pub(crate) hidden_only: bool,
+    /// With `hidden_only`: one row is enough of those with the same person, origin and identifiers.
+    pub(crate) distinct_only: bool,
     /// An index at which the caller has these rows already; see [`CollectedRows::only_added`].
     pub(crate) known_at: Option<LogIndex>,
 }

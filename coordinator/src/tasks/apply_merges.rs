@@ -184,6 +184,7 @@ async fn give_back(
         tables: Vec::new(),
         bytes_max: 0,
         hidden_only: false,
+        distinct_only: false,
         known_at: None,
     };
     let collected = context.router.collect_rows(catalog, served, &leavers);
@@ -244,6 +245,7 @@ async fn land(
         tables: Vec::new(),
         bytes_max: LANDING_BYTES,
         hidden_only: false,
+        distinct_only: false,
         known_at: None,
     };
     let rows = context

@@ -4,34 +4,45 @@
 //! A deleted table is repaired in the same way, as if all of its rows were one load.
 //!
 //! Owns the order: merges that were decided before land first, loads are settled one after the
-//! other, shards in order, some people at a time. What is pending stands in the catalog. Whoever
-//! leads next begins from the front, and finds nothing to do where people are settled.
+//! other, and the survivors of later merges come after all shards. What is pending stands in the
+//! catalog. The next leader begins from the front, and changes nothing where people are settled.
 
 mod batches;
+mod shard;
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::BTreeSet,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
 
+use futures::{StreamExt, stream::FuturesUnordered};
 use tagma_core::{
-    LogIndex, OneId, ShardId,
+    LogIndex, OneId,
     catalog::{Catalog, Command, DropTable, ProducerId, RequestId},
-    limits::PEOPLE_PER_LANDING,
     schema::Name,
 };
 use tagma_store::crash_point;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-use self::batches::RepairBatches;
+use self::{batches::RepairBatches, shard::ShardRepair};
 use crate::{
     error::Result,
     proposal::propose_accepted,
-    query::{UndoneLoad, Unsettled},
     sequencer::PeopleChange,
     service::{Context, MergeWaiters, UndoProgress},
 };
 
 /// Pause after people could not be settled.
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(1);
+
+/// Shards that are repaired concurrently: a worker reads one batch while the leader builds the
+/// entry of another. More would only wait for the write barrier.
+const CONCURRENT_SHARDS: usize = 2;
 
 /// Runs until `stop`.
 pub(crate) async fn settle_undone(context: Context, stop: CancellationToken) {
@@ -85,33 +96,30 @@ struct Look {
     /// When it was undone.
     undone: LogIndex,
     table: Name,
-    shards: Vec<ShardId>,
-    /// The start of the next page.
-    position: Position,
-    /// The people before this position are repaired. From here to `position`, some are waiting.
-    finished: Position,
-    /// People whose rows must move. Reading whole rows is expensive, so they wait for more.
-    waiting: BTreeSet<OneId>,
-    in_place: RepairBatches,
-    moving: RepairBatches,
+    shards: Vec<ShardRepair>,
+    /// Repairs the survivors of people who were merged away before their turn.
+    survivors: RepairBatches,
 }
 
-/// A position among the people of all shards.
-#[derive(Debug, Clone, Copy, Default)]
-struct Position {
-    /// An index into [`Look::shards`].
-    shard: usize,
-    /// `None`: before the shard's first person.
-    after: Option<OneId>,
+/// What the repairs of all shards share during one attempt.
+struct Job<'a> {
+    context: &'a Context,
+    load: ProducerId,
+    table: Name,
+    /// The catalog at the start, by which progress is counted.
+    catalog: Arc<Catalog>,
+    /// People whose turn has not come.
+    left: AtomicU64,
+    /// Held during a write barrier, so that the writes that wait for it come before the next one.
+    barrier: tokio::sync::Mutex<()>,
 }
 
-impl Position {
-    /// The position after a page that starts here.
-    fn after(self, page: &Unsettled) -> Self {
-        Self {
-            shard: self.shard + usize::from(page.through.is_none()),
-            after: page.through,
-        }
+impl Job<'_> {
+    /// Reports that so many more people have had their turn.
+    fn advance(&self, people: u64) {
+        let left = self.left.fetch_sub(people, Ordering::Relaxed) - people;
+        // Zero would mean that the repair is not running.
+        UndoProgress::shared(self.context).set(self.load, left.max(1));
     }
 }
 
@@ -131,12 +139,8 @@ impl Look {
             load,
             undone,
             table: table.clone(),
-            shards: shards.collect(),
-            position: Position::default(),
-            finished: Position::default(),
-            waiting: BTreeSet::new(),
-            in_place: RepairBatches::in_place(load),
-            moving: RepairBatches::moving(load),
+            shards: shards.map(ShardRepair::new).collect(),
+            survivors: RepairBatches::moving(),
         })
     }
 
@@ -148,21 +152,19 @@ impl Look {
         let _waiting = MergeWaiters::shared(context).wait();
         self.others_have_landed(context).await;
         crash_point("undo.after_retract");
-        let mut found = find(context, self.page(self.position)).await?;
-        while self.position.shard < self.shards.len() {
-            let catalog = context.catalog();
-            UndoProgress::shared(context).set(self.load, self.left(&catalog));
-            let next = self.position.after(&found);
-            let mut people: BTreeSet<OneId> = found.people.into_iter().collect();
-            people.extend(survivors(context, &catalog, found.merged).await?);
-            // The worker examines the next page meanwhile.
-            let ahead = find(context, self.page(next));
-            let (ahead, repaired) = tokio::join!(ahead, self.repair_page(context, people, next));
-            let repaired = repaired.inspect_err(|_| self.rewind())?;
-            found = ahead?;
-            // A second repair would count a removed person again.
-            found.people.retain(|person| !repaired.contains(person));
-        }
+        let catalog = context.catalog();
+        let left: u64 = self.shards.iter().map(|shard| shard.left(&catalog)).sum();
+        let job = Job {
+            context,
+            load: self.load,
+            table: self.table.clone(),
+            catalog,
+            left: AtomicU64::new(left),
+            barrier: tokio::sync::Mutex::new(()),
+        };
+        job.advance(0);
+        self.repair_shards(&job).await?;
+        self.repair_survivors(&job).await?;
         crash_point("undo.before_finish");
         let finished = self.finish(context).await?;
         crash_point("undo.after_finish");
@@ -176,49 +178,45 @@ impl Look {
         Ok(())
     }
 
-    /// The request for the page at a position; `None` after the last shard.
-    fn page(&self, position: Position) -> Option<(ShardId, UndoneLoad)> {
-        let page = UndoneLoad {
-            load: self.load,
-            table: self.table.clone(),
-            after: position.after,
-        };
-        Some((*self.shards.get(position.shard)?, page))
+    /// After a failure no other shard starts. Running ones continue, because they may have an entry
+    /// in flight.
+    async fn repair_shards(&mut self, job: &Job<'_>) -> Result<()> {
+        let mut shards = self.shards.iter_mut();
+        let mut running = FuturesUnordered::new();
+        let mut outcome: Result<()> = Ok(());
+        loop {
+            while outcome.is_ok()
+                && running.len() < CONCURRENT_SHARDS
+                && let Some(shard) = shards.next()
+            {
+                running.push(shard.run(job));
+            }
+            let Some(result) = running.next().await else {
+                return outcome;
+            };
+            outcome = outcome.and(result);
+        }
     }
 
-    /// Repairs the people of the page that ends at `next`, or lets them wait. Returns all who were
-    /// repaired, with the people merged into them.
-    async fn repair_page(
-        &mut self,
-        context: &Context,
-        people: BTreeSet<OneId>,
-        next: Position,
-    ) -> Result<BTreeSet<OneId>> {
-        let outcome = self.in_place.repair(context, people).await?;
-        let mut repaired = outcome.repaired;
-        self.waiting.retain(|person| !repaired.contains(person));
-        self.waiting.extend(outcome.skipped);
-        if next.shard != self.position.shard || self.waiting.len() >= PEOPLE_PER_LANDING {
-            let waiting = std::mem::take(&mut self.waiting);
-            repaired.extend(self.moving.repair(context, waiting).await?.repaired);
+    /// Runs after all shards, because a survivor may be in any of them.
+    async fn repair_survivors(&mut self, job: &Job<'_>) -> Result<()> {
+        let mut merged: Vec<OneId> = Vec::new();
+        for shard in &self.shards {
+            merged.extend(&shard.merged);
         }
-        self.position = next;
-        if self.waiting.is_empty() {
-            self.finished = next;
+        while !merged.is_empty() {
+            let people = survivors(job.context, merged).await?;
+            merged = self.survivors.repair(job, people).await?.merged;
         }
-        Ok(repaired)
-    }
-
-    /// After a failure, it is unknown who was repaired. The workers find the others again.
-    fn rewind(&mut self) {
-        self.position = self.finished;
-        self.waiting.clear();
+        Ok(())
     }
 
     /// Records that the repair has finished. For a deleted table, this also removes its rows.
     async fn finish(&self, context: &Context) -> Result<LogIndex> {
         let load = self.load;
-        let kept = self.in_place.kept.union(&self.moving.kept).count() as u64;
+        let mut kept = self.survivors.kept.clone();
+        kept.extend(self.shards.iter().flat_map(ShardRepair::kept));
+        let kept = kept.len() as u64;
         let catalog = context.catalog();
         if !catalog.table_deletions.contains_key(&load) {
             let finish = Command::FinishUndo { load, kept };
@@ -244,51 +242,21 @@ impl Look {
         // A node that stops ends this, too.
         let _ = applied.wait_for(|_| have_landed()).await;
     }
-
-    /// People whose turn has not come.
-    fn left(&self, catalog: &Catalog) -> u64 {
-        let ordinals = |shard: &ShardId| {
-            let next = catalog
-                .people
-                .next_ordinal
-                .get(usize::from(shard.get()) - 1);
-            u64::from(next.copied().unwrap_or(0))
-        };
-        let Position { shard, after } = self.position;
-        let all: u64 = self.shards.iter().skip(shard).map(ordinals).sum();
-        all.saturating_sub(after.map_or(0, |after| u64::from(after.ordinal()) + 1))
-    }
 }
 
-/// The people of a page who may need a repair; none if there is no page.
-async fn find(context: &Context, page: Option<(ShardId, UndoneLoad)>) -> Result<Unsettled> {
-    let Some((shard, page)) = page else {
-        return Ok(Unsettled::default());
-    };
-    let (catalog, router) = (context.catalog(), &context.router);
-    router
-        .find_unsettled(&catalog, catalog.applied, (shard, &page))
-        .await
-}
-
-/// Who people are that were merged away since the load was undone; nobody where they have gone.
-async fn survivors(
-    context: &Context,
-    catalog: &Catalog,
-    merged: Vec<OneId>,
-) -> Result<BTreeSet<OneId>> {
+/// The living people whom these OneIDs mean now, ascending.
+async fn survivors(context: &Context, merged: Vec<OneId>) -> Result<Vec<OneId>> {
+    let catalog = context.catalog();
     context.directory.reached(catalog.applied).await?;
     let map = context.directory.snapshot();
-    let people = merged.into_iter();
-    let survivors = people.filter_map(|one| {
-        let root = map.forest().root(one);
-        (root != one).then_some(root)
-    });
-    let mut alive = BTreeSet::new();
-    for person in survivors.collect::<BTreeSet<OneId>>() {
-        let known = context.router.identifiers(catalog, catalog.applied, person);
+    let roots = BTreeSet::from_iter(merged.into_iter().map(|one| map.forest().root(one)));
+    let mut alive = Vec::new();
+    for person in roots {
+        let known = context
+            .router
+            .identifiers(&catalog, catalog.applied, person);
         if known.await?.is_some() {
-            alive.insert(person);
+            alive.push(person);
         }
     }
     Ok(alive)

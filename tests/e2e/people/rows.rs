@@ -89,6 +89,7 @@ impl Worker {
                 bytes_max: ALL_BYTES,
                 tables: vec!["orders".to_owned()],
                 hidden_only: false,
+                distinct_only: false,
                 known_log_index: 0,
             };
             let call = self.client.clone();

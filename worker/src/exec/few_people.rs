@@ -1,5 +1,6 @@
 //! A few people among many: asked about for every row that might be theirs.
 
+use std::iter::repeat_n;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -60,6 +61,12 @@ impl FewPeople {
             && (self.exact.contains(&oneid) || self.people.binary_search(&oneid).is_ok())
     }
 
+    /// The position of each OneID in [`FewPeople::all`]. Consecutive repeats share one search.
+    pub(super) fn positions(&self, oneids: &[i64]) -> impl Iterator<Item = Option<usize>> {
+        let repeats = oneids.chunk_by(|a, b| a == b);
+        repeats.flat_map(|same| repeat_n(self.people.binary_search(&same[0]).ok(), same.len()))
+    }
+
     /// A snapshot that is valid only for their rows. It has only their departures, usually none,
     /// which saves a search among all of the shard's for each row.
     pub(super) fn narrow(&self, snapshot: &Snapshot) -> Snapshot {
@@ -99,6 +106,8 @@ mod tests {
         let people = FewPeople::new(vec![3, 70, 70 + apart]);
         let found: Vec<i64> = (0..3 * apart).filter(|oneid| people.has(*oneid)).collect();
         assert_eq!(found, people.all());
+        let positions = Vec::from_iter(people.positions(&[70, 70, 4, 3, 70]));
+        assert_eq!(positions, [Some(1), Some(1), None, Some(0), Some(1)]);
         assert!(!people.has(-1) && !FewPeople::new(Vec::new()).has(0));
     }
 

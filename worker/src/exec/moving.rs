@@ -6,17 +6,20 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, BooleanArray, Int64Array, RecordBatch, new_null_array};
+use arrow::array::{
+    Array, ArrayRef, BooleanArray, BooleanBufferBuilder, Int64Array, RecordBatch, new_null_array,
+};
 use arrow::compute::{concat_batches, filter_record_batch};
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
 use arrow::error::ArrowError;
 use arrow::ipc::writer::StreamWriter;
+use tagma_core::groups::ADDRESSED_BY_ONEID;
 use tagma_core::id::RowSeq;
 use tagma_core::journal::BUILT_IN;
 use tagma_core::limits::BATCH_BYTES;
 use tagma_core::schema::{HIDDEN_COLUMNS, Name};
 use tagma_core::{LogIndex, OneId};
-use tagma_sql::columns::numbers;
+use tagma_sql::columns::{Ids, numbers};
 use tagma_sql::hidden_data_type;
 use tagma_sql::run::{BlockReader, SectionFile, SectionMeta};
 use tokio::task::yield_now;
@@ -24,7 +27,7 @@ use tokio::task::yield_now;
 use super::few_people::FewPeople;
 use super::section_cursor::{Cursor, Wanted};
 use super::snapshot::Snapshot;
-use super::stored_rows::{Error, there};
+use super::stored_rows::{Error, project, there};
 use crate::shard::TableState;
 
 /// The first people whose rows are read from runs before bytes are counted.
@@ -32,6 +35,9 @@ const PEOPLE_AT_FIRST: usize = 256;
 
 /// Most people whose rows are read before bytes are counted again.
 const PEOPLE_AT_A_TIME: usize = 4_096;
+
+/// The most combinations of one person that [`DistinctRows`] searches. Rows may repeat any others.
+const COMBINATIONS_MAX: usize = 64;
 
 /// Whose rows move.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,6 +59,8 @@ pub struct Collect {
     pub bytes_max: usize,
     /// Of rows of declared tables only whose they are and what they are known by: they do not move.
     pub hidden_only: bool,
+    /// With `hidden_only`: one row is enough of those with the same person, origin and identifiers.
+    pub distinct_only: bool,
     /// An index at which the caller has these rows already; see [`Moving::only_added`].
     pub known_at: Option<LogIndex>,
 }
@@ -86,11 +94,14 @@ pub async fn collect_rows(
     let people = leavers.iter().map(|leaver| leaver.person.get());
     let people = Arc::new(FewPeople::new(people.collect()));
     let snapshot = &people.narrow(snapshot);
-    let choice = Choice {
+    let mut choice = Choice {
         snapshot,
         leavers,
         people: &people,
         hidden_only: collect.hidden_only,
+        distinct: collect
+            .distinct_only
+            .then(|| DistinctRows::new(leavers.len())),
         by_origin: leavers.iter().any(|leaver| !leaver.origins.is_empty()),
         added_after: collect
             .known_at
@@ -169,6 +180,7 @@ struct Choice<'a> {
     /// The same, to be looked for.
     people: &'a Arc<FewPeople>,
     hidden_only: bool,
+    distinct: Option<DistinctRows>,
     /// Whether any of the leavers is limited to some origins.
     by_origin: bool,
     /// Only rows that were not yet there at this index.
@@ -177,14 +189,18 @@ struct Choice<'a> {
 
 impl Choice<'_> {
     /// Everybody's rows in memory.
-    fn hot(&self, tables: &[Named<'_>]) -> Result<Chosen, ArrowError> {
+    fn hot(&mut self, tables: &[Named<'_>]) -> Result<Chosen, ArrowError> {
+        let (index, added_after) = (self.snapshot.index, self.added_after);
         let mut rows = Chosen::new();
         for (name, table) in tables {
-            let hot = table.hot.iter();
-            let hot = hot.filter(|hot| hot.index <= self.snapshot.index);
-            let hot = hot.filter(|hot| self.added_after.is_none_or(|at| hot.index > at));
+            let hot = table.hot.iter().filter(|hot| hot.index <= index);
+            let hot = hot.filter(|hot| added_after.is_none_or(|at| hot.index > at));
             for batch in hot.flat_map(|hot| &hot.batches) {
-                self.choose(name, batch, &mut rows)?;
+                if self.hides(name) {
+                    self.choose(name, &project(batch, &HIDDEN_COLUMNS)?, &mut rows)?;
+                } else {
+                    self.choose(name, batch, &mut rows)?;
+                }
             }
         }
         Ok(rows)
@@ -196,7 +212,7 @@ impl Choice<'_> {
     /// Runs are in OneID order and are read side by side, some people at a time: many landings of a
     /// shard read it once between them.
     async fn stored(
-        &self,
+        &mut self,
         tables: &[Named<'_>],
         blocks: &BlockReader,
         bytes_max: usize,
@@ -264,8 +280,13 @@ impl Choice<'_> {
         self.hidden_only && !BUILT_IN.contains(&table.as_str())
     }
 
-    /// Adds the rows of a batch that move.
-    fn choose(&self, name: &Name, batch: &RecordBatch, to: &mut Chosen) -> Result<(), ArrowError> {
+    /// Adds the rows of a batch that move. It has only the wanted columns.
+    fn choose(
+        &mut self,
+        name: &Name,
+        batch: &RecordBatch,
+        to: &mut Chosen,
+    ) -> Result<(), ArrowError> {
         // Hardly any rows are of people who leave: the others go before anything is asked of them.
         let Some(mut theirs) = self.people.rows_in(batch)? else {
             return Ok(());
@@ -274,11 +295,12 @@ impl Choice<'_> {
             theirs = rows_after(&theirs, index)?;
         }
         let Snapshot { state, index, .. } = self.snapshot;
-        let theirs = match self.hides(name) {
-            true => hidden(&theirs)?,
-            false => theirs,
-        };
-        let chosen = self.rows(&there(state, name.as_str(), theirs, *index)?)?;
+        let mut chosen = self.rows(&there(state, name.as_str(), theirs, *index)?)?;
+        if self.hides(name)
+            && let Some(distinct) = &mut self.distinct
+        {
+            chosen = distinct.new_rows(self.people, &chosen)?;
+        }
         if chosen.num_rows() > 0 {
             to.push((name.clone(), chosen));
         }
@@ -312,13 +334,44 @@ impl Choice<'_> {
     }
 }
 
-/// The hidden columns alone.
-fn hidden(batch: &RecordBatch) -> Result<RecordBatch, ArrowError> {
-    let schema = batch.schema();
-    let places = HIDDEN_COLUMNS.iter().map(|name| schema.index_of(name));
-    // Rows that were written before a column was there have none.
-    let places: Vec<usize> = places.filter_map(Result::ok).collect();
-    batch.project(&places)
+/// By person, the combinations of origin and `_ids` that collected rows have.
+struct DistinctRows(Vec<Vec<(i64, Vec<u8>)>>);
+
+impl DistinctRows {
+    fn new(people: usize) -> Self {
+        Self(vec![Vec::new(); people])
+    }
+
+    /// The rows that repeat no earlier one, of a batch that is laid out as [`Moving`] says.
+    fn new_rows(
+        &mut self,
+        people: &FewPeople,
+        batch: &RecordBatch,
+    ) -> Result<RecordBatch, ArrowError> {
+        let [oneid, _, _, origin, _] = HIDDEN_COLUMNS;
+        let (origins, ids) = (numbers(batch, origin)?, Ids::of(batch));
+        let positions = people.positions(numbers(batch, oneid)?.values());
+        let mut is_new = BooleanBufferBuilder::new(batch.num_rows());
+        for (row, position) in positions.enumerate() {
+            is_new.append(match (position, ids.row(row)) {
+                (Some(position), Some(ids)) if ids != ADDRESSED_BY_ONEID => {
+                    self.insert(position, origins.value(row), ids)
+                }
+                _ => true,
+            });
+        }
+        filter_record_batch(batch, &BooleanArray::new(is_new.finish(), None))
+    }
+
+    /// Returns whether the combination was not known.
+    fn insert(&mut self, position: usize, origin: i64, ids: &[u8]) -> bool {
+        let known = &mut self.0[position];
+        let is_new = !known.iter().any(|one| one.0 == origin && one.1 == ids);
+        if is_new && known.len() < COMBINATIONS_MAX {
+            known.push((origin, ids.to_vec()));
+        }
+        is_new
+    }
 }
 
 fn laid_out(batch: &RecordBatch, origins: Int64Array) -> Result<RecordBatch, ArrowError> {

@@ -1,6 +1,7 @@
 //! What readers of stored rows share: which of them are there, and why they cannot be read.
 
 use arrow::array::{Array, BooleanArray, RecordBatch};
+use arrow::buffer::BooleanBuffer;
 use arrow::compute::filter_record_batch;
 use arrow::error::ArrowError;
 use tagma_core::id::RowSeq;
@@ -55,13 +56,20 @@ pub(super) fn there(
     } else {
         i64::MIN
     };
-    let is_there = (0..batch.num_rows()).map(|row| {
+    let is_there = BooleanBuffer::collect_bool(batch.num_rows(), |row| {
         let has_moved_in = froms.is_null(row) || froms.value(row) <= last_from;
-        Some((start..end).contains(&seqs.value(row)) && has_moved_in)
+        (start..end).contains(&seqs.value(row)) && has_moved_in
     });
-    let there: BooleanArray = is_there.collect();
+    let there = BooleanArray::new(is_there, None);
     match there.true_count() == batch.num_rows() {
         true => Ok(batch),
         false => filter_record_batch(&batch, &there),
     }
+}
+
+/// The named columns alone. Rows that were written before a column existed do not have it.
+pub(super) fn project(batch: &RecordBatch, names: &[&str]) -> Result<RecordBatch, ArrowError> {
+    let fields = batch.schema_ref().fields();
+    let places = names.iter().filter_map(|name| Some(fields.find(name)?.0));
+    batch.project(&Vec::from_iter(places))
 }

@@ -24,7 +24,7 @@ use super::error::Result;
 use super::few_people::FewPeople;
 use super::section_cursor::{Cursor, Wanted};
 use super::snapshot::Snapshot;
-use super::stored_rows::{self, there};
+use super::stored_rows::{self, project, there};
 use crate::shard::TableState;
 
 /// The bounds of the number of people that one call examines. A call decodes at least one page of
@@ -55,7 +55,8 @@ pub struct UndoneLoad {
 /// People to be settled.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Unsettled {
-    /// Living people whose rows or identifiers do not hold together any more.
+    /// Living people whose rows or identifiers do not hold together any more, or who have an
+    /// identifier that the load attached. Ascending.
     pub people: Vec<OneId>,
     /// People who live no longer: where they were merged away, the survivor has to be looked at.
     pub merged: Vec<OneId>,
@@ -92,25 +93,27 @@ pub async fn unsettled(
     if had_rows.is_empty() {
         return Ok(found);
     }
-    let mut seen = Seen::of(had_rows);
+    let alive = snapshot.state.people.at(snapshot.index)?;
+    let had_rows = had_rows.into_iter().filter_map(OneId::from_i64);
+    let (living, merged): (Vec<_>, _) = had_rows.partition(|one| alive.contains(one.ordinal()));
+    found.merged = merged;
+    let mut seen = Seen::of(&living);
     let snapshot = &seen.those.narrow(snapshot);
+    if let Some(identities) = snapshot.state.tables.get(IDENTITIES) {
+        seen.look(snapshot, blocks, (IDENTITIES, &**identities))
+            .await?;
+    }
+    // Other rows rarely name such an identifier, and the leader reads these people's rows anyway.
+    found.people = seen.take(|person| person.has_identifier_from(undone));
     for (name, table) in &snapshot.state.tables {
-        if name.as_str() != MERGES {
+        if ![IDENTITIES, MERGES].contains(&name.as_str()) {
             seen.look(snapshot, blocks, (name.as_str(), &**table))
                 .await?;
         }
     }
-    let alive = snapshot.state.people.at(snapshot.index)?;
-    for (raw, person) in seen.those.all().iter().zip(seen.people) {
-        let Some(oneid) = OneId::from_i64(*raw) else {
-            continue;
-        };
-        if !alive.contains(oneid.ordinal()) {
-            found.merged.push(oneid);
-        } else if !person.holds_together() {
-            found.people.push(oneid);
-        }
-    }
+    let divided = seen.take(|person| !person.holds_together());
+    found.people.extend(divided);
+    found.people.sort_unstable();
     Ok(found)
 }
 
@@ -149,15 +152,15 @@ async fn had_rows(
         let own = rows.filter(|(_, seq)| is_deletion || undone.has(**seq));
         Ok(own.map(|(oneid, _)| *oneid).collect())
     };
+    let [oneid, seq, from, origin, _] = HIDDEN_COLUMNS;
+    let columns = [oneid, seq, from, origin];
     let mut people = BTreeSet::new();
     for hot in table.hot.iter().filter(|hot| hot.index <= before) {
         for batch in &hot.batches {
-            let own = choose(batch.clone())?.into_iter();
+            let own = choose(project(batch, &columns)?)?.into_iter();
             people.extend(own.filter(|oneid| range.contains(oneid)));
         }
     }
-    let [oneid, seq, from, origin, _] = HIDDEN_COLUMNS;
-    let columns = [oneid, seq, from, origin];
     for run in &table.runs {
         for (number, section) in run.sections.iter().enumerate() {
             let concerned = section.oneid.max >= range.start
@@ -229,8 +232,14 @@ impl Person {
         *known = told.max(*known);
     }
 
+    /// Whether a row of the load attached one of its identifiers.
+    fn has_identifier_from(&self, load: &RetractedLoad) -> bool {
+        let mut identifiers = self.identifiers.values();
+        identifiers.any(|(seq, is_its)| *is_its && load.has(*seq))
+    }
+
     /// Whether the rows that are left are one person's, and name all its identifiers.
-    fn holds_together(mut self) -> bool {
+    fn holds_together(&mut self) -> bool {
         for (id, (_, is_its)) in &self.identifiers {
             if *is_its {
                 self.groups.know(Mark::Identifier(*id));
@@ -242,10 +251,26 @@ impl Person {
 
 impl Seen {
     /// Nothing is known of these yet; they ascend.
-    fn of(oneids: Vec<i64>) -> Self {
+    fn of(oneids: &[OneId]) -> Self {
         let people = vec![Person::default(); oneids.len()];
-        let those = Arc::new(FewPeople::new(oneids));
+        let those = Arc::new(FewPeople::new(oneids.iter().map(|one| one.get()).collect()));
         Self { those, people }
+    }
+
+    /// Removes and returns the people whom `is_taken` selects.
+    fn take(&mut self, is_taken: impl Fn(&mut Person) -> bool) -> Vec<OneId> {
+        let (mut taken, mut rest) = (Vec::new(), Vec::new());
+        let people = std::mem::take(&mut self.people);
+        for (oneid, mut person) in self.those.all().iter().zip(people) {
+            if is_taken(&mut person) {
+                taken.extend(OneId::from_i64(*oneid));
+            } else {
+                rest.push(*oneid);
+                self.people.push(person);
+            }
+        }
+        self.those = Arc::new(FewPeople::new(rest));
+        taken
     }
 
     /// Adds their rows of a table.
@@ -255,15 +280,15 @@ impl Seen {
         blocks: &BlockReader,
         (name, table): (&str, &TableState),
     ) -> Result<(), stored_rows::Error> {
+        let [oneid, seq, from, origin, ids] = HIDDEN_COLUMNS;
+        let columns = [oneid, seq, from, origin, ids, TOLD_BY];
         for hot in table.hot.iter().filter(|hot| hot.index <= snapshot.index) {
             for batch in &hot.batches {
-                if let Some(theirs) = self.those.rows_in(batch)? {
+                if let Some(theirs) = self.those.rows_in(&project(batch, &columns)?)? {
                     self.add(snapshot, name, theirs)?;
                 }
             }
         }
-        let [oneid, seq, from, origin, ids] = HIDDEN_COLUMNS;
-        let columns = [oneid, seq, from, origin, ids, TOLD_BY];
         let those = Arc::clone(&self.those);
         let wanted = Wanted::These(&those);
         for run in &table.runs {
@@ -293,8 +318,8 @@ impl Seen {
         let [oneid, seq, ..] = HIDDEN_COLUMNS;
         let (oneids, seqs) = (numbers(&batch, oneid)?, numbers(&batch, seq)?);
         let (ids, told_by) = (Ids::of(&batch), batch.column_by_name(TOLD_BY));
-        for (row, oneid) in oneids.values().iter().enumerate() {
-            let Ok(place) = self.those.all().binary_search(oneid) else {
+        for (row, place) in self.those.positions(oneids.values()).enumerate() {
+            let Some(place) = place else {
                 continue;
             };
             let person = &mut self.people[place];

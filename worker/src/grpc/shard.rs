@@ -237,6 +237,7 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
             tables: request.tables,
             bytes_max: usize::try_from(request.bytes_max).unwrap_or(usize::MAX),
             hidden_only: request.hidden_only,
+            distinct_only: request.distinct_only,
             known_at: Some(LogIndex(request.known_log_index)).filter(|index| index.0 > 0),
         };
         let moving = self.service.collect_rows(address, shard, collect);

@@ -99,6 +99,7 @@ impl IdentityService {
             tables: vec![IDENTITIES.to_owned(), MERGES.to_owned()],
             bytes_max: 0,
             hidden_only: false,
+            distinct_only: false,
             known_at: None,
         };
         let catalog = context.catalog();

@@ -159,6 +159,7 @@ impl<'a> HistoryScan<'a> {
             tables: tables.to_vec(),
             bytes_max: PERSON_BYTES_MAX,
             hidden_only: false,
+            distinct_only: false,
             known_at: None,
         };
         let found = self.collect(&leavers).await?;
@@ -228,6 +229,7 @@ impl<'a> HistoryScan<'a> {
                 tables: Vec::new(),
                 bytes_max: PERSON_BYTES_MAX,
                 hidden_only,
+                distinct_only: false,
                 known_at: None,
             };
             while !leavers.people.is_empty() {

@@ -159,6 +159,7 @@ impl ValueRecovery<'_> {
                 tables: vec![LEFT_OUT.to_owned()],
                 bytes_max: PERSON_BYTES_MAX,
                 hidden_only: false,
+                distinct_only: false,
                 known_at: None,
             };
             let rows = router.collect_rows(catalog, self.index, &request).await?;

@@ -159,6 +159,7 @@ impl IdentityService {
             tables: vec![LEFT_OUT.to_owned(), IDENTITIES.to_owned()],
             bytes_max: LANDING_BYTES,
             hidden_only: false,
+            distinct_only: false,
             known_at: None,
         };
         let rows = context

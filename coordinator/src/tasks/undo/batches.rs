@@ -11,7 +11,7 @@ use std::{
 use bytes::Bytes;
 use tagma_core::{
     ErrorKind, LogIndex, OneId,
-    catalog::{Catalog, ProducerId},
+    catalog::Catalog,
     limits::{BATCH_BYTES, LANDING_BYTES, PEOPLE_PER_LANDING, PERSON_BYTES_MAX},
 };
 use tagma_identity::IdentityMap;
@@ -19,6 +19,7 @@ use tagma_store::crash_point;
 use tokio::sync::oneshot;
 use tracing::warn;
 
+use super::Job;
 use crate::{
     error::{Error, Result},
     query::{Leavers, named},
@@ -35,7 +36,6 @@ const READING_MAX: Duration = Duration::from_secs(5);
 
 /// Repairs people in batches, whose size follows the bytes and the time of the last read.
 pub(super) struct RepairBatches {
-    load: ProducerId,
     /// Whether only the hidden columns are read. People whose rows must move are then skipped.
     hidden_only: bool,
     /// The maximum number of people in the next batch.
@@ -47,10 +47,10 @@ pub(super) struct RepairBatches {
 /// What became of the people given to [`RepairBatches::repair`].
 #[derive(Default)]
 pub(super) struct RepairOutcome {
-    /// The repaired people, and all who were merged into them at that time.
-    pub(super) repaired: BTreeSet<OneId>,
+    /// People who were merged away before their turn. Their survivors may need the repair.
+    pub(super) merged: Vec<OneId>,
     /// People whose rows must move, if only the hidden columns were read.
-    pub(super) skipped: BTreeSet<OneId>,
+    pub(super) skipped: Vec<OneId>,
 }
 
 /// The rows of people of one shard at an index.
@@ -72,9 +72,8 @@ impl BatchRows {
 
 impl RepairBatches {
     /// Batches that repair the people whose rows do not move.
-    pub(super) fn in_place(load: ProducerId) -> Self {
+    pub(super) fn in_place() -> Self {
         Self {
-            load,
             hidden_only: true,
             size: PEOPLE_PER_LANDING,
             kept: BTreeSet::new(),
@@ -82,28 +81,31 @@ impl RepairBatches {
     }
 
     /// Batches that read whole rows, and so can repair any person.
-    pub(super) fn moving(load: ProducerId) -> Self {
+    pub(super) fn moving() -> Self {
         Self {
             hidden_only: false,
             size: PEOPLE_PER_LANDING / 4,
-            ..Self::in_place(load)
+            ..Self::in_place()
         }
     }
 
-    /// Repairs people in ascending order, one entry after the other.
+    /// Repairs living people, who ascend, one entry after the other.
     ///
     /// # Errors
     /// NotLeader, Unavailable, Timeout. The last entry may have been committed nevertheless.
     pub(super) async fn repair(
         &mut self,
-        context: &Context,
-        mut people: BTreeSet<OneId>,
+        job: &Job<'_>,
+        mut people: Vec<OneId>,
     ) -> Result<RepairOutcome> {
+        let context = job.context;
         let mut outcome = RepairOutcome::default();
         while !people.is_empty() {
-            let Some(earlier) = self.read_next(context, &mut people).await? else {
+            let next = self.read_next(context, &mut people, &mut outcome.merged);
+            let Some(earlier) = next.await? else {
                 continue;
             };
+            let _turn = job.barrier.lock().await;
             let barrier = context.sequencer.still().await?;
             let map = context.directory.snapshot();
             let rows = self.update(context, &map, earlier, barrier.index).await?;
@@ -111,9 +113,10 @@ impl RepairBatches {
                 continue;
             }
             crash_point("undo.before_settle");
+            people.retain(|one| rows.people.binary_search(one).is_err());
             let affected = AffectedPeople {
-                load: self.load,
-                people: rows.people.clone(),
+                load: job.load,
+                people: rows.people,
                 read_at: rows.index,
                 tables: named(rows.tables)?,
                 hidden_only: self.hidden_only,
@@ -124,37 +127,27 @@ impl RepairBatches {
             crash_point("undo.after_settle");
             let skipped = skipped.await;
             let skipped = skipped.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
-            for person in &rows.people {
-                let parts = map.forest().subtree(*person);
-                for part in &parts {
-                    people.remove(part);
-                }
-                if skipped.binary_search(person).is_ok() {
-                    outcome.skipped.insert(*person);
-                    continue;
-                }
-                // An earlier batch may have skipped a person who has since been merged.
-                for part in &parts {
-                    outcome.skipped.remove(part);
-                }
-                outcome.repaired.extend(parts);
-            }
+            outcome.skipped.extend(skipped);
         }
         Ok(outcome)
     }
 
-    /// Reads the rows of the next batch while writes continue. `None`: try again.
+    /// Reads the rows of the next batch while writes continue. `None`: try again. People who were
+    /// merged away since they were found move to `merged`.
     async fn read_next(
         &mut self,
         context: &Context,
-        people: &mut BTreeSet<OneId>,
+        people: &mut Vec<OneId>,
+        merged: &mut Vec<OneId>,
     ) -> Result<Option<BatchRows>> {
         let mut applied = context.raft.applied();
         applied.borrow_and_update();
         let (catalog, map) = (context.catalog(), context.directory.snapshot());
-        // They may have been merged since they were found.
-        *people = people.iter().map(|one| map.forest().root(*one)).collect();
         people.retain(|one| !map.is_erased(*one));
+        merged.extend(people.extract_if(.., |one| map.forest().root(*one) != *one));
+        if people.is_empty() {
+            return Ok(None);
+        }
         let all = people.iter().copied();
         let mut ready = all.filter(|one| is_ready(&catalog, &map, *one)).peekable();
         let Some(first) = ready.peek().copied() else {
@@ -174,7 +167,7 @@ impl RepairBatches {
             );
             self.size = size;
             self.kept.insert(first);
-            people.remove(&first);
+            people.retain(|one| *one != first);
             return Ok(None);
         }
         let (count, elapsed) = (rows.people.len(), started.elapsed());
@@ -238,6 +231,7 @@ impl RepairBatches {
             // Most of the time goes into opening every run, however few rows are read.
             bytes_max: LANDING_BYTES,
             hidden_only: self.hidden_only,
+            distinct_only: self.hidden_only,
             known_at,
         };
         let mut rows = router.collect_rows(&catalog, index, &leavers).await?;
@@ -258,10 +252,11 @@ impl RepairBatches {
 
 /// Whether a OneID is a person into or out of whom no merge is pending.
 fn is_ready(catalog: &Catalog, map: &IdentityMap, person: OneId) -> bool {
-    let is_pending = |one: &OneId| catalog.pending_merges.contains_key(one);
+    let pending = &catalog.pending_merges;
+    let is_pending = |one: &OneId| pending.contains_key(one);
     map.forest().root(person) == person
         && !map.is_erased(person)
-        && !map.forest().subtree(person).iter().any(is_pending)
+        && (pending.is_empty() || !map.forest().subtree(person).iter().any(is_pending))
 }
 
 /// The size of the next batch, after one of at most `size` people returned the rows of `people`.

@@ -18,6 +18,9 @@ use crate::layer::{LayerBuilder, NewIdentifier};
 use crate::map::{self, Attached, IdentityMap};
 use crate::resolve::Placement;
 
+/// The most parts of a person for which a linear search is faster than the forest.
+const SMALL_TREE: usize = 32;
+
 /// The rows that are left of a person.
 #[derive(Debug, Clone, Default)]
 pub struct RowsLeft {
@@ -82,6 +85,8 @@ pub struct Regrouped {
     groups: Groups,
     /// Who each group is.
     owners: BTreeMap<usize, OneId>,
+    /// Whether the person owns no group.
+    is_gone: bool,
     /// The forest before the change. All people share it; a changed copy each takes kilobytes.
     before: Forest,
     /// The new roots of those parts of the person that no longer mean it.
@@ -96,7 +101,7 @@ impl Regrouped {
 
     /// Whether the person lives no longer.
     pub fn is_gone(&self) -> bool {
-        !self.owners.values().any(|owner| *owner == self.person)
+        self.is_gone
     }
 
     /// For a report.
@@ -129,17 +134,45 @@ impl Regrouped {
         owners.any(|owner| *owner == person).then_some(person)
     }
 
+    /// Gives each of the person's identifiers to the owner of its group, or else unbinds it.
+    fn attach(&mut self, identifiers: &[Attached], layer: &mut LayerBuilder) {
+        for known in identifiers {
+            let identifier = NewIdentifier {
+                hash: known.hash,
+                type_number: known.type_number,
+                origin: known.origin,
+            };
+            // Its origin was part of the person.
+            let root = self.roots.get(&known.origin).unwrap_or(&self.person);
+            let group = self.groups.of(known.hash.mark());
+            match group.and_then(|group| self.owners.get(&group)) {
+                None => {
+                    layer.unbind(identifier);
+                    self.unbound.push(identifier);
+                }
+                Some(owner) if owner != root => layer.attach(NewIdentifier {
+                    origin: *owner,
+                    ..identifier
+                }),
+                Some(_) => {}
+            }
+        }
+    }
+
     /// The root of a OneID after the change.
     fn root(&self, origin: OneId) -> OneId {
-        let changed = self.roots.get(&origin).copied();
-        changed.unwrap_or_else(|| self.before.root(origin))
+        match self.roots.get(&origin) {
+            Some(changed) => *changed,
+            None if origin == self.person => origin,
+            None => self.before.root(origin),
+        }
     }
 }
 
 /// Decides who the rows are that are left of `person`; everything that has to change about
 /// identity goes into `layer`, and new people move `placement` on.
 ///
-/// No merge into or out of the person may be pending.
+/// The person must not be merged into another, and no merge into them may be pending.
 ///
 /// # Errors
 /// Those of the map; Exhausted where a shard is full.
@@ -196,29 +229,38 @@ fn assign_groups(
         };
         owners.insert(group.number, owner);
     }
-    let mut change = Change {
-        forest: map.forest().clone(),
-        map,
-        layer,
-    };
-    let revived = change.part(&person.tree, &owners)?;
-    let joined = change.join(&person, &owners)?;
-    change.forget(&person, &owners)?;
-    let unbound = change.attach(&person, &owners);
-    let parts = person.tree.iter();
-    let roots = parts.map(|one| (*one, change.forest.root(*one)));
-    let roots = roots.filter(|(_, root)| *root != person.tree[0]).collect();
-    Ok(Regrouped {
+    let is_gone = !owners.values().any(|owner| *owner == person.tree[0]);
+    let mut regrouped = Regrouped {
         person: person.tree[0],
-        revived,
+        revived: Vec::new(),
         created,
-        joined,
-        unbound,
-        groups: person.groups,
+        joined: Vec::new(),
+        unbound: Vec::new(),
+        groups: Groups::new(),
         owners,
+        is_gone,
         before: map.forest().clone(),
-        roots,
-    })
+        roots: BTreeMap::new(),
+    };
+    // The forest stays as it is for a person without merges who keeps their OneID or has no rows.
+    if person.tree.len() > 1 || (is_gone && !regrouped.owners.is_empty()) {
+        let mut change = Change {
+            forest: map.forest().clone(),
+            map,
+            layer: &mut *layer,
+        };
+        let owners = &regrouped.owners;
+        let meanings = person.meanings(owners);
+        regrouped.revived = change.part(&person.tree, owners)?;
+        regrouped.joined = change.join(&person.tree, owners, &meanings)?;
+        change.forget(&person.tree, &meanings)?;
+        let parts = person.tree.iter();
+        let roots = parts.map(|one| (*one, change.forest.root(*one)));
+        regrouped.roots = roots.filter(|(_, root)| *root != person.tree[0]).collect();
+    }
+    regrouped.groups = person.groups;
+    regrouped.attach(&person.identifiers, layer);
+    Ok(regrouped)
 }
 
 fn full(error: crate::resolve::Error) -> Error {
@@ -263,11 +305,19 @@ impl<'a> Person<'a> {
         Ok(person)
     }
 
+    /// Whether a OneID is the person, or merged into them. Most trees are small enough to search.
+    fn has_part(&self, origin: OneId) -> bool {
+        if self.tree.len() <= SMALL_TREE {
+            return self.tree.contains(&origin);
+        }
+        self.map.forest().root(origin) == self.tree[0]
+    }
+
     /// Whether no row moves: there are none, or they form one group that keeps the OneID. The only
     /// change of the forest is then to cut off origins without rows.
     fn keeps_rows(&self, groups: &[Candidate]) -> bool {
         let person = self.tree[0];
-        let is_part = |(origin, _): &(OneId, Mark)| self.map.forest().root(*origin) == person;
+        let is_part = |(origin, _): &(OneId, Mark)| self.has_part(*origin);
         match groups {
             [] => true,
             [only] => {
@@ -322,8 +372,8 @@ impl<'a> Person<'a> {
 
     /// What has the OneIDs that an operator has merged belongs together.
     fn join_as_said(&mut self) {
-        for origin in self.tree.clone() {
-            let edge = self.map.forest().open_edge(origin);
+        for origin in &self.tree[1..] {
+            let edge = self.map.forest().open_edge(*origin);
             let Some(edge) = edge.filter(|edge| edge.evidence == Evidence::default()) else {
                 continue;
             };
@@ -370,7 +420,7 @@ impl<'a> Person<'a> {
             });
             group.oldest = group.oldest.min(place);
             let age = self.map.creation_order().number_of(origin);
-            if let Some(age) = age.filter(|_| self.map.forest().root(origin) == self.tree[0]) {
+            if let Some(age) = age.filter(|_| self.has_part(origin)) {
                 group.origins.insert((age, origin));
             }
         }
@@ -428,13 +478,13 @@ impl Change<'_> {
     /// Everybody else means the owner of what came under it.
     fn join(
         &mut self,
-        person: &Person<'_>,
+        tree: &[OneId],
         owners: &BTreeMap<usize, OneId>,
+        meanings: &BTreeMap<OneId, OneId>,
     ) -> Result<Vec<(OneId, OneId)>, Error> {
-        let meanings = person.meanings(owners);
         let mut joined = Vec::new();
         // From above: whoever is merged into somebody goes along with it.
-        for loser in person.tree.iter().copied() {
+        for loser in tree.iter().copied() {
             let Some(survivor) = meanings.get(&loser).copied() else {
                 continue;
             };
@@ -459,15 +509,10 @@ impl Change<'_> {
 
     /// Whoever rules had merged away and who has left nothing is part of nobody: it could be given
     /// back, and would count where rules ask of how many people somebody consists.
-    fn forget(
-        &mut self,
-        person: &Person<'_>,
-        owners: &BTreeMap<usize, OneId>,
-    ) -> Result<(), Error> {
-        let meanings = person.meanings(owners);
+    fn forget(&mut self, tree: &[OneId], meanings: &BTreeMap<OneId, OneId>) -> Result<(), Error> {
         let nothing_left = |one: &&OneId| !meanings.contains_key(*one);
         // From below: whoever others are merged into stays for their sake.
-        for loser in person.tree.iter().rev().filter(nothing_left).copied() {
+        for loser in tree[1..].iter().rev().filter(nothing_left).copied() {
             let edge = self.forest.open_edge(loser);
             let is_said = edge.is_none_or(|edge| edge.evidence == Evidence::default());
             if !is_said && self.forest.subtree(loser).len() == 1 {
@@ -475,37 +520,5 @@ impl Change<'_> {
             }
         }
         Ok(())
-    }
-
-    /// Identifiers belong to the owner of their group; those without one, which are answered, to
-    /// nobody.
-    fn attach(
-        &mut self,
-        person: &Person<'_>,
-        owners: &BTreeMap<usize, OneId>,
-    ) -> Vec<NewIdentifier> {
-        let mut unbound = Vec::new();
-        for known in &person.identifiers {
-            let identifier = NewIdentifier {
-                hash: known.hash,
-                type_number: known.type_number,
-                origin: known.origin,
-            };
-            let group = person.groups.of(known.hash.mark());
-            match group.and_then(|group| owners.get(&group)) {
-                None => {
-                    self.layer.unbind(identifier);
-                    unbound.push(identifier);
-                }
-                Some(owner) if self.forest.root(known.origin) != *owner => {
-                    self.layer.attach(NewIdentifier {
-                        origin: *owner,
-                        ..identifier
-                    });
-                }
-                Some(_) => {}
-            }
-        }
-        unbound
     }
 }

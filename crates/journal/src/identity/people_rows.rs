@@ -207,22 +207,26 @@ fn identifiers(
     Ok((0..rows.num_rows()).map(hash).collect())
 }
 
-/// Type and value of identifiers, and what the row that told of each came in under.
-pub(super) type Known = BTreeMap<(OneId, IdentifierHash), ((String, String), OneId)>;
+/// Type and value of an identifier, and what the row that told of it came in under.
+pub(super) type Known<'a> = ((&'a str, &'a str), OneId);
 
-/// What the rows about identifiers tell of people.
+/// What the last row about each `wanted` identifier of a person says. `wanted` ascends.
 ///
 /// # Errors
 /// `SchemaError` where a column is missing.
-pub(crate) fn known(tables: &[Rows<'_>]) -> ArrowResult<Known> {
-    let mut known = Known::new();
+pub(super) fn known<'a>(
+    tables: &'a [Rows<'_>],
+    wanted: &[(OneId, IdentifierHash)],
+) -> ArrowResult<Vec<Option<Known<'a>>>> {
+    let mut known = vec![None; wanted.len()];
     let about = |rows: &&Rows<'_>| rows.about == Some(About::Identifiers);
     for batch in tables.iter().filter(about).flat_map(|rows| &rows.batches) {
         let (kinds, values) = (texts(&batch.rows, "type")?, texts(&batch.rows, "value")?);
         for (row, (person, origin)) in batch.places.iter().enumerate() {
-            if let Some(hash) = batch.identifiers[row] {
-                let name = (kinds.value(row).to_owned(), values.value(row).to_owned());
-                known.insert((*person, hash), (name, *origin));
+            if let Some(hash) = batch.identifiers[row]
+                && let Ok(place) = wanted.binary_search(&(*person, hash))
+            {
+                known[place] = Some(((kinds.value(row), values.value(row)), *origin));
             }
         }
     }

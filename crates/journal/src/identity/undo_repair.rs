@@ -269,14 +269,21 @@ impl RepairEntry {
             number += 1;
             number - 1
         };
-        let known = known(tables)?;
+        let mut wanted = Vec::new();
+        for (person, regrouped) in &self.people {
+            wanted.extend(regrouped.unbound.iter().map(|one| (*person, one.hash)));
+        }
+        wanted.sort_unstable();
+        let known = known(tables, &wanted)?;
         for (person, regrouped) in &self.people {
             for unbound in &regrouped.unbound {
-                let told = known.get(&(*person, unbound.hash));
+                let place = wanted.binary_search(&(*person, unbound.hash));
+                let told = place.ok().and_then(|place| known[place]);
                 let told = told.filter(|(_, origin)| !self.leaves((*person, *origin)));
-                if let Some((name, origin)) = told {
+                if let Some(((kind, value), origin)) = told {
+                    let name = (kind.to_owned(), value.to_owned());
                     let rows = identities.entry(person.shard()).or_default();
-                    rows.push_unbound(name.clone(), unbound.hash, (*person, *origin), next());
+                    rows.push_unbound(name, unbound.hash, (*person, origin), next());
                 }
             }
             for (loser, survivor) in &regrouped.joined {

@@ -48,6 +48,7 @@ async fn collected_within(
         tables: Vec::new(),
         bytes_max,
         hidden_only: false,
+        distinct_only: false,
         known_at: None,
     };
     let moving = collect_rows(&snapshot, &world.blocks(), &collect).await;
@@ -306,6 +307,7 @@ async fn as_many_people_are_collected_as_fit() {
             tables: Vec::new(),
             bytes_max,
             hidden_only: false,
+            distinct_only: false,
             known_at: None,
         };
         let (snapshot, blocks) = (snapshot.clone(), world.blocks());

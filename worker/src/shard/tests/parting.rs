@@ -76,6 +76,7 @@ impl Life {
             tables: Vec::new(),
             bytes_max: bytes,
             hidden_only: false,
+            distinct_only: false,
             known_at: None,
         };
         let moving = collect_rows(&snapshot, &self.world.blocks(), &collect).await;

@@ -4,10 +4,12 @@ use arrow::array::{ArrayRef, BinaryArray, Int64Array, StringArray, TimestampMicr
 use tagma_core::catalog::{CreatedPeople, ProducerId};
 use tagma_core::id::RowSeq;
 use tagma_core::journal::{IDENTITIES, Retraction};
+use tagma_sql::columns::{Ids, numbers};
+use tagma_sql::ipc_batches;
 
 use super::moved_rows::{holders, person};
 use super::*;
-use crate::exec::{Snapshot, UndoneLoad, Unsettled, unsettled};
+use crate::exec::{Collect, Leaver, Snapshot, UndoneLoad, Unsettled, collect_rows, unsettled};
 use crate::testing::{ids, stream};
 
 const LOAD: ProducerId = ProducerId(7);
@@ -161,6 +163,78 @@ async fn people_are_unsettled_whom_only_the_load_made_or_joined() {
     assert_eq!(look(&world, &upkeep.shard, 0).await, expected);
     let rest = look(&world, &upkeep.shard, person(3).get()).await;
     assert_eq!(rest.people, [person(4)]);
+}
+
+/// A load at 20 between other rows, undone at 30. It attaches x to 0, which a later row names too,
+/// and has the first of the rows that name both b and c.
+async fn load_between_other_rows(world: &World) -> Maintenance {
+    let before = [(0, "a"), (0, "a"), (1, "b"), (1, "c")];
+    let later = [(0, "ax"), (1, "bc"), (0, "a"), (1, "bc"), (3, "a")];
+    let entries = [
+        told(10, (0, 2), &before, &before[1..]),
+        told(20, (2, 1), &[(0, "ax"), (1, "bc")], &[(0, "x")]),
+        told(25, (3, 1), &later, &[(3, "a")]),
+        retraction(30, vec![(seq(20, 0), seq(20, 2))]),
+    ];
+    for entry in entries {
+        world.home.append(shard_id(1), entry);
+    }
+    let upkeep = world.open(1).await;
+    world.catch_up(&upkeep.shard, 30).await;
+    upkeep
+}
+
+#[tokio::test]
+async fn a_person_with_an_identifier_from_the_load_is_left_to_the_leader() {
+    let world = World::new();
+    let upkeep = load_between_other_rows(&world).await;
+    assert_eq!(look(&world, &upkeep.shard, 0).await.people, [person(0)]);
+}
+
+/// Person and `_ids` of the rows of `orders` that a distinct collection returns, sorted.
+async fn distinct_orders(world: &World, shard: &Shard) -> Vec<(i64, Vec<u8>)> {
+    let snapshot = Snapshot {
+        shard: shard.id(),
+        state: shard.state(),
+        index: LogIndex(30),
+    };
+    let leavers = [0, 1, 3].map(|ordinal| Leaver {
+        person: person(ordinal),
+        origins: Vec::new(),
+    });
+    let collect = Collect {
+        leavers: leavers.to_vec(),
+        hidden_only: true,
+        distinct_only: true,
+        ..Collect::default()
+    };
+    let moving = collect_rows(&snapshot, &world.blocks(), &collect).await;
+    let (mut orders, mut identities) = (Vec::new(), 0);
+    for (table, rows) in moving.expect("collected").tables {
+        for batch in ipc_batches(rows.as_slice()).expect("a stream").1 {
+            if table.as_str() == IDENTITIES {
+                identities += batch.num_rows();
+                continue;
+            }
+            let oneids = numbers(&batch, "oneid").expect("a column").values();
+            let ids = |row| Ids::of(&batch).row(row).expect("recorded").to_vec();
+            orders.extend((0..batch.num_rows()).map(|row| (oneids[row], ids(row))));
+        }
+    }
+    assert_eq!(identities, 5, "built-in tables are complete");
+    orders.sort_unstable();
+    orders
+}
+
+#[tokio::test]
+async fn a_distinct_collection_has_each_remaining_combination_once() {
+    let world = World::new();
+    let mut upkeep = load_between_other_rows(&world).await;
+    let expected = [(0, "a"), (0, "ax"), (1, "b"), (1, "bc"), (1, "c"), (3, "a")];
+    let expected = expected.map(|(ordinal, named)| (person(ordinal).get(), marks(named)));
+    assert_eq!(distinct_orders(&world, &upkeep.shard).await, expected);
+    flush(&mut upkeep).await.expect("flushes");
+    assert_eq!(distinct_orders(&world, &upkeep.shard).await, expected);
 }
 
 #[tokio::test]
