@@ -13,7 +13,7 @@ use arrow_flight::{
         CommandGetXdbcTypeInfo, SqlInfo, client::FlightSqlServiceClient,
     },
 };
-use futures::TryStreamExt;
+use futures::{TryStreamExt, future::ready};
 use serde_json::Value;
 use tagma_proto::{
     channel::{GrpcChannel, connect},
@@ -79,32 +79,37 @@ async fn refused(driver: &mut Driver, sql: &str, words: &str) -> Result<()> {
 /// Millions of rows: more than a line holds of which nobody reads on.
 const PAIRS: &str = "SELECT a.city, a.amount, b.amount AS other FROM orders a, orders b";
 
+const ENDLESS: &str = "SELECT count(*) FROM orders a, orders b, orders c, orders d \
+                       WHERE a.amount + b.amount + c.amount + d.amount < 0";
+
 #[tokio::test(flavor = "multi_thread")]
 async fn drivers_share_the_places_of_queries() -> Result<()> {
     let server = Server::start_with(&["--sql-at-once", "1"])?;
     define(server.client(), server.folder())?;
     let mut driver = Driver::new(connect(server.client().endpoint())?);
     let mut queries = SqlServiceClient::new(connect(server.client().endpoint())?);
-    let pairs = QueryRequest {
-        sql: PAIRS.to_owned(),
+    let request = |sql: &str| QueryRequest {
+        sql: sql.to_owned(),
         ..QueryRequest::default()
     };
-    let half_read = queries.query(pairs.clone()).await?;
+    let running = queries.query(request(ENDLESS)).await?;
     match driver.execute(CITIES.to_owned(), None).await {
         Err(FlightError::Tonic(status)) => {
             assert_eq!(status.code(), Code::ResourceExhausted, "{status}");
         }
         other => bail!("planned beside the only query: {other:?}"),
     }
-    drop(half_read);
-    // Nobody reads on, and nobody hangs up: it has its place until its time is over.
-    let late = QueryRequest {
-        time_max_ms: 3_000,
-        ..pairs
-    };
-    let _half_read = queries.query(late).await?;
+    drop(running);
+    // Unread results hold no permit. With one permit, the third displaces the first.
+    let mut unread = Vec::new();
+    for _ in 0..3 {
+        unread.push(queries.query(request(PAIRS)).await?.into_inner());
+    }
     let info = driver.execute(CITIES.to_owned(), None).await?;
     assert_eq!(shown(&mut driver, info).await?.len(), 3);
+    let displaced = unread.remove(0).try_for_each(|_| ready(Ok(()))).await;
+    let status = displaced.err().context("it was read to its end")?;
+    assert_eq!(status.code(), Code::ResourceExhausted, "{status}");
     Ok(())
 }
 

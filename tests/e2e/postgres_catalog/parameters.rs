@@ -110,6 +110,10 @@ async fn values(channel: &GrpcChannel) -> Result<()> {
         let row = first_row(channel, &sql, &[("TEXT", AWKWARD), ("BIGINT", "-2")]).await;
         assert_eq!(row, format!("上?|{AWKWARD}|3"), "{dialect}");
     }
+    // A parameter with an offset is an instant, not a clock time.
+    let sql = "SET dialect = postgres; SELECT extract(hour FROM $1 AT TIME ZONE 'Asia/Tokyo')::int";
+    let instant = [("TIMESTAMP", "2026-01-01 10:00:00+08")];
+    assert_eq!(first_row(channel, sql, &instant).await, "11");
     let count = "SELECT count(*) FROM orders WHERE";
     for (condition, values, expected) in [
         ("amount = ?", &[("DOUBLE", "19.99")][..], "1"),

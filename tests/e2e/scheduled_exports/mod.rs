@@ -2,6 +2,7 @@
 
 mod duckdb;
 mod files;
+mod leader_change;
 mod life_cycle;
 mod shop;
 

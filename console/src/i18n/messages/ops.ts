@@ -1,4 +1,4 @@
-// Chinese texts for the message IDs of the erasure log and the Raft purge.
+// Chinese texts for the message IDs of the erasure log, the Raft purge and overload.
 export default {
   erasure_log_mirror_failed:
     "删除日志暂时无法写入镜像位置，此时从备份恢复可能遗漏最近的删除；系统会自动重试：{problem}",
@@ -8,4 +8,5 @@ export default {
     "恢复的集群无法重新删除 {people:number} 位客户：他们在备份中还有未被删除的身份标识，可能属于其他客户。请恢复更新的备份，或使用 --restore-conflicts keep 或 --restore-conflicts erase 重启协调节点；主节点日志中列有相关 OneID",
   replaying_erasures:
     "集群刚从备份恢复，正在重新执行备份之后的删除，请稍后重试；若长时间未完成，请联系管理员",
+  sql_result_unread: "未读完的查询结果过多，该查询已被取消。请重新运行并读完所有行，或加上 LIMIT",
 };

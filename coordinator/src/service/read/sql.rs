@@ -1,6 +1,6 @@
 //! Ad-hoc questions in SQL.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use futures::{
@@ -22,7 +22,6 @@ use super::{
     selections::sql_row_scope,
 };
 use crate::{
-    concurrency_limits::{holding, until},
     error::{Error, Result},
     service::Context,
 };
@@ -97,14 +96,14 @@ impl SqlService {
         let limit = query.time_max.unwrap_or(Duration::MAX);
         let asked = (query.sql.as_str(), point.zone.as_str(), None);
         let answer = seen.ask(&self.context, asked, limit).await?;
-        let place = until(answer.stop.at(), place);
-        let rows = answer.rows.map_err(failed).boxed();
+        let rows = first(answer.rows.map_err(failed).boxed(), query.rows_max);
+        let gates = Arc::clone(&self.context.gates);
         Ok(SqlAnswer {
             index: point.index,
             as_of: point.as_of,
             schema: answer.schema,
             warnings: answer.warnings,
-            rows: holding(place, first(rows, query.rows_max)),
+            rows: gates.suspendable(place, answer.stop.at(), rows),
         })
     }
 
@@ -257,8 +256,6 @@ fn first(
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use arrow::array::Int64Array;
     use futures::FutureExt;
 

@@ -69,13 +69,14 @@ impl Backend {
         self.actor().await
     }
 
-    /// Fails if the credentials have expired or were revoked.
+    /// Fails if the credentials have expired or were revoked, or if this coordinator cannot know
+    /// that because it has no leader.
     pub(crate) async fn check_credentials(&self) -> Result<()> {
         if self.authorization.is_none() {
             return Ok(());
         }
         match self.actor().await {
-            Err(error) if error.is_fatal => Err(error),
+            Err(error) if error.is_fatal || error.code == code::CANNOT_CONNECT_NOW => Err(error),
             _ => Ok(()),
         }
     }

@@ -1,7 +1,11 @@
 //! Prepared statements, and portals: statements with the values of their parameters. A cursor is a
 //! portal too.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::HashMap,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use parking_lot::Mutex;
 use tagma_proto::pb::sql::v1::Parameter;
@@ -16,6 +20,9 @@ use crate::{
 const STATEMENTS_MAX: usize = 1000;
 const STATEMENT_BYTES_MAX: usize = 8 * 1024 * 1024;
 const PORTALS_MAX: usize = 32;
+
+/// How long an unused portal stays open. No erasure reaches the rows that it has read ahead.
+const UNUSED_MAX: Duration = Duration::from_secs(3_600);
 
 pub(super) struct Prepared {
     pub(super) statement: Statement,
@@ -39,6 +46,7 @@ pub(super) struct Portal {
     pub(super) is_held: bool,
     /// The depth of the transaction that opened it; 0 once that has been committed.
     pub(super) depth: usize,
+    pub(super) last_used: Instant,
 }
 
 /// A session's prepared statements by name, each with its size in bytes. The unnamed one is `""`.
@@ -84,6 +92,7 @@ impl Portal {
             fetched: 0,
             is_held: false,
             depth: 0,
+            last_used: Instant::now(),
         }
     }
 }
@@ -128,14 +137,21 @@ impl Statements {
 impl Portals {
     /// Removes a portal, which the caller adds again if it stays open.
     pub(super) fn take(&mut self, name: &str) -> Result<Portal> {
-        self.0.remove(name).ok_or_else(|| no_cursor(name))
+        let mut portal = self.0.remove(name).ok_or_else(|| no_cursor(name))?;
+        portal.last_used = Instant::now();
+        Ok(portal)
     }
 
     /// The rows of a portal whose query has started.
     pub(super) fn cursor(&mut self, name: &str) -> Result<&mut ResultSet> {
-        let portal = self.0.get_mut(name);
-        let result = portal.and_then(|portal| portal.result.as_mut());
-        result.ok_or_else(|| no_cursor(name))
+        let portal = self.0.get_mut(name).ok_or_else(|| no_cursor(name))?;
+        portal.last_used = Instant::now();
+        portal.result.as_mut().ok_or_else(|| no_cursor(name))
+    }
+
+    /// Closes the portals that have not been used for [`UNUSED_MAX`].
+    pub(super) fn close_unused(&mut self, now: Instant) {
+        self.0.retain(|_, one| now < one.last_used + UNUSED_MAX);
     }
 
     /// Closes the portals that were opened at this depth of the transaction, or deeper.
@@ -169,4 +185,20 @@ impl Portals {
 fn no_cursor(name: &str) -> Error {
     let message = format!("cursor \"{name}\" does not exist");
     Error::new(code::INVALID_CURSOR_NAME, message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_portal_is_closed_once_it_has_been_unused_for_too_long() {
+        let portal = Portal::new(Prepared::new(Statement::Empty, Vec::new()));
+        let end = portal.last_used + UNUSED_MAX;
+        let mut portals = Portals(HashMap::from([("held".to_owned(), portal)]));
+        portals.close_unused(end - Duration::from_secs(1));
+        assert!(portals.0.contains_key("held"));
+        portals.close_unused(end);
+        assert!(portals.take("held").is_err());
+    }
 }

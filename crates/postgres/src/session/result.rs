@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// A result of up to this size is received at once, so that its open cursor does not count as a
-/// running query. A larger one advances as fast as the client reads.
+/// running or suspended query. A larger one advances as fast as the client reads.
 const READ_AHEAD_BYTES: usize = 1024 * 1024;
 
 /// Rows that are encoded between two writes.

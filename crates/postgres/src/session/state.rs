@@ -1,6 +1,6 @@
 //! A session's state, and the loop that reads its messages.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use pgwire::messages::{
@@ -121,7 +121,10 @@ impl<'a> Session<'a> {
             tokio::select! {
                 message = self.link.wire.read() => break message?,
                 () = stop.cancelled(), if is_ready => return Err(Error::shutting_down()),
-                () = sleep(IDLE_CHECK_INTERVAL) => self.backend.check_credentials().await?,
+                () = sleep(IDLE_CHECK_INTERVAL) => {
+                    self.portals.close_unused(Instant::now());
+                    self.backend.check_credentials().await.map_err(Error::fatal)?;
+                }
             }
         };
         // A cancel request that found the session waiting was too late for its statement.
@@ -184,6 +187,7 @@ impl<'a> Session<'a> {
         if !self.transaction.is_explicit() {
             self.end_transaction(true);
         }
+        self.portals.close_unused(Instant::now());
         for (name, value) in self.settings.take_reports() {
             self.send(&Response::ParameterStatus(ParameterStatus::new(
                 name, value,

@@ -30,6 +30,7 @@ use super::parameters::PlaceholderPlanner;
 use super::planning::optimiser_rules;
 use super::runtime::SqlRuntime;
 use super::stop::Stop;
+use super::time_literals::TimeLiterals;
 use super::types::LocalTypes;
 use super::variables::Variables;
 use crate::dense::DenseAggregation;
@@ -83,6 +84,7 @@ fn session(
         .with_runtime_env(env)
         .with_physical_optimizer_rule(Arc::new(dense))
         .with_execution_props(execution_props(spec))
+        .with_analyzer_rule(Arc::new(TimeLiterals))
         .with_optimizer_rules(optimiser_rules(stop))
         .with_scalar_functions(scalars(spec.as_of, zone, &allowance)?)
         .with_expr_planners(planners(zone, allowance))

@@ -35,6 +35,7 @@ mod stop;
 mod stoppable;
 mod stores;
 mod threads;
+mod time_literals;
 mod types;
 mod unnest;
 mod variables;

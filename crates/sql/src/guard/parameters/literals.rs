@@ -38,7 +38,7 @@ pub(super) fn sample(of_type: ParameterType, text: &str) -> String {
         ScalarType::Double => "CAST(1 AS DOUBLE)",
         ScalarType::Text => text,
         ScalarType::Date => "DATE '2000-01-01'",
-        ScalarType::Timestamp => "TIMESTAMP '2000-01-01T12:00:00Z'",
+        ScalarType::Timestamp => "TIMESTAMPTZ '2000-01-01T12:00:00Z'",
         ScalarType::Interval => "(INTERVAL '1 day')",
     };
     if of_type.is_array {
@@ -76,8 +76,8 @@ fn scalar(of_type: ScalarType, value: Option<&str>, dialect: Option<SqlDialect>)
         ScalarType::Decimal if trimmed.contains(['.', 'e', 'E']) => signed(trimmed),
         ScalarType::Decimal => format!("CAST({trimmed} AS DECIMAL({}, 0))", trimmed.len().min(38)),
         ScalarType::Double => format!("CAST('{:?}' AS DOUBLE)", trimmed.parse::<f64>().ok()?),
-        ScalarType::Date => format!("DATE '{}'", date(trimmed)?),
-        ScalarType::Timestamp => format!("TIMESTAMP '{}'", timestamp(trimmed)?),
+        ScalarType::Date => format!("DATE '{}'", leading_date(trimmed)?),
+        ScalarType::Timestamp => timestamp_literal(trimmed)?,
         ScalarType::Interval => format!("(INTERVAL {})", quoted(&interval_text(trimmed), dialect)),
     })
 }
@@ -105,7 +105,7 @@ pub(in crate::guard) fn is_decimal(text: &str) -> bool {
 }
 
 /// The date at the start of the text. JDBC appends an offset, and other drivers a time.
-fn date(text: &str) -> Option<&str> {
+pub(in crate::guard) fn leading_date(text: &str) -> Option<&str> {
     let (day, rest) = text.split_at_checked("YYYY-MM-DD".len())?;
     parse_date(day).ok()?;
     let is_valid = rest.is_empty()
@@ -114,12 +114,16 @@ fn date(text: &str) -> Option<&str> {
     is_valid.then_some(day)
 }
 
-fn timestamp(text: &str) -> Option<String> {
-    Some(match parse_timestamp(text) {
-        Ok(TimestampText::Instant(micros)) => print_timestamp(micros),
+/// The dialect `postgres` reads a `TIMESTAMP` as a clock time, so an instant is a `TIMESTAMPTZ`.
+fn timestamp_literal(text: &str) -> Option<String> {
+    let clock = match parse_timestamp(text) {
+        Ok(TimestampText::Instant(micros)) => {
+            return Some(format!("TIMESTAMPTZ '{}'", print_timestamp(micros)));
+        }
         Ok(TimestampText::Local(micros)) => print_timestamp(micros).replace('Z', ""),
-        Err(_) => format!("{}T00:00:00", date(text)?),
-    })
+        Err(_) => format!("{}T00:00:00", leading_date(text)?),
+    };
+    Some(format!("TIMESTAMP '{clock}'"))
 }
 
 /// An interval with each `HH:MM[:SS]` spelled out in units, which is all that Arrow parses.

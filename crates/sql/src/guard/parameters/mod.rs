@@ -7,6 +7,6 @@ mod literals;
 mod statement;
 mod types;
 
-pub(super) use self::literals::{array_elements, interval_text, is_decimal};
+pub(super) use self::literals::{array_elements, interval_text, is_decimal, leading_date};
 pub use self::statement::ParameterizedSql;
 pub use self::types::{ParameterType, ScalarType};

@@ -11,6 +11,7 @@ use super::query::Translator;
 use super::rows::{SCHEMAS, name_oid};
 use super::types::{format_type_sql, type_oid};
 use super::views::is_view;
+use super::zones::without_offset;
 use crate::guard::error::{Error, place_of, refused};
 use crate::guard::parameters::{interval_text, is_decimal};
 use crate::guard::syntax::{as_string, call, null, string, take};
@@ -105,7 +106,10 @@ impl Translator<'_> {
             (T::Array(ArrayElemTypeDef::SquareBracket(element, _)), _) => {
                 self.converted_array(value, *element)?
             }
-            (other, _) => cast(value, other),
+            (other, text) => {
+                let read = text.and_then(|text| without_offset(&other, &text).map(string));
+                cast(read.unwrap_or(value), other)
+            }
         })
     }
 

@@ -1,13 +1,13 @@
 //! The operators and special syntax of PostgreSQL.
 
 use sqlparser::ast::{
-    AccessExpr, BinaryOperator as Op, DataType, Expr, Subscript, UnaryOperator, Value,
+    AccessExpr, BinaryOperator as Op, DataType, Expr, Subscript, TypedString, UnaryOperator, Value,
     ValueWithSpan,
 };
 
 use super::names::is_current_schema;
 use super::query::Translator;
-use super::zones::read_clock_times;
+use super::zones::{read_clock_times, without_offset};
 use crate::guard::error::Error;
 use crate::guard::operators::negated_if;
 use crate::guard::parameters::{array_elements, interval_text};
@@ -82,6 +82,10 @@ impl Translator<'_> {
         let replacement = match whole {
             Expr::Function(_) => return self.function(whole),
             Expr::Cast { .. } => return self.cast(whole),
+            Expr::TypedString(typed) => {
+                drop_offset(typed);
+                None
+            }
             Expr::Identifier(_) => is_current_schema(whole).then(|| string(SCHEMA)),
             Expr::BinaryOp { .. } => operator(whole),
             Expr::UnaryOp {
@@ -154,6 +158,14 @@ impl Translator<'_> {
         let (first, second) = list.split_at_mut(list.len() / 2);
         let first = self.any_equal(value, first)?;
         Ok(binary(first, Op::Or, self.any_equal(value, second)?))
+    }
+}
+
+fn drop_offset(typed: &mut TypedString) {
+    if let Value::SingleQuotedString(text) = &mut typed.value.value
+        && let Some(read) = without_offset(&typed.data_type, text)
+    {
+        *text = read.to_owned();
     }
 }
 

@@ -7,8 +7,10 @@
 use std::collections::BTreeSet;
 
 use sqlparser::ast::{BinaryOperator, DataType, Expr, Query, SelectItem, TimezoneInfo};
+use tagma_core::time::parse_timestamp;
 
 use crate::guard::error::{Error, place_of, refused};
+use crate::guard::parameters::leading_date;
 use crate::guard::syntax::{
     arguments, as_string, call, column_of, normalized, number, plain_name, string, take,
 };
@@ -124,6 +126,22 @@ fn instant(time: &mut Expr, zone: &mut Expr) -> Option<Expr> {
 fn read_as_utc(part: &str, time: &mut Expr) {
     if is_epoch(part) && has_no_zone(time) {
         *time = call("to_local_time", vec![take(time)]);
+    }
+}
+
+/// The part of a literal that PostgreSQL reads for a type without a zone: it ignores an offset.
+/// `None` if the literal stays as it is.
+pub(super) fn without_offset<'t>(data_type: &DataType, text: &'t str) -> Option<&'t str> {
+    let text = text.trim();
+    let date = leading_date(text)?;
+    match data_type {
+        DataType::Date => Some(date),
+        DataType::Timestamp(_, TimezoneInfo::None | TimezoneInfo::WithoutTimeZone) => {
+            let offset = date.len() + text[date.len()..].find(['Z', 'z', '+', '-'])?;
+            let clock = text[..offset].trim_end();
+            parse_timestamp(clock).is_ok().then_some(clock)
+        }
+        _ => None,
     }
 }
 
