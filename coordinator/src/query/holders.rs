@@ -96,6 +96,11 @@ impl Holders {
         workers.map(|worker| worker.address.clone()).collect()
     }
 
+    /// The node ID of a shard's owner, if it has one.
+    pub(super) fn owner_id(&self, shard: ShardId) -> Option<NodeId> {
+        self.raft.catalog().shards.get(&shard)?.owner
+    }
+
     /// A shard's owner: who alone computes what is stored.
     ///
     /// # Errors

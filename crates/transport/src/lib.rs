@@ -3,6 +3,7 @@
 //! - [`ServerTls`] holds a server's certificate and reloads it; [`TlsIncoming`] accepts with it.
 //! - [`Dialer`] opens connections, for clients and between nodes.
 //! - [`ObservedRoutes`] adds request ids, metrics, spans and the form of error details.
+//! - [`spawn_server`] serves them on a listener.
 //! - [`TraceExporter`] sends spans to an OpenTelemetry collector.
 //!
 //! ```no_run
@@ -20,6 +21,7 @@
 mod call;
 mod connect_failure;
 mod dial;
+mod server;
 #[cfg(test)]
 mod testing;
 mod tls;
@@ -28,5 +30,6 @@ mod trace;
 pub use self::call::{CallSettings, ErrorDetailsForm, ObservedRoutes};
 pub use self::connect_failure::ConnectFailure;
 pub use self::dial::Dialer;
+pub use self::server::spawn_server;
 pub use self::tls::{ClientTls, ServerTls, TlsConnection, TlsError, TlsFiles, TlsIncoming};
 pub use self::trace::TraceExporter;

@@ -144,7 +144,7 @@ fn is_scanner(headers: &HeaderMap) -> bool {
         || SCANNER_WORDS.iter().any(|word| agent.contains(word))
         || PURPOSE_HEADERS
             .iter()
-            .any(|name| header(headers, name).is_some())
+            .any(|name| header(headers, *name).is_some())
 }
 
 #[cfg(test)]

@@ -2,7 +2,11 @@
 
 use std::net::IpAddr;
 
-use http::{HeaderMap, uri::Authority};
+use http::{
+    HeaderMap, HeaderName,
+    header::{HOST, ORIGIN},
+    uri::Authority,
+};
 use tagma_core::ErrorKind;
 
 use crate::{
@@ -11,10 +15,12 @@ use crate::{
     settings::Settings,
 };
 
+const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
+
 /// Returns the `Host` of a request, if it names this server. This stops DNS rebinding, where a
 /// foreign name resolves to this server's address.
 pub(crate) fn check_host(headers: &HeaderMap, settings: &Settings) -> Result<Authority> {
-    let host = header(headers, "host").filter(|host| !host.contains('@'));
+    let host = header(headers, HOST).filter(|host| !host.contains('@'));
     let authority = host.and_then(|host| host.parse::<Authority>().ok());
     let authority =
         authority.ok_or_else(|| Error::invalid("the request needs a valid `Host` header"))?;
@@ -50,7 +56,7 @@ pub(crate) fn check_origin(
             || public.is_some_and(|url| url.origin() == origin)
     };
     // Browsers send `Sec-Fetch-Site` only over TLS and to loopback.
-    let is_allowed = match (headers.get("sec-fetch-site"), headers.get("origin")) {
+    let is_allowed = match (headers.get(FETCH_SITE), headers.get(ORIGIN)) {
         (Some(site), _) => site == "same-origin",
         (None, Some(origin)) => origin.to_str().is_ok_and(is_own),
         (None, None) => true,

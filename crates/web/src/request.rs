@@ -8,7 +8,10 @@ use std::{
 
 use axum::body::Body;
 use bytes::{Bytes, BytesMut};
-use http::HeaderMap;
+use http::{
+    HeaderMap,
+    header::{AsHeaderName, CONTENT_TYPE},
+};
 use http_body::{Body as _, Frame};
 use http_body_util::BodyExt;
 use tokio::{runtime::Handle, time::timeout};
@@ -22,13 +25,13 @@ pub(crate) const ANONYMOUS_BYTES_MAX: usize = 64 * 1024;
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The value of a header, if it is ASCII.
-pub(crate) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+pub(crate) fn header(headers: &HeaderMap, name: impl AsHeaderName) -> Option<&str> {
     headers.get(name)?.to_str().ok()
 }
 
 /// The content type in lower case, without parameters.
 pub(crate) fn media_type(headers: &HeaderMap) -> String {
-    let value = header(headers, "content-type").unwrap_or_default();
+    let value = header(headers, CONTENT_TYPE).unwrap_or_default();
     let essence = value.split(';').next().unwrap_or_default();
     essence.trim().to_ascii_lowercase()
 }

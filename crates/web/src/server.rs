@@ -3,7 +3,7 @@
 use std::{convert::Infallible, io, net::SocketAddr, pin::pin, sync::Arc, time::Duration};
 
 use axum::body::Body;
-use futures::{FutureExt, Stream, StreamExt};
+use futures::{FutureExt, Stream, StreamExt, future::BoxFuture};
 use http::Request;
 use hyper::{body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -21,6 +21,11 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 
 /// Pause after a failed accept, for example when the process has no file descriptor left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// A TCP or TLS connection.
+trait Socket: AsyncRead + AsyncWrite + Unpin + Send {}
+
+impl<S: AsyncRead + AsyncWrite + Unpin + Send> Socket for S {}
 
 /// Serves `site` on each connection, which comes with its peer's address. After `stop`, it waits
 /// for the requests in progress; dropping the future aborts them.
@@ -40,7 +45,12 @@ pub async fn serve<S>(
         match accepted {
             Ok((socket, peer)) => {
                 let site = Arc::clone(&site);
-                tasks.spawn(serve_connection(site, socket, peer, stopped.clone()));
+                tasks.spawn(connection_task(
+                    site,
+                    Box::new(socket),
+                    peer,
+                    stopped.clone(),
+                ));
             }
             Err(error) => {
                 tracing::debug!(%error, "cannot accept an HTTP connection");
@@ -52,14 +62,24 @@ pub async fn serve<S>(
     while tasks.join_next().await.is_some() {}
 }
 
-async fn serve_connection<S>(
+/// Neither generic nor `async`, so that the HTTP server is compiled in this crate, which is
+/// optimized for speed, and not in the caller of [`serve`].
+#[inline(never)]
+fn connection_task(
     site: Arc<Site>,
-    socket: S,
+    socket: Box<dyn Socket>,
+    peer: Option<SocketAddr>,
+    stopped: watch::Receiver<()>,
+) -> BoxFuture<'static, ()> {
+    serve_connection(site, TokioIo::new(socket), peer, stopped).boxed()
+}
+
+async fn serve_connection(
+    site: Arc<Site>,
+    socket: TokioIo<Box<dyn Socket>>,
     peer: Option<SocketAddr>,
     mut stopped: watch::Receiver<()>,
-) where
-    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-{
+) {
     let service = service_fn(move |request: Request<Incoming>| {
         let site = Arc::clone(&site);
         let request = request.map(|body| DrainedBody::wrap(Body::new(body)));
@@ -69,7 +89,7 @@ async fn serve_connection<S>(
     builder
         .timer(TokioTimer::new())
         .header_read_timeout(IDLE_TIMEOUT);
-    let mut connection = pin!(builder.serve_connection(TokioIo::new(socket), service));
+    let mut connection = pin!(builder.serve_connection(socket, service));
     let outcome = tokio::select! {
         outcome = connection.as_mut() => outcome,
         _closed = stopped.changed() => {

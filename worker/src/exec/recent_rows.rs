@@ -1,5 +1,6 @@
 //! The newest rows of one person, table by table.
 
+use std::ops::Range;
 use std::panic::resume_unwind;
 use std::sync::Arc;
 
@@ -86,7 +87,9 @@ async fn in_memory(blocks: &BlockReader, table: &TableAt, person: OneId) -> Opti
         runs: Vec::new(),
         ..table.clone()
     });
-    let (share, mut tasks) = (files.len().div_ceil(TASKS), Vec::new());
+    // Waking a thread takes as long as reading a few sections.
+    let share = files.len().div_ceil(TASKS).max(CONCURRENT_SECTIONS);
+    let mut tasks = Vec::new();
     // This task reads the last share itself.
     while files.len() > share {
         let own = files.drain(..share).collect();
@@ -136,7 +139,6 @@ async fn section_rows(
     if rows.len() > SECTION_ROWS_MAX {
         return None;
     }
-    let footer = file.metadata().await.ok()?;
     let known = known_columns(file.meta(), table, oneid, rows.len());
     let [hidden @ .., _identifiers] = HIDDEN_COLUMNS;
     let mut names = hidden.to_vec();
@@ -148,14 +150,11 @@ async fn section_rows(
             .map(|column| column.name.as_str()),
     );
     names.retain(|name| known.iter().all(|(known, _)| known != name));
-    let mask = ProjectionMask::columns(footer.parquet_schema(), names);
-    let (groups, selection) = groups_with(footer.metadata(), &rows);
-    let reader = ParquetRecordBatchStreamBuilder::new_with_metadata(file, footer)
-        .with_projection(mask)
-        .with_row_groups(groups)
-        .with_row_selection(selection?)
-        .with_batch_size(rows.len());
-    let batches: Vec<RecordBatch> = Box::new(reader.build().ok()?).try_collect().await.ok()?;
+    let few = file.few_rows(rows.clone(), Some(names.as_slice())).await;
+    let batches = match few.ok()? {
+        Some(batch) => vec![batch],
+        None => many_rows(file, rows, &names).await?,
+    };
     let complete = batches.iter().map(|batch| {
         let names = batch
             .schema_ref()
@@ -169,6 +168,23 @@ async fn section_rows(
         RecordBatch::try_from_iter(read.chain(known)).ok()
     });
     complete.collect()
+}
+
+/// Reads rows with Parquet's general reader.
+async fn many_rows(
+    mut file: SectionFile,
+    rows: Range<usize>,
+    names: &[&str],
+) -> Option<Vec<RecordBatch>> {
+    let footer = file.metadata().await.ok()?;
+    let mask = ProjectionMask::columns(footer.parquet_schema(), names.iter().copied());
+    let (groups, selection) = groups_with(footer.metadata(), &rows);
+    let reader = ParquetRecordBatchStreamBuilder::new_with_metadata(file, footer)
+        .with_projection(mask)
+        .with_row_groups(groups)
+        .with_row_selection(selection?)
+        .with_batch_size(rows.len());
+    Box::new(reader.build().ok()?).try_collect().await.ok()
 }
 
 /// The columns of a person's rows that need not be read, which saves decompressing a page of each.

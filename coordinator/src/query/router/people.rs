@@ -1,20 +1,22 @@
 //! Reads a few people from their workers, and combines concurrent reads into one call.
 //!
-//! The first read of a plan opens a batch and yields to the runtime once. The reads that run in the
-//! meantime join it, so batches grow with the load, and an idle coordinator waits for nothing. If a
-//! batch fails or its first read is cancelled, each read calls the worker by itself, so one read's
-//! shard or deadline never fails another.
+//! The first read of a plan opens a batch and yields to the runtime. The reads that run in the
+//! meantime join it, so batches grow with the load, and an idle coordinator waits for nothing. A
+//! batch is routed once and never retried: if it fails or its first read is cancelled, each read
+//! calls the worker by itself, so one read's shard or deadline never fails another.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
+    sync::atomic::{AtomicU64, Ordering::Relaxed},
+    time::Duration,
 };
 
+use futures::future::try_join_all;
 use parking_lot::Mutex;
-use tagma_core::{OneId, ShardEpoch, ShardId};
-use tokio::{sync::oneshot, task::yield_now};
+use tagma_core::{NodeId, OneId, ShardId};
+use tokio::{sync::oneshot, task::yield_now, time::Instant};
 
-use super::{DEADLINE, Router};
+use super::{Attempts, DEADLINE, Router};
 use crate::{
     error::Result,
     query::{PersonSets, Question, ShardRead},
@@ -23,33 +25,55 @@ use crate::{
 /// Maximum number of people in a batch.
 const BATCH_PEOPLE_MAX: usize = 256;
 
-/// One call to a worker.
-struct PeopleCall {
-    address: String,
-    read: ShardRead,
-    people: Vec<OneId>,
+/// A batch that has grown and is still smaller than this waits for another turn of the runtime.
+const BATCH_PEOPLE_WANTED: usize = 16;
+
+/// Maximum number of turns for which a batch is open.
+const TURNS_MAX: usize = 4;
+
+type PeopleResults = Vec<(OneId, PersonSets)>;
+
+/// What the reads of a batch have in common.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct BatchKey {
+    /// The address of the shared [`Question`], which the first read borrows until the batch closes.
+    question: usize,
+    /// The owner of their shards, so that a slow worker delays only its own people.
+    worker: Option<NodeId>,
     with_values: bool,
 }
 
-/// A call that has joined a batch, and the channel for its results.
-type Follower = (Arc<PeopleCall>, oneshot::Sender<Vec<PersonSets>>);
+/// A read that has joined a batch, and the channel for its result.
+type Follower = (OneId, oneshot::Sender<PersonSets>);
 
 struct Batch {
-    leader: Arc<PeopleCall>,
+    key: BatchKey,
+    number: u64,
     followers: Vec<Follower>,
-    people: usize,
 }
 
-/// The batches that calls can still join.
+/// The batches that reads can still join.
 #[derive(Default)]
-pub(super) struct PeopleBatches(Mutex<Vec<Batch>>);
+pub(super) struct PeopleBatches {
+    open: Mutex<Vec<Batch>>,
+    next_number: AtomicU64,
+}
 
-/// Removes its call's batch when it is dropped, which releases the followers of a cancelled call.
-struct BatchGuard<'a>(&'a PeopleBatches, &'a Arc<PeopleCall>);
+/// Removes its batch when it is dropped, which releases the followers of a cancelled read.
+struct OpenBatch<'a> {
+    batches: &'a PeopleBatches,
+    number: u64,
+}
+
+enum Role<'a> {
+    Leader(OpenBatch<'a>),
+    Follower(oneshot::Receiver<PersonSets>),
+}
 
 impl Router {
     /// Evaluates the sets of a plan for each of `people`, with one call per worker. With
     /// `with_values`, it also returns their values of the plan's tags. Their shards must exist.
+    /// Concurrent reads of one person each share a call if they share `question`.
     ///
     /// # Errors
     /// As [`Router::count`]. A set that cannot be evaluated for a person is not an error.
@@ -60,139 +84,189 @@ impl Router {
         people: &[OneId],
         with_values: bool,
     ) -> Result<BTreeMap<OneId, PersonSets>> {
-        let shards: BTreeSet<ShardId> = people.iter().map(|person| person.shard()).collect();
-        let shards = shards.into_iter().collect();
-        let found = self.ask_about(shards, question, DEADLINE, |address, read| {
-            let is_held = |person: &OneId| read.shards.iter().any(|held| held.0 == person.shard());
-            self.people_of_worker(Arc::new(PeopleCall {
-                people: people.iter().copied().filter(is_held).collect(),
-                address,
-                read,
+        let (start, mut found) = (Instant::now(), BTreeMap::new());
+        if let [person] = *people {
+            let key = BatchKey {
+                question: std::ptr::from_ref(question).addr(),
+                worker: self.holders.owner_id(person.shard()),
                 with_values,
-            }))
+            };
+            let send = |people| self.people_once(question, people, with_values);
+            if let Some(sets) = self.batches.read(key, person, send).await {
+                found.insert(person, sets);
+                return Ok(found);
+            }
+        }
+        let time = DEADLINE.saturating_sub(start.elapsed());
+        let results = self.people_with_retries(question, people, with_values, time);
+        found.extend(results.await?);
+        Ok(found)
+    }
+
+    #[tagma_macros::boxed]
+    async fn people_with_retries(
+        &self,
+        question: &Question,
+        people: &[OneId],
+        with_values: bool,
+        time: Duration,
+    ) -> Result<PeopleResults> {
+        let found = self.ask_about(shards_of(people), question, time, |address, read| {
+            self.people_of_worker(address, read, people, with_values)
         });
         Ok(found.await?.into_iter().flatten().collect())
     }
 
+    /// One attempt, which is hedged like any other. `None` if it fails.
     #[tagma_macros::boxed]
-    async fn people_of_worker(&self, call: Arc<PeopleCall>) -> Result<Vec<(OneId, PersonSets)>> {
-        let send = |call: Arc<PeopleCall>| async move {
-            let (address, read) = (&call.address, call.read.clone());
-            let sets = self
-                .calls
-                .people(address, read, &call.people, call.with_values);
-            sets.await
+    async fn people_once(
+        &self,
+        question: &Question,
+        people: Vec<OneId>,
+        with_values: bool,
+    ) -> Option<PeopleResults> {
+        let (attempts, people) = (Attempts::new(question.index, DEADLINE), people.as_slice());
+        let shards = shards_of(people);
+        let groups = self
+            .holders
+            .groups(&shards, question.index, &attempts.failed)?;
+        let ask = |address: String, read: ShardRead| {
+            self.people_of_worker(address, read, people, with_values)
         };
-        let sets = self.batches.send(&call, send).await?;
-        Ok(call.people.iter().copied().zip(sets).collect())
+        let mut calls = Vec::with_capacity(groups.len());
+        for group in groups {
+            calls.push(self.ask_group(question, &attempts, group, &ask));
+        }
+        let found = try_join_all(calls).await.ok()?;
+        Some(found.into_iter().flatten().flatten().collect())
+    }
+
+    /// Reads those of `people` who are in the shards of `read`.
+    #[tagma_macros::boxed]
+    async fn people_of_worker(
+        &self,
+        address: String,
+        read: ShardRead,
+        people: &[OneId],
+        with_values: bool,
+    ) -> Result<PeopleResults> {
+        let people = people_in(&read, people);
+        let sets = self.calls.people(&address, read, &people, with_values);
+        let sets = sets.await?;
+        Ok(people.into_iter().zip(sets).collect())
     }
 }
 
-impl PeopleCall {
-    /// Whether two calls differ only in their people and shards.
-    fn is_like(&self, other: &Self) -> bool {
-        self.read.index == other.read.index
-            && self.with_values == other.with_values
-            && self.address == other.address
-            && self.read.plan == other.read.plan
-            && self.read.tag_manifests == other.read.tag_manifests
-    }
+fn shards_of(people: &[OneId]) -> Vec<ShardId> {
+    let shards: BTreeSet<ShardId> = people.iter().map(|person| person.shard()).collect();
+    shards.into_iter().collect()
+}
 
-    /// One call for the people of this one, and then those of each follower.
-    fn combined(&self, followers: &[Follower]) -> Self {
-        let (mut people, mut epochs) = (Vec::new(), BTreeMap::<ShardId, ShardEpoch>::new());
-        let others = followers.iter().map(|(call, _)| &**call);
-        for call in std::iter::once(self).chain(others) {
-            people.extend_from_slice(&call.people);
-            epochs.extend(call.read.shards.iter().copied());
-        }
-        Self {
-            address: self.address.clone(),
-            read: ShardRead {
-                shards: epochs.into_iter().collect(),
-                ..self.read.clone()
-            },
-            people,
-            with_values: self.with_values,
-        }
-    }
+fn people_in(read: &ShardRead, people: &[OneId]) -> Vec<OneId> {
+    let is_held = |person: &OneId| read.shards.iter().any(|held| held.0 == person.shard());
+    people.iter().copied().filter(is_held).collect()
 }
 
 impl PeopleBatches {
-    /// The results of `call`. `send` makes a call, and returns one result per person.
-    async fn send<F, R>(&self, call: &Arc<PeopleCall>, send: F) -> Result<Vec<PersonSets>>
+    /// The person's result from a batch, which `send` reads. `None`: the caller must read the
+    /// person by itself, because no other read has joined or the batch has failed.
+    async fn read<F, R>(&self, key: BatchKey, person: OneId, send: F) -> Option<PersonSets>
     where
-        F: Fn(Arc<PeopleCall>) -> R,
-        R: Future<Output = Result<Vec<PersonSets>>>,
+        F: FnOnce(Vec<OneId>) -> R,
+        R: Future<Output = Option<PeopleResults>>,
     {
-        if let Some(results) = self.join(call) {
-            return match results.await {
-                Ok(results) => Ok(results),
-                Err(_released) => send(Arc::clone(call)).await,
-            };
-        }
-        let guard = BatchGuard(self, call);
-        yield_now().await;
-        let followers = self.close(call);
-        drop(guard);
-        if followers.is_empty() {
-            return send(Arc::clone(call)).await;
-        }
-        let Ok(mut results) = send(Arc::new(call.combined(&followers))).await else {
-            drop(followers);
-            return send(Arc::clone(call)).await;
+        let followers = match self.join(key, person) {
+            Role::Follower(result) => return result.await.ok(),
+            Role::Leader(batch) => batch.collect().await,
         };
-        let mut rest = results.split_off(call.people.len()).into_iter();
+        if followers.is_empty() {
+            return None;
+        }
+        let mut people = Vec::from_iter(followers.iter().map(|follower| follower.0));
+        people.push(person);
+        let mut results = send(people).await?;
         for (follower, reply) in followers {
             // The follower may have been cancelled.
-            let _sent = reply.send(rest.by_ref().take(follower.people.len()).collect());
+            let _sent = reply.send(take_result(&mut results, follower)?);
         }
-        Ok(results)
+        take_result(&mut results, person)
     }
 
-    /// Adds a call to an open batch. `None`: it has opened one, and must send it.
-    fn join(&self, call: &Arc<PeopleCall>) -> Option<oneshot::Receiver<Vec<PersonSets>>> {
-        let (mut batches, people) = (self.0.lock(), call.people.len());
-        let has_space = |batch: &Batch| batch.people + people <= BATCH_PEOPLE_MAX;
-        let mut open = batches.iter_mut();
-        let Some(batch) = open.find(|batch| has_space(batch) && batch.leader.is_like(call)) else {
-            batches.push(Batch {
-                leader: Arc::clone(call),
-                followers: Vec::new(),
-                people,
-            });
-            return None;
-        };
-        let (reply, results) = oneshot::channel();
-        batch.people += people;
-        batch.followers.push((Arc::clone(call), reply));
-        Some(results)
-    }
-
-    /// Removes the batch that `leader` has opened, if it is still there.
-    fn close(&self, leader: &Arc<PeopleCall>) -> Vec<Follower> {
-        let mut batches = self.0.lock();
-        let is_own = |batch: &Batch| Arc::ptr_eq(&batch.leader, leader);
-        let position = batches.iter().position(is_own);
-        position.map_or_else(Vec::new, |position| batches.swap_remove(position).followers)
+    /// Adds a read to an open batch, or opens one.
+    fn join(&self, key: BatchKey, person: OneId) -> Role<'_> {
+        let mut open = self.open.lock();
+        let fits =
+            |batch: &&mut Batch| batch.key == key && batch.followers.len() + 1 < BATCH_PEOPLE_MAX;
+        if let Some(batch) = open.iter_mut().find(fits) {
+            let (reply, result) = oneshot::channel();
+            batch.followers.push((person, reply));
+            return Role::Follower(result);
+        }
+        let number = self.next_number.fetch_add(1, Relaxed);
+        open.push(Batch {
+            key,
+            number,
+            followers: Vec::new(),
+        });
+        Role::Leader(OpenBatch {
+            batches: self,
+            number,
+        })
     }
 }
 
-impl Drop for BatchGuard<'_> {
+/// Removes one result of `person`. A person who was read twice has two.
+fn take_result(results: &mut PeopleResults, person: OneId) -> Option<PersonSets> {
+    let position = results.iter().position(|result| result.0 == person)?;
+    Some(results.swap_remove(position).1)
+}
+
+impl OpenBatch<'_> {
+    /// Lets other reads join, and closes the batch.
+    async fn collect(self) -> Vec<Follower> {
+        let mut people = 1;
+        for _ in 0..TURNS_MAX {
+            yield_now().await;
+            let before = std::mem::replace(&mut people, self.people());
+            if people == before || people >= BATCH_PEOPLE_WANTED {
+                break;
+            }
+        }
+        self.close()
+    }
+
+    fn people(&self) -> usize {
+        let open = self.batches.open.lock();
+        let own = open.iter().find(|batch| batch.number == self.number);
+        1 + own.map_or(0, |batch| batch.followers.len())
+    }
+
+    fn close(&self) -> Vec<Follower> {
+        let mut open = self.batches.open.lock();
+        let position = open.iter().position(|batch| batch.number == self.number);
+        position.map_or_else(Vec::new, |position| open.swap_remove(position).followers)
+    }
+}
+
+impl Drop for OpenBatch<'_> {
     fn drop(&mut self) {
-        self.0.close(self.1);
+        self.close();
     }
 }
 
 #[cfg(test)]
 mod tests {
     use futures::{FutureExt, future::join_all};
-    use tagma_core::{ErrorKind, LogIndex};
 
     use super::*;
-    use crate::error::Error;
 
-    const BROKEN_SHARD: u16 = 9;
+    const BROKEN: u32 = 99;
+
+    const KEY: BatchKey = BatchKey {
+        question: 1,
+        worker: None,
+        with_values: true,
+    };
 
     /// A worker that returns each person's ordinal as their value, and records each call's size.
     #[derive(Default)]
@@ -202,93 +276,83 @@ mod tests {
     }
 
     impl Worker {
-        async fn values(&self, call: PeopleCall) -> Result<Vec<String>> {
-            let send = |call: Arc<PeopleCall>| std::future::ready(self.respond(&call));
-            let sets = self.batches.send(&Arc::new(call), send).await?.into_iter();
-            Ok(sets.flat_map(|sets| sets.values).flatten().collect())
+        /// The value from a batch, or `alone`.
+        async fn value(&self, key: BatchKey, ordinal: u32) -> String {
+            let person = OneId::new(ShardId::new(1).expect("a shard"), ordinal);
+            let send = |people: Vec<OneId>| std::future::ready(self.respond(&people));
+            let sets = self.batches.read(key, person, send).await;
+            let value = sets.and_then(|mut sets| sets.values.pop().flatten());
+            value.unwrap_or_else(|| "alone".to_owned())
         }
 
-        fn respond(&self, call: &PeopleCall) -> Result<Vec<PersonSets>> {
-            self.calls.lock().push(call.people.len());
-            let sets = call.people.iter().map(|person| {
-                assert!(call.read.shards.iter().any(|one| one.0 == person.shard()));
-                if person.shard().get() == BROKEN_SHARD {
-                    return Err(Error::new(ErrorKind::Unavailable, "the shard is opening"));
-                }
-                Ok(PersonSets {
+        /// The results are in another order than the people, as those of several workers are.
+        fn respond(&self, people: &[OneId]) -> Option<PeopleResults> {
+            self.calls.lock().push(people.len());
+            let results = people.iter().rev().map(|person| {
+                let sets = PersonSets {
                     alive: true,
                     holds: Vec::new(),
                     values: vec![Some(person.ordinal().to_string())],
-                })
+                };
+                (person.ordinal() != BROKEN).then_some((*person, sets))
             });
-            sets.collect()
+            results.collect()
         }
 
-        async fn all(&self, calls: Vec<PeopleCall>) -> Vec<String> {
-            let results = join_all(calls.into_iter().map(|call| self.values(call))).await;
-            let text = |values: Result<Vec<String>>| values.map_or("error".into(), |v| v.join(" "));
-            results.into_iter().map(text).collect()
-        }
-    }
-
-    fn call(shard: u16, ordinals: &[u32]) -> PeopleCall {
-        let shard = ShardId::new(shard).expect("a shard");
-        PeopleCall {
-            address: "worker".to_owned(),
-            read: ShardRead {
-                cluster_id: "test".to_owned(),
-                index: LogIndex(5),
-                shards: vec![(shard, ShardEpoch(1))],
-                plan: "plan".into(),
-                tag_manifests: vec!["version-1".to_owned()],
-            },
-            people: ordinals.iter().map(|one| OneId::new(shard, *one)).collect(),
-            with_values: true,
+        async fn all(&self, ordinals: &[u32]) -> Vec<String> {
+            join_all(ordinals.iter().map(|ordinal| self.value(KEY, *ordinal))).await
         }
     }
 
     #[tokio::test]
-    async fn concurrent_calls_share_one_and_get_their_own_people() {
+    async fn concurrent_reads_share_one_call_and_get_their_own_people() {
         let worker = Worker::default();
-        let calls = vec![call(1, &[7, 8]), call(2, &[1]), call(1, &[3, 7, 9])];
-        assert_eq!(worker.all(calls).await, ["7 8", "1", "3 7 9"]);
-        assert_eq!(*worker.calls.lock(), [6]);
-        assert!(worker.batches.0.lock().is_empty());
+        assert_eq!(
+            worker.all(&[7, 8, 1, 7, 3]).await,
+            ["7", "8", "1", "7", "3"]
+        );
+        assert_eq!(worker.all(&[4]).await, ["alone"]);
+        assert_eq!(*worker.calls.lock(), [5]);
+        assert!(worker.batches.open.lock().is_empty());
     }
 
     #[tokio::test]
-    async fn calls_that_differ_or_do_not_fit_are_not_combined() {
-        let differences: [fn(&mut PeopleCall); 6] = [
-            |call| call.address.push('2'),
-            |call| call.read.index = LogIndex(6),
-            |call| call.read.plan = "another".into(),
-            |call| call.read.tag_manifests.clear(),
-            |call| call.with_values = false,
-            |call| call.people = vec![call.people[0]; BATCH_PEOPLE_MAX],
+    async fn reads_that_differ_or_do_not_fit_are_not_combined() {
+        let differences: [fn(&mut BatchKey); 3] = [
+            |key| key.question = 2,
+            |key| key.worker = Some(NodeId(2)),
+            |key| key.with_values = false,
         ];
         for change in differences {
-            let (worker, mut other) = (Worker::default(), call(1, &[2]));
+            let (worker, mut other) = (Worker::default(), KEY);
             change(&mut other);
-            worker.all(vec![call(1, &[1]), other]).await;
-            assert_eq!(worker.calls.lock().len(), 2);
+            let values = join_all([worker.value(KEY, 1), worker.value(other, 2)]).await;
+            assert_eq!(values, ["alone", "alone"]);
         }
+        let batches = PeopleBatches::default();
+        let person = OneId::new(ShardId::new(1).expect("a shard"), 1);
+        let roles = Vec::from_iter((0..BATCH_PEOPLE_MAX + 2).map(|_| batches.join(KEY, person)));
+        let sizes = roles.iter().filter_map(|role| match role {
+            Role::Leader(batch) => Some(batch.people()),
+            Role::Follower(_) => None,
+        });
+        assert_eq!(Vec::from_iter(sizes), [BATCH_PEOPLE_MAX, 2]);
     }
 
     #[tokio::test]
-    async fn a_failing_shard_fails_only_its_own_call() {
-        let calls = vec![call(1, &[1]), call(BROKEN_SHARD, &[2]), call(1, &[3])];
-        assert_eq!(Worker::default().all(calls).await, ["1", "error", "3"]);
+    async fn a_failed_batch_leaves_each_read_to_itself() {
+        assert_eq!(Worker::default().all(&[1, BROKEN, 3]).await, ["alone"; 3]);
     }
 
     #[tokio::test]
     async fn followers_outlive_a_cancelled_leader() {
         let worker = Worker::default();
-        let mut leader = Box::pin(worker.values(call(1, &[1])));
-        let mut follower = Box::pin(worker.values(call(1, &[2])));
+        let mut leader = Box::pin(worker.value(KEY, 1));
+        let mut follower = Box::pin(worker.value(KEY, 2));
         assert!(leader.as_mut().now_or_never().is_none());
         assert!(follower.as_mut().now_or_never().is_none());
         drop(leader);
-        assert_eq!(follower.await, Ok(vec!["2".to_owned()]));
-        assert_eq!(*worker.calls.lock(), [1]);
+        assert_eq!(follower.await, "alone");
+        assert!(worker.calls.lock().is_empty() && worker.batches.open.lock().is_empty());
     }
 }

@@ -12,13 +12,19 @@ impl RaftNode {
     /// counts from the leader's last message; a leader from the call that a quorum answered last,
     /// and not at all where it is the only voter.
     pub fn leader_silence(&self) -> Option<Duration> {
-        let heard = self.heard().silence(Instant::now());
         let metrics = self.raft().metrics();
         let metrics = metrics.borrow_watched();
-        if metrics.state.is_leader() && metrics.membership_config.voter_ids().count() == 1 {
+        // Every request checks this, and `voter_ids` would build a set.
+        let configs = metrics.membership_config.get_joint_config();
+        let mut voters = configs.iter().flatten();
+        let first = voters.next();
+        let has_one_voter = first.is_some_and(|first| voters.all(|other| other == first));
+        if metrics.state.is_leader() && has_one_voter {
             return Some(Duration::ZERO);
         }
         let answered = metrics.last_quorum_acked.map(|at| at.elapsed());
+        drop(metrics);
+        let heard = self.heard().silence(Instant::now());
         [heard, answered].into_iter().flatten().min()
     }
 }

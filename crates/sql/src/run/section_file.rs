@@ -77,6 +77,14 @@ impl SectionFile {
         Ok(index.rows(section, oneid))
     }
 
+    /// Ranges of the section, for a request about one person.
+    pub(super) async fn point_read(&self, ranges: &[Range<u64>]) -> Result<Vec<Bytes>> {
+        let places = Vec::from_iter(ranges.iter().map(|range| self.place(range.clone())));
+        let reader = self.reader.for_point_reads();
+        let read = reader.read_ranges(&self.run, &places).await;
+        read.map_err(external)
+    }
+
     /// Where bytes of the section lie in its run.
     fn place(&self, range: Range<u64>) -> Range<u64> {
         let start = self.run.sections[self.section].offset;

@@ -1,7 +1,8 @@
 //! `DurableLocal`: the object store trait over one directory.
 //!
 //! Owns the mapping of the trait to blocking steps. Reads and lists are `object_store`'s own,
-//! minus `.staging/`. Must not block an async thread: file work runs on blocking threads.
+//! minus `.staging/`. Must not block an async thread: file work runs on blocking threads, except
+//! for small reads from the page cache.
 
 use std::fmt;
 use std::io;
@@ -16,11 +17,13 @@ use futures::{StreamExt, TryStreamExt};
 use object_store::path::Path as ObjectPath;
 use object_store::{
     Attributes, CopyOptions, GetOptions, GetResult, ListResult, MultipartUpload, ObjectMeta,
-    ObjectStore, PutMode, PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
+    ObjectStore, ObjectStoreExt, PutMode, PutMultipartOptions, PutOptions, PutPayload, PutResult,
+    Result,
 };
 use tokio::task::spawn_blocking;
 
 use super::fsync::{Fsync, OsFsync};
+use super::page_cache::PageCache;
 use super::publish::{self, Mode};
 use super::upload::Upload;
 use super::volume::{Volume, check_addressable, is_staging};
@@ -35,6 +38,7 @@ const DELETES: usize = 8;
 #[derive(Debug, Clone)]
 pub struct DurableLocal {
     volume: Arc<Volume>,
+    page_cache: Arc<PageCache>,
 }
 
 impl DurableLocal {
@@ -51,6 +55,7 @@ impl DurableLocal {
     pub(super) fn open_with(root: &Path, fsync: Arc<dyn Fsync>) -> io::Result<Self> {
         Ok(Self {
             volume: Arc::new(Volume::open(root, fsync)?),
+            page_cache: Arc::default(),
         })
     }
 
@@ -121,8 +126,15 @@ impl ObjectStore for DurableLocal {
     }
 
     async fn get_ranges(&self, location: &ObjectPath, ranges: &[Range<u64>]) -> Result<Vec<Bytes>> {
-        check_addressable(location)?;
-        self.volume.reads.get_ranges(location, ranges).await
+        let file = self.volume.file_of(location)?;
+        let [range] = ranges else {
+            return self.volume.reads.get_ranges(location, ranges).await;
+        };
+        if let Some(bytes) = self.page_cache.read(&file, range) {
+            return Ok(vec![bytes]);
+        }
+        // As in a bucket, a range that goes beyond the object is cut short.
+        Ok(vec![self.get_range(location, range.clone()).await?])
     }
 
     fn delete_stream(

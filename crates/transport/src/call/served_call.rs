@@ -112,8 +112,10 @@ fn request_id(headers: &HeaderMap) -> HeaderValue {
         (1..=REQUEST_ID_BYTES_MAX).contains(&id.len()) && id.as_bytes().iter().all(is_allowed)
     });
     given.cloned().unwrap_or_else(|| {
-        let id = format!("{:032x}", rand::random::<u128>());
-        HeaderValue::try_from(id).expect("hexadecimal digits are ASCII")
+        let number = rand::random::<u128>();
+        let digit = |place: usize| b"0123456789abcdef"[(number >> (4 * place)) as usize % 16];
+        let id: [u8; 32] = std::array::from_fn(digit);
+        HeaderValue::from_bytes(&id).expect("hexadecimal digits are ASCII")
     })
 }
 

@@ -9,7 +9,7 @@ use serde_json::{Deserializer, Serializer, Value};
 use tagma_core::ErrorKind;
 use tagma_proto::{MESSAGE_BYTES_MAX, MESSAGE_VALUES_MAX};
 
-use super::{json_writer::write_json, methods::DESCRIPTORS};
+use super::{json_reader::read_json, json_writer::write_json, methods::DESCRIPTORS};
 use crate::{
     grpc::{Error, FrameReader, Messages, Result},
     request::{ANONYMOUS_BYTES_MAX, read_body},
@@ -97,6 +97,9 @@ impl Codec {
             return Err(Error::invalid(format!(
                 "the JSON is nested more than {JSON_DEPTH_MAX} levels deep"
             )));
+        }
+        if let Some(encoded) = read_json(descriptor, &message) {
+            return Ok(encoded.into());
         }
         let mut deserializer = Deserializer::from_slice(&message);
         // The default limit of 128 is too low for the deepest legal expression.

@@ -10,10 +10,11 @@ use std::convert::Infallible;
 use axum::body::Body;
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
-use http::HeaderMap;
+use http::{HeaderMap, header::CONTENT_ENCODING};
 use prost_reflect::MessageDescriptor;
 use serde_json::json;
 use tagma_core::ErrorKind;
+use tagma_proto::channel::REQUEST_ID;
 
 use super::{codec::Codec, methods::find_method};
 use crate::{
@@ -62,7 +63,7 @@ pub(crate) async fn call(
             return Err(Error::wrong_content_type(&format!("{JSON} or {binary}")));
         }
     };
-    if header(headers, "content-encoding").is_some_and(|coding| coding != "identity") {
+    if header(headers, CONTENT_ENCODING).is_some_and(|coding| coding != "identity") {
         let message = "compressed requests are not supported: omit `Content-Encoding`";
         return Err(Error::new(ErrorKind::Incompatible, message));
     }
@@ -84,7 +85,7 @@ pub(crate) async fn call(
         Err(error) => error.response(),
     };
     if let Some(id) = request_id {
-        response.headers_mut().insert("x-request-id", id);
+        response.headers_mut().insert(REQUEST_ID, id);
     }
     Ok(response)
 }

@@ -3,6 +3,7 @@
 mod codec;
 mod connect;
 mod download;
+mod json_reader;
 mod json_writer;
 mod methods;
 mod openapi;

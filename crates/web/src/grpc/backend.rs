@@ -8,7 +8,7 @@ use futures::{
     stream::{self, BoxStream},
 };
 use http::{
-    HeaderMap, HeaderValue, Method, Request, Version,
+    HeaderMap, HeaderName, HeaderValue, Method, Request, Uri, Version,
     header::{AUTHORIZATION, CONTENT_TYPE, TE},
 };
 use http_body::Frame;
@@ -16,7 +16,7 @@ use http_body_util::StreamBody;
 use prost::Message;
 use tagma_auth::FORWARDED_FOR;
 use tagma_core::ErrorKind;
-use tagma_proto::channel::{ChannelError, GrpcChannel};
+use tagma_proto::channel::{ChannelError, GrpcChannel, REQUEST_ID, TRACEPARENT};
 use tagma_transport::ObservedRoutes;
 use tokio::time::{Instant, timeout_at};
 use tonic::{Code, Status, body::Body, transport::server::TcpConnectInfo};
@@ -25,10 +25,11 @@ use tower::{ServiceExt, service_fn};
 use super::{Error, FrameReader, Result, frame};
 use crate::request::header;
 
-const REQUEST_ID: &str = "x-request-id";
+const TIMEOUT: HeaderName = HeaderName::from_static("connect-timeout-ms");
+const FORWARDED: HeaderName = HeaderName::from_static(FORWARDED_FOR);
 
 /// With `X-Forwarded-For`, the only headers that reach the routes. Those between nodes do not.
-const PASSED_HEADERS: [&str; 3] = ["authorization", REQUEST_ID, "traceparent"];
+static PASSED_HEADERS: [HeaderName; 3] = [AUTHORIZATION, REQUEST_ID, TRACEPARENT];
 
 /// Encoded protobuf messages. The stream ends after an error.
 pub(crate) type Messages = BoxStream<'static, Result<Bytes>>;
@@ -57,18 +58,16 @@ impl Backend {
         peer: Option<SocketAddr>,
     ) -> Result<Self> {
         let mut headers = HeaderMap::new();
-        headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
-        headers.insert(TE, HeaderValue::from_static("trailers"));
-        for name in PASSED_HEADERS {
+        for name in &PASSED_HEADERS {
             if let Some(value) = request.get(name) {
                 headers.insert(name, value.clone());
             }
         }
         // The routes decide whether the peer is a proxy whose header counts.
-        for value in request.get_all(FORWARDED_FOR) {
-            headers.append(FORWARDED_FOR, value.clone());
+        for value in request.get_all(FORWARDED) {
+            headers.append(FORWARDED, value.clone());
         }
-        let timeout = header(request, "connect-timeout-ms").map(str::parse::<u64>);
+        let timeout = header(request, TIMEOUT).map(str::parse::<u64>);
         let timeout = timeout
             .transpose()
             .map_err(|_| Error::invalid("`Connect-Timeout-Ms` must be a whole number"))?;
@@ -83,7 +82,7 @@ impl Backend {
     /// Uses `token`, unless the request has a bearer token of its own. Other schemes are replaced,
     /// because a browser repeats the basic credentials of a proxy with every request.
     pub(crate) fn set_default_token(&mut self, token: &str) {
-        if tagma_auth::bearer_token(header(&self.headers, "authorization")).is_err() {
+        if tagma_auth::bearer_token(header(&self.headers, AUTHORIZATION)).is_err() {
             self.set_token(token);
         }
     }
@@ -127,7 +126,10 @@ impl Backend {
     }
 
     fn with_caller(&self, mut request: Request<Body>) -> Request<Body> {
-        request.headers_mut().extend(self.headers.clone());
+        let headers = request.headers_mut();
+        headers.extend(self.headers.clone());
+        headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
+        headers.insert(TE, HeaderValue::from_static("trailers"));
         // Login throttling and the audit log read the client's address from here.
         request.extensions_mut().insert(TcpConnectInfo {
             local_addr: None,
@@ -138,7 +140,7 @@ impl Backend {
 
     async fn send(&self, method: &str, requests: Messages) -> Result<http::Response<Body>> {
         let mut request = Request::new(request_body(requests));
-        let uri = format!("/{method}").parse();
+        let uri = Uri::try_from(["/", method].concat());
         *request.uri_mut() = uri.map_err(|_| Error::invalid("the method name is malformed"))?;
         *request.method_mut() = Method::POST;
         *request.version_mut() = Version::HTTP_2;

@@ -21,16 +21,12 @@ const PART_BYTES: usize = 3_800;
 /// The cookies of a request, and how to change them in its response.
 pub(crate) struct Cookies {
     received: Vec<(String, String)>,
-    prefix: String,
+    port: Option<u16>,
     is_secure: bool,
 }
 
 impl Cookies {
     pub(crate) fn new(request: &HeaderMap, host: &Authority, is_secure: bool) -> Self {
-        // `__Host-` keeps other subdomains from setting the cookie. Browsers share cookies between
-        // ports, so the port in the name separates two servers on one machine.
-        let scope = if is_secure { "__Host-" } else { "" };
-        let port = host.port_u16().map(|port| format!("{port}_"));
         let mut received = Vec::new();
         for line in request.get_all(COOKIE) {
             // Other applications on the host may set cookies that are not ASCII.
@@ -41,7 +37,7 @@ impl Cookies {
         }
         Self {
             received,
-            prefix: format!("{scope}tagma_{}", port.unwrap_or_default()),
+            port: host.port_u16(),
             is_secure,
         }
     }
@@ -87,15 +83,22 @@ impl Cookies {
     }
 
     fn part(&self, name: &str, index: usize) -> Option<&str> {
+        if self.received.is_empty() {
+            return None;
+        }
         let wanted = self.part_name(name, index);
         let found = self.received.iter().find(|(name, _)| *name == wanted);
         found.map(|(_, value)| value.as_str())
     }
 
     fn part_name(&self, name: &str, index: usize) -> String {
+        // `__Host-` keeps other subdomains from setting the cookie. Browsers share cookies between
+        // ports, so the port in the name separates two servers on one machine.
+        let scope = if self.is_secure { "__Host-" } else { "" };
+        let port = self.port.map(|port| format!("{port}_")).unwrap_or_default();
         match index {
-            0 => format!("{}{name}", self.prefix),
-            _ => format!("{}{name}_{index}", self.prefix),
+            0 => format!("{scope}tagma_{port}{name}"),
+            _ => format!("{scope}tagma_{port}{name}_{index}"),
         }
     }
 }

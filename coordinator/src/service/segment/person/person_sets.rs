@@ -108,11 +108,11 @@ impl PersonSetQuery {
             .into_iter()
             .filter(|(_, sets)| is_visible(sets));
         Ok(alive
-            .map(|(person, sets)| (person, self.answers(&sets)))
+            .map(|(person, sets)| (person, self.answers(sets)))
             .collect())
     }
 
-    fn answers(&self, sets: &PersonSets) -> PersonResults {
+    fn answers(&self, mut sets: PersonSets) -> PersonResults {
         let holds = self.places.iter().map(|place| match place {
             Ok(place) => match sets.holds.get(*place) {
                 Some(answer) => answer.clone().map_err(Message::from),
@@ -120,11 +120,14 @@ impl PersonSetQuery {
             },
             Err(problem) => Err(problem.clone()),
         });
-        let value = |slot: &usize| sets.values.get(*slot).cloned().flatten();
-        PersonResults {
-            holds: holds.collect(),
-            values: self.slots.iter().map(value).collect(),
+        let holds = holds.collect();
+        // Usually the plan has exactly the requested tags, in their order.
+        if !self.slots.iter().copied().eq(0..sets.values.len()) {
+            let value = |slot: &usize| sets.values.get(*slot).cloned().flatten();
+            sets.values = self.slots.iter().map(value).collect();
         }
+        let values = sets.values;
+        PersonResults { holds, values }
     }
 }
 

@@ -6,6 +6,8 @@
 //! | block | the minimum delta, signed; a byte per miniblock with its bit width; the miniblocks |
 //! | miniblock | the deltas minus the minimum, packed with the lowest bit first and padded |
 
+use std::ops::Range;
+
 use bytes::Bytes;
 
 /// Deltas that are unpacked together. A miniblock has a multiple of them.
@@ -26,6 +28,8 @@ struct Group {
 #[derive(Debug)]
 pub(super) struct DeltaValues {
     bytes: Bytes,
+    /// The size of the encoded values, which other data may follow.
+    pub(super) length: usize,
     pub(super) count: usize,
     pub(super) first: i64,
     groups: Vec<Group>,
@@ -44,10 +48,15 @@ impl DeltaValues {
         }
         let needed = count.saturating_sub(1).div_ceil(GROUP_VALUES);
         let mut groups = Vec::with_capacity(needed);
+        let mut padding = 0;
         while groups.len() < needed {
             let min_delta = signed_varint(&mut rest)?;
             for &width in rest.split_off(..miniblocks)? {
-                for _ in 0..(per_miniblock / GROUP_VALUES).min(needed - groups.len()) {
+                let used = (per_miniblock / GROUP_VALUES).min(needed - groups.len());
+                if used > 0 {
+                    padding = (per_miniblock / 8 - used * GROUP_VALUES / 8) * usize::from(width);
+                }
+                for _ in 0..used {
                     groups.push(Group {
                         min_delta,
                         offset: u32::try_from(bytes.len() - rest.len()).ok()?,
@@ -57,8 +66,10 @@ impl DeltaValues {
                 }
             }
         }
+        let length = bytes.len() - rest.len().saturating_sub(padding);
         Some(Self {
             bytes,
+            length,
             count,
             first,
             groups,
@@ -71,6 +82,22 @@ impl DeltaValues {
 
     pub(super) fn memory_bytes(&self) -> usize {
         self.bytes.len() + size_of_val(self.groups.as_slice())
+    }
+
+    /// The values at `range`; `None` if the page has fewer.
+    pub(super) fn values(&self, range: Range<usize>) -> Option<Vec<i64>> {
+        if range.end > self.count {
+            return None;
+        }
+        let mut values = Vec::with_capacity(range.len());
+        values.extend(range.contains(&0).then_some(self.first));
+        let mut decoded = [self.first; GROUP_VALUES];
+        for (group, start) in (1..range.end).step_by(GROUP_VALUES).enumerate() {
+            self.decode(group, decoded[GROUP_VALUES - 1], &mut decoded);
+            let within = |position: usize| position.saturating_sub(start).min(GROUP_VALUES);
+            values.extend_from_slice(&decoded[within(range.start)..within(range.end)]);
+        }
+        Some(values)
     }
 
     /// The values that follow `previous` in a group. Those beyond the page's count mean nothing.

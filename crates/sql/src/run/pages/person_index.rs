@@ -5,20 +5,19 @@
 //! binary searches.
 
 use std::ops::Range;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
-use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use parquet::arrow::async_reader::AsyncFileReader;
 use parquet::basic::Encoding;
-use parquet::column::page::{Page, PageReader};
+use parquet::column::page::Page;
 use parquet::errors::Result;
 use parquet::file::metadata::{ColumnChunkMetaData, ParquetMetaData};
 use parquet::file::page_index::column_index::ColumnIndexMetaData;
-use parquet::file::serialized_reader::SerializedPageReader;
 
 use super::delta::DeltaValues;
 use super::oneids::OneIdPage;
+use super::rows::read_page;
 use crate::arrow_types::ONEID;
 use crate::run::{Bounds, RunMeta, SectionFile};
 
@@ -92,7 +91,8 @@ impl PersonIndex {
                 .metadata()
                 .row_group(page.chunk.0)
                 .column(page.chunk.1);
-            let content = oneid_page(file.get_bytes(page.bytes.clone()).await?, column)?;
+            let mut read = file.point_read(std::slice::from_ref(&page.bytes)).await?;
+            let content = oneid_page(read.pop().unwrap_or_default(), column)?;
             let bytes = content.as_ref().map_or(0, OneIdPage::memory_bytes);
             if page.content.set(content).is_ok() {
                 self.memory_bytes.fetch_add(bytes, Relaxed);
@@ -137,14 +137,8 @@ fn indexed_pages(parquet: &ParquetMetaData) -> Option<Vec<IndexedPage>> {
     Some(pages)
 }
 
-/// Reads one page of `column` as a column chunk of its own.
 fn oneid_page(bytes: Bytes, column: &ColumnChunkMetaData) -> Result<Option<OneIdPage>> {
-    let chunk = ColumnChunkMetaData::builder(column.column_descr_ptr())
-        .set_compression(column.compression())
-        .set_total_compressed_size(bytes.len() as i64)
-        .build()?;
-    let mut pages = SerializedPageReader::new(Arc::new(bytes), &chunk, 0, None)?;
-    Ok(match pages.get_next_page()? {
+    Ok(match read_page(bytes, column, &mut None)? {
         Some(Page::DataPage {
             buf,
             encoding: Encoding::DELTA_BINARY_PACKED,

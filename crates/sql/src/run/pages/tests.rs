@@ -46,6 +46,9 @@ fn deltas_of_every_width_are_decoded() {
             found.extend(group);
         }
         assert_eq!(found[..page.count], expected, "{shift}, {length}");
+        assert_eq!(page.length, encoded(&expected).len(), "{shift}, {length}");
+        let last = page.values(length / 2..length).expect("within the page");
+        assert_eq!(last, expected[length / 2..], "{shift}, {length}");
     }
 }
 

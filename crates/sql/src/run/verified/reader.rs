@@ -4,11 +4,14 @@
 //! the store, so a range is never copied.
 
 use std::ops::Range;
+use std::pin::pin;
+use std::slice::from_ref;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures::FutureExt;
 use object_store::path::Path;
-use object_store::{ObjectStore, ObjectStoreExt, coalesce_ranges};
+use object_store::{ObjectStore, coalesce_ranges};
 use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 
 use super::cache::Cache;
@@ -22,6 +25,9 @@ const FOOTER_CACHE_BYTES: usize = 48 << 20;
 
 /// The cache of person indexes has one part in so many of the size of the block cache.
 const PERSON_INDEX_PARTS: usize = 4;
+
+/// Bytes of the keys of extents that point reads have not cached: about a thousand of them.
+const UNCACHED_KEY_BYTES: usize = 256 * 1024;
 
 /// The position under which the checksums of a run are cached.
 const CHECKS: u64 = u64::MAX;
@@ -38,6 +44,9 @@ pub struct BlockReader {
     /// By the number of their section.
     footers: Arc<Cache<CacheKey, ArrowReaderMetadata>>,
     person_indexes: Arc<Cache<CacheKey, Arc<PersonIndex>>>,
+    /// The extents that point reads have recently read and not cached.
+    uncached: Arc<Cache<CacheKey, ()>>,
+    is_for_point_reads: bool,
 }
 
 impl BlockReader {
@@ -49,6 +58,18 @@ impl BlockReader {
             extents: Arc::new(Cache::new(extent_bytes)),
             footers: Arc::new(Cache::new(FOOTER_CACHE_BYTES)),
             person_indexes: Arc::new(Cache::new(extent_bytes / PERSON_INDEX_PARTS)),
+            uncached: Arc::new(Cache::new(UNCACHED_KEY_BYTES)),
+            is_for_point_reads: false,
+        }
+    }
+
+    /// A reader with the same caches, which caches an extent only if the store had to wait for it
+    /// or it was read a short time ago. Most are used once, and finding memory for one takes longer
+    /// than copying it from the kernel's page cache again.
+    pub(in crate::run) fn for_point_reads(&self) -> Self {
+        Self {
+            is_for_point_reads: true,
+            ..self.clone()
         }
     }
 
@@ -171,7 +192,11 @@ impl BlockReader {
     /// Reads, verifies and caches an extent.
     async fn load(&self, run: &RunMeta, extent: Range<u64>) -> Result<Bytes, Error> {
         let checks = self.checks(run).await?;
-        let bytes = self.fetch(run, extent.clone()).await?;
+        let mut fetch = pin!(self.fetch(run, extent.clone()));
+        let (bytes, has_waited) = match fetch.as_mut().now_or_never() {
+            Some(bytes) => (bytes?, false),
+            None => (fetch.await?, true),
+        };
         let numbers = extent.start / BLOCK_BYTES..;
         for (number, block) in numbers.zip(bytes.chunks(BLOCK_BYTES as usize)) {
             if check_of(&checks, number) != Some(crc32c::crc32c(block)) {
@@ -179,8 +204,12 @@ impl BlockReader {
                 return Err(damaged(run, from..from + block.len() as u64));
             }
         }
-        self.extents
-            .insert(key(run, extent.start), bytes.clone(), bytes.len());
+        let key = key(run, extent.start);
+        if !self.is_for_point_reads || has_waited || self.uncached.get(&key).is_some() {
+            self.extents.insert(key, bytes.clone(), bytes.len());
+        } else {
+            self.uncached.insert(key, (), 0);
+        }
         Ok(bytes)
     }
 
@@ -203,11 +232,13 @@ impl BlockReader {
         }
         let place = run.offset + range.start..run.offset + range.end;
         let path = Path::from(run.key.as_str());
-        let read = self.inner.get_range(&path, place.clone()).await;
-        let bytes = read.map_err(|source| Error::Read {
+        // Unlike `get_range`, this lets a local store copy from the page cache on this thread.
+        let read = self.inner.get_ranges(&path, from_ref(&place)).await;
+        let mut read = read.map_err(|source| Error::Read {
             key: run.key.clone(),
             source,
         })?;
+        let bytes = read.pop().unwrap_or_default();
         if bytes.len() as u64 != range.end - range.start {
             return Err(damaged(run, range));
         }

@@ -5,7 +5,7 @@ use std::{io, net::SocketAddr, time::Duration};
 use futures::{FutureExt, StreamExt};
 use tagma_client::Failure;
 use tagma_proto::channel::Routes;
-use tagma_transport::{CallSettings, ObservedRoutes, ServerTls, TlsIncoming};
+use tagma_transport::{CallSettings, ObservedRoutes, ServerTls, TlsIncoming, spawn_server};
 use tagma_web::Site;
 use tokio::{net::TcpListener, task::JoinHandle, time::timeout};
 use tokio_util::sync::CancellationToken;
@@ -126,13 +126,7 @@ impl Listener {
             .max_frame_size(FRAME_BYTES)
             .max_concurrent_streams(self.streams_max)
             .http2_keepalive_interval(Some(KEEP_ALIVE));
-        let task = match self.tls {
-            Some(tls) => {
-                let incoming = TlsIncoming::new(sockets, tls);
-                tokio::spawn(server.serve_with_incoming_shutdown(service, incoming, stopped))
-            }
-            None => tokio::spawn(server.serve_with_incoming_shutdown(service, sockets, stopped)),
-        };
+        let task = spawn_server(server, service, sockets, self.tls, stopped.boxed());
         RunningListener { stop, task }
     }
 
