@@ -84,20 +84,6 @@ impl<K: Clone + Eq + Hash, V: Clone> Lru<K, V> {
         }
     }
 
-    /// Everything held.
-    pub(crate) fn values(&self) -> Vec<V> {
-        let inner = self.inner.lock();
-        inner
-            .by_key
-            .values()
-            .map(|held| held.value.clone())
-            .collect()
-    }
-
-    pub(crate) fn remove(&self, key: &K) {
-        self.inner.lock().remove(key);
-    }
-
     pub(crate) fn clear(&self) {
         let inner = &mut *self.inner.lock();
         inner.by_key.clear();

@@ -24,7 +24,7 @@ use crate::service::{Gates, HeldPeople, Service};
 use crate::settings::Settings;
 use crate::shard::{CompactionMemory, Schemas};
 use crate::tags::Tags;
-use crate::tasks::{Ownership, Supervisor, preload_tags};
+use crate::tasks::{Ownership, Supervisor, preload_tags, prepare_counts};
 
 const METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -231,6 +231,10 @@ async fn live(
         take(&mut registration.preloaded_tags),
     );
     tracker.spawn(preload_tags(tags, used, answers.subscribe(), stop.clone()));
+    let (sender, prepared) = watch::channel(None);
+    let (tags, owned) = (Arc::clone(&service.tags), Arc::clone(&service.owned));
+    let counts = prepare_counts(tags, owned, settings.heartbeat, sender, stop.clone());
+    tracker.spawn(supervisor.watch("live counts", counts));
     let heartbeats = Arc::new(Heartbeats {
         home,
         registration: registration.into(),
@@ -238,6 +242,7 @@ async fn live(
         interval: settings.heartbeat,
         owned: Arc::clone(&service.owned),
         contact: Arc::clone(&service.contact),
+        prepared,
         answers,
     });
     let heartbeats = heartbeats.run(tracker.clone(), stop.clone());

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use tagma_core::LogIndex;
 use tagma_store::crash_point;
 use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
@@ -14,9 +15,21 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::contact::Contact;
-use super::coordinator_client::{Announcement, Beat, BeatAnswer, CoordinatorClient, Registration};
+use super::coordinator_client::{
+    Announcement, Beat, BeatAnswer, CoordinatorClient, Registration, ShardProgress,
+};
 use super::owned::Owned;
 use super::register::register;
+
+/// An index at which the recently counted live tags are computed. Heartbeats report no later one,
+/// so that default reads find them ready.
+#[derive(Debug, Clone, Copy)]
+pub struct PreparedIndex {
+    /// The index.
+    pub index: LogIndex,
+    /// From this time on it limits nothing, which bounds the lag of default reads.
+    pub expires: Instant,
+}
 
 /// What the loops share.
 pub struct Heartbeats {
@@ -32,6 +45,8 @@ pub struct Heartbeats {
     pub owned: Arc<Owned>,
     /// When a live leader was last heard of.
     pub contact: Arc<Contact>,
+    /// Each new one is reported immediately.
+    pub prepared: watch::Receiver<Option<PreparedIndex>>,
     /// The newest answer.
     pub answers: watch::Sender<Arc<BeatAnswer>>,
 }
@@ -104,15 +119,19 @@ impl Heartbeats {
     async fn tell(&self, coordinator: usize, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(self.interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut silent = false;
+        let (mut silent, mut reported) = (false, LogIndex::ZERO);
+        let mut prepared = self.prepared.clone();
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
+                // The next one is due in one interval, and needs no heartbeat just before it.
+                Ok(()) = prepared.changed() => ticks.reset_after(self.interval * 2),
                 _ = ticks.tick() => {}
             }
             crash_point("apply.before_report");
             let asked = Instant::now();
-            let beat = self.beat();
+            let (mut beat, limit) = (self.beat(), *prepared.borrow_and_update());
+            reported = limit_progress(&mut beat.shards, limit, reported, asked);
             let node = beat.node;
             let answer = tokio::select! {
                 () = stop.cancelled() => return,
@@ -155,6 +174,23 @@ impl Heartbeats {
     }
 }
 
+/// Lowers the indexes of `shards` to the prepared one, but not below one that was already
+/// `reported`. Returns the highest index that is reported now.
+fn limit_progress(
+    shards: &mut [ShardProgress],
+    prepared: Option<PreparedIndex>,
+    reported: LogIndex,
+    now: Instant,
+) -> LogIndex {
+    if let Some(prepared) = prepared.filter(|prepared| now < prepared.expires) {
+        for shard in &mut *shards {
+            shard.applied = shard.applied.min(prepared.index.max(reported));
+        }
+    }
+    let indexes = shards.iter().map(|shard| shard.applied);
+    indexes.fold(reported, LogIndex::max)
+}
+
 /// Takes an answer unless a newer one was taken before.
 fn accept(answers: &watch::Sender<Arc<BeatAnswer>>, answer: BeatAnswer) {
     answers.send_if_modified(|newest| {
@@ -168,8 +204,33 @@ fn accept(answers: &watch::Sender<Arc<BeatAnswer>>, answer: BeatAnswer) {
 
 #[cfg(test)]
 mod tests {
+    use tagma_core::ShardEpoch;
+
     use super::*;
-    use tagma_core::LogIndex;
+    use crate::testing::shard_id;
+
+    #[test]
+    fn a_prepared_index_limits_reports_until_it_expires_and_takes_none_back() {
+        let now = Instant::now();
+        let report = |index, expires, reported| {
+            let mut shards = [5, 20].map(|applied| ShardProgress {
+                shard: shard_id(1),
+                epoch: ShardEpoch(1),
+                applied: LogIndex(applied),
+                hot_bytes: 0,
+                hot_bytes_limit: 0,
+                stopped: None,
+            });
+            let index = LogIndex(index);
+            let prepared = Some(PreparedIndex { index, expires });
+            let highest = limit_progress(&mut shards, prepared, LogIndex(reported), now);
+            (shards.map(|shard| shard.applied.0), highest.0)
+        };
+        let later = now + Duration::from_millis(1);
+        assert_eq!(report(10, later, 0), ([5, 10], 10));
+        assert_eq!(report(10, later, 15), ([5, 15], 15));
+        assert_eq!(report(10, now, 0), ([5, 20], 20));
+    }
 
     #[test]
     fn older_answers_are_ignored() {

@@ -16,6 +16,6 @@ pub use self::coordinator_client::{
     OwnedShard, Registration, Role, ShardProgress, StoredTable, TailEntry, TailFrom, TailMessage,
     TailStream,
 };
-pub use self::heartbeat::Heartbeats;
+pub use self::heartbeat::{Heartbeats, PreparedIndex};
 pub use self::owned::{Owned, Slot};
 pub use self::register::register;

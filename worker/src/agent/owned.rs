@@ -174,15 +174,19 @@ impl Owned {
 
     /// Tells all open shards the oldest index that must stay readable.
     pub fn raise_floors(&self, oldest: LogIndex) {
-        let open: Vec<Arc<Shard>> = {
-            let slots = self.slots.lock();
-            let open = slots.values().filter_map(|slot| match slot {
-                Slot::Open(shard) => Some(Arc::clone(shard)),
-                Slot::Opening { .. } => None,
-            });
-            open.collect()
-        };
-        open.iter().for_each(|shard| shard.raise_floor(oldest));
+        for shard in self.open() {
+            shard.raise_floor(oldest);
+        }
+    }
+
+    /// The open shards.
+    pub fn open(&self) -> Vec<Arc<Shard>> {
+        let slots = self.slots.lock();
+        let open = slots.values().filter_map(|slot| match slot {
+            Slot::Open(shard) => Some(Arc::clone(shard)),
+            Slot::Opening { .. } => None,
+        });
+        open.collect()
     }
 
     /// Number of open shards, and of those among them that stand still.

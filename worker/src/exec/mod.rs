@@ -41,6 +41,7 @@ pub use self::events::tally_events;
 pub use self::identities::identifiers;
 pub use self::key_scan::scan_keys;
 pub use self::live::keep_up_live;
+pub(crate) use self::live::update_live_at;
 pub use self::members::{BATCH_PEOPLE, MemberStream, MembersOf, members};
 pub use self::models::scan_for_model;
 pub use self::moving::{Collect, Leaver, Moving, collect_rows};

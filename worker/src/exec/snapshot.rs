@@ -15,9 +15,9 @@ use tagma_engine::section::TagSection;
 use tagma_sql::TableAt;
 
 use super::error::{Error, Result};
-use super::live::{cached_live_section, live_sections};
+use super::live::{CachedSections, live_sections};
 use crate::shard::ShardState;
-use crate::tags::{Access, Tags};
+use crate::tags::{Access, ReadKind, Tags};
 
 /// Why a table cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -73,11 +73,11 @@ impl Snapshot {
         slots: &[TagSlot],
         manifests: &[String],
     ) -> Result<Sections> {
-        self.sections_for(tags, slots, manifests, Access::Loaded)
+        self.sections_for(tags, slots, manifests, Access::Loaded, ReadKind::Scan)
             .await
     }
 
-    /// The same for a given kind of access.
+    /// The same for a given access to stored sections, and a given kind of read of live ones.
     ///
     /// # Errors
     /// As [`Self::sections`].
@@ -87,16 +87,17 @@ impl Snapshot {
         slots: &[TagSlot],
         manifests: &[String],
         access: Access,
+        kind: ReadKind<'_>,
     ) -> Result<Sections> {
         if slots.len() != manifests.len() {
             return Err(Error::Request("each tag must have exactly one manifest"));
         }
         let names = slots.iter().map(|slot| &slot.name);
         let mut sections = tags.cached(manifests.iter().zip(names), self.shard, access);
-        let mut missing = Vec::new();
+        let (mut cached, mut missing) = (CachedSections::new(self, tags, kind), Vec::new());
         for (slot, section) in sections.iter_mut().enumerate() {
             if section.is_none() && !manifests[slot].is_empty() {
-                *section = cached_live_section(self, tags, &slots[slot].name, &manifests[slot]);
+                *section = cached.get(&slots[slot].name, &manifests[slot]);
                 missing.extend(section.is_none().then_some(slot));
             }
         }
@@ -113,7 +114,7 @@ impl Snapshot {
             // Together, so that they share the rows of the changed people.
             let named = |slot: &usize| (&slots[*slot].name, manifests[*slot].as_str());
             let wanted: Vec<_> = live.iter().map(named).collect();
-            let updated = live_sections(self, tags, &wanted).await?;
+            let updated = live_sections(self, tags, &wanted, kind).await?;
             for (slot, section) in live.into_iter().zip(updated) {
                 sections[slot] = section;
             }

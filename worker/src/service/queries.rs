@@ -22,7 +22,7 @@ use crate::exec::{
     self, Collect, Counts, FoundLetters, Letters, MemberStream, MembersOf, Moving, PersonAnswer,
     PersonSets, Recent, RecentRow, Tallied, Target, UndoneLoad, Unsettled,
 };
-use crate::tags::Access;
+use crate::tags::{Access, ReadKind};
 
 /// People whose rows are read at the same time.
 const PEOPLE_AT_ONCE: usize = 32;
@@ -63,7 +63,7 @@ impl Service {
     /// # Errors
     /// See [`Error`].
     pub async fn count(&self, read: Read) -> Result<Counts> {
-        let targets = self.targets(&read, Access::Loaded).await?;
+        let targets = self.targets(&read, ReadKind::Count).await?;
         let _place = self.gates.counts.enter().await?;
         let targets = self.answered(&read, targets, None).await?;
         Ok(exec::count(&self.quick, &targets).await?)
@@ -76,7 +76,7 @@ impl Service {
     /// See [`Error`].
     pub async fn tally(&self, read: Read, spec: &[u8]) -> Result<Tallied> {
         let spec: TallySpec = codec::decode(spec, "tally").map_err(exec::Error::from)?;
-        let targets = self.targets(&read, Access::Loaded).await?;
+        let targets = self.targets(&read, ReadKind::Scan).await?;
         let _place = self.gates.insights.enter().await?;
         if let Some(steps) = spec.keys.as_ref().and_then(|keys| keys.paths.as_deref()) {
             let targets = self.answered(&read, targets, None).await?;
@@ -99,7 +99,7 @@ impl Service {
     /// # Errors
     /// See [`Error`].
     pub async fn members(&self, read: Read, of: MembersOf) -> Result<MemberStream> {
-        let targets = self.targets(&read, Access::Loaded).await?;
+        let targets = self.targets(&read, ReadKind::Scan).await?;
         // Free again once the first can come: the rest comes as slowly as it is read.
         let _place = self.gates.insights.enter().await?;
         let target = only(self.answered(&read, targets, None).await?)?;
@@ -111,7 +111,7 @@ impl Service {
 
     /// The people of one shard who are in a row scope, which is the plan's one predicate.
     pub(super) async fn ordinals(&self, read: Read) -> Result<OrdinalSet> {
-        let target = only(self.targets(&read, Access::Loaded).await?)?;
+        let target = only(self.targets(&read, ReadKind::Scan).await?)?;
         self.row_scope(&read, target).await
     }
 
@@ -137,7 +137,7 @@ impl Service {
     /// # Errors
     /// See [`Error`].
     pub async fn person(&self, read: Read, person: OneId) -> Result<PersonAnswer> {
-        let target = only(self.targets(&read, Access::Mapped).await?)?;
+        let target = only(self.targets(&read, ReadKind::Lookup(&[person])).await?)?;
         let _place = self.gates.counts.enter().await?;
         check_shard(target.snapshot().shard, person)?;
         let rows = exec::person_rows(&self.threads, &target, person.ordinal());
@@ -161,7 +161,7 @@ impl Service {
         with_values: bool,
     ) -> Result<Vec<PersonSets>> {
         let targets = self
-            .targets(&read, Access::Mapped)
+            .targets(&read, ReadKind::Lookup(people))
             .await?
             .into_iter()
             .map(Arc::new);
@@ -268,7 +268,8 @@ impl Service {
         let is_point_read = collect.leavers.len() == 1
             && !collect.tables.is_empty()
             && collect.tables.iter().all(is_built_in);
-        let _permit = if is_point_read {
+        // Nor must a read behind a write barrier, of which the cluster has one at a time.
+        let _permit = if is_point_read || collect.known_at.is_some() {
             None
         } else {
             let permit = self.gates.collections.acquire().await;
@@ -351,16 +352,11 @@ impl Service {
         Ok(answered.into_iter().collect::<Result<_, _>>()?)
     }
 
-    async fn targets(&self, read: &Read, access: Access) -> Result<Vec<Target>> {
+    async fn targets(&self, read: &Read, kind: ReadKind<'_>) -> Result<Vec<Target>> {
         let plan: ShardPlan = codec::decode(&read.plan, "shard plan").map_err(exec::Error::from)?;
         if plan.predicates.is_empty() {
             return Err(Error::Request("the plan has no predicate"));
         }
-        let access = if plan.tags.len() > LOADED_TAGS_MAX {
-            Access::Mapped
-        } else {
-            access
-        };
         let predicates = self.people.put_into(plan.predicates)?;
         let within = self.people.put_into(Vec::from_iter(plan.within))?.pop();
         let plan = Arc::new(ShardPlan {
@@ -371,7 +367,7 @@ impl Service {
         let targets = read
             .shards
             .iter()
-            .map(|shard| self.target(read, &plan, *shard, access));
+            .map(|shard| self.target(read, &plan, *shard, kind));
         // All at once; the error told is that of the first shard in order.
         join_all(targets).await.into_iter().collect()
     }
@@ -381,12 +377,18 @@ impl Service {
         read: &Read,
         plan: &Arc<ShardPlan>,
         shard: (ShardId, ShardEpoch),
-        access: Access,
+        kind: ReadKind<'_>,
     ) -> Result<Target> {
         let _span = exec::shard_span("shard.open", shard.0);
         let snapshot = self.admit(&read.address, shard).await?;
+        let access = if matches!(kind, ReadKind::Lookup(_)) || plan.tags.len() > LOADED_TAGS_MAX {
+            Access::Mapped
+        } else {
+            Access::Loaded
+        };
         // Live tags may have many rows to take in.
-        let sections = snapshot.sections_for(&self.tags, &plan.tags, &read.tag_manifests, access);
+        let manifests = &read.tag_manifests;
+        let sections = snapshot.sections_for(&self.tags, &plan.tags, manifests, access, kind);
         let sections = in_time(&read.address, sections).await??;
         Ok(Target::new(snapshot, Arc::clone(plan), sections))
     }

@@ -18,7 +18,7 @@ use tagma_core::journal::{
 use tagma_core::row_changes::RowChange;
 use tagma_core::schema::{HIDDEN_COLUMNS, Name};
 use tagma_core::{ErrorKind, LogIndex, OneId, ShardId};
-use tagma_sql::{hidden_data_type, ipc_batches};
+use tagma_sql::{hidden_data_type, ipc_batches, unpack_columns};
 
 use super::state::HotRows;
 
@@ -172,9 +172,11 @@ fn decode_rows(
     };
     // A copy: the rows stay for a while, and the rest of their message need not.
     let (_, read) = ipc_batches(stream).map_err(damaged)?;
-    let mut batches = Vec::with_capacity(read.len());
+    let (mut batches, mut bytes) = (Vec::with_capacity(read.len()), stream.len());
     for batch in read {
         if batch.num_rows() > 0 {
+            let (batch, unpacked_bytes) = unpack_columns(batch).map_err(damaged)?;
+            bytes += unpacked_bytes;
             let stored = with_hidden((shard, index), &batch, arrival);
             batches.push(stored.map_err(|reason| Error::Rows {
                 table: table.clone(),
@@ -188,7 +190,7 @@ fn decode_rows(
         index,
         rows,
         batches,
-        bytes: stream.len() + rows * ADDED_ROW_BYTES + columns * COLUMN_OVERHEAD_BYTES,
+        bytes: bytes + rows * ADDED_ROW_BYTES + columns * COLUMN_OVERHEAD_BYTES,
     })
 }
 

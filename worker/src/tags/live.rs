@@ -3,22 +3,23 @@
 //! Computes nothing: that is `exec::live`. What is evicted is computed again from the published
 //! version.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use tagma_core::job::TagManifestEntry;
 use tagma_core::live::LiveRecipe;
 use tagma_core::schema::{Name, TableSchema, TagDefinition};
-use tagma_core::{AsOf, LogIndex, Ordinal, ShardId};
+use tagma_core::{AsOf, LogIndex, OneId, Ordinal, ShardId};
 use tagma_engine::section::TagSection;
 use tagma_sql::tables::{PEOPLE, RowCache, RowCacheBudget};
 use tagma_sql::tag_run::{PreparedTag, TableColumns};
+use tokio::sync::Semaphore;
 
 use crate::exec::SqlThreads;
-use crate::lru::Lru;
 
 /// The number of states that are kept of the last updates. They share most of their memory.
 const RECENT_STATES: usize = 6;
@@ -32,8 +33,25 @@ const IDLE_MAX: Duration = Duration::from_secs(60 * 60);
 /// The same for a version that another one has replaced.
 const REPLACED_IDLE_MAX: Duration = Duration::from_secs(60);
 
-/// The minimum time between two warnings about evictions.
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+/// For this long after a count, its tags are updated before an index is served.
+const COUNTED_IDLE_MAX: Duration = Duration::from_secs(10);
+
+/// For this long after an eviction, no tag is loaded in the background.
+const LOAD_PAUSE: Duration = Duration::from_secs(60);
+
+/// The minimum time between two warnings about a full cache.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10 * 60);
+
+/// What a request reads of its tags.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum ReadKind<'a> {
+    /// Only the values of these people, who may be in any shard. Other values may be wrong.
+    Lookup(&'a [OneId]),
+    /// All values.
+    Scan,
+    /// All values, for a count, which takes less time than an update.
+    Count,
+}
 
 /// The values of a live tag in a shard at an index.
 #[derive(Debug, Clone)]
@@ -55,17 +73,25 @@ pub(crate) struct LiveKey {
     pub(crate) shard: ShardId,
 }
 
-/// The highest index at which a tag was read, and the time of the last read.
+/// The highest index at which a tag was read, and the times of the last reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct LastRead {
     index: LogIndex,
     time: Instant,
+    /// The last read of all values.
+    scan: Option<Instant>,
+    count: Option<Instant>,
 }
 
 impl LastRead {
-    pub(crate) fn now(index: LogIndex) -> Self {
+    pub(crate) fn now(index: LogIndex, kind: ReadKind<'_>) -> Self {
         let time = Instant::now();
-        Self { index, time }
+        Self {
+            index,
+            time,
+            scan: matches!(kind, ReadKind::Scan | ReadKind::Count).then_some(time),
+            count: matches!(kind, ReadKind::Count).then_some(time),
+        }
     }
 }
 
@@ -76,6 +102,8 @@ pub(crate) struct LiveTag {
     pub(crate) recipe: LiveRecipe,
     /// The tables that it reads itself, each once.
     pub(crate) tables: Vec<Arc<TableSchema>>,
+    /// The tables that it reads itself or through live inputs. Set before its first state.
+    pub(crate) all_tables: OnceLock<Arc<[Name]>>,
     /// Whether a person without rows may have a value.
     pub(crate) reads_people: bool,
     /// The plan of its SQL. The lock is held while a state is computed.
@@ -83,7 +111,7 @@ pub(crate) struct LiveTag {
     /// The columns that it is known to read.
     pub(crate) columns: Mutex<Arc<TableColumns>>,
     states: Mutex<States>,
-    /// Its weight at the last checkpoint.
+    /// The memory of its states at the last checkpoint.
     counted_bytes: AtomicUsize,
 }
 
@@ -146,6 +174,7 @@ impl LiveTag {
         Self {
             key,
             tables,
+            all_tables: OnceLock::new(),
             reads_people: recipe.rules.is_some() || recipe.tag.sql.to_lowercase().contains(PEOPLE),
             recipe,
             plan: tokio::sync::Mutex::default(),
@@ -173,6 +202,23 @@ impl LiveTag {
         let known = states.all().rev().filter(|state| state.index <= applied);
         let nearest = known.min_by_key(|state| state.index.0.abs_diff(index.0));
         nearest.cloned()
+    }
+
+    /// The closest states before and after `index`, among those up to `applied`.
+    pub(crate) fn around(&self, index: LogIndex, applied: LogIndex) -> Option<[LiveState; 2]> {
+        let states = self.states.lock();
+        let known = || states.all().filter(|state| state.index <= applied);
+        let before = known().filter(|state| state.index < index);
+        let after = known().filter(|state| state.index > index);
+        Some([
+            before.max_by_key(|state| state.index)?.clone(),
+            after.min_by_key(|state| state.index)?.clone(),
+        ])
+    }
+
+    /// Whether it has a state in memory.
+    pub(crate) fn is_loaded(&self) -> bool {
+        self.states.lock().all().next().is_some()
     }
 
     /// Adds a state, and drops those from before the erasure or expiry at `removal`.
@@ -207,6 +253,15 @@ impl LiveTag {
     fn record(&self, read: LastRead) {
         let last = &mut self.states.lock().last_read;
         (last.index, last.time) = (last.index.max(read.index), last.time.max(read.time));
+        (last.scan, last.count) = (last.scan.max(read.scan), last.count.max(read.count));
+    }
+
+    /// Drops its states, and returns the memory that was counted for them. Its plan stays.
+    fn evict(&self) -> usize {
+        let states = &mut *self.states.lock();
+        states.recent.clear();
+        states.checkpoints.clear();
+        self.counted_bytes.swap(0, Ordering::Relaxed)
     }
 
     fn bytes(&self) -> usize {
@@ -219,9 +274,14 @@ impl LiveTag {
 /// The live tags of all shards.
 pub(crate) struct LiveTags {
     pub(crate) threads: Arc<SqlThreads>,
-    tags: Lru<LiveKey, Arc<LiveTag>>,
+    /// One permit for each shard that may be updated in the background. Requests keep at least
+    /// half of the threads.
+    pub(crate) background: Semaphore,
+    tags: Mutex<BTreeMap<ShardId, HashMap<LiveKey, Arc<LiveTag>>>>,
+    limit_bytes: usize,
     budget: RowCacheBudget,
     rows: Mutex<BTreeMap<ShardId, Arc<RowCache>>>,
+    evicted: Mutex<Option<Instant>>,
     warned: Mutex<Option<Instant>>,
 }
 
@@ -230,44 +290,83 @@ impl LiveTags {
     pub(super) fn new(threads: Arc<SqlThreads>, bytes: usize) -> Self {
         Self {
             budget: RowCacheBudget::new(threads.sql()),
+            background: Semaphore::new((threads.threads() / 2).max(1)),
             threads,
-            tags: Lru::new(bytes),
+            tags: Mutex::default(),
+            limit_bytes: bytes,
             rows: Mutex::default(),
+            evicted: Mutex::default(),
             warned: Mutex::default(),
         }
     }
 
-    /// A version that is in memory, which counts as `read`.
+    /// A version that is in use, which counts as `read`.
     pub(crate) fn get(&self, key: &LiveKey, read: LastRead) -> Option<Arc<LiveTag>> {
-        self.tags.get(key).inspect(|tag| tag.record(read))
+        let tag = Arc::clone(self.tags.lock().get(&key.shard)?.get(key)?);
+        tag.record(read);
+        Some(tag)
     }
 
     /// The same, which is added if it is missing.
     pub(crate) fn insert(&self, key: LiveKey, recipe: LiveRecipe, read: LastRead) -> Arc<LiveTag> {
-        self.get(&key, read).unwrap_or_else(|| {
-            let new = Arc::new(LiveTag::new(key.clone(), recipe, read));
-            self.tags.insert(key, Arc::clone(&new), 0);
-            new
-        })
+        let new = Arc::new(LiveTag::new(key.clone(), recipe, read));
+        let mut shards = self.tags.lock();
+        let own = shards.entry(key.shard).or_default();
+        let tag = own.entry(key).or_insert(new);
+        tag.record(read);
+        Arc::clone(tag)
     }
 
-    /// Keeps the last state of `tag` for longer, and counts its memory, which may evict tags.
-    pub(crate) fn checkpoint(&self, tag: &Arc<LiveTag>) {
-        tag.checkpoint();
-        let (key, bytes) = (tag.key.clone(), tag.bytes());
-        let before = tag.counted_bytes.swap(bytes, Ordering::Relaxed);
-        if self.tags.weight().saturating_sub(before) + bytes > self.tags.limit() {
-            self.warn_of_eviction();
+    fn all(&self) -> Vec<Arc<LiveTag>> {
+        let shards = self.tags.lock();
+        shards.values().flat_map(HashMap::values).cloned().collect()
+    }
+
+    fn bytes(&self) -> usize {
+        let shards = self.tags.lock();
+        let all = shards.values().flat_map(HashMap::values);
+        all.map(|tag| tag.counted_bytes.load(Ordering::Relaxed))
+            .sum()
+    }
+
+    /// Keeps the last states of `tags` for longer, and counts their memory, which may evict tags.
+    pub(crate) fn checkpoint(&self, tags: &[Arc<LiveTag>]) {
+        for tag in tags {
+            tag.checkpoint();
+            tag.counted_bytes.store(tag.bytes(), Ordering::Relaxed);
         }
-        self.tags.insert(key, Arc::clone(tag), bytes);
+        let mut bytes = self.bytes();
+        if bytes <= self.limit_bytes {
+            return;
+        }
+        *self.evicted.lock() = Some(Instant::now());
+        self.warn_of_full_cache();
+        // Lookups need no state. A tag goes before its inputs, whose keys its own contains.
+        let mut all = self.all();
+        all.sort_by_cached_key(|tag| (tag.last_read().scan, Reverse(tag.key.version.len())));
+        for tag in all {
+            bytes = bytes.saturating_sub(tag.evict());
+            if bytes <= self.limit_bytes {
+                break;
+            }
+        }
     }
 
-    fn warn_of_eviction(&self) {
+    /// The memory for tags that no request waits for. A quarter is left for states to grow.
+    pub(crate) fn spare_bytes(&self) -> usize {
+        let evicted = *self.evicted.lock();
+        if evicted.is_some_and(|at| at.elapsed() < LOAD_PAUSE) {
+            return 0;
+        }
+        (self.limit_bytes / 4 * 3).saturating_sub(self.bytes())
+    }
+
+    pub(crate) fn warn_of_full_cache(&self) {
         let mut warned = self.warned.lock();
         if warned.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
             *warned = Some(Instant::now());
             tracing::warn!(
-                limit_bytes = self.tags.limit(),
+                limit_bytes = self.limit_bytes,
                 "the live tags in use do not fit in memory, so queries may have to compute them \
                  again: increase --memory, add workers, or make fewer tags live"
             );
@@ -283,15 +382,17 @@ impl LiveTags {
 
     /// The newest version of each tag that is in use in a shard. Drops those that are idle.
     pub(crate) fn in_use(&self, shard: ShardId) -> Vec<Arc<LiveTag>> {
-        let mut all = self.tags.values();
-        all.retain(|tag| tag.key.shard == shard);
-        all.sort_by_cached_key(|tag| std::cmp::Reverse(tag.last_read()));
+        let own = |tags: &HashMap<LiveKey, Arc<LiveTag>>| Vec::from_iter(tags.values().cloned());
+        let mut all = self.tags.lock().get(&shard).map(own).unwrap_or_default();
+        all.sort_by_cached_key(|tag| Reverse(tag.last_read()));
         let mut newest = BTreeMap::new();
         for tag in all {
             let is_replaced = newest.contains_key(&tag.key.tag);
             let idle = tag.last_read().time.elapsed();
             if idle >= IDLE_MAX || (is_replaced && idle >= REPLACED_IDLE_MAX) {
-                self.tags.remove(&tag.key);
+                if let Some(own) = self.tags.lock().get_mut(&shard) {
+                    own.remove(&tag.key);
+                }
             } else if !is_replaced {
                 newest.insert(tag.key.tag.clone(), tag);
             }
@@ -302,12 +403,18 @@ impl LiveTags {
         newest.into_values().collect()
     }
 
+    /// Those of them that are loaded and were recently counted.
+    pub(crate) fn counted(&self, shard: ShardId) -> Vec<Arc<LiveTag>> {
+        let mut tags = self.in_use(shard);
+        let is_recent = |time: Instant| time.elapsed() < COUNTED_IDLE_MAX;
+        tags.retain(|tag| tag.last_read().count.is_some_and(is_recent) && tag.is_loaded());
+        tags
+    }
+
     /// Drops everything of a shard that this worker no longer holds.
     pub(crate) fn close(&self, shard: ShardId) {
-        let all = self.tags.values();
-        for tag in all.iter().filter(|tag| tag.key.shard == shard) {
-            self.tags.remove(&tag.key);
-        }
+        // Freed after the lock is released.
+        let _tags = self.tags.lock().remove(&shard);
         self.rows.lock().remove(&shard);
     }
 }

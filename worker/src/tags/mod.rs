@@ -8,4 +8,4 @@ mod mapped;
 pub(crate) use self::baselines::HashedGrouping;
 pub(crate) use self::cache::Access;
 pub use self::cache::{Error, Tags};
-pub(crate) use self::live::{LastRead, LiveKey, LiveState, LiveTag};
+pub(crate) use self::live::{LastRead, LiveKey, LiveState, LiveTag, ReadKind};

@@ -6,6 +6,7 @@ mod ownership;
 mod preload;
 mod supervisor;
 
+pub use self::live::prepare_counts;
 pub use self::ownership::Ownership;
 pub use self::preload::preload_tags;
 pub use self::supervisor::Supervisor;

@@ -29,8 +29,8 @@ pub(crate) const PEOPLE: f64 = 20_000_000.0;
 /// The events that are loaded before the stream, at full size.
 pub(crate) const HISTORY: f64 = 50_000_000.0;
 
-/// The server's budget. It sizes the pool of live tags, which must hold about 1.5 GB at full size.
-const MEMORY: &str = "32GiB";
+/// The server's budget. At full size, less than half of the live tags fit into their pool.
+const MEMORY: &str = "12GiB";
 
 const VISIBLE_MS: f64 = 2_000.0;
 const SLOWDOWN_MAX: f64 = 2.0;

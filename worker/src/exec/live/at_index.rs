@@ -4,34 +4,18 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tagma_core::schema::Name;
+use tagma_core::{LogIndex, OneId, Ordinal};
 use tagma_engine::eval::Sections;
-use tagma_engine::section::TagSection;
 
-use super::changes::last_expiry;
 use super::inputs::{Input, Schedule};
 use super::update::{Updated, update};
 use crate::exec::snapshot::Snapshot;
 use crate::exec::{BrokenOff, Result};
 use crate::shard::Shard;
-use crate::tags::{LastRead, LiveKey, Tags};
+use crate::tags::{LastRead, LiveKey, LiveTag, ReadKind, Tags};
 
-/// The values of a live version at the snapshot's index, if they are in memory.
-pub(in crate::exec) fn cached_live_section(
-    snapshot: &Snapshot,
-    tags: &Tags,
-    tag: &Name,
-    version: &str,
-) -> Option<Arc<TagSection>> {
-    let key = LiveKey {
-        version: version.to_owned(),
-        tag: tag.clone(),
-        shard: snapshot.shard,
-    };
-    let live = tags.live().get(&key, LastRead::now(snapshot.index))?;
-    live.at(snapshot.index, last_expiry(snapshot))
-}
-
-/// The values at the snapshot's index of tags with their version keys.
+/// The values at the snapshot's index of tags with their version keys. A lookup loads no tag:
+/// unless all are in memory, it computes only its own people.
 ///
 /// # Errors
 /// That of the first tag that cannot be computed.
@@ -40,8 +24,24 @@ pub(in crate::exec) async fn live_sections(
     snapshot: &Snapshot,
     tags: &Tags,
     wanted: &[(&Name, &str)],
+    kind: ReadKind<'_>,
 ) -> Result<Sections> {
-    let (mut schedule, read) = (Schedule::new(tags, snapshot), LastRead::now(snapshot.index));
+    let mut schedule = Schedule::new(tags, snapshot);
+    let read = LastRead::now(snapshot.index, kind);
+    if let ReadKind::Lookup(people) = kind {
+        let key = |(tag, version): &(&Name, &str)| LiveKey {
+            version: (*version).to_owned(),
+            tag: (*tag).clone(),
+            shard: snapshot.shard,
+        };
+        let is_loaded = |key| {
+            tags.live()
+                .get(&key, read)
+                .is_some_and(|live| live.is_loaded())
+        };
+        let are_loaded = wanted.iter().map(key).all(is_loaded);
+        schedule.only = (!are_loaded).then(|| ordinals(snapshot, people));
+    }
     let mut inputs: Vec<Input> = Vec::with_capacity(wanted.len());
     for (tag, version) in wanted {
         inputs.push(schedule.add(tag, version, read).await?);
@@ -52,6 +52,16 @@ pub(in crate::exec) async fn live_sections(
     }
     let section = |input: &Input| input.section(&updated.values);
     Ok(inputs.iter().map(section).collect())
+}
+
+/// Those of `people` who were ever in the snapshot's shard, ascending.
+fn ordinals(snapshot: &Snapshot, people: &[OneId]) -> Vec<Ordinal> {
+    let own = people.iter().filter(|one| one.shard() == snapshot.shard);
+    let mut ordinals = Vec::from_iter(own.map(|one| one.ordinal()));
+    ordinals.retain(|ordinal| *ordinal < snapshot.state.ordinals);
+    ordinals.sort_unstable();
+    ordinals.dedup();
+    ordinals
 }
 
 /// Brings the live tags that are in use in a shard to its newest index, so that few people are left
@@ -65,13 +75,35 @@ pub async fn keep_up_live(tags: &Tags, shard: &Shard) {
     let runs: BTreeSet<&str> = runs.map(|run| run.key.as_str()).collect();
     let rows = tags.live().rows(shard.id());
     rows.retain(&|key| runs.contains(key));
+    update_live_at(tags, shard, &in_use, state.applied).await;
+    tags.live().checkpoint(&in_use);
+}
+
+/// Brings tags to `index` ahead of requests, if the shard has applied it. Those that are not in
+/// memory are loaded as far as they fit.
+#[tagma_macros::boxed]
+pub(crate) async fn update_live_at(
+    tags: &Tags,
+    shard: &Shard,
+    wanted: &[Arc<LiveTag>],
+    index: LogIndex,
+) {
     let snapshot = Snapshot {
         shard: shard.id(),
-        index: state.applied,
-        state: Arc::clone(&state),
+        state: shard.state(),
+        index,
     };
+    if index > snapshot.state.applied {
+        return;
+    }
     let (mut schedule, mut errors) = (Schedule::new(tags, &snapshot), Vec::new());
-    for live in &in_use {
+    let mut spare_bytes = None;
+    for live in wanted {
+        let spare = || tags.live().spare_bytes();
+        if !live.is_loaded() && schedule.loaded_bytes() >= *spare_bytes.get_or_insert_with(spare) {
+            tags.live().warn_of_full_cache();
+            continue;
+        }
         let LiveKey { tag, version, .. } = &live.key;
         if let Err(error) = schedule.add(tag, version, live.last_read()).await {
             errors.push((tag.clone(), error));
@@ -84,11 +116,10 @@ pub async fn keep_up_live(tags: &Tags, shard: &Shard) {
         // The next request for the tag gets the error.
         tracing::debug!(shard = %snapshot.shard, %tag, %error, "failed to update a live tag");
     }
-    in_use.iter().for_each(|live| tags.live().checkpoint(live));
 }
 
 async fn run(snapshot: &Snapshot, tags: &Tags, schedule: Schedule<'_>) -> Result<Updated> {
-    let steps = schedule.into_steps();
+    let Schedule { steps, only, .. } = schedule;
     let current = steps.iter().map(|step| step.current.clone());
     if let Some(values) = current.collect::<Option<Vec<_>>>() {
         return Ok(Updated {
@@ -99,11 +130,13 @@ async fn run(snapshot: &Snapshot, tags: &Tags, schedule: Schedule<'_>) -> Result
     let loaded = steps.iter().filter(|step| step.is_loaded);
     let loaded = Vec::from_iter(loaded.map(|step| Arc::clone(&step.tag)));
     let (threads, rows) = (&tags.live().threads, tags.live().rows(snapshot.shard));
-    let updating = update(Arc::clone(threads), rows, snapshot.clone(), steps);
+    let updating = update(Arc::clone(threads), rows, snapshot.clone(), steps, only);
     // The caller may go away. The next one then finds what was computed.
     let threads = Arc::clone(threads);
     let task = tokio::spawn(async move { threads.run(updating).await });
     let updated = task.await.map_err(|_| BrokenOff)??;
-    loaded.iter().for_each(|tag| tags.live().checkpoint(tag));
+    if !loaded.is_empty() {
+        tags.live().checkpoint(&loaded);
+    }
     Ok(updated)
 }

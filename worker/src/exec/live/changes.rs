@@ -11,6 +11,7 @@ use tagma_core::{LogIndex, OneId, Ordinal};
 use tagma_sql::tables::{ChangedRows, RowCache};
 
 use super::inputs::Step;
+use super::rows::hot_oneids;
 use crate::exec::Result;
 use crate::exec::snapshot::Snapshot;
 use crate::tags::LiveState;
@@ -26,6 +27,54 @@ pub(super) fn last_expiry(snapshot: &Snapshot) -> LogIndex {
     let tables = snapshot.state.hidden.values();
     let cutoffs = tables.filter_map(|hidden| Some(hidden.cutoff()?.index));
     cutoffs.max().unwrap_or_default()
+}
+
+/// The index of the last expiry or erasure, or 0.
+pub(super) fn last_removal(snapshot: &Snapshot) -> LogIndex {
+    last_expiry(snapshot).max(snapshot.state.erased.last())
+}
+
+/// The people who have changed after one index and up to another, ascending, for a tag that reads
+/// `tables`. Expiries and erasures are ignored. `None`: they are many, or may be found in runs.
+pub(super) fn changed_in_memory(
+    snapshot: &Snapshot,
+    tables: &[Name],
+    after: LogIndex,
+    through: LogIndex,
+) -> Option<Vec<Ordinal>> {
+    let state = &*snapshot.state;
+    if after < state.flushed.max(state.floor()) || state.retracted.has_between(after, through) {
+        return None;
+    }
+    let left = state.departed.left(after, through);
+    let mut people = Vec::from_iter(left.into_iter().map(OneId::ordinal));
+    for range in state.people.changed(after, through) {
+        if people.len() + range.len() > PEOPLE_MIN {
+            return None;
+        }
+        people.extend(range);
+    }
+    for table in tables {
+        snapshot.check_not_deleted(table, after).ok()?;
+        if let Some(hidden) = state.hidden.get(table)
+            && (hidden.replaced_before(after) != hidden.replaced_before(through)
+                || !hidden.reranked(after, through).is_empty())
+        {
+            return None;
+        }
+        for batch in snapshot.hot_batches(table, after, through) {
+            if people.len() + batch.num_rows() > PEOPLE_MIN {
+                return None;
+            }
+            for oneid in hot_oneids(batch) {
+                // A row of a reference table has no person, and may change any.
+                people.push(OneId::from_i64(*oneid)?.ordinal());
+            }
+        }
+    }
+    people.sort_unstable();
+    people.dedup();
+    Some(people)
 }
 
 /// Finds the changes for the tags of one update. Each table is searched once per starting index.

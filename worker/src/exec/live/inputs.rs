@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use tagma_core::LogIndex;
 use tagma_core::live::{InputVersion, VersionKey};
 use tagma_core::schema::{Name, OnMissing, TableSchema};
+use tagma_core::{LogIndex, Ordinal};
 use tagma_engine::section::{SectionBuilder, TagSection};
 
 use super::changes::last_expiry;
@@ -62,7 +62,10 @@ type Versions = BTreeMap<Name, InputVersion>;
 pub(super) struct Schedule<'a> {
     tags: &'a Tags,
     snapshot: &'a Snapshot,
-    steps: Vec<Step>,
+    /// The only people to compute, ascending. The tags are then neither loaded nor kept.
+    pub(super) only: Option<Vec<Ordinal>>,
+    /// Each step follows those that it reads.
+    pub(super) steps: Vec<Step>,
 }
 
 /// The search through the inputs of one requested tag.
@@ -78,13 +81,16 @@ impl<'a> Schedule<'a> {
         Self {
             tags,
             snapshot,
+            only: None,
             steps: Vec::new(),
         }
     }
 
-    /// Each step follows those that it reads.
-    pub(super) fn into_steps(self) -> Vec<Step> {
-        self.steps
+    /// The size of the published sections that the steps bring into memory.
+    pub(super) fn loaded_bytes(&self) -> usize {
+        let loaded = self.steps.iter().filter(|step| step.is_loaded);
+        let starts = loaded.filter_map(|step| step.start.as_ref());
+        starts.map(|start| start.values.stored_bytes()).sum()
     }
 
     /// Adds a tag by the text of its [`VersionKey`]. It and its inputs count as `read`.
@@ -192,6 +198,8 @@ impl<'a> Schedule<'a> {
         }
         tables.sort_by(|a, b| a.name.cmp(&b.name));
         tables.dedup_by(|a, b| a.name == b.name);
+        let names = || tables.iter().map(|table| table.name.clone()).collect();
+        tag.all_tables.get_or_init(names);
         let (index, run) = (self.snapshot.index, tag.recipe.index);
         let mut step = Step {
             current: tag.at(index, last_expiry(self.snapshot)),
@@ -207,6 +215,12 @@ impl<'a> Schedule<'a> {
         if step.current.is_some() {
             return Ok(step);
         }
+        if step.tag.recipe.tag.on_missing == OnMissing::KeepLast {
+            step.fallback = Some(self.published(&step.tag, version).await?);
+        }
+        if self.only.is_some() {
+            return Ok(step);
+        }
         step.is_loaded = step.start.is_none();
         let is_farther = |one: &LiveState| one.index.0.abs_diff(index.0) > run.0.abs_diff(index.0);
         if is_base_valid && step.start.as_ref().is_none_or(is_farther) {
@@ -218,9 +232,6 @@ impl<'a> Schedule<'a> {
                 values,
             });
         }
-        if step.tag.recipe.tag.on_missing == OnMissing::KeepLast {
-            step.fallback = Some(self.published(&step.tag, version).await?);
-        }
         Ok(step)
     }
 
@@ -228,10 +239,12 @@ impl<'a> Schedule<'a> {
     async fn published(&self, tag: &LiveTag, version: &VersionKey) -> Result<Arc<TagSection>> {
         let LiveKey { tag: name, .. } = &tag.key;
         let stored = self.tags.section(&version.manifest, name, tag.key.shard);
-        if let Some(section) = stored.await? {
-            return Ok(section);
-        }
-        let empty = SectionBuilder::new(tag.recipe.tag.kind, 0).finish();
-        Ok(Arc::new(parse(name, empty.bytes)?))
+        stored.await?.map_or_else(|| empty_section(tag), Ok)
     }
+}
+
+/// A section of the tag in which no person has a value.
+pub(super) fn empty_section(tag: &LiveTag) -> Result<Arc<TagSection>> {
+    let empty = SectionBuilder::new(tag.recipe.tag.kind, 0).finish();
+    Ok(Arc::new(parse(&tag.key.tag, empty.bytes)?))
 }

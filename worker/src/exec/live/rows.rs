@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use arrow::array::RecordBatch;
-use arrow::datatypes::SchemaRef;
-use tagma_core::schema::{Column, Name, TableSchema};
+use arrow::array::{AsArray, RecordBatch};
+use arrow::datatypes::{Int64Type, SchemaRef};
+use tagma_core::schema::{Column, HIDDEN_COLUMNS, Name, TableSchema};
 use tagma_core::time::Zone;
 use tagma_core::{LogIndex, OneId, Ordinal};
 use tagma_sql::tables::RowCache;
@@ -138,10 +138,10 @@ impl<'a> RowReader<'a> {
         let oneids = FewPeople::new(people.iter().map(oneid).collect());
         let mut table = snapshot.table_of_runs(Arc::clone(&declared), wanted.zone)?;
         for batch in snapshot.hot_batches(&declared.name, LogIndex::ZERO, snapshot.index) {
-            if is_of_people {
-                table.hot.extend(oneids.rows_in(batch)?);
-            } else {
+            if !is_of_people {
                 table.hot.push(batch.clone());
+            } else if hot_oneids(batch).iter().any(|oneid| oneids.has(*oneid)) {
+                table.hot.extend(oneids.rows_in(batch)?);
             }
         }
         if self.selections.len() == SELECTIONS_MAX {
@@ -157,6 +157,13 @@ impl<'a> RowReader<'a> {
         });
         Ok(self.selections.len() - 1)
     }
+}
+
+/// The OneIDs of a shard's batch in memory, which has the hidden columns first. A stream leaves
+/// thousands of small batches, for which a search by name takes longer than reading the column.
+pub(super) fn hot_oneids(batch: &RecordBatch) -> &[i64] {
+    debug_assert_eq!(batch.schema_ref().field(0).name(), HIDDEN_COLUMNS[0]);
+    batch.column(0).as_primitive::<Int64Type>().values()
 }
 
 /// A table's columns may have become wider since a tag's run, which its rows show.

@@ -10,9 +10,9 @@ use tagma_engine::section::{self, SectionUpdate, TagSection};
 use tagma_sql::tables::RowCache;
 use tagma_sql::tag_run::PreparedTag;
 
-use super::changes::{ChangeFinder, last_expiry};
+use super::changes::{ChangeFinder, last_expiry, last_removal};
 use super::compute::Computation;
-use super::inputs::{Input, Step};
+use super::inputs::{Input, Step, empty_section};
 use super::rows::RowReader;
 use crate::exec::snapshot::Snapshot;
 use crate::exec::{Error, Result, SqlThreads, run_tags};
@@ -25,15 +25,18 @@ pub(super) struct Updated {
     pub(super) errors: Vec<(Name, Error)>,
 }
 
-/// Computes and keeps the values of each step. To be run on `threads`.
+/// Computes and keeps the values of each step, or computes those of `only` some people and keeps
+/// nothing. To be run on `threads`.
 pub(super) async fn update(
     threads: Arc<SqlThreads>,
     cache: Arc<RowCache>,
     snapshot: Snapshot,
     steps: Vec<Step>,
+    only: Option<Vec<Ordinal>>,
 ) -> Updated {
     let mut updater = Updater {
         snapshot: &snapshot,
+        only: only.as_deref(),
         changes: ChangeFinder::new(&snapshot, &cache),
         rows: RowReader::new(&snapshot, threads.sql(), &cache, &steps),
     };
@@ -65,6 +68,7 @@ pub(super) async fn update(
 
 struct Updater<'a> {
     snapshot: &'a Snapshot,
+    only: Option<&'a [Ordinal]>,
     changes: ChangeFinder<'a>,
     rows: RowReader<'a>,
 }
@@ -76,45 +80,61 @@ impl Updater<'_> {
         for table in &tag.tables {
             snapshot.check_not_deleted(&table.name, tag.recipe.index)?;
         }
-        let (mut plan, expired) = (tag.plan.lock().await, last_expiry(snapshot));
-        if let Some(known) = tag.at(index, expired) {
+        let mut plan = tag.plan.lock().await;
+        if let Some(known) = tag.at(index, last_expiry(snapshot)) {
             return Ok(known);
         }
-        // Another update may have come closer in the meantime.
-        let starts = tag.nearest(index, state.applied).into_iter();
-        let starts = starts.chain(step.start.clone());
-        let start = starts.min_by_key(|start| start.index.0.abs_diff(index.0));
         let mut values = None;
-        if let Some(start) = &start {
-            values = self.patched(computation, start, &mut plan).await?;
+        if let Some((base, people)) = self.starting_point(step).await? {
+            values = self.patched(computation, &base, &people, &mut plan).await?;
         }
         let values = match values {
             Some(values) => values,
             None => Box::pin(computation.all_people()).await?,
         };
+        if self.only.is_some() {
+            return Ok(values);
+        }
         let next = LiveState {
             index,
             applied: state.applied,
             ordinals: state.ordinals,
             values: Arc::clone(&values),
         };
-        tag.keep(next, expired.max(state.erased.last()));
+        tag.keep(next, last_removal(snapshot));
         Ok(values)
     }
 
-    /// `start` with new values for the changed people; `None`: too much has changed.
+    /// A section, and the people whose values in it must be computed; `None`: all people.
+    async fn starting_point(
+        &mut self,
+        step: &Step,
+    ) -> Result<Option<(Arc<TagSection>, Vec<Ordinal>)>> {
+        if let Some(people) = self.only {
+            return Ok(Some((empty_section(&step.tag)?, people.to_vec())));
+        }
+        let (index, applied) = (self.snapshot.index, self.snapshot.state.applied);
+        // Another update may have come closer in the meantime.
+        let starts = step.tag.nearest(index, applied).into_iter();
+        let starts = starts.chain(step.start.clone());
+        let Some(start) = starts.min_by_key(|start| start.index.0.abs_diff(index.0)) else {
+            return Ok(None);
+        };
+        let people = self.changes.people(step, &start).await?;
+        Ok(people.map(|people| (start.values, people)))
+    }
+
+    /// `base` with new values for `people`; `None`: they have too many rows.
     async fn patched(
         &mut self,
         computation: &Computation<'_>,
-        start: &LiveState,
+        base: &Arc<TagSection>,
+        people: &[Ordinal],
         plan: &mut Option<PreparedTag>,
     ) -> Result<Option<Arc<TagSection>>> {
         let (snapshot, step) = (self.snapshot, computation.step);
-        let Some(people) = self.changes.people(step, start).await? else {
-            return Ok(None);
-        };
         if people.is_empty() {
-            return Ok(Some(Arc::clone(&start.values)));
+            return Ok(Some(Arc::clone(base)));
         }
         let alive = snapshot.state.people.at(snapshot.index)?;
         let living = people.iter().copied().filter(|one| alive.contains(*one));
@@ -128,7 +148,7 @@ impl Updater<'_> {
         }
         let mut values = values.into_iter().peekable();
         let mut patch = || -> Result<Arc<TagSection>, section::Error> {
-            let mut update = SectionUpdate::new(&start.values, snapshot.state.ordinals)?;
+            let mut update = SectionUpdate::new(base, snapshot.state.ordinals)?;
             for person in people.iter().copied() {
                 let new = values.next_if(|(ordinal, _)| *ordinal == person);
                 let new = new.map(|(_, value)| value).filter(is_present);

@@ -4,6 +4,7 @@
 //! The histories have late rows, deletions, outranked and replaced rows, merges, unmerges, undos,
 //! erasures, expiry, clock ticks, new versions of inputs, flushes, compactions and restarts.
 
+mod cached;
 mod history;
 mod runs;
 
@@ -15,7 +16,8 @@ use rand::{Rng, SeedableRng};
 use tagma_core::journal::SectionParts;
 use tagma_core::live::LiveRecipe;
 use tagma_core::schema::{Name, TagDefinition};
-use tagma_core::{AsOf, LogIndex, Value};
+use tagma_core::segment::TagSlot;
+use tagma_core::{AsOf, LogIndex, OneId, Value};
 use tagma_engine::section::TagSection;
 
 use self::history::{APART, DAY, History};
@@ -23,7 +25,7 @@ use self::runs::{Catalog, STORED, slot, store_manifest};
 use super::keyed::Sql;
 use crate::exec::{JobOf, keep_up_live, run_tags};
 use crate::shard::flush;
-use crate::tags::Tags;
+use crate::tags::{Access, ReadKind, Tags};
 use crate::testing::{name, order_stream, shard_id};
 
 /// `TAGMA_SEEDS` names another number, and `TAGMA_SEED` the first one.
@@ -41,6 +43,8 @@ struct Case {
     /// The results of a run at each index, computed while that was the newest one.
     expected: BTreeMap<u64, BTreeMap<Name, Values>>,
     spoil: fn(&mut LiveRecipe),
+    /// Chooses the lookups.
+    random: StdRng,
 }
 
 impl Case {
@@ -54,6 +58,7 @@ impl Case {
             sql,
             expected: BTreeMap::new(),
             spoil,
+            random: StdRng::seed_from_u64(!seed),
         }
     }
 
@@ -101,19 +106,41 @@ impl Case {
 
     /// Reads some tags in one request, so that tags are at different indexes afterwards.
     async fn difference(&mut self, index: u64, share: f64) -> Option<String> {
-        let (catalog, random) = (&self.catalog, &mut self.history.random);
-        let is_chosen =
-            |tag: &&TagDefinition| tag.name.as_str() != STORED && random.random_bool(share);
-        let slots = Vec::from_iter(catalog.tags.iter().filter(is_chosen).map(slot));
-        let keys = Vec::from_iter(slots.iter().map(|slot| catalog.key(&slot.name, index)));
+        let slots = some_tags(&self.catalog, &mut self.history.random, share);
+        self.difference_in(&slots, index, ReadKind::Scan).await
+    }
+
+    /// Looks up a few tags of two people, who may be the same, dead or unknown.
+    async fn lookup_difference(&mut self, index: u64) -> Option<String> {
+        let slots = some_tags(&self.catalog, &mut self.random, 0.2);
+        let end = self.history.people.len() as u32 + 1;
+        let people = [(); 2].map(|()| OneId::new(shard_id(1), self.random.random_range(0..end)));
+        self.difference_in(&slots, index, ReadKind::Lookup(&people))
+            .await
+    }
+
+    /// Compares the values that a request of this kind may read with those of a run.
+    async fn difference_in(
+        &self,
+        slots: &[TagSlot],
+        index: u64,
+        kind: ReadKind<'_>,
+    ) -> Option<String> {
+        let keys = Vec::from_iter(slots.iter().map(|slot| self.catalog.key(&slot.name, index)));
         let snapshot = self.history.snapshot(index);
-        let sections = snapshot.sections(&self.tags, &slots, &keys).await;
-        for (slot, section) in slots.iter().zip(sections.expect("computes")) {
-            let (tag, found) = (&slot.name, self.values(&section.expect("published")));
+        let sections = snapshot.sections_for(&self.tags, slots, &keys, Access::Loaded, kind);
+        let is_read = |ordinal: &u32| match kind {
+            ReadKind::Lookup(people) => people.iter().any(|one| one.ordinal() == *ordinal),
+            ReadKind::Scan | ReadKind::Count => true,
+        };
+        for (slot, section) in slots.iter().zip(sections.await.expect("computes")) {
+            let (tag, mut found) = (&slot.name, self.values(&section.expect("published")));
+            found.retain(|ordinal, _| is_read(ordinal));
             let mut expected = self.expected[&index][tag].clone();
-            expected.retain(|ordinal, _| !self.history.erased.contains(ordinal));
+            expected.retain(|one, _| is_read(one) && !self.history.erased.contains(one));
             if found != expected {
-                return Some(format!("`{tag}` at {index}: {found:?}, not {expected:?}"));
+                let read = format!("{kind:?} of `{tag}` at {index}");
+                return Some(format!("{read}: {found:?}, not {expected:?}"));
             }
         }
         None
@@ -142,13 +169,20 @@ impl Case {
             let any = indexes[self.history.random.random_range(0..indexes.len())];
             let share = if step == STEPS { 1.0 } else { 0.6 };
             for index in [self.history.index, any] {
-                if let Some(found) = self.difference(index, share).await {
+                let looked_up = self.lookup_difference(index).await;
+                if let Some(found) = looked_up.or(self.difference(index, share).await) {
                     return Some(format!("step {step}: {found}"));
                 }
             }
         }
         None
     }
+}
+
+/// About `share` of the live tags.
+fn some_tags(catalog: &Catalog, random: &mut StdRng, share: f64) -> Vec<TagSlot> {
+    let is_chosen = |tag: &&TagDefinition| tag.name.as_str() != STORED && random.random_bool(share);
+    catalog.tags.iter().filter(is_chosen).map(slot).collect()
 }
 
 fn empty_cache(history: &History, sql: &Sql) -> Tags {

@@ -18,6 +18,9 @@ use arrow::error::ArrowError;
 /// Common factors that are tried: timestamps often have whole seconds or milliseconds.
 const STEPS: [u64; 2] = [1_000_000, 1_000];
 
+/// The rows by which a search first widens its range around an estimated position.
+const SEARCH_STEP: usize = 32;
+
 /// Integers as multiples of a step above their minimum, each in the same number of bits.
 #[derive(Debug)]
 struct PackedInts {
@@ -159,7 +162,19 @@ impl PackedColumn {
 
     /// The rows with `value`, in an ascending column without NULLs.
     pub(super) fn equal_range(&self, value: i64) -> Range<usize> {
-        let (mut start, mut after) = (0, self.rows);
+        // OneIDs are spread evenly, so a search around an estimate reads few cache lines.
+        let PackedInts { min, max, .. } = self.low;
+        let share = value.clamp(min, max).abs_diff(min) as f64 / max.abs_diff(min).max(1) as f64;
+        let estimate = ((share * self.rows as f64) as usize).min(self.rows);
+        let (mut start, mut after, mut step) = (estimate, estimate, SEARCH_STEP);
+        while start > 0 && self.low.get(start - 1) >= value {
+            (start, after) = (start.saturating_sub(step), start - 1);
+            step *= 2;
+        }
+        while after < self.rows && self.low.get(after) < value {
+            (start, after) = (after + 1, self.rows.min(after + step));
+            step *= 2;
+        }
         while start < after {
             let middle = start.midpoint(after);
             if self.low.get(middle) < value {

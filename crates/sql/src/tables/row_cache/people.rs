@@ -5,8 +5,8 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, BooleanArray, Int64Array, RecordBatch, new_null_array};
-use arrow::compute::filter_record_batch;
-use arrow::datatypes::DataType;
+use arrow::compute::{concat_batches, filter_record_batch};
+use arrow::datatypes::{DataType, FieldRef, Schema};
 use futures::TryStreamExt;
 use tagma_core::schema::{CLEAR_COLUMN, Name};
 use tagma_core::time::Zone;
@@ -39,7 +39,7 @@ impl RowCache {
         people: &[i64],
         columns: &BTreeSet<String>,
     ) -> Result<Option<TableAt>, Error> {
-        let (names, mut hot, mut rows) = (stored_columns(at, columns), Vec::new(), 0);
+        let (names, mut found, mut rows) = (stored_columns(at, columns), Vec::new(), 0);
         let runs = Vec::from_iter(at.runs_to_read());
         for run in runs {
             for (number, meta) in run.sections.iter().enumerate() {
@@ -48,18 +48,26 @@ impl RowCache {
                     continue;
                 }
                 let section = self.open(run, number).await?;
-                let found = section_rows(&section, people, &names).await?;
-                rows += found.as_ref().map_or(0, RecordBatch::num_rows);
+                rows += find_rows(&section, people, &names, &mut found).await?;
                 if rows > ROWS_MAX {
                     return Ok(None);
                 }
-                hot.extend(found);
             }
         }
+        // A scan has a fixed cost per batch, so rows with the same columns become one.
+        let mut hot = Vec::new();
+        for rows in found.iter().filter(|rows| !rows.ranges.is_empty()) {
+            hot.push(rows.to_batch()?);
+        }
+        let mut projected = Vec::with_capacity(at.hot.len());
         for batch in &at.hot {
+            projected.push(batch.project(&positions(batch.schema_ref(), &names))?);
+        }
+        for alike in projected.chunk_by(|a, b| a.schema_ref() == b.schema_ref()) {
+            let batch = concat_batches(alike[0].schema_ref(), alike)?;
             let is_wanted = |oneid| people.binary_search(&oneid).is_ok();
-            let wanted = BooleanArray::from_unary(numbers(batch, ONEID)?, is_wanted);
-            hot.push(filter_record_batch(batch, &wanted)?);
+            let wanted = BooleanArray::from_unary(numbers(&batch, ONEID)?, is_wanted);
+            hot.push(filter_record_batch(&batch, &wanted)?);
         }
         Ok(Some(TableAt {
             hot,
@@ -90,45 +98,75 @@ fn stored_columns<'a>(at: &'a TableAt, columns: &'a BTreeSet<String>) -> Vec<&'a
     [ONEID].into_iter().chain(names).collect()
 }
 
-/// The stored rows of `people` in a section, with those of the columns `names` that it has.
-async fn section_rows(
+/// The positions of those of the columns `names` that `schema` has.
+fn positions(schema: &Schema, names: &[&str]) -> Vec<usize> {
+    let position = |name: &&str| Some(schema.column_with_name(name)?.0);
+    names.iter().filter_map(position).collect()
+}
+
+/// Rows of sections that have the same of the wanted columns, with the same types.
+struct FoundRows {
+    fields: Vec<FieldRef>,
+    blocks: Vec<BlockColumns>,
+    /// Each with a position in `blocks`.
+    ranges: Vec<(usize, Range<usize>)>,
+}
+
+impl FoundRows {
+    fn to_batch(&self) -> Result<RecordBatch, Error> {
+        let mut columns = Vec::with_capacity(self.fields.len() + 1);
+        for (position, field) in self.fields.iter().enumerate() {
+            let parts = self.ranges.iter();
+            let parts = parts.map(|(block, rows)| (&*self.blocks[*block][position], rows.clone()));
+            columns.push((field.name().as_str(), gather(field.data_type(), parts)?));
+        }
+        if self.fields.iter().all(|field| field.name() != FROM) {
+            let rows = self.ranges.iter().map(|(_, rows)| rows.len()).sum();
+            columns.push((FROM, new_null_array(&DataType::Int64, rows)));
+        }
+        Ok(RecordBatch::try_from_iter(columns)?)
+    }
+}
+
+/// Adds the stored rows of `people` in a section to `all`, with those of the columns `names` that
+/// it has, and returns their number.
+async fn find_rows(
     section: &SectionReader<'_>,
     people: &[i64],
     names: &[&str],
-) -> Result<Option<RecordBatch>, Error> {
+    all: &mut Vec<FoundRows>,
+) -> Result<usize, Error> {
     let (schema, blocks) = (section.schema(), section.blocks());
     let has_people = |block: &usize| !within(people, blocks[*block].oneids).is_empty();
     let wanted: Vec<usize> = (0..blocks.len()).filter(has_people).collect();
-    let field = |name: &&str| Some(schema.column_with_name(name)?.0);
-    let fields: Vec<usize> = names.iter().filter_map(field).collect();
-    let mut read: Vec<BlockColumns> = Vec::new();
-    let mut ranges: Vec<(usize, Range<usize>)> = Vec::new();
+    let positions = positions(schema, names);
+    let fields = Vec::from_iter(positions.iter().map(|at| Arc::clone(&schema.fields()[*at])));
+    let known = all.iter().position(|found| found.fields == fields);
+    if known.is_none() {
+        all.push(FoundRows {
+            fields,
+            blocks: Vec::new(),
+            ranges: Vec::new(),
+        });
+    }
+    let number = known.unwrap_or(all.len() - 1);
+    let found = &mut all[number];
+    let first = found.ranges.len();
     let groups = Vec::from_iter(wanted.chunk_by(|a, b| blocks[*a].group == blocks[*b].group));
     for group in groups {
-        for (block, columns) in group.iter().zip(section.read(group, &fields).await?) {
-            let (people, before) = (within(people, blocks[*block].oneids), ranges.len());
-            let rows = people.iter().map(|oneid| columns[0].equal_range(*oneid));
+        for (block, columns) in group.iter().zip(section.read(group, &positions).await?) {
+            let (number, before) = (found.blocks.len(), found.ranges.len());
+            let people = within(people, blocks[*block].oneids).iter();
+            let rows = people.map(|oneid| columns[0].equal_range(*oneid));
             let rows = rows.filter(|rows| !rows.is_empty());
-            ranges.extend(rows.map(|rows| (read.len(), rows)));
-            if ranges.len() > before {
-                read.push(columns);
+            found.ranges.extend(rows.map(|rows| (number, rows)));
+            if found.ranges.len() > before {
+                found.blocks.push(columns);
             }
         }
     }
-    if ranges.is_empty() {
-        return Ok(None);
-    }
-    let mut columns = Vec::with_capacity(fields.len() + 1);
-    for (position, field) in fields.iter().enumerate() {
-        let (field, parts) = (schema.field(*field), ranges.iter());
-        let parts = parts.map(|(block, rows)| (&*read[*block][position], rows.clone()));
-        columns.push((field.name().as_str(), gather(field.data_type(), parts)?));
-    }
-    if schema.column_with_name(FROM).is_none() {
-        let rows = ranges.iter().map(|(_, rows)| rows.len()).sum();
-        columns.push((FROM, new_null_array(&DataType::Int64, rows)));
-    }
-    Ok(Some(RecordBatch::try_from_iter(columns)?))
+    let added = found.ranges[first..].iter();
+    Ok(added.map(|(_, rows)| rows.len()).sum())
 }
 
 impl TableAt {

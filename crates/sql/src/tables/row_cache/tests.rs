@@ -45,6 +45,20 @@ fn extreme_values_and_nulls_survive_packing() {
     }
 }
 
+#[test]
+fn a_value_is_found_however_unevenly_values_are_spread() {
+    let spreads: [fn(i64) -> i64; 4] = [|_| 7, |n| n / 3 * 2, |n| n.pow(4), |n| -(500 - n).pow(4)];
+    for spread in spreads {
+        let values = Vec::from_iter((0..500).map(spread));
+        let array: ArrayRef = Arc::new(Int64Array::from(values.clone()));
+        let packed = PackedColumn::new(&array).expect("a stored type");
+        for value in values.iter().flat_map(|value| value - 1..=value + 1) {
+            let below = |end| values.partition_point(|other| *other < end);
+            assert_eq!(packed.equal_range(value), below(value)..below(value + 1));
+        }
+    }
+}
+
 /// Sections of several blocks, with a person whose rows span two of them.
 fn world() -> World {
     let numbered = |number: u32| {

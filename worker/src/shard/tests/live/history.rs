@@ -192,8 +192,7 @@ impl History {
             leavers: vec![leaver],
             tables: Vec::new(),
             bytes_max,
-            hidden_only: false,
-            known_at: None,
+            ..Collect::default()
         };
         let snapshot = self.snapshot(self.index);
         let moving = collect_rows(&snapshot, &self.world.blocks(), &collect).await;

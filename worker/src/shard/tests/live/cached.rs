@@ -1,0 +1,131 @@
+//! Which requests get live values without an update, and which tags stay in memory.
+
+use futures::FutureExt;
+
+use super::*;
+use crate::exec::update_live_at;
+
+impl Case {
+    /// At least four people, a run, and all live tags.
+    async fn published() -> (Self, Vec<TagSlot>) {
+        let mut case = Self::new(0, |_| ()).await;
+        for _ in 0..4 {
+            case.history.rows().await;
+        }
+        case.run(1.0).await;
+        let slots = some_tags(&case.catalog, &mut case.random, 1.0);
+        (case, slots)
+    }
+
+    /// Appends an order that changes the person's values, and returns its index.
+    async fn order(&mut self, ordinal: u32) -> u64 {
+        let order = order_stream(shard_id(1), 0, &[(ordinal, self.history.now, "pay", 70)]);
+        let parts = SectionParts {
+            tables: vec![(name("orders"), order)],
+            ..SectionParts::default()
+        };
+        self.history.append(&parts).await;
+        self.record_expected().await;
+        self.history.index
+    }
+
+    /// Checks the values of a request, and returns whether it had to wait for them. An update is
+    /// spawned, so it never finishes in the first poll.
+    async fn waits(&self, slots: &[TagSlot], index: u64, kind: ReadKind<'_>) -> bool {
+        let mut reading = Box::pin(self.difference_in(slots, index, kind));
+        let (difference, has_waited) = match reading.as_mut().now_or_never() {
+            Some(difference) => (difference, false),
+            None => (reading.await, true),
+        };
+        assert_eq!(difference, None);
+        has_waited
+    }
+
+    fn loaded_tags(&self) -> usize {
+        let in_use = self.tags.live().in_use(shard_id(1));
+        in_use.iter().filter(|tag| tag.is_loaded()).count()
+    }
+}
+
+fn person(ordinal: u32) -> [OneId; 1] {
+    [OneId::new(shard_id(1), ordinal)]
+}
+
+#[tokio::test]
+async fn a_lookup_updates_tags_only_if_its_person_has_changed() {
+    let (mut case, slots) = Case::published().await;
+    let first = case.order(0).await;
+    assert!(
+        case.waits(&slots, first, ReadKind::Lookup(&person(0)))
+            .await
+    );
+    assert_eq!(case.loaded_tags(), 0);
+    keep_up_live(&case.tags, &case.history.upkeep.shard).await;
+    assert_eq!(case.loaded_tags(), slots.len());
+
+    let second = case.order(1).await;
+    assert!(
+        !case
+            .waits(&slots, second, ReadKind::Lookup(&person(0)))
+            .await
+    );
+    assert!(
+        case.waits(&slots, second, ReadKind::Lookup(&person(1)))
+            .await
+    );
+    assert!(
+        !case
+            .waits(&slots, second, ReadKind::Lookup(&person(1)))
+            .await
+    );
+
+    let third = case.order(2).await;
+    flush(&mut case.history.upkeep).await.expect("flushes");
+    assert!(
+        case.waits(&slots, third, ReadKind::Lookup(&person(2)))
+            .await
+    );
+}
+
+#[tokio::test]
+async fn an_index_between_two_states_is_updated_only_if_a_person_changed_on_both_sides() {
+    for (later, waits) in [(2, false), (1, true)] {
+        let (mut case, slots) = Case::published().await;
+        let before = case.order(0).await;
+        assert!(case.waits(&slots, before, ReadKind::Count).await);
+        let (between, after) = (case.order(1).await, case.order(later).await);
+        assert!(case.waits(&slots, after, ReadKind::Count).await);
+        assert_eq!(case.waits(&slots, between, ReadKind::Count).await, waits);
+    }
+}
+
+#[tokio::test]
+async fn counted_tags_and_their_inputs_are_updated_ahead_of_the_next_count() {
+    let (mut case, mut others) = Case::published().await;
+    let first = case.order(0).await;
+    assert!(case.waits(&others, first, ReadKind::Scan).await);
+    let stage = Vec::from_iter(others.extract_if(.., |slot| slot.name.as_str() == "stage"));
+    assert!(!case.waits(&stage, first, ReadKind::Count).await);
+    let counted = case.tags.live().counted(shard_id(1));
+    assert_eq!(counted.len(), 1);
+
+    let (second, _newest) = (case.order(1).await, case.order(1).await);
+    let shard = &case.history.upkeep.shard;
+    update_live_at(&case.tags, shard, &counted, LogIndex(second)).await;
+    assert!(!case.waits(&stage, second, ReadKind::Count).await);
+    assert!(case.waits(&others, second, ReadKind::Count).await);
+}
+
+#[tokio::test]
+async fn requests_are_exact_when_no_tag_fits_in_memory() {
+    let (mut case, slots) = Case::published().await;
+    let index = case.order(0).await;
+    let (store, threads) = (case.history.world.store.clone(), &case.sql.threads);
+    case.tags = Tags::new(store, 1, Arc::clone(threads));
+    for kind in [ReadKind::Lookup(&person(0)), ReadKind::Count] {
+        assert!(case.waits(&slots, index, kind).await);
+        assert_eq!(case.loaded_tags(), 0);
+        keep_up_live(&case.tags, &case.history.upkeep.shard).await;
+        assert_eq!(case.loaded_tags(), 0);
+    }
+}
