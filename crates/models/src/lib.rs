@@ -17,6 +17,8 @@ mod host;
 mod lifetime;
 mod review;
 mod stored;
+#[cfg(test)]
+mod tests;
 mod training;
 mod words;
 

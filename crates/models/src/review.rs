@@ -6,7 +6,7 @@ use tagma_core::{
     error::ServiceError as Error,
     id::PeopleList,
     message,
-    schema::{ModelForm, ModelMethod},
+    schema::{ModelForm, ModelMethod, RowSelection},
     sql_text::{count_in, quoted},
     time::print_date,
 };
@@ -52,7 +52,8 @@ struct Predictions<'h> {
     last_day: i32,
 }
 
-/// Reviews a version. Without one, it is the latest whose horizon has passed, or else the next.
+/// Reviews a version. Without one, it is the latest whose horizon has passed, or else the next, of
+/// those that predict the same as the newest.
 ///
 /// # Errors
 /// NotFound without such a version; Invalid for another kind of tag; those of the host.
@@ -72,9 +73,10 @@ pub async fn review(host: &dyn Host, tag: &str, version: Option<TagVersion>) -> 
     };
     let last_event = newest.last_event(host).await?;
     let is_complete = |one: &&Predictions<'_>| Some(one.last_day) <= last_event;
-    let complete = all.iter().filter(is_complete);
+    let comparable = || all.iter().filter(|one| one.outcome() == newest.outcome());
+    let complete = comparable().filter(is_complete);
     let latest = complete.max_by_key(|one| (one.cutoff, one.version.version));
-    let next = all.iter().min_by_key(|one| one.last_day);
+    let next = comparable().min_by_key(|one| one.last_day);
     let chosen = latest.or(next).unwrap_or(newest);
     let mut observed = None;
     if latest.is_some() {
@@ -111,6 +113,11 @@ impl<'h> Predictions<'h> {
             cutoff,
             last_day: cutoff.saturating_add_unsigned(form.horizon_days) - 1,
         }))
+    }
+
+    /// What it predicts.
+    fn outcome(&self) -> (&RowSelection, u32, &ModelMethod) {
+        (&self.form.rows, self.form.horizon_days, &self.form.method)
     }
 
     /// The time column, and `FROM … WHERE …` for the rows of the event before a day.

@@ -47,6 +47,8 @@ pub const CRASH_POINTS: &[&str] = &[
     "publish.after_manifest", // the manifest of all shards durable
     "publish.before_propose", // not proposed
     "publish.after_propose",  // proposed, the job not closed
+    // A shard's scan for the model of a predicted tag.
+    "training.after_scan", // the result is computed and not returned
     // The identity map writing its layers to files.
     "checkpoint.before_write",  // layers chosen
     "checkpoint.after_file",    // map files durable

@@ -1,5 +1,6 @@
 //! Predicted tags on generated data with known causes. `predictions` has the public data sets.
 
 mod cutoff;
+mod faults;
 mod life_cycle;
 mod shop;

@@ -59,7 +59,7 @@ const WAYS: [Way; 7] = [
 ];
 
 /// Ways that have tests of their own.
-const ELSEWHERE: [&str; 7] = [
+const ELSEWHERE: [&str; 8] = [
     "clean.",
     "undo.",
     "reresolve.",
@@ -67,6 +67,7 @@ const ELSEWHERE: [&str; 7] = [
     "export.",
     "erasure_log.",
     "rewrite.",
+    "training.",
 ];
 
 /// Where a crash fell, and after how many passes.

@@ -20,6 +20,7 @@ use tagma_sql::columns::numbers;
 use tagma_sql::tables::EnginePeople;
 use tagma_sql::tag_run::{ScannedTable, scan_rows};
 use tagma_sql::{ShardAt, SqlRuntime, SqlThreads, Stop, TagPart, TagSpec};
+use tagma_store::crash_point;
 
 use super::error::Result;
 use super::run_tags::{self, Computed};
@@ -42,6 +43,7 @@ pub fn scan_for_model(
     let until = stop.clone();
     let encoded = stream::once(async move {
         let result = run(&sql, &snapshot, scan, &groups, &until).await?;
+        crash_point("training.after_scan");
         Result::<_>::Ok(Bytes::from(result.encode()))
     });
     let parts = encoded.map_ok(|bytes| {
@@ -158,11 +160,13 @@ fn cells(column: &ArrayRef) -> Result<Cells<'_>, ArrowError> {
     let mut numbers: Vec<f64> = match column.data_type() {
         DataType::Utf8 => return Ok(Cells::Texts(column.as_string::<i32>().iter().collect())),
         DataType::Decimal128(..) => {
-            // Converting 64 bits is much faster.
-            let nearest =
-                |wide: &i128| i64::try_from(*wide).map_or_else(|_| *wide as f64, |n| n as f64);
             let unscaled = column.as_primitive::<Decimal128Type>().values();
-            unscaled.iter().map(nearest).collect()
+            // Converting 64 bits is much faster. With a test per value, the compiler does both.
+            if unscaled.iter().all(|wide| i64::try_from(*wide).is_ok()) {
+                unscaled.iter().map(|wide| *wide as i64 as f64).collect()
+            } else {
+                unscaled.iter().map(|wide| *wide as f64).collect()
+            }
         }
         DataType::Float64 => column.as_primitive::<Float64Type>().values().to_vec(),
         _ => {

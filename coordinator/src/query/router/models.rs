@@ -5,13 +5,14 @@ use futures::{TryStreamExt, future::try_join_all};
 use tagma_core::{ErrorKind, LogIndex, ShardId};
 
 use super::{LOST_OWNERS_MAX, Router};
-use crate::error::Result;
+use crate::error::{Error, Result};
 
 impl Router {
     /// The encoded result of an encoded scan from each shard, or from `only` one.
     ///
     /// # Errors
-    /// The workers' own; Unavailable if a shard has no holder, or loses several during the scan.
+    /// The workers' own; Unavailable if a shard has no holder, or loses several during the scan;
+    /// Exhausted if the scan exceeds its time limit.
     #[tagma_macros::boxed]
     pub(crate) async fn scan_for_model(
         &self,
@@ -53,6 +54,10 @@ impl Router {
                     if error.kind() == ErrorKind::Unavailable && lost_holders < LOST_OWNERS_MAX =>
                 {
                     lost_holders += 1;
+                }
+                // A retry would take as long again.
+                Err(error) if error.kind() == ErrorKind::Timeout => {
+                    return Err(Error::new(ErrorKind::Exhausted, error.to_string()));
                 }
                 Err(error) => return Err(error),
             }

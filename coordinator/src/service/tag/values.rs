@@ -346,7 +346,12 @@ impl TagService {
         let seen = SqlSnapshot::at(catalog, (run.index, run.as_of), &cluster.zone);
         let manifests = seen.manifests.clone();
         let (context, reads) = (&self.context, &prepared.reads);
-        let mut given = given_tags(context, catalog, run.job, seen, &spec, reads).await?;
+        // The next leader closes the run, and starts it again for a caller who waits for it.
+        let mut leadership = self.context.raft.leadership();
+        let mut given = tokio::select! {
+            given = given_tags(context, catalog, run.job, seen, &spec, reads) => given,
+            _ = leadership.wait_for(|now| !now.is_leader) => Err(Error::not_leader(None)),
+        }?;
         prepared.untrained = std::mem::take(&mut given.failed);
         prepared.models = std::mem::take(&mut given.models);
         spec.rules = std::mem::take(&mut given.rules);
@@ -363,10 +368,8 @@ impl TagService {
             feature_level: self.context.catalog().level,
         };
         let done = || run.running.progress().shard_done();
-        let mut leadership = self.context.raft.leadership();
         let results = tokio::select! {
             results = self.context.router.run_tags(&call, &done) => results,
-            // Whoever leads next closes the run, and begins it anew for who waits for it.
             _ = leadership.wait_for(|now| !now.is_leader) => Err(Error::not_leader(None)),
         };
         given.forget(&self.context).await;

@@ -70,6 +70,20 @@ fn every_leaf_takes_the_newton_step_of_its_own_examples() {
 }
 
 #[test]
+fn a_tree_ends_when_no_split_separates_its_examples() {
+    let mut examples = BinnedExamples::new([(1, BinOrder::Ordered), (2, BinOrder::Ordered)]);
+    (0..100).for_each(|example| examples.push([(1, example % 2)]));
+    let labels = Vec::from_iter((0..100).map(|example| example % 2 == 0));
+    let settings = Settings {
+        depth: 3,
+        ..ONE_TREE
+    };
+    let objective = Objective::Logistic(&labels);
+    let model = boost(&examples, objective, &|_| false, &settings);
+    assert_eq!(model.trees[0].sizes, [50, 50]);
+}
+
+#[test]
 fn boosting_stops_when_the_held_out_examples_disagree() {
     let mut examples = BinnedExamples::new([(2, BinOrder::Unordered)]);
     (0..300).for_each(|example| examples.push([(0, example % 2)]));

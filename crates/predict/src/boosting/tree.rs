@@ -10,6 +10,10 @@ use super::{
 /// The maximum depth of a tree. The cost of an explanation grows with 4 to this power.
 pub const DEPTH_MAX: usize = 6;
 
+/// A further split must multiply a tree's gain by more than this. One that separates no examples
+/// changes it only by rounding, but would make the model read its feature.
+const GAIN_FACTOR_MIN: f64 = 1.0 + 1e-9;
+
 /// The hyperparameters of boosting.
 #[derive(Debug, Clone, Copy)]
 pub struct Settings {
@@ -165,6 +169,10 @@ impl TreeGrower<'_> {
     /// range, so trying both the lowest and the highest bins also finds its better side.
     fn best_split(&self, histograms: &[Histogram]) -> Option<Range<usize>> {
         let (mut best_gain, mut best) = (0.0, None);
+        if histograms.len() > 1 {
+            let gains = histograms.iter().map(|one| self.settings.gain(one.total));
+            best_gain = gains.sum::<f64>() * GAIN_FACTOR_MIN;
+        }
         let mut consider = |range: Range<usize>| {
             let mut gain = 0.0;
             for histogram in histograms {

@@ -24,6 +24,9 @@ pub(super) const DISTINCT_VALUES_MAX: usize = 10_000;
 /// A longer text is not a category.
 const VALUE_BYTES_MAX: usize = 200;
 
+/// The number of texts whose codes are cached within a batch.
+const RECENT_TEXTS: usize = 64;
+
 /// The code of a text that no feature looks for.
 const OTHER_VALUE: f64 = -1.0;
 
@@ -111,12 +114,15 @@ impl Column {
             Cells::Numbers(numbers) => return self.cells.extend(numbers),
             Cells::Texts(texts) => texts,
         };
-        let mut last = (None, f64::NAN);
+        // A category has few values, which their length and first byte mostly tell apart.
+        let mut recent = [(None, f64::NAN); RECENT_TEXTS];
+        let slot = |text: &str| text.len() * 8 + usize::from(text.bytes().next().unwrap_or(0));
         for text in texts {
-            if text != last.0 {
-                last = (text, text.map_or(f64::NAN, |text| self.encode(text)));
+            let known = &mut recent[text.map_or(0, slot) % RECENT_TEXTS];
+            if text != known.0 {
+                *known = (text, text.map_or(f64::NAN, |text| self.encode(text)));
             }
-            self.cells.push(last.1);
+            self.cells.push(known.1);
         }
     }
 }

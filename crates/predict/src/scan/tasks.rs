@@ -17,9 +17,7 @@ use super::{
 };
 use crate::{
     Result,
-    features::{
-        ColumnRef, FeaturePlan, Sampling, SourceKind, all_rows, dating_column, is_activity,
-    },
+    features::{ColumnRef, FeaturePlan, Sampling, all_rows, dating_column, is_activity},
     lifetime::Customer,
     model::FeatureMatrix,
 };
@@ -201,18 +199,21 @@ impl Survey {
     fn new(plan: &FeaturePlan, labels: &Labels, today: i32, inputs: &mut Inputs) -> Result<Self> {
         let labels = LabelReader::new(labels, &plan.spec, inputs)?;
         let (mut rewound, mut eligibility) = (Vec::<Rewound>::new(), Vec::new());
-        for source in &plan.sources {
-            let table = inputs.table(&source.rows.table)?;
+        // The table of `eligible` is rewound too, even if it has no features.
+        let sources = plan.sources.iter().map(|source| &source.rows);
+        for rows in sources.chain(&plan.spec.eligible) {
+            let table = inputs.table(&rows.table)?;
             let is_known = plan.spec.without_history.contains(&table.name)
                 || rewound.iter().any(|one| one.table == table.name);
             if is_known || dating_column(table).is_none() {
                 continue;
             }
-            let (rows, cutoffs) = (all_rows(table), labels.cutoffs.iter());
+            let (rows, is_activity) = (all_rows(table), is_activity(table));
+            let cutoffs = labels.cutoffs.iter();
             let then = cutoffs.map(|cutoff| inputs.input(&rows, Some(*cutoff)));
             let then = then.collect::<Result<_>>()?;
             rewound.push(Rewound {
-                is_activity: source.kind == SourceKind::Activity,
+                is_activity,
                 then,
                 today: inputs.input(&rows, Some(today))?,
                 table: rows.table,
