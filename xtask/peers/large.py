@@ -27,8 +27,14 @@ FILES = 20
 MEMORY = "12GiB"
 # A little less than the peak, so that a run that cannot finish does not start.
 DISK_BYTES_PER_PERSON = 160
+CLEANUP_SECONDS = 20
+DISK_PARTS = {"both copies of the identity map": "identity", "rows": "shard", "tags": "tag"}
 COUNTS = ["count", "city-age", "range"]
 TGIS = ["tgi", "tgi-8"]
+
+# What is measured, and its unit.
+Name = tuple[str, str]
+Figures = dict[Name, float]
 
 
 def contains(client: Client, person: int) -> Result:
@@ -101,13 +107,10 @@ class Peaks:
 def sampling(server: Server) -> Iterator[Peaks]:
     peaks, stop = Peaks(), threading.Event()
 
-    def sample() -> None:
-        peaks.anonymous_bytes = max(peaks.anonymous_bytes, server.memory_bytes("RssAnon"))
-        peaks.disk_bytes = max(peaks.disk_bytes, sum(server.files().values()))
-
     def repeat() -> None:
         while not stop.wait(1):
-            sample()
+            peaks.anonymous_bytes = max(peaks.anonymous_bytes, server.memory_bytes("RssAnon"))
+            peaks.disk_bytes = max(peaks.disk_bytes, sum(server.files().values()))
 
     thread = threading.Thread(target=repeat)
     thread.start()
@@ -116,7 +119,6 @@ def sampling(server: Server) -> Iterator[Peaks]:
     finally:
         stop.set()
         thread.join()
-    sample()
 
 
 def measure(session: Session) -> None:
@@ -127,7 +129,17 @@ def measure(session: Session) -> None:
     if free < needed:
         raise RuntimeError(f"{sizes[-1]:,} people need over {needed / 1e9:.0f} GB of free disk")
     session = replace(session, baseline=None, memory=session.memory or MEMORY)
-    figures = [measure_size(session, people) for people in sizes]
+    figures: list[Figures] = [{}, {}]
+    failures = len(session.failures)
+    for people, own in zip(sizes, figures, strict=True):
+        with session.part(f"{people:,} people"):
+            for name, value in measure_size(session, people):
+                own[name] = value
+                print(f"  {name[0]}: {short(value)} {name[1]}")
+        if len(session.failures) > failures:
+            print(f"  the data and the server's log stay in {folder(session)}")
+            break
+        shutil.rmtree(folder(session))
     lines = [["Measurement", *(f"{people:,} people" for people in sizes), "Ratio"]]
     lines.append(["---", *["--:"] * 3])
     for (what, unit), large in figures[1].items():
@@ -139,44 +151,52 @@ def measure(session: Session) -> None:
     print("", *(f"| {' | '.join(line)} |" for line in lines), "", sep="\n")
 
 
-def measure_size(session: Session, people: int) -> dict[tuple[str, str], float]:
-    """The figures by name and unit. After a failure, the data and the server's log stay."""
+def folder(session: Session) -> Path:
+    return Path(session.data) / "large"
+
+
+def measure_size(session: Session, people: int) -> Iterator[tuple[Name, float]]:
+    """Each figure as soon as it is known, so that a later failure does not lose it."""
     heading(f"{people:,} people with 11 tags, under --memory {session.memory}")
-    root = Path(session.data) / "large"
-    shutil.rmtree(root, ignore_errors=True)
-    dataset = Dataset(root, people, 0, session.seed)
+    shutil.rmtree(folder(session), ignore_errors=True)
+    dataset = Dataset(folder(session), people, 0, session.seed)
     [server] = session.servers(dataset)
     server.folder.mkdir(parents=True)
     expected = Expected([dataset.person(n) for n in range(session.runs * session.calls + 1)])
-    with server.running(server.cleanup_flags("5s", "10s")), sampling(server) as loading:
-        load_seconds = load(server, dataset, expected)
-        server.define(TAGS)
+    with server.running(server.cleanup_flags("5s", "10s")), sampling(server) as peaks:
+        yield ("load", "µs per person"), load(server, dataset, expected) * 1e6 / people
         server.wait_until_flushed()
+        # Unreferenced objects are deleted after the window and the interval.
+        time.sleep(CLEANUP_SECONDS)
+        yield from memory_figures("load", server, peaks, people)
+        yield ("load: peak disk", "bytes per person"), peaks.disk_bytes / people
+    # With the default grace period: a run that reads for longer than that could lose its input.
+    with server.running(), sampling(server) as peaks:
+        server.define(TAGS)
         started = time.perf_counter()
         server.client.run_tags(list(TAGS))
-        run_seconds = time.perf_counter() - started
-        print(f"  computed the tags in {run_seconds:.0f} s")
-        server.wait_until_idle()
-        resident = server.peak_memory_bytes()
+        seconds = time.perf_counter() - started
+        yield ("run of the 11 tags", "µs per person"), seconds * 1e6 / people
+        yield from memory_figures("run", server, peaks, people)
     disk = server.files()
-    identity = sum(size for name, size in disk.items() if "identity" in name.split("/")[:-1])
-    figures = {
-        ("load", "µs per person"): load_seconds * 1e6 / people,
-        ("run of the 11 tags", "µs per person"): run_seconds * 1e6 / people,
-        ("peak anonymous memory until then", "MiB"): loading.anonymous_bytes / MIB,
-        ("peak anonymous memory until then", "bytes per person"): loading.anonymous_bytes / people,
-        ("peak resident memory until then", "bytes per person"): resident / people,
-        ("peak disk", "bytes per person"): loading.disk_bytes / people,
-        ("disk afterwards", "bytes per person"): sum(disk.values()) / people,
-        ("of that, both copies of the identity map", "bytes per person"): identity / people,
-    }
+    yield ("disk afterwards", "bytes per person"), sum(disk.values()) / people
+    for what, directory in DISK_PARTS.items():
+        part = sum(size for name, size in disk.items() if directory in name.split("/")[:2])
+        yield (f"of that, {what}", "bytes per person"), part / people
     with server.running():
-        figures["restart", "s"] = server.start_seconds
-        figures |= queries(session, dataset, server, expected)
+        yield ("restart", "s"), server.start_seconds
+        yield from queries(session, dataset, server, expected)
         anonymous = server.memory_bytes("RssAnon")
-        figures["anonymous memory after the queries", "bytes per person"] = anonymous / people
-    shutil.rmtree(root)
-    return figures
+        yield ("anonymous memory after the queries", "bytes per person"), anonymous / people
+
+
+def memory_figures(
+    step: str, server: Server, peaks: Peaks, people: int
+) -> Iterator[tuple[Name, float]]:
+    anonymous = max(peaks.anonymous_bytes, server.memory_bytes("RssAnon"))
+    yield (f"{step}: peak anonymous memory", "MiB"), anonymous / MIB
+    yield (f"{step}: peak anonymous memory", "bytes per person"), anonymous / people
+    yield (f"{step}: peak resident memory", "bytes per person"), server.peak_memory_bytes() / people
 
 
 def load(server: Server, dataset: Dataset, expected: Expected) -> float:
@@ -191,13 +211,15 @@ def load(server: Server, dataset: Dataset, expected: Expected) -> float:
             expected.add(connection, file)
         seconds += server.load("customers", file, len(people))
         file.unlink()
-        print(f"  loaded {people.stop:,} people in {seconds:.0f} s")
+        disk, memory = sum(server.files().values()), server.memory_bytes("RssAnon")
+        usage = f"{disk / 1e9:.1f} GB of disk, {memory / MIB:,.0f} MiB of anonymous memory"
+        print(f"  loaded {people.stop:,} people in {seconds:.0f} s: {usage}")
     return seconds
 
 
 def queries(
     session: Session, dataset: Dataset, server: Server, expected: Expected
-) -> dict[tuple[str, str], float]:
+) -> Iterator[tuple[Name, float]]:
     checked = []
     for name in COUNTS + TGIS:
         comparison = Comparison()
@@ -209,10 +231,9 @@ def queries(
             for number, person in enumerate(expected.sample):
                 comparison.expect("DuckDB", number, expected.lookups[method, person])
             checked.append((query, comparison))
-    figures = {}
     for query, comparison in checked:
-        everyone = contenders(query, dataset, [server], [])
-        figures[f"{query.title}, first call", "ms"] = comparison.time(everyone[0])
-        best = race(everyone, comparison, session.runs, session.calls)
-        figures[query.title, "ms"] = best[TAGMA].ms
-    return figures
+        with session.part(query.title):
+            everyone = contenders(query, dataset, [server], [])
+            yield (f"{query.title}, first call", "ms"), comparison.time(everyone[0])
+            best = race(everyone, comparison, session.runs, session.calls)
+            yield (query.title, "ms"), best[TAGMA].ms

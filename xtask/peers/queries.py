@@ -54,6 +54,14 @@ def sql(text: str) -> Request:
     return request
 
 
+def unpacked(batch: Any) -> Any:
+    """The OneIDs of a packed batch, computed as in the Python client."""
+    lists = batch["oneid_offsets"]
+    runs = pyarrow.RunEndEncodedArray.from_arrays(lists.offsets[1:], batch["oneid_base"])
+    bases = pyarrow.compute.run_end_decode(runs)
+    return pyarrow.compute.add(lists.values.cast(pyarrow.int64()), bases)
+
+
 def oneids(client: Client, expr: str) -> list[Any]:
     """The members as Int64 arrays, also if the server has packed them."""
     arrays = []
@@ -62,8 +70,7 @@ def oneids(client: Client, expr: str) -> list[Any]:
             if "oneid" in part.schema.names:
                 arrays.append(part["oneid"])
                 continue
-            rows = zip(part["oneid_base"], part["oneid_offsets"], strict=True)
-            arrays += [pyarrow.compute.add(offsets.values, base) for base, offsets in rows]
+            arrays += map(unpacked, part.to_batches())
     return arrays
 
 

@@ -12,6 +12,7 @@ use arrow::error::ArrowError;
 use arrow::ipc::reader::StreamReader;
 use arrow::util::display::array_value_to_string;
 use tagma_core::{OneId, Value};
+use tagma_engine::chunk::join;
 
 use crate::arrow_types::ONEID;
 use crate::columns::numbers;
@@ -20,25 +21,19 @@ use crate::columns::numbers;
 const PACKED_BASE: &str = "oneid_base";
 const PACKED_OFFSETS: &str = "oneid_offsets";
 
-/// The OneIDs of a shard's ascending `ordinals` in two bytes each: a row per chunk has the chunk's
-/// first OneID and a list of offsets from it. `base` is the OneID of ordinal 0.
+/// OneIDs in two bytes each: a row per chunk has the chunk's first OneID and a list of offsets from
+/// it. `base` is the OneID of ordinal 0, and `chunks` has each chunk's number and offsets.
 ///
 /// # Errors
 /// Where Arrow rejects the columns.
-pub fn packed_members(base: i64, ordinals: &[u32]) -> Result<RecordBatch, ArrowError> {
-    let (mut bases, mut lengths, mut rest) = (Vec::new(), Vec::new(), ordinals);
-    while let Some(first) = rest.first() {
-        let last = first | u32::from(u16::MAX);
-        let length = rest.partition_point(|ordinal| *ordinal <= last);
-        bases.push(base | i64::from(last - u32::from(u16::MAX)));
-        lengths.push(length);
-        rest = &rest[length..];
-    }
-    let offsets = Vec::from_iter(ordinals.iter().map(|ordinal| *ordinal as u16));
+pub fn packed_members(base: i64, chunks: &[(u32, Vec<u16>)]) -> Result<RecordBatch, ArrowError> {
+    let first = |(chunk, _): &(u32, Vec<u16>)| base | i64::from(join(*chunk, 0));
+    let bases = Vec::from_iter(chunks.iter().map(first));
+    let lists = Vec::from_iter(chunks.iter().map(|(_, offsets)| offsets.as_slice()));
     let offsets = ListArray::try_new(
         Arc::new(Field::new_list_field(DataType::UInt16, false)),
-        OffsetBuffer::from_lengths(lengths),
-        Arc::new(UInt16Array::from(offsets)),
+        OffsetBuffer::from_lengths(lists.iter().map(|list| list.len())),
+        Arc::new(UInt16Array::from(lists.concat())),
         None,
     )?;
     RecordBatch::try_from_iter([
@@ -131,7 +126,13 @@ mod tests {
     fn packed_members_have_a_row_per_chunk_and_unpack_to_their_oneids() {
         let ordinals = [0, 65_535, 65_536, 300_000, 300_001, u32::MAX];
         let base = OneId::new(shard(), 0).get();
-        let packed = packed_members(base, &ordinals).expect("a batch");
+        let chunks = [
+            (0, vec![0, 65_535]),
+            (1, vec![0]),
+            (4, vec![37_856, 37_857]),
+            (65_535, vec![65_535]),
+        ];
+        let packed = packed_members(base, &chunks).expect("a batch");
         let bases = numbers(&packed, PACKED_BASE).expect("a column").values();
         let starts = [0, 65_536, 262_144, 0xffff_0000];
         assert_eq!(bases[..], starts.map(|start| base + start));

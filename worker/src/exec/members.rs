@@ -4,6 +4,8 @@
 //! type, latest first. Many OneIDs alone can also be sent packed. The next batch is computed while
 //! the previous one is sent.
 
+mod oneids;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -17,10 +19,10 @@ use tagma_core::{LogIndex, OneId};
 use tagma_engine::OrdinalSet;
 use tagma_sql::run::BlockReader;
 use tagma_sql::tables::{EnginePeople, EngineTag, PeopleSource, TagReader, tag_array};
-use tagma_sql::values::packed_members;
 use tagma_sql::{BrokenOff, SqlThreads};
 use tokio_util::task::AbortOnDropHandle;
 
+use self::oneids::{PACKED_BATCH_PEOPLE, oneid_batches};
 use super::error::{Error, Result};
 use super::few_people::FewPeople;
 use super::identities::{Identifier, IdentityReader, people_with_suffix};
@@ -36,18 +38,11 @@ pub const BATCH_PEOPLE: usize = 8_192;
 /// People in a batch of OneIDs alone: 256 KiB, which stays in a core's cache while it is copied.
 const PLAIN_BATCH_PEOPLE: usize = 32_768;
 
-/// People in a packed batch, which has the same size in bytes.
-const PACKED_BATCH_PEOPLE: usize = 4 * PLAIN_BATCH_PEOPLE;
-
-/// OneIDs are packed if at least one in so many people of the shard is a member. A client unpacks
-/// each chunk with calls of its own, which cost more than they save for few members.
-const PACKED_PEOPLE_PER_MEMBER: u64 = 32;
-
 /// Up to this many members of a shard, only the pages with their identifiers are read.
 const FEW_MEMBERS: u64 = 4_096;
 
 /// More than the IPC framing of a batch of OneIDs, including its validity bitmap.
-const FRAMING_BYTES: usize = PACKED_BATCH_PEOPLE / 8 + 4_096;
+const FRAMING_BYTES: usize = PACKED_BATCH_PEOPLE / 4;
 
 /// What to send along with each person.
 #[derive(Debug, Clone, Default)]
@@ -60,7 +55,7 @@ pub struct MembersOf {
     pub identifier_suffix: String,
     /// Only people after this one.
     pub after: Option<OneId>,
-    /// Whether batches without tags and identifiers may be [`packed_members`].
+    /// Whether batches without tags and identifiers may be packed.
     pub packed: bool,
 }
 
@@ -84,7 +79,6 @@ struct Sending {
     sets: VecDeque<OrdinalSet>,
     /// The lowest ordinal that was not sent.
     next: u32,
-    is_packed: bool,
     tags: TagReaders,
     identifier_types: Arc<[String]>,
     identities: Option<IdentityReader>,
@@ -107,13 +101,15 @@ pub async fn members(
         ));
     }
     let schema = schema(&target.plan().tags, &of)?;
+    if of.packed && schema.fields().len() == 1 {
+        return oneid_batches(&pool, shard, target, schema, of.after).await;
+    }
     let targets = [Arc::clone(&target)];
     let mut sets = spread(&pool, &targets, |evaluator, chunks| {
         evaluator.members(chunks)
     })
     .await?;
     let count: u64 = sets.iter().map(OrdinalSet::len).sum();
-    let is_dense = count * PACKED_PEOPLE_PER_MEMBER >= u64::from(target.snapshot().state.ordinals);
     if count > FEW_MEMBERS && !of.identifier_suffix.is_empty() {
         let (target, suffix) = (Arc::clone(&target), of.identifier_suffix);
         let blocks = threads.sql().reader().clone();
@@ -129,7 +125,6 @@ pub async fn members(
     let mut sending = Sending {
         pool,
         threads,
-        is_packed: of.packed && is_dense && schema.fields().len() == 1,
         schema,
         shard,
         last_erasure: target.snapshot().state.erased.last(),
@@ -223,9 +218,7 @@ impl Sending {
 
     fn next_members(&mut self) -> Vec<u32> {
         let is_plain = self.schema.fields().len() == 1;
-        let size = if self.is_packed {
-            PACKED_BATCH_PEOPLE
-        } else if is_plain {
+        let size = if is_plain {
             PLAIN_BATCH_PEOPLE
         } else {
             BATCH_PEOPLE
@@ -256,9 +249,6 @@ impl Sending {
 
     async fn batch(&mut self, ordinals: Vec<u32>) -> Result<Bytes> {
         let base = self.base;
-        if self.is_packed && !ordinals.is_empty() {
-            return encoded(&packed_members(base, &ordinals)?);
-        }
         let oneids = ordinals.iter().map(|ordinal| base | i64::from(*ordinal));
         let oneids = Int64Array::from(oneids.collect::<Vec<i64>>());
         let mut columns: Vec<ArrayRef> = vec![Arc::new(oneids.clone())];

@@ -99,27 +99,29 @@ async fn check_members(worker: &WorkerHandle, manifest: &str) {
             };
             assert!(oneids(worker, read, of).await == expected, "from {low}");
         }
-        let (of, read) = (
-            MembersOf::default(),
-            read(20, vec![at_least(low.into())], manifest),
-        );
-        let stream = worker
-            .service()
-            .members(read, MembersOf { packed: true, ..of });
-        let parts: Vec<Bytes> = stream
-            .await
-            .expect("streams")
-            .try_collect()
-            .await
-            .expect("batches");
+        check_packed(worker, manifest, low, &expected).await;
+    }
+}
+
+/// `expected` are the people with a total of at least `low`.
+async fn check_packed(worker: &WorkerHandle, manifest: &str, low: i64, expected: &[i64]) {
+    for after in [None, Some(id(99)), Some(id(65_535)), Some(id(u32::MAX))] {
+        let of = MembersOf {
+            packed: true,
+            after,
+            ..MembersOf::default()
+        };
+        let read = read(20, vec![at_least(low.into())], manifest);
+        let stream = worker.service().members(read, of).await.expect("streams");
+        let parts: Vec<Bytes> = stream.try_collect().await.expect("batches");
+        let is_sent = |oneid: &i64| after.is_some_and(|last| *oneid <= last.get());
+        let rest = &expected[expected.partition_point(is_sent)..];
         let first = tagma_sql::from_ipc(parts[0].clone()).expect("a batch");
-        assert_eq!(
-            first.column_by_name("oneid").is_none(),
-            low <= 3_000_000_000
-        );
+        let is_packed = low <= 3_000_000_000 && !rest.is_empty();
+        assert_eq!(first.column_by_name("oneid").is_none(), is_packed);
         let unpack = |part: &Bytes| tagma_sql::values::member_oneids(part).expect("OneIDs");
         let found = parts.iter().flat_map(unpack).map(|person| person.get());
-        assert!(found.eq(expected), "packed, from {low}");
+        assert!(found.eq(rest.iter().copied()), "{low}, {after:?}");
     }
 }
 

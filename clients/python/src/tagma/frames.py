@@ -23,9 +23,15 @@ def read_members(stream: bytes) -> pa.Table:
     table = read(stream)
     if table.column_names[0] != "oneid_base":
         return table
-    rows = zip(table["oneid_base"], table["oneid_offsets"], strict=True)
-    oneids = pa.chunked_array([pc.add(offsets.values, base) for base, offsets in rows], pa.int64())
+    oneids = pa.chunked_array([unpacked(batch) for batch in table.to_batches()], pa.int64())
     return pa.table([oneids], schema=pa.schema([pa.field("oneid", pa.int64(), nullable=False)]))
+
+
+def unpacked(batch: pa.RecordBatch) -> pa.Array:
+    """The OneIDs of a packed batch. A call for each of its rows would cost more than the sums."""
+    lists = batch["oneid_offsets"]
+    bases = pa.RunEndEncodedArray.from_arrays(lists.offsets[1:], batch["oneid_base"])
+    return pc.add(lists.values.cast(pa.int64()), pc.run_end_decode(bases))
 
 
 def frame(tables: Sequence[pa.Table]) -> pd.DataFrame:

@@ -79,6 +79,20 @@ impl<'a> Evaluator<'a> {
         Ok(members)
     }
 
+    /// The same as a list: each chunk that has members, with their ascending positions.
+    ///
+    /// # Errors
+    /// [`Error::Section`], [`Error::Condition`].
+    pub fn member_positions(&mut self, chunks: Range<u32>) -> Result<Vec<(u32, Vec<u16>)>, Error> {
+        let mut members = Vec::new();
+        self.each_member_set(chunks, |chunk, set| {
+            if !set.is_empty() {
+                members.push((chunk, set.list()));
+            }
+        })?;
+        Ok(members)
+    }
+
     /// Number of people of the chunks who are alive, then of those left after each conjunct in
     /// written order: one more number than conjuncts.
     ///

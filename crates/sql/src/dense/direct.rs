@@ -1,8 +1,10 @@
-//! Counts, sums, minima and maxima of 64-bit values, in arrays that are indexed by offset.
+//! Counts, sums, minima and maxima of 64-bit values, in plain arrays.
 //!
-//! Rows are added as they arrive, without a buffer and without group indexes. None of these
-//! aggregates can fail: a sum of 64-bit values has fewer than 38 digits.
+//! Rows are added as they arrive, without a buffer. A person gets the next free slot of the arrays
+//! with their first row, so that the arrays of a sparse window stay in the processor's cache. None
+//! of these aggregates can fail: a sum of 64-bit values has fewer than 38 digits.
 
+use std::hint::select_unpredictable;
 use std::sync::Arc;
 
 use arrow::array::{
@@ -19,9 +21,6 @@ use datafusion::physical_expr::expressions::Literal;
 
 use super::expressions::Expression;
 use crate::tables::WindowSize;
-
-/// With this many ordinals, the arrays of a few aggregates stay in a core's cache.
-pub(super) const DIRECT_WINDOW_PEOPLE_MAX: usize = 16_384;
 
 /// Decimals of up to this many digits fit 64 bits.
 const DECIMAL_DIGITS_MAX: u8 = 18;
@@ -86,7 +85,7 @@ impl DirectCall {
     }
 }
 
-/// The state of one aggregate. Each array is by offset, and empty until it is needed.
+/// The state of one aggregate. Each array is by slot, and empty until it is needed.
 struct Cells {
     call: DirectCall,
     values: Vec<i64>,
@@ -100,7 +99,9 @@ struct Cells {
 pub(super) struct DirectWindow {
     /// By offset: whether the person has a row.
     present: Vec<u64>,
-    /// By offset: the person's rows.
+    /// By offset: the slot of a person who is present.
+    slots: Vec<u16>,
+    /// By slot: the person's rows.
     rows: Vec<i64>,
     aggregates: Vec<Cells>,
 }
@@ -110,16 +111,14 @@ impl DirectWindow {
         let size = size.0 as usize;
         let cells = |call: &DirectCall| Cells {
             call: call.clone(),
-            values: match call.function {
-                Function::Count => Vec::new(),
-                function => vec![function.identity(); size],
-            },
+            values: Vec::new(),
             carries: Vec::new(),
             nulls: Vec::new(),
         };
         Self {
             present: vec![0; size.div_ceil(64)],
-            rows: vec![0; size],
+            slots: vec![0; size],
+            rows: Vec::new(),
             aggregates: calls.iter().map(cells).collect(),
         }
     }
@@ -127,22 +126,33 @@ impl DirectWindow {
     /// The memory in use.
     pub(super) fn bytes(&self) -> usize {
         let cells = self.aggregates.iter();
-        let cells = cells.map(|own| own.values.len() + own.carries.len() + own.nulls.len());
-        (cells.sum::<usize>() + self.rows.len() + self.present.len()) * size_of::<i64>()
+        let arrays = cells.flat_map(|own| [&own.values, &own.carries, &own.nulls]);
+        let words: usize = arrays.chain([&self.rows]).map(Vec::capacity).sum();
+        (words + self.present.len()) * size_of::<i64>() + size_of_val(self.slots.as_slice())
     }
 
     /// Adds `batch`, whose `oneids` are all in the window that begins at the OneID `start`.
     pub(super) fn update(&mut self, start: i64, oneids: &[i64], batch: &RecordBatch) -> Result<()> {
-        let offsets = Vec::from_iter(oneids.iter().map(|oneid| (oneid - start) as u16));
-        let (present, rows) = (self.present.as_mut_slice(), self.rows.as_mut_slice());
-        for offset in offsets.iter().copied().map(usize::from) {
-            present[offset / 64] |= 1 << (offset % 64);
-            rows[offset] += 1;
+        let (present, by_offset) = (self.present.as_mut_slice(), self.slots.as_mut_slice());
+        let (mut slots, mut people) = (vec![0_u16; oneids.len()], self.rows.len());
+        for (slot, oneid) in slots.iter_mut().zip(oneids) {
+            let offset = (oneid - start) as usize;
+            let (word, bit) = (&mut present[offset / 64], 1_u64 << (offset % 64));
+            let is_new = *word & bit == 0;
+            *word |= bit;
+            *slot = select_unpredictable(is_new, people as u16, by_offset[offset]);
+            by_offset[offset] = *slot;
+            people += usize::from(is_new);
+        }
+        self.rows.resize(people, 0);
+        let rows = self.rows.as_mut_slice();
+        for slot in &slots {
+            rows[usize::from(*slot)] += 1;
         }
         for cells in &mut self.aggregates {
             if let Some(argument) = &cells.call.argument {
                 let values = argument.evaluate(batch)?.into_array(batch.num_rows())?;
-                cells.update(&offsets, values.as_ref(), rows.len());
+                cells.update(&slots, values.as_ref(), people);
             }
         }
         Ok(())
@@ -151,8 +161,7 @@ impl DirectWindow {
     /// The ascending OneIDs of the window that begins at `start`, followed by the aggregates.
     /// The window is empty afterwards.
     pub(super) fn finish(&mut self, start: i64) -> Vec<ArrayRef> {
-        let count: u32 = self.present.iter().map(|word| word.count_ones()).sum();
-        let (mut offsets, mut found) = (vec![0_u16; count as usize], 0);
+        let (mut offsets, mut found) = (vec![0_u16; self.rows.len()], 0);
         for (number, word) in self.present.iter_mut().enumerate() {
             let mut bits = std::mem::take(word);
             while bits != 0 {
@@ -162,63 +171,65 @@ impl DirectWindow {
             }
         }
         let oneids = Vec::from_iter(offsets.iter().map(|offset| start + i64::from(*offset)));
-        let rows = Int64Array::from(Vec::from_iter(taken(&mut self.rows, &offsets, 0)));
+        let slots = Vec::from_iter(offsets.iter().map(|at| self.slots[usize::from(*at)]));
+        let rows = Int64Array::from(taken(&mut self.rows, &slots));
         let mut columns: Vec<ArrayRef> = vec![Arc::new(Int64Array::from(oneids))];
         let aggregates = self.aggregates.iter_mut();
-        columns.extend(aggregates.map(|cells| cells.finish(&offsets, &rows)));
+        columns.extend(aggregates.map(|cells| cells.finish(&slots, &rows)));
         columns
     }
 }
 
 impl Cells {
-    /// Adds an argument for each of `offsets`, which are below `size`.
-    fn update(&mut self, offsets: &[u16], column: &dyn Array, size: usize) {
+    /// Adds an argument for each of `slots`, which are below `size`.
+    fn update(&mut self, slots: &[u16], column: &dyn Array, size: usize) {
         let nulls = column.logical_nulls().filter(|own| own.null_count() > 0);
         if let Some(nulls) = &nulls {
             self.nulls.resize(size, 0);
             for row in (!nulls.inner()).set_indices() {
-                self.nulls[usize::from(offsets[row])] += 1;
+                self.nulls[usize::from(slots[row])] += 1;
             }
         }
         if self.call.function == Function::Count {
             return;
         }
+        self.values.resize(size, self.call.function.identity());
         let nulls = nulls.as_ref();
         match column.data_type() {
             DataType::Decimal128(..) => {
                 let values = column.as_primitive::<Decimal128Type>().values();
-                self.add_valid(offsets, values, nulls, |value| value as i64);
+                self.add_valid(slots, values, nulls, |value| value as i64);
             }
             DataType::Date32 => {
                 let values = column.as_primitive::<Date32Type>().values();
-                self.add_valid(offsets, values, nulls, i64::from);
+                self.add_valid(slots, values, nulls, i64::from);
             }
             DataType::Timestamp(..) => {
                 let values = column.as_primitive::<TimestampMicrosecondType>().values();
-                self.add_valid(offsets, values, nulls, std::convert::identity);
+                self.add_valid(slots, values, nulls, std::convert::identity);
             }
             _ => {
                 let values = column.as_primitive::<Int64Type>().values();
-                self.add_valid(offsets, values, nulls, std::convert::identity);
+                self.add_valid(slots, values, nulls, std::convert::identity);
             }
         }
     }
 
     fn add_valid<T: Copy>(
         &mut self,
-        offsets: &[u16],
+        slots: &[u16],
         values: &[T],
         nulls: Option<&NullBuffer>,
         to_integer: impl Fn(T) -> i64,
     ) {
-        let pair = |offset: u16, value: T| (usize::from(offset), to_integer(value));
+        let pair = |slot: u16, value: T| (usize::from(slot), to_integer(value));
         match nulls {
-            None => self.add(offsets.iter().zip(values).map(|(at, own)| pair(*at, *own))),
-            Some(nulls) => self.add(nulls.valid_indices().map(|n| pair(offsets[n], values[n]))),
+            None => self.add(slots.iter().zip(values).map(|(at, own)| pair(*at, *own))),
+            Some(nulls) => self.add(nulls.valid_indices().map(|n| pair(slots[n], values[n]))),
         }
     }
 
-    /// Adds values by offset.
+    /// Adds values by slot.
     fn add(&mut self, rows: impl Iterator<Item = (usize, i64)>) {
         let cells = self.values.as_mut_slice();
         match self.call.function {
@@ -238,10 +249,10 @@ impl Cells {
         }
     }
 
-    /// Takes the results of the people at `offsets`, who have `rows`.
-    fn finish(&mut self, offsets: &[u16], rows: &Int64Array) -> ArrayRef {
+    /// Takes the results of the people at `slots`, who have `rows`.
+    fn finish(&mut self, slots: &[u16], rows: &Int64Array) -> ArrayRef {
         let counts = (!self.nulls.is_empty()).then(|| {
-            let pairs = rows.values().iter().zip(taken(&mut self.nulls, offsets, 0));
+            let pairs = rows.values().iter().zip(taken(&mut self.nulls, slots));
             Int64Array::from_iter_values(pairs.map(|(rows, nulls)| rows - nulls))
         });
         if self.call.function == Function::Count {
@@ -251,34 +262,37 @@ impl Cells {
             let has_value = |person: usize| counts.value(person) > 0;
             NullBuffer::new(BooleanBuffer::collect_bool(counts.len(), has_value))
         });
-        let values = taken(&mut self.values, offsets, self.call.function.identity());
+        let values = taken(&mut self.values, slots);
         let result = self.call.result.clone();
         match result {
             DataType::Decimal128(..) => {
-                let mut values = Vec::from_iter(values.map(i128::from));
+                let mut values = Vec::from_iter(values.into_iter().map(i128::from));
                 if !self.carries.is_empty() {
-                    for (sum, carry) in values.iter_mut().zip(taken(&mut self.carries, offsets, 0))
-                    {
+                    for (sum, carry) in values.iter_mut().zip(taken(&mut self.carries, slots)) {
                         *sum += i128::from(carry) << 64;
                     }
                 }
                 Arc::new(Decimal128Array::new(values.into(), nulls).with_data_type(result))
             }
             DataType::Date32 => {
-                let days = Vec::from_iter(values.map(|day| day as i32));
+                let days = Vec::from_iter(values.iter().map(|day| *day as i32));
                 Arc::new(Date32Array::new(days.into(), nulls))
             }
             DataType::Timestamp(..) => {
-                let times = TimestampMicrosecondArray::new(Vec::from_iter(values).into(), nulls);
+                let times = TimestampMicrosecondArray::new(values.into(), nulls);
                 Arc::new(times.with_data_type(result))
             }
-            _ => Arc::new(Int64Array::new(Vec::from_iter(values).into(), nulls)),
+            _ => Arc::new(Int64Array::new(values.into(), nulls)),
         }
     }
 }
 
-/// The cells at `offsets`, each of which is set to `empty`.
-fn taken(cells: &mut [i64], offsets: &[u16], empty: i64) -> impl Iterator<Item = i64> {
-    let take = move |offset: &u16| std::mem::replace(&mut cells[usize::from(*offset)], empty);
-    offsets.iter().map(take)
+/// The cells in the order of `slots`, which has each slot once. Missing cells are 0, and `cells` is
+/// empty afterwards.
+fn taken(cells: &mut Vec<i64>, slots: &[u16]) -> Vec<i64> {
+    cells.resize(slots.len(), 0);
+    let all = cells.as_slice();
+    let ordered = Vec::from_iter(slots.iter().map(|slot| all[usize::from(*slot)]));
+    cells.clear();
+    ordered
 }

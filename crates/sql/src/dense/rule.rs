@@ -16,7 +16,6 @@ use datafusion::physical_plan::filter::FilterExec;
 use datafusion::physical_plan::projection::ProjectionExec;
 use datafusion::physical_plan::{ChildrenPropertiesMode, ExecutionPlan, ReplaceChildrenOptions};
 
-use super::direct::DIRECT_WINDOW_PEOPLE_MAX;
 use super::exec::DenseAggregateExec;
 use super::expressions::{Expression, column_index, has_lambda, node_count, substituted};
 use super::flags::FlagAggregateExec;
@@ -113,11 +112,7 @@ impl DenseAggregation {
         };
         let program = Program::new(key, calls, &input.schema())?;
         let people = self.window_bytes / program.bytes_per_person();
-        let most = match program.direct {
-            Some(_) => DIRECT_WINDOW_PEOPLE_MAX,
-            None => WINDOW_PEOPLE_MAX,
-        };
-        let size = WindowSize(people.clamp(WINDOW_PEOPLE_MIN, most) as u32);
+        let size = WindowSize(people.clamp(WINDOW_PEOPLE_MIN, WINDOW_PEOPLE_MAX) as u32);
         let unmerged = in_windows(input, size)?.filter(|_| !keeps_order);
         Ok(Some(Arc::new(DenseAggregateExec {
             input: unmerged.unwrap_or_else(|| Arc::clone(input)),

@@ -418,3 +418,26 @@ fn a_sum_that_is_cast_to_fewer_digits_fits_or_is_the_same_error() {
     let errors = [true, false].map(|is_dense| run(&world, &sql, is_dense).1.expect_err(&sql));
     assert_eq!(errors[0].to_string(), errors[1].to_string());
 }
+
+#[test]
+fn integers_of_several_row_groups_equal_those_of_the_general_reader() {
+    let mut rows = random_rows(&mut StdRng::seed_from_u64(13), 180_000);
+    // One section has two row groups, with pages of all encodings, with and without NULLs.
+    for (number, one) in rows.iter_mut().enumerate().take(140_000) {
+        (one.event, one.from) = (row(0, 1, "pay").event, None);
+        one.amount = Some(number as i128 * 7_919 % 1_000_003);
+        one.day = one.day.map(|day| day + number as i32 % 20_000);
+    }
+    let (large, others) = rows.split_at(140_000);
+    let calls = "count(*); count(qty); sum(qty); sum(amount); min(ts); max(ts); min(day); max(day)";
+    let calls = Vec::from_iter(calls.split("; ").map(str::to_owned));
+    for hot in [&others[..0], &others[..1_000]] {
+        let mut world = World::new();
+        let runs = [large, &others[1_000..9_000], &others[9_000..]];
+        world.add(table("t", TableKind::Events), 1_000, hot, &runs);
+        for rest in ["", "WHERE kind = 'pay'", "WHERE qty > 0"] {
+            assert_same(&world, &by_person(&calls, rest));
+        }
+        assert_same(&world, "SELECT count(ts), sum(amount), max(day) FROM t");
+    }
+}

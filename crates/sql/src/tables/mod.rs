@@ -23,6 +23,8 @@ mod expired_removal;
 mod exposure;
 mod feed;
 mod hot;
+mod integer_column;
+mod integer_scan;
 mod key_scan;
 mod latest;
 mod merge;

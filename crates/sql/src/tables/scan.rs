@@ -6,17 +6,21 @@ use std::sync::Arc;
 use arrow::array::RecordBatch;
 use arrow::datatypes::SchemaRef;
 use datafusion::common::{DataFusionError, Result};
+use datafusion::execution::memory_pool::MemoryPool;
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::logical_expr::Expr;
 use datafusion::physical_plan::coop::make_cooperative;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
-use futures::{Stream, StreamExt, stream};
+use futures::future::try_join_all;
+use futures::{FutureExt, Stream, StreamExt, TryStreamExt, stream};
 use tagma_core::schema::TableSchema;
 
 use super::event_filter::EventFilter;
 use super::exposure::Exposure;
 use super::feed::Feeds;
 use super::hot::visible_hot;
+use super::integer_column::is_integer;
+use super::integer_scan::{IntegerSection, integer_windows};
 use super::merge::merge;
 use super::outcome_filter::{FILTER_COLUMNS, shown_rows};
 use super::predicate::{ColumnRanges, column_ranges, events_wanted};
@@ -196,17 +200,79 @@ impl StoredRows {
     ) -> Result<SendableRecordBatchStream> {
         let share = WINDOWED_ROWS / self.sections.len().next_power_of_two();
         let batch_rows = share.clamp(WINDOWED_BATCH_ROWS_MIN, BATCH_ROWS);
-        let mut parts = self.parts_in_batches(columns, batch_rows, context)?;
-        if parts.len() == 1 {
-            return Ok(parts.remove(0));
+        let parts = self.parts_in_batches(columns, batch_rows, context)?;
+        let (schema, pool) = (self.projected(columns)?, Arc::clone(context.memory_pool()));
+        let mut types = schema.fields().iter().map(|field| field.data_type());
+        let are_integers = self.at.schema.outcome_filter.is_none() && types.all(is_integer);
+        let reader = context.session_config().get_extension::<BlockReader>();
+        let Some(reader) = reader.filter(|_| are_integers) else {
+            return Ok(windowed(parts, &schema, size, &pool));
+        };
+        let reader = BlockReader::clone(&reader);
+        let opening =
+            Arc::clone(self).with_integer_reader(parts, Arc::clone(&schema), size, reader, pool);
+        let rows = stream::once(opening.boxed()).try_flatten();
+        Ok(with_schema(&schema, rows))
+    }
+
+    /// [`windowed`], with one reader of integers in the place of those `parts` that it can read.
+    async fn with_integer_reader(
+        self: Arc<Self>,
+        parts: Vec<SendableRecordBatchStream>,
+        schema: SchemaRef,
+        size: WindowSize,
+        reader: BlockReader,
+        pool: Arc<dyn MemoryPool>,
+    ) -> Result<SendableRecordBatchStream> {
+        let mut opening = Vec::with_capacity(self.sections.len());
+        for (run, section) in &self.sections {
+            let meta = &run.sections[*section];
+            let is_whole = self.at.shows_all(meta) && (self.only.is_none() || meta.event.is_some());
+            let scan = SectionScan {
+                stored: Arc::clone(&self),
+                run: Arc::clone(run),
+                section: *section,
+                batch_rows: BATCH_ROWS,
+                schema: Arc::clone(&schema),
+            };
+            opening.push(if is_whole {
+                IntegerSection::open(scan, reader.clone()).boxed()
+            } else {
+                std::future::ready(Ok(None)).boxed()
+            });
         }
-        let rows = by_window(Feeds::new(parts, context.memory_pool()), size);
-        Ok(with_schema(&self.projected(columns)?, rows))
+        // The parts of the sections come first, and have not read anything yet.
+        let mut opened = try_join_all(opening).await?.into_iter();
+        let (mut sections, mut others) = (Vec::new(), Vec::new());
+        for part in parts {
+            match opened.next().flatten() {
+                Some(section) => sections.push(section),
+                None => others.push(part),
+            }
+        }
+        if !sections.is_empty() {
+            let rows = integer_windows(sections, Arc::clone(&schema), size, Arc::clone(&pool));
+            others.push(with_schema(&schema, rows.await?));
+        }
+        Ok(windowed(others, &schema, size, &pool))
     }
 
     fn projected(&self, columns: &[usize]) -> Result<SchemaRef> {
         Ok(Arc::new(self.schema.project(columns)?))
     }
+}
+
+/// The rows of `parts`, each of which is ordered at least by window, ordered by window.
+fn windowed(
+    mut parts: Vec<SendableRecordBatchStream>,
+    schema: &SchemaRef,
+    size: WindowSize,
+    pool: &Arc<dyn MemoryPool>,
+) -> SendableRecordBatchStream {
+    if parts.len() == 1 {
+        return parts.remove(0);
+    }
+    with_schema(schema, by_window(Feeds::new(parts, pool), size))
 }
 
 fn with_schema(

@@ -137,7 +137,7 @@ impl SectionScan {
 
     /// Keeps the reader's own error, which distinguishes an unavailable store from a corrupt
     /// object.
-    fn failed(&self, error: ParquetError) -> DataFusionError {
+    pub(super) fn failed(&self, error: ParquetError) -> DataFusionError {
         DataFusionError::External(match error {
             ParquetError::External(source) if source.is::<Error>() => source,
             source => Box::new(Error::Decode {

@@ -13,6 +13,9 @@ use futures::{Stream, stream};
 use super::feed::Feeds;
 use super::scan::BATCH_ROWS;
 
+/// A slice with this many rows is returned as it is, and not copied together with others.
+const UNCOPIED_ROWS_MIN: usize = BATCH_ROWS / 4;
+
 /// The number of consecutive OneIDs in a window; not zero.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct WindowSize(pub(crate) u32);
@@ -62,7 +65,9 @@ impl Windows {
             let rows = feed.oneids().partition_point(|oneid| *oneid < end);
             if rows == 0 {
                 self.current += 1;
-            } else if total > 0 && total + rows > BATCH_ROWS {
+            } else if total == 0 && rows >= UNCOPIED_ROWS_MIN {
+                return Ok(Some(feed.consume(rows)));
+            } else if rows >= UNCOPIED_ROWS_MIN || total + rows > BATCH_ROWS {
                 break;
             } else {
                 slices.push(feed.consume(rows));
