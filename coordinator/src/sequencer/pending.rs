@@ -6,13 +6,17 @@ use tagma_core::{
     ErrorKind, ErrorReason,
     catalog::{Catalog, Producer, ProducerId, Recorded},
     known_bug,
-    limits::{BATCH_BYTES, BATCH_REQUESTS, POSITIONS_PER_BATCH_BYTES, ROWS_PER_ENTRY_MAX},
+    limits::{BATCH_BYTES, BATCH_REQUESTS, POSITIONS_PER_BATCH_BYTES},
     quality::LoadCounts,
 };
 use tagma_journal::PreparedWrite;
 use tokio::sync::oneshot;
 
 use crate::error::{Error, Result};
+
+/// Rows after which a batch closes. The requests that one loader has in flight must fill several
+/// batches, or only one stage of the write path works at a time.
+const BATCH_ROWS: usize = 65_536;
 
 /// Where the answer to a write goes.
 pub(super) type Reply = oneshot::Sender<Result<Recorded>>;
@@ -39,7 +43,7 @@ impl Pending {
     pub(super) fn is_full(&self) -> bool {
         self.bytes >= BATCH_BYTES
             || self.writes.len() >= BATCH_REQUESTS
-            || self.rows >= ROWS_PER_ENTRY_MAX as usize / 2
+            || self.rows >= BATCH_ROWS
             || self.position_bytes >= POSITIONS_PER_BATCH_BYTES
     }
 

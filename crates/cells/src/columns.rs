@@ -1,7 +1,9 @@
 //! Columns of stored rows by name and type.
 
-use arrow::array::{Array, AsArray, BinaryArray, Int64Array, RecordBatch, StringArray};
-use arrow::datatypes::Int64Type;
+use arrow::array::{
+    Array, AsArray, BinaryArray, GenericByteArray, Int64Array, RecordBatch, StringArray,
+};
+use arrow::datatypes::{ByteArrayType, Int64Type};
 use arrow::error::ArrowError;
 use tagma_core::schema::HIDDEN_COLUMNS;
 
@@ -23,6 +25,33 @@ pub fn texts<'a>(batch: &'a RecordBatch, name: &str) -> Result<&'a StringArray, 
     let column = batch.column_by_name(name);
     let column = column.and_then(|column| column.as_string_opt::<i32>());
     column.ok_or_else(|| missing(name))
+}
+
+/// The bytes of all values, if none is null and each has `length` bytes.
+pub fn equally_long<T: ByteArrayType<Offset = i32>>(
+    array: &GenericByteArray<T>,
+    length: usize,
+) -> Option<&[u8]> {
+    let offsets = array.value_offsets();
+    let bytes = &array.value_data()[offsets[0] as usize..offsets[array.len()] as usize];
+    let has_length = |pair: &[i32]| (pair[1] - pair[0]) as usize == length;
+    let is_even = bytes.len() == length * array.len() && offsets.windows(2).all(has_length);
+    (is_even && array.null_count() == 0).then_some(bytes)
+}
+
+/// The string that all rows of `arrays` have, if there is one.
+pub fn constant_text<'a>(arrays: &[&'a dyn Array]) -> Option<&'a str> {
+    let mut constant = None;
+    for &array in arrays.iter().filter(|array| !array.is_empty()) {
+        let texts = array.as_string_opt::<i32>()?;
+        let text = *constant.get_or_insert(texts.value(0));
+        let bytes = equally_long(texts, text.len())?;
+        let (first, rest) = bytes.split_at(text.len());
+        if first != text.as_bytes() || rest != &bytes[..rest.len()] {
+            return None;
+        }
+    }
+    constant
 }
 
 /// The column `_ids`: what rows are known by.

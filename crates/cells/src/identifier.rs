@@ -20,6 +20,9 @@ const ROUNDED: &str = "a number that has lost digits and could match another per
 /// # Errors
 /// What it is instead, as the end of a sentence: a number whose last digits are gone.
 pub fn identifier(text: &str) -> Result<Cow<'_, str>, &'static str> {
+    if text.as_bytes().first().is_some_and(u8::is_ascii_alphabetic) {
+        return Ok(Cow::Borrowed(text));
+    }
     let trimmed = text.trim();
     let bytes = trimmed.as_bytes();
     let end = &bytes[bytes.len().saturating_sub(END_BYTES)..];

@@ -18,6 +18,7 @@ mod null_marker;
 mod numeric_time;
 mod object;
 mod original;
+mod packed;
 pub mod row_reasons;
 mod spelling;
 
@@ -32,4 +33,5 @@ pub use self::null_marker::is_null_marker;
 pub use self::numeric_time::NumericTime;
 pub use self::object::{Cell, cells, cells_for, check_json, key_column};
 pub use self::original::original_of_row;
+pub use self::packed::{pack_columns, unpack_columns};
 pub use self::spelling::{DateOrder, Spelling};

@@ -41,4 +41,4 @@ pub use run::{EncodedRun, RunMeta, RunOptions, encode_run, merge_runs};
 pub use session::{BrokenOff, Late, SqlRuntime, SqlRuntimeOptions, SqlThreads, Stop};
 pub use tables::{PeopleSource, TableAt, TagReader, tag_array};
 pub use tag_run::{RunReport, ShardAt, TagPart, TagSpec, check_tag, run_tag};
-pub use tagma_cells::{column_type, columns, from_ipc, ipc_batches, to_ipc};
+pub use tagma_cells::{column_type, columns, from_ipc, ipc_batches, to_ipc, unpack_columns};

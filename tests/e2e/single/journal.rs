@@ -73,9 +73,11 @@ fn a_compressed_journal_is_replayed_restored_and_deleted_when_idle() -> Result<(
 
 /// Loads one visit for each of the first `people`.
 fn load(server: &Server, people: u64) -> Result<()> {
-    let mut text = "crm_id,city\n".to_owned();
+    let mut text = "crm_id,city,home\n".to_owned();
     for person in 0..people {
-        writeln!(text, "c{person},Aberdeen")?;
+        // A constant column is stored once, so only one that varies shows the compression.
+        let home = if person < 8 { "Dundee" } else { "Aberdeen" };
+        writeln!(text, "c{person},Aberdeen,{home}")?;
     }
     let file = server.folder().join(format!("visits-{people}.csv"));
     fs::write(&file, text)?;

@@ -45,6 +45,9 @@ pub const JOURNEYS_LEVEL: u32 = 6;
 /// too.
 pub const LIVE_TAGS_LEVEL: u32 = 6;
 
+/// The level from which large journal entries have packed columns. Workers must support it too.
+pub const PACKED_JOURNAL_LEVEL: u32 = 6;
+
 /// The level from which tag governance, tag history, model tags and connectors may be used.
 pub const GOVERNANCE_LEVEL: u32 = 5;
 

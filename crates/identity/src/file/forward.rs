@@ -2,17 +2,20 @@
 //!
 //! Body: entries of 32 bytes, zeros to the end of the page, then u32 positions of the buckets.
 
+use std::cmp::Ordering;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::OnceLock;
 
 use tagma_core::LogIndex;
 
+use super::bucket_index::BucketIndex;
 use super::footer::{Footer, Kind, PAGE_BYTES};
 use super::pages::Pages;
 use super::writer::Writer;
 use super::{CheckpointFile, Error};
 use crate::key::KeyFingerprint;
-use crate::table::{Entry, Marks, bucket_bits, bucket_of};
+use crate::table::{Entry, bucket_bits, bucket_of};
 
 /// Buckets are counted at this resolution while the number of entries is not known yet.
 const COUNTED_BITS: u32 = 18;
@@ -30,7 +33,7 @@ pub(super) struct Forward {
     entries: usize,
     directory_at: usize,
     /// Empty until [`Forward::mark`]: then any hash may be here.
-    marks: OnceLock<Marks>,
+    marks: OnceLock<BucketIndex>,
 }
 
 /// The bits of a hash below those that choose the partition.
@@ -71,14 +74,57 @@ impl Forward {
 
     /// Bytes of the marks, on the heap.
     pub(super) fn marks_bytes(&self) -> usize {
-        self.marks.get().map_or(0, Marks::memory_bytes)
+        self.marks.get().map_or(0, BucketIndex::memory_bytes)
     }
 
     /// Whether a hash of this partition may be here.
     #[inline]
     pub(super) fn may_have(&self, high: u64) -> bool {
         let below = below_partition(high, self.pages.footer().partition_bits);
-        self.marks.get().is_none_or(|marks| marks.may_have(below))
+        let marks = self.marks.get();
+        marks.is_none_or(|marks| marks.start(below).is_some())
+    }
+
+    /// A byte of the memory that [`Forward::start`] reads.
+    #[inline]
+    pub(super) fn start_byte(&self, high: u64) -> &u8 {
+        match self.marks.get() {
+            Some(marks) => marks.byte(below_partition(high, self.pages.footer().partition_bits)),
+            None => self.pages.byte(self.bounds_at(high)),
+        }
+    }
+
+    /// The position from which a hash of this partition is searched; `None` if it is not here.
+    #[inline]
+    pub(super) fn start(&self, high: u64) -> Result<Option<usize>, Error> {
+        if let Some(marks) = self.marks.get() {
+            return Ok(marks.start(below_partition(high, self.pages.footer().partition_bits)));
+        }
+        let bounds = self.bounds(high)?;
+        Ok((!bounds.is_empty()).then_some(bounds.start))
+    }
+
+    /// A byte of the entry at `position`.
+    #[inline]
+    pub(super) fn entry_byte(&self, position: usize) -> &u8 {
+        self.pages.byte(position * Entry::BYTES)
+    }
+
+    /// The newest entry of a hash, given its [`Forward::start`].
+    #[inline]
+    pub(super) fn find_from(&self, start: usize, wanted: u128) -> Result<Option<Entry>, Error> {
+        for position in start..self.entries {
+            let bytes = self.pages.read(position * Entry::BYTES, Entry::BYTES)?;
+            let (Some(entry), Some(hash)) = (bytes.first_chunk(), bytes.first_chunk()) else {
+                break;
+            };
+            match u128::from_be_bytes(*hash).cmp(&wanted) {
+                Ordering::Less => {}
+                Ordering::Equal => return self.decode(entry).map(Some),
+                Ordering::Greater => break,
+            }
+        }
+        Ok(None)
     }
 
     /// Reads all entries for their marks, unless they have them.
@@ -88,10 +134,11 @@ impl Forward {
         }
         let bytes = self.pages.read(0, self.entries * Entry::BYTES)?;
         let (entries, _) = bytes.as_chunks::<{ Entry::BYTES }>();
-        let highs = entries.iter().filter_map(|entry| entry.first_chunk());
         let bits = self.pages.footer().partition_bits;
-        let keys = highs.map(|high| below_partition(u64::from_be_bytes(*high), bits));
-        let marks = Marks::of(bucket_bits(self.entries), keys);
+        let marks = BucketIndex::new(entries.iter().map(|entry| {
+            let high = entry.first_chunk().copied().map_or(0, u64::from_be_bytes);
+            below_partition(high, bits)
+        }));
         self.marks.get_or_init(|| marks);
         Ok(())
     }
@@ -104,15 +151,23 @@ impl Forward {
         self.directory_at + bucket_of(below, footer.bucket_bits) * 4
     }
 
-    /// [`Pages::touch`] of what [`Forward::bucket`] reads first.
+    /// Reads what [`Forward::bucket`] reads first.
     #[inline]
     pub(super) fn touch_bounds(&self, high: u64) -> u8 {
-        self.pages.touch(self.bounds_at(high))
+        *self.pages.byte(self.bounds_at(high))
     }
 
     /// Bytes of the entries in the bucket of a hash of this partition.
     #[inline]
     pub(super) fn bucket(&self, high: u64) -> Result<Bucket<'_>, Error> {
+        let bounds = self.bounds(high)?;
+        let (offset, length) = (bounds.start * Entry::BYTES, bounds.len() * Entry::BYTES);
+        Ok(self.pages.read(offset, length)?.as_chunks().0)
+    }
+
+    /// The positions of the entries in the bucket of a hash.
+    #[inline]
+    fn bounds(&self, high: u64) -> Result<Range<usize>, Error> {
         let bounds = self.pages.read(self.bounds_at(high), 8)?;
         let (words, _) = bounds.as_chunks::<4>();
         let (from, to) = match words {
@@ -122,9 +177,7 @@ impl Forward {
         if from > to || to as usize > self.entries {
             return Err(self.pages.corrupt("a bucket points outside the entries"));
         }
-        let length = (to - from) as usize * Entry::BYTES;
-        let bytes = self.pages.read(from as usize * Entry::BYTES, length)?;
-        Ok(bytes.as_chunks().0)
+        Ok(from as usize..to as usize)
     }
 
     fn decode(&self, bytes: &[u8; Entry::BYTES]) -> Result<Entry, Error> {

@@ -21,6 +21,12 @@ use crate::table::{BLOCK, Entry, LINE_ENTRIES, Link, bucket_of};
 /// Cache lines of a bucket that are asked for ahead: few buckets have more.
 const BUCKET_LINES: usize = 5;
 
+/// Reads the bytes in a loop that does nothing else, so that their cache and TLB misses overlap.
+#[inline(never)]
+fn touch(bytes: &[&u8; BLOCK]) {
+    black_box(bytes.iter().fold(0_u8, |all, byte| all ^ **byte));
+}
+
 /// Forward and reverse files that were written together.
 #[derive(Debug)]
 pub(crate) struct Generation {
@@ -118,7 +124,11 @@ impl Generation {
 
     /// The newest entry of a hash with an index at or below `at`.
     pub(super) fn find(&self, high: u64, low: u64, at: u64) -> Result<Option<Entry>, Error> {
-        self.find_in(self.bucket(high)?, high, low, at)
+        let wanted = IdentifierHash::from_parts(high, low).0;
+        match self.file_of(high) {
+            Some(file) => file.find_in(file.bucket(high)?, &wanted, at),
+            None => Ok(None),
+        }
     }
 
     /// The partition of a hash.
@@ -137,7 +147,7 @@ impl Generation {
     ///
     /// Each is two waits for memory away. Asked for side by side, in loops that do nothing else,
     /// the waits of all overlap.
-    pub(crate) fn buckets(
+    fn buckets(
         &self,
         highs: impl Iterator<Item = u64> + Clone,
     ) -> Result<[Bucket<'_>; BLOCK], Error> {
@@ -164,18 +174,38 @@ impl Generation {
         Ok(buckets)
     }
 
-    /// [`Generation::find`] within the bucket of the hash.
-    #[inline]
-    pub(crate) fn find_in(
+    /// Where each of the first [`BLOCK`] hashes is searched; `None` for one that is not here.
+    /// The entries at these positions are brought into the cache.
+    pub(crate) fn starts(
         &self,
-        bucket: Bucket<'_>,
+        highs: impl Iterator<Item = u64> + Clone,
+    ) -> Result<[Option<usize>; BLOCK], Error> {
+        let mut bytes: [&u8; BLOCK] = [&0; BLOCK];
+        for (byte, high) in bytes.iter_mut().zip(highs.clone()) {
+            *byte = self.file_of(high).map_or(&0, |file| file.start_byte(high));
+        }
+        touch(&bytes);
+        let mut starts = [None; BLOCK];
+        for ((start, byte), high) in starts.iter_mut().zip(&mut bytes).zip(highs) {
+            if let Some(file) = self.file_of(high) {
+                *start = file.start(high)?;
+                *byte = start.map_or(*byte, |position| file.entry_byte(position));
+            }
+        }
+        touch(&bytes);
+        Ok(starts)
+    }
+
+    /// The newest entry of a hash, given its position from [`Generation::starts`].
+    #[inline]
+    pub(crate) fn find_from(
+        &self,
+        start: usize,
         high: u64,
         low: u64,
-        at: u64,
     ) -> Result<Option<Entry>, Error> {
-        let wanted = IdentifierHash::from_parts(high, low).0;
         match self.file_of(high) {
-            Some(file) => file.find_in(bucket, &wanted, at),
+            Some(file) => file.find_from(start, (u128::from(high) << 64) | u128::from(low)),
             None => Ok(None),
         }
     }

@@ -3,6 +3,7 @@
 //! Owns the format (`docs/formats/identity-map.md`), writing it durably, mapping it into memory
 //! and the checksum of every page that is touched. Must not trust a byte that it has not verified.
 
+mod bucket_index;
 mod checkpoint;
 mod checksum;
 mod error;

@@ -113,11 +113,10 @@ impl Pages {
         Ok(&self.mapping.bytes()[offset..end])
     }
 
-    /// Asks for the memory at `offset`, which is about to be read: nothing waits for it here. What
-    /// comes back is not verified, and good for nothing but to keep the request from being dropped.
+    /// The byte at `offset`, unverified: reading it only brings its memory into the cache.
     #[inline]
-    pub(super) fn touch(&self, offset: usize) -> u8 {
-        self.mapping.bytes().get(offset).copied().unwrap_or(0)
+    pub(super) fn byte(&self, offset: usize) -> &u8 {
+        self.mapping.bytes().get(offset).unwrap_or(&0)
     }
 
     /// From here every page is verified once more: memory may have let it go, and the disk may

@@ -113,15 +113,14 @@ pub(super) fn in_generation(
     wanted: &mut Vec<Wanted>,
     found: &mut [Option<Origin>],
 ) -> Result<(), Error> {
-    let mut places = [0; BLOCK];
-    let places = sift(wanted, |high| generation.may_have(high), &mut places);
-    if places.is_empty() {
+    if wanted.is_empty() {
         return Ok(());
     }
-    let buckets = generation.buckets(places.iter().map(|place| wanted[*place].high))?;
-    for (bucket, place) in buckets.iter().zip(places) {
-        let one = &mut wanted[*place];
-        if let Some(entry) = generation.find_in(bucket, one.high, one.low, u64::MAX)? {
+    let starts = generation.starts(wanted.iter().map(|one| one.high))?;
+    for (one, start) in wanted.iter_mut().zip(starts) {
+        if let Some(start) = start
+            && let Some(entry) = generation.find_from(start, one.high, one.low)?
+        {
             found[one.at] = Origin::of(&entry);
             one.is_found = true;
         }

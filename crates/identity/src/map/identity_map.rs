@@ -141,7 +141,7 @@ impl IdentityMap {
     }
 
     /// Makes [`IdentityMap::lookup_many`] quicker, in all clones, and changes no answer: each file
-    /// gets a Bloom filter on the heap, of 1 to 2 bytes an identifier. Reads those files whole that
+    /// gets a bucket index on the heap, of 2 to 4 bytes an identifier. Reads those files whole that
     /// have none yet, so it is for the background; a file keeps it from checkpoint to checkpoint.
     ///
     /// # Errors

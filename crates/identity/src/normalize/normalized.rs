@@ -9,6 +9,28 @@ use super::{blocked, email, hashed, invisible, phone, phone_v2, placeholder, tex
 /// The newest version of the normalisers and the built-in blocked values; all from 1 are supported.
 pub const NORMALIZE_VERSION: u16 = IdentifierType::NEWEST_VERSION;
 
+const LOWER: u8 = 1;
+const UPPER: u8 = 2;
+const NONZERO_DIGIT: u8 = 4;
+/// No code has such a byte.
+const OTHER: u8 = 8;
+
+/// The class of each byte, for [`is_normal_code`].
+static CLASSES: [u8; 256] = {
+    let (mut classes, mut byte) = ([OTHER; 256], 0);
+    while byte < 128 {
+        classes[byte] = match byte as u8 {
+            b'a'..=b'z' => LOWER,
+            b'A'..=b'Z' => UPPER,
+            b'1'..=b'9' => NONZERO_DIGIT,
+            b'0' | b'-' | b'_' => 0,
+            _ => OTHER,
+        };
+        byte += 1;
+    }
+    classes
+};
+
 /// What a raw text is.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Normalized<'a> {
@@ -53,22 +75,19 @@ pub fn normalize<'a>(
 /// Whether `raw` is a code such as `C0017` or a UUID, which no rule changes or blocks. Most IDs
 /// are, and one pass over their bytes shows it.
 fn is_normal_code(normalizer: Normalizer, raw: &str) -> bool {
-    let (has_lower, has_upper) = match normalizer {
-        Normalizer::None | Normalizer::Trim => (true, true),
-        Normalizer::Lower => (true, false),
-        Normalizer::Upper => (false, true),
+    let changed = match normalizer {
+        Normalizer::None | Normalizer::Trim => OTHER,
+        Normalizer::Lower => OTHER | UPPER,
+        Normalizer::Upper => OTHER | LOWER,
         Normalizer::Email | Normalizer::Phone | Normalizer::Md5 | Normalizer::Sha256 => {
             return false;
         }
     };
-    let (mut is_code, mut has_digit) = (true, false);
-    for byte in raw.bytes() {
-        let is_letter =
-            (has_lower & byte.is_ascii_lowercase()) | (has_upper & byte.is_ascii_uppercase());
-        is_code &= is_letter | byte.is_ascii_digit() | (byte == b'-') | (byte == b'_');
-        has_digit |= (b'1'..=b'9').contains(&byte);
-    }
-    is_code && has_digit && raw != "-1" && !raw.eq_ignore_ascii_case(placeholder::ANDROID_ID)
+    let classes = raw.bytes().map(|byte| CLASSES[usize::from(byte)]);
+    let found = classes.fold(0, |found, class| found | class);
+    found & (changed | NONZERO_DIGIT) == NONZERO_DIGIT
+        && raw != "-1"
+        && !raw.eq_ignore_ascii_case(placeholder::ANDROID_ID)
 }
 
 fn by_all_rules<'a>(

@@ -79,6 +79,7 @@ impl<'a> Batch<'a> {
         placement: Placement,
         created: &'a mut Created,
     ) -> Result<Self, Error> {
+        let attached = Vec::with_capacity(created.capacity());
         let forest = map.forest().clone();
         let apart = forest.separations().flat_map(|(a, b)| [a, b]);
         let separated = apart.map(|person| forest.root(person)).collect();
@@ -99,7 +100,7 @@ impl<'a> Batch<'a> {
             forest,
             merges: Vec::new(),
             dropped: Vec::new(),
-            attached: Vec::new(),
+            attached,
             other_origins: BTreeMap::new(),
             counts: RuleCounts::default(),
             origins: Vec::new(),

@@ -30,8 +30,10 @@ impl Created {
         self.slots.clear();
         self.slots.resize(wanted, 0);
         self.identifiers.clear();
+        self.identifiers.reserve(most);
         self.limited.clear();
         self.older.clear();
+        self.older.reserve(most);
         self.counts.clear();
         self.counted = 0;
     }
@@ -60,6 +62,11 @@ impl Created {
         };
         self.older.push(older.unwrap_or_default());
         true
+    }
+
+    /// The number of identifiers that it has memory for.
+    pub(super) fn capacity(&self) -> usize {
+        self.identifiers.capacity()
     }
 
     pub(super) fn identifiers(&self) -> &[NewIdentifier] {

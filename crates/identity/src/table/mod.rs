@@ -11,6 +11,5 @@ mod sorted;
 
 pub(crate) use self::entry::{Entry, INDEX_MAX, INDEX_PENDING, Link};
 pub(crate) use self::folding::{folded, folded_on_disk};
-pub(crate) use self::marks::Marks;
 pub(crate) use self::merge::{MergeEntries, MergeLinks, merge_sorted};
 pub(crate) use self::sorted::{BLOCK, LINE_ENTRIES, Table, bucket_bits, bucket_of};

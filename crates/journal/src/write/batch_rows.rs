@@ -191,7 +191,9 @@ impl<'a> BatchRows<'a> {
             rows.hidden.push(oneid, number, origin);
             rows.hidden.name(named.map(|known| known.identifier.hash));
             let record = self.left_out.record + row as u32;
-            self.tell((write, row), record, (oneid, origin), number);
+            if self.attached.first().is_some_and(|(by, _)| *by == record) {
+                self.tell((write, row), record, (oneid, origin), number);
+            }
         }
         for (shard, rows) in ShardId::all(self.shard_count).zip(shards) {
             if !rows.take.is_empty() {

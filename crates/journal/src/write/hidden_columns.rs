@@ -129,7 +129,9 @@ impl Ids {
             self.bytes.extend_from_slice(&hash.start());
         }
         let (own, _) = self.bytes[start..].as_chunks_mut::<MARK_BYTES>();
-        own.sort_unstable();
+        if own.len() > 1 {
+            own.sort_unstable();
+        }
         self.lengths.push(self.bytes.len() - start);
     }
 

@@ -420,7 +420,7 @@ fn read_rows(stream: &bytes::Bytes) -> Result<RecordBatch> {
     })
 }
 
-/// A batch closes at half of what an entry can number, so no request may have more than that.
+/// A request must fit into an entry beside those that its batch already has.
 fn refuse_too_many(rows: usize) -> Result<()> {
     let most = ROWS_PER_ENTRY_MAX as usize / 2;
     if rows <= most {

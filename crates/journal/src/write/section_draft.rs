@@ -11,9 +11,13 @@ use arrow::{
     error::ArrowError,
     ipc::writer::StreamWriter,
 };
-use tagma_core::{ShardId, journal::SectionParts, schema::Name};
+use tagma_cells::pack_columns;
+use tagma_core::{ShardId, catalog::PACKED_JOURNAL_LEVEL, journal::SectionParts, schema::Name};
 
 use super::{hidden_columns::HiddenColumns, request::PreparedWrite};
+
+/// Rows of one table and shard from which packing their columns saves more than it costs.
+const PACKED_ROWS_MIN: usize = 1_024;
 
 /// How rows come to their tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -85,6 +89,8 @@ pub(super) struct SectionDrafts {
     /// Everything but the rows.
     pub(super) parts: BTreeMap<ShardId, SectionParts>,
     rows: BTreeMap<(ShardId, Arrival, Name), Vec<DraftRows>>,
+    /// Whether all workers can read packed columns.
+    may_pack: bool,
 }
 
 impl SectionDrafts {
@@ -96,6 +102,7 @@ impl SectionDrafts {
 
     /// Adds a shard's rows of `write`.
     pub(super) fn select(&mut self, shard: ShardId, write: &PreparedWrite, rows: Addressed) {
+        self.may_pack |= write.level >= PACKED_JOURNAL_LEVEL;
         let key = (shard, Arrival::of(write), write.table.name.clone());
         let rows = DraftRows::Selected(write.columns.clone(), rows);
         self.rows.entry(key).or_default().push(rows);
@@ -108,7 +115,11 @@ impl SectionDrafts {
     pub(super) fn encode(mut self) -> Result<BTreeMap<ShardId, SectionParts>, ArrowError> {
         for ((shard, arrival, table), drafts) in self.rows {
             let batches = drafts.into_iter().map(DraftRows::into_batch);
-            let batches = batches.collect::<Result<Vec<_>, _>>()?;
+            let mut batches = batches.collect::<Result<Vec<_>, _>>()?;
+            let rows: usize = batches.iter().map(RecordBatch::num_rows).sum();
+            if self.may_pack && rows >= PACKED_ROWS_MIN {
+                batches = pack_columns(batches)?;
+            }
             let Some(first) = batches.first() else {
                 continue;
             };

@@ -10,7 +10,7 @@ use tagma_core::limits::BATCH_BYTES;
 
 const REQUESTS_AT_FIRST: usize = 8;
 const REQUESTS_MIN: usize = 2;
-const REQUESTS_MAX: usize = 16;
+const REQUESTS_MAX: usize = 32;
 
 /// Bytes from which on no more is sent: all may overtake the first request, and the leader holds
 /// only so much for it.
@@ -81,7 +81,7 @@ mod tests {
         let (mut window, quick) = (Window::default(), Duration::ZERO);
         let rounds = [quick, quick, SLOW, SLOW, quick, quick];
         let sent = rounds.map(|took| round(&mut window, 1, took));
-        assert_eq!(sent, [8, 16, 16, 2, 2, 4]);
+        assert_eq!(sent, [8, 16, 32, 2, 2, 4]);
     }
 
     #[test]

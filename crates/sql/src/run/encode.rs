@@ -1,7 +1,7 @@
 //! Rows in memory → one run.
 //!
-//! Rows are copied once: their places are sorted, section by section, and they are gathered from
-//! there.
+//! The rows' places are sorted, section by section. Each column is then copied into that order and
+//! encoded on its own, so that only one is in the cache at a time.
 
 use std::sync::Arc;
 
@@ -10,10 +10,11 @@ use tagma_cells::convert_column;
 use tagma_core::schema::{ColumnType, Name, TableSchema};
 
 use super::error::Error;
-use super::gather::gather;
 use super::properties::ROW_GROUP_ROWS;
 use super::row_order::RowOrder;
 use super::run_writer::{EncodedRun, RunOptions, RunWriter};
+use super::section_writer::EncodedGroup;
+use super::shuffle::{Shuffle, Source};
 use crate::arrow_types::stored_schema;
 use crate::column_type;
 
@@ -34,15 +35,34 @@ pub fn encode_run(
     for batch in batches {
         shaped.push(as_stored(table, batch)?);
     }
-    let sources: Vec<&RecordBatch> = shaped.iter().collect();
-    let mut writer = RunWriter::new(table);
     let (order, sections) = RowOrder::sort(table, &shaped, options.section_rows)?;
-    for (event, rows) in sections {
-        let constant = table.event.as_ref().map(Name::as_str).zip(event);
+    let (mut groups, mut encoded) = (Vec::new(), Vec::new());
+    for (event, rows) in &sections {
         for group in rows.chunks(ROW_GROUP_ROWS) {
-            let places = Vec::from_iter(group.iter().map(|packed| order.place(*packed)));
-            writer.write(event, &gather(&sources, &places, constant)?)?;
+            groups.push(group);
+            encoded.push((*event, EncodedGroup::default()));
         }
+    }
+    let mut writer = RunWriter::new(table);
+    if groups.is_empty() {
+        return writer.finish(options);
+    }
+    let shuffle = Shuffle::new(&order, &groups, &shaped);
+    for (position, field) in stored_schema(table).fields().iter().enumerate() {
+        let arrays = Vec::from_iter(shaped.iter().map(|batch| batch.column(position).as_ref()));
+        let source = shuffle.source(&arrays)?;
+        let is_event = table.event.as_ref().map(Name::as_str) == Some(field.name().as_str());
+        for (number, (event, group)) in encoded.iter_mut().enumerate() {
+            let values = match event.filter(|_| is_event) {
+                Some(event) => shuffle.values(&Source::Constant(event), number)?,
+                None => shuffle.values(&source, number)?,
+            };
+            let section = writer.section(*event)?;
+            section.encode_column(table, group, &values)?;
+        }
+    }
+    for (event, group) in encoded {
+        writer.section(event)?.append(table, group)?;
     }
     writer.finish(options)
 }

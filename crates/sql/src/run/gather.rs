@@ -2,23 +2,20 @@
 
 use std::sync::Arc;
 
-use arrow::array::{
-    Array, ArrayRef, AsArray, BinaryArray, RecordBatch, StringArray, new_null_array,
-};
+use arrow::array::{Array, ArrayRef, AsArray, BinaryArray, RecordBatch, new_null_array};
 use arrow::buffer::OffsetBuffer;
 use arrow::compute::{concat, interleave};
 use arrow::error::ArrowError;
 use tagma_core::groups::MARK_BYTES;
 
 /// Average length from which ranges of consecutive rows are copied as slices.
-const SLICE_ROWS_MIN: usize = 64;
+pub(super) const SLICE_ROWS_MIN: usize = 64;
 
 /// The `rows`, each a position in `sources` and a row there. The sources, at least one, have the
-/// same schema. `constant` is the name of a text column and the value that it has in all `rows`.
+/// same schema.
 pub(super) fn gather(
     sources: &[&RecordBatch],
     rows: &[(usize, usize)],
-    constant: Option<(&str, &str)>,
 ) -> Result<RecordBatch, ArrowError> {
     let schema = sources[0].schema();
     let most = rows.len() / SLICE_ROWS_MIN;
@@ -29,22 +26,31 @@ pub(super) fn gather(
     for (position, field) in schema.fields().iter().enumerate() {
         let arrays = sources.iter().map(|batch| batch.column(position).as_ref());
         let arrays: Vec<&dyn Array> = arrays.collect();
-        let constant = constant.filter(|(name, _)| *name == field.name());
-        columns.push(if let Some((_, value)) = constant {
-            Arc::new(StringArray::new_repeated(value, rows.len()))
-        } else if arrays.iter().all(|array| array.null_count() == array.len()) {
-            new_null_array(field.data_type(), rows.len())
-        } else if is_sliced {
-            let slice = |rows: &&[(usize, usize)]| arrays[rows[0].0].slice(rows[0].1, rows.len());
-            let slices = Vec::from_iter(ranges.iter().map(slice));
-            concat(&Vec::from_iter(slices.iter().map(Arc::as_ref)))?
-        } else if let Some(values) = gather_binary(&arrays, rows) {
-            Arc::new(values)
-        } else {
-            interleave(&arrays, rows)?
-        });
+        columns.push(
+            if arrays.iter().all(|array| array.null_count() == array.len()) {
+                new_null_array(field.data_type(), rows.len())
+            } else if is_sliced {
+                let slice =
+                    |rows: &&[(usize, usize)]| arrays[rows[0].0].slice(rows[0].1, rows.len());
+                let slices = Vec::from_iter(ranges.iter().map(slice));
+                concat(&Vec::from_iter(slices.iter().map(Arc::as_ref)))?
+            } else {
+                gather_scattered(&arrays, rows)?
+            },
+        );
     }
     RecordBatch::try_new(schema, columns)
+}
+
+/// The `rows` of one column, value by value.
+pub(super) fn gather_scattered(
+    arrays: &[&dyn Array],
+    rows: &[(usize, usize)],
+) -> Result<ArrayRef, ArrowError> {
+    match gather_binary(arrays, rows) {
+        Some(values) => Ok(Arc::new(values)),
+        None => interleave(arrays, rows),
+    }
 }
 
 /// `interleave` for identifier marks; `None` for other types, and if there are nulls. Most rows

@@ -291,7 +291,7 @@ impl Merge {
             return Ok(None);
         }
         let batches: Vec<&RecordBatch> = self.cursors.iter().map(Cursor::batch).collect();
-        let merged = gather(&batches, &picks, None)?;
+        let merged = gather(&batches, &picks)?;
         if let Some(number) = used_up
             && self.cursors[number].refill().await?
         {

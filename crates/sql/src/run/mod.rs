@@ -15,9 +15,13 @@
 //! or all others; each is sorted by (oneid, time, _seq), see [`sort_columns`].
 
 mod checks;
+mod column_chunk;
 mod cursor;
+mod direct_pages;
 mod encode;
 mod error;
+#[cfg(test)]
+mod flush_tests;
 mod gather;
 mod keys;
 mod merge;
@@ -29,6 +33,7 @@ mod row_order;
 mod run_writer;
 mod section_file;
 mod section_writer;
+mod shuffle;
 mod split;
 #[cfg(test)]
 mod tests;

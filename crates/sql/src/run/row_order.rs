@@ -64,6 +64,7 @@ impl RowOrder {
     }
 
     /// The batch of a packed row, and its position there.
+    #[inline]
     pub(super) fn place(&self, packed: u64) -> (usize, usize) {
         let place = packed & ((1 << self.place_bits) - 1);
         let row = place & ((1 << self.row_bits) - 1);

@@ -55,14 +55,19 @@ impl<'a> RunWriter<'a> {
         if rows.num_rows() == 0 {
             return Ok(());
         }
-        let section = match self.sections.entry(event.map(str::to_owned)) {
+        let table = self.table;
+        self.section(event)?.write(table, rows)
+    }
+
+    /// The section of an event, which must get rows.
+    pub(super) fn section(&mut self, event: Option<&str>) -> Result<&mut SectionWriter, Error> {
+        Ok(match self.sections.entry(event.map(str::to_owned)) {
             Entry::Occupied(section) => section.into_mut(),
             Entry::Vacant(none) => {
                 let section = SectionWriter::new(self.table, none.key().clone())?;
                 none.insert(section)
             }
-        };
-        section.write(self.table, rows)
+        })
     }
 
     /// Whether no row has been written.

@@ -1,25 +1,43 @@
 //! Writes one section and keeps its bounds.
 
-use arrow::array::{Array, AsArray, PrimitiveArray, RecordBatch};
-use arrow::compute::{cast, max, min};
-use arrow::datatypes::{DataType, Int64Type};
-use parquet::arrow::ArrowWriter;
-use tagma_core::schema::TableSchema;
+use std::sync::Arc;
 
+use arrow::array::{Array, ArrayRef, AsArray, PrimitiveArray, RecordBatch};
+use arrow::compute::{cast, max, min};
+use arrow::datatypes::{DataType, Int64Type, SchemaRef};
+use parquet::arrow::ArrowWriter;
+use parquet::arrow::arrow_writer::{ArrowColumnWriter, ArrowRowGroupWriterFactory};
+use parquet::file::writer::SerializedFileWriter;
+use tagma_core::schema::{Name, TableSchema};
+
+use super::column_chunk::{ColumnChunk, ColumnEncoder, ColumnValues, write_column};
 use super::error::Error;
 use super::meta::{Bounds, SectionMeta};
 use super::order::column;
-use super::properties::{PAGE_ROWS, writer_properties};
+use super::properties::{PAGE_ROWS, ROW_GROUP_ROWS, writer_properties};
 use super::timeline_writer::{TimelineWriter, has_timeline};
 use crate::arrow_types::{FROM, ONEID, SEQ, stored_schema};
 
 /// Approximate size of one column's entries in the footer and the page index.
 const COLUMN_METADATA_BYTES: usize = 512;
 
-/// A section being written: rows come in their final order.
+/// One row group that is encoded column by column.
+#[derive(Default)]
+pub(super) struct EncodedGroup {
+    chunks: Vec<ColumnChunk>,
+    /// The columns that the timeline index needs.
+    indexed: Vec<(String, ArrayRef)>,
+}
+
+/// A section being written. Its rows come in their final order, either all as batches or all as
+/// [`EncodedGroup`]s.
 pub(super) struct SectionWriter {
-    writer: ArrowWriter<Vec<u8>>,
-    columns: usize,
+    file: SerializedFileWriter<Vec<u8>>,
+    factory: ArrowRowGroupWriterFactory,
+    schema: SchemaRef,
+    /// The columns of the row group that batches are added to; empty if it has no rows.
+    open: Vec<ArrowColumnWriter>,
+    open_rows: usize,
     meta: SectionMeta,
     timeline: Option<TimelineWriter>,
 }
@@ -28,8 +46,8 @@ impl SectionWriter {
     pub(super) fn new(table: &TableSchema, event: Option<String>) -> Result<Self, Error> {
         let properties = Some(writer_properties(table));
         let schema = stored_schema(table);
-        let columns = schema.fields().len();
-        let writer = ArrowWriter::try_new(Vec::new(), schema, properties)?;
+        let writer = ArrowWriter::try_new(Vec::new(), Arc::clone(&schema), properties)?;
+        let (file, factory) = writer.into_serialized_writer()?;
         let nothing = Bounds {
             min: i64::MAX,
             max: i64::MIN,
@@ -46,28 +64,127 @@ impl SectionWriter {
             timeline: None,
         };
         Ok(Self {
-            writer,
-            columns,
+            file,
+            factory,
+            schema,
+            open: Vec::new(),
+            open_rows: 0,
             meta,
             timeline: has_timeline(table).then(TimelineWriter::default),
         })
     }
 
     pub(super) fn write(&mut self, table: &TableSchema, batch: &RecordBatch) -> Result<(), Error> {
-        self.writer.write(batch)?;
+        let mut written = 0;
+        while written < batch.num_rows() {
+            let rows = (batch.num_rows() - written).min(ROW_GROUP_ROWS - self.open_rows);
+            self.write_to_open_group(&batch.slice(written, rows))?;
+            written += rows;
+        }
+        let time = table.time.as_ref().map(Name::as_str);
+        for name in [ONEID, SEQ, FROM].into_iter().chain(time) {
+            self.widen_bounds(table, name, column(table, batch, name)?.as_ref())?;
+        }
+        self.meta.rows += batch.num_rows() as u64;
+        self.index(table, batch)
+    }
+
+    /// Encodes the next column of `group`.
+    pub(super) fn encode_column(
+        &mut self,
+        table: &TableSchema,
+        group: &mut EncodedGroup,
+        values: &ColumnValues<'_>,
+    ) -> Result<(), Error> {
+        let (schema, position) = (Arc::clone(&self.schema), group.chunks.len());
+        let field = schema.field(position);
+        let name = field.name().as_str();
+        let is = |role: &Option<Name>| role.as_ref().is_some_and(|own| own.as_str() == name);
+        let encoder = ColumnEncoder {
+            field,
+            column: self.file.schema_descr().column(position),
+            properties: self.file.properties(),
+            is_key: name == ONEID || name == SEQ || is(&table.time),
+        };
+        group.chunks.push(encoder.encode(values)?);
+        if let ColumnValues::Array(array) = values {
+            self.widen_bounds(table, name, array.as_ref())?;
+        }
+        let is_mixed_event = is(&table.event) && self.meta.event.is_none();
+        if self.timeline.is_some() && (name == ONEID || is(&table.time) || is_mixed_event) {
+            group.indexed.push((name.to_owned(), values.to_array()));
+        }
+        Ok(())
+    }
+
+    /// Appends a row group whose columns are all encoded.
+    pub(super) fn append(&mut self, table: &TableSchema, group: EncodedGroup) -> Result<(), Error> {
+        self.meta.rows += self.write_group(group.chunks)?;
+        if group.indexed.is_empty() {
+            return Ok(());
+        }
+        self.index(table, &RecordBatch::try_from_iter(group.indexed)?)
+    }
+
+    fn write_to_open_group(&mut self, rows: &RecordBatch) -> Result<(), Error> {
+        if self.open.is_empty() {
+            let number = self.file.flushed_row_groups().len();
+            self.open = self.factory.create_column_writers(number)?;
+        }
+        let columns = self.schema.fields().iter().zip(rows.columns());
+        for (writer, (field, array)) in self.open.iter_mut().zip(columns) {
+            write_column(writer, field, array)?;
+        }
+        self.open_rows += rows.num_rows();
+        if self.open_rows == ROW_GROUP_ROWS {
+            self.close_open_group()?;
+        }
+        Ok(())
+    }
+
+    fn close_open_group(&mut self) -> Result<(), Error> {
+        if std::mem::take(&mut self.open_rows) == 0 {
+            return Ok(());
+        }
+        let mut chunks = Vec::with_capacity(self.open.len());
+        for writer in std::mem::take(&mut self.open) {
+            chunks.push(ColumnChunk::General(writer.close()?));
+        }
+        self.write_group(chunks).map(drop)
+    }
+
+    /// Returns the number of its rows.
+    fn write_group(&mut self, chunks: Vec<ColumnChunk>) -> Result<u64, Error> {
+        let mut group = self.file.next_row_group()?;
+        for chunk in chunks {
+            chunk.append_to(&mut group)?;
+        }
+        Ok(group.close()?.num_rows().cast_unsigned())
+    }
+
+    fn index(&mut self, table: &TableSchema, batch: &RecordBatch) -> Result<(), Error> {
         if let Some(timeline) = self.timeline.take() {
             self.timeline = timeline.with_rows(table, self.meta.event.as_deref(), batch)?;
         }
-        let bounds = |name: &str| -> Result<Option<Bounds>, Error> {
-            bounds_of(column(table, batch, name)?.as_ref())
-        };
+        Ok(())
+    }
+
+    /// Does nothing for a column whose bounds the manifest does not have.
+    fn widen_bounds(
+        &mut self,
+        table: &TableSchema,
+        name: &str,
+        values: &dyn Array,
+    ) -> Result<(), Error> {
         let meta = &mut self.meta;
-        meta.rows += batch.num_rows() as u64;
-        meta.oneid = widen(Some(meta.oneid), bounds(ONEID)?).unwrap_or(meta.oneid);
-        meta.seq = widen(Some(meta.seq), bounds(SEQ)?).unwrap_or(meta.seq);
-        meta.from = widen(meta.from, bounds(FROM)?);
-        if let Some(time) = &table.time {
-            meta.time = widen(meta.time, bounds(time.as_str())?);
+        if name == ONEID {
+            meta.oneid = widen(Some(meta.oneid), bounds_of(values)?).unwrap_or(meta.oneid);
+        } else if name == SEQ {
+            meta.seq = widen(Some(meta.seq), bounds_of(values)?).unwrap_or(meta.seq);
+        } else if name == FROM {
+            meta.from = widen(meta.from, bounds_of(values)?);
+        } else if table.time.as_ref().map(Name::as_str) == Some(name) {
+            meta.time = widen(meta.time, bounds_of(values)?);
         }
         Ok(())
     }
@@ -75,17 +192,19 @@ impl SectionWriter {
     /// Estimated size of the section so far.
     pub(super) fn estimated_bytes(&self) -> usize {
         // Parquet's estimate omits each column's metadata, and the null bits of its open page.
-        let open_rows = self.writer.in_progress_rows();
-        let null_bytes = open_rows.min(PAGE_ROWS) / 8;
-        let omitted = self.columns * (COLUMN_METADATA_BYTES + null_bytes);
+        let null_bytes = self.open_rows.min(PAGE_ROWS) / 8;
+        let omitted = self.schema.fields().len() * (COLUMN_METADATA_BYTES + null_bytes);
+        let open = self.open.iter();
+        let open: usize = open.map(ArrowColumnWriter::get_estimated_total_bytes).sum();
         let timeline = self.timeline.as_ref();
         let timeline = timeline.map_or(0, TimelineWriter::estimated_bytes);
-        self.writer.bytes_written() + self.writer.in_progress_size() + omitted + timeline
+        self.file.bytes_written() + open + omitted + timeline
     }
 
     /// The bytes of the section and of its timeline index; their offsets are for the caller to set.
-    pub(super) fn finish(self) -> Result<(Vec<u8>, Vec<u8>, SectionMeta), Error> {
-        let bytes = self.writer.into_inner()?;
+    pub(super) fn finish(mut self) -> Result<(Vec<u8>, Vec<u8>, SectionMeta), Error> {
+        self.close_open_group()?;
+        let bytes = self.file.into_inner()?;
         let (index, timeline) = self.timeline.map(TimelineWriter::finish).unzip();
         let mut meta = self.meta;
         (meta.length, meta.timeline) = (bytes.len() as u64, timeline);

@@ -96,7 +96,11 @@ fn a_run_holds_the_rows_sorted_and_split_with_true_bounds() {
 }
 
 /// The run that sorting all rows by comparison and splitting them by event gives.
-fn plainly_encoded(table: &TableSchema, rows: &RecordBatch, options: &RunOptions) -> EncodedRun {
+pub(super) fn plainly_encoded(
+    table: &TableSchema,
+    rows: &RecordBatch,
+    options: &RunOptions,
+) -> EncodedRun {
     let rows = sorted(table, rows).expect("sorts");
     let events = split::events(table, &rows).expect("text");
     let mut counts = split::EventCounts::default();

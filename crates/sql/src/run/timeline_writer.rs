@@ -68,7 +68,10 @@ impl TimelineWriter {
         let Some(times) = times else {
             return Ok(None);
         };
-        let mixed = events(table, batch)?.filter(|_| event.is_none());
+        let mixed = match event {
+            Some(_) => None,
+            None => events(table, batch)?,
+        };
         let mut previous = None;
         for (row, oneid) in numbers(batch, ONEID)?.values().iter().enumerate() {
             let own = mixed.map_or(event, |all| all.is_valid(row).then(|| all.value(row)));

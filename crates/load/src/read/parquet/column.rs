@@ -1,6 +1,6 @@
 //! Columns of Parquet files: which type they declare, and their values as a table's column.
 
-use std::sync::Arc;
+use std::{borrow::Cow, sync::Arc};
 
 use arrow::{
     array::{Array, ArrayRef, AsArray, Float64Array, TimestampMicrosecondArray},
@@ -166,7 +166,8 @@ pub(crate) fn convert(
 /// Whether no text is what a spreadsheet made of an identifier.
 fn are_as_they_were(texts: &ArrayRef) -> bool {
     let mut texts = texts.as_string::<i32>().iter().flatten();
-    texts.all(|text| identifier(text).as_deref() == Ok(text))
+    // A borrowed identifier is a part of its text.
+    texts.all(|text| matches!(identifier(text), Ok(Cow::Borrowed(own)) if own.len() == text.len()))
 }
 
 /// Another width of the same type: what does not fit is wrong.

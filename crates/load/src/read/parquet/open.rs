@@ -45,6 +45,22 @@ pub(super) fn open(source: &Source) -> Result<ParquetRecordBatchReaderBuilder<Fi
     ))
 }
 
+/// As [`open`], with strings as views into their pages, so that they are validated but not copied.
+pub(super) fn open_with_views(source: &Source) -> Option<ParquetRecordBatchReaderBuilder<File>> {
+    let plain = open(source).ok()?;
+    let viewed = |field: &FieldRef| match field.data_type() {
+        DataType::Utf8 => Arc::new(field.as_ref().clone().with_data_type(DataType::Utf8View)),
+        _ => Arc::clone(field),
+    };
+    let fields: Fields = plain.schema().fields().iter().map(viewed).collect();
+    let options = ArrowReaderOptions::new().with_schema(Arc::new(Schema::new(fields)));
+    let metadata = ArrowReaderMetadata::try_new(Arc::clone(plain.metadata()), options).ok()?;
+    let file = source.open().ok()?;
+    Some(ParquetRecordBatchReaderBuilder::new_with_metadata(
+        file, metadata,
+    ))
+}
+
 /// Reads INT96 as microseconds in UTC, which is what Spark and Hive mean. The default, local
 /// nanoseconds, wraps around outside the years 1677 to 2262. `is_int96` has one item per leaf.
 fn retyped(field: &FieldRef, is_int96: &mut dyn Iterator<Item = bool>) -> FieldRef {

@@ -18,7 +18,7 @@ use tagma_core::{message, schema::ColumnType};
 use super::{
     column, flat,
     limits::check_pages,
-    open::{corrupt, open},
+    open::{corrupt, open, open_with_views},
     text,
 };
 use crate::{
@@ -129,7 +129,7 @@ fn count_in_parallel(source: &Source, groups: usize, batch_rows: usize) -> Optio
 }
 
 fn count_rows(source: &Source, groups: Vec<usize>, batch_rows: usize) -> Option<u64> {
-    let builder = open(source).ok()?.with_row_groups(groups);
+    let builder = open_with_views(source)?.with_row_groups(groups);
     let mut rows = 0;
     for batch in builder.with_batch_size(batch_rows).build().ok()? {
         source.limits.check_stop().ok()?;

@@ -11,6 +11,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::{
     distinct::{Distinct, Kept},
     number,
+    sketch::Sketch,
 };
 
 /// What is known of a column so far.
@@ -75,6 +76,17 @@ impl ColumnProfiler {
             *unlike += values.filter(|value| !pattern.fits(value)).count() as u64;
         }
         let distinct = &mut self.distinct;
+        if let (Distinct::Estimated(sketch), Bounds::Numbers(Some(bounds))) =
+            (&mut *distinct, &mut self.bounds)
+        {
+            // An estimate ignores repeats, which sorted times and default values have in runs.
+            let mut last = None;
+            return number::each(array, &mut |value| {
+                if last.replace(value) != Some(value) {
+                    add_estimated(sketch, bounds, value);
+                }
+            });
+        }
         match &mut self.bounds {
             Bounds::Numbers(bounds) => number::each(array, &mut |value| {
                 if distinct.add(xxh3_64(&value.to_le_bytes()), || Kept::Number(value)) {
@@ -134,6 +146,14 @@ impl ColumnProfiler {
             max,
             top: top.collect(),
         }
+    }
+}
+
+#[inline(never)]
+fn add_estimated(sketch: &mut Sketch, bounds: &mut (i128, i128), value: i128) {
+    sketch.add(xxh3_64(&value.to_le_bytes()));
+    if !(bounds.0..=bounds.1).contains(&value) {
+        *bounds = (bounds.0.min(value), bounds.1.max(value));
     }
 }
 
