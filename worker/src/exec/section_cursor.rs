@@ -145,6 +145,12 @@ impl Cursor {
         if groups.is_empty() {
             return Ok(cursor);
         }
+        if let Some(rows) = exact.clone()
+            && let Some(batch) = file.few_rows(rows, columns).await.map_err(failed)?
+        {
+            cursor.batch = Some((batch, 0));
+            return Ok(cursor);
+        }
         let builder = ParquetRecordBatchStreamBuilder::new_with_metadata(file, footer);
         let builder = match rows {
             Some(rows) => builder.with_row_selection(rows),
