@@ -19,8 +19,8 @@ use tokio::{sync::watch, time::Instant};
 pub(crate) const WORKER_SILENCE: Duration = Duration::from_millis(2_000);
 
 /// Entries that a holder may be behind the best one and still count as caught up: heartbeats do not
-/// come at the same instant.
-const NEAR: u64 = 256;
+/// come at the same instant, and one that updates live tags reports an index up to 400 ms old.
+const NEAR: u64 = 1_024;
 
 /// What heartbeats have told.
 #[derive(Debug)]
@@ -340,7 +340,7 @@ mod tests {
     #[test]
     fn who_is_far_behind_has_not_caught_up() {
         let (served, catalog) = (Served::new(), catalog());
-        served.report(NodeId(1), true, [at(1, 900), at(2, 900)], &catalog);
+        served.report(NodeId(1), true, [at(1, 2_000), at(2, 900)], &catalog);
         served.report(NodeId(2), false, [at(1, 100), at(2, 900)], &catalog);
         let seen = served.seen(&catalog);
         let ready = [(1, 1), (2, 1), (2, 2)].map(|(s, w)| (shard(s), NodeId(w)));
@@ -348,6 +348,15 @@ mod tests {
         assert_eq!(seen.stuck, BTreeSet::from([(shard(1), NodeId(2))]));
         assert_eq!(seen.live, BTreeSet::from([NodeId(1), NodeId(2)]));
         assert_eq!(seen.leaving, BTreeSet::from([NodeId(1)]));
+    }
+
+    #[test]
+    fn an_owner_that_reports_a_prepared_index_is_not_stuck() {
+        let (served, catalog) = (Served::new(), catalog());
+        // 400 ms apart at 2,000 entries per second.
+        served.report(NodeId(1), false, [at(1, 100)], &catalog);
+        served.report(NodeId(2), false, [at(1, 900)], &catalog);
+        assert!(served.seen(&catalog).stuck.is_empty());
     }
 
     #[test]
