@@ -143,7 +143,42 @@ fn oneid_page(bytes: Bytes, column: &ColumnChunkMetaData) -> Result<Option<OneId
             buf,
             encoding: Encoding::DELTA_BINARY_PACKED,
             ..
-        }) => DeltaValues::parse(buf).and_then(OneIdPage::new),
+        }) => {
+            // An uncompressed page is a slice of the blocks that were read, and would keep them.
+            DeltaValues::parse(Bytes::copy_from_slice(&buf)).and_then(OneIdPage::new)
+        }
         _ => None,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use arrow::array::{ArrayRef, Int64Array, RecordBatch};
+    use parquet::arrow::ArrowWriter;
+    use parquet::file::properties::WriterProperties;
+
+    use super::*;
+
+    #[test]
+    fn an_uncompressed_page_does_not_keep_the_blocks_around_it() {
+        let oneids: ArrayRef = Arc::new(Int64Array::from_iter_values(0..100));
+        let batch = RecordBatch::try_from_iter([(ONEID, oneids)]).expect("a batch");
+        let properties = WriterProperties::builder()
+            .set_dictionary_enabled(false)
+            .set_encoding(Encoding::DELTA_BINARY_PACKED);
+        let mut file = Vec::<u8>::new();
+        let writer = ArrowWriter::try_new(&mut file, batch.schema(), Some(properties.build()));
+        let mut writer = writer.expect("a writer");
+        writer.write(&batch).expect("written");
+        let footer = writer.close().expect("a footer");
+        let (blocks, column) = (Bytes::from(file), footer.row_group(0).column(0));
+        let (start, length) = column.byte_range();
+        let bytes = blocks.slice(start as usize..(start + length) as usize);
+        let page = oneid_page(bytes, column).expect("readable");
+        let page = page.expect("delta-packed");
+        assert!(blocks.is_unique());
+        assert_eq!(page.rows_of(7), 7..8);
+    }
 }
