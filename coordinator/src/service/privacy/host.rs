@@ -39,6 +39,9 @@ use crate::{
 /// Separates the key of erasure IDs and confirmations from other keys.
 const KEY_CONTEXT: &str = "tagma privacy keyed hash v1";
 
+/// How long a purge waits for an index to be served before it makes earlier ones unreadable.
+const SERVED_WAIT_MAX: Duration = Duration::from_secs(5);
+
 /// The longest time for which replaced objects stay for running queries.
 const GRACE_MAX: Duration = Duration::from_secs(30);
 
@@ -194,6 +197,11 @@ impl Host for PrivacyHost {
 
     async fn commit(&self, command: Command) -> Result<()> {
         self.context.reaches(command.level()).await;
+        if let Command::AdvanceFloor { to } = &command {
+            // Default reads use the served index, and fail while it is below the floor. A shard
+            // that lags for longer must not stop the purge.
+            let _lagging = self.context.served_at(*to, SERVED_WAIT_MAX).await;
+        }
         let applied = propose(&self.context.raft, command, None, Some(self.term)).await?;
         match applied.outcome {
             Outcome::Refused(refusal) => Err(refusal.into()),
