@@ -132,21 +132,22 @@ impl BoundFeature {
     }
 }
 
-/// Of several rows with a value, the latest one counts, and of those the greatest value.
+/// Of several rows with a value, the latest ones count: their greatest number, or each of their
+/// categories. Codes cannot break a tie, because they depend on which features are used.
 fn attribute(feature: &BoundFeature, input: &Input, cutoff: i32) -> f64 {
     let Some(column) = feature.column.map(|column| &input.columns[column]) else {
         return f64::NAN;
     };
-    let rows = input
+    let mut rows = input
         .rows
         .clone()
         .map(|row| (input.times[row], column.cells[row]));
-    let present = rows.filter(|(_, cell)| !cell.is_nan());
-    let Some((_, cell)) = present.max_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1))) else {
+    let present = rows.clone().filter(|(_, cell)| !cell.is_nan());
+    let Some((time, cell)) = present.max_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1))) else {
         return f64::NAN;
     };
     match feature.measure {
-        Measure::AttributeIs { .. } => f64::from(cell == feature.code),
+        Measure::AttributeIs { .. } => f64::from(rows.any(|row| row == (time, feature.code))),
         Measure::DaysSinceAttribute { .. } => f64::from(cutoff) - cell,
         _ => cell / column.divisor,
     }

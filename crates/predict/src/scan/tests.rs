@@ -10,7 +10,7 @@ use tagma_core::{
     time::{local_to_utc, parse_date, zone},
 };
 
-use super::*;
+use super::{calendar::Calendar, features::FeatureReader, input::Inputs, *};
 use crate::features::{
     ColumnRef, CommonValues, FeaturePlan, Measure, PredictionSpec, Purchases, Sampling, all_rows,
 };
@@ -247,6 +247,39 @@ fn features_and_labels_split_the_rows_at_local_midnight() {
             let found = [0, 1].map(|person| examples[person].values[number.unwrap()]);
             assert_eq!(format!("{found:?}"), format!("{values:?}"), "{measure:?}");
         }
+    }
+}
+
+#[test]
+fn tied_rows_give_the_same_category_in_training_and_in_scoring() {
+    let (plan, cutoff) = (plan(), day(CUTOFF));
+    let (column, value) = (name("vip"), "true".to_owned());
+    let measure = Measure::AttributeIs { column, value };
+    let position = plan.features.iter().position(|one| one.measure == measure);
+    let (position, count) = (position.unwrap(), plan.features.len());
+    let cards: [Row; 2] = ["true", "false"].map(|vip| {
+        let cells = vec![
+            ("age", Cell::Number(30.0)),
+            ("vip", Cell::Text(vip)),
+            ("joined", Cell::Number(0.0)),
+        ];
+        (1, 0, cells)
+    });
+    for used in [0..count, position..position + 1] {
+        let calendar = Calendar::new(zone(ZONE).unwrap());
+        let mut inputs = Inputs::new(declared_tables(TABLES), calendar);
+        let reader = FeatureReader::new(&plan, &used.collect(), cutoff, &mut inputs).unwrap();
+        let input = inputs.all.last_mut().unwrap();
+        let batch = RowBatch {
+            oneids: &[1, 1],
+            times: vec![Some(0); 2],
+            columns: columns(&input.query(None), &cards),
+        };
+        input.push(Some(batch), &mut inputs.calendar).unwrap();
+        input.advance(1);
+        let mut values = vec![NONE; count];
+        reader.read(&inputs.all, cutoff, |at, value| values[at] = value);
+        assert_eq!(values[position], 1.0);
     }
 }
 
