@@ -165,6 +165,7 @@ fn is_clock_time(expr: &mut Expr, columns: &ClockColumns) -> bool {
         Expr::Function(function) => {
             let name = plain_name(&function.name);
             return match (name.as_str(), arguments(function).as_deref_mut()) {
+                ("localtimestamp", _) => true,
                 ("timezone", Some([_, time])) => !is_clock_time(time, columns),
                 ("date_trunc", Some([_, time]))
                 | ("coalesce" | "max" | "min", Some([time, ..])) => is_clock_time(time, columns),
@@ -192,5 +193,27 @@ fn is_interval(expr: &Expr) -> bool {
         } => is_interval(left) || is_interval(right),
         Expr::Cast { data_type, .. } => matches!(data_type, DataType::Interval { .. }),
         _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use sqlparser::dialect::PostgreSqlDialect;
+    use sqlparser::parser::Parser;
+
+    use super::*;
+
+    #[test]
+    fn localtimestamp_is_a_clock_time() {
+        for (sql, expected) in [
+            ("localtimestamp", true),
+            ("date_trunc('day', LOCALTIMESTAMP) - INTERVAL '1 day'", true),
+            ("current_timestamp", false),
+        ] {
+            let parser = Parser::new(&PostgreSqlDialect {}).try_with_sql(sql);
+            let parsed = parser.and_then(|mut parser| parser.parse_expr());
+            let mut expr = parsed.expect("valid SQL");
+            assert_eq!(has_no_zone(&mut expr), expected, "{sql}");
+        }
     }
 }
