@@ -7,14 +7,25 @@
 use serde_json::{Value, json};
 use tagma_core::time::parse_timestamp;
 use tagma_proto::pb::{
+    catalog::v1::ListTablesRequest,
     insight::v1::{Group, group},
     tag::v1::{ListRequest, Tag, ValueLabel},
 };
 
-use crate::call::{Result, ToolCall};
+use crate::{
+    call::{Result, ToolCall},
+    personal_columns::PersonalColumns,
+};
 
 /// How many people must have a value for it to be shown.
 const PEOPLE_MIN: u64 = 2;
+
+/// The same for a value that could be a member number or a local phone number, which a household
+/// can share.
+const CODE_PEOPLE_MIN: u64 = 5;
+
+/// Digits, in any position, from which a value needs [`CODE_PEOPLE_MIN`] people.
+const CODE_DIGITS: usize = 6;
 
 /// Consecutive digits from which a value is taken for a phone, card or ID number.
 const NUMBER_DIGITS: usize = 10;
@@ -23,12 +34,23 @@ const NUMBER_DIGITS: usize = 10;
 pub(crate) struct Disclosure<'a> {
     call: &'a ToolCall<'a>,
     pub(crate) tags: Vec<Tag>,
+    pub(crate) personal: PersonalColumns,
 }
 
 impl<'a> Disclosure<'a> {
     pub(crate) async fn load(call: &'a ToolCall<'a>) -> Result<Self> {
         let tags = call.rpc(ListRequest::default()).await?.tags;
-        Ok(Self { call, tags })
+        let personal = if tags.iter().all(|tag| tag.text.is_empty()) {
+            PersonalColumns::default()
+        } else {
+            let tables = call.rpc(ListTablesRequest::default()).await?.tables;
+            PersonalColumns::find(&tags, &tables)
+        };
+        Ok(Self {
+            call,
+            tags,
+            personal,
+        })
     }
 
     /// The tag with this name or display name.
@@ -49,8 +71,14 @@ impl<'a> Disclosure<'a> {
         self.tag(tag).is_some_and(|tag| !tag.text.is_empty())
     }
 
-    /// Whether such a tag may be made from this column: its source or its SQL names the column and
-    /// the table. Event names are never personal.
+    /// Whether a tag holds names or codes, by its own declaration or as a copy.
+    pub(crate) fn has_personal_values(&self, tag: &str) -> bool {
+        self.tag(tag)
+            .is_some_and(|tag| self.personal.has_tag(&tag.name))
+    }
+
+    /// Whether a tag with `text` may be made from this column: its source or its SQL names the
+    /// column and the table. Event names are never personal.
     pub(crate) fn is_personal_column(&self, table: &str, column: &str) -> bool {
         let (table, column) = (table.to_lowercase(), column.to_lowercase());
         let reads = |tag: &Tag| {
@@ -63,12 +91,13 @@ impl<'a> Disclosure<'a> {
 
     /// Whether a value of a tag, which so many people have, may be shown.
     pub(crate) fn shows(&self, tag: &str, value: &str, people: u64) -> bool {
-        if self.is_personal_tag(tag) {
+        let is_declared = self.declared(tag, value).is_some();
+        if self.is_personal_tag(tag) || (self.has_personal_values(tag) && !is_declared) {
             self.call.note_withheld();
             return false;
         }
         let is_bool = self.tag(tag).is_some_and(|tag| tag.kind == "bool");
-        is_bool || self.declared(tag, value).is_some() || shows(self.call, value, Some(people))
+        is_bool || is_declared || shows(self.call, value, Some(people))
     }
 
     /// A value or a bin of a tag as an object; `None` if it is withheld.
@@ -78,7 +107,7 @@ impl<'a> Disclosure<'a> {
                 let is_shown = self.shows(tag, value, people);
                 is_shown.then(|| json!({"value": value}))
             }
-            group::Values::Bin(_) if self.is_personal_tag(tag) => {
+            group::Values::Bin(_) if self.has_personal_values(tag) => {
                 self.call.note_withheld();
                 None
             }
@@ -95,11 +124,25 @@ impl<'a> Disclosure<'a> {
 /// Whether a value without a declaration may be shown. `people` is `None` for one that describes no
 /// person, such as a value of a reference table. The result mentions that something was withheld.
 pub(crate) fn shows(call: &ToolCall<'_>, value: &str, people: Option<u64>) -> bool {
-    let is_shown = people.is_none_or(|people| people >= PEOPLE_MIN) && !has_contact_details(value);
+    let is_shown =
+        people.is_none_or(|people| people >= people_min(value)) && !has_contact_details(value);
     if !is_shown {
         call.note_withheld();
     }
     is_shown
+}
+
+/// How many people must have this value for it to be shown.
+fn people_min(value: &str) -> u64 {
+    if digits(value) >= CODE_DIGITS && parse_timestamp(value).is_err() {
+        CODE_PEOPLE_MIN
+    } else {
+        PEOPLE_MIN
+    }
+}
+
+fn digits(text: &str) -> usize {
+    text.chars().filter(|char| char.is_numeric()).count()
 }
 
 /// The names and keywords of SQL or of an expression.
@@ -116,7 +159,6 @@ fn has_contact_details(value: &str) -> bool {
     let after_at = value.split_once('@').or_else(|| value.split_once("%40"));
     let is_in_number = |char: char| char.is_numeric() || " -()".contains(char);
     let mut numbers = value.split(|char| !is_in_number(char));
-    let digits = |number: &str| number.chars().filter(|char| char.is_numeric()).count();
     after_at.is_some_and(|(_, domain)| domain.contains('.'))
         || numbers.any(|number| digits(number) >= NUMBER_DIGITS)
 }
@@ -124,6 +166,16 @@ fn has_contact_details(value: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_value_that_could_be_a_code_needs_more_people() {
+        for value in ["M204817", "9123 4567", "415.555.0100"] {
+            assert_eq!(people_min(value), CODE_PEOPLE_MIN, "{value}");
+        }
+        for value in ["上海", "store 12", "2026-05-17 10:00:00"] {
+            assert_eq!(people_min(value), PEOPLE_MIN, "{value}");
+        }
+    }
 
     #[test]
     fn addresses_and_long_numbers_are_recognized_inside_a_value() {

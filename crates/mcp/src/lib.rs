@@ -25,6 +25,7 @@ mod grpc;
 mod http_transport;
 mod line_transport;
 mod parameters;
+mod personal_columns;
 mod result_size;
 mod server;
 #[cfg(test)]

@@ -6,7 +6,11 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tagma_core::{schema::Name, segment::parse};
 use tagma_proto::pb::{
-    catalog::v1::{ApplyRequest, ApplyResponse},
+    catalog::v1::{ApplyRequest, ApplyResponse, ListTablesRequest, ListTablesResponse},
+    delivery::v1::{
+        Delivery, GetDeliveryRequest, GetDeliveryResponse, GetReportRequest, GetReportResponse,
+        PeopleNumber, ReportRow,
+    },
     insight::v1::{SuggestValuesRequest, SuggestValuesResponse, SuggestedValue},
     segment::v1::{CountRequest, CountResponse},
     tag::v1::{ListRequest, ListResponse, Tag, ValueLabel},
@@ -152,6 +156,46 @@ async fn rare_values_are_found_and_identifying_ones_are_withheld() {
         texts(&found["nearest"], "value")[..2],
         ["乌鲁木齐", "store 0"]
     );
+}
+
+#[tokio::test]
+async fn a_common_name_is_withheld_from_copies_and_from_layers() {
+    let mut name = tag("name", "姓名", "");
+    name.text = "name".to_owned();
+    let mut copy = tag("copy", "称呼", "");
+    copy.sql = "SELECT oneid, name AS value FROM people".to_owned();
+    let api = with_tags(vec![name, copy, tag("city", "城市", "")]);
+    let api = with_values(api, "copy", vec![("王伟".to_owned(), 300)]);
+    let api = api.on(|_: &ListTablesRequest| ListTablesResponse::default());
+    let api = api.on(|request: &GetDeliveryRequest| GetDeliveryResponse {
+        delivery: Some(Delivery {
+            json: json!({"layer": request.id}).to_string(),
+            ..Delivery::default()
+        }),
+    });
+    let layer = ReportRow {
+        name: "王伟".to_owned(),
+        people: Some(PeopleNumber {
+            count: 300,
+            ..PeopleNumber::default()
+        }),
+        ..ReportRow::default()
+    };
+    let api = api.on(move |_: &GetReportRequest| GetReportResponse {
+        layers: vec![layer.clone()],
+        ..GetReportResponse::default()
+    });
+    let mut session = Session::start(api).await;
+    for (tool, arguments, is_shown) in [
+        ("search_values", json!({"tag": "copy"}), false),
+        ("campaign_report", json!({"delivery": "name"}), false),
+        ("campaign_report", json!({"delivery": "copy"}), false),
+        ("campaign_report", json!({"delivery": "city"}), true),
+    ] {
+        let result = session.call(tool, arguments).await;
+        assert_eq!(result.to_string().contains("王伟"), is_shown, "{result}");
+        assert_eq!(result["withheld"].is_null(), is_shown, "{result}");
+    }
 }
 
 #[tokio::test]

@@ -3,14 +3,14 @@
 use serde_json::{Value, json};
 use tagma_core::time::print_timestamp;
 use tagma_proto::pb::delivery::v1::{
-    Comparison, Estimate, GetReportRequest, GetReportResponse, ListCampaignsRequest,
-    ListDeliveriesRequest, PeopleNumber, ReportRow,
+    Comparison, Estimate, GetCampaignRequest, GetDeliveryRequest, GetReportRequest,
+    GetReportResponse, ListCampaignsRequest, ListDeliveriesRequest, PeopleNumber, ReportRow,
 };
 
 use super::tags::{LIMIT, OFFSET};
 use crate::{
     call::{Result, ToolCall, invalid, present, rounded},
-    disclosure::shows,
+    disclosure::{Disclosure, shows},
     parameters::{Kind, ToolSpec, parameter},
 };
 
@@ -77,7 +77,8 @@ async fn campaign_report(call: &ToolCall<'_>) -> Result<Value> {
         let rule = "give either `campaign` or `delivery`, as list_campaigns returns them";
         return Err(invalid(rule.to_owned()));
     }
-    let report = call.rpc(request).await?;
+    let mut report = call.rpc(request).await?;
+    withhold_personal_layers(call, &mut report).await?;
     let row = |row: &ReportRow| results(&report, row);
     // The name of a layer is a stored value of a tag.
     let is_shown = |layer: &&ReportRow| shows(call, &layer.name, Some(count(&layer.people)));
@@ -109,6 +110,34 @@ async fn campaign_report(call: &ToolCall<'_>) -> Result<Value> {
         "channels": channels.collect::<Vec<Value>>(),
         "tests": tests.collect::<Vec<Value>>(),
     }))
+}
+
+/// Removes the layers of a report if they are the values of a tag that holds names or codes.
+async fn withhold_personal_layers(
+    call: &ToolCall<'_>,
+    report: &mut GetReportResponse,
+) -> Result<()> {
+    if report.layers.is_empty() {
+        return Ok(());
+    }
+    let [name, id] = ["campaign", "delivery"].map(|key| call.arguments.text(key).to_owned());
+    let document = if name.is_empty() {
+        let response = call.rpc(GetDeliveryRequest { id }).await?;
+        response.delivery.unwrap_or_default().json
+    } else {
+        let response = call.rpc(GetCampaignRequest { name }).await?;
+        response.campaign.unwrap_or_default().json
+    };
+    let document: Value = serde_json::from_str(&document).unwrap_or_default();
+    let disclosure = Disclosure::load(call).await?;
+    if disclosure.has_personal_values(document["layer"].as_str().unwrap_or_default()) {
+        call.note_withheld();
+        report.layers.clear();
+        for comparison in &mut report.comparisons {
+            comparison.layer.clear();
+        }
+    }
+    Ok(())
 }
 
 /// The numbers of a row, without those that the delivery does not measure.

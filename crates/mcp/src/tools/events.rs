@@ -11,7 +11,7 @@ use tagma_proto::pb::{
 
 use super::insights::AUDIENCE;
 use crate::{
-    call::{Result, ToolCall, present},
+    call::{Result, ToolCall, invalid, present},
     disclosure::{Disclosure, words},
     parameters::{Kind, ToolSpec, parameter},
     unknown_values,
@@ -60,6 +60,7 @@ pub(super) const ANALYZE_EVENTS: ToolSpec = ToolSpec {
 };
 
 async fn analyze_events(call: &ToolCall<'_>) -> Result<Value> {
+    check_measured_column(call).await?;
     let request = AnalyzeEventsRequest {
         query: Some(query(call)),
         audience: call.audience("audience"),
@@ -93,6 +94,21 @@ async fn analyze_events(call: &ToolCall<'_>) -> Result<Value> {
         "groups": (!groups.is_empty()).then_some(groups),
         "periods": periods,
     }))
+}
+
+/// Rejects a column of codes, because its sum over one row is that row's code.
+async fn check_measured_column(call: &ToolCall<'_>) -> Result<()> {
+    let Some(column) = words(call.arguments.text("column")).last() else {
+        return Ok(());
+    };
+    let disclosure = Disclosure::load(call).await?;
+    let mut tables = words(call.arguments.text("rows"));
+    if tables.any(|table| disclosure.personal.has_column(table, column)) {
+        return Err(invalid(format!(
+            "`{column}` holds names or codes, which cannot be measured: choose another column"
+        )));
+    }
+    Ok(())
 }
 
 fn query(call: &ToolCall<'_>) -> EventQuery {

@@ -85,7 +85,14 @@ pub(super) fn each_role_can_call_the_tools_of_its_permissions(
 
 pub(super) fn even_an_admin_gets_no_identifier(admin: &Assistant) -> Result<()> {
     let mut calls = vec![("search_tags", json!({"query": "priv 1380 7700 name nick"}))];
-    for tag in ["full_name", "card", "backup_phone", "nickname"] {
+    for tag in [
+        "full_name",
+        "name_copy",
+        "card",
+        "card_copy",
+        "backup_phone",
+        "nickname",
+    ] {
         let tags = json!([tag]);
         calls.extend([
             ("search_values", json!({"tag": tag})),
@@ -139,7 +146,21 @@ pub(super) fn even_an_admin_gets_no_identifier(admin: &Assistant) -> Result<()> 
         assert_no_identifier(tool, &result);
         assert!(result["withheld"].is_string(), "{arguments}: {result}");
     }
+    a_code_cannot_be_summed(admin)?;
     raw_identifiers_do_not_exist(admin)
+}
+
+fn a_code_cannot_be_summed(admin: &Assistant) -> Result<()> {
+    let arguments = json!({
+        "rows": "EXISTS (SELECT 1 FROM profiles)",
+        "time_column": "last_order",
+        "measure": "sum",
+        "column": "card",
+        "audience": "ltv = 0",
+    });
+    let error = admin.error("analyze_events", arguments)?;
+    assert!(error.to_string().contains("names or codes"), "{error}");
+    Ok(())
 }
 
 fn raw_identifiers_do_not_exist(admin: &Assistant) -> Result<()> {

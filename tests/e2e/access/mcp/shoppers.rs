@@ -69,6 +69,13 @@ tag: card
 source: profiles.card
 text: code
 ---
+tag: name_copy
+kind: category
+source: profiles.full_name
+---
+tag: card_copy
+source: profiles.card
+---
 tag: backup_phone
 source: profiles.backup_phone
 ---
