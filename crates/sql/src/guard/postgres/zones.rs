@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use sqlparser::ast::{BinaryOperator, DataType, Expr, Query, SelectItem, TimezoneInfo};
+use sqlparser::ast::{BinaryOperator, DataType, Expr, Query, SelectItem, SetExpr, TimezoneInfo};
 use tagma_core::time::parse_timestamp;
 
 use crate::guard::error::{Error, place_of, refused};
@@ -15,6 +15,18 @@ use crate::guard::syntax::{
     arguments, as_string, call, column_of, normalized, number, plain_name, string, take,
 };
 use crate::guard::walk::{Node, Step, walk_query};
+
+/// Functions whose result has the type of their first argument.
+const TYPED_BY_FIRST_ARGUMENT: [&str; 8] = [
+    "first_value",
+    "lag",
+    "last_value",
+    "lead",
+    "max",
+    "min",
+    "nth_value",
+    "nullif",
+];
 
 /// The names of columns that may have the type `timestamp`.
 type ClockColumns = BTreeSet<String>;
@@ -167,8 +179,32 @@ fn is_clock_time(expr: &mut Expr, columns: &ClockColumns) -> bool {
             return match (name.as_str(), arguments(function).as_deref_mut()) {
                 ("localtimestamp", _) => true,
                 ("timezone", Some([_, time])) => !is_clock_time(time, columns),
-                ("date_trunc", Some([_, time]))
-                | ("coalesce" | "max" | "min", Some([time, ..])) => is_clock_time(time, columns),
+                ("date_trunc", Some([_, time])) => is_clock_time(time, columns),
+                ("coalesce" | "greatest" | "least", Some(times)) => {
+                    are_clock_times(times.iter_mut().map(|time| &mut **time), columns)
+                }
+                (name, Some([time, ..])) if TYPED_BY_FIRST_ARGUMENT.contains(&name) => {
+                    is_clock_time(time, columns)
+                }
+                _ => false,
+            };
+        }
+        Expr::Case {
+            conditions,
+            else_result,
+            ..
+        } => {
+            let results = conditions.iter_mut().map(|when| &mut when.result);
+            return are_clock_times(results.chain(else_result.as_deref_mut()), columns);
+        }
+        Expr::Subquery(query) => {
+            let SetExpr::Select(select) = &mut *query.body else {
+                return false;
+            };
+            return match select.projection.as_mut_slice() {
+                [SelectItem::UnnamedExpr(expr) | SelectItem::ExprWithAlias { expr, .. }] => {
+                    is_clock_time(expr, columns)
+                }
                 _ => false,
             };
         }
@@ -180,6 +216,24 @@ fn is_clock_time(expr: &mut Expr, columns: &ClockColumns) -> bool {
         data_type,
         DataType::Timestamp(_, TimezoneInfo::None | TimezoneInfo::WithoutTimeZone)
     )
+}
+
+/// Whether the common type of some alternatives is `timestamp`. One instant makes it an instant.
+fn are_clock_times<'e>(times: impl Iterator<Item = &'e mut Expr>, columns: &ClockColumns) -> bool {
+    let mut typed = times.filter(|time| !adopts_type(time)).peekable();
+    typed.peek().is_some() && typed.all(|time| is_clock_time(time, columns))
+}
+
+/// Whether `expr` takes the type of a timestamp beside it, as a literal and a date do.
+fn adopts_type(expr: &Expr) -> bool {
+    match expr {
+        Expr::Value(_) => true,
+        Expr::Nested(inner) => adopts_type(inner),
+        Expr::Cast { data_type, .. } => *data_type == DataType::Date,
+        Expr::TypedString(typed) => typed.data_type == DataType::Date,
+        Expr::Function(function) => plain_name(&function.name) == "current_date",
+        _ => false,
+    }
 }
 
 fn is_interval(expr: &Expr) -> bool {
@@ -204,11 +258,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn localtimestamp_is_a_clock_time() {
+    fn clock_times_are_recognized_by_their_text() {
         for (sql, expected) in [
             ("localtimestamp", true),
             ("date_trunc('day', LOCALTIMESTAMP) - INTERVAL '1 day'", true),
             ("current_timestamp", false),
+            ("CASE WHEN a THEN ts::timestamp ELSE NULL END", true),
+            ("CASE WHEN a THEN ts::timestamp ELSE ts END", false),
+            ("CASE WHEN a THEN NULL END", false),
+            ("greatest(current_date, ts AT TIME ZONE 'UTC')", true),
+            ("least('2026-01-01', ts::timestamp)", true),
+            ("coalesce(ts::timestamp, now())", false),
+            ("nullif(ts::timestamp, now())", true),
+            ("lag(ts::timestamp) OVER (ORDER BY ts)", true),
+            ("(SELECT max(ts::timestamp) FROM orders)", true),
+            ("(SELECT max(ts) FROM orders)", false),
         ] {
             let parser = Parser::new(&PostgreSqlDialect {}).try_with_sql(sql);
             let parsed = parser.and_then(|mut parser| parser.parse_expr());
