@@ -6,6 +6,7 @@ kills itself in the middle of a load, and the caller starts it again.
 
 import contextlib
 import datetime
+import hashlib
 import sys
 import warnings
 import zipfile
@@ -34,6 +35,11 @@ tag: refunds
 kind: int
 sql: SELECT oneid, -1 AS value FROM people
 tests: [{range: {min: 0}}]
+"""
+MARKETPLACE = """
+{identifier: phone_md5, normalize: md5}
+---
+{table: market, kind: events, time: at, identifiers: {phone_md5: buyer}, columns: {at: timestamp}}
 """
 
 
@@ -201,6 +207,20 @@ def look_up(client: tagma.Client) -> None:
     assert list(client.lookup_frame([], tags=["spent"])) == ["person", "oneid", "problem", "spent"]
 
 
+def join_hashed_orders(client: tagma.Client, directory: Path) -> None:
+    digests = [hashlib.md5(str(phone(n)).encode()).hexdigest().upper() for n in range(100)]
+    market = directory / "market.csv"
+    market.write_text("buyer,at\n" + "".join(f"{digest},2026-01-02\n" for digest in digests))
+    client.apply(text=MARKETPLACE)
+    assert client.load(market, "market").created == len(digests)
+    form = "identifier: phone_md5\nnormalize: md5\n"
+    with warns("`tagma identity re-resolve`"):
+        client.apply(text=f"{form}blocked: ['{'ab' * 16}']")
+    with warns("starts a re-resolution"):
+        client.apply(text=f"{form}hash_of: phone\nspelling: national")
+    assert client.count("TRUE").count == CUSTOMERS
+
+
 def load_through_a_crash(client: tagma.Client, directory: Path) -> None:
     visits = directory / "visits.csv"
     rows = "".join(f"{phone(n % CUSTOMERS)},2026-01-02,{n}\n" for n in range(VISITS))
@@ -221,6 +241,7 @@ def main(endpoint: str, directory: str, part: str) -> None:
         export_files(client, Path(directory))
         look_up(client)
         run_a_scheduled_export(client, Path(directory))
+        join_hashed_orders(client, Path(directory))
 
 
 if __name__ == "__main__":

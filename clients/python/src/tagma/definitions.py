@@ -12,6 +12,8 @@ from tagma.catalog.v1 import catalog_service_pb2 as catalog
 from tagma.catalog.v1.catalog_service_pb2_grpc import CatalogServiceStub
 from tagma.common.v1.error_pb2 import ErrorDetail
 from tagma.errors import TagmaError
+from tagma.identity.v1 import identity_service_pb2 as identity
+from tagma.identity.v1.identity_service_pb2_grpc import IdentityServiceStub
 from tagma.lookup import names
 from tagma.tag.v1 import tag_service_pb2 as tag
 from tagma.tag.v1.tag_service_pb2_grpc import TagServiceStub
@@ -52,7 +54,8 @@ class DefinitionMethods(ClientBase):
         """Applies YAML files, directories of them and `text`, all or none.
 
         `prune` deletes the definitions from a repository that they omit. With `plan`, the call
-        fails with `conflict` if any definition has changed since that plan was made.
+        fails with `conflict` if any definition has changed since that plan was made. If a new
+        hashed form of an identifier starts a re-resolution, the call waits until it has finished.
         """
         request = catalog.ApplyRequest(
             files=_source_files(paths, text),
@@ -63,9 +66,12 @@ class DefinitionMethods(ClientBase):
         applied = self._call(CatalogServiceStub, "Apply", request, catalog.ApplyResponse)
         self._wait_served(applied.log_index)
         warn(applied.warnings)
+        if applied.started_reresolution:
+            self._wait_reresolved(applied.log_index)
+            return applied
         warn(
             f"identifier type `{change.name}` has changed, which affects only new rows: run "
-            "`tagma identity reresolve` to apply it to existing people"
+            "`tagma identity re-resolve` to apply it to existing people"
             for change in applied.changes
             if (change.document, change.change) == ("identifier", "changed")
         )
@@ -105,6 +111,15 @@ class DefinitionMethods(ClientBase):
     def tags(self) -> list[tag.Tag]:
         """The definitions of all tags, each with its `newest` version, and `stale` or `failing`."""
         return list(self._call(TagServiceStub, "List", tag.ListRequest(), tag.ListResponse).tags)
+
+    def _wait_reresolved(self, begun_log_index: int) -> None:
+        """Returns when queries see the result of the re-resolution that began at this index."""
+        request = identity.ReresolveRequest(begun_log_index=begun_log_index)
+        job = identity.ReresolveResponse()
+        # Each call waits a few seconds for the job.
+        while not job.finished_log_index:
+            job = self._call(IdentityServiceStub, "Reresolve", request, identity.ReresolveResponse)
+        self._wait_served(job.finished_log_index)
 
 
 def _source_files(paths: Iterable[FilePath], text: str) -> list[catalog.SourceFile]:
