@@ -327,7 +327,10 @@ impl Trainer<'_> {
     /// Who takes part, and the first day.
     async fn experiment(&self, form: &ExperimentForm) -> Result<(Labels, i32)> {
         let (name, entries) = match form {
-            ExperimentForm::Groups { start, .. } => return Ok((Labels::Groups(*start), *start)),
+            ExperimentForm::Groups { start, .. } => {
+                let start = self.first_unexpired(*start, *start)?;
+                return Ok((Labels::Groups(start), start));
+            }
             ExperimentForm::Campaign { name, entries } => (name, entries.clone()),
         };
         let mut days = None;
@@ -336,19 +339,41 @@ impl Trainer<'_> {
             let (rows, today) = (entries.clone(), self.today + 1);
             days = self.scan(Task::History { rows, today }).await?.days;
         }
-        let Some((start, _)) = days else {
+        let Some((first, last)) = days else {
             return Err(invalid(message!(
                 "model_no_entries",
                 "no person has entered campaign `{campaign}`: start it, with a hold-out group",
                 campaign = name
             )));
         };
+        let start = self.first_unexpired(first, last)?;
         let labels = Labels::Campaign {
             entries,
             start,
             today: self.today,
         };
         Ok((labels, start))
+    }
+
+    /// The first of the days of assignment from which no conversion has expired. People who were
+    /// assigned earlier would wrongly count as not converted.
+    fn first_unexpired(&self, first: i32, last: i32) -> Result<i32> {
+        let form = self.run.form;
+        let cutoff = self.host.catalog().row_cutoffs.get(&form.rows.table);
+        let Some(cutoff) = cutoff.filter(|cutoff| cutoff.max_age.is_some()) else {
+            return Ok(first);
+        };
+        let kept = day_of(cutoff.before_us, &self.zone)? + 1;
+        let has_horizon = kept.saturating_add_unsigned(form.horizon_days) <= self.today;
+        if kept <= first || (kept <= last && has_horizon) {
+            return Ok(first.max(kept));
+        }
+        Err(invalid(message!(
+            "model_experiment_expired",
+            "the conversions of the experiment are older than the maximum age of table `{table}`: \
+             use a newer experiment, or raise the limit and load them again",
+            table = form.rows.table
+        )))
     }
 
     async fn examples(

@@ -29,6 +29,8 @@ export default {
   model_small_experiment:
     "实验规模太小：每组至少需要转化和未转化各 {minimum} 人，目前最少的一类只有 {found} 人。请扩大人群或对照组",
   model_experiment_running: "实验的观察期尚未结束，请在 {day} 或之后运行",
+  model_experiment_expired:
+    "实验的转化记录已超过表“{table}”的保留期限。请改用更近的实验，或延长保留期限后重新导入",
   model_no_entries: "还没有人进入营销活动“{campaign}”，请先设置对照组并启动该活动",
   model_no_uplift:
     "{people:number} 人的实验规模太小，无法区分人与人之间的差异，也可能是消息对所有人的效果相同。消息平均使转化率变化 {effect} 个百分点（99% 置信区间 {low} 至 {high}）",

@@ -80,6 +80,13 @@ impl Cluster {
         history.set(catalog.applied, Some(table));
     }
 
+    /// Moves the cutoffs of the tables with a maximum age to today. Their rows stay.
+    pub(super) fn move_cutoffs(&mut self) {
+        for (table, cutoff) in self.catalog.due_cutoffs(&[], self.as_of().0) {
+            self.catalog.row_cutoffs.insert(table, cutoff);
+        }
+    }
+
     /// Adds a row after all others of the table.
     pub(super) fn add(&mut self, table: &'static str, person: u32, cells: &[(&'static str, i32)]) {
         let rows = self.rows.entry(table).or_default();

@@ -159,6 +159,22 @@ fn an_uplift_inherits_from_attributes_that_only_make_people_eligible() {
     assert_eq!(sensitivity(&cluster), Sensitivity::Sensitive);
 }
 
+#[test]
+fn an_experiment_whose_conversions_have_started_to_expire_gives_no_model() {
+    let mut cluster = Cluster::new(1);
+    cluster.declare(&table("replies", &format!("{EVENTS}, max_age: 30d")));
+    cluster.move_cutoffs();
+    let mut reason = |age: i32| {
+        let form = format!(
+            "uplift: {{table: replies, horizon: 7, treated: arm = 1, control: arm = 0, start: {}}}",
+            print_date(START - age)
+        );
+        cluster.run(&form).unwrap_err().to_string()
+    };
+    assert!(reason(29).contains("too small"));
+    assert!(reason(32).contains("maximum age of table `replies`"));
+}
+
 /// Rewinding such a table would hide the people whose rows have changed since a cutoff.
 #[test]
 fn a_table_of_eligible_people_without_history_is_read_as_it_is() {

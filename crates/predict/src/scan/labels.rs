@@ -97,7 +97,8 @@ impl LabelReader {
             let input = &inputs[entries.input];
             let first = input.rows.clone().next()?;
             (cutoff, since) = (input.days[first], input.times[first]);
-            if cutoff.saturating_add_unsigned(self.horizon_days) > entries.today {
+            let end = cutoff.saturating_add_unsigned(self.horizon_days);
+            if cutoff < self.cutoffs[period] || end > entries.today {
                 return None;
             }
             let key = entries.keys.read(inputs, oneid.get());

@@ -82,7 +82,7 @@ pub enum Labels {
     Campaign {
         /// The rows of the entries.
         entries: RowSelection,
-        /// The day of the first one, at which tables whose rows change are read.
+        /// The day at which tables whose rows change are read. Earlier entrants are left out.
         start: i32,
         /// People whose horizon has not ended before this day are left out.
         today: i32,

@@ -306,6 +306,24 @@ fn a_survey_counts_classes_and_finds_tables_without_history() {
 }
 
 #[test]
+fn an_entry_before_the_start_of_an_experiment_is_no_example() {
+    let examples = |start: &str| {
+        let task = Task::Examples {
+            plan: plan(),
+            labels: Labels::Campaign {
+                entries: payments(),
+                start: day(start),
+                today: day("2026-05-01"),
+            },
+            sampling: Sampling::ALL,
+        };
+        run(task, &[], 3).examples.len()
+    };
+    // Only the second person has a row before their first payment.
+    assert_eq!((examples("2026-04-10"), examples("2026-04-11")), (1, 0));
+}
+
+#[test]
 fn a_customer_has_one_purchase_per_day() {
     let task = Task::Customers {
         purchases: Purchases {
