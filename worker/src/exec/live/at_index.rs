@@ -15,7 +15,7 @@ use crate::shard::Shard;
 use crate::tags::{LastRead, LiveKey, LiveTag, ReadKind, Tags};
 
 /// The values at the snapshot's index of tags with their version keys. A lookup loads no tag:
-/// unless all are in memory, it computes only its own people.
+/// unless all are in memory and can be updated, it computes only its own people.
 ///
 /// # Errors
 /// That of the first tag that cannot be computed.
@@ -26,22 +26,45 @@ pub(in crate::exec) async fn live_sections(
     wanted: &[(&Name, &str)],
     kind: ReadKind<'_>,
 ) -> Result<Sections> {
-    let mut schedule = Schedule::new(tags, snapshot);
     let read = LastRead::now(snapshot.index, kind);
-    if let ReadKind::Lookup(people) = kind {
-        let key = |(tag, version): &(&Name, &str)| LiveKey {
-            version: (*version).to_owned(),
-            tag: (*tag).clone(),
-            shard: snapshot.shard,
-        };
-        let is_loaded = |key| {
-            tags.live()
-                .get(&key, read)
-                .is_some_and(|live| live.is_loaded())
-        };
-        let are_loaded = wanted.iter().map(key).all(is_loaded);
-        schedule.only = (!are_loaded).then(|| ordinals(snapshot, people));
+    let ReadKind::Lookup(people) = kind else {
+        return computed_sections(snapshot, tags, wanted, read, None).await;
+    };
+    // The update can fail because of another person, whom the error would name.
+    if are_loaded(snapshot, tags, wanted, read)
+        && let Ok(found) = computed_sections(snapshot, tags, wanted, read, None).await
+    {
+        return Ok(found);
     }
+    let only = Some(ordinals(snapshot, people));
+    computed_sections(snapshot, tags, wanted, read, only).await
+}
+
+/// Whether all tags are in memory.
+fn are_loaded(snapshot: &Snapshot, tags: &Tags, wanted: &[(&Name, &str)], read: LastRead) -> bool {
+    let key = |(tag, version): &(&Name, &str)| LiveKey {
+        version: (*version).to_owned(),
+        tag: (*tag).clone(),
+        shard: snapshot.shard,
+    };
+    let is_loaded = |key| {
+        tags.live()
+            .get(&key, read)
+            .is_some_and(|live| live.is_loaded())
+    };
+    wanted.iter().map(key).all(is_loaded)
+}
+
+/// Updates the tags, or computes the values of `only` some people.
+async fn computed_sections(
+    snapshot: &Snapshot,
+    tags: &Tags,
+    wanted: &[(&Name, &str)],
+    read: LastRead,
+    only: Option<Vec<Ordinal>>,
+) -> Result<Sections> {
+    let mut schedule = Schedule::new(tags, snapshot);
+    schedule.only = only;
     let mut inputs: Vec<Input> = Vec::with_capacity(wanted.len());
     for (tag, version) in wanted {
         inputs.push(schedule.add(tag, version, read).await?);

@@ -41,6 +41,18 @@ impl Case {
         has_waited
     }
 
+    /// A person's value of `days_idle` at the newest index; `None`: the request fails.
+    async fn days_idle(&self, ordinal: u32, kind: ReadKind<'_>) -> Option<Value> {
+        let (tag, index) = (name("days_idle"), self.history.index);
+        let defined = self.catalog.tags.iter().find(|one| one.name == tag);
+        let slots = [slot(defined.expect("defined"))];
+        let keys = [self.catalog.key(&tag, index)];
+        let snapshot = self.history.snapshot(index);
+        let sections = snapshot.sections_for(&self.tags, &slots, &keys, Access::Loaded, kind);
+        let section = sections.await.ok()?.pop().flatten().expect("published");
+        Some(section.value(ordinal).expect("readable"))
+    }
+
     fn loaded_tags(&self) -> usize {
         let in_use = self.tags.live().in_use(shard_id(1));
         in_use.iter().filter(|tag| tag.is_loaded()).count()
@@ -85,6 +97,32 @@ async fn a_lookup_updates_tags_only_if_its_person_has_changed() {
         case.waits(&slots, third, ReadKind::Lookup(&person(2)))
             .await
     );
+}
+
+#[tokio::test]
+async fn a_person_with_two_values_does_not_fail_the_lookups_of_others() {
+    let one_value_per_order = |recipe: &mut LiveRecipe| {
+        recipe.tag.sql = "SELECT oneid, amount AS value FROM orders WHERE amount = 70".to_owned();
+    };
+    let mut case = Case::new(0, one_value_per_order).await;
+    for _ in 0..4 {
+        case.history.rows().await;
+    }
+    case.run(1.0).await;
+    case.order(0).await;
+    assert_eq!(
+        case.days_idle(0, ReadKind::Count).await,
+        Some(Value::Int(70))
+    );
+    assert_eq!(case.loaded_tags(), 1);
+
+    for ordinal in [1, 1, 2] {
+        case.order(ordinal).await;
+    }
+    assert_eq!(case.days_idle(2, ReadKind::Count).await, None);
+    assert_eq!(case.days_idle(1, ReadKind::Lookup(&person(1))).await, None);
+    let other = case.days_idle(2, ReadKind::Lookup(&person(2))).await;
+    assert_eq!(other, Some(Value::Int(70)));
 }
 
 #[tokio::test]
