@@ -2,6 +2,7 @@
 
 use tagma_core::ErrorKind;
 use tagma_core::catalog::codec;
+use tagma_core::schema::Name;
 use tagma_core::time::TimeError;
 use tagma_engine::{alive, eval};
 use tagma_sql::{BrokenOff, Late, global, person_rows};
@@ -39,6 +40,12 @@ pub enum Error {
     /// Tags cannot be computed.
     #[error("the tags cannot be computed")]
     RunTags(#[from] run_tags::Error),
+    /// A live tag does not fit some person's rows.
+    #[error(
+        "live tag `{0}` cannot be computed from the current rows: `tagma tag run {0}` shows the \
+         cause"
+    )]
+    Live(Name),
     /// The rows of people cannot be asked.
     #[error("the rows of people cannot be queried")]
     PersonRows(#[from] person_rows::Error),
@@ -78,6 +85,21 @@ impl From<Late> for Error {
 }
 
 impl Error {
+    /// This error of a live tag, for a reader. The cause can quote the OneID and the values of a
+    /// person whom the reader may not see, so it is left out.
+    pub(super) fn of_live_tag(self, tag: Name) -> Self {
+        use run_tags::Error::{Rule, Tag, Values};
+        let can_quote = matches!(
+            self,
+            Self::RunTags(Tag { .. } | Values { .. } | Rule { .. }) | Self::PersonRows(_)
+        );
+        if can_quote && self.kind() == ErrorKind::Invalid {
+            Self::Live(tag)
+        } else {
+            self
+        }
+    }
+
     /// What the caller should do.
     pub fn kind(&self) -> ErrorKind {
         match self {
@@ -85,7 +107,7 @@ impl Error {
                 ErrorKind::Corrupt => ErrorKind::Invalid,
                 kind => kind,
             },
-            Self::Request(_) => ErrorKind::Invalid,
+            Self::Request(_) | Self::Live(_) => ErrorKind::Invalid,
             Self::Alive(source) => source.kind(),
             Self::Tag(source) => source.kind(),
             Self::Eval(source) => source.kind(),

@@ -126,7 +126,7 @@ impl Snapshot {
     /// tag has its values at the index.
     ///
     /// # Errors
-    /// `Tag` if the version cannot be read, `RunTags` if a live tag cannot be computed.
+    /// `Tag` if the version cannot be read, `Live` or `RunTags` if a live tag cannot be computed.
     pub async fn section(
         &self,
         tags: &Tags,

@@ -30,7 +30,7 @@ pub(in crate::exec) async fn live_sections(
     let ReadKind::Lookup(people) = kind else {
         return computed_sections(snapshot, tags, wanted, read, None).await;
     };
-    // The update can fail because of another person, whom the error would name.
+    // The update can fail because of another person.
     if are_loaded(snapshot, tags, wanted, read)
         && let Ok(found) = computed_sections(snapshot, tags, wanted, read, None).await
     {
@@ -70,8 +70,8 @@ async fn computed_sections(
         inputs.push(schedule.add(tag, version, read).await?);
     }
     let updated = run(snapshot, tags, schedule).await?;
-    if let Some((_, error)) = updated.errors.into_iter().next() {
-        return Err(error);
+    if let Some((tag, error)) = updated.errors.into_iter().next() {
+        return Err(error.of_live_tag(tag));
     }
     let section = |input: &Input| input.section(&updated.values);
     Ok(inputs.iter().map(section).collect())

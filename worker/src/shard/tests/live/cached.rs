@@ -41,16 +41,17 @@ impl Case {
         has_waited
     }
 
-    /// A person's value of `days_idle` at the newest index; `None`: the request fails.
-    async fn days_idle(&self, ordinal: u32, kind: ReadKind<'_>) -> Option<Value> {
+    /// A person's value of `days_idle` at the newest index, or the error with all its causes.
+    async fn days_idle(&self, ordinal: u32, kind: ReadKind<'_>) -> Result<Value, String> {
         let (tag, index) = (name("days_idle"), self.history.index);
         let defined = self.catalog.tags.iter().find(|one| one.name == tag);
         let slots = [slot(defined.expect("defined"))];
         let keys = [self.catalog.key(&tag, index)];
         let snapshot = self.history.snapshot(index);
         let sections = snapshot.sections_for(&self.tags, &slots, &keys, Access::Loaded, kind);
-        let section = sections.await.ok()?.pop().flatten().expect("published");
-        Some(section.value(ordinal).expect("readable"))
+        let mut sections = sections.await.map_err(|error| format!("{error:?}"))?;
+        let section = sections.pop().flatten().expect("published");
+        Ok(section.value(ordinal).expect("readable"))
     }
 
     fn loaded_tags(&self) -> usize {
@@ -110,19 +111,19 @@ async fn a_person_with_two_values_does_not_fail_the_lookups_of_others() {
     }
     case.run(1.0).await;
     case.order(0).await;
-    assert_eq!(
-        case.days_idle(0, ReadKind::Count).await,
-        Some(Value::Int(70))
-    );
+    assert_eq!(case.days_idle(0, ReadKind::Count).await, Ok(Value::Int(70)));
     assert_eq!(case.loaded_tags(), 1);
 
     for ordinal in [1, 1, 2] {
         case.order(ordinal).await;
     }
-    assert_eq!(case.days_idle(2, ReadKind::Count).await, None);
-    assert_eq!(case.days_idle(1, ReadKind::Lookup(&person(1))).await, None);
+    // The error names no person and no value.
+    let failure = Err(format!("Live({:?})", name("days_idle")));
+    assert_eq!(case.days_idle(2, ReadKind::Count).await, failure);
+    let own = case.days_idle(1, ReadKind::Lookup(&person(1))).await;
+    assert_eq!(own, failure);
     let other = case.days_idle(2, ReadKind::Lookup(&person(2))).await;
-    assert_eq!(other, Some(Value::Int(70)));
+    assert_eq!(other, Ok(Value::Int(70)));
 }
 
 #[tokio::test]
