@@ -258,8 +258,8 @@ impl Coordinator {
         ));
         self.tasks
             .spawn(tasks::watch_room(context.room.clone(), stop.clone()));
-        self.tasks
-            .spawn(tasks::place_shards(context.clone(), stop.clone()));
+        let placement = tasks::place_shards(context.clone(), settings.worker_warmup, stop.clone());
+        self.tasks.spawn(placement);
         self.tasks
             .spawn(tasks::keep_members(context.clone(), stop.clone()));
         self.tasks

@@ -72,6 +72,8 @@ pub struct Settings {
     /// Whether this is a StatefulSet's pod, with the ordinal `node - 1`, that becomes a member
     /// without an operator's command. `members` may then be out of date.
     pub auto_join: bool,
+    /// How long a new worker gets no shards, if others can hold them.
+    pub worker_warmup: Duration,
     /// How callers are authenticated; `None`: the server is open to every caller.
     pub auth: Option<AuthSettings>,
     /// Duration from which a query is written to the slow-query log; `None`: never.
@@ -204,6 +206,7 @@ impl Settings {
             snapshot_entries: 5_000,
             connector: Connector::default(),
             auto_join: false,
+            worker_warmup: Duration::ZERO,
             auth: None,
             slow_query: None,
             delivery: DeliverySettings::default(),

@@ -1,7 +1,7 @@
 //! A coordinator of a simulation: the real consensus and context, and the leader's tasks about
 //! workers and coordinators.
 
-use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
+use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 
 use tagma_core::catalog::FEATURE_LEVEL;
 use tokio::runtime::Handle;
@@ -59,7 +59,7 @@ impl Coordinator {
         };
         net.open(number, desk);
         let stop = CancellationToken::new();
-        tokio::spawn(place_shards(context.clone(), stop.clone()));
+        tokio::spawn(place_shards(context.clone(), Duration::ZERO, stop.clone()));
         keep_members(context, stop).await;
     }
 }

@@ -31,6 +31,7 @@ mod trends;
 mod undo;
 mod uploads;
 mod watchdog;
+mod worker_warmup;
 
 pub(crate) use self::apply_merges::land_merges;
 pub(crate) use self::checkpoint::make_checkpoints;

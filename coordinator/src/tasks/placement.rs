@@ -7,6 +7,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
+use super::worker_warmup::WorkerWarmup;
 use crate::{proposal::propose_accepted, service::Context};
 
 /// How often owners are looked at.
@@ -25,8 +26,9 @@ const SHARDS_PER_ENTRY: usize = 4_096;
 /// Time for the workers of a new cluster to come up before shards are first given.
 const FIRST_GRACE: Duration = Duration::from_millis(500);
 
-/// Runs until `stop`.
-pub(crate) async fn place_shards(context: Context, stop: CancellationToken) {
+/// Runs until `stop`. A new worker gets its first shards after `warmup`.
+pub(crate) async fn place_shards(context: Context, warmup: Duration, stop: CancellationToken) {
+    let mut warmup = WorkerWarmup::new(warmup);
     let mut ticks = interval(TICK);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut leads_since: Option<Instant> = None;
@@ -37,18 +39,20 @@ pub(crate) async fn place_shards(context: Context, stop: CancellationToken) {
             () = stop.cancelled() => return,
             _ = ticks.tick() => {}
         }
+        warmup.observe(&context.catalog(), Instant::now());
         if looked.elapsed() > STALL || !context.raft.leadership().borrow().is_leader {
             leads_since = None;
             continue;
         }
         let since = *leads_since.get_or_insert_with(Instant::now);
-        tick(&context, &mut placer, since).await;
+        tick(&context, &mut placer, &warmup, since).await;
     }
 }
 
-async fn tick(context: &Context, placer: &mut Placer, leads_since: Instant) {
+async fn tick(context: &Context, placer: &mut Placer, warmup: &WorkerWarmup, leads_since: Instant) {
     let catalog = context.catalog();
-    let seen = context.served.seen(&catalog);
+    let mut seen = context.served.seen(&catalog);
+    warmup.withhold(&catalog, &mut seen, Instant::now());
     let is_new = catalog
         .shards
         .values()

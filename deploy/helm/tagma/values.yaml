@@ -135,7 +135,8 @@ internalTls:
 dns:
   clusterDomain: cluster.local
   # How long the cluster's DNS caches a record. A new pod stays unready for this long, so that the
-  # other pods can resolve its new address before a rolling upgrade stops the next one.
+  # other pods can resolve its new address before a rolling upgrade stops the next one. An added
+  # worker gets its first shards after this time.
   cacheSeconds: 30
 
 service:

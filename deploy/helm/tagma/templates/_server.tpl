@@ -11,6 +11,7 @@
 - --internal-listen=0.0.0.0:7710
 - --advertise={{ include "tagma.nodeUrl" (dict "root" . "component" "coordinator" "pod" "$(POD_NAME)") }}
 - --peers=$(PEERS)
+- --worker-warmup={{ .Values.dns.cacheSeconds }}s
 {{- end }}
 - --listen=0.0.0.0:7700
 - --shards={{ .Values.shards }}

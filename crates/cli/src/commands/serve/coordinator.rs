@@ -1,6 +1,6 @@
 //! `tagma coordinator`: one coordinator of a cluster.
 
-use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, sync::Arc};
+use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
 use tagma_client::Failure;
 use tagma_coordinator::{Coordinator, HashKey, Settings, WorkerConnector};
@@ -19,7 +19,7 @@ use super::{
     memory::Pools,
     peers::{parse_id, parse_peers},
     postgres_port::with_postgres_line,
-    process::{Process, ProcessArgs},
+    process::{Process, ProcessArgs, parse_duration_or_zero},
     project_templates::BuiltInTemplates,
     sql_limits::SqlLimitArgs,
     status::Roles,
@@ -79,6 +79,9 @@ pub(crate) struct CoordinatorArgs {
     /// not in --peers, was removed, or has lost its data
     #[arg(long, requires = "id", conflicts_with = "join")]
     auto_join: bool,
+    /// Time before a new worker gets shards, so that DNS caches can learn its address
+    #[arg(long, value_name = "TIME", default_value = "0s", value_parser = parse_duration_or_zero)]
+    worker_warmup: Duration,
     /// Cluster name, the same on all coordinators; coordinators with another name are rejected
     #[arg(long, value_name = "NAME", default_value = "tagma",
         value_parser = clap::builder::NonEmptyStringValueParser::new())]
@@ -251,6 +254,7 @@ async fn start_coordinator(
         members: args.peers.clone().unwrap_or_default(),
         join: trimmed(&args.join),
         auto_join: args.auto_join,
+        worker_warmup: args.worker_warmup,
         shards: args.shards,
         zone: args.timezone.clone(),
         project_templates: Some(&BuiltInTemplates),

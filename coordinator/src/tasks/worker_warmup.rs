@@ -1,0 +1,107 @@
+//! Delays the first shards of a new worker, until the coordinators can resolve its address.
+//!
+//! A pod can register before its DNS record exists. A query for its shards would then put the
+//! negative answer into the DNS cache, and the shards would be unreachable until that expires.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use tagma_core::{
+    NodeId,
+    catalog::{Catalog, Seen},
+};
+use tokio::time::Instant;
+
+/// When each worker joined the cluster.
+pub(super) struct WorkerWarmup {
+    time: Duration,
+    joined: BTreeMap<NodeId, Instant>,
+}
+
+impl WorkerWarmup {
+    pub(super) fn new(time: Duration) -> Self {
+        let joined = BTreeMap::new();
+        Self { time, joined }
+    }
+
+    /// Notes the workers that have joined. Followers call it too, because they may become leader.
+    pub(super) fn observe(&mut self, catalog: &Catalog, now: Instant) {
+        self.joined.retain(|id, _| catalog.workers.contains_key(id));
+        for id in catalog.workers.keys() {
+            self.joined.entry(*id).or_insert(now);
+        }
+    }
+
+    /// Removes new workers without shards from the live ones, unless no other worker can take
+    /// shards.
+    pub(super) fn withhold(&self, catalog: &Catalog, seen: &mut Seen, now: Instant) {
+        let is_new = |id: &NodeId| {
+            let joined = self.joined.get(id).copied().unwrap_or(now);
+            now.duration_since(joined) < self.time
+                && !catalog.shards.values().any(|shard| shard.is_held_by(*id))
+        };
+        let can_take_shards = |id: &NodeId| {
+            let worker = catalog.workers.get(id);
+            !seen.leaving.contains(id) && worker.is_some_and(|worker| worker.state.is_member())
+        };
+        if seen
+            .live
+            .iter()
+            .any(|id| !is_new(id) && can_take_shards(id))
+        {
+            seen.live.retain(|id| !is_new(id));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::{
+        ShardId,
+        catalog::{Assignment, Worker, WorkerState},
+    };
+
+    use super::*;
+
+    const TIME: Duration = Duration::from_secs(30);
+
+    fn join(catalog: &mut Catalog, id: u64) {
+        let worker = Worker {
+            name: format!("w{id}"),
+            address: format!("http://w{id}"),
+            zone: String::new(),
+            capacity: 1,
+            state: WorkerState::Member,
+        };
+        catalog.workers.insert(NodeId(id), worker);
+    }
+
+    #[test]
+    fn a_new_worker_waits_unless_it_is_needed() {
+        let (mut catalog, start) = (Catalog::default(), Instant::now());
+        let mut warmup = WorkerWarmup::new(TIME);
+        join(&mut catalog, 1);
+        warmup.observe(&catalog, start);
+        join(&mut catalog, 2);
+        warmup.observe(&catalog, start + TIME / 2);
+        let usable = |catalog: &Catalog, leaving: &[u64], after: Duration| {
+            let mut seen = Seen {
+                live: [NodeId(1), NodeId(2)].into(),
+                leaving: leaving.iter().copied().map(NodeId).collect(),
+                ..Seen::default()
+            };
+            warmup.withhold(catalog, &mut seen, start + after);
+            Vec::from_iter(seen.live.iter().map(|id| id.0))
+        };
+        assert_eq!(usable(&catalog, &[], TIME / 2), [1, 2], "a new cluster");
+        assert_eq!(usable(&catalog, &[], TIME), [1]);
+        assert_eq!(usable(&catalog, &[1], TIME), [1, 2], "no other worker");
+        assert_eq!(usable(&catalog, &[], TIME + TIME / 2), [1, 2]);
+
+        let held = Assignment {
+            owner: Some(NodeId(2)),
+            ..Assignment::default()
+        };
+        catalog.shards.insert(ShardId::new(1).expect("valid"), held);
+        assert_eq!(usable(&catalog, &[], TIME), [1, 2], "it holds a shard");
+    }
+}
