@@ -74,7 +74,7 @@ test.each(languages)(
     const banner =
       language === "zh"
         ? `当前为免打扰时段，将于 ${to} 继续发送`
-        : `waiting for the quiet hours to end at ${to}`;
+        : `Waiting for the quiet hours to end at ${to}`;
     await tab.page.getByRole("status").getByText(banner, { exact: true }).waitFor();
     expect(await tab.axe()).toEqual([]);
     const directory = process.env.TAGMA_SCREENSHOTS;
