@@ -3,10 +3,11 @@
 
 use std::future::Future;
 use std::io;
+use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
-use tokio::runtime::{Builder, Runtime};
+use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 use tokio::sync::mpsc;
 use tokio::time::{error::Elapsed, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
@@ -15,6 +16,9 @@ use super::runtime::SqlRuntime;
 use super::stop::{Late, Stop};
 
 const STACK_BYTES: usize = 16 * 1024 * 1024;
+
+/// Threads that are still busy after this time are detached.
+const JOIN_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Batches that are computed before somebody takes them.
 const AHEAD: usize = 2;
@@ -148,8 +152,13 @@ impl SqlThreads {
 
 impl Drop for SqlThreads {
     fn drop(&mut self) {
-        if let Some(runtime) = self.runtime.take() {
-            runtime.shutdown_background();
+        let Some(runtime) = self.runtime.take() else {
+            return;
+        };
+        // Detaching a thread while it exits can crash in glibc (bug 19951), so join them.
+        match Handle::try_current().map(|outer| outer.runtime_flavor()) {
+            Ok(RuntimeFlavor::CurrentThread) => runtime.shutdown_background(),
+            _ => tokio::task::block_in_place(|| runtime.shutdown_timeout(JOIN_TIMEOUT)),
         }
     }
 }
