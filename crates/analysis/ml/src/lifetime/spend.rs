@@ -2,11 +2,17 @@
 //!
 //! A purchase's value is Gamma(p, ν), and ν is Gamma(q, γ) among customers.
 
-use libm::{lgamma, log, log1p};
+use libm::{lgamma, log, log1p, pow};
 use serde::{Deserialize, Serialize};
 
 use super::{forecast::Customer, optimizer::minimize, purchases::REPEAT_BUYERS_MIN};
 use crate::{Error, Result};
+
+/// A measured weight replaces the fitted one if it is higher by this many standard errors.
+const STANDARD_ERRORS: f64 = 3.0;
+
+/// A weight of 1 would need an infinite `p`.
+const WEIGHT_MAX: f64 = 0.999;
 
 /// The parameters of a population of customers, all positive.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -45,11 +51,45 @@ impl SpendModel {
         } else {
             observed
         };
-        Ok(Self {
+        let fitted = Self {
             p,
             q,
             gamma,
             population_mean,
+        };
+        Ok(fitted.corrected(customers).unwrap_or(fitted))
+    }
+
+    /// The likelihood tells differences between customers from chance mainly by the skew of their
+    /// means, so it misses levels that are spread evenly. The regression of the repeat purchases on
+    /// the first one measures the weight of a purchase directly. If that is clearly higher, this
+    /// returns the parameters with those moments. A lower one may only reflect introductory offers.
+    fn corrected(&self, customers: &[Customer]) -> Option<Self> {
+        let pair = |one: &Customer| Some((one.first_spend?, repeats_and_mean(one)?.1));
+        let mut pairs = Vec::from_iter(customers.iter().filter_map(pair));
+        pairs.sort_unstable_by(|a, b| a.0.total_cmp(&b.0).then(a.1.total_cmp(&b.1)));
+        let people = pairs.len() as f64;
+        let mean = |of: &dyn Fn(f64, f64) -> f64| {
+            pairs.iter().map(|one| of(one.0, one.1)).sum::<f64>() / people
+        };
+        let first = mean(&|x, _| x);
+        let later = mean(&|_, y| y);
+        let variance = mean(&|x, _| (x - first) * (x - first));
+        let covariance = mean(&|x, y| (x - first) * (y - later));
+        let slope = covariance / variance;
+        // White's standard error, because larger amounts vary more.
+        let squares = mean(&|x, y| pow((x - first) * (y - later - slope * (x - first)), 2.0));
+        let error = (squares / people).sqrt() / variance;
+        let weight = (slope * first / later).min(WEIGHT_MAX);
+        let lowest = weight * (1.0 - STANDARD_ERRORS * error / slope);
+        let q = 2.0 + first * later / covariance;
+        let p = (q - 1.0) * weight / (1.0 - weight);
+        let varies = covariance > f64::EPSILON * first * later;
+        (varies && lowest > self.p / (self.p + self.q - 1.0)).then_some(Self {
+            p,
+            q,
+            gamma: later * (q - 1.0) / p,
+            population_mean: later,
         })
     }
 

@@ -292,8 +292,7 @@ fn expected_spend_follows_the_first_purchase_and_the_refunds() {
         cluster.add("orders", person, &[("at", START - age), ("amount", amount)]);
     };
     for person in 0..400 {
-        // A few customers spend much more than most, as the gamma-gamma model assumes.
-        let level = [1, 1, 1, 2, 2, 3, 6][person as usize % 7];
+        let level = 1 + person % 7;
         for age in (1..90).rev().filter(|age| draw(person, *age) < person % 10) {
             add(
                 person,
