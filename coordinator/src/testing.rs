@@ -157,6 +157,8 @@ pub(crate) fn documents(yaml: &str) -> ApplyDocuments {
             Document::Tag(tag) => documents.tags.push(tag),
             Document::Segment(segment) => documents.segments.push(segment),
             Document::Template(template) => documents.templates.push(template),
+            Document::BusinessEvent(event) => documents.business_events.push(*event),
+            Document::Metric(metric) => documents.metrics.push(*metric),
             Document::View(view) => documents.views.push(*view),
             Document::Channel(_)
             | Document::Campaign(_)

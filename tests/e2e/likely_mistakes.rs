@@ -1,17 +1,19 @@
 //! Warnings about documents and loads that are valid, but would give wrong numbers.
 
-use std::fs;
+use std::{fs, process::Command};
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::Server;
+use tagma_tests::harness::{Server, binary};
 
 #[test]
 fn likely_mistakes_get_one_warning_and_correct_input_gets_none() -> Result<()> {
     let server = Server::start_with(&[])?;
     identifier_rules(&server)?;
     mistyped_event(&server)?;
-    omitted_columns(&server)
+    omitted_columns(&server)?;
+    shared_device(&server)?;
+    list_before_hashed_form(&server)
 }
 
 fn identifier_rules(server: &Server) -> Result<()> {
@@ -25,9 +27,11 @@ fn identifier_rules(server: &Server) -> Result<()> {
     let changed = "until you run `tagma identity re-resolve`";
     let weaker = "identifier: device\npriority: 2\n";
     warns(&apply(server, weaker)?, &[changed])?;
-    // A document that omits the priority resets it.
+    // A document that omits the priority keeps it.
     let blocking = "identifier: device\nblocked: [till]\n";
-    warns(&apply(server, blocking)?, &[equal, changed])
+    warns(&apply(server, blocking)?, &[changed])?;
+    let stronger = format!("{blocking}priority: 1\n");
+    warns(&apply(server, &stronger)?, &[equal, changed])
 }
 
 fn mistyped_event(server: &Server) -> Result<()> {
@@ -55,6 +59,51 @@ fn omitted_columns(server: &Server) -> Result<()> {
     let expected = "their columns: 2 of `amount`. To keep them, run `tagma load undo";
     warns(&load(server, "orders", corrections)?, &[expected])?;
     warns(&load(server, "orders", "id,_deleted\n2,true\n")?, &[])
+}
+
+/// A load that creates its strongest type proposes `unique`, and that advice separates the people.
+fn shared_device(server: &Server) -> Result<()> {
+    let client = server.client();
+    let path = server.folder().join("logins.csv");
+    fs::write(&path, "card,tablet,n\nc1,t1,1\nc2,t1,2\nc3,t1,3\n")?;
+    let advice = "if a person has only one `card`, add `unique: true`";
+    for (table, is_proposed) in [("logins", true), ("more_logins", false)] {
+        let output = Command::new(binary()?)
+            .arg("load")
+            .arg(&path)
+            .args(["--create", "--id=card", "--id=tablet", "--table", table])
+            .args(["--endpoint", client.endpoint()])
+            .output()?;
+        let notes = String::from_utf8_lossy(&output.stderr);
+        ensure!(output.status.success(), "{notes}");
+        assert_eq!(notes.contains(advice), is_proposed, "{notes}");
+    }
+    assert_eq!(client.count("EXISTS (SELECT 1 FROM logins)")?, 1);
+    apply(server, "{identifier: card, unique: true}")?;
+    client.ask(&["identity", "re-resolve"])?;
+    assert_eq!(client.count("EXISTS (SELECT 1 FROM logins)")?, 3);
+    Ok(())
+}
+
+/// A new hashed form names the lists that lack its digests, and writing one again adds them.
+fn list_before_hashed_form(server: &Server) -> Result<()> {
+    let client = server.client();
+    client.ask(&["list", "create", "excluded", "member:abc"])?;
+    let form = "{identifier: hashed, normalize: md5, hash_of: member}\n---\n\
+                {table: market, kind: events, identifiers: {hashed: h}, columns: {n: int}}";
+    let named = "the static lists `excluded` do not match";
+    warns(&apply(server, form)?, &["starts a re-resolution", named])?;
+    warns(&apply(server, form)?, &[])?;
+    // The MD5 of `abc`.
+    load(
+        server,
+        "market",
+        "h,n\n900150983cd24fb0d6963f7d28e17f72,1\n",
+    )?;
+    assert_eq!(client.count("list('excluded')")?, 0);
+    client.ask(&["list", "replace", "excluded", "member:abc"])?;
+    assert_eq!(client.count("list('excluded')")?, 1);
+    Ok(())
 }
 
 /// Checks that a command's warnings are exactly those with these parts.

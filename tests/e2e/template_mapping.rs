@@ -167,3 +167,35 @@ fn an_orders_export_gets_what_needs_only_orders_and_other_tables_fit_beside_it()
     assert_eq!(client.count("value_tier = '成长'")?, 1);
     Ok(())
 }
+
+#[test]
+fn a_mapped_template_counts_only_paid_orders() -> Result<()> {
+    let server = Server::start_with(&["--shards", "1"])?;
+    let client = server.client();
+    let path = |name: &str| server.folder().join(name).display().to_string();
+    let now = client.ask(&["count", "TRUE"])?["as_of"].take();
+    let day = &now.as_str().context("as_of")?[..10];
+    let rows = ["100.00,completed", "900.00,refunded", "500.00,cancelled"];
+    let rows = rows.map(|row| format!("ann,{day},{row}\n")).concat();
+    fs::write(path("o.csv"), format!("id,at,amount,status\n{rows}"))?;
+    let flags = ["--table=orders", "--id=id", "--time=at", "--create"];
+    client.ask(&[&["load", &path("o.csv")][..], &flags].concat())?;
+    for (template, state, tag) in [
+        ("retail", "new", "total_spend"),
+        ("beauty", "exists", "spend_365d"),
+        ("clinic", "exists", "lifetime_value"),
+    ] {
+        let init = [
+            "init",
+            "--use-tables",
+            "--install",
+            "--template",
+            template,
+            &path(template),
+        ];
+        let answer = client.ask(&init)?;
+        assert_eq!(names(&answer, "business_event", state), ["purchase"]);
+        assert_eq!(client.count(&format!("{tag} = 100"))?, 1, "{template}");
+    }
+    Ok(())
+}

@@ -57,6 +57,7 @@ pub(crate) fn schema(world: &World, name: &Name) -> Option<TableSchema> {
         decimal_mark: None,
         date_order: None,
         max_age: None,
+        widen: Default::default(),
         outcome_filter: None,
         key: table.key.clone(),
         version: table.version.clone(),

@@ -65,6 +65,7 @@ pub(crate) fn orders() -> TableSchema {
         decimal_mark: None,
         date_order: None,
         max_age: None,
+        widen: Default::default(),
         outcome_filter: None,
         key: Vec::new(),
         version: None,

@@ -25,6 +25,7 @@ def main() -> None:
     import large
     import loading
     import lookalike
+    import metrics
     import shop
     import wide
     from session import open_session
@@ -40,6 +41,8 @@ def main() -> None:
             lookalike.measure(session)
         with session.part("event-chart"):
             event_chart.measure(session)
+        with session.part("metrics"):
+            metrics.measure(session)
         with session.part("loading"):
             loading.measure(session)
         with session.part("large"):

@@ -48,12 +48,14 @@ def sales(client: Client, _: int) -> Result:
         "rows": {"expr": "EXISTS (SELECT 1 FROM events)"},
         "measure": "EVENT_MEASURE_SUM",
         "column": "amount",
-        "period": "DATE_UNIT_WEEK",
-        "from": FIRST_DAY,
-        "to": LAST_DAY,
         "split_column": "store",
-        "groups": len(STORES),
     }
+    return by_week(client, query)
+
+
+def by_week(client: Client, query: dict[str, Any]) -> Result:
+    """The Monday, group and value of each cell that has rows."""
+    query = query | {"period": "DATE_UNIT_WEEK", "from": FIRST_DAY, "to": LAST_DAY, "groups": 50}
     response = client.call("AnalyzeEvents", query=query, at={"timezone": ZONE})
 
     def rows() -> Rows:

@@ -157,10 +157,19 @@ class Server:
         return seconds
 
     def define(self, tags: dict[str, str]) -> None:
-        file = self.folder / "tags.yaml"
         documents = (f"tag: {name}\nhistory: 1\n{body}\n" for name, body in tags.items())
-        file.write_text("---\n".join(documents))
+        self.apply("---\n".join(documents))
+
+    def apply(self, documents: str) -> None:
+        file = self.folder / "definitions.yaml"
+        file.write_text(documents)
         self._command("apply", "-f", str(file))
+
+    def load_csv(self, table: str, text: str) -> None:
+        """Loads a few rows into an existing table."""
+        file = self.folder / f"{table}.csv"
+        file.write_text(text)
+        self._command("load", str(file), "--table", table)
 
     def wait_until_flushed(self) -> None:
         time.sleep(FLUSH_SECONDS)

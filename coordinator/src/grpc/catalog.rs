@@ -12,13 +12,14 @@ use tagma_proto::{
     convert::segment::expr_to_wire,
     pb::catalog::v1::{
         AddColumnsRequest, AddColumnsResponse, AffectedDelivery, ApplyRequest, ApplyResponse,
-        Change, Column, DeleteSegmentRequest, DeleteSegmentResponse, DeleteTableRequest,
-        DeleteTableResponse, DescribeTableRequest, DescribeTableResponse, DocumentEdit,
-        EventDisplay, IdentifierColumn, IdentifierType, KeyChange, ListIdentifierTypesRequest,
-        ListIdentifierTypesResponse, ListSegmentsRequest, ListSegmentsResponse, ListTablesRequest,
-        ListTablesResponse, MergedPerson, PeopleEffect, PlanRequest, PlanResponse, PlannedChange,
-        Reader, Segment, SegmentDocument, SegmentEffect, SourceFile, SplitPerson, Table,
-        TableReplacement, catalog_service_server::CatalogService,
+        Change, Column, CountRowsRequest, CountRowsResponse, DeleteSegmentRequest,
+        DeleteSegmentResponse, DeleteTableRequest, DeleteTableResponse, DescribeTableRequest,
+        DescribeTableResponse, DocumentEdit, EventDisplay, IdentifierColumn, IdentifierType,
+        KeyChange, ListIdentifierTypesRequest, ListIdentifierTypesResponse, ListSegmentsRequest,
+        ListSegmentsResponse, ListTablesRequest, ListTablesResponse, MergedPerson, MetricEffect,
+        PeopleEffect, PlanRequest, PlanResponse, PlannedChange, Reader, Segment, SegmentDocument,
+        SegmentEffect, SourceFile, SplitPerson, Table, TableReplacement, WidenColumnRequest,
+        WidenColumnResponse, catalog_service_server::CatalogService,
     },
     pb::insight::v1::ValueTgi,
 };
@@ -100,6 +101,19 @@ impl Catalog {
         })
     }
 
+    async fn widen_column_here(
+        service: &service::CatalogService,
+        request: WidenColumnRequest,
+    ) -> Result<WidenColumnResponse, Status> {
+        let name = parse_name(&request.table)?;
+        let column = parse_name(&request.column)?;
+        let scale = u8::try_from(request.scale).unwrap_or(u8::MAX);
+        let widened = service.widen_column(&name, &column, scale).await;
+        let (declared, warnings) = widened.map_err(status)?;
+        let table = Some(table(&declared));
+        Ok(WidenColumnResponse { table, warnings })
+    }
+
     async fn delete_table_here(
         service: &service::CatalogService,
         request: DeleteTableRequest,
@@ -177,6 +191,19 @@ impl CatalogService for Catalog {
         }))
     }
 
+    async fn count_rows(
+        &self,
+        request: Request<CountRowsRequest>,
+    ) -> Result<Response<CountRowsResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let read = read_request(request.into_inner().at);
+        let (rows, index) = service.count_rows(&read).await.map_err(status)?;
+        Ok(Response::new(CountRowsResponse {
+            rows: rows.into_iter().collect(),
+            log_index: index.0,
+        }))
+    }
+
     async fn describe_table(
         &self,
         request: Request<DescribeTableRequest>,
@@ -196,6 +223,15 @@ impl CatalogService for Catalog {
     ) -> Result<Response<AddColumnsResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::add_columns_here(&service, request);
+        self.forwarder.led(request, here).await
+    }
+
+    async fn widen_column(
+        &self,
+        request: Request<WidenColumnRequest>,
+    ) -> Result<Response<WidenColumnResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let here = |request| Self::widen_column_here(&service, request);
         self.forwarder.led(request, here).await
     }
 
@@ -343,6 +379,7 @@ fn plan_to_wire(planned: Planned) -> PlanResponse {
     PlanResponse {
         deliveries: deliveries.collect(),
         definitions_index: planned.definitions.0,
+        metrics: planned.metrics.into_iter().map(metric_effect).collect(),
         changes: changes.collect(),
         segments: segments.collect(),
         log_index: planned.index.0,
@@ -351,6 +388,16 @@ fn plan_to_wire(planned: Planned) -> PlanResponse {
         people: planned.people.map(people_effect),
         warnings,
         warning_details,
+    }
+}
+
+pub(super) fn metric_effect(effect: crate::service::MetricEffect) -> MetricEffect {
+    MetricEffect {
+        name: effect.metric.to_string(),
+        display: effect.display.into_iter().collect(),
+        format: effect.format.name().to_owned(),
+        before: effect.before,
+        after: effect.after,
     }
 }
 
@@ -477,6 +524,9 @@ fn table(declared: &DeclaredTable) -> Table {
             r#type: name.to_string(),
             column: column.to_string(),
             display_name: display_name(column),
+            added: declared
+                .added_identifiers
+                .contains(&(name.clone(), column.clone())),
         });
     let text = |name: &Option<Name>| name.as_ref().map(ToString::to_string).unwrap_or_default();
     let events = table.labels.events.iter();
@@ -503,6 +553,7 @@ fn table(declared: &DeclaredTable) -> Table {
         add_columns: table.add_columns,
         key_scope: table.key_scope.map_or("", |one| one.name()).to_owned(),
         decimal_mark: table.decimal_mark.map_or("", |one| one.name()).to_owned(),
+        widen: table.widen.iter().map(Name::to_string).collect(),
         date_order: table.date_order.map_or("", |one| one.name()).to_owned(),
         max_age: table.max_age.map(|age| age.to_string()).unwrap_or_default(),
         replacement,

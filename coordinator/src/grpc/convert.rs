@@ -4,6 +4,7 @@ use tagma_client::Failure;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, ShardId, TagVersion, Value,
     catalog::{RequestId, codec},
+    event_notice::{EventNotice, ExcludedLines},
     schema::Name,
     segment::Warning,
 };
@@ -40,6 +41,26 @@ pub(super) fn warning_texts(warnings: &[Warning]) -> Vec<String> {
 pub(super) fn warning_details(warnings: &[Warning]) -> Vec<pb::common::v1::Diagnostic> {
     let detail = |warning: &Warning| diagnostic_to_wire(&warning.diagnostic());
     warnings.iter().map(detail).collect()
+}
+
+/// A notice with its warnings.
+pub(super) fn event_notice_to_wire(notice: &EventNotice) -> pb::common::v1::EventNotice {
+    let lines = |lines: &ExcludedLines| pb::common::v1::ExcludedLines {
+        source: lines.source.to_string(),
+        status: lines.status.clone(),
+        rows: lines.rows,
+        amount: lines.amount.clone(),
+    };
+    let warnings = notice.warnings();
+    pb::common::v1::EventNotice {
+        event: notice.event.to_string(),
+        version: notice.version.0,
+        confirmed: notice.confirmed,
+        unclassified: notice.unclassified.iter().map(lines).collect(),
+        without_time: notice.without_time.iter().map(lines).collect(),
+        warnings: warning_texts(&warnings),
+        warning_details: warning_details(&warnings),
+    }
 }
 
 /// A worker's warnings. Only their texts are known if the worker is of another version.
@@ -134,6 +155,7 @@ pub(super) fn version(version: PublishedVersion) -> pb::tag::v1::Version {
             .map(ToString::to_string)
             .collect(),
         input_tags: version.inputs.tags.iter().map(input_tag).collect(),
+        unfit_values: version.stats.unfit.unwrap_or(0),
         rules: version.stats.rules.map(|rules| pb::tag::v1::RuleCounts {
             unmatched: rules.unmatched,
             overlapping: rules.overlapping,

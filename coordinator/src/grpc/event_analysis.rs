@@ -10,7 +10,10 @@ use tagma_core::{
     segment::{DateUnit, print},
     time::print_date,
 };
-use tagma_insight::events::{self, Period, Point, Range, Series, SeriesKind, Values};
+use tagma_insight::events::{
+    self, Coverage, MetricSeries, Period, Point, Range, Series, SeriesKind, Values,
+};
+use tagma_proto::diagnostic_to_wire;
 use tagma_proto::pb::{
     insight::v1::{
         self as pb, AnalyzeEventsRequest, AnalyzeEventsResponse, EventSeriesKind,
@@ -54,6 +57,8 @@ impl EventAnalysisService for EventAnalyses {
             previous_range: found.previous.map(range),
             all: Some(series(found.all)),
             groups: found.groups.into_iter().map(series).collect(),
+            metrics: found.metrics.into_iter().map(metric).collect(),
+            coverage: found.coverage.map(coverage),
             timezone: found.zone,
             log_index: found.index.0,
             as_of_unix_us: found.as_of.0,
@@ -78,17 +83,24 @@ fn query(query: pb::EventQuery) -> Result<EventQuery, Status> {
         Ok(WireUnit::Month) => DateUnit::Month,
         _ => return Err(invalid("`period` must be day, week or month")),
     };
-    let Some(rows) = query.rows else {
-        return Err(invalid("`query.rows` is required"));
-    };
-    let expr = written(rows.expression)?.read().map_err(status)?;
+    if query.rows.is_none() && query.metrics.is_empty() {
+        return Err(invalid("`query.rows` is required without `query.metrics`"));
+    }
+    let rows = query
+        .rows
+        .map(|rows| written(rows.expression)?.read().map_err(status));
+    let metrics = query
+        .metrics
+        .iter()
+        .map(|text| EventQuery::parse_metric(text).map_err(rejected));
     let tag = |name: &str| Name::new(name).map_err(|error| Message::from(error.to_string()));
     let positive = |number: u32| (number > 0).then_some(number);
     Ok(EventQuery {
-        rows: WrittenExpr {
+        rows: rows.transpose()?.map(|expr| WrittenExpr {
             text: print(&expr),
             expr,
-        },
+        }),
+        metrics: metrics.collect::<Result<_, _>>()?,
         measure,
         column: optional(&query.column, EventQuery::parse_column)?,
         time: optional(&query.time, EventQuery::parse_column)?,
@@ -107,7 +119,34 @@ fn query(query: pb::EventQuery) -> Result<EventQuery, Status> {
 /// The value of a field that is not empty.
 fn optional<T>(text: &str, read: fn(&str) -> Result<T, Message>) -> Result<Option<T>, Status> {
     let value = (!text.is_empty()).then(|| read(text)).transpose();
-    value.map_err(|problem| status(ServiceError::new(ErrorKind::Invalid, problem)))
+    value.map_err(rejected)
+}
+
+fn rejected(problem: Message) -> Status {
+    status(ServiceError::new(ErrorKind::Invalid, problem))
+}
+
+fn metric(found: MetricSeries) -> pb::MetricSeries {
+    let sentence = found.metric.describe();
+    pb::MetricSeries {
+        name: found.metric.reference.to_string(),
+        format: found.metric.format.name().to_owned(),
+        display: found.metric.display.into_iter().collect(),
+        sentence_detail: Some(diagnostic_to_wire(&sentence.diagnostic)),
+        sentence: sentence.text,
+        all: Some(series(found.all)),
+        groups: found.groups.into_iter().map(series).collect(),
+    }
+}
+
+fn coverage(coverage: Coverage) -> pb::EventCoverage {
+    pb::EventCoverage {
+        from: print_date(coverage.from),
+        to: print_date(coverage.to),
+        last_unix_us: coverage.last,
+        shortened: coverage.is_shortened,
+        comparable: coverage.is_comparable,
+    }
 }
 
 fn range(range: Range) -> pb::EventRange {
@@ -129,6 +168,7 @@ fn series(series: Series) -> pb::EventSeries {
         SeriesKind::Value(value) => (EventSeriesKind::Value, value.to_text()),
         SeriesKind::Other => (EventSeriesKind::Other, String::new()),
         SeriesKind::NoValue => (EventSeriesKind::NoValue, String::new()),
+        SeriesKind::NoMatch => (EventSeriesKind::NoMatch, String::new()),
     };
     pb::EventSeries {
         kind: kind.into(),

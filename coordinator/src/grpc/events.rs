@@ -49,6 +49,7 @@ impl Events {
             },
             json: request.json,
             default_type: request.default_type,
+            project: request.project,
         };
         let collector = Collector::shared(&self.context);
         let collected = collector.collect(&self.context, source, batch);

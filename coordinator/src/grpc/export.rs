@@ -11,6 +11,7 @@ use futures::{
     stream::{self, BoxStream},
 };
 use tagma_client::Failure;
+use tagma_core::time::{Zone, zone};
 use tagma_load::export::{Download, DownloadFormat, members_schema};
 use tagma_proto::{
     channel::Routes,
@@ -29,7 +30,7 @@ use tagma_proto::{
 use tonic::{Request, Response, Status};
 
 use super::{
-    convert::{failure_status, invalid},
+    convert::{failure_status, invalid, status},
     guard::{PerCaller, caller},
     segment::Segments,
     sql::Sql,
@@ -40,14 +41,23 @@ const NAME_CHARS_MAX: usize = 100;
 
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     routes.add_service(ExportServiceServer::new(Exports {
+        context: context.clone(),
         segments: Segments::new(PerCaller::new(context, service::SegmentService::new)),
         sql: Sql::new(PerCaller::new(context, service::SqlService::new)),
     }))
 }
 
 struct Exports {
+    context: Context,
     segments: Segments,
     sql: Sql,
+}
+
+impl Exports {
+    fn cluster_zone(&self) -> Result<Zone, Status> {
+        let cluster = self.context.cluster().map_err(status)?;
+        zone(&cluster.zone).map_err(|error| Status::internal(error.to_string()))
+    }
 }
 
 #[tagma_macros::async_impl]
@@ -58,7 +68,7 @@ impl ExportService for Exports {
     ) -> Result<Response<ResponseStream<ExportMembersResponse>>, Status> {
         let caller = caller(&request)?;
         let (metadata, extensions, request) = request.into_parts();
-        let (mut download, mut name) = file(request.file, "people")?;
+        let (mut download, mut name) = file(request.file, "people", self.cluster_zone()?)?;
         caller.note("format", download.format.extension());
         let members = request.members;
         let mut members = members.ok_or_else(|| invalid("`members` is required"))?;
@@ -89,7 +99,7 @@ impl ExportService for Exports {
     ) -> Result<Response<ResponseStream<ExportQueryResponse>>, Status> {
         let caller = caller(&request)?;
         let (metadata, extensions, request) = request.into_parts();
-        let (download, mut name) = file(request.file, "result")?;
+        let (download, mut name) = file(request.file, "result", self.cluster_zone()?)?;
         caller.note("format", download.format.extension());
         let query = request.query;
         let mut query = query.ok_or_else(|| invalid("`query` is required"))?;
@@ -120,7 +130,11 @@ struct FileName {
     content_type: String,
 }
 
-fn file(file: Option<ExportFile>, default_name: &str) -> Result<(Download, FileName), Status> {
+fn file(
+    file: Option<ExportFile>,
+    default_name: &str,
+    zone: Zone,
+) -> Result<(Download, FileName), Status> {
     let file = file.unwrap_or_default();
     let format = match file.format() {
         FileFormat::Csv => DownloadFormat::Csv,
@@ -137,6 +151,7 @@ fn file(file: Option<ExportFile>, default_name: &str) -> Result<(Download, FileN
     };
     let download = Download {
         format,
+        zone,
         headers: file.headers,
         empty_schema: Arc::new(Schema::empty()),
         rows: None,

@@ -117,6 +117,24 @@ impl Identity {
         })
     }
 
+    async fn repair_here(
+        service: &service::IdentityService,
+        request: pb::RepairSeparationsRequest,
+    ) -> Result<pb::RepairSeparationsResponse, Status> {
+        let repairs = service.repair_separations(request.offset as usize, request.dry_run);
+        let repairs = repairs.await.map_err(status)?;
+        let pairs = repairs.pairs.iter().map(|pair| pb::SeparatedPair {
+            oneid: pair.restored.get(),
+            other_oneid: pair.other.get(),
+            too_large: pair.is_too_large,
+        });
+        Ok(pb::RepairSeparationsResponse {
+            pairs: pairs.collect(),
+            next_offset: repairs.next_offset.unwrap_or(0) as u64,
+            log_index: repairs.index.0,
+        })
+    }
+
     async fn reresolve_here(
         service: &service::IdentityService,
         request: pb::ReresolveRequest,
@@ -298,6 +316,15 @@ impl IdentityService for Identity {
     ) -> Result<Response<pb::ReleaseResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::release_here(&service, request);
+        self.forwarder.led(request, here).await
+    }
+
+    async fn repair_separations(
+        &self,
+        request: Request<pb::RepairSeparationsRequest>,
+    ) -> Result<Response<pb::RepairSeparationsResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let here = |request| Self::repair_here(&service, request);
         self.forwarder.led(request, here).await
     }
 

@@ -157,13 +157,15 @@ impl Ingest {
     ) -> Result<ReplaceTableResponse, Status> {
         let table = Name::new(&request.table).map_err(|e| invalid(e.to_string()))?;
         let loads = request.loads.into_iter().map(ProducerId).collect();
-        let replacing = service.replace_table(&table, loads, request.allow_deletions);
+        let replacing =
+            service.replace_table(&table, loads, request.allow_deletions, request.keep_newer);
         let outcome = replacing.await.map_err(status)?;
         Ok(ReplaceTableResponse {
             log_index: outcome.index.0,
             held: outcome.held.unwrap_or_default(),
             deleted: outcome.replacement.deleted,
             total: outcome.replacement.total,
+            kept: outcome.kept,
             rejected: outcome.rejected,
             was_replaced: outcome.was_replaced,
         })

@@ -192,17 +192,27 @@ impl InsightService for Insights {
         let audience = request.audience.map(audience).transpose()?;
         let tags: Vec<TagGroups> = request.tags.into_iter().map(groups).collect();
         let host = host.at(read_request(request.at));
-        let came = tagma_insight::funnel(&host, funnel, audience, &tags).await;
+        let split = request.split.map(|split| tagma_insight::FunnelSplit {
+            step: split.step as usize,
+            column: split.column,
+        });
+        let came = tagma_insight::funnel(&host, funnel, audience, &tags, split).await;
         let came = came.map_err(status)?;
-        let bars = came.answer.bars.iter().map(|bar| pb::FunnelBar {
+        let bar = |bar: &tagma_insight::Bar| pb::FunnelBar {
             step: bar.step.clone(),
             count: bar.people,
             segment: bar.segment.clone(),
+        };
+        let groups = came.answer.groups.iter().map(|group| pb::FunnelGroup {
+            value: group.value.clone(),
+            is_other: group.is_other,
+            bars: group.bars.iter().map(bar).collect(),
         });
         Ok(Response::new(FunnelResponse {
             count: came.answer.people,
             population: came.population,
-            bars: bars.collect(),
+            bars: came.answer.bars.iter().map(bar).collect(),
+            groups: groups.collect(),
             tags: distributions(&came.tags, &came.answer.tags),
             log_index: came.index.0,
             as_of_unix_us: came.as_of.0,

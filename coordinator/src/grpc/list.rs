@@ -20,7 +20,7 @@ use super::{
     forward::{Forwarder, forwarded, relayed},
     guard::{PerCaller, caller, note_subject},
 };
-use crate::service::{self, ListChange, ListDraft, NamedList};
+use crate::service::{self, ListChange, ListDraft, NamedList, launch::enforce_audience_check};
 
 pub(super) struct Lists {
     service: PerCaller<service::ListService>,
@@ -58,6 +58,9 @@ impl Lists {
     ) -> Result<FreezeSegmentResponse, Status> {
         let (read, id) = (read_request(request.at), request_id(request.request_id));
         let expression = written(request.expression)?;
+        enforce_audience_check(&service.context, &expression)
+            .await
+            .map_err(status)?;
         let frozen = service.freeze(expression, &read, &request.name, id);
         let (index, kept) = frozen.await.map_err(status)?;
         Ok(FreezeSegmentResponse {

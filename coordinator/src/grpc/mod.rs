@@ -5,6 +5,7 @@ mod admission;
 mod affinity;
 mod audit;
 mod backup;
+mod business_event;
 mod catalog;
 mod cluster;
 mod connector;

@@ -286,6 +286,7 @@ fn plan(plan: StoredPlan) -> pb::PlanResponse {
     let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
     pb::PlanResponse {
         definitions_index: plan.definitions.0,
+        metrics: Vec::from_iter(plan.metrics.into_iter().map(super::catalog::metric_effect)),
         changes: changes.collect(),
         segments: segments.collect(),
         log_index: plan.index.0,

@@ -20,7 +20,7 @@ use crate::{
     error::Result,
     service::{
         Context, NodeHost,
-        privacy::{export_person, set_request_id},
+        privacy::{deletion_requests, export_person, set_request_id},
     },
 };
 
@@ -89,6 +89,23 @@ impl PrivacyService for Privacy {
         let index = context.read_index().await.map_err(status)?;
         let _is_served = context.served_at(index, SERVED_TIMEOUT).await;
         Ok(response)
+    }
+
+    async fn list_deletion_requests(
+        &self,
+        request: Request<pb::ListDeletionRequestsRequest>,
+    ) -> Result<Response<pb::ListDeletionRequestsResponse>, Status> {
+        let context = self.context.of(&request)?;
+        let (requests, has_more) = deletion_requests(&context).await.map_err(status)?;
+        let requests = requests.into_iter().map(|one| pb::DeletionRequest {
+            oneid: one.oneid.get(),
+            table: one.table,
+            received_unix_us: one.received.map(|time| time.0),
+        });
+        Ok(Response::new(pb::ListDeletionRequestsResponse {
+            requests: requests.collect(),
+            has_more,
+        }))
     }
 
     async fn list_erasures(

@@ -2,6 +2,7 @@
 
 use tagma_core::{
     LogIndex, OneId,
+    number::Decimal,
     schema::{Name, TemplateDefinition},
 };
 use tagma_proto::pb::profile::v1::{
@@ -21,8 +22,8 @@ use crate::query::RecentRow;
 use crate::service::{
     CatalogService, Context,
     person::{
-        self, LookupQuery, PersonLookup, Profile, ProfileQuery, SearchPage, SearchQuery,
-        TimelineQuery,
+        self, EventSummary, LookupQuery, Occurrence, PersonLookup, Profile, ProfileQuery,
+        SearchPage, SearchQuery, SpendGroup, TimelineQuery,
     },
 };
 
@@ -105,6 +106,7 @@ impl ProfileService for Profiles {
         let query = TimelineQuery {
             person: request.person,
             tables: request.tables,
+            occurrences: request.occurrences,
             page_size: (request.page_size > 0).then_some(request.page_size),
             after: non_empty(request.after),
             read: read_request(request.at),
@@ -114,6 +116,7 @@ impl ProfileService for Profiles {
             table: entry.table.to_string(),
             event: entry.event.unwrap_or_default(),
             row: Some(person_row(entry.row)),
+            occurrence: entry.occurrence.map(occurrence_to_wire),
         });
         Ok(Response::new(pb::TimelineResponse {
             oneid: page.oneid.get(),
@@ -121,6 +124,25 @@ impl ProfileService for Profiles {
             next: page.next.unwrap_or_default(),
             log_index: page.index.0,
             as_of_unix_us: page.as_of.0,
+        }))
+    }
+
+    async fn summarize_person(
+        &self,
+        request: Request<pb::SummarizePersonRequest>,
+    ) -> Result<Response<pb::SummarizePersonResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let request = request.into_inner();
+        let read = read_request(request.at);
+        let summary = service
+            .summary(&request.person, &read)
+            .await
+            .map_err(status)?;
+        Ok(Response::new(pb::SummarizePersonResponse {
+            oneid: summary.oneid.get(),
+            events: summary.events.into_iter().map(summary_to_wire).collect(),
+            log_index: summary.index.0,
+            as_of_unix_us: summary.as_of.0,
         }))
     }
 
@@ -201,11 +223,62 @@ fn page_to_wire(page: SearchPage) -> pb::SearchPeopleResponse {
 }
 
 fn person_row(row: RecentRow) -> pb::PersonRow {
-    let values = row.values.into_iter();
-    let values = values.map(|(column, value)| pb::RowValue { column, value });
     pb::PersonRow {
         at_unix_us: row.at,
-        values: values.collect(),
+        values: row_values(row.values),
+    }
+}
+
+fn row_values(values: Vec<(String, String)>) -> Vec<pb::RowValue> {
+    let values = values.into_iter();
+    values
+        .map(|(column, value)| pb::RowValue { column, value })
+        .collect()
+}
+
+fn occurrence_to_wire(occurrence: Occurrence) -> pb::PersonOccurrence {
+    let text = |number: Option<Decimal>| number.map(|one| one.to_string()).unwrap_or_default();
+    let lines = occurrence.lines.into_iter().map(|line| pb::OccurrenceLine {
+        status: line.status.unwrap_or_default(),
+        status_class: line.class,
+        counted: line.is_counted,
+        amount: text(line.amount),
+        refund: text(line.refund),
+        properties: row_values(line.properties),
+    });
+    pb::PersonOccurrence {
+        business_event: occurrence.event.to_string(),
+        key: occurrence.key.join(" / "),
+        is_refund: occurrence.is_refund,
+        date: occurrence.date.unwrap_or_default(),
+        amount: text(occurrence.amount),
+        refund: text(occurrence.refund),
+        lines: lines.collect(),
+    }
+}
+
+fn summary_to_wire(summary: EventSummary) -> pb::PersonEventSummary {
+    let group = |group: SpendGroup| pb::SpendGroup {
+        value: group.value,
+        net_amount: group.net_amount,
+        lines: group.lines,
+    };
+    pb::PersonEventSummary {
+        business_event: summary.event,
+        confirmed: summary.confirmed,
+        occurrences: summary.occurrences,
+        first_unix_us: summary.first_us,
+        last_unix_us: summary.last_us,
+        amount: summary.amount,
+        refund: summary.refund,
+        net_amount: summary.net_amount,
+        excluded_lines: summary.excluded_lines,
+        months: summary.months.into_iter().map(group).collect(),
+        favourite_property: summary
+            .favourite_property
+            .map(String::from)
+            .unwrap_or_default(),
+        favourites: summary.favourites.into_iter().map(group).collect(),
     }
 }
 

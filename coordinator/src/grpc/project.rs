@@ -1,6 +1,7 @@
 //! ProjectService.
 
 use tagma_mapping::{DocumentState, MappedDocument, MappedField, MappedTable};
+use tagma_proto::diagnostic_to_wire;
 use tagma_proto::pb::catalog::v1::{
     self as pb, GetProjectRequest, GetProjectResponse, SampleFile, SourceFile,
     project_service_server::{ProjectService, ProjectServiceServer},
@@ -51,6 +52,12 @@ impl ProjectService for Projects {
             campaigns: files.campaigns.into_iter().map(source).collect(),
             samples: samples.collect(),
             conflicts,
+            note_details: mapped
+                .notes
+                .iter()
+                .map(|note| diagnostic_to_wire(&note.diagnostic))
+                .collect(),
+            notes: mapped.notes.into_iter().map(|note| note.text).collect(),
             tables: mapped.tables.into_iter().map(table).collect(),
             documents: mapped.documents.into_iter().map(document).collect(),
         }))

@@ -38,7 +38,12 @@ impl QualityService for Quality {
         let loads = service.list(&table).await.map_err(status)?;
         let loads = loads.into_iter().map(judged).collect();
         let warnings = service.warnings(&table).await;
-        Ok(Response::new(ListQualityResponse { loads, warnings }))
+        let proposed_sensitive = service.proposed_sensitive(&table).await;
+        Ok(Response::new(ListQualityResponse {
+            loads,
+            warnings,
+            proposed_sensitive,
+        }))
     }
 }
 

@@ -30,7 +30,8 @@ use super::{
 use crate::{
     error::Error,
     service::{
-        self, COUNTED_SEGMENTS_MAX, MembersQuery, Moment, Moved, SegmentAt, person::Membership,
+        self, COUNTED_SEGMENTS_MAX, MembersQuery, Moment, Moved, SegmentAt,
+        launch::enforce_audience_check, person::Membership,
     },
 };
 
@@ -141,6 +142,12 @@ impl SegmentService for Segments {
             packed: request.packed && !request.as_text,
             earlier: request.earlier.map(earlier).transpose()?,
         };
+        // A page is not an export, and one that resumes has been checked.
+        if query.limit.is_none() && query.after.is_none() {
+            enforce_audience_check(&service.context, &query.expr)
+                .await
+                .map_err(status)?;
+        }
         let found = service.members(query).await.map_err(status)?;
         let head = MembersResponse {
             log_index: found.index.0,

@@ -9,8 +9,8 @@ use futures::{
 };
 use tagma_core::{ErrorKind, sql_text::SqlDialect};
 use tagma_proto::pb::sql::v1::{
-    DescribeRequest, DescribeResponse, Parameter, QueryRequest, QueryResponse,
-    sql_service_server::SqlService,
+    DescribeRequest, DescribeResponse, GetAccessRevisionRequest, GetAccessRevisionResponse,
+    Parameter, QueryRequest, QueryResponse, sql_service_server::SqlService,
 };
 use tagma_proto::rpc::ResponseStream;
 use tonic::{Request, Response, Status};
@@ -104,6 +104,7 @@ impl SqlService for Sql {
         let service = self.service.of(&request)?;
         let request = request.into_inner();
         let as_text = request.as_text;
+        let access_revision = service.access_revision();
         let query = query(&service, request).await.map_err(status)?;
         let answer = service.query(query).await.map_err(status)?;
         let common = QueryResponse {
@@ -111,8 +112,11 @@ impl SqlService for Sql {
             as_of_unix_us: answer.as_of.0,
             ..QueryResponse::default()
         };
+        let (warnings, warning_details) = tagma_proto::messages_to_wire(&answer.warnings);
         let mut head = QueryResponse {
-            warnings: answer.warnings,
+            warnings,
+            warning_details,
+            access_revision,
             ..common.clone()
         };
         if as_text {
@@ -130,6 +134,14 @@ impl SqlService for Sql {
         });
         let parts = stream::iter([Ok(head)]).chain(parts);
         Ok(Response::new(parts.boxed()))
+    }
+
+    async fn get_access_revision(
+        &self,
+        request: Request<GetAccessRevisionRequest>,
+    ) -> Result<Response<GetAccessRevisionResponse>, Status> {
+        let access_revision = self.service.of(&request)?.access_revision();
+        Ok(Response::new(GetAccessRevisionResponse { access_revision }))
     }
 
     async fn describe(

@@ -18,7 +18,7 @@ use tagma_proto::{
 use tonic::{Request, Response, Status};
 
 use super::{
-    convert::{published, request_id, status, version},
+    convert::{published, request_id, status, version, warning_details, warning_texts},
     forward::Forwarder,
     guard::PerCaller,
     tag_run::{ended_run, open_run},
@@ -95,12 +95,12 @@ impl Tags {
         request: RunRequest,
     ) -> Result<RunResponse, Status> {
         let as_of = request.as_of_unix_us.map(AsOf);
-        let service = service.clone();
         let begun = service.begin(&request.names, as_of, request.request_id, request.force);
         let run = begun.await.map_err(status)?;
         let job = run.job;
         // A run outlives the call that asked for it: a client that goes away stops nothing.
-        let run = Box::pin(async move { service.carry_out(run).await });
+        let runner = service.clone();
+        let run = Box::pin(async move { runner.carry_out(run).await });
         let run = tokio::spawn(CallContext::current().scope(run));
         if request.no_wait {
             return Ok(RunResponse {
@@ -112,8 +112,11 @@ impl Tags {
             .await
             .map_err(|error| Status::internal(error.to_string()))?
             .map_err(status)?;
+        let warnings = service.run_warnings(&answer.versions).await;
         let failures = answer.failures.iter();
         Ok(RunResponse {
+            warnings: warning_texts(&warnings),
+            warning_details: warning_details(&warnings),
             log_index: answer.index.0,
             failures: failures
                 .map(|(tag, why)| failure(tag.as_str(), why))

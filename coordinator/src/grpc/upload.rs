@@ -8,6 +8,7 @@ use std::{
 use tagma_client::Connection;
 use tagma_core::access::Permission;
 use tagma_load::upload::{PART_BYTES_MAX, StagedUpload, Uploads};
+use tagma_mapping::events::{FileColumn, catalogue_key};
 use tagma_proto::{
     MESSAGE_BYTES_MAX,
     channel::{GrpcChannel, Routes, in_process_routes},
@@ -15,7 +16,7 @@ use tagma_proto::{
         CancelUploadRequest, CancelUploadResponse, CreateUploadRequest, CreateUploadResponse,
         DeleteUploadRequest, DeleteUploadResponse, GetUploadRequest, GetUploadResponse,
         LoadUploadRequest, LoadUploadResponse, PreviewUploadRequest, PreviewUploadResponse,
-        PutUploadPartRequest, PutUploadPartResponse, WriteListFromUploadRequest,
+        PutUploadPartRequest, PutUploadPartResponse, UploadTarget, WriteListFromUploadRequest,
         WriteListFromUploadResponse,
         upload_service_client::UploadServiceClient,
         upload_service_server::{UploadService, UploadServiceServer},
@@ -26,10 +27,10 @@ use tonic::{Request, Response, Status};
 use super::{
     convert::{failure_status, status},
     forward::{Forwarder, forwarded, relayed},
-    guard::{caller, note_subject},
+    guard::{caller, for_upload_job, note_subject},
     public_routes,
 };
-use crate::service::Context;
+use crate::service::{Caller, Context};
 
 const WAIT_MAX: Duration = Duration::from_secs(10);
 
@@ -70,9 +71,40 @@ impl UploadCalls {
 
     /// A connection whose calls are authorized and audited as the caller's own.
     fn connection<T>(&self, request: &Request<T>) -> Connection {
-        let routes = || in_process_routes(public_routes(&self.context, None));
         let authorization = request.metadata().get("authorization").cloned();
-        Connection::in_process(self.public.get_or_init(routes).clone(), authorization)
+        Connection::in_process(self.channel(), authorization)
+    }
+
+    /// The connection for a request that has passed [`Self::authorize_target`].
+    fn load_connection<T>(&self, request: &Request<T>, caller: &Caller) -> Connection {
+        if caller.allows(Permission::Load) {
+            return self.connection(request);
+        }
+        let authorization = request.metadata().get("authorization").cloned();
+        Connection::in_process(for_upload_job(self.channel()), authorization)
+    }
+
+    fn channel(&self) -> GrpcChannel {
+        let routes = || in_process_routes(public_routes(&self.context, None));
+        self.public.get_or_init(routes).clone()
+    }
+
+    /// `load` allows any target, and `upload` only adds rows to an existing table.
+    async fn authorize_target(
+        &self,
+        caller: &Arc<Caller>,
+        target: &mut UploadTarget,
+    ) -> Result<(), Status> {
+        let only_adds = !(target.create || target.delete || target.replace);
+        if only_adds && caller.allows(Permission::Upload) && !caller.allows(Permission::Load) {
+            target.reject_deletions = true;
+            let context = self.context.acting_for(Arc::clone(caller));
+            return context
+                .authorize_upload(&target.table)
+                .await
+                .map_err(status);
+        }
+        caller.require(Permission::Load).map_err(status)
     }
 }
 
@@ -84,7 +116,7 @@ impl UploadService for UploadCalls {
     ) -> Result<Response<CreateUploadResponse>, Status> {
         let (caller, request) = (caller(&request)?, request.into_inner());
         note_subject(&caller, &request);
-        if !caller.allows(Permission::Load) {
+        if !caller.allows(Permission::Load) && !caller.allows(Permission::Upload) {
             caller.require(Permission::DefineSegments).map_err(status)?;
         }
         self.context.room.check().map_err(status)?;
@@ -113,33 +145,42 @@ impl UploadService for UploadCalls {
 
     async fn preview_upload(
         &self,
-        request: Request<PreviewUploadRequest>,
+        mut request: Request<PreviewUploadRequest>,
     ) -> Result<Response<PreviewUploadResponse>, Status> {
         let caller = caller(&request)?;
-        if request.get_ref().target.is_some() {
-            caller.require(Permission::Load).map_err(status)?;
+        if let Some(target) = &mut request.get_mut().target {
+            self.authorize_target(&caller, target).await?;
         }
         forward_to_holder!(self.preview_upload(request));
         let upload = self.upload(&request, &request.get_ref().id)?;
-        let may_load = caller.allows(Permission::Load);
-        let connection = may_load.then(|| self.connection(&request));
+        let may_load = caller.allows(Permission::Load) || request.get_ref().target.is_some();
+        let connection = may_load.then(|| self.load_connection(&request, &caller));
         let preview = upload.preview(request.into_inner(), connection).await;
-        preview.map(Response::new).map_err(failure_status)
+        let mut preview = preview.map_err(failure_status)?;
+        let columns = Vec::from_iter(preview.columns.iter().map(|column| FileColumn {
+            name: &column.name,
+            is_unique: column.value_count > 0 && column.distinct_count == column.value_count,
+        }));
+        preview.catalogue_key = catalogue_key(&columns).unwrap_or_default().to_owned();
+        Ok(Response::new(preview))
     }
 
     async fn load_upload(
         &self,
-        request: Request<LoadUploadRequest>,
+        mut request: Request<LoadUploadRequest>,
     ) -> Result<Response<LoadUploadResponse>, Status> {
         let caller = caller(&request)?;
         caller.note("upload", &request.get_ref().id);
-        if let Some(target) = &request.get_ref().target {
+        if let Some(target) = &mut request.get_mut().target {
             caller.note("table", &target.table);
+            self.authorize_target(&caller, target).await?;
+        } else if !caller.allows(Permission::Upload) {
+            caller.require(Permission::Load).map_err(status)?;
         }
         caller.record_start().await.map_err(status)?;
         forward_to_holder!(self.load_upload(request));
         let upload = self.upload(&request, &request.get_ref().id)?;
-        let connection = self.connection(&request);
+        let connection = self.load_connection(&request, &caller);
         let upload = upload.load(request.into_inner(), connection);
         let upload = Some(upload.map_err(failure_status)?);
         Ok(Response::new(LoadUploadResponse { upload }))
@@ -173,7 +214,11 @@ impl UploadService for UploadCalls {
         &self,
         request: Request<CancelUploadRequest>,
     ) -> Result<Response<CancelUploadResponse>, Status> {
-        caller(&request)?.note("upload", &request.get_ref().id);
+        let caller = caller(&request)?;
+        caller.note("upload", &request.get_ref().id);
+        if !caller.allows(Permission::Upload) {
+            caller.require(Permission::Load).map_err(status)?;
+        }
         forward_to_holder!(self.cancel_upload(request));
         let upload = self.upload(&request, &request.get_ref().id)?;
         upload.cancel();

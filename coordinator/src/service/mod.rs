@@ -3,15 +3,16 @@
 //! An area imports only from earlier areas, as the tidy rule `service-area` checks. The base, which
 //! alone adds methods to [`Context`], is `authn`, `area_states`, `context`, `staging` and `authz`.
 //! Then come `approval`, `read`, `host`, `identity`, `ingest`, `segment`, `manual`, `delivery`,
-//! `insight`, `partner`, `lookalike`, `tag`, `tag_health`, `connector`, `snapshots`, `catalog`,
-//! `events`, `access`, `cluster`, `retention`, `privacy` and `project`. Of the re-exports below,
-//! the areas themselves use only `Context`.
+//! `insight`, `partner`, `lookalike`, `tag`, `tag_health`, `connector`, `launch`, `snapshots`,
+//! `catalog`, `events`, `access`, `cluster`, `retention`, `privacy`, `business_events` and
+//! `project`. Of the re-exports below, the areas themselves use only `Context`.
 
 pub(crate) mod access;
 mod approval;
 mod area_states;
 pub(crate) mod authn;
 mod authz;
+pub(crate) mod business_events;
 mod catalog;
 mod cluster;
 pub(crate) mod connector;
@@ -22,6 +23,7 @@ mod host;
 mod identity;
 mod ingest;
 mod insight;
+pub(crate) mod launch;
 mod lookalike;
 pub(crate) mod manual;
 mod partner;
@@ -38,12 +40,11 @@ pub(crate) mod tag_health;
 pub use self::authn::AuthSettings;
 pub(crate) use self::authn::{AuditTrail, Caller, Identity};
 pub(crate) use self::catalog::definitions::{CatalogService, DeclaredTable};
-pub(crate) use self::catalog::drafts::Drafts;
 pub(crate) use self::catalog::plan::{PlanExtent, Planned};
-pub(crate) use self::catalog::segment_draft::SegmentDraft;
 pub(crate) use self::catalog::table_contents::{RowSummary, TableDescription};
-pub(crate) use self::catalog::table_deletion::DeletionProgress;
 pub(crate) use self::catalog::{authorize_running_edit, changes, documents, policy, tag_preview};
+pub(crate) use self::catalog::{drafts::Drafts, metric_effects::MetricEffect};
+pub(crate) use self::catalog::{segment_draft::SegmentDraft, table_deletion::DeletionProgress};
 pub(crate) use self::cluster::auto_join::relay_targets;
 pub(crate) use self::cluster::backup::BackupService;
 pub(crate) use self::cluster::coordinators::*;
@@ -55,11 +56,11 @@ pub(crate) use self::context::Context;
 pub(crate) use self::host::NodeHost;
 pub(crate) use self::identity::erase::MapPurge;
 pub(crate) use self::identity::evidence::{Evidence, KnownIdentifier, KnownMerge};
-pub(crate) use self::identity::history_scan::{Groups, HistoryScan, halve};
+pub(crate) use self::identity::history_change::{change_people, wait_for_more};
+pub(crate) use self::identity::history_scan::{Groups, HistoryScan};
 pub(crate) use self::identity::lookup::{IdentityService, PersonName};
-pub(crate) use self::identity::merge_waiters::MergeWaiters;
 pub(crate) use self::identity::operations::{AppliedChange, Operation};
-pub(crate) use self::identity::reresolve::*;
+pub(crate) use self::identity::{merge_waiters::MergeWaiters, reresolve::*};
 pub(crate) use self::identity::{search::LookupOutcome, shared_values::SplitProgress};
 pub(crate) use self::ingest::dead_letters::{DeadLetter, DeadLetterFilter, DeadLetterService};
 pub(crate) use self::ingest::loads::*;
@@ -71,10 +72,9 @@ pub(crate) use self::read::sql::{POSTGRES, ParameterType, ScalarType, declare_po
 pub(crate) use self::read::sql::{from_ipc, to_ipc};
 pub(crate) use self::segment::changes::{Moment, Moved, SegmentAt};
 pub(crate) use self::segment::lists::{ListChange, ListService, NamedList};
-pub(crate) use self::segment::person;
 pub(crate) use self::segment::purposes::{PurposeService, RefusalChange};
 pub(crate) use self::segment::queries::{MembersQuery, SegmentService};
-pub(crate) use self::segment::{count_many::COUNTED_SEGMENTS_MAX, list_draft::ListDraft};
+pub(crate) use self::segment::{count_many::COUNTED_SEGMENTS_MAX, list_draft::ListDraft, person};
 pub(crate) use self::tag::{DueTags, ListedTag, OpenRun, OpenTagRun};
 pub(crate) use self::tag::{PublishedVersion, TagRunService, TagService};
 pub(crate) use self::tag::{ScoreRemoval, active_runs::ActiveRuns, purge::drop_expired_versions};

@@ -3,11 +3,14 @@
 
 use std::{collections::BTreeMap, fmt::Debug, sync::OnceLock};
 
-use tagma_core::{ErrorKind, access::Permission};
+use tagma_core::{ErrorKind, ToMessage, access::Permission};
 use tagma_mapping::{Destination, MappedProject, Template};
 use tokio::task::spawn_blocking;
 
-use super::{Context, catalog::definitions::CatalogService, read::point::ReadRequest};
+use super::{
+    Context, business_events::propose_purchase, catalog::definitions::CatalogService,
+    read::point::ReadRequest,
+};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -101,7 +104,24 @@ pub(crate) async fn compare(
             destination.events.insert(table.name.clone(), events);
         }
     }
-    Ok((conflicts, template.map(&destination, choices)?))
+    let tables = template.undefined_purchase_tables(&destination, choices)?;
+    let mut questions = Vec::new();
+    if !tables.is_empty() && allows(Permission::Count) {
+        match Box::pin(propose_purchase(context, &tables)).await {
+            Ok(Some(proposal)) => {
+                let open = proposal.questions.into_iter().filter(|one| one.is_open);
+                questions.extend(open.map(|one| one.text));
+                destination.proposed_purchase = Some(proposal.event);
+            }
+            Ok(None) => {}
+            // The user must still see the mapping, to choose other tables.
+            Err(error) if error.kind() == ErrorKind::Invalid => questions.push(error.to_message()),
+            Err(error) => return Err(error),
+        }
+    }
+    let mut mapped = template.map(&destination, choices)?;
+    mapped.notes.extend(questions);
+    Ok((conflicts, mapped))
 }
 
 /// Generates sample data that ends yesterday.

@@ -9,13 +9,10 @@ use tagma_core::LogIndex;
 use tagma_identity::reresolve::Concerned;
 use tracing::{info, warn};
 
-use super::{
-    reresolve::{change, others_have_landed},
-    runner::Job,
-};
+use super::{reresolve::others_have_landed, runner::Job};
 use crate::{
     error::{Error, Result},
-    service::{Context, MergeWaiters, SplitProgress},
+    service::{Context, MergeWaiters, SplitProgress, change_people},
 };
 
 /// People whose rows are read for one entry.
@@ -45,7 +42,7 @@ async fn split_pending(context: &Context) -> Result<()> {
         let groups = owners(context, after, through)?;
         let mut kept = 0;
         for part in groups.chunks(PEOPLE_PER_ENTRY) {
-            kept += change(context, None, part.to_vec()).await?;
+            kept += change_people(context, None, part.to_vec()).await?;
         }
         let people = groups.len() as u64 - kept;
         info!(people, "split people linked by quarantined identifiers");
@@ -73,6 +70,7 @@ fn owners(context: &Context, after: LogIndex, through: LogIndex) -> Result<Vec<C
     let groups = people.into_iter().map(|person| Concerned {
         people: vec![person],
         alone: false,
+        separated: false,
     });
     Ok(groups.collect())
 }

@@ -20,6 +20,7 @@ use crate::{
         delivery::{self, DeliveryCommand},
         demo::{self, DemoArgs},
         document::{apply, change, plan, policy, validate},
+        event::{self, EventVerb, metric::MetricVerb},
         export::{self, ExportVerb},
         identity::{self, IdentityVerb},
         init,
@@ -102,6 +103,10 @@ enum Command {
     Change(change::ChangeVerb),
     #[command(subcommand)]
     Policy(policy::PolicyVerb),
+    #[command(subcommand)]
+    Event(EventVerb),
+    #[command(subcommand)]
+    Metric(MetricVerb),
     #[command(subcommand)]
     Tag(TagVerb),
     Lineage(crate::commands::lineage::LineageArgs),
@@ -235,8 +240,9 @@ fn on_runtime(cli: &Cli, console: &mut Console) -> Result<(), Failure> {
         }
         false => runtime.block_on(until_interrupted(cli, console)),
     };
-    // A file that is still being read must not hold the process up.
-    runtime.shutdown_background();
+    // A file that is still being read must not hold the process up. The other threads are joined,
+    // because detaching one while it exits can crash in glibc (bug 19951).
+    runtime.shutdown_timeout(std::time::Duration::from_millis(250));
     done
 }
 
@@ -342,7 +348,9 @@ fn connect(cli: &Cli, console: &mut Console) -> Result<Connection, Failure> {
     }
     let saved_token = crate::commands::access::saved_token;
     let credentials = &cli.global.credentials;
-    credentials.connect(endpoint, timeout, saved_token, console)
+    let connection = credentials.connect(endpoint, timeout, saved_token, console)?;
+    console.use_zone_of(&connection);
+    Ok(connection)
 }
 
 /// Runs a parsed command on any console; `stop` asks it to end in order.
@@ -375,6 +383,8 @@ async fn execute(
         Command::Apply(args) => apply::run(args, &line, console).await,
         Command::Change(verb) => change::run(verb, &line, console).await,
         Command::Policy(verb) => policy::run(verb, &line, console).await,
+        Command::Event(verb) => event::run(verb, &line, console).await,
+        Command::Metric(verb) => event::metric::run(verb, &line, console).await,
         Command::Lineage(args) => crate::commands::lineage::run(args, &line, console).await,
         Command::Tag(verb) => match verb {
             TagVerb::List(args) => tag::list::run(args, &line, console).await,

@@ -1,11 +1,19 @@
 //! Where a command writes: data to one stream, everything else to the other.
 
-use std::io::{self, IsTerminal, Write};
+use std::{
+    io::{self, IsTerminal, Write},
+    time::Duration,
+};
 
 use serde::Serialize;
-use tagma_client::Failure;
+use tagma_client::{Connection, Failure};
+use tagma_core::time::Zone;
+use tokio::{runtime::Handle, task::block_in_place, time::timeout};
 
-use crate::output::Grid;
+use crate::output::{Grid, TerminalWriter, cluster_zone};
+
+/// After this wait for the cluster's zone, a table keeps its times in UTC.
+const ZONE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How answers look.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
@@ -26,15 +34,30 @@ pub struct Console {
     format: Format,
     data_is_terminal: bool,
     rest_is_terminal: bool,
+    /// Asked for `zone` when the first table with a timestamp goes to a terminal.
+    cluster: Option<Connection>,
+    zone: Option<Zone>,
+    warnings: Vec<String>,
+}
+
+fn standard_stream(stream: impl Write + IsTerminal + Send + 'static) -> Box<dyn Write + Send> {
+    if stream.is_terminal() {
+        Box::new(TerminalWriter::new(stream))
+    } else {
+        Box::new(stream)
+    }
 }
 
 impl Console {
     /// Standard output and standard error.
     pub fn standard(format: Format) -> Self {
         Self {
-            data: Box::new(io::stdout()),
-            rest: Box::new(io::stderr()),
+            data: standard_stream(io::stdout()),
+            rest: standard_stream(io::stderr()),
             format,
+            cluster: None,
+            zone: None,
+            warnings: Vec::new(),
             data_is_terminal: io::stdout().is_terminal(),
             rest_is_terminal: io::stderr().is_terminal(),
         }
@@ -46,6 +69,9 @@ impl Console {
             data,
             rest,
             format,
+            cluster: None,
+            zone: None,
+            warnings: Vec::new(),
             data_is_terminal: false,
             rest_is_terminal: false,
         }
@@ -85,8 +111,28 @@ impl Console {
             return Ok(false);
         }
         let text = serde_json::to_string(answer).map_err(|e| Failure::internal("JSON", e))?;
-        self.line(&text)?;
+        self.line(&self.with_warnings(text))?;
         Ok(true)
+    }
+
+    /// Prints each warning once. In JSON, they become the key `warnings` of the answer.
+    pub(crate) fn warn(&mut self, warnings: Vec<String>) {
+        for warning in warnings {
+            if !self.warnings.contains(&warning) {
+                self.note(&format!("warning: {warning}"));
+                self.warnings.push(warning);
+            }
+        }
+    }
+
+    fn with_warnings(&self, json: String) -> String {
+        match json.strip_suffix('}') {
+            Some(start) if !self.warnings.is_empty() => format!(
+                "{start},\"warnings\":{}}}",
+                serde_json::json!(self.warnings)
+            ),
+            _ => json,
+        }
     }
 
     /// A line of data.
@@ -103,7 +149,8 @@ impl Console {
     /// # Errors
     /// Where the output cannot be written.
     pub(crate) fn grid(&mut self, grid: &Grid) -> Result<(), Failure> {
-        self.line(&grid.render(self.data_is_terminal))
+        let text = self.render(grid, self.data_is_terminal);
+        self.line(&text)
     }
 
     /// A remark for people; JSON answers carry what it says in a field.
@@ -116,7 +163,25 @@ impl Console {
 
     /// A table for people beside the data; JSON answers carry what it says in fields.
     pub(crate) fn summary(&mut self, grid: &Grid) {
-        self.note(&grid.render(self.rest_is_terminal));
+        let text = self.render(grid, self.rest_is_terminal);
+        self.note(&text);
+    }
+
+    /// Makes tables on a terminal show times in the zone of this cluster.
+    pub(crate) fn use_zone_of(&mut self, cluster: &Connection) {
+        self.cluster = Some(cluster.clone());
+    }
+
+    fn render(&mut self, grid: &Grid, is_terminal: bool) -> String {
+        if !is_terminal || !grid.has_times() {
+            return grid.render(is_terminal);
+        }
+        if let Some(cluster) = self.cluster.take() {
+            let request = timeout(ZONE_TIMEOUT, cluster_zone(&cluster));
+            let zone = block_in_place(|| Handle::current().block_on(request));
+            self.zone = zone.ok().and_then(Result::ok);
+        }
+        grid.render_in(self.zone.unwrap_or(Zone::UTC))
     }
 
     /// The last words of a command that was not done, or what one is held up by that goes on.

@@ -1,7 +1,7 @@
 # Four campaigns over the lifecycle layers of the clinic example. `tagma up --demo` applies this
 # file and starts them. The channel sends nothing, and the responses are simulated.
 channel: sandbox
-title: 沙盒 Sandbox
+title: 沙盒 | Sandbox
 kind: sandbox
 ---
 table: simulated_responses
@@ -10,14 +10,15 @@ display: {zh: 模拟响应, en: Simulated responses}
 time: responded_at
 timezone: UTC
 identifiers: {crm_id: crm_id, unionid: unionid, openid: openid, external_userid: external_userid}
-columns: {campaign: text, amount: 'decimal(12,2)', responded_at: timestamp}
+columns: {campaign: text, amount: 'decimal(12,2)', responded_at: timestamp, coupon: text}
 column_display:
   campaign: {zh: 活动, en: Campaign}
   amount: {zh: 金额, en: Amount}
   responded_at: {zh: 响应时间, en: Response time}
+  coupon: {zh: 券码, en: Coupon code}
 ---
 campaign: wake_up
-title: 唤醒 Wake up
+title: 唤醒 | Wake up
 audience: lifecycle IN ('沉睡', '流失') AND segment('reachable')
 start: {once: true}
 layer: lifecycle
@@ -39,7 +40,7 @@ steps:
   - send: {channel: sandbox, content: {text: "您的回归礼还有四天到期。"}}
 ---
 campaign: convert
-title: 转化 Convert
+title: 转化 | Convert
 audience: lifecycle IN ('高潜', '潜客') AND segment('reachable')
 start: {once: true}
 layer: lifecycle
@@ -53,7 +54,7 @@ steps:
   - send: {channel: sandbox, content: {text: "添加专属顾问，帮您安排面诊时间。"}}
 ---
 campaign: activate
-title: 激活 Activate
+title: 激活 | Activate
 audience: lifecycle IN ('新客', '活跃') AND segment('reachable')
 start: {once: true}
 layer: lifecycle
@@ -70,7 +71,7 @@ steps:
           content: {text: "会员日：{{ city | default('全国') }}门店消费享双倍积分。"}
 ---
 campaign: retain
-title: 挽留 Retain
+title: 挽留 | Retain
 audience: lifecycle = '流失预警' AND segment('reachable')
 start: {once: true}
 layer: lifecycle

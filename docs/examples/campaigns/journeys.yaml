@@ -2,7 +2,7 @@
 # `birthday_gift`, applies this file after clinic.yaml, and starts them. The channel sends nothing,
 # and the bookings, clicks and responses are simulated.
 channel: simulated_sms
-title: 模拟短信 Simulated SMS
+title: 模拟短信 | Simulated SMS
 kind: sandbox
 settings: {sms: mainland, sign_name: 示例医美, real_coupons: true}
 cost: 0.045
@@ -21,7 +21,7 @@ column_display:
   abandoned_at: {zh: 中断时间, en: Abandoned at}
 ---
 campaign: abandoned_booking
-title: 预约召回 Abandoned booking
+title: 预约召回 | Abandoned booking
 start: {event: {table: abandoned_bookings, key: booking_id}}
 audience: segment('reachable')
 holdout: 20
@@ -56,7 +56,7 @@ steps:
       content: {text: "您看过的{{ event.project }}本周还有名额。拒收请回复R"}
 ---
 campaign: birthday
-title: 生日礼 Birthday
+title: 生日礼 | Birthday
 start: {once: true}
 audience: days_until_anniversary(birthday) BETWEEN 4 AND 45 AND segment('reachable')
 holdout: 20

@@ -1,5 +1,13 @@
-# Tags over the table `purchases`, with one value per customer. `@as_of` is the reference time of
-# the run. The data ends on 1998-06-30, so the example runs the tags as of 1998-07-01.
+# What a purchase is, and tags over it with one value per customer. `@as_of` is the reference time
+# of the run. The data ends on 1998-06-30, so the example runs the tags as of 1998-07-01.
+business_event: purchase
+kind: purchase
+display: {zh: 购买, en: Purchase}
+sources:
+  - table: purchases
+    amount: dollar_value
+    properties: {number_of_cds: number_of_cds}
+---
 tag: first_purchase
 kind: date
 level: derived
@@ -9,7 +17,7 @@ display: {zh: 首次购买, en: First purchase}
 description: Day of the customer's first purchase
 sql: |
   SELECT oneid, CAST(min(ts) AS DATE) AS value
-  FROM purchases GROUP BY oneid
+  FROM purchase GROUP BY oneid
 ---
 tag: last_purchase
 kind: date
@@ -20,7 +28,7 @@ display: {zh: 最近购买, en: Last purchase}
 description: Day of the customer's latest purchase
 sql: |
   SELECT oneid, CAST(max(ts) AS DATE) AS value
-  FROM purchases GROUP BY oneid
+  FROM purchase GROUP BY oneid
 ---
 tag: recency
 kind: int
@@ -31,7 +39,7 @@ display: {zh: 最近一次消费距今天数, en: Recency}
 description: Days from the latest purchase to the reference time of the run
 sql: |
   SELECT oneid, days_between(max(ts), @as_of) AS value
-  FROM purchases GROUP BY oneid
+  FROM purchase GROUP BY oneid
 ---
 tag: frequency
 kind: int
@@ -42,7 +50,7 @@ display: {zh: 消费次数, en: Frequency}
 description: Number of purchases; duplicate rows count as separate purchases
 sql: |
   SELECT oneid, count(*) AS value
-  FROM purchases GROUP BY oneid
+  FROM purchase GROUP BY oneid
 ---
 tag: monetary
 kind: decimal(18,2)
@@ -52,8 +60,8 @@ owner: growth-data
 display: {zh: 累计消费金额, en: Monetary}
 description: Sum of all purchases in dollars
 sql: |
-  SELECT oneid, sum(dollar_value) AS value
-  FROM purchases GROUP BY oneid
+  SELECT oneid, sum(amount) AS value
+  FROM purchase GROUP BY oneid
 ---
 tag: cds
 kind: int
@@ -64,7 +72,7 @@ display: {zh: 购买唱片数, en: CDs bought}
 description: Number of CDs over all purchases
 sql: |
   SELECT oneid, sum(number_of_cds) AS value
-  FROM purchases GROUP BY oneid
+  FROM purchase GROUP BY oneid
 ---
 tag: lapsed
 kind: bool
@@ -75,7 +83,7 @@ display: {zh: 已沉睡, en: Lapsed}
 description: No purchase in the 180 days before the reference time of the run
 sql: |
   SELECT oneid, max(ts) < @as_of - INTERVAL '180 days' AS value
-  FROM purchases GROUP BY oneid
+  FROM purchase GROUP BY oneid
 ---
 tag: value_tier
 kind: category
@@ -86,10 +94,10 @@ display: {zh: 价值分层, en: Value tier}
 description: Tier by total spend; high is at least 200 dollars, mid at least 50, otherwise low
 sql: |
   SELECT oneid,
-         CASE WHEN sum(dollar_value) >= 200 THEN 'high'
-              WHEN sum(dollar_value) >= 50 THEN 'mid'
+         CASE WHEN sum(amount) >= 200 THEN 'high'
+              WHEN sum(amount) >= 50 THEN 'mid'
               ELSE 'low' END AS value
-  FROM purchases GROUP BY oneid
+  FROM purchase GROUP BY oneid
 ---
 tag: recency_score
 kind: int

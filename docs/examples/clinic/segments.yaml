@@ -37,7 +37,7 @@ description: 在小程序看过项目后两周内到店做了它，最近 90 天
 timezone: Asia/Shanghai
 expr: |
   seen_then_bought >= 1 AND online_activity IN ('高', '中')
-  AND EXISTS (SELECT 1 FROM visits WHERE event = 'treatment' AND ts >= now() - INTERVAL '90 days')
+  AND EXISTS (SELECT 1 FROM purchase WHERE ts >= now() - INTERVAL '90 days')
 ---
 segment: wake_valuable
 display: {zh: 沉睡高价值唤醒, en: Wake valuable sleepers}
@@ -55,10 +55,10 @@ timezone: Asia/Shanghai
 expr: |
   lifecycle = '流失预警' AND churn_risk IN ('高', '中')
   AND (rfm_class LIKE '重要%' OR loyalty = '忠诚客')
-  AND growth((SELECT sum(amount) FROM visits WHERE event = 'treatment'
-                AND ts >= now() - INTERVAL '180 days'),
-             (SELECT sum(amount) FROM visits WHERE event = 'treatment'
-                AND ts >= now() - INTERVAL '360 days' AND ts < now() - INTERVAL '180 days')) < 1
+  AND growth((SELECT sum(amount) FROM purchase
+                WHERE ts >= now() - INTERVAL '180 days'),
+             (SELECT sum(amount) FROM purchase
+                WHERE ts >= now() - INTERVAL '360 days' AND ts < now() - INTERVAL '180 days')) < 1
 ---
 segment: cycle_due
 display: {zh: 周期复购提醒, en: Session due}
@@ -113,8 +113,7 @@ description: 从美团、大众点评来的客户，一年内治疗两次以上�
 timezone: Asia/Shanghai
 expr: |
   (acquisition = '本地平台' OR booking_way = '美团') AND wecom_relation IS NULL
-  AND (SELECT count(*) FROM visits
-       WHERE event = 'treatment' AND ts >= now() - INTERVAL '365 days') >= 2
+  AND (SELECT count(*) FROM purchase WHERE ts >= now() - INTERVAL '365 days') >= 2
 ---
 segment: bring_a_friend
 display: {zh: 老带新, en: Bring a friend}

@@ -120,6 +120,33 @@ async fn large_batches_work_up_to_the_limits(admin: &Session) -> Result<()> {
     Ok(())
 }
 
+/// Repeated people and tags count, because each gets its own copy of a value.
+fn responses_are_bounded_in_bytes(store: &Store) -> Result<()> {
+    apply(store, "{tag: remark, kind: text, manual: true}")?;
+    store.admin.ask(&[
+        "tag",
+        "set",
+        "remark",
+        &"x".repeat(60_000),
+        "--person",
+        &person(10),
+    ])?;
+    let remark = &lookup(&store.admin, 10, "--tags remark --linearizable")?["tags"]["remark"];
+    assert_eq!(remark.as_str().map(str::len), Some(60_000));
+    let many = format!(
+        "lookup {} --tags {}",
+        vec![person(10); 30].join(" "),
+        ["remark"; 10].join(",")
+    );
+    assert!(
+        store
+            .admin
+            .fails("invalid", &words(&many))?
+            .contains("16 MiB")
+    );
+    Ok(())
+}
+
 /// Three callers send the same requests concurrently, which must not mix their grants or people.
 async fn concurrent_callers_keep_their_grants(store: &Store, http: &Http) -> Result<()> {
     let token = |name: &str, flags: &str| {
@@ -263,5 +290,6 @@ async fn lookups_are_exact_current_and_within_the_grant() -> Result<()> {
     large_batches_work_up_to_the_limits(&store.admin).await?;
     concurrent_callers_keep_their_grants(&store, &http).await?;
     budgets_and_reveals_apply(&store).await?;
-    changes_are_visible_to_the_next_call(&store)
+    changes_are_visible_to_the_next_call(&store)?;
+    responses_are_bounded_in_bytes(&store)
 }

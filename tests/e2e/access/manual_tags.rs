@@ -185,3 +185,26 @@ fn check_deletion(store: &Store) -> Result<()> {
     assert_eq!(count(admin, "TRUE")?, 4);
     Ok(())
 }
+
+#[test]
+fn a_journey_cannot_copy_restricted_data_into_an_ordinary_tag() -> Result<()> {
+    let store = Store::open(&[])?;
+    let tags = "{tag: called, kind: bool, manual: true}\n---\n\
+                {tag: due, sensitivity: restricted, last: {table: orders, value: date}}";
+    store
+        .admin
+        .ask(&["apply", "-f", &store.file("t.yaml", tags)?])?;
+    for keys in [
+        "start: {enters: illness_by_display_name}, steps: [",
+        "audience: 'TRUE', start: {once: true}, steps: [{wait_until: {tag: due}},",
+        "start: {event: {table: orders, where: illness_drug = 'a'}}, steps: [",
+    ] {
+        let text = format!("{{campaign: c, {keys} {{set_tag: {{tag: called, value: true}}}}]}}");
+        store
+            .admin
+            .ask(&["apply", "-f", &store.file("c.yaml", &text)?])?;
+        let error = store.admin.fails("invalid", &words("campaign start c"))?;
+        ensure!(error.contains("use a restricted tag"), "{error}");
+    }
+    Ok(())
+}

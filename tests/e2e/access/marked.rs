@@ -32,6 +32,12 @@ identifiers: {phone: mobile}
 columns: {at: date, mk1_item: text, mk3_item: text}
 sensitivity: {mk3_item: restricted}
 ---
+{business_event: mk1_event, sources: [{table: orders, properties: {mk3_property: mk3_item}}]}
+---
+{business_event: mk3_event, sources: [{table: orders, status: {value: mk3_item, counted: [x]}}]}
+---
+{metric: mk3_metric, of: mk1_event, distinct: mk3_property}
+---
 {tag: store, source: members.store}
 ---
 {tag: n, kind: int, source: members.n}

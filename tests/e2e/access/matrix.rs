@@ -21,7 +21,8 @@ pub(super) const ROLES: [(&str, &str, usize); 6] = [
         "admin",
         "browse count lookup list_members export reveal sql define_segments define_tags define \
                load edit_identity operate manage_access audit deliver manage_channels tasks \
-               manage_policy approve set_tags collect manage_connectors privacy backup",
+               manage_policy approve set_tags collect manage_connectors privacy upload \
+               send_service backup",
         3,
     ),
     (

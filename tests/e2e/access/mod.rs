@@ -3,13 +3,17 @@
 mod budgets;
 mod changes;
 mod contacts;
+mod customer_view;
 mod dashboards;
 mod deliveries;
 mod documents;
 mod erasure;
+mod event_definitions;
+mod event_views;
 mod files;
 mod history;
 mod jobs;
+mod launch;
 mod lookups;
 mod manual_tags;
 mod marked;

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 
 use anyhow::{Result, ensure};
+use tagma_tests::harness::free_address;
 
 use super::store::{Customer, Session, Store};
 use crate::postgres::client::{check_same_rows, connect, rows, sqlstate};
@@ -52,5 +53,32 @@ pub(super) async fn check_row_scope(store: &Store, address: SocketAddr) -> Resul
     let counted: i64 = client.query_one(sql, &[&600_i64]).await?.get(0);
     let expected = Customer::all().filter(|one| one.store() == "north" && one.spent() >= 600);
     assert_eq!(usize::try_from(counted)?, expected.count());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cursor_ends_with_a_narrower_scope_and_with_an_erasure() -> Result<()> {
+    let address = free_address()?;
+    let store = Store::open(&[&format!("--postgres={address}")])?;
+    let session = store.session(&["--role", "engineer", "--scope", "segment('north')"])?;
+    let narrower = store.file(
+        "north.yaml",
+        "{segment: north, expr: store = 'north' AND spent > 9}",
+    )?;
+    let person = format!("phone:{}", Customer(3).phone());
+    for change in [
+        &["apply", "-f", &narrower][..],
+        &["privacy", "erase", &person, "--yes"],
+    ] {
+        let client = connect(address, "anyone", &session.token).await?;
+        rows(
+            &client,
+            "DECLARE c CURSOR WITH HOLD FOR SELECT oneid FROM people",
+        )
+        .await?;
+        assert_eq!(rows(&client, "FETCH 2 FROM c").await?.len(), 2);
+        store.admin.ask(change)?;
+        assert_eq!(sqlstate(rows(&client, "FETCH 2 FROM c").await)?, "40001");
+    }
     Ok(())
 }

@@ -26,17 +26,21 @@ Affinity | count | Affinity |
 Audit | audit | ListAuditRecords VerifyAuditLog |
 Auth | | WhoAmI | Login Logout ChangePassword
 Backup | backup | | BeginBackup ExtendBackup ReadObject EndBackup
+BusinessEvent | browse | ListBusinessEvents ProposeConversions ReviewLoad |
+BusinessEvent | browse count | PreviewBusinessEvent ProposeBusinessEvent |
+BusinessEvent | define | | DeleteBusinessEvent DeleteMetric
 Callback | | | Receive Unsubscribe
 Campaign | deliver | ListCampaigns GetCampaign | SaveCampaign ControlCampaign DeleteCampaign
 Campaign | deliver lookup | TestCampaign |
 Catalog | browse | ListTables ListIdentifierTypes ListSegments | Apply
-Catalog | browse count | DescribeTable Plan |
-Catalog | load | | AddColumns
+Catalog | browse count | DescribeTable CountRows Plan |
+Catalog | load | | AddColumns WidenColumn
 Catalog | define load | | DeleteTable
 Catalog | define_segments | | DeleteSegment
 Channel | browse | ListChannelKinds ListChannels |
 Channel | manage_channels | | SaveChannel DeleteChannel TestChannel
 Channel | manage_channels reveal | | ListContacts
+Channel | browse lookup | ListPersonConsent |
 Channel | deliver | GetConsent | SetConsent
 Channel | deliver lookup | ListInbox |
 Cluster | | Status |
@@ -45,13 +49,19 @@ Cluster | operate | | SetReplication SetTimezone SkipEntry Scale
 Connector | load | ListConnectors | ControlConnector
 Connector | manage_connectors | | SaveConnector DeleteConnector
 Coupon | deliver | ListCouponPools | CreateCouponPool AddCoupons SetCouponExpiry ReleaseCoupons
+Coupon | deliver | | SetCouponValue
 Coupon | deliver | | DeleteCouponPool
 Coupon | deliver lookup list_members | ListCouponHolders |
 DeadLetter | load reveal | ListDeadLetters | ReplayDeadLetters
 Delivery | deliver | ListDeliveries GetDelivery | CreateDelivery ControlDelivery
-Delivery | deliver count | PlanDelivery GetReport |
+Delivery | deliver count | PlanDelivery GetReport GetProgramReport | SetReportGoal
+Delivery | manage_policy | | SetControlGroup
 Delivery | deliver lookup | PreviewMessage | SendTest
+Launch | count | CheckLaunch |
+Launch | deliver lookup | ExplainCampaign |
 DeliveryPolicy | browse | GetDeliveryPolicy |
+DeliveryPolicy | browse | ListConsentColumns |
+DeliveryPolicy | browse define_tags | | SetConsentColumn
 DeliveryPolicy | manage_policy | | SetDeliveryPolicy
 Document | browse | GetDocuments |
 Document | browse count | PreviewTag |
@@ -64,6 +74,7 @@ History | count | Trend Transitions Paths |
 History | define | | RecordTrends
 Identity | lookup | Resolve FindPeople Explain |
 Identity | edit_identity | ListQuarantined | Merge Unmerge Lift Unbind Release Reresolve
+Identity | edit_identity | | RepairSeparations
 Ingest | load | ListLoads ListProducers | OpenLoad CloseLoad OpenProducer Write Stream
 Ingest | load | | AwaitMerges UndoLoad ReplaceTable
 Insight | count | Distribution Tgi Compare Funnel Retention SuggestValues |
@@ -86,8 +97,9 @@ Partner | count | ListPartners AnalyzePartner |
 Partner | define_segments count | | ImportPartner DeletePartner
 Policy | browse | GetPolicy ListDeprecatedTags ListChanges | SaveChange ControlChange
 Privacy | privacy | PreviewErasure ListErasures | Erase GetErasure Purge Unblock
+Privacy | privacy | ListDeletionRequests |
 Privacy | privacy reveal | ExportPerson |
-Profile | lookup | Profile Lookup Timeline GetNames |
+Profile | lookup | Profile Lookup Timeline SummarizePerson GetNames |
 Profile | lookup list_members | SearchPeople |
 Profile | browse | ListTemplates |
 Profile | define | | DeleteTemplate
@@ -102,16 +114,16 @@ Segment | list_members | Members |
 Segment | export | Watch |
 Segment | lookup | Contains ContainsMany |
 Segment | browse | Explain Parse Print |
-Sql | sql | Query Describe |
+Sql | sql | Query Describe GetAccessRevision |
 Tag | browse | List Show ListRuns |
 Tag | define_tags | | Run CancelRun Rollback Delete
 TagHealth | browse count | ListHealth |
 TagHealth | browse | GetLineage ExportLineage |
 TagHealth | define | | CheckHealth
 Task | tasks | ListTasks | CompleteTask RevealTaskPhone
-Upload | browse load/define_segments | | CreateUpload
+Upload | browse load/upload/define_segments | | CreateUpload
 Upload | browse | | PutUploadPart PreviewUpload GetUpload DeleteUpload
-Upload | load | | LoadUpload CancelUpload
+Upload | browse load/upload | | LoadUpload CancelUpload
 Upload | define_segments | | WriteListFromUpload
 ";
 

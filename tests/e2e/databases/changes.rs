@@ -171,6 +171,24 @@ fn a_comparison_does_not_miss_or_repeat_erased_and_expired_rows() -> Result<()> 
 }
 
 #[test]
+fn a_comparison_deletes_all_accounts_of_a_missing_person() -> Result<()> {
+    Shop::with_each_database(&|shop| {
+        shop.execute(
+            "CREATE TABLE orders (id INT, customer VARCHAR(9), amount INT);
+             INSERT INTO orders VALUES (1, 'ann', 1), (2, 'anne', 2), (3, 'bob', 3)",
+        )?;
+        let connector = shop.connector("orders", "cursor: id, query: orders, missing: delete");
+        let table = TABLE.replace(", at: timestamp", "");
+        shop.apply(&format!("{table}kind: attributes\n{connector}"))?;
+        check(shop, &[], "1:1 2:2 3:3", 3)?;
+        let merge = ["identity", "merge", "customer:ann", "customer:anne"];
+        shop.client.ask(&merge)?;
+        shop.execute("DELETE FROM orders WHERE id < 3")?;
+        check(shop, &["--compare"], "3:3", 5).map(drop)
+    })
+}
+
+#[test]
 fn an_events_table_gets_late_rows_and_never_a_second_copy() -> Result<()> {
     Shop::with_each_database(&|shop| {
         shop.execute(SOURCE)?;

@@ -52,13 +52,13 @@ fn only_new_rows_start_a_journey() -> Result<()> {
     outcome.map_err(|error| server.process().failure(&format!("{error:#}")))
 }
 
-fn now() -> Result<i64> {
+pub(super) fn now() -> Result<i64> {
     Ok(std::time::UNIX_EPOCH.elapsed()?.as_micros().try_into()?)
 }
 
 /// Checks the messages since the last call. Rows are read in order, so a wrong message for an
 /// earlier row would be among them.
-fn expect_texts(shop: &Shop, expected: &[&str]) -> Result<()> {
+pub(super) fn expect_texts(shop: &Shop, expected: &[&str]) -> Result<()> {
     wait_until("the messages arrive", || {
         let found = shop.hook.state().received.len();
         let has_all = found >= expected.len();
@@ -72,7 +72,7 @@ fn expect_texts(shop: &Shop, expected: &[&str]) -> Result<()> {
     Ok(())
 }
 
-fn undo_last_load(shop: &Shop) -> Result<()> {
+pub(super) fn undo_last_load(shop: &Shop) -> Result<()> {
     let id = shop.run("load list", &[])?["loads"][0]["id"].to_string();
     shop.run("load undo", &[&id]).map(drop)
 }

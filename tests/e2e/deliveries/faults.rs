@@ -19,7 +19,7 @@ const KILLS: u64 = 20;
 const BATCH: u64 = 100;
 const CONCURRENCY: u64 = 4;
 
-fn seed() -> Result<u64> {
+pub(super) fn seed() -> Result<u64> {
     let given = std::env::var("TAGMA_SEED").map(|seed| seed.parse());
     Ok(given.unwrap_or_else(|_| Ok(rand::random()))?)
 }

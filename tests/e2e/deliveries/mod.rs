@@ -2,14 +2,18 @@
 
 mod authors;
 mod campaigns;
+mod changing_rows;
+mod consent;
 mod coupons;
 mod erasure;
+mod event_goals;
 mod events;
 mod faults;
 mod journeys;
 mod outcome_rows;
 mod sends;
 mod shop;
+mod simulated_shop;
 mod suppression;
 mod syncs;
 mod tag_health;

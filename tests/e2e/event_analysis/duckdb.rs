@@ -316,15 +316,15 @@ impl Query {
             (_, from) => format!("DATE '{from}'"),
         };
         let by_days = self.start.0 == "days";
-        let day = if self.by_date {
-            "due".to_owned()
+        let time = if self.by_date {
+            "due::TIMESTAMP".to_owned()
         } else {
-            format!("timezone('{zone}', happened)::DATE")
+            format!("timezone('{zone}', happened)")
         };
-        let join = if self.split.1 == "region" {
-            "JOIN stores USING (store)"
+        let (join, unmatched) = if self.split.1 == "region" {
+            ("LEFT JOIN stores USING (store)", "stores.store IS NULL")
         } else {
-            ""
+            ("", "false")
         };
         format!(
             "CREATE OR REPLACE TABLE days AS \
@@ -346,10 +346,26 @@ impl Query {
                  date_trunc('{unit}', d + shift), date_trunc('{unit}', d + shift) \
                  + INTERVAL 1 {unit}) AS is_partial \
              FROM each WINDOW w AS (PARTITION BY which, date_trunc('{unit}', d + shift)); \
+             CREATE OR REPLACE TABLE cuts AS \
+             WITH latest AS (SELECT max({time}) AS t FROM {table} \
+               WHERE {time}::DATE <= greatest({today}, {last})), \
+             numbered AS (SELECT *, dense_rank() OVER (PARTITION BY which ORDER BY first_day) AS n \
+               FROM days), \
+             paired AS (SELECT DISTINCT t, p.last_day AS z, \
+               c.d = c.last_day AND NOT c.is_partial AS is_complete, \
+               p.first_day + (c.d - c.first_day)::INT AS same_day \
+               FROM latest, numbered c, numbered p \
+               WHERE c.which = 'current' AND c.d = t::DATE AND p.which = 'previous' AND p.n = c.n) \
+             SELECT coalesce(min(if(same_day > z OR (is_complete AND same_day < z), \
+               z + INTERVAL 1 DAY, same_day + to_hours(if(t = t::DATE, 24, hour(t) + 1)))), \
+               TIMESTAMP '9999-01-01') AS cut FROM paired; \
+             UPDATE days SET is_partial = true, \
+               last_day = if(first_day < cut, (cut - INTERVAL 1 SECOND)::DATE, last_day) \
+             FROM cuts WHERE which = 'previous' AND last_day + 1 > cut; \
              CREATE OR REPLACE TABLE selected AS \
-             SELECT which, first_day, id, amount, qty, {split} AS v \
-             FROM {table} {join} LEFT JOIN members USING (id) JOIN days ON d = {day} \
-             WHERE ({condition}) AND ({audience})",
+             SELECT which, first_day, id, amount, qty, {split} AS v, {unmatched} AS is_unmatched \
+             FROM {table} {join} LEFT JOIN members USING (id) JOIN days ON d = {time}::DATE, cuts \
+             WHERE ({condition}) AND ({audience}) AND (which = 'current' OR {time} < cut)",
             compare = self.compare,
             split = self.split.1,
             table = self.table,
@@ -374,7 +390,8 @@ impl Query {
         format!(
             "SELECT concat_ws(' ', which, coalesce(name, 'all'), \
                coalesce(first_day::TEXT, 'total')), {digits}, count(*), count(DISTINCT id) \
-             FROM (SELECT *, CASE WHEN v IS NULL THEN 'no_value' WHEN position IS NULL \
+             FROM (SELECT *, CASE WHEN is_unmatched THEN 'no_match' \
+               WHEN v IS NULL THEN 'no_value' WHEN position IS NULL \
                THEN 'other' ELSE v::TEXT END AS name FROM selected LEFT JOIN ({named}) USING (v)) \
              GROUP BY which, CUBE (name, first_day) HAVING {is_split} OR name IS NULL",
             digits = self.measure.1,
@@ -418,6 +435,7 @@ fn check(query: &Query, client: &Client, peer: &mut Peer, random: &mut StdRng) -
     let expected = peer.ask(&query.cells())?;
     let expected = expected.lines().filter_map(|line| line.split_once('\t'));
     let mut expected = BTreeMap::from_iter(expected);
+    let omitted = peer.ask("SELECT DISTINCT first_day FROM days, cuts WHERE first_day >= cut")?;
     let mut segments = Vec::new();
     for (name, one) in series(&result)? {
         for which in ["current", "previous"]
@@ -429,7 +447,12 @@ fn check(query: &Query, client: &Client, peer: &mut Peer, random: &mut StdRng) -
             for (period, point) in points.chain([("total".to_owned(), &one[which]["total"])]) {
                 let key = format!("{which} {name} {period}");
                 let is_average = query.measure.0.starts_with("--average");
-                let empty = if is_average { "\t0\t0" } else { "0\t0\t0" };
+                let is_omitted = which == "previous" && omitted.contains(&period);
+                let empty = if is_average || is_omitted {
+                    "\t0\t0"
+                } else {
+                    "0\t0\t0"
+                };
                 let cell = expected.remove(key.as_str()).unwrap_or(empty);
                 let (figures, people) = cell.rsplit_once('\t').context("three figures")?;
                 let digits = match point["value"].as_str() {
@@ -438,7 +461,7 @@ fn check(query: &Query, client: &Client, peer: &mut Peer, random: &mut StdRng) -
                 };
                 let found = format!("{digits}\t{}", point["rows"]);
                 assert_eq!(found, figures, "{key} of {query:?}");
-                if cell != empty {
+                if cell != empty && name != "no_match" {
                     segments.push((text(&point["segment"]), people.parse::<u64>()?));
                 }
             }

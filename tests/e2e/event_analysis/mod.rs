@@ -1,6 +1,8 @@
 //! Event analysis on a real server: known totals, corrections, and the people of every point.
 
 mod duckdb;
+mod metrics;
+mod purchases;
 
 use std::fs;
 
@@ -81,7 +83,10 @@ fn weeks(client: &Client, flags: &str) -> Result<(Vec<String>, Value)> {
         let points = [&range["points"][0], &range["points"][1], &range["total"]];
         let [first, second, total] = points.map(|point| point["value"].as_str().unwrap_or("-"));
         lines.push(format!("{name}: {first} {second} = {total}"));
-        for point in points.iter().filter(|_| flags.contains("--people")) {
+        for point in points
+            .iter()
+            .filter(|_| flags.contains("--people") && name != "no_match")
+        {
             let segment = point["segment"].as_str().context("a segment")?;
             let people = client.count(segment)?.to_string();
             ensure!(point["value"] == people, "{people} people in {point}");
@@ -122,7 +127,10 @@ fn check_measures(client: &Client) -> Result<()> {
     let people = weeks(client, "--people --split-tag=vip --groups=1")?.0;
     assert_eq!(people[1..3], ["false: 0 1 = 1", "other: 1 0 = 1"]);
     let regions = weeks(client, "--people --join=stores --on=store --split=region")?.0;
-    assert_eq!(regions, ["all: 1 1 = 2", "eu: 1 1 = 2"]);
+    assert_eq!(
+        regions,
+        ["all: 1 2 = 3", "eu: 1 1 = 2", "no_match: 0 2 = 2"]
+    );
 
     // A date is the same day in every time zone.
     let joined = "events --table=members --time=joined --from=2026-01-31 --to=2026-01-31 \

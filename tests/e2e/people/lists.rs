@@ -108,6 +108,7 @@ impl Life {
     }
 
     fn load(&mut self) -> Result<()> {
+        self.oracle.step += 1;
         let mut text = "phone,card,mail,amount\n".to_owned();
         for _ in 0..self.random.random_range(1..5) {
             let mut ids = vec![self.id(), self.id()];

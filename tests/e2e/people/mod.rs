@@ -6,3 +6,4 @@ mod oracle;
 mod profile;
 mod random;
 mod rows;
+mod wrong_merges;

@@ -125,6 +125,7 @@ impl Life {
     }
 
     fn load(&mut self) -> Result<()> {
+        self.oracle.step += 1;
         let mut text = "phone,card,mail,amount\n".to_owned();
         for _ in 0..self.random.random_range(1..6) {
             let mut ids = vec![self.id()];
@@ -164,7 +165,10 @@ impl Life {
             return Ok(());
         }
         self.since.push(self.oracle.holders());
-        let moves = matches!(act, Act::Merge(..) | Act::Unmerge(_));
+        self.since.extend(self.oracle.before_regrouping.clone());
+        // A regrouping is a later entry, whose place among the next steps would be unknown.
+        let moves = matches!(act, Act::Merge(..) | Act::Unmerge(_))
+            && self.oracle.before_regrouping.is_none();
         if moves && self.flying.is_none() && self.random.random_bool(0.6) {
             return self.let_fly(act);
         }

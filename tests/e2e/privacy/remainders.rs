@@ -162,3 +162,36 @@ fn an_empty_or_overlong_list_erases_nobody() -> Result<()> {
     );
     Ok(())
 }
+
+#[test]
+fn a_receipt_lists_saved_queries_and_mentions_in_other_rows() -> Result<()> {
+    let server = start()?;
+    let documents = "{table: staff, kind: reference, key: [id], columns: {id: int, note: text}}
+---
+view: complaint
+sql: SELECT count(*) FROM visits WHERE note LIKE '%AB-12345%'
+";
+    apply(&server, documents)?;
+    let visits = [
+        "AB-12345,,2024-01-01T00:00:00Z,buy,1,own row of AB-12345".to_owned(),
+        "other,,2024-01-01T00:00:00Z,buy,1,knows AB-123456".to_owned(),
+    ];
+    load(&server, "visits", VISITS, &visits)?;
+    load(
+        &server,
+        "cards",
+        "device,note",
+        &["d1,推荐人ab-12345。".to_owned()],
+    )?;
+    load(&server, "staff", "id,note", &["1,AB-12345".to_owned()])?;
+    let erased = run(server.client(), "privacy erase member:AB-12345 --yes")?;
+    let copies = erased["erasure"]["copies"].as_array().context("copies")?;
+    let names = |kind: &str| {
+        let listed = copies.iter().filter(|copy| copy["kind"] == kind);
+        Value::from_iter(listed.map(|copy| copy["name"].clone()))
+    };
+    assert_eq!(names("mention"), json!(["cards", "staff"]), "{erased}");
+    assert_eq!(names("unsearched_table"), json!([]));
+    assert_eq!(names("definition"), json!(["view complaint"]));
+    Ok(())
+}

@@ -1,6 +1,7 @@
 //! Rows that arrive after an erasure: files, SDK events, and a load that resumes.
 
 use anyhow::{Context, Result, ensure};
+use base64::{Engine, engine::general_purpose::STANDARD};
 use chrono::{Duration, Utc};
 use serde_json::{Value, json};
 use tagma_core::time::print_timestamp;
@@ -28,6 +29,7 @@ fn an_erased_person_stays_out_until_a_newer_row_arrives() -> Result<()> {
         let runtime = tokio::runtime::Runtime::new()?;
         runtime.block_on(a_load_resumes_after_its_dropped_rows(&shop))?;
         runtime.block_on(events_are_accepted_and_dropped(&shop, &http.to_string()))?;
+        runtime.block_on(an_app_only_requests_an_erasure(&shop, &http.to_string()))?;
         the_person_returns(&shop)
     });
     outcome.map_err(|error| server.process().failure(&format!("{error:#}")))
@@ -125,6 +127,30 @@ async fn events_are_accepted_and_dropped(shop: &MarkedShop, http: &str) -> Resul
     let users = shop.count("EXISTS (SELECT 1 FROM app_events)", &["--linearizable"])?;
     let twice = shop.count("(SELECT count(*) FROM app_events) = 2", &["--linearizable"])?;
     assert_eq!((users, twice), (1, 1));
+    Ok(())
+}
+
+async fn an_app_only_requests_an_erasure(shop: &MarkedShop, http: &str) -> Result<()> {
+    let delete = |user| json!({"type": "profile_delete", "distinct_id": user, "login_id": user});
+    let messages = json!([delete("stays"), delete("unknown"), delete("stays")]);
+    let data = STANDARD.encode(messages.to_string()).replace('+', "%2B");
+    let client = reqwest::Client::builder().no_proxy().build()?;
+    let request = client.post(format!("http://{http}/sa?token=app"));
+    let request = request.header("content-type", "application/x-www-form-urlencoded");
+    request
+        .body(format!("data_list={data}"))
+        .send()
+        .await?
+        .error_for_status()?;
+
+    let users = || shop.count("EXISTS (SELECT 1 FROM app_events)", &["--linearizable"]);
+    assert_eq!(users()?, 1);
+    let listed = shop.run("privacy requests", &[])?;
+    assert_eq!(listed["requests"].as_array().map(Vec::len), Some(1));
+    let person = format!("oneid:{}", listed["requests"][0]["oneid"]);
+    shop.run("privacy erase --yes", &[&person])?;
+    assert_eq!(users()?, 0);
+    assert_eq!(shop.run("privacy requests", &[])?["requests"], json!([]));
     Ok(())
 }
 

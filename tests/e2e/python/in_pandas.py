@@ -9,6 +9,7 @@ empty. Ends with an error at the first answer that is another one.
 import decimal
 import math
 import sys
+import warnings
 
 import pandas as pd
 import tagma
@@ -158,6 +159,10 @@ def check_delivery(client):
     done = client.delivery(ids.pop(), wait=True)
     outcomes = {count.outcome: count.people for count in done.outcomes if count.people}
     assert outcomes == {"delivered": len(members) - 2, "skipped": 2}, done
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        client.deliver("orders = 3 AND NOT city = 'Atlantis'", "box", content={"text": "Hi"})
+    assert any("Atlantis" in str(one.message) for one in caught), caught
 
 
 def main():

@@ -167,6 +167,7 @@ impl Api {
             tables: strings(tables),
             page_size,
             after: after.to_owned(),
+            occurrences: false,
             at: latest(),
         })?;
         let mut client = ProfileServiceClient::new(connect(&self.endpoint)?);

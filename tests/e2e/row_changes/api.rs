@@ -117,6 +117,7 @@ impl Api {
         allow_deletions: bool,
     ) -> Result<ReplaceTableResponse> {
         let request = ReplaceTableRequest {
+            keep_newer: false,
             table: table.to_owned(),
             loads: loads.to_vec(),
             allow_deletions,

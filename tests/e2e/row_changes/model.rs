@@ -1,6 +1,6 @@
 //! The rows in effect, evaluated directly from the list of loads.
 
-use std::collections::BTreeMap;
+use std::{cmp::Reverse, collections::BTreeMap};
 
 pub(super) const TABLES: [&str; 3] = ["orders", "members", "stores"];
 
@@ -59,13 +59,20 @@ impl Model {
             for row in self.rows(table) {
                 let oneid = self.oneids[row.person];
                 let group = match table {
-                    "members" => (oneid, 0),
+                    "members" => (oneid, row.person as i64),
                     "orders" if !self.has_table_keys => (oneid, row.key),
                     _ => (0, row.key),
                 };
                 groups.entry(group).or_default().push(row);
             }
-            for row in groups.values().filter_map(|rows| winner(rows)) {
+            let mut winners = Vec::from_iter(groups.values().filter_map(|rows| winner(rows)));
+            if table == "members" {
+                // Each account is deleted separately, and the latest of the others counts.
+                winners
+                    .sort_by_key(|row| (self.oneids[row.person], Reverse((row.version, row.id))));
+                winners.dedup_by_key(|row| self.oneids[row.person]);
+            }
+            for row in winners {
                 let oneid = self.oneids[row.person];
                 found.push((if table == "stores" { 0 } else { oneid }, row.id));
             }

@@ -103,7 +103,7 @@ impl KafkaDouble {
 
     /// Runs `tagma stream kafka --until-end` with `flags`, which spaces separate. Returns its
     /// report, or as a string what it printed when it failed.
-    pub(super) fn stream(&self, client: &Client, flags: &str) -> Result<Value> {
+    pub(crate) fn stream(&self, client: &Client, flags: &str) -> Result<Value> {
         let topic = self.0.topic().name.clone();
         let output = Command::new(binary()?)
             .args(["stream", "kafka", "--until-end", "--output=json"])

@@ -1,4 +1,4 @@
-//! Runs the tests in `peers/`, which use librdkafka and tracking SDKs from PyPI.
+//! Runs the tests in `peers/`, which use librdkafka, Debezium and tracking SDKs from PyPI.
 
 use std::path::Path;
 
@@ -10,9 +10,9 @@ use crate::python::environment::{NEEDS, Python};
 const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/e2e/streams/peers");
 
 #[allow(clippy::print_stdout, reason = "the test runner looks for this line")]
-fn run(script: &str) -> Result<()> {
-    let pins = Path::new(SCRIPTS).join("requirements.txt");
-    let Some(python) = Python::with_pins(&pins, "stream-peers")? else {
+fn run(script: &str, pins: &str, environment: &str) -> Result<()> {
+    let pins = Path::new(SCRIPTS).join(pins);
+    let Some(python) = Python::with_pins(&pins, environment)? else {
         println!("skipped: needs {NEEDS}");
         return Ok(());
     };
@@ -24,16 +24,22 @@ fn run(script: &str) -> Result<()> {
         format!("{SCRIPTS}/{script}"),
         binary()?.display().to_string(),
     );
-    python.run(&[&script, &binary, &directory.path().to_string_lossy()])?;
+    let output = python.run(&[&script, &binary, &directory.path().to_string_lossy()])?;
+    print!("{output}");
     Ok(())
 }
 
 #[test]
 fn kafka_transactions_codecs_security_and_errors() -> Result<()> {
-    run("test_kafka.py")
+    run("test_kafka.py", "requirements.txt", "stream-peers")
+}
+
+#[test]
+fn debezium_keeps_tables_equal_to_their_databases() -> Result<()> {
+    run("test_debezium.py", "debezium-requirements.txt", "debezium")
 }
 
 #[test]
 fn events_from_unmodified_sdks() -> Result<()> {
-    run("test_events.py")
+    run("test_events.py", "requirements.txt", "stream-peers")
 }

@@ -71,9 +71,10 @@ fn tags_follow_their_data() -> Result<()> {
     let warned = count(&shop, "capped > 0 AND item IS NOT NULL")?;
     let warning = "tag `capped` is out of date and could not be refreshed: see `tagma tag show \
                    capped`";
+    let outdated = "tag `item` is out of date: run `tagma tag run`, or set `refresh: on_load`";
     assert_eq!(
         (&warned["count"], &warned["warnings"]),
-        (&json!(2), &json!([warning]))
+        (&json!(2), &json!([warning, outdated]))
     );
 
     let loads = shop.client().ask(&["load", "list"])?;

@@ -21,12 +21,51 @@ async fn files_delete_rows_and_replace_tables_however_often_they_return() -> Res
     shell.write("tuesday.csv", &orders(10..1_000, 20))?;
     shell.write("short.csv", &orders(0..100, 30))?;
     check_dumps(&shell)?;
+    check_older_dump(&shell)?;
     check_held(&shell)?;
     check_deletions(&shell)?;
     check_other_tables(&shell)?;
     check_null_keys(&shell)?;
     check_untimed_deletion(&shell)?;
     check_uploads(&shell).await
+}
+
+/// After the dump was taken, order 4 is placed, order 1 is refunded and order 2 is deleted.
+fn check_older_dump(shell: &Shell<'_>) -> Result<()> {
+    let write = |name: &str, rows: &[(u32, u32, u32, bool)]| {
+        let rows = rows.iter().map(|(id, amount, day, is_deleted)| {
+            format!("c{id},{id},{amount},2025-01-0{day},{is_deleted}\n")
+        });
+        shell.write(
+            name,
+            &format!(
+                "customer,id,amount,updated,_deleted\n{}",
+                String::from_iter(rows)
+            ),
+        )
+    };
+    let first = [(1, 100, 1, false), (2, 200, 1, false), (3, 400, 1, false)];
+    write("first.csv", &first)?;
+    write(
+        "changes.csv",
+        &[(4, 50, 3, false), (1, 7, 3, false), (2, 0, 3, true)],
+    )?;
+    write("older.csv", &first[..2])?;
+    write("newer.csv", &[(1, 8, 4, false)])?;
+    shell.notes(
+        &format!("load first.csv --table versioned {KEYED} id --version updated"),
+        0,
+    )?;
+    shell.notes("load changes.csv --table versioned", 0)?;
+    shell.says(
+        "load older.csv --table versioned --replace",
+        0,
+        "deleted 1 of its 3 rows, and kept 3",
+    )?;
+    assert_eq!(shell.totals("versioned")?, "2,57");
+    shell.notes("load newer.csv --table versioned --replace", 0)?;
+    assert_eq!(shell.totals("versioned")?, "1,8");
+    Ok(())
 }
 
 fn check_dumps(shell: &Shell<'_>) -> Result<()> {

@@ -51,6 +51,7 @@ async fn a_signed_callback_opts_out_without_a_sign_in() -> Result<()> {
     let one_click = service
         .post_request("/unsubscribe/token", "application/x-www-form-urlencoded")
         .header("origin", "null")
+        .header("host", "links.test")
         .body("List-Unsubscribe=One-Click");
     service.send(one_click).await?.fails(404, "not valid")
 }

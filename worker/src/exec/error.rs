@@ -25,6 +25,9 @@ pub enum Error {
     /// The request does not fit together.
     #[error("invalid request: {0}")]
     Request(&'static str),
+    /// A lookup's results exceed `LOOKUP_BYTES_MAX`.
+    #[error("the results exceed {0} MiB: request fewer people or tags at a time")]
+    LookupTooLarge(usize),
     /// The index is below what is kept.
     #[error("the set of people at the requested index cannot be read")]
     Alive(#[from] alive::Error),
@@ -107,7 +110,7 @@ impl Error {
                 ErrorKind::Corrupt => ErrorKind::Invalid,
                 kind => kind,
             },
-            Self::Request(_) | Self::Live(_) => ErrorKind::Invalid,
+            Self::Request(_) | Self::LookupTooLarge(_) | Self::Live(_) => ErrorKind::Invalid,
             Self::Alive(source) => source.kind(),
             Self::Tag(source) => source.kind(),
             Self::Eval(source) => source.kind(),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use tagma_core::insight::{EventSpec, EventTally, Tally};
+use tagma_core::segment::RowPlan;
 use tagma_engine::chunk::chunk_count;
 use tagma_sql::{SqlThreads, person_rows};
 
@@ -24,13 +25,24 @@ pub async fn tally_events(
     targets: &[Arc<Target>],
     spec: &EventSpec,
 ) -> Result<Tallied> {
-    // Each part would load the reference table.
-    let has_join = spec.rows.sources.iter().any(|one| one.join.is_some());
-    let shards = if has_join { usize::MAX } else { targets.len() };
-    let (parts, spec) = (parts(threads, &spec.rows, shards), Arc::new(spec.clone()));
+    let sources = spec.branches().flat_map(|branch| &branch.rows.sources);
+    let plan = RowPlan {
+        sources: sources.cloned().collect(),
+        ..spec.rows.clone()
+    };
+    let mut parts = parts(threads, &plan, targets.len());
+    // Each part loads the reference tables, so there is only one part per thread.
+    if plan
+        .sources
+        .iter()
+        .any(|source| source.references().next().is_some())
+    {
+        parts = parts.div_ceil(2);
+    }
+    let spec = Arc::new(spec.clone());
     let mut shards = Vec::with_capacity(targets.len());
     for target in targets {
-        shards.push(shard_events(pool, threads, target, &spec, parts));
+        shards.push(shard_events(pool, threads, target, &spec, &plan, parts));
     }
     let mut events = EventTally::default();
     for shard in join_all(shards).await {
@@ -50,10 +62,11 @@ async fn shard_events(
     threads: &SqlThreads,
     target: &Arc<Target>,
     spec: &Arc<EventSpec>,
+    plan: &RowPlan,
     parts: u32,
 ) -> Result<EventTally> {
     let people = audience(pool, target).await?;
-    let rows = shard_rows(target.snapshot(), &spec.rows)?;
+    let rows = shard_rows(target.snapshot(), plan)?;
     let chunks = chunk_count(rows.ordinals);
     let size = chunks.div_ceil(parts).max(1);
     let mut tasks = Vec::new();

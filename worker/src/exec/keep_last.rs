@@ -49,7 +49,8 @@ fn with_last(
     people: &(AliveView, u32),
 ) -> Result<Computed> {
     let section = fill(name.as_str(), &new.section, last, people);
-    let section = section.map_err(|source| Error::Values { tag: name, source })?;
+    let mut section = section.map_err(|source| Error::Values { tag: name, source })?;
+    section.stats.unfit = new.section.stats.unfit;
     Ok(Computed { section, ..new })
 }
 

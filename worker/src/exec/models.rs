@@ -18,7 +18,7 @@ use tagma_engine::section::{SectionBuilder, SectionFormat};
 use tagma_ml::scan::{Cells, Membership, RowBatch, Scan, ScanResult, Scanner, Scores};
 use tagma_sql::columns::numbers;
 use tagma_sql::tables::EnginePeople;
-use tagma_sql::tag_run::{ScannedTable, scan_rows};
+use tagma_sql::tag_run::{ScannedTables, scan_rows};
 use tagma_sql::{ShardAt, SqlRuntime, SqlThreads, Stop, TagPart, TagSpec};
 use tagma_store::crash_point;
 
@@ -101,9 +101,18 @@ async fn run(
     };
     let (mut scanner, mut inputs) = (Scanner::new(scan)?, Vec::new());
     for query in scanner.queries() {
-        let mut at = snapshot.table(Arc::new(query.table), zone)?;
-        if is_about_people(at.schema.name.as_str()) {
-            at.retracted = Arc::default();
+        let mut sources = query.sources;
+        let sorts_by_time = !sources.is_empty();
+        if sources.is_empty() {
+            sources.push((query.table, query.before));
+        }
+        let mut tables = Vec::new();
+        for (schema, before) in sources {
+            let mut at = snapshot.table(Arc::new(schema), zone)?;
+            if is_about_people(at.schema.name.as_str()) {
+                at.retracted = Arc::default();
+            }
+            tables.push((at, before));
         }
         let spec = TagSpec {
             name: tag.clone(),
@@ -111,16 +120,15 @@ async fn run(
             sql: query.sql,
             zone,
             timeout: None,
+            omits_unfit: false,
             part: TagPart::Values,
         };
-        let before = query.before;
-        let rows = scan_rows(
-            sql,
-            &spec,
-            &shard,
-            ScannedTable { at, before, person },
-            stop,
-        );
+        let tables = ScannedTables {
+            tables,
+            person,
+            sorts_by_time,
+        };
+        let rows = scan_rows(sql, &spec, &shard, tables, stop);
         inputs.push((rows.await.map_err(failed)?, query.has_time));
     }
     let membership = |person: OneId| {

@@ -93,6 +93,7 @@ impl<'a> PackWriter<'a> {
                 top: stats.top,
                 deciles: computed.deciles,
                 rules: computed.rules,
+                unfit: (stats.unfit > 0).then_some(stats.unfit),
             },
         };
         self.results.insert(position, result);

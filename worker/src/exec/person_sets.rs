@@ -1,12 +1,14 @@
 //! Several sets and somebody: a set without an answer keeps no other out.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
+use tagma_core::limits::LOOKUP_BYTES_MAX;
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::{OneId, Value};
 use tagma_engine::eval::{self, Evaluator, Program, ShardView};
 
-use super::error::Result;
+use super::error::{Error, Result};
 use super::rows::Answered;
 use super::units::Target;
 
@@ -22,15 +24,16 @@ pub struct PersonSets {
 }
 
 /// Asks every predicate about one person, whose `rows` answer what the plan asks about them; with
-/// `with_values` also every tag.
+/// `with_values` also every tag. `bytes` adds up the values of all people of one request.
 ///
 /// # Errors
-/// See [`super::Error`]; where a condition cannot be computed for the person, that is the answer.
+/// See [`Error`]; where a condition cannot be computed for the person, that is the answer.
 pub fn person_sets(
     target: &Target,
     person: OneId,
     rows: &[Answered],
     with_values: bool,
+    bytes: &AtomicUsize,
 ) -> Result<PersonSets> {
     let (plan, snapshot) = (target.plan(), target.snapshot());
     // One person is evaluated from the predicates as they are, so none of them is compiled.
@@ -63,6 +66,10 @@ pub fn person_sets(
         for slot in 0..plan.tags.len() {
             let value = evaluator.value(slot, ordinal)?;
             let text = (value != Value::Null).then(|| value.to_text());
+            let length = text.as_ref().map_or(0, String::len);
+            if bytes.fetch_add(length, Ordering::Relaxed) + length > LOOKUP_BYTES_MAX {
+                return Err(Error::LookupTooLarge(LOOKUP_BYTES_MAX >> 20));
+            }
             answer.values.push(text);
         }
     }

@@ -74,6 +74,9 @@ pub async fn recent_rows(
 /// rows, a page index is missing or a read fails: the scan of the runs then handles the rows or
 /// reports the error.
 async fn in_memory(blocks: &BlockReader, table: &TableAt, person: OneId) -> Option<TableAt> {
+    if table.needs_identifiers() {
+        return None;
+    }
     let (oneid, end) = (person.get(), RowSeq::end_of(table.index).0);
     let mut files = Vec::new();
     for run in table.runs_to_read() {

@@ -179,11 +179,8 @@ pub async fn person_rows(
 
 /// The tables that the plan names, each once, as the snapshot has them.
 pub(super) fn shard_rows(snapshot: &Snapshot, plan: &RowPlan) -> Result<ShardRows> {
-    let joined = |source: &RowSource| source.join.as_ref().map(|join| join.table.clone());
-    let named = plan.sources.iter();
-    let mut schemas: Vec<_> = named
-        .flat_map(|source| [source.table.clone()].into_iter().chain(joined(source)))
-        .collect();
+    let named = plan.sources.iter().flat_map(RowSource::tables);
+    let mut schemas: Vec<_> = named.cloned().collect();
     schemas.sort_by(|a, b| a.name.cmp(&b.name));
     schemas.dedup_by(|a, b| a.name == b.name);
     let tables = schemas.into_iter().map(|schema| {

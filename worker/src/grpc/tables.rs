@@ -35,6 +35,7 @@ pub(super) fn schema(table: pb::Table) -> Result<TableSchema, String> {
         decimal_mark: None,
         date_order: None,
         max_age: None,
+        widen: Default::default(),
         outcome_filter: None,
         key: table
             .key
@@ -112,6 +113,7 @@ mod tests {
                 r#type: "phone".to_owned(),
                 column: "mobile".to_owned(),
                 display_name: String::new(),
+                added: false,
             }],
             timezone: String::new(),
             key: vec!["order_id".to_owned(), "line".to_owned()],

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 
 use bytes::Bytes;
 use futures::future::join_all;
@@ -186,10 +187,12 @@ impl Service {
             let reads = stream::iter(Vec::from_iter(reads)).buffered(PEOPLE_AT_ONCE);
             rows = in_time(&read.address, reads.try_collect::<Vec<_>>()).await??;
         }
+        let bytes = Arc::new(AtomicUsize::new(0));
         let pieces = people.iter().zip(homes).zip(rows);
         let pieces = pieces.map(|((person, home), rows)| {
             let person = *person;
-            move || exec::person_sets(&home, person, &rows, with_values)
+            let bytes = Arc::clone(&bytes);
+            move || exec::person_sets(&home, person, &rows, with_values, &bytes)
         });
         let pieces: Vec<_> = pieces.collect();
         let results = if people.len() * values_per_person <= INLINE_VALUES_MAX {

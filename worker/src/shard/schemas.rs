@@ -143,6 +143,7 @@ pub fn built_in(table: &Name, rows: &Schema) -> Result<TableSchema> {
         decimal_mark: None,
         date_order: None,
         max_age: None,
+        widen: Default::default(),
         outcome_filter: None,
         key: Vec::new(),
         version: None,

@@ -157,13 +157,9 @@ fn tables_of(recipe: &LiveRecipe) -> (Vec<Arc<TableSchema>>, TableColumns) {
     };
     let mut tables = BTreeMap::new();
     for source in &rules.conditions.rows.sources {
-        let own = source.columns.iter().filter(|column| !column.joined);
-        let keys = source.join.iter().flat_map(|join| &join.on);
-        let names = own.map(|one| &one.name).chain(keys.map(|(key, _)| key));
         let known = columns.entry(source.table.name.to_string()).or_default();
-        known.extend(names.map(Name::to_string));
-        let joined = source.join.iter().map(|join| &join.table);
-        tables.extend(joined.chain([&source.table]).map(|one| (&one.name, one)));
+        known.extend(source.stored_columns().map(Name::to_string));
+        tables.extend(source.tables().map(|one| (&one.name, one)));
     }
     let tables = tables.into_values().cloned().map(Arc::new);
     (tables.collect(), columns)
@@ -176,7 +172,8 @@ impl LiveTag {
             key,
             tables,
             all_tables: OnceLock::new(),
-            reads_people: recipe.rules.is_some() || summarize(&recipe.tag.sql).may_read(PEOPLE),
+            reads_people: recipe.rules.is_some()
+                || summarize(recipe.tag.executed_sql()).may_read(PEOPLE),
             recipe,
             plan: tokio::sync::Mutex::default(),
             counted_bytes: AtomicUsize::new(0),

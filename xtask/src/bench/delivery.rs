@@ -57,11 +57,23 @@ batch_size: 1000
 ";
 
 /// Sends everyone a message, then triggers a campaign for some of them, one at a time.
-pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> Result<()> {
+pub(crate) fn measure(
+    subject: &Subject,
+    scale: &Scale,
+    binds_consent: bool,
+    report: &mut Report,
+) -> Result<()> {
     println!("\n==> delivery: {} people", scale.people);
     let webhook = Webhook::start()?;
     let cluster = prepare(subject, &webhook, scale, DOCUMENTS)?;
     cluster.client.ask_quietly(&["tag", "run"])?;
+    if binds_consent {
+        println!("with a consent column");
+        let bind = "consent bind customers.app --agrees true --agrees false --blank refuses";
+        cluster
+            .client
+            .ask_quietly(&Vec::from_iter(bind.split(' ')))?;
+    }
     // Memory that the allocator has kept from the load would hide what the send needs.
     let cluster = subject.restart(cluster)?;
     let process = cluster.server_process();

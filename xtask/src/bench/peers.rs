@@ -29,7 +29,7 @@ const PEOPLE: f64 = 20_000_000.0;
 const TAG_PEOPLE: f64 = 1_000_000.0;
 
 /// Values of `--only`. `table` selects the queries that follow it, and `800` every `800-…`.
-const PARTS: [&str; 30] = [
+const PARTS: [&str; 31] = [
     "table",
     "count",
     "city-age",
@@ -59,6 +59,7 @@ const PARTS: [&str; 30] = [
     "800-count",
     "lookalike",
     "event-chart",
+    "metrics",
     "large",
 ];
 

@@ -43,6 +43,9 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", default_value_t = 90,
         value_parser = clap::value_parser!(u32).range(2..=10_000))]
     dumps: u32,
+    /// For `delivery`: enforce a consent column, in which everybody agrees
+    #[arg(long)]
+    consent: bool,
     /// Seed for the generated data
     #[arg(long, value_name = "N", default_value_t = 7)]
     seed: u64,
@@ -301,7 +304,12 @@ fn measure(
     }
     if arguments.what.has(What::Delivery) {
         let people = arguments.people.unwrap_or(delivery::PEOPLE);
-        delivery::measure(subject, &Scale { people, ..scale }, report)?;
+        delivery::measure(
+            subject,
+            &Scale { people, ..scale },
+            arguments.consent,
+            report,
+        )?;
     }
     if arguments.what.has(What::Journey) {
         journey::measure(subject, &scale, report)?;

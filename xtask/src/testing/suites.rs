@@ -42,6 +42,8 @@ pub(crate) enum Suite {
     Clickhouse,
     /// With --all: random event analyses and exported snapshots compared with DuckDB
     Duckdb,
+    /// With --all: change capture from PostgreSQL and MySQL through Debezium
+    Debezium,
     /// With --all: predictive models compared with LightGBM, lifetimes and scikit-learn
     Predictions,
     /// With --all: the official Python SDK as a client of the MCP server
@@ -66,10 +68,14 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
     ("e2e", "compatibility::", Suite::Compatibility),
     ("e2e", "streams::kafka", Suite::Kafka),
     ("e2e", "deliveries::faults::", Suite::DeliveryFaults),
+    ("e2e", "deliveries::simulated_shop::", Suite::DeliveryFaults),
     ("e2e", "connectors::faults::", Suite::ConnectorFaults),
+    ("e2e", "streams::peers::debezium_", Suite::Debezium),
     ("e2e", "databases::", Suite::Postgres),
     ("e2e", "event_analysis::duckdb::", Suite::Duckdb),
+    ("e2e", "event_analysis::purchases::", Suite::Duckdb),
     ("e2e", "scheduled_exports::duckdb::", Suite::Duckdb),
+    ("e2e", "sql_generated::", Suite::Duckdb),
     ("e2e", "predictions::", Suite::Predictions),
     ("e2e", "access::mcp::sdk::", Suite::Mcp),
     ("e2e", "python::stubs::", Suite::Stubs),
@@ -78,6 +84,7 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
     ("e2e", "privacy::faults::", Suite::LongE2e),
     ("e2e", "privacy::markers::no_marker_", Suite::LongE2e),
     ("e2e", "project_templates::clinic_", Suite::LongE2e),
+    ("e2e", "deliveries::event_goals::long_", Suite::LongE2e),
     ("e2e", "template_mapping::long_", Suite::LongE2e),
     ("e2e", "rules::random::", Suite::LongE2e),
     ("e2e", "scheduled_exports::leader_change::", Suite::LongE2e),

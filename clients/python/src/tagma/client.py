@@ -380,12 +380,16 @@ class Client(BulkLookupMethods, DefinitionMethods, ExportMethods, ListMethods, L
         `keys` are the other keys of a delivery (docs/guides/deliveries.md),
         such as `content`, `holdout`
         and `goal`. A call with the `request_id` of an earlier one returns the earlier delivery.
+        Warnings of the launch check are issued as `UserWarning`.
         """
         request = deliveries.CreateDeliveryRequest(
             json=json.dumps({"audience": audience, "channel": channel, **keys}),
             request_id=request_id or uuid.uuid4().hex,
         )
-        return self.call(DeliveryServiceStub, "CreateDelivery", request).delivery
+        created = self.call(DeliveryServiceStub, "CreateDelivery", request)
+        for warning in created.warnings:
+            warnings.warn(warning, stacklevel=2)
+        return created.delivery
 
     def delivery(self, delivery_id: str, *, wait: bool = False) -> deliveries.Delivery:
         """A delivery's `state`, and its people by outcome in `outcomes`.

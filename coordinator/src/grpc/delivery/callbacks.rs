@@ -4,7 +4,7 @@ use tagma_channels::Callback;
 use tagma_proto::pb::delivery::v1 as pb;
 
 use crate::{
-    error::Result,
+    error::{Result, for_public},
     service::{Context, delivery::LeaderEngine},
 };
 
@@ -12,14 +12,17 @@ pub(super) async fn receive(
     context: &Context,
     request: pb::ReceiveRequest,
 ) -> Result<pb::ReceiveResponse> {
-    let engine = LeaderEngine::get(context).await?;
+    let engine = LeaderEngine::get(context).await.map_err(for_public)?;
     let callback = Callback {
         method: request.method,
         query: request.query,
         headers: request.headers.into_iter().collect(),
         body: request.body.into(),
     };
-    let reply = engine.receive_callback(&request.channel, &callback).await?;
+    let reply = engine
+        .receive_callback(&request.channel, &callback)
+        .await
+        .map_err(|error| for_public(error.into()))?;
     Ok(pb::ReceiveResponse {
         body: reply.body.into(),
         content_type: reply.content_type.to_owned(),
@@ -30,7 +33,10 @@ pub(super) async fn unsubscribe(
     context: &Context,
     request: pb::UnsubscribeRequest,
 ) -> Result<pb::UnsubscribeResponse> {
-    let engine = LeaderEngine::get(context).await?;
-    engine.unsubscribe(&request.token).await?;
+    let engine = LeaderEngine::get(context).await.map_err(for_public)?;
+    engine
+        .unsubscribe(&request.token, request.all_channels)
+        .await
+        .map_err(|error| for_public(error.into()))?;
     Ok(pb::UnsubscribeResponse {})
 }

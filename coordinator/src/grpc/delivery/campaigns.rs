@@ -1,13 +1,15 @@
 //! CampaignService.
 
-use tagma_delivery::campaign::{CampaignInfo, CampaignSpec, approval_warning};
+use tagma_delivery::campaign::{CampaignInfo, CampaignSpec, approval_warning, cancel_warning};
 use tagma_proto::pb::delivery::v1 as pb;
 
 use super::{approvals, campaign_progress};
 use crate::{
     error::Result,
     service::{
-        Context, authorize_running_edit, delivery::LeaderEngine,
+        Context, authorize_running_edit,
+        delivery::LeaderEngine,
+        launch::{Launch, enforce_launch_check},
         policy::refuse_deprecated_in_campaign,
     },
 };
@@ -60,6 +62,7 @@ pub(super) async fn save_campaign(
         (Some(saved), edit)
     };
     let mut warnings = Vec::from_iter(access.task_warning(&spec));
+    warnings.extend(cancel_warning(&context.catalog(), &spec));
     warnings.extend(approval_warning(context.catalog().records.iter(), &spec)?);
     let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
     Ok(pb::SaveCampaignResponse {
@@ -80,6 +83,12 @@ pub(super) async fn control_campaign(
     if request.action == "start" {
         access.check_campaign(&CampaignSpec::parse(&known.json)?)?;
     }
+    let mut warnings = Vec::new();
+    if request.action == "start" && known.started.is_none() {
+        let spec = CampaignSpec::parse(&known.json)?;
+        warnings = enforce_launch_check(context, Launch::Campaign(&spec)).await?;
+    }
+    let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
     let (author, name) = (context.author(), &request.name);
     let changed = match request.action.as_str() {
         action @ ("admit" | "discard") => {
@@ -95,7 +104,11 @@ pub(super) async fn control_campaign(
         action => engine.control_campaign(&author, name, action).await?,
     };
     let campaign = Some(campaign(context, changed));
-    Ok(pb::ControlCampaignResponse { campaign })
+    Ok(pb::ControlCampaignResponse {
+        campaign,
+        warnings,
+        warning_details,
+    })
 }
 
 pub(super) async fn delete_campaign(
@@ -129,6 +142,7 @@ fn campaign(context: &Context, info: CampaignInfo) -> pb::Campaign {
         entered: info.entered,
         active: info.active,
         entered_expr: info.entered_expr,
+        too_old: info.too_old,
         steps: steps.collect(),
         version: info.version.into(),
         versions: versions.collect(),

@@ -10,7 +10,10 @@ use tagma_proto::{message_detail, pb::delivery::v1 as pb};
 use super::leader::person;
 use crate::{
     error::Result,
-    service::{Context, delivery::LeaderEngine},
+    service::{
+        Context,
+        delivery::{LeaderEngine, person_consent},
+    },
 };
 
 pub(super) fn list_channel_kinds(
@@ -145,6 +148,37 @@ pub(super) async fn get_consent(
         status: consent.map_or("none", Consent::name).to_owned(),
         suppression: suppression.map_or("", |one| one.cause.name()).to_owned(),
         suppressed_unix_us: suppression.map(|one| one.time),
+    })
+}
+
+pub(super) async fn list_person_consent(
+    context: &Context,
+    request: pb::ListPersonConsentRequest,
+) -> Result<pb::ListPersonConsentResponse> {
+    let oneid = person(request.oneid)?;
+    // This also rejects a person outside the row scope.
+    let found = person_consent(context, oneid).await?;
+    let engine = LeaderEngine::get(context).await?;
+    let marketing = engine.marketing_consent(oneid).await?.into_iter();
+    let marketing = marketing.map(|(medium, agrees)| {
+        let status = match agrees {
+            Some(true) => "opted_in",
+            Some(false) => "opted_out",
+            None => "unknown",
+        };
+        pb::MarketingConsent {
+            medium: medium.name().to_owned(),
+            status: status.to_owned(),
+        }
+    });
+    let channels = found.into_iter().map(|(view, status)| pb::ChannelConsent {
+        channel: view.document.name.to_string(),
+        title: view.document.title,
+        status: status.to_owned(),
+    });
+    Ok(pb::ListPersonConsentResponse {
+        marketing: marketing.collect(),
+        channels: channels.collect(),
     })
 }
 

@@ -1,7 +1,7 @@
 //! CouponService.
 
 use tagma_core::{ErrorKind, access::Permission, message};
-use tagma_delivery::coupon::{CouponCounts, CouponPool, HolderQuery};
+use tagma_delivery::coupon::{CouponCounts, CouponPool, CouponValue, HolderQuery};
 use tagma_proto::pb::delivery::v1::{self as pb, coupon_service_server::CouponService};
 
 use super::{super::leader_calls::served_by_leader, leader::person};
@@ -15,6 +15,7 @@ served_by_leader! { CouponService;
     create_coupon_pool(pb::CreateCouponPoolRequest) => create_pool;
     add_coupons(pb::AddCouponsRequest) => add;
     set_coupon_expiry(pb::SetCouponExpiryRequest) => set_expiry;
+    set_coupon_value(pb::SetCouponValueRequest) => set_value;
     release_coupons(pb::ReleaseCouponsRequest) => release;
     delete_coupon_pool(pb::DeleteCouponPoolRequest) => delete_pool;
     list_coupon_holders(pb::ListCouponHoldersRequest) => list_holders;
@@ -79,6 +80,28 @@ async fn set_expiry(
     let changed = engine.set_coupon_expiry(&request.pool, request.upload, expires);
     let pool = Some(pool(changed.await?));
     Ok(pb::SetCouponExpiryResponse { pool })
+}
+
+async fn set_value(
+    context: &Context,
+    request: pb::SetCouponValueRequest,
+) -> Result<pb::SetCouponValueResponse> {
+    authorize_change(context)?;
+    let engine = LeaderEngine::get(context).await?;
+    let value = match request.value {
+        Some(value) => Some(CouponValue {
+            amount: value.amount.try_into()?,
+            table: value.table,
+            column: value.column,
+        }),
+        None => None,
+    };
+    let changed = engine
+        .set_coupon_value(&context.author(), &request.pool, value)
+        .await?;
+    Ok(pb::SetCouponValueResponse {
+        pool: Some(pool(changed)),
+    })
 }
 
 async fn release(
@@ -161,5 +184,10 @@ fn pool(pool: CouponPool) -> pb::CouponPool {
         created_unix_us: pool.created_at,
         counts: Some(counts(pool.counts)),
         uploads: uploads.collect(),
+        value: pool.value.map(|value| pb::CouponValue {
+            amount: value.amount.into(),
+            table: value.table,
+            column: value.column,
+        }),
     }
 }

@@ -8,7 +8,12 @@ use super::{approvals, channels::mode, leader::person};
 use crate::{
     error::Result,
     grpc::convert::non_empty,
-    service::{Context, delivery::LeaderEngine, policy::refuse_deprecated_in_delivery},
+    service::{
+        Context,
+        delivery::LeaderEngine,
+        launch::{Launch, enforce_launch_check},
+        policy::refuse_deprecated_in_delivery,
+    },
 };
 
 pub(super) async fn plan_delivery(
@@ -98,12 +103,22 @@ pub(super) async fn create_delivery(
     context.delivery_access().await.check_delivery(&spec)?;
     refuse_deprecated_in_delivery(context, &spec).await?;
     context.authorize_set(&engine, &spec)?;
+    let mut warnings = Vec::new();
+    // A retry must return its delivery, whatever has changed since.
+    if !engine.has_request(&author, &request.request_id) {
+        warnings = enforce_launch_check(context, Launch::Delivery(&spec)).await?;
+    }
+    let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
     let max_audience = Some(request.max_audience).filter(|&people| people > 0);
     let created = engine
         .create_confirmed_delivery(&author, spec, &request.request_id, max_audience)
         .await?;
     let delivery = Some(delivery(context, created));
-    Ok(pb::CreateDeliveryResponse { delivery })
+    Ok(pb::CreateDeliveryResponse {
+        delivery,
+        warnings,
+        warning_details,
+    })
 }
 
 pub(super) async fn list_deliveries(

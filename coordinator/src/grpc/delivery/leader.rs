@@ -11,6 +11,7 @@ use tagma_proto::{
         coupon_service_server::CouponServiceServer,
         delivery_policy_service_server::DeliveryPolicyServiceServer,
         delivery_service_server::{DeliveryService, DeliveryServiceServer},
+        launch_service_server::LaunchServiceServer,
         link_service_server::LinkServiceServer,
         message_service_server::MessageServiceServer,
         task_service_server::{TaskService, TaskServiceServer},
@@ -45,6 +46,7 @@ pub(in crate::grpc) fn add_services(routes: Routes, context: &Context) -> Routes
         .add_service(coupons.max_decoding_message_size(MESSAGE_BYTES_MAX))
         .add_service(DeliveryPolicyServiceServer::new(service()))
         .add_service(DeliveryServiceServer::new(service()))
+        .add_service(LaunchServiceServer::new(service()))
         .add_service(LinkServiceServer::new(service()).max_decoding_message_size(LINK_BYTES_MAX))
         .add_service(MessageServiceServer::new(service()))
         .add_service(TaskServiceServer::new(service()))
@@ -64,6 +66,7 @@ served_by_leader! { ChannelService;
     test_channel(pb::TestChannelRequest) => channels::test_channel;
     set_consent(pb::SetConsentRequest) => channels::set_consent;
     get_consent(pb::GetConsentRequest) => channels::get_consent;
+    list_person_consent(pb::ListPersonConsentRequest) => channels::list_person_consent;
     list_inbox(pb::ListInboxRequest) => channels::list_inbox;
     list_contacts(pb::ListContactsRequest) => channels::list_contacts;
 }
@@ -77,6 +80,9 @@ served_by_leader! { DeliveryService;
     get_delivery(pb::GetDeliveryRequest) => deliveries::get_delivery;
     control_delivery(pb::ControlDeliveryRequest) => deliveries::control_delivery;
     get_report(pb::GetReportRequest) => reports::get_report;
+    set_report_goal(pb::SetReportGoalRequest) => reports::set_report_goal;
+    get_program_report(pb::GetProgramReportRequest) => reports::get_program_report;
+    set_control_group(pb::SetControlGroupRequest) => reports::set_control_group;
 }
 
 served_by_leader! { CampaignService;

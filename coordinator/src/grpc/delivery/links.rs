@@ -6,6 +6,7 @@ use tagma_proto::pb::delivery::v1::{self as pb, link_service_server::LinkService
 use tonic::{Request, Response, Status};
 
 use super::super::{convert::status, leader_calls::LeaderCalls};
+use crate::error::for_public;
 use crate::service::delivery::{LeaderEngine, resolve_link};
 
 #[tagma_macros::async_impl]
@@ -37,9 +38,12 @@ impl LinkService for LeaderCalls {
         let context = &self.context.of(&request)?;
         let here = |request: pb::RecordClickRequest| async move {
             context.in_touch().map_err(status)?;
-            let engine = LeaderEngine::get(context).await.map_err(status)?;
+            let engine = LeaderEngine::get(context)
+                .await
+                .map_err(for_public)
+                .map_err(status)?;
             let recorded = engine.record_click(&request.token).await;
-            recorded.map_err(|error| status(error.into()))?;
+            recorded.map_err(|error| status(for_public(error.into())))?;
             Ok(pb::RecordClickResponse {})
         };
         self.forwarder.led(request, here).await

@@ -8,6 +8,7 @@ mod campaigns;
 mod channels;
 mod coupons;
 mod deliveries;
+mod launch;
 mod leader;
 mod links;
 mod messages;

@@ -1,7 +1,10 @@
 //! DeliveryPolicyService.
 
-use tagma_core::{ErrorKind, message};
-use tagma_delivery::DeliveryPolicy;
+use tagma_core::{ErrorKind, message, schema::Name};
+use tagma_delivery::{
+    DeliveryPolicy,
+    consent::{ConsentColumn, Medium},
+};
 use tagma_proto::pb::delivery::v1::{
     self as pb, delivery_policy_service_server::DeliveryPolicyService,
 };
@@ -9,12 +12,17 @@ use tagma_proto::pb::delivery::v1::{
 use super::super::leader_calls::served_by_leader;
 use crate::{
     error::{Error, Result},
-    service::{Context, delivery::LeaderEngine},
+    service::{
+        Context,
+        delivery::{LeaderEngine, list_consent_columns, set_consent_column},
+    },
 };
 
 served_by_leader! { DeliveryPolicyService;
     get_delivery_policy(pb::GetDeliveryPolicyRequest) => get;
     set_delivery_policy(pb::SetDeliveryPolicyRequest) => set;
+    list_consent_columns(pb::ListConsentColumnsRequest) => list_columns;
+    set_consent_column(pb::SetConsentColumnRequest) => set_column;
 }
 
 async fn get(
@@ -48,4 +56,72 @@ async fn set(
 fn to_wire((policy, revision): (DeliveryPolicy, u64)) -> pb::DeliveryPolicy {
     let json = policy.to_json();
     pb::DeliveryPolicy { json, revision }
+}
+
+fn name(text: &str) -> Result<Name> {
+    Name::new(text).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))
+}
+
+async fn list_columns(
+    context: &Context,
+    request: pb::ListConsentColumnsRequest,
+) -> Result<pb::ListConsentColumnsResponse> {
+    let optional = |text: &str| (!text.is_empty()).then(|| name(text)).transpose();
+    let table = optional(&request.table)?;
+    let extra = optional(&request.column)?;
+    let mut columns = Vec::new();
+    for listed in list_consent_columns(context, table, extra, request.unbound_only).await? {
+        let column = listed.column;
+        let state = match (listed.is_proposal, column.is_ignored) {
+            (true, _) => "unbound",
+            (_, true) => "ignored",
+            _ => "bound",
+        };
+        let values = listed
+            .values
+            .into_iter()
+            .map(|(value, rows)| pb::ConsentValue { value, rows });
+        columns.push(pb::ConsentColumn {
+            table: column.table.into(),
+            column: column.column.into(),
+            state: state.to_owned(),
+            medium: column.medium.name().to_owned(),
+            agrees: column.agrees.into_iter().collect(),
+            blank_agrees: column.blank_agrees,
+            latest_row: column.latest_row,
+            values: values.collect(),
+        });
+    }
+    Ok(pb::ListConsentColumnsResponse { columns })
+}
+
+async fn set_column(
+    context: &Context,
+    request: pb::SetConsentColumnRequest,
+) -> Result<pb::SetConsentColumnResponse> {
+    let given = request.column.unwrap_or_default();
+    let is_state = ["bound", "ignored", "unbound"].contains(&given.state.as_str());
+    let medium = Medium::ALL
+        .into_iter()
+        .find(|one| given.medium.is_empty() || one.name() == given.medium);
+    let Some(medium) = medium.filter(|_| is_state) else {
+        let message = "`state` must be bound, ignored or unbound, and `medium` all, email, sms, \
+                       call, wechat or push";
+        return Err(Error::new(ErrorKind::Invalid, message));
+    };
+    let column = ConsentColumn {
+        table: name(&given.table)?,
+        column: name(&given.column)?,
+        is_ignored: given.state == "ignored",
+        medium,
+        agrees: given
+            .agrees
+            .iter()
+            .map(|one| one.trim().to_lowercase())
+            .collect(),
+        blank_agrees: given.blank_agrees,
+        latest_row: given.latest_row,
+    };
+    set_consent_column(context, column, given.state == "unbound").await?;
+    Ok(pb::SetConsentColumnResponse {})
 }

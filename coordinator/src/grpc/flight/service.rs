@@ -185,7 +185,11 @@ impl FlightSqlService for FlightSql {
         let service = self.sql.of(&request)?;
         let query = query(&service, question).await.map_err(status)?;
         let answer = service.query(query).await.map_err(status)?;
-        let schema = columns(&answer.schema, (answer.index, answer.as_of));
+        let mut schema = Schema::clone(&columns(&answer.schema, (answer.index, answer.as_of)));
+        if !answer.warnings.is_empty() {
+            let lines = Vec::from_iter(answer.warnings.iter().map(ToString::to_string)).join("\n");
+            schema.metadata.insert("tagma-warnings".to_owned(), lines);
+        }
         let rows = answer.rows.map(|part| match part {
             Ok(part) => Ok(part.rows),
             Err(error) => Err(FlightError::from(status(error))),

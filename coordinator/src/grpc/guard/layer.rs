@@ -27,6 +27,7 @@ use super::{
     body::{GuardedBody, SlowQueryTimer},
     client_address::client_address,
     sign_ins::SignIns,
+    upload_job::{is_marked, verify_mark, with_job_rights},
 };
 use crate::{
     backup::replay::{is_replay_pending, wait_for_replay},
@@ -127,10 +128,11 @@ where
             });
             let authorization = parts.headers.get(AUTHORIZATION).cloned();
             parts.extensions.insert(Arc::clone(&caller));
+            let is_job = is_marked(&parts);
             let revoked = || {
                 let (guard, header) = (Arc::clone(&guard), authorization.clone());
                 let is_known = caller.principal().is_some();
-                is_known.then(|| guard.revoked(Arc::clone(&caller), header).boxed())
+                is_known.then(|| guard.revoked(Arc::clone(&caller), header, is_job).boxed())
             };
             let body = GuardedBody::request(Body::new(body), revoked());
             let Ok(response) = inner.oneshot(Request::from_parts(parts, body)).await;
@@ -176,6 +178,7 @@ impl Guard {
             return Err(Error::new(ErrorKind::Incompatible, message));
         };
         let is_forwarded = is_internal && request.headers.contains_key(FORWARDED);
+        verify_mark(request, rule.action(), is_forwarded);
         let authorization = request.headers.get(AUTHORIZATION).cloned();
         let is_worker = rule.action() == CALLED_BY_WORKERS && authorization.is_none();
         if is_internal && is_worker {
@@ -199,7 +202,7 @@ impl Guard {
             self.sign_ins.identify(access, header, is_forwarded).await
         };
         let (identity, mut verdict) = match identified {
-            Ok(identity) => (identity, Ok(())),
+            Ok(identity) => (with_job_rights(identity, is_marked(request)), Ok(())),
             Err(error) if error.reason() == Some(ErrorReason::CredentialsMissing) => {
                 return Err(error);
             }
@@ -267,21 +270,31 @@ impl Guard {
     }
 
     /// Completes when the credentials of an open call no longer allow what they did.
-    async fn revoked(self: Arc<Self>, caller: Arc<Caller>, header: Option<HeaderValue>) -> Status {
+    async fn revoked(
+        self: Arc<Self>,
+        caller: Arc<Caller>,
+        header: Option<HeaderValue>,
+        is_job: bool,
+    ) -> Status {
         loop {
             tokio::time::sleep(RECHECK_INTERVAL).await;
-            if let Err(error) = self.recheck(&caller, header.as_ref()).await {
+            if let Err(error) = self.recheck(&caller, header.as_ref(), is_job).await {
                 return status(error);
             }
         }
     }
 
-    async fn recheck(&self, caller: &Caller, header: Option<&HeaderValue>) -> Result<()> {
+    async fn recheck(
+        &self,
+        caller: &Caller,
+        header: Option<&HeaderValue>,
+        is_job: bool,
+    ) -> Result<()> {
         let Some(access) = &self.context.access else {
             return Ok(());
         };
         self.context.in_touch()?;
-        match self.identify(access, header).await? {
+        match with_job_rights(self.identify(access, header).await?, is_job) {
             Identity::Known(now) if Some(&now) == caller.principal() => Ok(()),
             _ => {
                 let message = "your permissions changed during the call: call again";

@@ -10,9 +10,11 @@ mod layer;
 mod per_caller;
 mod sign_ins;
 mod subjects;
+mod upload_job;
 
 pub(super) use self::audit_volume::FirstRequests;
 pub(super) use self::client_address::connected_client;
 pub(super) use self::layer::{Port, guarded};
 pub(super) use self::per_caller::{PerCaller, caller};
 pub(super) use self::subjects::note_subject;
+pub(super) use self::upload_job::for_upload_job;

@@ -5,7 +5,7 @@
 use std::any::Any;
 
 use tagma_core::schema::Name;
-use tagma_delivery::spec::DeliverySpec;
+use tagma_delivery::{campaign::CampaignSpec, spec::DeliverySpec};
 use tagma_proto::pb::{
     catalog::v1 as catalog, cluster::v1 as cluster, delivery::v1 as delivery, export::v1 as export,
     identity::v1 as identity, ingest::v1 as ingest, profile::v1 as profile, segment::v1 as segment,
@@ -30,10 +30,13 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
         catalog::AddColumnsResponse => log_index;
         catalog::ApplyRequest => prune;
         catalog::ApplyResponse => log_index;
+        catalog::DeleteBusinessEventRequest => name;
+        catalog::DeleteMetricRequest => name;
         catalog::DeleteSegmentRequest => name;
         catalog::DeleteTableRequest => name;
         catalog::DeleteTableResponse => log_index;
         catalog::DeleteViewRequest => name;
+        catalog::WidenColumnRequest => table column scale;
         cluster::AddCoordinatorRequest => address learner replaces;
         cluster::BeginBackupResponse => backup;
         cluster::DrainWorkerRequest => worker undo;
@@ -70,6 +73,7 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
         tag::RunResponse => run;
     }
     note_delivery(caller, message);
+    note_consent(caller, message);
     note_input(caller, message);
     if let Some(request) = message.downcast_ref::<tag::RunRequest>() {
         caller.note("tags", request.names.join(","));
@@ -148,6 +152,8 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
         delivery::SetConsentRequest => channel status;
         delivery::SetConsentResponse => recorded;
         delivery::SetCouponExpiryRequest => pool expires;
+        delivery::SetCouponValueRequest => pool;
+        delivery::SetReportGoalRequest => delivery campaign;
         delivery::TestCampaignRequest => name;
         delivery::TestCampaignResponse => oneid;
         delivery::TestChannelRequest => name;
@@ -159,6 +165,9 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
     let json = json.or(create.map(|one| &one.json));
     if let Some(spec) = json.and_then(|json| DeliverySpec::from_json(json).ok()) {
         caller.note("channel", &spec.channel);
+        if spec.service {
+            caller.note("service_messages", true);
+        }
         caller.note_query(|| spec.audience);
     }
     let created = message.downcast_ref::<delivery::CreateDeliveryResponse>();
@@ -179,5 +188,21 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
     let campaign = message.downcast_ref::<delivery::SaveCampaignResponse>();
     if let Some(campaign) = campaign.and_then(|one| one.campaign.as_ref()) {
         caller.note("name", &campaign.name);
+    }
+}
+
+/// Decisions about consent columns, and campaigns that are exempt from them.
+fn note_consent(caller: &Caller, message: &dyn Any) {
+    let decision = message.downcast_ref::<delivery::SetConsentColumnRequest>();
+    if let Some(column) = decision.and_then(|one| one.column.as_ref()) {
+        let column: &dyn Any = column;
+        note_fields! { caller, column;
+            delivery::ConsentColumn => table column state medium blank_agrees latest_row;
+        }
+    }
+    let campaign = message.downcast_ref::<delivery::SaveCampaignRequest>();
+    let campaign = campaign.and_then(|one| CampaignSpec::parse(&one.json).ok());
+    if campaign.is_some_and(|spec| spec.has_service_messages()) {
+        caller.note("service_messages", true);
     }
 }

@@ -112,6 +112,7 @@ fn may_give(own: &Grant, grant: &Grant, permission: Permission) -> bool {
     own.allows(permission)
         || match permission {
             Permission::Deliver => is_from_role && own.allows(Permission::Export),
+            Permission::Upload => own.allows(Permission::Load),
             Permission::Tasks => is_from_role && own.allows(Permission::Lookup),
             _ => {
                 permission.level() == GOVERNANCE_LEVEL

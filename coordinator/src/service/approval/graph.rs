@@ -53,7 +53,8 @@ pub(in crate::service) fn tag_ref(tag: &TagDefinition) -> DefinitionRef {
 pub(in crate::service) fn data_object(definition: &DefinitionRef) -> Option<DataObject> {
     let name = definition.name.clone();
     match definition.kind {
-        DefinitionKind::Table => Some(DataObject::Table(name)),
+        DefinitionKind::Table | DefinitionKind::BusinessEvent => Some(DataObject::Table(name)),
+        DefinitionKind::Metric => Some(DataObject::stored_metric(name)),
         DefinitionKind::Tag => Some(DataObject::Tag(name)),
         DefinitionKind::Segment => Some(DataObject::Segment(name)),
         DefinitionKind::Template => Some(DataObject::Template(name)),
@@ -99,7 +100,14 @@ impl DefinitionGraph {
 
     /// Everything that a definition reads, directly or indirectly.
     pub(in crate::service) fn upstream(&self, reader: &DefinitionRef) -> BTreeSet<DefinitionRef> {
-        self.inputs(reader, &[DefinitionKind::Tag, DefinitionKind::Segment])
+        self.inputs(
+            reader,
+            &[
+                DefinitionKind::Tag,
+                DefinitionKind::Segment,
+                DefinitionKind::Metric,
+            ],
+        )
     }
 
     pub(in crate::service) fn violations(&self, policy: &TagPolicy) -> BTreeSet<Violation> {
@@ -144,12 +152,12 @@ impl Transition {
             current_tags(&catalog).filter(|tag| !tag.has_conditions() && tag.source.is_none())
         {
             if let Some(reads) = planned.remove(&tag.name) {
-                by_text.insert(tag.sql.clone(), reads);
+                by_text.insert(tag.executed_sql().to_owned(), reads);
                 continue;
             }
             let inputs = before.inputs(&tag_ref(tag), &[]).into_iter();
             let inputs = inputs.filter(|input| input.kind == DefinitionKind::Tag);
-            let reads: &mut SqlReads = by_text.entry(tag.sql.clone()).or_default();
+            let reads: &mut SqlReads = by_text.entry(tag.executed_sql().to_owned()).or_default();
             reads.tags.extend(inputs.map(|input| input.name));
         }
         let lineage = Arc::new(Lineage::of(&catalog, &by_text));
@@ -167,7 +175,14 @@ impl Transition {
         for changed in self.changes.keys() {
             let mut read = self.after.upstream(changed);
             read.retain(|input| input.kind != DefinitionKind::Table);
-            for object in read.iter().chain([changed]).filter_map(data_object) {
+            let mut objects = Vec::from_iter(read.iter().chain([changed]).filter_map(data_object));
+            if changed.kind == DefinitionKind::BusinessEvent {
+                let history = self.after.catalog.business_events.get(&changed.name);
+                let versions = history.into_iter().flat_map(|history| history.values());
+                let defined = versions.flat_map(|event| event.lineage());
+                objects.extend(defined.map(|(object, _)| object));
+            }
+            for object in objects {
                 label = label.join(self.before.lineage.label(&object));
                 label = label.join(self.after.lineage.label(&object));
             }

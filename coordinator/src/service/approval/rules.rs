@@ -1,5 +1,5 @@
 //! Which changes need approval: those of a tag that an approval rule selects, and those that can
-//! change its values through the tags and segments that it reads.
+//! change its values through the tags, segments, business events and metrics that it reads.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,7 +21,7 @@ use crate::{
 
 /// Keys that do not affect the values of a definition's readers. `display` does, because
 /// expressions can name a tag by it.
-const DESCRIPTIVE_KEYS: [&str; 10] = [
+const DESCRIPTIVE_KEYS: [&str; 12] = [
     "description",
     "owner",
     "category",
@@ -32,6 +32,8 @@ const DESCRIPTIVE_KEYS: [&str; 10] = [
     "replaced_by",
     "origin",
     "values",
+    "confirmed",
+    "format",
 ];
 
 /// Definitions that a message names.

@@ -97,9 +97,11 @@ impl Context {
         let tags = documents.tags.iter().map(|tag| tag.name.clone());
         let segments = documents.segments.iter().map(|one| one.name.clone());
         let templates = documents.templates.iter().map(|one| one.name.clone());
+        let metrics = documents.metrics.iter().map(|one| one.name.clone());
         let mut objects = tags
             .map(DataObject::Tag)
             .chain(segments.map(DataObject::Segment))
+            .chain(metrics.map(DataObject::stored_metric))
             .chain(templates.map(DataObject::Template));
         if let Some(object) = objects.find(|object| view.hides(object)) {
             let object = described(&object);
@@ -108,6 +110,9 @@ impl Context {
                 "you may not define {object}: use another name",
                 object
             )));
+        }
+        for event in &documents.business_events {
+            view.require_whole_event(&event.name)?;
         }
         let hidden = view.partly_hidden_tables();
         match documents
@@ -136,6 +141,7 @@ impl Context {
         let needs_define = !documents.identifiers.is_empty()
             || !documents.tables.is_empty()
             || !documents.templates.is_empty()
+            || documents.has_events_or_metrics()
             || tags.any(|tag| !is_edit || tag.is_written_in_sql());
         if prunes || needs_define {
             self.caller.require(Permission::Define)?;
@@ -193,20 +199,30 @@ impl Context {
     }
 }
 
-/// The tags and segments that documents add, change or remove.
+/// The tags, segments, business events and metrics that documents add, change or remove.
 fn changed(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<DataObject> {
     let now = catalog.applied;
     let tags = documents.tags.iter();
     let tags = tags.filter(|new| catalog.tag_at(new.name.as_str(), now) != Some(new));
     let segments = documents.segments.iter();
     let segments = segments.filter(|new| catalog.segment_at(new.name.as_str(), now) != Some(new));
+    let events = documents.business_events.iter().filter(|new| {
+        let old = catalog.business_event_at(new.name.as_str(), now);
+        old.is_none_or(|old| old.sources != new.sources)
+    });
+    let metrics = documents.metrics.iter();
+    let metrics = metrics.filter(|new| catalog.metric_at(new.name.as_str(), now) != Some(new));
     let removed = documents.removed.iter().filter_map(|gone| match gone.kind {
         DefinitionKind::Tag => Some(DataObject::Tag(gone.name.clone())),
         DefinitionKind::Segment => Some(DataObject::Segment(gone.name.clone())),
+        DefinitionKind::BusinessEvent => Some(DataObject::Table(gone.name.clone())),
+        DefinitionKind::Metric => Some(DataObject::stored_metric(gone.name.clone())),
         DefinitionKind::Table | DefinitionKind::Template | DefinitionKind::View => None,
     });
     tags.map(|tag| DataObject::Tag(tag.name.clone()))
         .chain(segments.map(|segment| DataObject::Segment(segment.name.clone())))
+        .chain(events.map(|event| DataObject::Table(event.name.clone())))
+        .chain(metrics.map(|metric| DataObject::stored_metric(metric.name.clone())))
         .chain(removed)
         .collect()
 }

@@ -13,6 +13,7 @@ use tagma_core::{
     schema::{Name, Sensitivity},
     segment::parse,
 };
+use tagma_delivery::inputs::{DeliveryInputs, address_objects};
 use tagma_delivery::{
     ChannelView, DeliveryView, Engine,
     campaign::{CampaignInfo, CampaignSpec, CampaignState, StoredCampaign},
@@ -25,10 +26,7 @@ use tagma_delivery::{
 use super::{lineage_cache::Labels, outcomes::hidden_source};
 use crate::{
     error::{Error, Result},
-    service::{
-        Context,
-        staging::delivery_inputs::{DeliveryInputs, address_objects},
-    },
+    service::Context,
 };
 
 /// One caller's access to deliveries and campaigns.
@@ -157,6 +155,13 @@ impl DeliveryAccess<'_> {
     /// # Errors
     /// Invalid for its layer; PermissionDenied if it names a hidden campaign or delivery.
     pub(crate) fn check_delivery(&self, spec: &DeliverySpec) -> Result<()> {
+        if spec.service {
+            if spec.set.is_some() {
+                let message = message!("service_sync", "a sync cannot be a service message");
+                return Err(Error::new(ErrorKind::Invalid, message));
+            }
+            self.authorize_service_messages()?;
+        }
         self.check_outcomes(&DeliveryInputs::of_delivery(spec), spec.layer.as_deref())
     }
 
@@ -165,10 +170,26 @@ impl DeliveryAccess<'_> {
     /// # Errors
     /// As [`Self::check_delivery`]; PermissionDenied if a hidden campaign had its name.
     pub(crate) fn check_campaign(&self, spec: &CampaignSpec) -> Result<()> {
+        if spec.has_service_messages() {
+            self.authorize_service_messages()?;
+        }
         if !self.sees(self.outcomes.of_campaign(&spec.name)) {
             return Err(may_not_define(&spec.name));
         }
         self.check_outcomes(&DeliveryInputs::of_campaign(spec), spec.layer.as_deref())
+    }
+
+    fn authorize_service_messages(&self) -> Result<()> {
+        self.context.caller.require(Permission::SendService)?;
+        self.context.caller.note("service_messages", true);
+        if self.catalog.level >= Permission::SendService.level() {
+            return Ok(());
+        }
+        let message = message!(
+            "service_needs_upgrade",
+            "service messages require feature level 7: upgrade all nodes first"
+        );
+        Err(Error::new(ErrorKind::Incompatible, message))
     }
 
     /// Warns if the default clearance of staff does not cover a campaign that assigns tasks.

@@ -10,6 +10,7 @@ use tagma_core::{
     message,
     schema::Name,
 };
+use tagma_delivery::inputs::{DeliveryInputs, address_objects};
 use tagma_delivery::{
     campaign::{self, CampaignState},
     channel, list_specs,
@@ -18,10 +19,7 @@ use tagma_exports::Export;
 
 use crate::{
     error::{Error, Result},
-    service::{
-        Context,
-        staging::delivery_inputs::{DeliveryInputs, address_objects},
-    },
+    service::Context,
 };
 
 /// An active delivery or campaign.
@@ -115,7 +113,7 @@ impl Context {
                     objects.extend(sources.flat_map(|source| address_objects(source)));
                 }
             }
-            reads.extend(objects.iter().filter_map(object_key));
+            reads.extend(objects.iter().filter_map(|one| object_key(catalog, one)));
             let is_visible = self.caller.row_scope().is_none()
                 && access.sees_inputs(&inputs)
                 && access.sees_outcomes_of(kind, &name);
@@ -209,9 +207,11 @@ fn key(kind: &str, name: &Name) -> String {
     format!("{kind} {name}")
 }
 
-fn object_key(object: &DataObject) -> Option<String> {
+fn object_key(catalog: &Catalog, object: &DataObject) -> Option<String> {
+    let defined = |one: DefinitionRef| key(one.kind.document(), &one.name);
     match object {
-        DataObject::Table(name) => Some(key("table", name)),
+        DataObject::Table(name) => Some(defined(catalog.relation(name))),
+        DataObject::Metric(metric) => Some(defined(DefinitionRef::of_metric(metric))),
         DataObject::Tag(name) => Some(key("tag", name)),
         DataObject::Segment(name) => Some(key("segment", name)),
         DataObject::List(name) => Some(key("list", name)),

@@ -147,18 +147,22 @@ impl State {
             .flat_map(TagState::retained_definitions);
         let tags = tags.filter(|tag| !tag.has_conditions() && tag.source.is_none());
         let tags: Vec<_> = tags.collect();
-        self.forget_outdated(catalog, &tags.iter().map(|tag| tag.sql.as_str()).collect());
+        self.forget_outdated(
+            catalog,
+            &tags.iter().map(|tag| tag.executed_sql()).collect(),
+        );
         let nothing = ApplyDocuments::default();
         let zone = catalog.cluster.as_ref().map_or("UTC", |info| &info.zone);
         let staged = StagedCatalog::new(catalog, &nothing, zone);
         let mut presumed = BTreeMap::new();
         for tag in tags {
-            if self.planned.contains_key(&tag.sql) || presumed.contains_key(&tag.sql) {
+            let text = tag.executed_sql();
+            if self.planned.contains_key(text) || presumed.contains_key(text) {
                 continue;
             }
             match planned_reads(sql, &staged, tag).await {
-                Some(reads) => self.planned.insert(tag.sql.clone(), reads),
-                None => presumed.insert(tag.sql.clone(), presumed_reads(&staged, tag)),
+                Some(reads) => self.planned.insert(text.to_owned(), reads),
+                None => presumed.insert(text.to_owned(), presumed_reads(&staged, tag)),
             };
         }
         presumed.extend(self.planned.clone());

@@ -1,12 +1,13 @@
 //! Which saved messages a caller may see and change. A message is as confidential as its tags.
 
 use tagma_core::{ErrorKind, Message, access::Permission, message};
+use tagma_delivery::inputs::DeliveryInputs;
 use tagma_delivery::library::SavedMessage;
 
 use super::deliveries::{DeliveryAccess, read_only};
 use crate::{
     error::{Error, Result},
-    service::{Context, staging::delivery_inputs::DeliveryInputs},
+    service::Context,
 };
 
 impl DeliveryAccess<'_> {

@@ -17,6 +17,7 @@ mod outcomes;
 mod ownership;
 mod removals;
 mod tiles;
+mod uploads;
 mod view;
 
 pub(in crate::service) use self::tiles::TileAccess;

@@ -12,6 +12,7 @@ use tagma_core::{
     message,
     segment::{Expr, parse},
 };
+use tagma_delivery::inputs::DeliveryInputs;
 use tagma_delivery::visibility::{OutcomeLabels, SourceInputs, SourceSpec};
 use tokio::sync::Mutex;
 
@@ -19,7 +20,7 @@ use super::View;
 use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
-    service::{Context, staging::delivery_inputs::DeliveryInputs},
+    service::Context,
 };
 
 /// The maximum number of labels in one log entry.

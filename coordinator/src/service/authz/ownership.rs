@@ -11,6 +11,7 @@ use tagma_core::{
     message,
     schema::Name,
 };
+use tagma_delivery::inputs::DeliveryInputs;
 use tagma_delivery::{
     Engine,
     campaign::{self, CampaignInfo, CampaignState},
@@ -21,7 +22,7 @@ use tagma_delivery::{
 use super::view::{View, described};
 use crate::{
     error::{Error, Result},
-    service::{Context, staging::delivery_inputs::DeliveryInputs},
+    service::Context,
 };
 
 /// A delivery or campaign that reads with its author's grant.

@@ -12,6 +12,7 @@ use tagma_core::{
     schema::{Name, TILES_MAX, TagKind, Tile, TileKind, ViewDefinition, ViewQuery},
     segment::{Expr, parse},
 };
+use tagma_delivery::inputs::DeliveryInputs;
 use tagma_delivery::{
     campaign::{self, CampaignSpec, CampaignState, StoredCampaign},
     find_single_delivery,
@@ -20,7 +21,7 @@ use tagma_delivery::{
 use super::{View, lineage_cache::Labels};
 use crate::{
     error::{Error, Result},
-    service::{Context, staging::delivery_inputs::DeliveryInputs},
+    service::Context,
 };
 
 /// One caller's access to tiles.
@@ -272,7 +273,8 @@ impl TileAccess<'_> {
         Some(match tile.kind {
             TileKind::View => {
                 let definition = definition_of(tile)?;
-                let exprs = catalog.views.get(&definition.name)?.expressions();
+                let scope = catalog.event_scope(catalog.applied);
+                let exprs = catalog.views.get(&definition.name)?.expressions_in(&scope);
                 Target {
                     label: self.label_of(exprs.into_iter().map(|(_, expr)| expr).collect()),
                     is_permitted: !self.context.hides_saved_view(self.view, &definition),

@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use tagma_core::{
     Diagnostic, ErrorKind, LogIndex, Message,
     access::{Label, Permission},
+    business_event::EventView,
     catalog::{Catalog, DataObject, Lineage},
     message,
     schema::{Name, OutcomeFilter, Sensitivity, ViewDefinition},
@@ -44,10 +45,13 @@ impl Hidden {
                 may_name_any(&sql, &objects)
                     || !outcomes.named_by_sql(catalog, &sql).is_within(limit)
             }
-            None => saved.expressions().iter().any(|(_, expr)| {
-                let named = outcomes.named_by(catalog, expr);
-                !lineage.label_of(expr).join(named).is_within(limit)
-            }),
+            None => saved
+                .expressions_in(&catalog.event_scope(catalog.applied))
+                .iter()
+                .any(|(_, expr)| {
+                    let named = outcomes.named_by(catalog, expr);
+                    !lineage.label_of(expr).join(named).is_within(limit)
+                }),
         };
         let saved_views = catalog.views.values().filter(is_hidden);
         Self {
@@ -60,10 +64,17 @@ impl Hidden {
 
 /// Whether SQL refers to one of these tags, tables or columns, or cannot be analyzed.
 fn may_name_any(sql: &SqlSummary, objects: &BTreeSet<DataObject>) -> bool {
+    let reads = |name: &Name| {
+        let mut events = sql
+            .tables
+            .iter()
+            .map(|one| EventView::split(one.as_str()).0);
+        sql.tables.contains(name) || events.any(|event| event == name.as_str())
+    };
     let is_named = |object: &DataObject| match object {
         DataObject::Tag(name) => sql.names_tag(name),
-        DataObject::Table(name) => sql.tables.contains(name),
-        DataObject::Column(table, name) => sql.tables.contains(table) && sql.columns.contains(name),
+        DataObject::Table(name) => reads(name),
+        DataObject::Column(table, name) => reads(table) && sql.columns.contains(name),
         _ => false,
     };
     sql.is_unknown || objects.iter().any(is_named)
@@ -126,6 +137,26 @@ impl View {
         tables.collect()
     }
 
+    /// Checks that the caller sees all of a business event, so that a change drops nothing unseen.
+    ///
+    /// # Errors
+    /// PermissionDenied.
+    pub(in crate::service) fn require_whole_event(&self, name: &Name) -> Result<()> {
+        let now = self.whole.applied;
+        let whole = self.whole.business_event_at(name.as_str(), now);
+        let is_hidden = self.hides(&DataObject::Table(name.clone()));
+        if !is_hidden && whole == self.visible.business_event_at(name.as_str(), now) {
+            return Ok(());
+        }
+        let message = message!(
+            "admin_only",
+            "you may not change business event `{name}`: ask an admin to change it",
+            name,
+            kind = "business_event"
+        );
+        Err(Error::new(ErrorKind::PermissionDenied, message))
+    }
+
     /// Rejects a hidden definition as the catalog rejects a missing one.
     ///
     /// # Errors
@@ -146,7 +177,13 @@ impl View {
         let message = error.to_string();
         let words = message.split(|char: char| !char.is_alphanumeric() && char != '_');
         let mut names = words.filter_map(|word| Name::new(word).ok());
-        let kinds = [DataObject::Tag, DataObject::Segment, DataObject::Template];
+        let kinds = [
+            DataObject::Tag,
+            DataObject::Segment,
+            DataObject::Template,
+            DataObject::Table,
+            DataObject::stored_metric,
+        ];
         let is_hidden = |name: Name| kinds.iter().any(|kind| self.hides(&kind(name.clone())));
         if error.kind() != ErrorKind::Conflict || !names.any(is_hidden) {
             return error;
@@ -168,6 +205,7 @@ fn unknown(object: &DataObject) -> Diagnostic {
         DataObject::Segment(name) => ("segment", name),
         DataObject::List(name) => ("list", name),
         DataObject::Template(name) => ("template", name),
+        DataObject::Metric(metric) => ("metric", &metric.name),
     };
     Diagnostic::unknown(kind, name, None::<&str>)
 }
@@ -181,6 +219,7 @@ pub(super) fn described(object: &DataObject) -> String {
         DataObject::Segment(name) => format!("segment `{name}`"),
         DataObject::List(name) => format!("list `{name}`"),
         DataObject::Template(name) => format!("template `{name}`"),
+        DataObject::Metric(metric) => format!("metric `{metric}`"),
     }
 }
 

@@ -1,10 +1,10 @@
-//! Adding columns to a table whose definition has `add_columns: true`.
+//! Adding columns to a table whose definition has `add_columns: true`, and widening columns.
 
 use tagma_core::{
     ErrorKind, LogIndex, Message,
-    catalog::{ApplyDocuments, Catalog, RequestId},
+    catalog::{ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog, RequestId},
     message,
-    schema::{AddColumnError, Name, NewColumn, TableSchema, TagDefinition},
+    schema::{AddColumnError, ColumnType, Name, NewColumn, TableSchema, TagDefinition, TagKind},
 };
 
 use super::definitions::{CatalogService, DeclaredTable};
@@ -30,8 +30,57 @@ impl CatalogService {
         table: &Name,
         columns: &[NewColumn],
     ) -> Result<(DeclaredTable, LogIndex)> {
-        self.add_columns_by(table, columns, TableSchema::with_columns)
-            .await
+        let extension: Extension = if self.context.catalog().level >= BUSINESS_EVENTS_LEVEL {
+            TableSchema::with_inferred_columns
+        } else {
+            TableSchema::with_columns
+        };
+        self.add_columns_by(table, columns, extension).await
+    }
+
+    /// Gives a column at least `scale` decimal places. Returns the table, and warnings about tags.
+    ///
+    /// # Errors
+    /// NotFound; Invalid if the column cannot be widened; those of the sequencer.
+    pub(crate) async fn widen_column(
+        &self,
+        table: &Name,
+        column: &Name,
+        scale: u8,
+    ) -> Result<(DeclaredTable, Vec<String>)> {
+        let widen = |current: &TableSchema| {
+            let mut wider = current.clone();
+            if wider.widen_to(column, scale) {
+                return Ok(wider);
+            }
+            let message = message!(
+                "column_not_widened",
+                "`{column}` must be in the table's `widen`, and gets at most {max} decimal places",
+                column,
+                max = ColumnType::WIDENED_SCALE_MAX
+            );
+            Err(Error::new(ErrorKind::Invalid, message))
+        };
+        let (declared, _) = self.change_table(table, &widen, "the wider column").await?;
+        let view = self.context.view().await;
+        let lineage = self.context.lineage_of(view.whole()).await;
+        let tags = view.visible().tags.values();
+        let coarser = tags
+            .filter_map(|tag| tag.definitions.current())
+            .filter(|tag| {
+                let sql = lineage.summaries().of_tag(tag);
+                let is_coarser = tag.kind == TagKind::Int
+                    || matches!(tag.kind, TagKind::Decimal { scale: own, .. } if own < scale);
+                is_coarser && sql.tables.contains(table) && sql.selected_columns.contains(column)
+            });
+        let warnings = coarser.map(|tag| {
+            format!(
+                "tag `{}` is {}, so it may round the new values of `{column}` or fail: create it \
+                 again with {scale} decimal places",
+                tag.name, tag.kind
+            )
+        });
+        Ok((declared, warnings.collect()))
     }
 
     /// As [`CatalogService::add_columns`], under another rule.
@@ -41,6 +90,19 @@ impl CatalogService {
         columns: &[NewColumn],
         extension: Extension,
     ) -> Result<(DeclaredTable, LogIndex)> {
+        let add = |current: &TableSchema| {
+            extension(current, columns).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))
+        };
+        self.change_table(table, &add, "the new columns").await
+    }
+
+    /// Applies an idempotent `change`, which errors call `subject`.
+    async fn change_table(
+        &self,
+        table: &Name,
+        change: &(dyn Fn(&TableSchema) -> Result<TableSchema> + Sync),
+        subject: &str,
+    ) -> Result<(DeclaredTable, LogIndex)> {
         self.context.leads().await;
         self.context.in_touch()?;
         for _ in 0..ATTEMPTS {
@@ -49,13 +111,12 @@ impl CatalogService {
                 let message = Message::unknown("table", &table);
                 return Err(Error::new(ErrorKind::NotFound, message));
             };
-            let extended = extension(&current.schema, columns);
-            let extended = extended.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+            let extended = change(&current.schema)?;
             if extended == current.schema {
                 return Ok((current, catalog.applied));
             }
             // After a success, the next attempt finds nothing to add.
-            match self.extend(&catalog, extended).await {
+            match self.extend(&catalog, extended, subject).await {
                 Err(error) if error.kind() != ErrorKind::Conflict => return Err(error),
                 _ => {}
             }
@@ -65,23 +126,25 @@ impl CatalogService {
     }
 
     /// Replaces a table's definition, unless any definition is newer than in `catalog`.
-    async fn extend(&self, catalog: &Catalog, table: TableSchema) -> Result<()> {
+    async fn extend(&self, catalog: &Catalog, table: TableSchema, subject: &str) -> Result<()> {
         self.context.room.check()?;
-        let documents = ApplyDocuments {
+        let mut documents = ApplyDocuments {
             planned: Some(catalog.defined),
             tables: vec![table],
             ..ApplyDocuments::default()
         };
         // A new column can make a name in a tag's SQL ambiguous.
         let checked = async {
+            let view = self.context.view().await;
+            Box::pin(self.expand_tags(&view, &mut documents)).await?;
             self.check_against(catalog, &documents).await?;
             self.check_no_capture(catalog, &documents).await
         };
         if let Err(error) = checked.await {
             let message = if self.context.view().await.hides_anything() {
-                "the new columns would break a tag: ask an admin to add them".to_owned()
+                format!("{subject} would break a tag: ask an admin to change the table")
             } else {
-                format!("cannot add the new columns: {error}")
+                format!("cannot add {subject}: {error}")
             };
             return Err(Error::new(error.kind(), message));
         }

@@ -9,8 +9,10 @@ use tagma_core::{
 };
 
 use super::{
-    add_columns::keep_added_columns, campaign_checks::adopt_edits, definitions::CatalogService,
-    drafts::Drafts, hashed_forms::check_new_forms, likely_mistakes::priority_warning,
+    add_columns::keep_added_columns, added_identifiers::stage_added_identifiers,
+    campaign_checks::adopt_edits, definitions::CatalogService, drafts::Drafts,
+    hashed_forms::check_new_forms, likely_mistakes::priority_warning,
+    open_columns::open_column_warnings,
 };
 use crate::{
     error::Result,
@@ -106,6 +108,7 @@ impl CatalogService {
     async fn run_checks(&self, mut drafts: Drafts, purpose: Purpose) -> Result<CheckedChange> {
         let (context, prunes) = (&self.context, drafts.prunes);
         let operations = drafts.take_operations(context)?;
+        let deleted = drafts.deleted.take();
         let (mut documents, deliveries) = drafts.read(context).await?;
         match purpose {
             Purpose::Plan => context.in_touch()?,
@@ -127,6 +130,9 @@ impl CatalogService {
         let mut warnings = self
             .stage_life_cycle(&view, &mut documents, operations)
             .await?;
+        warnings.extend(stage_added_identifiers(context, view.whole(), &mut documents).await);
+        warnings.extend(self.stage_events(&view, &mut documents, deleted).await?);
+        self.expand_tags(&view, &mut documents).boxed().await?;
         if purpose == Purpose::Apply {
             context.protect_readers_from(&view, &documents).await?;
             if context.caller.row_scope().is_some() {
@@ -150,8 +156,12 @@ impl CatalogService {
                 .await?,
         );
         warnings.extend(self.capture_warning(view.visible(), &documents).await);
-        warnings.extend(check_new_forms(context, view.whole(), &documents)?);
+        warnings.extend(check_new_forms(context, &view, &documents)?);
         warnings.extend(priority_warning(view.visible(), &documents));
+        // Without authentication, a sensitivity hides nothing.
+        if context.caller.principal().is_some() {
+            warnings.extend(open_column_warnings(view.visible(), &documents));
+        }
         warnings.extend(self.event_warnings(&view, &documents).boxed().await);
         warnings.extend(context.outcome_warnings(&view, &documents).await);
         let approvals = self

@@ -8,6 +8,7 @@ use tagma_core::{
     message,
     segment::{bind, parse},
 };
+use tagma_delivery::inputs::DeliveryInputs;
 use tagma_delivery::{
     ChannelView,
     campaign::{self, CampaignSpec, CampaignState, Message, Step, beyond_author, in_step, step_id},
@@ -19,10 +20,8 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     service::{
-        Context,
-        delivery::LeaderEngine,
-        read::point::check_feature_level,
-        staging::{delivery_inputs::DeliveryInputs, staged::StagedCatalog},
+        Context, delivery::LeaderEngine, read::point::check_feature_level,
+        staging::staged::StagedCatalog,
     },
 };
 

@@ -12,12 +12,12 @@ use tagma_core::{
         ApplyDocuments, Catalog, Command, Creator, DataObject, DefinitionKind, DefinitionRef,
         RequestId,
     },
-    message,
     schema::{ColumnType, IdentifierType, Name, TableSchema},
     segment::{Expr, SegmentDefinition, bind},
 };
 use tagma_tag_health::repeated_definitions;
 
+use super::event_tags::{broken_tag, conflict_with_hidden};
 use super::origins::takeover_warnings;
 use crate::{
     clock::now_micros,
@@ -37,6 +37,8 @@ pub(crate) struct DeclaredTable {
     pub(crate) schema: TableSchema,
     /// The type that each column was first declared with.
     pub(crate) first_types: BTreeMap<Name, ColumnType>,
+    /// See [`Catalog::added_identifiers`].
+    pub(crate) added_identifiers: Vec<(Name, Name)>,
     /// Rows that ever came to it.
     pub(crate) rows: u64,
     /// See [`Catalog::table_generation`].
@@ -59,6 +61,11 @@ impl DeclaredTable {
         Some(Self {
             schema,
             first_types,
+            added_identifiers: catalog
+                .added_identifiers(name)
+                .into_iter()
+                .cloned()
+                .collect(),
             rows: catalog.rows_of(name).rows,
             generation: catalog.table_generation(name, catalog.applied),
             replacement: catalog.last_replacement(name).cloned(),
@@ -106,6 +113,7 @@ impl CatalogService {
         let deleted = deletions.map(|deletion| DeclaredTable {
             schema: deletion.schema.clone(),
             first_types: BTreeMap::new(),
+            added_identifiers: Vec::new(),
             rows: deletion.rows,
             replacement: None,
             generation: catalog.table_generation(&deletion.schema.name, deletion.undone.index),
@@ -185,11 +193,7 @@ impl CatalogService {
         let remaining = view.visible().without(&documents.removed);
         warnings.extend(repeated_definitions(&remaining, &documents.tags));
         if view.hides_anything() && self.check_against(view.whole(), documents).await.is_err() {
-            let message = message!(
-                "conflicts_with_hidden",
-                "these documents conflict with other definitions: ask an admin to apply them"
-            );
-            return Err(Error::new(ErrorKind::Invalid, message));
+            return Err(Error::new(ErrorKind::Invalid, conflict_with_hidden()));
         }
         Ok(warnings)
     }
@@ -265,7 +269,9 @@ impl CatalogService {
             .clone()
             .any(|(known, new)| known.check_successor(new).is_err());
         let changes_tables = changes.any(|(known, new)| known != new);
-        if is_refused || (!changes_tables && documents.segments.is_empty()) {
+        let changes_conditions =
+            !documents.segments.is_empty() || documents.has_events_or_metrics();
+        if is_refused || !(changes_tables || changes_conditions) {
             return Ok(broken);
         }
         let zone = self.context.cluster()?.zone;
@@ -274,20 +280,15 @@ impl CatalogService {
         let tags = catalog.tags.values();
         for tag in tags.filter_map(|tag| tag.definitions.current()) {
             let is_concerned = changes_tables || tag.has_conditions();
-            if !is_concerned || documents.tags.iter().any(|new| new.name == tag.name) {
+            let mut checked = documents.tags.iter().chain(&documents.rederived_tags);
+            if !is_concerned || checked.any(|new| new.name == tag.name) {
                 continue;
             }
             let Err(error) = staged.check_tag(self.context.sql.sql(), tag).await else {
                 continue;
             };
             if before.check_tag(self.context.sql.sql(), tag).await.is_ok() {
-                broken.push(message!(
-                    "breaks_tag",
-                    "these documents would break tag `{tag}`, so include an updated definition of \
-                     it: {error}",
-                    tag = tag.name,
-                    error
-                ));
+                broken.push(broken_tag(tag, error.to_message()));
             }
         }
         Ok(broken)
@@ -295,7 +296,7 @@ impl CatalogService {
 }
 
 /// The error for the `problems` of definitions. A single one has its own ID at the top.
-fn rejection(problems: &[Message]) -> Error {
+pub(super) fn rejection(problems: &[Message]) -> Error {
     let mut message = Message::join(problems, "\n");
     if message.diagnostic.id == "in_definition" {
         *message.diagnostic = message

@@ -15,6 +15,7 @@ use tagma_core::{
     message,
     segment::Scope,
 };
+use tagma_delivery::inputs::address_objects;
 use tagma_delivery::{
     campaign::{self, CampaignSpec, Saver},
     channel,
@@ -30,9 +31,7 @@ use crate::{
     error::Result,
     service::{
         Context, connector, snapshots,
-        staging::{
-            delivery_inputs::address_objects, staged::StagedCatalog, takeover::takeover_warning,
-        },
+        staging::{staged::StagedCatalog, takeover::takeover_warning},
     },
 };
 
@@ -114,6 +113,7 @@ impl DeliveryDocuments {
             access.authorize_repository_campaigns()?;
             access.check_campaign(spec)?;
             warnings.extend(access.task_warning(spec));
+            warnings.extend(campaign::cancel_warning(catalog, spec));
             warnings.extend(campaign::approval_warning(catalog.records.iter(), spec)?);
             refuse_deprecated_in_campaign(context, spec).await?;
             if let Some(stored) = stored {
@@ -161,6 +161,7 @@ impl DeliveryDocuments {
         let (known, mut warnings) = (channel::list(catalog.records.iter())?, Vec::new());
         for new in &self.channels {
             let name = &new.name;
+            new.check_level(catalog.level)?;
             let change = channel::stage_document(catalog.records.iter(), &new.to_json())?;
             if change.is_some() {
                 context.caller.require(Permission::ManageChannels)?;

@@ -160,6 +160,10 @@ fn content<'c>(
     Some(match definition.kind {
         DefinitionKind::Table => (catalog.tables.get(name)?.current()?, Vec::new()),
         DefinitionKind::View => (catalog.views.get(name)?, Vec::new()),
+        DefinitionKind::BusinessEvent => {
+            (catalog.business_events.get(name)?.current()?, Vec::new())
+        }
+        DefinitionKind::Metric => (catalog.metrics.get(name)?.current()?, Vec::new()),
         DefinitionKind::Tag => {
             let tag = catalog.tags.get(name)?.definitions.current()?;
             (tag, tag.conditions().collect())

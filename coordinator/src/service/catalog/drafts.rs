@@ -9,7 +9,7 @@ use tagma_core::{
     catalog::{
         AUTHORSHIP_LEVEL, ApplyDocuments, Author, Catalog, DefinitionKind, DefinitionRef, Origin,
     },
-    document::{Document, TagPolicy, declared_tables, parse_documents_with, parse_json_document},
+    document::{Declarations, Document, TagPolicy, parse_documents_with, parse_json_document},
     limits::{DOCUMENT_BYTES_MAX, DOCUMENTS_MAX},
     schema::{IdentifierType, Name, TableSchema},
 };
@@ -45,6 +45,8 @@ pub(crate) struct Drafts {
     pub(crate) tag_operation: Option<TagOperation>,
     /// Tags that are deleted in the same entry.
     pub(crate) deleted_tags: Vec<Name>,
+    /// A business event or metric that is deleted in the same entry.
+    pub(crate) deleted: Option<DefinitionRef>,
 }
 
 impl Drafts {
@@ -110,6 +112,19 @@ impl Drafts {
         Err(Error::new(ErrorKind::Invalid, message))
     }
 
+    /// The tables, events and metrics of the request, and then those of the catalog.
+    fn declarations(&self, catalog: &Catalog) -> Declarations {
+        let texts = Vec::from_iter(self.files.iter().map(|(_, text)| text.as_str()));
+        let mut declared = Declarations::of(&texts);
+        for (json, _) in &self.edits {
+            if let Ok((_, document)) = read_edit(json, &[]) {
+                declared.add(document);
+            }
+        }
+        declared.add_stored(catalog);
+        declared
+    }
+
     /// Documents of all files, then segments; the catalog gives identifier types their numbers.
     ///
     /// # Errors
@@ -126,12 +141,8 @@ impl Drafts {
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         self.check_size(0)?;
-        let declared = self
-            .files
-            .iter()
-            .flat_map(|(_, text)| declared_tables(text));
-        let current = catalog.tables.values().filter_map(|table| table.current());
-        let tables: Vec<TableSchema> = declared.chain(current.cloned()).collect();
+        let declared = self.declarations(catalog);
+        let tables = declared.relations();
         let (mut wrong, mut deliveries) = (Vec::new(), DeliveryDocuments::default());
         for (json, revision) in &self.edits {
             match read_edit(json, &tables) {
@@ -149,6 +160,8 @@ impl Drafts {
             if wrong.len() >= WRONG_MAX {
                 break;
             }
+            let checked = declared.check(text, name);
+            wrong.extend(checked.err().map(|error| error.to_string().into()));
             let found = parse_documents_with(text, name, &tables);
             in_files += found.as_ref().map_or(0, Vec::len);
             self.check_size(in_files)?;
@@ -193,7 +206,8 @@ fn read_edit(json: &str, tables: &[TableSchema]) -> Result<(DefinitionRef, Docum
     match DefinitionRef::of_document(document.kind_name(), document.name()) {
         Some(edited) if edited.kind != DefinitionKind::Table => Ok((edited, document)),
         _ => {
-            let message = "an edit must be a tag, a segment, a template or a view";
+            let message = "an edit must be a tag, a segment, a template, a view, a business \
+                           event or a metric";
             Err(Error::new(ErrorKind::Invalid, message))
         }
     }
@@ -221,7 +235,9 @@ fn add(
     catalog: &Catalog,
 ) -> Result<()> {
     match document {
-        Document::Identifier(spec) => {
+        Document::Identifier(mut spec) => {
+            let known = existing(catalog, &spec.name);
+            spec.priority = spec.priority.or(known.map(|known| known.priority));
             let version = default_version(catalog, &spec.name);
             documents.identifiers.push(spec.into_type(0, version));
         }
@@ -229,6 +245,8 @@ fn add(
         Document::Tag(tag) => documents.tags.push(tag),
         Document::Segment(segment) => documents.segments.push(segment),
         Document::Template(template) => documents.templates.push(template),
+        Document::BusinessEvent(event) => documents.business_events.push(*event),
+        Document::Metric(metric) => documents.metrics.push(*metric),
         Document::View(view) => documents.views.push(*view),
         Document::Policy(policy) => {
             let invalid = |problem| {
@@ -295,6 +313,14 @@ fn refuse_doubles(documents: &ApplyDocuments) -> Result<()> {
             documents.identifiers.iter().map(|d| &d.name).collect(),
         ),
         names("table", documents.tables.iter().map(|d| &d.name).collect()),
+        names(
+            "business_event",
+            documents.business_events.iter().map(|d| &d.name).collect(),
+        ),
+        names(
+            "metric",
+            documents.metrics.iter().map(|d| &d.name).collect(),
+        ),
         names("tag", documents.tags.iter().map(|d| &d.name).collect()),
         names(
             "segment",

@@ -3,11 +3,14 @@
 use tagma_core::{
     Message,
     access::Permission,
-    catalog::{ApplyDocuments, Catalog, Purpose},
+    catalog::{ApplyDocuments, Purpose},
     message,
 };
 
-use crate::{error::Result, service::Context};
+use crate::{
+    error::Result,
+    service::{Context, authz::View},
+};
 
 /// Returns warnings about the hashed forms that the documents add.
 ///
@@ -15,9 +18,10 @@ use crate::{error::Result, service::Context};
 /// PermissionDenied if the caller may not re-resolve people, as such a form does if any exist.
 pub(super) fn check_new_forms(
     context: &Context,
-    catalog: &Catalog,
+    view: &View,
     documents: &ApplyDocuments,
 ) -> Result<Vec<Message>> {
+    let catalog = view.whole();
     let forms = catalog.new_hashed_forms(documents);
     let mut warnings = Vec::new();
     if forms.is_empty() {
@@ -50,6 +54,19 @@ pub(super) fn check_new_forms(
                 names
             ));
         }
+    }
+    // Frozen segments and lookalike lists have OneIDs, which need no digests.
+    let lists = view.visible().lists.iter();
+    let lists = lists.filter(|(_, list)| list.current().is_some_and(|own| own.identifiers > 0));
+    let lists = Vec::from_iter(lists.map(|(name, _)| name.as_str())).join("`, `");
+    if !lists.is_empty() {
+        warnings.push(message!(
+            "hashed_form_misses_lists",
+            "the static lists `{lists}` do not match people who have only a digest of `{names}`: \
+             write them again, especially those that exclude people",
+            lists,
+            names
+        ));
     }
     let has_refusals = |purpose| !catalog.refusals(purpose).parts.is_empty();
     if Purpose::ALL.into_iter().any(has_refusals) {

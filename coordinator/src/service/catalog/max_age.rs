@@ -246,7 +246,7 @@ impl ReadAnalysis<'_> {
             let reads = tag.conditions().flat_map(|expr| self.of_expression(expr));
             return reads.collect();
         }
-        let mut mentioned = summarize(&tag.sql).tables;
+        let mut mentioned = summarize(tag.executed_sql()).tables;
         mentioned.retain(|table| self.tables.contains_key(table));
         if mentioned.is_empty() {
             return Vec::new();

@@ -1,17 +1,22 @@
 //! Definitions: listing, planning and applying documents.
 
 mod add_columns;
+mod added_identifiers;
 mod apply;
+mod business_events;
 mod campaign_checks;
 pub(crate) mod changes;
 pub(super) mod definitions;
 mod delivery_documents;
 pub(crate) mod documents;
 pub(super) mod drafts;
+mod event_tags;
 mod hashed_forms;
 mod likely_mistakes;
 mod max_age;
 mod message_documents;
+pub(super) mod metric_effects;
+mod open_columns;
 mod origins;
 pub(super) mod plan;
 pub(crate) mod policy;

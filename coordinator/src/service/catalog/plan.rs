@@ -17,6 +17,7 @@ use super::{
     definitions::CatalogService,
     delivery_documents::add_key_changes,
     drafts::Drafts,
+    metric_effects::{MetricEffect, metric_effects},
     policy::add_policy_keys,
 };
 use crate::{
@@ -62,6 +63,8 @@ pub(crate) struct Planned {
     pub(crate) people: Option<ReresolvePreview>,
     /// Segments that would be other sets, or gone, by name.
     pub(crate) segments: Vec<SegmentEffect>,
+    /// Metrics that would have other definitions.
+    pub(crate) metrics: Vec<MetricEffect>,
     /// Index of the sizes.
     pub(crate) index: LogIndex,
     /// What `now()` meant.
@@ -171,13 +174,14 @@ impl CatalogService {
         let segments = stream::iter(effects).buffered(AT_ONCE);
         let segments = segments.try_collect().await?;
         let starts_reresolution = preview.after.reresolution != catalog.reresolution;
-        let people = match starts_reresolution || changes_rules(&preview) {
+        let people = match starts_reresolution || changes_rules(catalog, &preview) {
             true => Some(foretell(&self.context, &preview.after, extent.people).await?),
             false => None,
         };
         Ok(Planned {
             definitions: catalog.defined,
             people,
+            metrics: metric_effects(&self.context, &comparison.point, &preview.after).await?,
             segments,
             index,
             as_of: comparison.point.as_of,
@@ -206,7 +210,13 @@ impl CatalogService {
 }
 
 /// Whether a rule by which people are told apart would be another one.
-fn changes_rules(preview: &Preview) -> bool {
+fn changes_rules(catalog: &Catalog, preview: &Preview) -> bool {
+    let mut tables = catalog.tables.keys();
+    if tables.any(|table| {
+        preview.after.added_identifiers(table).len() > catalog.added_identifiers(table).len()
+    }) {
+        return true;
+    }
     let mut changes = preview.changes.iter();
     changes.any(|planned| {
         let change = &planned.change;

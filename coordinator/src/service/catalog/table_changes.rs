@@ -11,6 +11,7 @@ use tagma_core::{
     segment::{Expr, RowFigure, bind, parse},
     sql_text::{count_in, quoted},
 };
+use tagma_delivery::inputs::DeliveryInputs;
 use tagma_delivery::{campaign, list_specs, spec::Goal};
 use tagma_sql::analyse::summarize_tag;
 
@@ -22,16 +23,14 @@ use crate::{
         authz::View,
         connector::StoredConnector,
         read::{internal_sql::select, point::ReadPoint},
-        staging::{
-            delivery_inputs::DeliveryInputs, sql_dependencies::sql_reads, staged::StagedCatalog,
-        },
+        staging::{sql_dependencies::sql_reads, staged::StagedCatalog},
     },
 };
 
 /// How long to wait until the newest index is served.
 const SERVED_TIMEOUT: Duration = Duration::from_secs(30);
 
-fn hidden() -> Message {
+pub(super) fn hidden() -> Message {
     message!(
         "conflicts_with_hidden",
         "these documents would break something that you may not see: ask an admin to apply them"
@@ -55,7 +54,8 @@ struct Dependent {
 }
 
 impl CatalogService {
-    /// Checks the tables that `documents` convert or widen to text. Returns warnings.
+    /// Checks the tables that `documents` convert or widen to text, and the readers of the business
+    /// events and metrics that they change. Returns warnings.
     ///
     /// # Errors
     /// Invalid, naming everything that would break.
@@ -73,7 +73,7 @@ impl CatalogService {
         });
         let changes: Vec<TableChange<'_>> = changes.collect();
         let mut warnings = omitted_scope_warnings(catalog, documents);
-        if changes.is_empty() {
+        if changes.is_empty() && !documents.has_events_or_metrics() {
             return Ok(warnings);
         }
         self.context.reaches(ROW_CHANGES_LEVEL).await;
@@ -431,8 +431,12 @@ fn is_outdated(
     }
     let conditions = catalog.all_conditions(tag, catalog.applied);
     conditions.iter().any(|expr| {
-        let in_expr = |column: &Name| expr.columns().contains(column);
-        expr.tables().contains(&old.name) && old.outdates_live_reader(new, &in_expr)
+        let names = expr.tables().into_iter();
+        let mut events =
+            names.filter_map(|name| catalog.business_event_at(name.as_str(), catalog.applied));
+        let in_event = events.any(|event| event.tables().contains(&old.name));
+        let in_expr = |column: &Name| in_event || expr.columns().contains(column);
+        (in_event || expr.tables().contains(&old.name)) && old.outdates_live_reader(new, &in_expr)
     })
 }
 
@@ -469,7 +473,8 @@ fn definitions(view: &View, catalog: &Catalog, documents: &ApplyDocuments) -> Ve
         add("template", &template.name, is_visible, expressions);
     }
     for (name, saved) in &catalog.views {
-        let expressions = saved.expressions().into_iter().map(|(_, expr)| expr);
+        let expressions = saved.expressions_in(&catalog.event_scope(catalog.applied));
+        let expressions = expressions.into_iter().map(|(_, expr)| expr);
         let is_visible = view.visible().views.contains_key(name);
         add("view", name, is_visible, expressions.collect());
     }

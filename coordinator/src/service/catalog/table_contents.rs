@@ -1,6 +1,6 @@
 //! What the rows of a table contain: their time range, their events and the filled columns.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use futures::future::try_join;
 use tagma_core::{
@@ -32,6 +32,9 @@ const FIXED_COLUMNS: usize = 5;
 
 /// Contents by visible schema, time zone and [`rows_version`].
 type TableContentsCache = ResultCache<(TableSchema, Zone, LogIndex), TableContents, 128>;
+
+/// Numbers of rows by visible schema and [`rows_version`].
+type RowCountCache = ResultCache<(TableSchema, LogIndex), u64, 1024>;
 
 /// Counts and the time range of some rows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -93,6 +96,31 @@ impl CatalogService {
             index: point.index,
             as_of: point.as_of,
         })
+    }
+
+    /// The number of rows in effect that the caller may see in each table, and their index.
+    ///
+    /// # Errors
+    /// Those of reading at an index, and of the workers.
+    pub(crate) async fn count_rows(
+        &self,
+        read: &ReadRequest,
+    ) -> Result<(BTreeMap<String, u64>, LogIndex)> {
+        let context = &self.context;
+        let point = ReadPoint::resolve(context, read).await?;
+        let version = rows_version(&point.catalog, point.index);
+        let cache = context.state::<RowCountCache>();
+        let mut counts = BTreeMap::new();
+        for name in point.catalog.table_names_at(point.index) {
+            let key = (point.named_table(name.as_str())?, version);
+            let count = Box::pin(async {
+                let sql = format!("SELECT count(*) FROM {}", quoted(name));
+                let rows = select(context, &point, &sql).await;
+                rows.map(|rows| rows.first().map_or(0, |row| count_in(row, 0)))
+            });
+            counts.insert(name.to_string(), *cache.get(context, key, count).await?);
+        }
+        Ok((counts, point.index))
     }
 
     async fn scan(

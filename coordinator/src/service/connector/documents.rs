@@ -5,7 +5,7 @@ use tagma_channels::SecretValues;
 use tagma_core::{
     ErrorKind, LogIndex, Message,
     access::Permission,
-    catalog::{ApplyDocuments, Catalog},
+    catalog::{ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog},
     document::{KeyChange, OpaqueDocument},
     message,
     schema::{Name, TableKind, TableSchema},
@@ -104,6 +104,12 @@ pub(super) fn check_change(
             Message::new(format!("connector `{name}` {problem}"), *problem.diagnostic),
         ))
     };
+    if new.never_compares() && catalog.level < BUSINESS_EVENTS_LEVEL {
+        return conflict(message!(
+            "compare_never_level",
+            "can have `compare: never` only after every node is upgraded"
+        ));
+    }
     if others.iter().any(|other| other.name == *name) {
         return conflict("is defined more than once".into());
     }

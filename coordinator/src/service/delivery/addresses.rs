@@ -52,10 +52,7 @@ impl AddressSource {
         let copied = tag.and_then(copied_column);
         let mut origin = Self::newest(reader, copied.as_deref().unwrap_or(name))?.origin;
         if let Origin::Column(table, _) = &mut origin {
-            // Shards combine rows by the schema in the query, and never combine events.
-            table.kind = TableKind::Events;
-            table.key.clear();
-            table.version = None;
+            include_replaced_rows(table);
         }
         Ok(Self {
             origin,
@@ -89,6 +86,13 @@ impl AddressSource {
         });
         Ok(values.collect())
     }
+}
+
+/// Shards combine rows by the schema in the query, and never combine events.
+pub(super) fn include_replaced_rows(table: &mut TableSchema) {
+    table.kind = TableKind::Events;
+    table.key.clear();
+    table.version = None;
 }
 
 /// A digest reaches no one, and would disclose the number to the channel.
@@ -147,7 +151,7 @@ fn copied_column(tag: &TagDefinition) -> Option<String> {
     }
 }
 
-async fn newest_values(
+pub(super) async fn newest_values(
     reader: &PeopleReader,
     table: &TableSchema,
     column: &Name,

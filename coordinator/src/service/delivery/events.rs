@@ -2,6 +2,7 @@
 //!
 //! A row keeps its arrival number when it moves to another person, or returns after an undo. The
 //! new rows are therefore those above a number, at any later snapshot and under any leader.
+//! Keyed tables and business events are read by [`super::changes`].
 
 use std::{
     collections::HashSet,
@@ -14,10 +15,11 @@ use std::{
 use arrow::array::RecordBatch;
 use futures::{StreamExt, TryStreamExt, stream::BoxStream};
 use tagma_core::{
-    ErrorKind, LogIndex, Message, OneId, RowSeq, Value,
+    ErrorKind, LogIndex, Message, OneId, RowSeq, ToMessage, Value,
+    business_event::EventView,
     catalog::Catalog,
     message,
-    schema::{Column, ColumnType, Name, RowSelection, TableKind, TableSchema},
+    schema::{Column, ColumnType, RowSelection, TableKind, TableSchema},
     segment::{Expr, Scalar},
     sql_text::quoted,
     time::{TimeError, Zone, local_date, local_midnight, print_date, print_timestamp, zone},
@@ -25,7 +27,8 @@ use tagma_core::{
 use tagma_delivery::{EventQuery, EventRow, NEW_EVENTS_MAX};
 
 use super::{
-    goals::{SEQ, TIME_MAX, TIME_MIN},
+    changes::{Source, appended_origin},
+    goals::{SEQ, TIME_MAX, TIME_MIN, add_arrival_column},
     people::PeopleReader,
     table_rows::{ranges, stored_column},
     values::{cell, oneids},
@@ -33,7 +36,7 @@ use super::{
 use crate::{
     clock::now_micros,
     error::{Error, Result},
-    service::{Context, read::point::ReadRequest},
+    service::Context,
 };
 
 /// A position in the rows of a table.
@@ -47,7 +50,7 @@ struct Position {
     next: i64,
 }
 
-/// A valid query as SQL.
+/// A valid query of an `events` table as SQL.
 struct Selection {
     /// With the arrival number as a column.
     table: TableSchema,
@@ -102,10 +105,13 @@ pub(super) async fn new_events(
     after: Option<&str>,
 ) -> Result<(Vec<EventRow>, String)> {
     let after = after.map(Position::parse).transpose()?;
-    if let Some(same) = after.and_then(|after| unchanged(&context, query, after)) {
+    if let Some(same) = after.filter(|after| is_unchanged(&context, query, *after)) {
         return Ok((Vec::new(), same.to_string()));
     }
     let reader = PeopleReader::latest(context).await?;
+    if reader.has_changes(&query.table) {
+        return new_changes(&reader, query, after).await;
+    }
     let mut selection = Arc::new(Selection::new(&reader, query)?);
     let mut position = Position::after(reader.point.index);
     let Some(after) = after else {
@@ -128,21 +134,56 @@ pub(super) async fn new_events(
     Ok((rows, position.to_string()))
 }
 
-/// The next position, if the catalog shows that the table has no rows after this one.
-fn unchanged(context: &Context, query: &EventQuery, after: Position) -> Option<Position> {
-    let (served, catalog) = (*context.served.watch().borrow(), context.catalog());
-    let table = catalog.table_at(&query.table.to_lowercase(), catalog.applied)?;
-    if catalog.input_changes.last_of_rows([&table.name]) > after.index {
-        return None;
+async fn new_changes(
+    reader: &PeopleReader,
+    query: &EventQuery,
+    after: Option<Position>,
+) -> Result<(Vec<EventRow>, String)> {
+    let sources = Source::all(reader, query)?;
+    let mut position = Position::after(reader.point.index);
+    let Some(after) = after else {
+        return Ok((Vec::new(), position.to_string()));
+    };
+    let mut arrivals = after.next..position.next;
+    let mut rows = Vec::new();
+    for source in sources {
+        rows.extend(source.new_events(reader, query, &mut arrivals).await?);
     }
-    // The index must stay readable, because the next rows are compared with that snapshot.
-    let index = served.min(catalog.applied);
-    let must_move = query.omits_repeats && table.kind == TableKind::Keyed && index > after.index;
-    Some(if must_move {
-        Position::after(index)
-    } else {
-        after
-    })
+    rows.sort_unstable_by_key(|row| row.arrival);
+    let next = rows
+        .get(NEW_EVENTS_MAX)
+        .map_or(arrivals.end, |row| row.arrival.min(arrivals.end));
+    rows.retain(|row| row.arrival < next);
+    if next < position.next {
+        position = Position { next, ..after };
+    }
+    Ok((rows, position.to_string()))
+}
+
+/// As [`tagma_delivery::Host::old_events`].
+pub(super) async fn old_events(
+    reader: &PeopleReader,
+    query: &EventQuery,
+    between: [&str; 2],
+) -> Result<u64> {
+    let arrivals = Position::parse(between[0])?.next..Position::parse(between[1])?.next;
+    let mut count = 0;
+    for source in Source::all(reader, query)? {
+        count += source.count_old(reader, query.since, &arrivals).await?;
+    }
+    Ok(count)
+}
+
+/// Whether the catalog shows that the query's tables have no rows after a position.
+fn is_unchanged(context: &Context, query: &EventQuery, after: Position) -> bool {
+    let catalog = context.catalog();
+    let name = query.table.to_lowercase();
+    let changes = &catalog.input_changes;
+    if let Some(event) = catalog.business_event_at(&name, catalog.applied) {
+        return changes.last_of_rows(event.sources.iter().map(|one| &one.table)) <= after.index;
+    }
+    let table = catalog.table_at(&name, catalog.applied);
+    table.is_some_and(|table| changes.last_of_rows([&table.name]) <= after.index)
 }
 
 /// Sorts rows by arrival and keeps one call's. Returns the arrival of the first that it dropped.
@@ -154,26 +195,54 @@ fn keep_first(rows: &mut Vec<Identified>) -> Option<i64> {
 }
 
 impl PeopleReader {
+    /// The table, or the view of a business event, whose rows start a campaign or end a wait.
+    pub(super) fn trigger_table(&self, name: &str) -> Result<TableSchema> {
+        let Some(event) = self.business_event(name) else {
+            return self.people_table(name);
+        };
+        let scope = self.point.catalog.event_scope(self.point.index);
+        let view = event.view_schema(EventView::Lines, &scope);
+        view.map_err(|error| invalid(error.to_message()))
+    }
+
+    /// Whether this is a business event or a `keyed` table.
+    pub(super) fn has_changes(&self, name: &str) -> bool {
+        self.business_event(name).is_some()
+            || self
+                .people_table(name)
+                .is_ok_and(|table| table.kind == TableKind::Keyed)
+    }
+
     /// As [`tagma_delivery::Host::events`].
     pub(super) async fn events(
         &self,
         query: &EventQuery,
         people: Option<&[OneId]>,
     ) -> Result<BoxStream<'static, Result<Vec<EventRow>>>> {
-        let selection = Arc::new(Selection::new(self, query)?);
-        let among = people.map(|people| match people {
-            [] => "FALSE".to_owned(),
-            _ => format!("({})", ranges(people)),
-        });
-        let pages = selection.read(self, query.since, among.as_slice()).await?;
+        let mut all = Vec::new();
+        if self.has_changes(&query.table) {
+            for source in Source::all(self, query)? {
+                all.push(source.events(self, query, people).await?);
+            }
+        } else {
+            let selection = Arc::new(Selection::new(self, query)?);
+            let among = people.map(|people| match people {
+                [] => "FALSE".to_owned(),
+                _ => format!("({})", ranges(people)),
+            });
+            let pages = selection.read(self, query.since, among.as_slice()).await?;
+            all.push(
+                pages
+                    .map_ok(|page| Vec::from_iter(page.into_iter().map(|row| row.0)))
+                    .boxed(),
+            );
+        }
         let people = people.map(<[OneId]>::to_vec);
-        let pages = pages.map_ok(move |page| {
-            let is_wanted = |row: &EventRow| {
-                let people = people.as_ref();
-                people.is_none_or(|people| people.binary_search(&row.oneid).is_ok())
-            };
-            let rows = page.into_iter().map(|row| row.0);
-            rows.filter(is_wanted).collect()
+        let pages = futures::stream::select_all(all).map_ok(move |mut rows| {
+            if let Some(people) = &people {
+                rows.retain(|row| people.binary_search(&row.oneid).is_ok());
+            }
+            rows
         });
         Ok(pages.boxed())
     }
@@ -182,7 +251,7 @@ impl PeopleReader {
 impl Selection {
     /// Checks every name against what the reader's caller may see.
     fn new(reader: &PeopleReader, query: &EventQuery) -> Result<Self> {
-        let mut table = reader.people_table(&query.table)?;
+        let mut table = reader.trigger_table(&query.table)?;
         if table.kind == TableKind::Attributes {
             return Err(invalid(message!(
                 "event_table_kind",
@@ -204,19 +273,14 @@ impl Selection {
             columns.push(column(property)?);
         }
         // A timestamp tells a person's events apart, which a date does not.
-        if query.omits_repeats && table.kind == TableKind::Keyed {
-            columns.extend(table.key.iter().map(quoted));
-        } else if query.omits_repeats && time_type(&table) != Some(ColumnType::Timestamp) {
+        if query.omits_repeats && time_type(&table) != Some(ColumnType::Timestamp) {
             columns.extend(table.columns.iter().map(|column| quoted(&column.name)));
         }
+        condition_sql(reader, &table, query.cancel.as_ref())?;
         let filter = condition_sql(reader, &table, query.filter.as_ref())?;
         let zone_name = table.timezone.as_ref();
         let zone = zone(zone_name.unwrap_or(&reader.point.cluster_zone)).map_err(time_error)?;
-        // Shards read the columns of the schema in the query by name, including hidden ones.
-        table.columns.push(Column {
-            name: Name::new(SEQ).expect("a valid name"),
-            column_type: ColumnType::Int,
-        });
+        add_arrival_column(&mut table);
         Ok(Self {
             table,
             filter,
@@ -230,7 +294,7 @@ impl Selection {
 
     /// Whether a row's identity is its timestamp and its key.
     fn is_identified_by_time(&self) -> bool {
-        self.table.kind != TableKind::Keyed && time_type(&self.table) == Some(ColumnType::Timestamp)
+        time_type(&self.table) == Some(ColumnType::Timestamp)
     }
 
     /// Also reads all columns of the rows whose timestamp is null, which tell those apart.
@@ -277,13 +341,9 @@ impl Selection {
         let Some(time) = since else {
             return self.select(reader, None, conditions).await;
         };
-        let mut alternatives = self.since_sql(time)?;
         // A scan of events skips old rows by each condition alone, but not by their disjunction.
-        if self.table.kind == TableKind::Keyed {
-            alternatives = vec![format!("({})", alternatives.join(" OR "))];
-        }
         let mut all = Vec::new();
-        for recent in alternatives {
+        for recent in self.since_sql(time)? {
             let conditions = [conditions, &[recent]].concat();
             all.push(self.select(reader, since, &conditions).await?);
         }
@@ -346,7 +406,9 @@ impl Selection {
             let mut hasher = DefaultHasher::new();
             (&time, &key, cells.as_slice()).hash(&mut hasher);
             let (hash, has_time) = (hasher.finish(), !time.is_null());
-            let (earliest, time) = self.times(&time, arrival)?;
+            let name = if key.is_null() { &time } else { &key };
+            let origin = Some(appended_origin(&self.table.name, name));
+            let (earliest, time) = row_times(&time, arrival, self.zone, &self.catalog)?;
             let event = EventRow {
                 oneid,
                 arrival,
@@ -355,25 +417,11 @@ impl Selection {
                 key,
                 conditions,
                 properties,
+                origin,
             };
             rows.push((event, Identity { hash, has_time }));
         }
         Ok(rows)
-    }
-
-    /// The earliest and the latest time at which a row's event can have happened.
-    fn times(&self, time: &Value, arrival: i64) -> Result<(i64, i64)> {
-        let arrived = || self.catalog.arrival_time(RowSeq(arrival).index());
-        Ok(match *time {
-            Value::Timestamp(time) => (time, time),
-            Value::Date(day) => {
-                let midnight = |day| local_midnight(day, self.zone).map_err(time_error);
-                let (start, end) = (midnight(day)?, midnight(day + 1)?);
-                let arrived = arrived().map_or(end, |time| time.0);
-                (start, arrived.min(end - 1).max(start))
-            }
-            _ => arrived().map_or((TIME_MIN, TIME_MIN), |time| (time.0, time.0)),
-        })
     }
 
     /// Removes the rows that their people already had at a position.
@@ -383,26 +431,12 @@ impl Selection {
         before: Position,
         rows: &mut Vec<Identified>,
     ) -> Result<()> {
-        let (context, point) = (&reader.context, &reader.point);
-        let mut read = ReadRequest {
-            index: Some(point.index),
-            as_of: Some(point.as_of),
-            ..ReadRequest::default()
-        };
+        let PeopleReader { context, point } = reader;
         let mut since = None;
-        if self.table.kind == TableKind::Keyed {
-            // The new rows have replaced the earlier ones, which only the old snapshot shows.
-            read.index = Some(before.index);
-        } else if rows.iter().all(|row| row.1.has_time) {
+        if rows.iter().all(|row| row.1.has_time) {
             since = rows.iter().map(|row| row.0.earliest).min();
         }
-        let earlier = match PeopleReader::at(context.unrestricted(), &read).await {
-            Err(error) if error.kind() == ErrorKind::Expired => {
-                rows.retain(|row| row.0.time >= before.time);
-                return Ok(());
-            }
-            other => other?,
-        };
+        let earlier = reader.unrestricted().await?;
         context.directory.reached_soon(point.index).await?;
         let map = context.directory.snapshot();
         let person = |row: &Identified| (map.forest().root(row.0.oneid), row.1);
@@ -426,12 +460,32 @@ impl Selection {
     }
 }
 
+/// The earliest and the latest time at which a row's event can have happened.
+pub(super) fn row_times(
+    time: &Value,
+    arrival: i64,
+    zone: Zone,
+    catalog: &Catalog,
+) -> Result<(i64, i64)> {
+    let arrived = || catalog.arrival_time(RowSeq(arrival).index());
+    Ok(match *time {
+        Value::Timestamp(time) => (time, time),
+        Value::Date(day) => {
+            let midnight = |day| local_midnight(day, zone).map_err(time_error);
+            let (start, end) = (midnight(day)?, midnight(day + 1)?);
+            let arrived = arrived().map_or(end, |time| time.0);
+            (start, arrived.min(end - 1).max(start))
+        }
+        _ => arrived().map_or((TIME_MIN, TIME_MIN), |time| (time.0, time.0)),
+    })
+}
+
 fn time_type(table: &TableSchema) -> Option<ColumnType> {
     Some(table.column(table.time.as_ref()?.as_str())?.column_type)
 }
 
 /// A row condition as SQL. Binding reports unknown names and wrong types as it does for a segment.
-fn condition_sql(
+pub(super) fn condition_sql(
     reader: &PeopleReader,
     table: &TableSchema,
     condition: Option<&String>,
@@ -441,6 +495,7 @@ fn condition_sql(
         events: Vec::new(),
         filter: condition.cloned(),
         days: None,
+        business_event: None,
     };
     let wrong = |problem: String| {
         invalid(message!(
@@ -456,7 +511,7 @@ fn condition_sql(
     selection.filter_sql().map_err(wrong)
 }
 
-fn time_error(error: TimeError) -> Error {
+pub(super) fn time_error(error: TimeError) -> Error {
     Error::wrap(ErrorKind::Invalid, &error)
 }
 
@@ -479,6 +534,7 @@ mod tests {
                 key: Value::Null,
                 conditions: Vec::new(),
                 properties: Vec::new(),
+                origin: None,
             };
             (event, Identity::default())
         };

@@ -24,6 +24,7 @@ use tagma_core::{
 use tagma_delivery::{GoalRow, spec::Goal};
 
 use super::{
+    changes::GoalTimes,
     people::PeopleReader,
     table_rows::stored_column,
     values::{malformed, oneids},
@@ -45,6 +46,10 @@ impl PeopleReader {
         from: i64,
         until: i64,
     ) -> Result<BoxStream<'static, Result<Vec<GoalRow>>>> {
+        let [from, until] = [from, until].map(|at| at.clamp(TIME_MIN, TIME_MAX));
+        if let Some(event) = self.business_event(&goal.table) {
+            return self.event_goal_rows(event, goal, from, until).await;
+        }
         let mut table = self.people_table(&goal.table)?;
         let Some(time) = table.time.clone() else {
             let problem = message!(
@@ -54,31 +59,28 @@ impl PeopleReader {
             );
             return Err(invalid(problem));
         };
-        let selection = RowSelection {
-            table: table.name.clone(),
-            events: Vec::new(),
-            filter: goal.filter.clone(),
-            days: None,
-        };
-        // Binding reports unknown names and wrong types as it does for a segment.
-        let rows = Box::new(selection.filtered().map_err(invalid)?);
-        let exists = Expr::Leaf(Scalar::Exists(rows));
-        self.point.bind_saved(&[&exists])?;
-
+        let selection = self.goal_selection(&table.name, goal)?;
         let source = selection.sql_source().map_err(invalid)?;
         let keyword = goal.filter.as_ref().map_or("WHERE", |_| "AND");
         let value = value_sql(&table, goal)?;
-        let [from, until] = [from, until].map(|at| at.clamp(TIME_MIN, TIME_MAX));
         let is_dated = table.queried_type(&time) == Some(ColumnType::Date);
         let time = quoted(&time);
+        let changed = GoalTimes::read(self, goal, from..until).await?;
+        add_arrival_column(&mut table);
         if !is_dated {
-            let [from, until] = [from, until].map(print_timestamp);
+            let [start, end] = [changed.span.start, changed.span.end].map(print_timestamp);
             let sql = format!(
-                "SELECT oneid, {value} AS goal_value, CAST({time} AS TIMESTAMP) AS goal_time \
-                 {source} {keyword} {time} >= TIMESTAMP '{from}' AND {time} < TIMESTAMP '{until}'"
+                "SELECT oneid, {value} AS goal_value, CAST({time} AS TIMESTAMP) AS goal_time, \
+                 {SEQ} AS goal_arrival {source} {keyword} {time} >= TIMESTAMP '{start}' AND \
+                 {time} < TIMESTAMP '{end}'"
             );
             let batches = self.select(&table, &sql).await?;
-            return Ok(batches.map(|batch| timestamped_rows(&batch?)).boxed());
+            let pages = batches.map(move |batch| {
+                let mut rows = timestamped_rows(&batch?, &changed)?;
+                rows.retain(|row| row.time >= from && row.earliest < until);
+                Ok(rows)
+            });
+            return Ok(pages.boxed());
         }
         let zone_name = table.timezone.as_ref().unwrap_or(&self.point.cluster_zone);
         let zone = zone(zone_name).map_err(time_error)?;
@@ -86,25 +88,43 @@ impl PeopleReader {
         let sql = format!(
             "SELECT oneid, {value} AS goal_value, {time} AS goal_day, {SEQ} AS goal_arrival \
              {source} {keyword} {time} >= DATE '{}' AND {time} <= DATE '{}'",
-            day(from)?,
-            day(until)?
+            day(changed.span.start)?,
+            day(changed.span.end)?
         );
-        // Shards read the columns of the schema in the query by name, including hidden ones.
-        table.columns.push(Column {
-            name: Name::new(SEQ).expect("a valid name"),
-            column_type: ColumnType::Int,
-        });
         let (batches, catalog) = (self.select(&table, &sql).await?, self.context.catalog());
         let pages = batches.map(move |batch| {
-            let mut rows = dated_rows(&batch?, zone, &catalog)?;
+            let mut rows = dated_rows(&batch?, &changed, zone, &catalog)?;
             rows.retain(|row| row.time >= from && row.earliest < until);
             Ok(rows)
         });
         Ok(pages.boxed())
     }
+
+    /// The goal's rows. Binding reports unknown names and wrong types as it does for a segment.
+    pub(super) fn goal_selection(&self, table: &Name, goal: &Goal) -> Result<RowSelection> {
+        let selection = RowSelection {
+            table: table.clone(),
+            events: Vec::new(),
+            filter: goal.filter.clone(),
+            days: None,
+            business_event: None,
+        };
+        let rows = Box::new(selection.filtered().map_err(invalid)?);
+        self.point
+            .bind_saved(&[&Expr::Leaf(Scalar::Exists(rows))])?;
+        Ok(selection)
+    }
 }
 
-fn value_sql(table: &TableSchema, goal: &Goal) -> Result<String> {
+/// Shards read the columns of the schema in a query by name, including hidden ones.
+pub(super) fn add_arrival_column(table: &mut TableSchema) {
+    table.columns.push(Column {
+        name: Name::new(SEQ).expect("a valid name"),
+        column_type: ColumnType::Int,
+    });
+}
+
+pub(super) fn value_sql(table: &TableSchema, goal: &Goal) -> Result<String> {
     let Some(value) = &goal.value else {
         return Ok("0".to_owned());
     };
@@ -121,48 +141,72 @@ fn value_sql(table: &TableSchema, goal: &Goal) -> Result<String> {
     }
 }
 
-fn timestamped_rows(batch: &RecordBatch) -> Result<Vec<GoalRow>> {
+fn timestamped_rows(batch: &RecordBatch, changed: &GoalTimes) -> Result<Vec<GoalRow>> {
     let times = batch.column(2).as_primitive::<TimestampMicrosecondType>();
-    decode(batch, &|row| Ok((times.value(row), times.value(row))))
-}
-
-fn dated_rows(batch: &RecordBatch, zone: Zone, catalog: &Catalog) -> Result<Vec<GoalRow>> {
-    let days = batch.column(2).as_primitive::<Date32Type>();
-    let arrivals = batch.column(3).as_primitive::<Int64Type>();
-    decode(batch, &|row| {
-        let midnight = |day| local_midnight(day, zone).map_err(time_error);
-        let (start, end) = (midnight(days.value(row))?, midnight(days.value(row) + 1)?);
-        let arrival = catalog.arrival_time(RowSeq(arrivals.value(row)).index());
-        let arrival = arrival.map_or(end, |time| time.0);
-        Ok((start, arrival.min(end - 1).max(start)))
+    decode(batch, changed, &|row| {
+        Ok((times.value(row), times.value(row)))
     })
 }
 
-/// `times` returns the earliest and the latest time of a row.
-fn decode(
+fn dated_rows(
     batch: &RecordBatch,
+    changed: &GoalTimes,
+    zone: Zone,
+    catalog: &Catalog,
+) -> Result<Vec<GoalRow>> {
+    let days = batch.column(2).as_primitive::<Date32Type>();
+    let arrivals = batch.column(3).as_primitive::<Int64Type>();
+    decode(batch, changed, &|row| {
+        dated_times(days.value(row), arrivals.value(row), zone, catalog)
+    })
+}
+
+/// The earliest and the latest time of a row that has only a date.
+pub(super) fn dated_times(
+    day: i32,
+    arrival: i64,
+    zone: Zone,
+    catalog: &Catalog,
+) -> Result<(i64, i64)> {
+    let start = local_midnight(day, zone).map_err(time_error)?;
+    let end = local_midnight(day + 1, zone).map_err(time_error)?;
+    let arrival = catalog.arrival_time(RowSeq(arrival).index());
+    let arrival = arrival.map_or(end, |time| time.0);
+    Ok((start, arrival.min(end - 1).max(start)))
+}
+
+/// `times` returns the earliest and the latest time of a row that is not among `changed`.
+pub(super) fn decode(
+    batch: &RecordBatch,
+    changed: &GoalTimes,
     times: &dyn Fn(usize) -> Result<(i64, i64)>,
 ) -> Result<Vec<GoalRow>> {
     let values = cast(batch.column(1), &DataType::Float64).map_err(malformed)?;
     let values = values.as_primitive::<Float64Type>();
+    let arrivals = batch.column(3).as_primitive::<Int64Type>();
     let rows = oneids(batch)?.into_iter().enumerate().map(|(row, oneid)| {
-        let (earliest, time) = times(row)?;
+        let (earliest, time) = changed
+            .of(arrivals.value(row))
+            .map_or_else(|| times(row), Ok)?;
         let value = values.is_valid(row).then(|| values.value(row));
         Ok(GoalRow {
             oneid,
             time,
             earliest,
             value: value.unwrap_or(0.0),
+            paid: 0.0,
+            net: 0.0,
+            is_refund: false,
         })
     });
     rows.collect()
 }
 
-fn time_error(error: TimeError) -> Error {
+pub(super) fn time_error(error: TimeError) -> Error {
     invalid(error.to_string())
 }
 
-fn invalid(problem: impl Into<Message>) -> Error {
+pub(super) fn invalid(problem: impl Into<Message>) -> Error {
     let problem = problem.into();
     Error::new(
         ErrorKind::Invalid,

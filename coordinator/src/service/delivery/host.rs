@@ -13,16 +13,19 @@ use tagma_core::{
     id::PeopleList,
 };
 use tagma_delivery::{
-    ErasedPeople, EventQuery, EventRow, Field, GoalRow, Host, InputChange, OutcomeRow, Pages,
-    Person, Result, TagChange, spec::Goal,
+    AddressRules, ErasedPeople, EventQuery, EventRow, Field, GoalRow, Host, InputChange,
+    OutcomeRow, Pages, Person, Result, RowState, TagChange, TiedRow, consent::ColumnValues,
+    spec::Goal,
 };
 use tagma_host::Node;
 
 use super::{
+    address_rules::IdentifierRules,
+    consent_columns::column_values,
     entries::EntryPolls,
     erased::erased_people,
-    events::new_events,
-    input_changes::{input_change, segment_definitions},
+    events::{new_events, old_events},
+    input_changes::{failed_tag, input_change, input_definitions, segment_definitions},
     outcomes::{OutcomeWriter, read_outcomes},
     people::{PeopleReader, parsed},
 };
@@ -181,6 +184,19 @@ impl Host for ClusterHost {
         Ok(found.iter().collect())
     }
 
+    async fn column_values(
+        &self,
+        table: &str,
+        column: &str,
+        people: &[OneId],
+    ) -> Result<Vec<ColumnValues>> {
+        Ok(column_values(&self.context, table, column, people).await?)
+    }
+
+    fn address_rules(&self) -> Option<Box<dyn AddressRules>> {
+        Some(Box::new(IdentifierRules::new(self.context.clone())))
+    }
+
     fn sharing_revision(&self) -> Option<LogIndex> {
         let catalog = self.context.catalog();
         let revision = catalog.refusals_revision(Purpose::Sharing);
@@ -253,6 +269,13 @@ impl Host for ClusterHost {
         Ok(pages.map_err(Into::into).boxed())
     }
 
+    async fn goal_has_amounts(&self, author: &str, goal: &Goal) -> Result<bool> {
+        let reader = self.reader(author).await?;
+        Ok(reader
+            .business_event(&goal.table)
+            .is_some_and(|event| event.has_amount()))
+    }
+
     async fn entered(
         &self,
         author: &str,
@@ -286,6 +309,36 @@ impl Host for ClusterHost {
         Ok(pages.map_err(Into::into).boxed())
     }
 
+    async fn old_events(
+        &self,
+        author: &str,
+        query: &EventQuery,
+        between: [&str; 2],
+    ) -> Result<u64> {
+        Ok(old_events(&self.reader(author).await?, query, between).await?)
+    }
+
+    async fn row_states(
+        &self,
+        author: &str,
+        query: &EventQuery,
+        rows: &[TiedRow],
+    ) -> Result<Vec<RowState>> {
+        Ok(self.reader(author).await?.row_states(query, rows).await?)
+    }
+
+    fn last_undo(&self) -> Option<LogIndex> {
+        let catalog = self.context.catalog();
+        let undone = catalog
+            .producers
+            .values()
+            .filter_map(|one| one.load.as_ref()?.undone);
+        undone
+            .filter(|undone| undone.people.gone > 0)
+            .filter_map(|undone| undone.settled)
+            .max()
+    }
+
     async fn set_tag(&self, author: &str, change: &TagChange, people: &[OneId]) -> Result<()> {
         Ok(self.reader(author).await?.set_tag(change, people).await?)
     }
@@ -301,6 +354,14 @@ impl Host for ClusterHost {
 
     fn segment_definitions(&self, expr: &str) -> BTreeMap<String, String> {
         segment_definitions(&self.context.catalog(), expr)
+    }
+
+    fn input_definitions(&self, expr: &str) -> BTreeMap<String, String> {
+        input_definitions(&self.context.catalog(), expr)
+    }
+
+    fn failed_tag(&self, expr: &str) -> Option<String> {
+        failed_tag(&self.context.catalog(), expr)
     }
 
     async fn awaits_refresh(&self, expr: &str, time: i64) -> Result<bool> {

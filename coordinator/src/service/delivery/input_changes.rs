@@ -6,9 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use tagma_core::{
     LogIndex,
     catalog::{Catalog, DataObject, Published, TagState},
-    segment::references,
+    schema::TagDefinition,
+    segment::{Expr, lists, references},
 };
 use tagma_delivery::{InputChange, WaveCause};
+use tagma_sql::analyse::summarize_tag;
 use tagma_tag_health::same_computation;
 
 use super::{
@@ -56,6 +58,84 @@ pub(super) fn segment_definitions(catalog: &Catalog, expr: &str) -> BTreeMap<Str
             if found.insert(name.to_string(), definition).is_none() {
                 open.extend(references(&segment.expr));
             }
+        }
+    }
+    found
+}
+
+/// The expressions and tags on which an expression depends, directly or not.
+#[derive(Default)]
+pub(in crate::service) struct Dependencies<'a> {
+    /// Itself, saved segments and the conditions of tags.
+    pub(in crate::service) exprs: Vec<&'a Expr>,
+    pub(in crate::service) tags: Vec<&'a TagDefinition>,
+}
+
+impl<'a> Dependencies<'a> {
+    pub(in crate::service) fn of(catalog: &'a Catalog, exprs: &'a [Expr]) -> Self {
+        let now = catalog.applied;
+        let mut found = Self::default();
+        let mut open = Vec::from_iter(exprs);
+        let mut segments = BTreeSet::new();
+        while let Some(expr) = open.pop() {
+            found.exprs.push(expr);
+            let new = references(expr)
+                .into_iter()
+                .filter(|name| segments.insert(*name));
+            open.extend(new.filter_map(|name| Some(&catalog.segment_at(name.as_str(), now)?.expr)));
+            let mut names = Vec::from_iter(expr.tags().into_iter().cloned());
+            while let Some(name) = names.pop() {
+                let tag = catalog.tag_called(name.as_str(), now);
+                let Some(tag) = tag.filter(|tag| found.tags.iter().all(|one| one.name != tag.name))
+                else {
+                    continue;
+                };
+                found.tags.push(tag);
+                open.extend(tag.conditions());
+                let sql = summarize_tag(tag);
+                names.extend(sql.columns.iter().filter(|one| sql.names_tag(one)).cloned());
+            }
+        }
+        found
+    }
+
+    /// The tags that have kept older values because their last run failed.
+    pub(in crate::service) fn failed_tags(&self, catalog: &Catalog) -> Vec<String> {
+        let names = self.tags.iter().map(|tag| tag.name.as_str());
+        let published = names.filter(|name| catalog.version_at(name, catalog.applied).is_some());
+        let failed = published.filter(|name| catalog.failing_at(name, catalog.applied).is_some());
+        failed.map(str::to_owned).collect()
+    }
+}
+
+/// As [`tagma_delivery::Host::failed_tag`].
+pub(super) fn failed_tag(catalog: &Catalog, expr: &str) -> Option<String> {
+    let exprs = [parsed(expr).ok()?];
+    Dependencies::of(catalog, &exprs).failed_tags(catalog).pop()
+}
+
+/// As [`tagma_delivery::Host::input_definitions`].
+pub(super) fn input_definitions(catalog: &Catalog, expr: &str) -> BTreeMap<String, String> {
+    let expr = parsed(expr).ok();
+    let read = Dependencies::of(catalog, expr.as_slice());
+    let mut found = BTreeMap::new();
+    for tag in &read.tags {
+        let values = Vec::from_iter(tag.rules.iter().map(|rule| rule.value.to_text()));
+        let definition = format!("{}\n{}", tag.executed_sql(), values.join("\n"));
+        found.insert(format!("tag {}", tag.name), definition);
+    }
+    for (position, expr) in read.exprs.iter().enumerate() {
+        found.insert(format!("condition {position}"), expr.to_string());
+        for name in lists(expr) {
+            let last = catalog
+                .lists
+                .get(name)
+                .and_then(|list| list.iter().next_back());
+            found.extend(last.map(|(index, _)| (format!("list {name}"), index.to_string())));
+        }
+        for name in expr.tables() {
+            let version = catalog.business_event_version(name.as_str(), catalog.applied);
+            found.extend(version.map(|index| (format!("event {name}"), index.to_string())));
         }
     }
     found

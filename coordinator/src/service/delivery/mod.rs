@@ -3,26 +3,38 @@
 //! The logic of deliveries and campaigns is in `tagma_delivery`. This module only reads people for
 //! it, and stores its records, objects and outcome rows.
 
+mod address_rules;
 mod addresses;
+mod changes;
+mod consent_columns;
 mod entries;
 mod erased;
 pub(crate) mod erasure;
+mod event_goals;
 mod events;
 mod goals;
 mod host;
-mod input_changes;
+pub(super) mod input_changes;
 mod leader_engine;
 mod links;
 mod outcomes;
 mod people;
+mod person_consent;
+pub(crate) mod program;
 mod sample_event;
 mod set_tag;
 mod table_rows;
 mod task_contacts;
 pub(super) mod values;
 
+pub(in crate::service) use self::consent_columns::unbound_warnings;
+pub(crate) use self::consent_columns::{
+    consent_warnings, list_consent_columns, set_consent_column,
+};
+pub(crate) use self::event_goals::goal_notices;
 pub(crate) use self::host::ClusterHost;
 pub(crate) use self::leader_engine::LeaderEngine;
 pub(crate) use self::links::resolve_link;
+pub(crate) use self::person_consent::person_consent;
 pub(crate) use self::sample_event::sample_event;
 pub(crate) use self::task_contacts::{reveal_task_phone, task_contacts};

@@ -165,7 +165,7 @@ impl PeopleReader {
     }
 
     /// Whom each OneID means at the snapshot, and the same people ascending and distinct.
-    async fn resolve(&self, people: &[OneId]) -> Result<(Vec<OneId>, Vec<OneId>)> {
+    pub(super) async fn resolve(&self, people: &[OneId]) -> Result<(Vec<OneId>, Vec<OneId>)> {
         let (directory, index) = (&self.context.directory, self.point.index);
         directory.reached_soon(index).await?;
         let map = directory.snapshot();

@@ -29,7 +29,7 @@ pub(crate) async fn sample_event(
         return Ok(BTreeMap::new());
     };
     let reader = PeopleReader::latest(context.clone()).await?;
-    let table = reader.people_table(&start.table)?;
+    let table = reader.trigger_table(&start.table)?;
     let zone = zone(
         table
             .timezone

@@ -49,11 +49,20 @@ impl PeopleReader {
         table: &TableSchema,
         sql: &str,
     ) -> Result<BoxStream<'static, Result<RecordBatch>>> {
+        self.select_from(vec![table.clone()], sql).await
+    }
+
+    /// As [`Self::select`], over several tables.
+    pub(super) async fn select_from(
+        &self,
+        tables: Vec<TableSchema>,
+        sql: &str,
+    ) -> Result<BoxStream<'static, Result<RecordBatch>>> {
         let point = &self.point;
         let at = (point.index, point.as_of);
         let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
         snapshot.within = sql_row_scope(&self.context, point).await?;
-        snapshot.tables = vec![table.clone()];
+        snapshot.tables = tables;
         snapshot.published.clear();
         snapshot.manifests.clear();
         let query = (sql, point.zone.as_str(), None);

@@ -14,7 +14,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use super::{links::Linker, tables::EventSource, writer::Writer};
 use crate::{
     clock::now_micros,
-    error::{Error, Result},
+    error::{Error, Result, for_public},
     service::Context,
 };
 
@@ -36,6 +36,7 @@ pub(crate) struct EventBatch {
     pub(crate) format: EventFormat,
     pub(crate) json: Bytes,
     pub(crate) default_type: String,
+    pub(crate) project: String,
 }
 
 /// The outcome of a batch.
@@ -96,7 +97,13 @@ impl Collector {
         let permit = Arc::new(self.admit(batch.json.len())?);
         let decoding = move || {
             (
-                decode(batch.format, &batch.json, &batch.default_type, arrived_us),
+                decode(
+                    batch.format,
+                    &batch.json,
+                    &batch.default_type,
+                    &batch.project,
+                    arrived_us,
+                ),
                 permit,
             )
         };
@@ -248,14 +255,12 @@ impl TableQueue {
 
 /// SDKs discard a batch after a client error, and a failed write is never the batch's fault.
 fn retryable(error: Error) -> Error {
-    match error.kind() {
-        ErrorKind::NotLeader => error,
-        ErrorKind::Exhausted => error.retry_after_ms(RETRY_MS),
-        _ => {
-            tracing::warn!(%error, "cannot store events");
-            Error::new(ErrorKind::Unavailable, error.to_string()).retry_after_ms(RETRY_MS)
-        }
-    }
+    let error = match error.kind() {
+        ErrorKind::NotLeader => return error,
+        ErrorKind::Exhausted => error,
+        _ => Error::new(ErrorKind::Unavailable, error.to_string()),
+    };
+    for_public(error).retry_after_ms(RETRY_MS)
 }
 
 #[cfg(test)]
@@ -276,5 +281,23 @@ mod tests {
         );
         drop(pending);
         assert!(collector.admit(1).is_ok());
+    }
+
+    #[test]
+    fn a_failed_write_does_not_name_the_bucket() {
+        for kind in [
+            ErrorKind::Unavailable,
+            ErrorKind::Timeout,
+            ErrorKind::Invalid,
+            ErrorKind::NotFound,
+            ErrorKind::Exhausted,
+        ] {
+            let error = retryable(Error::new(
+                kind,
+                "cannot create http://127.0.0.1/bucket/key",
+            ));
+            assert!(!error.to_string().contains("bucket"), "{error}");
+            assert_eq!(error.retry_after(), Some(RETRY_MS));
+        }
     }
 }

@@ -119,7 +119,25 @@ impl<'a> HistoryScan<'a> {
                     .classify(&map, table, stream, left_out, blocked)?;
             }
         }
+        let added = self.ground.tables_with_added_identifiers();
+        let mut rest = self.ordinals(shard);
+        while !added.is_empty() && !rest.is_empty() {
+            let rows = self
+                .page(shard, &mut rest, PEOPLE_PER_ENTRY, &added)
+                .await?;
+            let map = self.context.directory.snapshot();
+            for (_, stream) in self.unlinked_values(rows).await? {
+                self.ground
+                    .classify(&map, LEFT_OUT, &stream, left_out, blocked)?;
+            }
+        }
         Ok(())
+    }
+
+    async fn unlinked_values(&self, rows: Tables) -> Result<Tables> {
+        let map = self.context.directory.snapshot();
+        let ground = Arc::clone(&self.ground);
+        blocking(move || ground.unlinked_values(&rows, &map)).await
     }
 
     /// The ordinals of all people who were ever created in a shard.
@@ -172,9 +190,13 @@ impl<'a> HistoryScan<'a> {
     pub(crate) async fn look(&self, groups: &[Concerned]) -> Result<(PeopleHistory, Outcome)> {
         let map = self.context.directory.snapshot();
         let mut remembered = self.remembered(groups, &map);
-        remembered.hidden = self
-            .rows(&self.with_pending(&remembered.people, &map), true)
-            .await?;
+        let people = self.with_pending(&remembered.people, &map);
+        remembered.hidden = self.rows(&people, true).await?;
+        let added = self.ground.tables_with_added_identifiers();
+        if !added.is_empty() && !remembered.separated {
+            let rows = self.rows_in(&people, &added, false).await?;
+            remembered.hidden.extend(self.unlinked_values(rows).await?);
+        }
         let ground = Arc::clone(&self.ground);
         blocking(move || {
             let outcome = foresee(&remembered, &ground, &map)?;
@@ -195,6 +217,7 @@ impl<'a> HistoryScan<'a> {
             if group.alone {
                 remembered.alone.extend(&people);
             }
+            remembered.separated |= group.separated;
             remembered.people.extend(people);
         }
         remembered
@@ -212,6 +235,16 @@ impl<'a> HistoryScan<'a> {
     /// # Errors
     /// Exhausted where they are too many; those of workers.
     pub(crate) async fn rows(&self, people: &BTreeSet<OneId>, hidden_only: bool) -> Result<Tables> {
+        self.rows_in(people, &[], hidden_only).await
+    }
+
+    /// [`Self::rows`] of the `only` tables; of all if it is empty.
+    async fn rows_in(
+        &self,
+        people: &BTreeSet<OneId>,
+        only: &[String],
+        hidden_only: bool,
+    ) -> Result<Tables> {
         let mut shards: BTreeMap<ShardId, Vec<OneId>> = BTreeMap::new();
         for person in people {
             shards.entry(person.shard()).or_default().push(*person);
@@ -221,6 +254,7 @@ impl<'a> HistoryScan<'a> {
             let mut leavers = Leavers {
                 bytes_max: PERSON_BYTES_MAX,
                 hidden_only,
+                tables: only.to_vec(),
                 ..Leavers::new(shard, people)
             };
             while !leavers.people.is_empty() {

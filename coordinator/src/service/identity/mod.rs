@@ -2,6 +2,7 @@
 
 pub(super) mod erase;
 pub(super) mod evidence;
+pub(super) mod history_change;
 pub(super) mod history_scan;
 pub(super) mod lookup;
 pub(super) mod merge_waiters;
@@ -9,4 +10,5 @@ pub(super) mod operations;
 mod quarantine;
 pub(super) mod reresolve;
 pub(super) mod search;
+mod separations;
 pub(super) mod shared_values;

@@ -13,6 +13,7 @@ use tokio::time::{Instant, timeout_at};
 use super::{
     lookup::{IdentityService, PersonName},
     merge_waiters::MergeWaiters,
+    separations::regroup_unmerged,
 };
 use crate::{
     error::{Error, Result},
@@ -89,7 +90,13 @@ impl IdentityService {
                 outcome => break outcome?,
             }
         };
-        let landed = self.moved(changed, &operation, deadline).await?;
+        let mut landed = self.moved(changed, &operation, deadline).await?;
+        if let Some(loser) = changed.person.filter(|_| is_unmerge) {
+            let regrouped = timeout_at(deadline, regroup_unmerged(context, loser, changed.index));
+            if regrouped.await.map_err(|_| not_applied(changed.index))?? {
+                landed = context.catalog().applied;
+            }
+        }
         Ok(AppliedChange { changed, landed })
     }
 
@@ -189,15 +196,17 @@ impl IdentityService {
         let landed = applied.wait_for(|_| !is_pending(&context.catalog(), person));
         match timeout_at(deadline, landed).await {
             Ok(Ok(_)) => Ok(context.catalog().applied),
-            _ => {
-                let message = message!(
-                    "change_not_applied",
-                    "the change was committed at index {index}, but its rows have not been moved \
-                     yet: see `tagma cluster status`",
-                    index = changed.index
-                );
-                Err(Error::new(ErrorKind::Unavailable, message))
-            }
+            _ => Err(not_applied(changed.index)),
         }
     }
+}
+
+fn not_applied(index: LogIndex) -> Error {
+    let message = message!(
+        "change_not_applied",
+        "the change was committed at index {index}, but its rows have not been moved yet: see \
+         `tagma cluster status`",
+        index
+    );
+    Error::new(ErrorKind::Unavailable, message)
 }

@@ -73,6 +73,32 @@ impl QualityService {
         warnings
     }
 
+    /// The open columns that look sensitive, as `table.column`. An empty `table` means all tables.
+    pub(crate) async fn proposed_sensitive(&self, table: &str) -> Vec<String> {
+        let caller = &self.context.caller;
+        // Without authentication, a sensitivity hides nothing.
+        if caller.principal().is_none() || !caller.sees_statistics() {
+            return Vec::new();
+        }
+        let catalog = self.context.listed_catalog().await;
+        let tables = catalog.tables.values().filter_map(|one| one.current());
+        let mut proposed = Vec::new();
+        for schema in tables.filter(|one| table.is_empty() || one.name.as_str() == table) {
+            let last = catalog
+                .load_quality
+                .get(&schema.name)
+                .and_then(|loads| loads.last());
+            for name in schema.columns.iter().map(|column| &column.name) {
+                let example =
+                    last.and_then(|load| load.profile.column(name.as_str())?.min.as_deref());
+                if schema.is_proposed_sensitive(name, example.unwrap_or_default()) {
+                    proposed.push(format!("{}.{name}", schema.name));
+                }
+            }
+        }
+        proposed
+    }
+
     /// A load that was just finished; `None` where its quality is not kept.
     pub(crate) async fn of_load(&self, table: &Name, load: ProducerId) -> Option<EvaluatedLoad> {
         let mut loads = judged(self.context.view().await.visible(), table).into_iter();

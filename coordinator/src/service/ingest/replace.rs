@@ -8,14 +8,16 @@ use futures::{
 };
 use parking_lot::Mutex;
 use tagma_core::{
-    ErrorKind, LogIndex,
+    ErrorKind, LogIndex, RowSeq,
     catalog::{Catalog, ProducerId, ROW_CHANGES_LEVEL, Replacement, RequestId},
     schema::{Name, TableKind, TableSchema},
+    time::MICROS_PER_DAY,
 };
-use tagma_journal::ReplacedKeys;
+use tagma_journal::{DumpComparison, ReplacedKeys};
 
 use super::loads::IngestService;
 use crate::{
+    clock::now_micros,
     error::{Error, Result},
     sequencer::PeopleChange,
 };
@@ -25,6 +27,10 @@ const USUAL_PERCENT: u64 = 10;
 
 /// ...and more than this many, or all of them.
 const FEW_KEYS: u64 = 5;
+
+/// For this long after its arrival, a change survives older dumps. The limit lets dumps correct a
+/// version that was wrong.
+const NEWER_KEPT_MICROS: i64 = 7 * MICROS_PER_DAY;
 
 /// The outcome of a request to replace a table.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,10 +44,12 @@ pub(crate) struct ReplaceOutcome {
     pub(crate) rejected: u64,
     /// Whether an earlier request had carried it out.
     pub(crate) was_replaced: bool,
+    /// The keys that stay as they are because the dump is older.
+    pub(crate) kept: u64,
 }
 
-/// The table, the loads, and whether deletions are allowed.
-type ReplaceRequest = (Name, Vec<ProducerId>, bool);
+/// The table, the loads, whether deletions are allowed, and whether newer changes stay.
+type ReplaceRequest = (Name, Vec<ProducerId>, bool, bool);
 
 type SharedOutcome = Shared<BoxFuture<'static, Result<ReplaceOutcome>>>;
 
@@ -61,6 +69,7 @@ impl IngestService {
         table: &Name,
         mut loads: Vec<ProducerId>,
         allow_deletions: bool,
+        keep_newer: bool,
     ) -> Result<ReplaceOutcome> {
         self.context().authorize_row_removal(table)?;
         loads.sort_unstable();
@@ -82,14 +91,15 @@ impl IngestService {
         };
         let outcome = {
             let mut all = running.0.lock();
-            let entry = all.entry((table.clone(), loads, allow_deletions));
+            let entry = all.entry((table.clone(), loads, allow_deletions, keep_newer));
             entry.or_insert_with_key(start).clone()
         };
         outcome.await
     }
 
     async fn replace(&self, request: ReplaceRequest) -> Result<ReplaceOutcome> {
-        let (table, loads, allow_deletions) = (&request.0, request.1, request.2);
+        let (table, loads, allow_deletions, keep_newer) = request;
+        let table = &table;
         let context = self.context();
         context.leads().await;
         context.reaches(ROW_CHANGES_LEVEL).await;
@@ -103,9 +113,24 @@ impl IngestService {
         let mut replacement = catalog.plan_replacement(table, &loads)?;
         let schema = catalog.table_at(table.as_str(), catalog.applied);
         let schema = schema.expect("the plan has found the table");
-        (replacement.total, replacement.deleted) = self
-            .count_replaced(&catalog, schema, replacement.before)
-            .await?;
+        let comparison = self.compare_dump(&catalog, schema, &replacement).await?;
+        let changed_from = if keep_newer {
+            catalog.arrived_before(now_micros() - NEWER_KEPT_MICROS)
+        } else {
+            replacement.before
+        };
+        // A key that is newer than the whole dump may instead be deleted, so it survives only one.
+        let last_dump = catalog
+            .last_replacement(table)
+            .map_or(0, |last| RowSeq::end_of(last.0).0);
+        let effect = comparison.effect(
+            replacement.before,
+            changed_from,
+            changed_from.max(last_dump),
+        );
+        replacement.before = effect.before;
+        replacement.total = effect.total;
+        replacement.deleted = effect.deleted;
         let rejected = rejected_rows(&catalog, &loads);
         let held = reason_to_hold(&replacement, schema.kind, rejected);
         let mut outcome = ReplaceOutcome {
@@ -114,6 +139,7 @@ impl IngestService {
             held: held.filter(|_| !allow_deletions),
             rejected,
             was_replaced: false,
+            kept: effect.kept,
         };
         if outcome.held.is_some() {
             return Ok(outcome);
@@ -128,14 +154,13 @@ impl IngestService {
         Ok(outcome)
     }
 
-    /// The number of keys among the rows below the `_seq` `before`, and of those that only they
-    /// have.
-    async fn count_replaced(
+    /// Compares the keys of the dump with those of the rows before it.
+    async fn compare_dump(
         &self,
         catalog: &Catalog,
         table: &TableSchema,
-        before: i64,
-    ) -> Result<(u64, u64)> {
+        dump: &Replacement,
+    ) -> Result<DumpComparison> {
         let context = self.context();
         let mut shards = Vec::from_iter(catalog.shards.keys().copied());
         if table.kind == TableKind::Reference {
@@ -148,15 +173,27 @@ impl IngestService {
             1
         };
         let from = catalog.replaced_before(&table.name, None);
-        let (mut total, mut deleted) = (0, 0);
-        for shards in shards.chunks(together.max(1)) {
-            let reader = ReplacedKeys::new(table, from, before, context.sequencer.key_bytes());
-            let reader = context.router.read_keys(catalog, shards, reader).await?;
-            let counts = tokio::task::spawn_blocking(move || reader.counts()).await;
-            let counts = counts.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
-            (total, deleted) = (total + counts.0, deleted + counts.1);
+        let loads = dump
+            .loads
+            .iter()
+            .filter_map(|id| catalog.producers.get(id)?.load.as_ref());
+        let mut dump_rows = Vec::new();
+        for load in loads {
+            dump_rows.extend(load.rows_at.iter().flatten().copied());
         }
-        Ok((total, deleted))
+        let mut comparison = DumpComparison::new(dump_rows);
+        for shards in shards.chunks(together.max(1)) {
+            let reader = ReplacedKeys::new(table, from, dump.before, context.sequencer.key_bytes());
+            let reader = context.router.read_keys(catalog, shards, reader).await?;
+            let added = tokio::task::spawn_blocking(move || {
+                reader.add_to(&mut comparison);
+                comparison
+            });
+            comparison = added
+                .await
+                .map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
+        }
+        Ok(comparison)
     }
 }
 
@@ -169,6 +206,7 @@ fn carried_out(catalog: &Catalog, table: &Name, loads: &[ProducerId]) -> Option<
         held: None,
         rejected: rejected_rows(catalog, loads),
         was_replaced: true,
+        kept: 0,
     })
 }
 

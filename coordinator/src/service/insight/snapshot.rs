@@ -44,8 +44,8 @@ impl tagma_insight::Snapshot for NodeSnapshot {
         self.point.add_tags(bound, names)
     }
 
-    fn warnings(&self, bound: &Bound) -> Vec<Warning> {
-        self.point.warnings(bound)
+    async fn warnings(&self, bound: &Bound) -> Vec<Warning> {
+        self.point.warnings(&self.context, bound).await
     }
 
     fn label_limit(&self) -> Label {

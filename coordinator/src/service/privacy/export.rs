@@ -7,6 +7,7 @@ use tagma_core::{
     AsOf, ErrorKind, OneId, access::Label, catalog::Purpose, id::PeopleList, message,
     schema::TableSchema, segment::Expr, time::print_timestamp,
 };
+use tagma_exports::Export;
 use tagma_privacy::{
     CONTENT_BYTES_MAX, ExportFormat, PersonData, TableRows, TagValue, export_too_large, render,
 };
@@ -155,7 +156,22 @@ async fn sections(
     sections.insert("dead_letters".to_owned(), letters);
     sections.insert("purposes".to_owned(), purposes.into());
     sections.insert("lists".to_owned(), lists(context, point, oneid).await?);
+    sections.insert("exports".to_owned(), scheduled_exports(point)?);
     Ok(sections)
+}
+
+/// The scheduled exports. Earlier snapshots are gone, so any of them may have included the person,
+/// even one who refuses sharing now.
+fn scheduled_exports(point: &ReadPoint) -> Result<Value> {
+    let exports = Export::all(&point.catalog)?.into_iter().map(|export| {
+        let last = export.state.complete().next();
+        json!({
+            "name": export.name.as_str(),
+            "third_party": export.document.as_ref().map(|stored| stored.definition.third_party),
+            "time": last.map(|snapshot| print_timestamp(snapshot.as_of.0)),
+        })
+    });
+    Ok(exports.collect())
 }
 
 /// The static lists that contain the person. A partner's matches are never shown for one person.

@@ -11,7 +11,8 @@ use tagma_core::{
 };
 use tagma_identity::IdentifierHash;
 use tagma_privacy::{
-    CopyKind, Hide, Lookup, Person, PrivacyState, RemainingCopy, SetSearch, Step, StepInput,
+    CopyKind, Hide, Lookup, MentionSearch, Person, PrivacyState, RemainingCopy, SetSearch, Step,
+    StepInput,
 };
 use tagma_store::Nonce;
 
@@ -113,6 +114,10 @@ impl tagma_privacy::Host for NodeHost {
             oneids.map(|oneid| (*oneid, person.oneid))
         });
         delivery::erasure::set_search(&self.context.unrestricted(), aliases.collect()).await
+    }
+
+    async fn mention_search(&self, people: &[&Person]) -> MentionSearch {
+        super::mentions::mention_search(self.context.unrestricted(), people).await
     }
 
     async fn unreachable_channels(&self, index: LogIndex) -> Result<Vec<String>> {

@@ -1,10 +1,13 @@
 //! Erasure and the export of one person. The logic is in `tagma_privacy`.
 
+mod deletion_requests;
 mod export;
 mod hide;
 mod host;
 mod lookup;
+mod mentions;
 mod storage;
 
+pub(crate) use self::deletion_requests::deletion_requests;
 pub(crate) use self::export::export_person;
 pub(crate) use self::host::set_request_id;

@@ -12,9 +12,10 @@ use parking_lot::Mutex;
 use tagma_core::{
     LogIndex,
     catalog::{Catalog, DataObject},
-    segment::Expr,
+    schema::Name,
+    segment::{Expr, Warning},
 };
-use tagma_tag_health::{Freshness, RefreshGraph};
+use tagma_tag_health::{Freshness, RefreshGraph, StaleCause};
 
 use crate::{clock::now_micros, service::Context};
 
@@ -47,7 +48,8 @@ pub(in crate::service) async fn tag_graph(
     graph
 }
 
-/// The graph of a whole catalog, if any tag has `refresh: on_load`. Otherwise this plans no SQL.
+/// The graph of a whole catalog, if it has a business event or a tag with `refresh: on_load`.
+/// Otherwise this plans no SQL.
 pub(in crate::service) async fn refreshed_tag_graph(
     context: &Context,
     catalog: &Catalog,
@@ -59,7 +61,7 @@ pub(in crate::service) async fn refreshed_tag_graph(
         has_any = tags.any(|tag| tag.is_some_and(|tag| tag.refreshes_on_load()));
         *state.has_refreshed_tags.lock() = (catalog.defined, has_any);
     }
-    if !has_any {
+    if !has_any && catalog.business_events.is_empty() {
         return None;
     }
     Some(tag_graph(context, catalog).await)
@@ -97,6 +99,59 @@ pub(in crate::service) async fn awaits_refresh(context: &Context, expr: &Expr, t
         state.awaited_at.store(now, Ordering::Relaxed);
     }
     awaits
+}
+
+/// A warning for each of the `visible` tags among `names` that is stale. A tag with a schedule is
+/// expected to lag behind its data.
+pub(super) async fn stale_tags(
+    context: &Context,
+    visible: &Catalog,
+    whole: &Catalog,
+    names: &[Name],
+) -> Vec<Warning> {
+    let now = whole.applied;
+    let mut tags = Vec::from_iter(
+        names
+            .iter()
+            .filter_map(|name| visible.tag_at(name.as_str(), now)),
+    );
+    let changes = &whole.input_changes;
+    let changed = changes
+        .last_of_rows(whole.tables.keys())
+        .max(changes.last_of_people())
+        .max(whole.defined);
+    // The graph plans the SQL of all tags, so it is not built just to find that nothing is new.
+    let has_graph = context.state::<State>().graph.lock().is_some();
+    tags.retain(|tag| {
+        let version = whole.version_at(tag.name.as_str(), now);
+        let may_be_stale = version.is_some_and(|one| has_graph || one.source_index < changed);
+        tag.refreshes_on_load() || (may_be_stale && !tag.live)
+    });
+    if tags.is_empty() {
+        return Vec::new();
+    }
+    let graph = tag_graph(context, whole).await;
+    let freshness = Freshness::new(
+        &graph,
+        whole,
+        now_micros(),
+        &mut tags.iter().map(|tag| &tag.name),
+    );
+    let warnings = tags.iter().filter_map(|definition| {
+        let tag = definition.name.clone();
+        let staleness = freshness.staleness(&tag)?;
+        let refreshing = staleness.is_refreshing;
+        let has_failed = whole.failing_at(tag.as_str(), now).is_some();
+        match staleness.cause {
+            _ if definition.refreshes_on_load() || has_failed => {}
+            StaleCause::Run => return None,
+            StaleCause::Data | StaleCause::Input if definition.schedule.is_some() => return None,
+            _ if !refreshing => return Some(Warning::OutdatedTag(tag)),
+            _ => {}
+        }
+        Some(Warning::StaleTag { tag, refreshing })
+    });
+    Vec::from_iter(BTreeSet::from_iter(warnings))
 }
 
 /// Whether a send is waiting for a refresh.

@@ -6,16 +6,20 @@ use std::{sync::Arc, time::Duration};
 use arrow::datatypes::SchemaRef;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex,
+    business_event::{BusinessEvent, Definitions},
     catalog::Catalog,
     job::{SqlQuestion, SqlRowScope},
     schema::{TableSchema, TagKind},
     segment::{Scope, TagSlot},
+    sql_summary::SqlSummary,
+    sql_views::declare_views,
     time::zone,
 };
 use tagma_sql::{
     analyse::summarize_request,
     global::{self, Answer, Question, answer_columns, ask, parameter_types, table_columns},
     guard::ParameterType,
+    session::Stop,
 };
 
 use super::refusals::scope_for_training;
@@ -38,6 +42,9 @@ pub(in crate::service) struct SqlSnapshot {
     pub(in crate::service) cluster_zone: String,
     /// Every table.
     pub(in crate::service) tables: Vec<TableSchema>,
+    /// The views of `events`. Planners list them as tables, but never scan them.
+    pub(in crate::service) views: Vec<TableSchema>,
+    events: Vec<BusinessEvent>,
     /// Every tag.
     pub(in crate::service) published: Vec<TagSlot>,
     /// Of each the manifest object of its version; empty: never published.
@@ -67,6 +74,8 @@ impl SqlSnapshot {
             as_of,
             cluster_zone: cluster_zone.to_owned(),
             tables: tables.cloned().collect(),
+            views: catalog.event_views_at(index),
+            events: Vec::from_iter(catalog.business_events_at(index).into_iter().cloned()),
             manifests: manifests.collect(),
             published,
             within: None,
@@ -86,15 +95,19 @@ impl SqlSnapshot {
         asked: (&str, &str, Option<TagKind>),
         limit: Duration,
     ) -> Result<Answer> {
+        Ok(self.ask_with_summary(context, asked, limit).await?.0)
+    }
+
+    /// As [`Self::ask`], and also returns what the SQL refers to as it is written.
+    pub(super) async fn ask_with_summary(
+        &self,
+        context: &Context,
+        asked: (&str, &str, Option<TagKind>),
+        limit: Duration,
+    ) -> Result<(Answer, SqlSummary)> {
         let runtime = context.sql.sql().clone();
         let stop = runtime.stop_after(limit);
-        let planned = planned_here(self.question(asked))?;
-        // The parser needs the stack of the SQL threads.
-        let analysis = async move { (summarize_request(&planned), planned) };
-        let analyzed = stop.within(context.sql.run(analysis)).await;
-        let analyzed = analyzed.map_err(|late| failed(late.into()))?;
-        let (summary, planned) = analyzed.map_err(|broken| failed(broken.into()))?;
-        let summary = summary.map_err(|rejected| failed(rejected.into()))?;
+        let (planned, summary) = self.expanded(context, asked, &stop).await?;
         if self.counts_usage {
             let tags = self.published.iter().map(|slot| &slot.name);
             context
@@ -102,6 +115,7 @@ impl SqlSnapshot {
                 .note_tags(tags.filter(|tag| summary.names_tag(tag)));
         }
         let mut question = self.question(asked);
+        question.sql.clone_from(&planned.sql);
         if summary.trains_model {
             question.within = scope_for_training(context, question.within, self.as_of).await?;
         }
@@ -116,7 +130,38 @@ impl SqlSnapshot {
             Err(broken) => return Err(failed(broken.into())),
         };
         answer.rows = context.sql.ahead(answer.rows, answer.stop.clone());
-        Ok(answer)
+        Ok((answer, summary))
+    }
+
+    /// The query with the views that it reads, and its summary without them.
+    async fn expanded(
+        &self,
+        context: &Context,
+        asked: (&str, &str, Option<TagKind>),
+        stop: &Stop,
+    ) -> Result<(Question, SqlSummary)> {
+        let planned = planned_here(self.question(asked))?;
+        // The parser needs the stack of the SQL threads.
+        let analysis = async move { (summarize_request(&planned), planned) };
+        let analyzed = stop.within(context.sql.run(analysis)).await;
+        let analyzed = analyzed.map_err(|late| failed(late.into()))?;
+        let (summary, mut planned) = analyzed.map_err(|broken| failed(broken.into()))?;
+        let summary = summary.map_err(|rejected| failed(rejected.into()))?;
+        let mut tables = self.tables.clone();
+        for table in &mut tables {
+            table
+                .timezone
+                .get_or_insert_with(|| self.cluster_zone.clone());
+        }
+        let scope = Definitions {
+            tables: &tables,
+            ..Definitions::default()
+        };
+        let expanded = declare_views(&planned.sql, &summary, &self.events, &scope);
+        planned.sql = expanded
+            .map_err(|problem| Error::new(ErrorKind::Invalid, problem))?
+            .sql;
+        Ok((planned, summary))
     }
 
     /// The columns of the answer to `sql` in the calendar `own_zone`. Nothing is run for them.
@@ -128,8 +173,9 @@ impl SqlSnapshot {
         context: &Context,
         (sql, own_zone): (&str, &str),
     ) -> Result<SchemaRef> {
-        let question = planned_here(self.question((sql, own_zone, None)))?;
         let runtime = context.sql.sql().clone();
+        let stop = runtime.stop_after(Duration::MAX);
+        let (question, _) = self.expanded(context, (sql, own_zone, None), &stop).await?;
         let planning = async move { answer_columns(&runtime, &question).await };
         match context.sql.run(planning).await {
             Ok(columns) => columns.map_err(failed),
@@ -171,7 +217,7 @@ impl SqlSnapshot {
             zone: own_zone.to_owned(),
             cluster_zone: self.cluster_zone.clone(),
             as_of: self.as_of,
-            tables: self.tables.clone(),
+            tables: [self.tables.as_slice(), self.views.as_slice()].concat(),
             published: self.published.clone(),
             tag,
             within: self.within.clone(),

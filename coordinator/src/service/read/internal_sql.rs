@@ -54,6 +54,21 @@ pub(in crate::service) async fn select_in(
 ) -> Result<Vec<Row>> {
     let _permit = context.gates.insights.enter().await?;
     snapshot.within = sql_row_scope(context, point).await?;
+    select_unscoped(context, point, &snapshot, sql).await
+}
+
+/// Runs a query without adding the row scope, which would keep shards from skipping stored rows.
+/// The caller holds a permit, and `snapshot` or `sql` selects only people who are in the scope.
+///
+/// # Errors
+/// Those of the SQL and of the workers.
+#[tagma_macros::boxed]
+pub(in crate::service) async fn select_unscoped(
+    context: &Context,
+    point: &ReadPoint,
+    snapshot: &SqlSnapshot,
+    sql: &str,
+) -> Result<Vec<Row>> {
     let query = (sql, point.zone.as_str(), None);
     let answer = snapshot.ask(context, query, Duration::MAX).await?;
     let batches: Vec<RecordBatch> = answer.rows.map_err(failed).try_collect().await?;

@@ -16,9 +16,9 @@ use tagma_core::{
         print,
     },
 };
-use tagma_tag_health::{Freshness, RefreshGraph, is_coverage_query};
+use tagma_tag_health::is_coverage_query;
 
-use super::freshness::refreshed_tag_graph;
+use super::{event_notices::event_warnings, freshness::stale_tags};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -59,8 +59,8 @@ pub(in crate::service) struct ReadPoint {
     pub(super) caller: Arc<Caller>,
     /// Hides what is derived from raw identifiers; `None` if that need not be audited.
     without_identifiers: Option<Arc<View>>,
-    /// Set for a read of the present in a catalog that has tags with `refresh: on_load`.
-    tag_graph: Option<Arc<RefreshGraph>>,
+    /// Whether the request names no index, so that its tags should be current.
+    is_present: bool,
     pub(in crate::service) index: LogIndex,
     pub(in crate::service) as_of: AsOf,
     /// Of the expression's calendar.
@@ -108,9 +108,7 @@ impl ReadPoint {
         let zone = view.whole().zone_at(index);
         let mut point = Self::at(context, &view, (index, as_of), zone);
         point.without_identifiers = context.view_without_identifiers(&view).await;
-        if read.index.is_none() {
-            point.tag_graph = refreshed_tag_graph(context, view.whole()).await;
-        }
+        point.is_present = read.index.is_none();
         Ok(point.in_zone(read.zone.as_deref().unwrap_or(zone).to_owned()))
     }
 
@@ -126,7 +124,7 @@ impl ReadPoint {
             whole: Arc::clone(view.whole()),
             caller: Arc::clone(&context.caller),
             without_identifiers: None,
-            tag_graph: None,
+            is_present: false,
             index,
             as_of,
             zone: cluster_zone.to_owned(),
@@ -194,36 +192,48 @@ impl ReadPoint {
         }
     }
 
-    /// The warnings of binding, and those about lost rows and deprecated or stale tags.
-    pub(in crate::service) fn warnings(&self, bound: &Bound) -> Vec<Warning> {
+    /// The warnings of binding, and those about lost rows, deprecated or stale tags, and events.
+    pub(in crate::service) async fn warnings(
+        &self,
+        context: &Context,
+        bound: &Bound,
+    ) -> Vec<Warning> {
+        let names = Vec::from_iter(bound.tags.iter().map(|slot| slot.name.clone()));
+        let notices = event_warnings(context, self, &bound.rows.events, &names).await;
+        let mut stale = Vec::new();
+        if self.is_present {
+            stale = stale_tags(context, &self.catalog, &self.whole, &names).await;
+        }
         let missing = self.catalog.missing_at(self.index);
         let missing = missing.map(|(entry, shards)| Warning::MissingRows { entry, shards });
         let tags = bound.tags.iter();
         let tags = tags.filter_map(|slot| self.catalog.tag_at(slot.name.as_str(), self.index));
         let warnings = bound.warnings.iter().cloned().chain(missing);
         let deprecated = tags.filter_map(|tag| tag.deprecation());
-        let stale = self.stale_tags(bound);
-        warnings.chain(deprecated).chain(stale).collect()
+        warnings
+            .chain(deprecated)
+            .chain(stale)
+            .chain(notices)
+            .chain(self.unparsed_values(bound))
+            .collect()
     }
 
-    /// Only tags with `refresh: on_load` are expected to be current.
-    fn stale_tags(&self, bound: &Bound) -> Vec<Warning> {
-        let Some(graph) = &self.tag_graph else {
-            return Vec::new();
-        };
-        let tags = bound.tags.iter();
-        let tags = tags.filter_map(|slot| self.catalog.tag_at(slot.name.as_str(), self.index));
-        let tags = tags.filter(|tag| tag.refreshes_on_load());
-        let names: BTreeSet<_> = tags.map(|tag| &tag.name).collect();
-        let freshness =
-            Freshness::new(graph, &self.whole, now_micros(), &mut names.iter().copied());
-        let warnings = names.into_iter().filter_map(|tag| {
-            Some(Warning::StaleTag {
-                refreshing: freshness.staleness(tag)?.is_refreshing,
-                tag: tag.clone(),
-            })
-        });
-        warnings.collect()
+    fn unparsed_values(&self, bound: &Bound) -> BTreeSet<Warning> {
+        let mut warnings = BTreeSet::new();
+        for source in &bound.rows.sources {
+            // The row scope may read what the caller cannot see.
+            if let Some(table) = self
+                .catalog
+                .table_at(source.table.name.as_str(), self.index)
+            {
+                warnings.extend(
+                    table.unparsed_warnings(&|name| {
+                        source.stored_columns().any(|read| read == name)
+                    }),
+                );
+            }
+        }
+        warnings
     }
 
     /// A table as it is at the index.

@@ -1,13 +1,19 @@
 //! Ad-hoc questions in SQL.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use futures::{
     StreamExt, TryStreamExt,
     stream::{self, BoxStream},
 };
-use tagma_core::{AsOf, LogIndex};
+use tagma_core::{
+    AsOf, LogIndex, Message, ToMessage,
+    schema::Name,
+    segment::{parse, references},
+    sql_summary::SqlSummary,
+    sql_text::PEOPLE,
+};
 use tagma_sql::guard::{self, ParameterizedSql};
 pub(crate) use tagma_sql::{
     from_ipc,
@@ -17,6 +23,7 @@ pub(crate) use tagma_sql::{
 };
 
 use super::{
+    event_notices::event_warnings,
     global_sql::{SqlSnapshot, failed},
     point::{ReadPoint, ReadRequest},
     selections::sql_row_scope,
@@ -55,7 +62,7 @@ pub(crate) struct SqlAnswer {
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
     pub(crate) schema: SchemaRef,
-    pub(crate) warnings: Vec<String>,
+    pub(crate) warnings: Vec<Message>,
     pub(crate) rows: BoxStream<'static, Result<SqlRows>>,
 }
 
@@ -95,16 +102,65 @@ impl SqlService {
         seen.counts_usage = true;
         let limit = query.time_max.unwrap_or(Duration::MAX);
         let asked = (query.sql.as_str(), point.zone.as_str(), None);
-        let answer = seen.ask(&self.context, asked, limit).await?;
+        let (answer, summary) = seen.ask_with_summary(&self.context, asked, limit).await?;
+        // The recorded text of a long query ends before its tables.
+        let tables = Vec::from_iter(summary.tables.iter().map(Name::as_str));
+        self.context.caller.note("tables", tables.join(","));
+        let mut warnings = Vec::from_iter(answer.warnings.into_iter().map(Message::from));
+        warnings.extend(self.notices(&point, &summary).await);
         let rows = first(answer.rows.map_err(failed).boxed(), query.rows_max);
         let gates = Arc::clone(&self.context.gates);
         Ok(SqlAnswer {
             index: point.index,
             as_of: point.as_of,
             schema: answer.schema,
-            warnings: answer.warnings,
+            warnings,
             rows: gates.suspendable(place, answer.stop.at(), rows),
         })
+    }
+
+    /// A digest of the caller's grant, the segments in its row scope and the last erasure.
+    pub(crate) fn access_revision(&self) -> String {
+        let catalog = self.context.catalog();
+        let caller = &self.context.caller;
+        let grant = caller.principal().map(|known| &known.grant);
+        let mut state = format!("{grant:?} {}", catalog.erasures.last);
+        let scope = caller.row_scope().and_then(|scope| parse(scope).ok());
+        let mut open = Vec::from_iter(scope.iter().flat_map(references));
+        let mut seen = BTreeSet::new();
+        while let Some(name) = open.pop() {
+            if let Some(segment) = catalog.segment_at(name.as_str(), catalog.applied)
+                && seen.insert(name)
+            {
+                state += &segment.text;
+                open.extend(references(&segment.expr));
+            }
+        }
+        blake3::hash(state.as_bytes()).to_hex()[..16].to_owned()
+    }
+
+    /// The warnings about unparsed values, and the events that a query or its tags read.
+    async fn notices(&self, point: &ReadPoint, summary: &SqlSummary) -> Vec<Message> {
+        let mut events = BTreeSet::new();
+        for table in &summary.tables {
+            let view = point.catalog.event_view_at(table.as_str(), point.index);
+            events.extend(view.map(|(event, _)| event.name.clone()));
+        }
+        let reads_all = summary.reads_unnamed_columns && summary.may_read(PEOPLE);
+        let mut tags = Vec::new();
+        for tag in point.catalog.tag_names_at(point.index) {
+            if reads_all || summary.names_tag(tag) {
+                tags.push(tag.clone());
+            }
+        }
+        let mut warnings = event_warnings(&self.context, point, &events, &tags).await;
+        for name in &summary.tables {
+            if let Some(table) = point.catalog.table_at(name.as_str(), point.index) {
+                warnings
+                    .extend(table.unparsed_warnings(&|column| summary.columns.contains(column)));
+            }
+        }
+        warnings.iter().map(ToMessage::to_message).collect()
     }
 
     /// Decides which state one SELECT is about, and tells the columns of its answer. Planning is

@@ -29,7 +29,7 @@ use crate::{
 /// Makes lists and tells what they are.
 #[derive(Clone)]
 pub(crate) struct ListService {
-    context: Context,
+    pub(crate) context: Context,
 }
 
 /// What happens to a list.

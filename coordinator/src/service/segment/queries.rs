@@ -34,7 +34,7 @@ const LISTED_PEOPLE_MAX: u64 = 1_000;
 /// Answers how many, who, and why.
 #[derive(Clone)]
 pub(crate) struct SegmentService {
-    context: Context,
+    pub(crate) context: Context,
 }
 
 /// How many.
@@ -159,7 +159,7 @@ impl SegmentService {
                 count: *n,
             }));
         }
-        let mut warnings = point.warnings(&bound);
+        let mut warnings = point.warnings(&self.context, &bound).await;
         warnings.extend(answer.warnings);
         Ok(Counted {
             count,

@@ -1,6 +1,5 @@
 //! Definitions before they are applied: whether they are valid, and what they read.
 
-pub(super) mod delivery_inputs;
 pub(super) mod live_tags;
 pub(super) mod sql_dependencies;
 pub(super) mod staged;

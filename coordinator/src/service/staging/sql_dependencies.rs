@@ -53,7 +53,7 @@ pub(in crate::service) fn presumed_reads(
     staged: &StagedCatalog<'_>,
     tag: &TagDefinition,
 ) -> SqlReads {
-    let summary = summarize(&tag.sql);
+    let summary = summarize(tag.executed_sql());
     let tables = &names(staged.table_names()) & &summary.tables;
     let mut tags = names(staged.retained_tag_names());
     tags.retain(|name| summary.names_tag(name));

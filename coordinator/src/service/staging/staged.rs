@@ -1,20 +1,21 @@
 //! Definitions as they will be once documents are applied, for checks before that.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
     AsOf, Diagnostic, ErrorKind, Message, ToMessage,
+    business_event::{BusinessEvent, EventView, Metric},
     catalog::{ApplyDocuments, Catalog, LIVE_TAGS_LEVEL, RecordChange},
     message,
     schema::{
         Name, TableKind, TableSchema, TagDefinition, TagForm, TagSource, TemplateDefinition,
-        ViewDefinition,
+        ViewDefinition, ViewQuery,
     },
     segment::{Expr, SavedSegment, Scalar, Scope, TagSlot, Warning, bind, nearest},
 };
 use tagma_sql::{
     SqlRuntime, SqlThreads, TagPart, TagSpec,
-    analyse::{Reach, TagQuery},
+    analyse::{Reach, TagQuery, summarize},
     guard::check_text,
     tag_run::check_tags_together,
 };
@@ -57,6 +58,17 @@ impl<'a> StagedCatalog<'a> {
         }
     }
 
+    /// Derives what the tags need of the staged events. Returns what is wrong with them.
+    pub(in crate::service) fn expand_tags(&self, tags: &mut [TagDefinition]) -> Vec<Message> {
+        let names = self.business_event_names();
+        let events = Vec::from_iter(names.iter().filter_map(|name| self.business_event(name)));
+        let wrong = tags.iter_mut().filter_map(|tag| {
+            let problem = tag.expand_events(&events, self, summarize).err()?;
+            Some(problem.about("tag", &tag.name))
+        });
+        wrong.collect()
+    }
+
     /// Whether the tag can be computed. Its SQL: one SELECT, known names, person-local, a fitting
     /// type. Its rules: known names and types that fit. Its source: a column of attributes.
     /// Returns the warnings about its SQL.
@@ -84,7 +96,8 @@ impl<'a> StagedCatalog<'a> {
         let mut specs = specs.iter().zip(valid).peekable();
         let mut results = Vec::with_capacity(tags.len());
         for tag in tags {
-            let own = specs.next_if(|(spec, _)| spec.name == tag.name && spec.sql == tag.sql);
+            let own =
+                specs.next_if(|(spec, _)| spec.name == tag.name && spec.sql == tag.executed_sql());
             let warnings = own.and_then(|(_, warnings)| warnings);
             results.push(self.check_tag_with(sql, tag, warnings).await);
         }
@@ -136,7 +149,7 @@ impl<'a> StagedCatalog<'a> {
             let as_of = AsOf(now_micros());
             check_rules(tag, self, as_of, self.zone)?;
             if let Some(form) = tag.model() {
-                tagma_predictions::check(form, &self.tables())?;
+                tagma_predictions::check(form, self.tables(), self)?;
             }
             let zone = tag.timezone.as_deref().unwrap_or(self.zone);
             let bound = tag
@@ -174,13 +187,13 @@ impl<'a> StagedCatalog<'a> {
         warnings: Vec<Warning>,
     ) -> Vec<Message> {
         let warnings = warnings.into_iter();
-        let of_dates = warnings.filter(|warning| {
+        let shown = warnings.filter(|warning| {
             matches!(
                 warning,
-                Warning::DateIsMidnight { .. } | Warning::StepHasOnlyDates { .. }
+                Warning::DateIsMidnight { .. } | Warning::CountsLines { .. }
             )
         });
-        Vec::from_iter(of_dates.map(|warning| warning.to_message().about(kind, name)))
+        Vec::from_iter(shown.map(|warning| warning.to_message().about(kind, name)))
     }
 
     /// What a tag's SQL is found to be.
@@ -234,7 +247,12 @@ impl<'a> StagedCatalog<'a> {
         view: &ViewDefinition,
         as_of: AsOf,
     ) -> Result<()> {
-        for (key, expr) in view.expressions() {
+        if let ViewQuery::Events(query) = &view.query
+            && let Err(error) = query.resolve_metrics(self)
+        {
+            return Err(Error::wrap(error.kind(), &error).with_diagnostic(error.diagnostic()));
+        }
+        for (key, expr) in view.expressions_in(self) {
             if let Err(error) = bind(&expr, self, as_of, self.zone) {
                 let problem = Error::wrap(error.kind(), &error);
                 return Err(Error::new(error.kind(), format!("`{key}`: {problem}"))
@@ -265,7 +283,13 @@ impl<'a> StagedCatalog<'a> {
             Error::wrap(ErrorKind::Invalid, &error).with_diagnostic(error.diagnostic())
         })?;
         form.check_refunds(self, AsOf(now_micros()), zone)?;
-        match self.table(form.rows.table.as_str()) {
+        let name = form.rows.table.as_str();
+        let view = || {
+            self.business_event(name)?
+                .view_schema(EventView::Lines, self)
+                .ok()
+        };
+        match self.table(name).or_else(view) {
             Some(table) => form.check_table(&table).map_err(Error::from),
             None => Ok(()),
         }
@@ -422,6 +446,32 @@ impl Scope for StagedCatalog<'_> {
 
     fn list_names(&self) -> Vec<String> {
         self.current.list_names()
+    }
+
+    fn business_event(&self, name: &str) -> Option<BusinessEvent> {
+        let mut staged = self.documents.business_events.iter();
+        let staged = staged.find(|one| one.name.as_str() == name).cloned();
+        staged.or_else(|| self.current.business_event(name))
+    }
+
+    fn business_event_names(&self) -> Vec<String> {
+        let mut names = BTreeSet::from_iter(self.current.business_event_names());
+        let staged = self.documents.business_events.iter();
+        names.extend(staged.map(|one| one.name.to_string()));
+        names.into_iter().collect()
+    }
+
+    fn metric(&self, name: &str) -> Option<Metric> {
+        let mut staged = self.documents.metrics.iter();
+        let staged = staged.find(|one| one.name.as_str() == name).cloned();
+        staged.or_else(|| self.current.metric(name))
+    }
+
+    fn metric_names(&self) -> Vec<String> {
+        let mut names = BTreeSet::from_iter(self.current.metric_names());
+        let staged = self.documents.metrics.iter();
+        names.extend(staged.map(|one| one.name.to_string()));
+        names.into_iter().collect()
     }
 
     fn table(&self, name: &str) -> Option<TableSchema> {

@@ -122,10 +122,7 @@ fn of_sql(outline: TagOutline) -> TagReads {
 
 fn of_rules(plan: &RulePlan) -> (Name, TagReads) {
     let sources = plan.conditions.rows.sources.iter();
-    let tables = sources.flat_map(|source| {
-        let joined = source.join.iter().map(|join| join.table.name.clone());
-        [source.table.name.clone()].into_iter().chain(joined)
-    });
+    let tables = sources.flat_map(|source| source.tables().map(|table| table.name.clone()));
     let tags = plan.conditions.tags.iter().map(|slot| slot.name.clone());
     let reads = TagReads {
         tables: tables.collect(),

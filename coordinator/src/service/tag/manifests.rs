@@ -92,6 +92,7 @@ impl<'a> ManifestReader<'a> {
                 TagStats {
                     rows: entry.stats.rows,
                     rules: entry.stats.rules,
+                    unfit: entry.stats.unfit,
                     ..TagStats::default()
                 }
             });

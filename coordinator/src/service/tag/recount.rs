@@ -55,6 +55,7 @@ impl<'a> Recount<'a> {
         let mut stats = TagStats {
             rows: tally.sizes.first().copied().unwrap_or(0),
             rules: entry.stats.rules,
+            unfit: entry.stats.unfit,
             ..TagStats::default()
         };
         if let Some(GroupTally::Values(values)) = tally.tags.pop().map(|tag| tag.groups) {

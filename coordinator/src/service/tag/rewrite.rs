@@ -210,6 +210,7 @@ fn new_manifest(
         }
         let stats = TagStats {
             rules: old.stats.rules,
+            unfit: old.stats.unfit,
             ..TagStats::of_shards(&stats)
         };
         let removed = old.stats.rows.saturating_sub(stats.rows);

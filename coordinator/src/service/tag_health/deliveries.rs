@@ -3,15 +3,13 @@
 use std::sync::Arc;
 
 use tagma_core::catalog::Lineage;
+use tagma_delivery::inputs::{DeliveryInputs, address_objects};
 use tagma_delivery::{Engine, report};
 use tagma_tag_health::{
     Conversion, Deliveries, DeliveryNode, DeliveryReport, NodeId, PeopleNumber, Result, TagAlert,
 };
 
-use crate::service::{
-    Context,
-    staging::delivery_inputs::{DeliveryInputs, address_objects},
-};
+use crate::service::Context;
 
 pub(super) struct LeaderDeliveries<'a> {
     pub(super) context: &'a Context,

@@ -40,6 +40,7 @@ mod sms;
 mod template;
 mod token;
 mod token_store;
+mod variables;
 mod wechat;
 mod wecom;
 
@@ -65,3 +66,4 @@ pub use template::{
     TemplateInputs,
 };
 pub use token_store::{GrantId, Grants, StoredSecrets, TokenStore};
+pub use variables::VariableLimit;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tagma_core::{ErrorKind, Message, message};
+use tagma_core::{ErrorKind, Message, catalog::BUSINESS_EVENTS_LEVEL, message};
 
-use crate::{Error, Host, Result, codec::to_json};
+use crate::{Error, Host, Result, channel, codec::to_json, inputs::DeliveryInputs};
 
 const NOTE_BYTES_MAX: usize = 1_000;
 
@@ -18,7 +18,7 @@ pub enum ApprovalCause {
     Growth,
     /// A large campaign has been edited.
     Edit,
-    /// A segment that the document names has another definition than when it was approved.
+    /// Something that the document uses has another definition than when it was approved.
     Redefinition,
 }
 
@@ -84,6 +84,12 @@ pub struct Review {
 }
 
 impl Decision {
+    /// Whether it was made on this content. One from before [`inputs_id`] lacks that part.
+    pub(crate) fn is_on(&self, content: &str) -> bool {
+        let rest = content.strip_prefix(&self.content_id);
+        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+    }
+
     pub(crate) fn approves(&self) -> bool {
         self.people > 0
     }
@@ -130,8 +136,8 @@ impl Approval {
             ),
             (Some(ApprovalCause::Redefinition), None) => message!(
                 "redefinition_awaits_approval",
-                "a segment has been redefined since the approval: waiting for a second user's \
-                 approval for {people} people",
+                "a segment, tag, list or channel has been redefined since the approval: waiting \
+                 for a second user's approval for {people} people",
                 people
             ),
             (Some(_), None) => message!(
@@ -228,7 +234,22 @@ pub(crate) fn content_id(json: &str) -> String {
     hex::encode(&blake3::hash(json.as_bytes()).as_bytes()[..12])
 }
 
-/// The end of a content ID: a hash of the saved segments that `exprs` name. Empty without any.
+/// The end of a content ID: a hash of the tags, lists, events and channels that a document uses.
+pub(crate) fn inputs_id(host: &dyn Host, inputs: &DeliveryInputs, channels: &[&str]) -> String {
+    if host.feature_level() < BUSINESS_EVENTS_LEVEL {
+        return String::new();
+    }
+    let read = inputs
+        .0
+        .iter()
+        .map(|expr| to_json(&host.input_definitions(expr)));
+    let channels = channels
+        .iter()
+        .filter_map(|name| channel::destination(host, name));
+    format!(".{}", content_id(&read.chain(channels).collect::<String>()))
+}
+
+/// The middle of a content ID: a hash of the saved segments that `exprs` name. Empty without any.
 pub(crate) fn segments_id<'a>(host: &dyn Host, exprs: impl IntoIterator<Item = &'a str>) -> String {
     let definitions = exprs.into_iter().map(|one| host.segment_definitions(one));
     let definitions = BTreeMap::from_iter(definitions.flatten());

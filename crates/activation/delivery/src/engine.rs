@@ -24,6 +24,7 @@ use crate::{
     delivery::progress_key,
     erasure::{self, PurgeState},
     job::{self, Handle},
+    report::refresh_conversions,
     send::{ReceiptPoller, Sender},
     storage::outbox,
     sync::{SetName, SetSlot, SetWithdrawal, Syncer},
@@ -100,6 +101,7 @@ impl Engine {
         let _gauges = StateGauges;
         let mut tasks = JoinSet::new();
         let (mut writer, mut campaigns, mut tokens, mut privacy) = (None, None, None, None);
+        let mut conversions = None;
         let mut deliveries: HashMap<String, Supervised> = HashMap::new();
         loop {
             let mut failure = None;
@@ -113,6 +115,9 @@ impl Engine {
             ensure(&mut campaigns, || tasks.spawn(campaign::run(self.clone())));
             ensure(&mut tokens, || tasks.spawn(keep_tokens_alive(self.clone())));
             ensure(&mut privacy, || tasks.spawn(erasure::watch(self.clone())));
+            ensure(&mut conversions, || {
+                tasks.spawn(refresh_conversions(self.clone()))
+            });
             let ids = self.delivery_ids();
             deliveries.retain(|id, _| {
                 let has_expired = ids.binary_search_by(|one| one.0.cmp(id)).is_err();

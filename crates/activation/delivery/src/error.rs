@@ -21,6 +21,22 @@ pub struct Error {
 }
 
 impl Error {
+    /// Fails if a cluster at `level` cannot store `field`.
+    pub(crate) fn require_level(field: &str, needed: u32, level: u32) -> Result<()> {
+        if level >= needed {
+            return Ok(());
+        }
+        let message = tagma_core::message!(
+            "upgrade_required",
+            "`{field}` needs feature level {needed}, and the cluster is at level {level}: \
+             upgrade all nodes, or remove the field",
+            field,
+            needed,
+            level
+        );
+        Err(Self::new(ErrorKind::Incompatible, message))
+    }
+
     /// An error of any kind.
     pub fn new(kind: ErrorKind, message: impl Into<Message>) -> Self {
         Self {

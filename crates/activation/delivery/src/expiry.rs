@@ -12,7 +12,7 @@ use crate::{
     Engine, Result,
     campaign::{
         journal::unchanged,
-        state::{CONVERSIONS_PREFIX, Run, TASKS_PREFIX},
+        state::{CONVERSIONS_PREFIX, REPORT_GOAL_PREFIX, Run, TASKS_PREFIX},
     },
     codec::delete_record,
     delivery::{Delivery, header_key, progress_key},
@@ -107,7 +107,11 @@ impl Engine {
                 return Ok(());
             }
             let conversions = format!("{CONVERSIONS_PREFIX}{id}");
-            for key in [progress_key(id), conversions] {
+            for key in [
+                progress_key(id),
+                conversions,
+                format!("{REPORT_GOAL_PREFIX}{id}"),
+            ] {
                 let expected = unchanged(self.host.record(&key).as_ref());
                 changes.push(delete_record(key, expected));
             }

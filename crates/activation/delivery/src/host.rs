@@ -17,11 +17,14 @@ use tagma_channels::{Channel, ChannelError, StoredSecrets};
 use tagma_core::{
     LogIndex, OneId, Value,
     catalog::{ObjectRef, Purpose, Record, RecordChange},
+    schema::ValueLabel,
     time::{Zone, zone},
 };
 use tagma_host::Node;
 
-use crate::{ErasedPeople, Result, spec::Goal};
+use crate::{
+    ErasedPeople, Result, RowOrigin, RowState, TiedRow, consent::ColumnValues, spec::Goal,
+};
 
 /// The name of the user with whose permissions a read runs.
 pub type Author = String;
@@ -115,15 +118,22 @@ pub struct GoalRow {
     pub earliest: i64,
     /// The goal's value, or 0.
     pub value: f64,
+    /// The amount paid for a line of a business event, or 0.
+    pub paid: f64,
+    /// `paid` minus the line's refunds.
+    pub net: f64,
+    /// Whether this is a refund that names no order. It reduces revenue, but is no conversion.
+    pub is_refund: bool,
 }
 
 /// Maximum number of rows that one call of [`Host::new_events`] returns.
 pub const NEW_EVENTS_MAX: usize = 100_000;
 
-/// Rows of an `events` or `keyed` table, and what to read of each.
+/// Events, and what to read of each: the rows of an `events` table, or the versions with which
+/// the rows of a `keyed` table start to match.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct EventQuery {
-    /// The table.
+    /// The table or the business event.
     pub table: String,
     /// A condition on the row, in the segment language.
     pub filter: Option<String>,
@@ -138,6 +148,10 @@ pub struct EventQuery {
     /// Whether [`Host::new_events`] omits a row if its person already had a matching one with the
     /// same time and keys, as after a dump is loaded again.
     pub omits_repeats: bool,
+    /// The condition under which [`Host::row_states`] reports a row as cancelled.
+    pub cancel: Option<String>,
+    /// Whether [`Host::events`] returns the matching rows that are in effect, instead of events.
+    pub is_current: bool,
 }
 
 /// A row that an [`EventQuery`] selects.
@@ -157,6 +171,8 @@ pub struct EventRow {
     pub conditions: Vec<bool>,
     /// The value of each of the query's properties.
     pub properties: Vec<Value>,
+    /// `None`: the row cannot be followed.
+    pub origin: Option<RowOrigin>,
 }
 
 /// A change of a manual tag that a campaign makes.
@@ -209,6 +225,15 @@ pub struct InputChange {
     pub is_mixed: bool,
 }
 
+/// What the cluster's identifier types say about addresses.
+pub trait AddressRules: Send + Sync {
+    /// A phone number in international form.
+    fn phone(&self, address: &str) -> Option<String>;
+
+    /// The person who has this phone number or e-mail address as an identifier.
+    fn owner(&self, address: &str) -> Option<OneId>;
+}
+
 /// A stream of pages.
 pub type Pages<T> = BoxStream<'static, Result<Vec<T>>>;
 
@@ -227,6 +252,15 @@ pub trait Host: Send + Sync + 'static {
     fn zone(&self) -> Zone {
         let catalog = self.node().catalog();
         zone(catalog.zone_at(catalog.applied)).unwrap_or(Zone::UTC)
+    }
+
+    /// The labels of a tag's values.
+    fn value_labels(&self, tag: &str) -> Vec<ValueLabel> {
+        let catalog = self.node().catalog();
+        catalog
+            .tag_at(tag, catalog.applied)
+            .map(|tag| tag.values.clone())
+            .unwrap_or_default()
     }
 
     /// Identifies the cluster. A cluster that was restored from a backup has another ID.
@@ -299,6 +333,20 @@ pub trait Host: Send + Sync + 'static {
     /// Those of up to [`READ_PEOPLE_MAX`] `people` who refuse a purpose now.
     async fn refusing(&self, purpose: Purpose, people: &[OneId]) -> Result<HashSet<OneId>>;
 
+    /// What each of up to [`READ_PEOPLE_MAX`] `people` has in a column now, in their order. It is
+    /// read without any author's limits. Fails with `NotFound` if the column does not exist.
+    async fn column_values(
+        &self,
+        table: &str,
+        column: &str,
+        people: &[OneId],
+    ) -> Result<Vec<ColumnValues>>;
+
+    /// The rules of the current identifier types, if the host has any.
+    fn address_rules(&self) -> Option<Box<dyn AddressRules>> {
+        None
+    }
+
     /// Changes with the stored refusals of sharing. `None`: there are none.
     fn sharing_revision(&self) -> Option<LogIndex>;
 
@@ -341,6 +389,9 @@ pub trait Host: Send + Sync + 'static {
         until: i64,
     ) -> Result<Pages<GoalRow>>;
 
+    /// Whether the goal is a business event with an amount that `author` may see.
+    async fn goal_has_amounts(&self, author: &str, goal: &Goal) -> Result<bool>;
+
     /// The people who entered a standing segment after a position, and the new position. Waits
     /// briefly for a change. Without `after`: nobody, and the current position. Merges do not
     /// count as entering.
@@ -370,6 +421,31 @@ pub trait Host: Send + Sync + 'static {
         people: Option<&[OneId]>,
     ) -> Result<Pages<EventRow>>;
 
+    /// How many rows between two positions [`Self::new_events`] omits because of their age.
+    async fn old_events(
+        &self,
+        _author: &str,
+        _query: &EventQuery,
+        _between: [&str; 2],
+    ) -> Result<u64> {
+        Ok(0)
+    }
+
+    /// What has become of each of up to [`READ_PEOPLE_MAX`] rows that a query has returned.
+    async fn row_states(
+        &self,
+        _author: &str,
+        _query: &EventQuery,
+        rows: &[TiedRow],
+    ) -> Result<Vec<RowState>> {
+        Ok(vec![RowState::Unknown; rows.len()])
+    }
+
+    /// The index at which the undo of a load last removed people.
+    fn last_undo(&self) -> Option<LogIndex> {
+        None
+    }
+
     /// Changes a manual tag of up to [`READ_PEOPLE_MAX`] people, and returns when reads show the
     /// change. After an error it may have been stored. Without people, it only validates.
     async fn set_tag(&self, author: &str, change: &TagChange, people: &[OneId]) -> Result<()>;
@@ -385,6 +461,12 @@ pub trait Host: Send + Sync + 'static {
     /// The current definitions of the saved segments that `expr` names, directly or through other
     /// segments, by name. They are only compared.
     fn segment_definitions(&self, expr: &str) -> BTreeMap<String, String>;
+
+    /// As [`Self::segment_definitions`], for the tags, lists and business events behind `expr`.
+    fn input_definitions(&self, expr: &str) -> BTreeMap<String, String>;
+
+    /// A tag that `expr` reads, which has kept older values because its last run failed.
+    fn failed_tag(&self, expr: &str) -> Option<String>;
 
     /// Whether a tag that `expr` reads is running or due to run, and has not run since `time`.
     /// A reader that must not act on stale values checks again until this is false.

@@ -17,6 +17,8 @@ mod approval;
 pub mod campaign;
 pub mod channel;
 mod codec;
+pub mod consent;
+mod control_group;
 pub mod coupon;
 mod delivery;
 mod engine;
@@ -24,6 +26,7 @@ mod erasure;
 mod error;
 mod expiry;
 mod host;
+pub mod inputs;
 mod isolation;
 mod job;
 mod ledger;
@@ -32,6 +35,7 @@ pub mod link;
 mod outcome;
 mod policy;
 pub mod report;
+mod row_state;
 mod send;
 pub mod spec;
 mod storage;
@@ -44,16 +48,18 @@ pub mod visibility;
 pub use self::approval::{
     Approval, ApprovalCause, Decision, Review, nothing_to_review, own_request,
 };
+pub use self::control_group::ControlGroup;
 pub use self::delivery::{RunnableDelivery, find_single_delivery, list_runnable, list_specs};
 pub use self::engine::Engine;
 pub use self::erasure::{ErasedPeople, StoredSets, UnreachableSet};
 pub use self::error::{Error, Result};
 pub use self::host::{
-    Author, EventQuery, EventRow, Field, GoalRow, Host, InputChange, NEW_EVENTS_MAX, OutcomeRow,
-    Pages, Person, READ_PEOPLE_MAX, TagChange, WaveCause,
+    AddressRules, Author, EventQuery, EventRow, Field, GoalRow, Host, InputChange, NEW_EVENTS_MAX,
+    OutcomeRow, Pages, Person, READ_PEOPLE_MAX, TagChange, WaveCause,
 };
 pub use self::outcome::{LedgerEntry, Outcome, bucket, is_held_out, reason};
 pub use self::policy::{DELIVERY_POLICY_KEY, DeliveryPolicy};
+pub use self::row_state::{CurrentRow, RowKey, RowOrigin, RowState, TiedRow};
 pub use self::tag_alerts::TagAlert;
 pub use self::view::{
     Action, CampaignStep, ChannelView, Consent, ConsentCounts, DeliveryPlan, DeliveryState,

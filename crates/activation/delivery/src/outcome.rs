@@ -73,6 +73,8 @@ pub mod reason {
     pub const NO_ADDRESS: &str = "no_address";
     /// One of the person's addresses is opted out.
     pub const OPTED_OUT: &str = "opted_out";
+    /// A consent column says that the person does not agree to marketing.
+    pub const NO_CONSENT: &str = "no_consent";
     /// The address is suppressed after a hard bounce.
     pub const BOUNCED: &str = "bounced";
     /// The channel requires an opt-in, and the address has none.
@@ -93,12 +95,24 @@ pub mod reason {
     pub const TEMPLATE_ERROR: &str = "template_error";
     /// The person has reached a frequency cap of the channel, or one across channels.
     pub const FREQUENCY_CAP: &str = "frequency_cap";
+    /// The person is in the global control group.
+    pub const CONTROL_GROUP: &str = "control_group";
+    /// The message waited for longer than `expires`.
+    pub const EXPIRED: &str = "expired";
     /// In a retry: the coupon code of the failed message has expired.
     pub const COUPON_EXPIRED: &str = "coupon_expired";
-    /// In a campaign: the person has reached the goal since entering.
+    /// The person has reached the goal since entering the campaign, or since the send was created.
     pub const GOAL: &str = "goal";
     /// In a campaign: the person matches the exit condition.
     pub const EXIT: &str = "exit";
+    /// In a campaign: the row that started the entry is cancelled.
+    pub const ROW_CANCELLED: &str = "row_cancelled";
+    /// In a campaign: that row was deleted.
+    pub const ROW_DELETED: &str = "row_deleted";
+    /// In a campaign: the load of that row was undone.
+    pub const ROW_UNDONE: &str = "row_undone";
+    /// In a campaign: that row belongs to another person now.
+    pub const ROW_MOVED: &str = "row_moved";
     /// In a campaign: a person in the hold-out group has the same address.
     pub const HELD_OUT_ADDRESS: &str = "held_out_address";
     /// The delivery was cancelled before the person's turn, or before staff sent the message.
@@ -109,9 +123,10 @@ pub mod reason {
     pub const INTERRUPTED: &str = "interrupted";
 
     /// The reasons for skipping a person, in the order in which the rules apply.
-    pub const RULES: [&str; 14] = [
+    pub const RULES: [&str; 16] = [
         GONE,
         MERGED,
+        NO_CONSENT,
         OPTED_OUT,
         NO_ADDRESS,
         BOUNCED,
@@ -124,6 +139,7 @@ pub mod reason {
         TEMPLATE_ERROR,
         FREQUENCY_CAP,
         SHARING_REFUSED,
+        CONTROL_GROUP,
     ];
 }
 

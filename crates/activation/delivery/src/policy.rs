@@ -28,6 +28,9 @@ pub struct DeliveryPolicy {
     /// Sends and campaigns to more people than this need a second user's approval.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub approve_above: Option<u64>,
+    /// Whether the warnings of the launch check are errors.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub strict: bool,
 }
 
 impl DeliveryPolicy {
@@ -95,6 +98,9 @@ impl Engine {
     ) -> Result<()> {
         self.require_journeys_level("a delivery policy")?;
         policy.validate()?;
+        if policy.strict {
+            self.require_level(tagma_core::catalog::BUSINESS_EVENTS_LEVEL, "`strict`")?;
+        }
         policy.exempt_channels.sort();
         policy.exempt_channels.dedup();
         // A deleted channel may stay exempt, so that its messages do not start to count.

@@ -5,14 +5,14 @@
 
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, Message, message,
-    schema::{ColumnType, RowSelection, TagKind},
+    schema::{ColumnType, EventShape, Name, RowSelection, TagKind},
     segment::{Expr, ExpressionInput, Scalar, Warning, print_scalar},
     sql_text::{quoted, string_literal},
 };
 
 use crate::{
     Error, Host, Result, Snapshot,
-    value_search::{column_named, note_column, tag_slots},
+    value_search::{column_named, note_column, table_or_event, tag_slots},
 };
 
 const ITEMS_MAX: usize = 250;
@@ -98,6 +98,8 @@ struct Purchases {
     /// The segment expression of an item, without the item and the closing parenthesis.
     segment_start: String,
     is_numeric: bool,
+    /// The business event that the query reads.
+    event: Option<Name>,
 }
 
 /// The people who have any item, and those who have each pair of items.
@@ -125,7 +127,8 @@ pub async fn affinity(host: &dyn Host, query: AffinityQuery) -> Result<Affinity>
     let audience = query
         .audience
         .map_or(Ok(Expr::All), ExpressionInput::read)?;
-    let audience = point.bind(&[&audience])?;
+    let mut audience = point.bind(&[&audience])?;
+    audience.rows.events.extend(purchases.event.clone());
     let _permit = point.admit().await?;
     let queries = point.sql_within(&audience).await?;
 
@@ -162,7 +165,7 @@ pub async fn affinity(host: &dyn Host, query: AffinityQuery) -> Result<Affinity>
         rules,
         index: point.index(),
         as_of: point.as_of(),
-        warnings: point.warnings(&audience),
+        warnings: point.warnings(&audience).await,
     })
 }
 
@@ -178,7 +181,10 @@ fn column_items(point: &dyn Snapshot, exists: Expr, name: &str) -> Result<Purcha
             )));
         }
     };
-    let table = point.named_table(rows.table.as_str())?;
+    let table = table_or_event(point, rows.table.as_str())?;
+    let event = point
+        .catalog()
+        .business_event_at(table.name.as_str(), point.index());
     let column = column_named(&table, name)?;
     let Some(kind @ (ColumnType::Text | ColumnType::Int)) = table.queried_type(column) else {
         return Err(invalid(message!(
@@ -193,6 +199,7 @@ fn column_items(point: &dyn Snapshot, exists: Expr, name: &str) -> Result<Purcha
         events: Vec::new(),
         filter: rows.filter.as_ref().map(print_scalar),
         days: None,
+        business_event: event.map(EventShape::of),
     };
     let source = selection.sql_source().map_err(invalid)?;
     let filter = selection
@@ -203,6 +210,7 @@ fn column_items(point: &dyn Snapshot, exists: Expr, name: &str) -> Result<Purcha
         sql: format!("SELECT oneid, CAST({column} AS TEXT) AS item {source}"),
         segment_start: format!("EXISTS (SELECT 1 FROM {table} WHERE {filter}{column} ="),
         is_numeric: kind == ColumnType::Int,
+        event: event.map(|event| event.name.clone()),
     })
 }
 
@@ -222,6 +230,7 @@ fn tag_items(point: &dyn Snapshot, name: String) -> Result<Purchases> {
         sql: format!("SELECT oneid, unnest({tag}) AS item FROM people"),
         segment_start: format!("has_any({tag},"),
         is_numeric: false,
+        event: None,
     })
 }
 

@@ -290,7 +290,7 @@ pub async fn count(question: InsightQuery<'_>) -> Result<Insight<Counted>> {
     bound.predicates.push(Predicate::All);
     let _place = point.admit().await?;
     let to_shards = point.prepare(&bound).await?;
-    let mut warnings = point.warnings(&bound);
+    let mut warnings = point.warnings(&bound).await;
     let mut is_first = true;
     while let Some(spec) = inquiry.ask() {
         let (tally, found) = to_shards.tally(&spec).await?;

@@ -9,6 +9,7 @@ use tagma_core::{
 use crate::{
     Error, Host, Insight, Result, TagGroups,
     distributions::{InsightQuery, count, known, of_audience, refuse_nobody},
+    funnel_split::{self, FunnelGroup, FunnelSplit},
 };
 
 /// The people of an audience by the step to which they came.
@@ -20,6 +21,8 @@ pub struct Funnel {
     pub bars: Vec<Bar>,
     /// Per tag, with a count for the audience and then for each bar.
     pub tags: Vec<TagCounts>,
+    /// The funnel by the values of a step's property, if that was requested.
+    pub groups: Vec<FunnelGroup>,
 }
 
 /// People who came to a step, or farther.
@@ -43,6 +46,7 @@ pub async fn funnel(
     funnel: ExpressionInput,
     audience: Option<ExpressionInput>,
     tags: &[TagGroups],
+    split: Option<FunnelSplit>,
 ) -> Result<Insight<Funnel>> {
     let point = &*host.snapshot().await?;
     let Expr::Leaf(Scalar::FunnelStep(funnel)) = funnel.read()? else {
@@ -51,9 +55,7 @@ pub async fn funnel(
         return Err(Error::new(ErrorKind::Invalid, message));
     };
     let audience = audience.map_or(Ok(Expr::All), ExpressionInput::read)?;
-    let sets: Vec<Expr> = (1..=funnel.steps.len())
-        .map(|step| came_to(&funnel, step, &audience))
-        .collect();
+    let sets = step_sets(&funnel, &audience);
     let mut exprs = vec![&audience];
     exprs.extend(&sets);
     let question = InsightQuery {
@@ -64,24 +66,37 @@ pub async fn funnel(
     };
     let counted = count(question).await?;
     refuse_nobody("the audience", &counted.answer.sizes, 0, point)?;
+    let groups = match &split {
+        Some(split) => funnel_split::groups(point, &funnel, &audience, split).await?,
+        None => Vec::new(),
+    };
     counted.try_map(|counted| {
-        let people = counted.sizes.iter().copied();
-        let bars = funnel.steps.iter().zip(&sets).zip(people.clone().skip(1));
-        let bars = bars.map(|((step, set), people)| Bar {
-            step: print_scalar(step),
-            people,
-            segment: print(set),
-        });
         Ok(Funnel {
-            people: people.clone().next().unwrap_or(0),
-            bars: bars.collect(),
+            people: counted.sizes[0],
+            bars: bars(&funnel, &sets, &counted.sizes[1..]),
             tags: known(tags, counted.tags)?,
+            groups,
         })
     })
 }
 
+/// For each step, the people of the audience who reached it.
+pub(crate) fn step_sets(funnel: &FunnelStep, audience: &Expr) -> Vec<Expr> {
+    Vec::from_iter((1..=funnel.steps.len()).map(|step| came_to(funnel, step, audience)))
+}
+
+/// The bars of the [`step_sets`] and their sizes.
+pub(crate) fn bars(funnel: &FunnelStep, sets: &[Expr], sizes: &[u64]) -> Vec<Bar> {
+    let bars = funnel.steps.iter().zip(sets).zip(sizes);
+    Vec::from_iter(bars.map(|((step, set), people)| Bar {
+        step: print_scalar(step),
+        people: *people,
+        segment: print(set),
+    }))
+}
+
 /// Those of the audience who came to a step, or farther.
-fn came_to(funnel: &FunnelStep, step: usize, audience: &Expr) -> Expr {
+pub(crate) fn came_to(funnel: &FunnelStep, step: usize, audience: &Expr) -> Expr {
     let far = Expr::Leaf(Scalar::Compare {
         op: CompareOp::GtEq,
         left: Box::new(Scalar::FunnelStep(Box::new(funnel.clone()))),

@@ -63,8 +63,8 @@ pub trait Snapshot: tagma_host::Snapshot {
     /// [`Self::note_shown`]. Fails with NotFound for an unknown or hidden tag.
     fn add_tags(&self, bound: &mut Bound, names: &[String]) -> Result<Vec<u32>>;
 
-    /// The warnings of binding, and those about lost rows and deprecated tags.
-    fn warnings(&self, bound: &Bound) -> Vec<Warning>;
+    /// The warnings of binding, and those about lost rows, deprecated tags and business events.
+    async fn warnings(&self, bound: &Bound) -> Vec<Warning>;
 
     /// The highest label of the data that the caller may see.
     fn label_limit(&self) -> Label;

@@ -20,6 +20,7 @@ mod distinctive_values;
 mod distributions;
 pub mod events;
 mod funnel;
+mod funnel_split;
 mod histogram;
 pub mod history;
 mod host;
@@ -36,6 +37,7 @@ pub use self::distributions::{
     published, tgi,
 };
 pub use self::funnel::{Bar, Funnel, funnel};
+pub use self::funnel_split::{FunnelGroup, FunnelSplit};
 pub use self::histogram::{NumberSummary, histograms};
 pub use self::host::{AudienceSql, ColumnVisitor, Host, PreparedQuery, Snapshot, ValueCounts};
 pub use self::retention::{Cohort, RetentionQuery, retention};

@@ -17,6 +17,7 @@ use tagma_core::{
 use crate::{
     Error, Host, Result, Snapshot, TagGroups,
     distributions::{InsightQuery, TAGS_MAX, count},
+    events::note_event_column,
 };
 
 const LIMIT_DEFAULT: u32 = 20;
@@ -131,7 +132,7 @@ pub async fn suggest_values(host: &dyn Host, query: ValueQuery) -> Result<Sugges
             name,
             events,
         } => {
-            let table = point.named_table(table)?;
+            let table = table_or_event(point, table)?;
             search_column(&search, &table, name, events).await?
         }
     };
@@ -298,6 +299,16 @@ fn search_sql(search: &Search<'_>, rows: &SearchedRows<'_>) -> String {
     )
 }
 
+/// A table that the caller has named, or the view of a business event.
+pub(crate) fn table_or_event(point: &dyn Snapshot, name: &str) -> Result<TableSchema> {
+    point.named_table(name).or_else(|unknown| {
+        let view = point
+            .catalog()
+            .table_or_view_at(&name.to_lowercase(), point.index());
+        view.ok_or(unknown)
+    })
+}
+
 /// Records in the audit log that the response shows values of a column.
 pub(crate) fn note_column(point: &dyn Snapshot, table: &TableSchema, column: &Name) {
     point.note("table", table.name.as_str());
@@ -305,6 +316,12 @@ pub(crate) fn note_column(point: &dyn Snapshot, table: &TableSchema, column: &Na
     // Callers without the `reveal` permission do not see these columns at all.
     if table.identifiers.iter().any(|(_, source)| source == column) {
         point.note_reveal();
+    }
+    if let Some((event, _)) = point
+        .catalog()
+        .event_view_at(table.name.as_str(), point.index())
+    {
+        note_event_column(point, &event.name, column);
     }
 }
 

@@ -1,9 +1,14 @@
 //! What a definition asks of `tagma-ml`, and whether the tables allow it.
 
-use tagma_core::schema::{ModelForm, ModelMethod, TableSchema};
+use tagma_core::{
+    business_event::BusinessEvent,
+    schema::{ModelForm, ModelMethod, TableSchema},
+    segment::Scope,
+};
 use tagma_ml::{
     Error,
     features::{ColumnRef, PredictionSpec, Purchases, VisitorWindow},
+    scan::event_table,
 };
 
 use crate::host::Result;
@@ -12,7 +17,11 @@ use crate::host::Result;
 ///
 /// # Errors
 /// Invalid with the first problem.
-pub fn check(form: &ModelForm, tables: &[TableSchema]) -> Result<()> {
+pub fn check(form: &ModelForm, mut tables: Vec<TableSchema>, scope: &dyn Scope) -> Result<()> {
+    let names = scope.business_event_names();
+    let events = Vec::from_iter(names.iter().filter_map(|name| scope.business_event(name)));
+    tables.retain(|table| scope.table(table.name.as_str()).is_some());
+    let tables = &with_events(tables, &events);
     if let ModelMethod::LifetimeValue { .. } = form.method {
         return Ok(purchases(form).check(tables)?);
     }
@@ -25,6 +34,17 @@ pub fn check(form: &ModelForm, tables: &[TableSchema]) -> Result<()> {
         }
     }
     Ok(spec(form).check(tables)?)
+}
+
+/// Adds each business event as a table.
+pub(crate) fn with_events(
+    mut tables: Vec<TableSchema>,
+    events: &[BusinessEvent],
+) -> Vec<TableSchema> {
+    for event in events {
+        tables.extend(event_table(event, &tables));
+    }
+    tables
 }
 
 pub(crate) fn spec(form: &ModelForm) -> PredictionSpec {

@@ -72,6 +72,7 @@ pub async fn explain(
         tag: published.definition.name.clone(),
         zone: model.zone,
         tables: host.tables(),
+        events: host.business_events(),
         without: PeopleList::default(),
         person: Some(person),
         groups: Vec::new(),

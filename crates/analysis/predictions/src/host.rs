@@ -1,10 +1,12 @@
 //! What the use cases need from a coordinator.
 
 pub use tagma_core::error::ServiceResult as Result;
-use tagma_core::{OneId, Value, catalog::Published, schema::TableSchema};
+use tagma_core::{
+    OneId, Value, business_event::BusinessEvent, catalog::Published, schema::TableSchema,
+};
 use tagma_ml::scan::{Scan, ScanResult};
 
-use crate::stored::StoredModel;
+use crate::{definition::with_events, stored::StoredModel};
 
 /// A computation of up to minutes.
 pub type Fitting = Box<dyn FnOnce() -> Result<StoredModel> + Send>;
@@ -12,11 +14,18 @@ pub type Fitting = Box<dyn FnOnce() -> Result<StoredModel> + Send>;
 /// The cluster at one log index, as one caller may see it.
 #[async_trait::async_trait]
 pub trait Host: tagma_host::Snapshot {
-    /// Every table, with its time zone.
+    /// Every table with its time zone, and every business event as a table.
     fn tables(&self) -> Vec<TableSchema> {
         let scope = self.names();
         let names = self.catalog().tables.keys();
-        Vec::from_iter(names.filter_map(|name| scope.table(name.as_str())))
+        let tables = names.filter_map(|name| scope.table(name.as_str()));
+        with_events(tables.collect(), &self.business_events())
+    }
+
+    /// Every business event.
+    fn business_events(&self) -> Vec<BusinessEvent> {
+        let events = self.catalog().business_events_at(self.index());
+        events.into_iter().cloned().collect()
     }
 
     /// Runs a scan on every shard, or on that of its person. It ignores the caller's row scope.

@@ -98,7 +98,12 @@ pub(crate) fn visitor_window(
     ages: &mut Vec<u32>,
 ) -> VisitorWindow {
     let mut window = unexpired_visitors(host);
-    window.tables.retain(|table| !spec.excludes(table, None));
+    let events = host.business_events();
+    window.tables.retain(|table| {
+        let is_read = events.iter().all(|event| event.name != *table)
+            || spec.included.iter().any(|one| one.table == *table);
+        is_read && !spec.excludes(table, None)
+    });
     let usable = ages.partition_point(|age| age + VISITOR_DAYS_MIN <= window.days);
     if usable == 0 || window.tables.is_empty() {
         return VisitorWindow::default();
@@ -119,8 +124,14 @@ fn unexpired_visitors(host: &dyn Host) -> VisitorWindow {
         is_activity && identifiers.any(|(kind, _)| expiry.identifier_types.contains(kind))
     });
     let kept_days = u32::try_from(expiry.max_age.micros() / MICROS_PER_DAY).unwrap_or(u32::MAX);
+    let mut tables = Vec::from_iter(tables.map(|table| table.name));
+    for event in host.business_events() {
+        if event.sources.iter().any(|one| tables.contains(&one.table)) {
+            tables.push(event.name);
+        }
+    }
     VisitorWindow {
-        tables: tables.map(|table| table.name).collect(),
+        tables,
         // A part of today has passed too.
         days: kept_days.saturating_sub(1),
     }
@@ -130,13 +141,14 @@ fn unexpired_visitors(host: &dyn Host) -> VisitorWindow {
 pub(crate) fn warnings(host: &dyn Host, scorer: &Scorer) -> Vec<Message> {
     match scorer {
         Scorer::Trees(scorer) if matches!(scorer.model, TreeModel::Probability(_)) => {
-            let mut found = warnings_of_changes(&scorer.plan, &host.tables());
+            let mut found = warnings_of_changes(host, &scorer.plan);
             found.extend(warning_of_churn(&scorer.plan));
             found.extend(warnings_of_expiry(host, &scorer.plan));
             found
         }
         Scorer::Lifetime(scorer)
-            if scorer.purchases.amount.is_none() && !has_condition(&scorer.purchases.rows) =>
+            if scorer.purchases.amount.is_none()
+                && is_whole_table(host, &scorer.purchases.rows) =>
         {
             vec![message!(
                 "model_counts_all_rows",
@@ -164,12 +176,13 @@ fn warning_of_churn(plan: &FeaturePlan) -> Option<Message> {
     })
 }
 
-fn warnings_of_changes(plan: &FeaturePlan, tables: &[TableSchema]) -> Vec<Message> {
+fn warnings_of_changes(host: &dyn Host, plan: &FeaturePlan) -> Vec<Message> {
+    let tables = &host.tables();
     let mut found = Vec::new();
     let sources = plan.sources.iter().map(|source| &source.rows);
     let filtered = sources
         .chain(&plan.spec.eligible)
-        .filter(|rows| has_condition(rows));
+        .filter(|rows| !is_whole_table(host, rows));
     let undated = filtered
         .filter_map(|rows| table_of(rows, tables))
         .filter(|table| table.kind == TableKind::Keyed && !plan.spec.rewinds(table));
@@ -181,12 +194,19 @@ fn warnings_of_changes(plan: &FeaturePlan, tables: &[TableSchema]) -> Vec<Messag
             table
         ));
     }
-    if table_of(&plan.spec.outcome, tables).is_some_and(|table| table.identifiers.len() > 1) {
+    let outcome = &plan.spec.outcome.table;
+    let event = host
+        .catalog()
+        .business_event_at(outcome.as_str(), host.index());
+    let stored = event.map_or_else(|| BTreeSet::from([outcome]), |event| event.tables());
+    let can_merge =
+        |table: &&TableSchema| stored.contains(&table.name) && table.identifiers.len() > 1;
+    for table in tables.iter().filter(can_merge) {
         found.push(message!(
             "model_reads_current_people",
             "rows of table `{table}` can merge people, and training sees people as they are today: \
              if the event often causes a merge, the reported AUC can be too high",
-            table = plan.spec.outcome.table
+            table = table.name
         ));
     }
     found
@@ -222,8 +242,11 @@ fn warnings_of_expiry(host: &dyn Host, plan: &FeaturePlan) -> Vec<Message> {
     found
 }
 
-fn has_condition(rows: &RowSelection) -> bool {
-    rows.filter.is_some() || !rows.events.is_empty()
+fn is_whole_table(host: &dyn Host, rows: &RowSelection) -> bool {
+    let event = host
+        .catalog()
+        .business_event_at(rows.table.as_str(), host.index());
+    event.is_none() && rows.filter.is_none() && rows.events.is_empty()
 }
 
 fn table_of<'t>(rows: &RowSelection, tables: &'t [TableSchema]) -> Option<&'t TableSchema> {

@@ -1,6 +1,6 @@
 //! Trains a `lifetime_value` model, and tests the same kind of model on the latest days.
 
-use tagma_core::schema::LifetimeValue;
+use tagma_core::{Message, message, schema::LifetimeValue};
 use tagma_ml::{
     Error,
     features::Sampling,
@@ -27,6 +27,12 @@ const CHECKED_DAYS_ONE_IN: u32 = 3;
 /// The check compares rankings by this share of the customers.
 const TOP_SHARE: f64 = 0.2;
 
+/// The report warns if the check's expected total is off by a larger share.
+const TOTAL_ERROR_MAX: f64 = 0.1;
+
+/// The report warns if the purchases end more days before their table.
+const LAG_DAYS_MAX: u32 = 2;
+
 pub(crate) async fn train(
     trainer: &Trainer<'_>,
     value: LifetimeValue,
@@ -46,6 +52,7 @@ pub(crate) async fn train(
     let days = horizon_days.min(last.abs_diff(first) / CHECKED_DAYS_ONE_IN);
     // The days after the last purchase may only be missing rows, so they are not observed.
     let today = today.min(last + 1);
+    let lag_days = trainer.end_of_table(today).await?.abs_diff(today);
     let cutoff = today.saturating_sub_unsigned(days);
     let found = trainer.scan(Task::Customers {
         purchases: purchases.clone(),
@@ -75,6 +82,7 @@ pub(crate) async fn train(
             sampled: customers.len() as u64,
             repeat_buyers: repeat_buyers.count() as u64,
             check: check(&found, &fit, cutoff, days),
+            lag_days,
         };
         Ok(StoredModel {
             zone,
@@ -85,6 +93,35 @@ pub(crate) async fn train(
         })
     };
     trainer.host.fit(Box::new(fitting)).await
+}
+
+/// What a user should know before relying on the values.
+pub(crate) fn warnings(report: &LifetimeReport) -> Vec<Message> {
+    let mut found = Vec::new();
+    if report.lag_days > LAG_DAYS_MAX {
+        found.push(message!(
+            "model_ignores_recent_rows",
+            "no row of the last {days} days counts as a purchase, so the values miss recent \
+             buyers: count paid orders, and not only completed ones",
+            days = report.lag_days
+        ));
+    }
+    let check = report.check.unwrap_or_default();
+    let has_spend = check.spend[1] > 0.0;
+    let [expected, actual] = if has_spend {
+        check.spend
+    } else {
+        check.purchases
+    };
+    if actual > 0.0 && (expected / actual - 1.0).abs() > TOTAL_ERROR_MAX {
+        found.push(message!(
+            "model_total_is_off",
+            "in the backtest, the expected total was {percent}% of the actual one: use the values \
+             to rank customers, and not for a budget",
+            percent = format!("{:.0}", 100.0 * expected / actual)
+        ));
+    }
+    found
 }
 
 /// `None` if the customers of the earlier `cutoff` give no model.

@@ -2,6 +2,7 @@
 
 use tagma_core::{
     ErrorKind, TagVersion,
+    business_event::columns,
     catalog::Published,
     error::ServiceError as Error,
     id::PeopleList,
@@ -127,7 +128,14 @@ impl<'h> Predictions<'h> {
         let time = table.and_then(|table| table.time.as_ref());
         let time = time.ok_or_else(|| Error::unknown("table", rows.table.as_str(), None))?;
         let (table, time, day) = (quoted(&rows.table), quoted(time), print_date(day));
-        let conditions = row_conditions(rows, &tables)?;
+        let mut conditions = row_conditions(rows, &tables)?;
+        if host
+            .business_events()
+            .iter()
+            .any(|event| event.name == rows.table)
+        {
+            conditions += &format!(" AND NOT {}", columns::IS_REFUND);
+        }
         let rows = format!("FROM {table} WHERE {time} < DATE '{day}'{conditions}");
         Ok((time, rows))
     }
@@ -139,6 +147,7 @@ impl<'h> Predictions<'h> {
             tag: self.version.definition.name.clone(),
             zone: self.zone.clone(),
             tables: host.tables(),
+            events: host.business_events(),
             without: PeopleList::default(),
             person: None,
             groups: Vec::new(),

@@ -19,7 +19,7 @@ use tagma_ml::{
 
 use crate::{
     host::{Host, Result},
-    leakage::warnings,
+    leakage, lifetime,
     words::FeatureDescription,
 };
 
@@ -66,6 +66,9 @@ pub struct LifetimeReport {
     pub repeat_buyers: u64,
     /// `None` if the earlier history is too short for a model.
     pub check: Option<LifetimeCheck>,
+    /// The number of days by which the purchases end before the rows of their table.
+    #[serde(default)]
+    pub lag_days: u32,
 }
 
 /// A model of the purchases before an earlier cutoff, against the purchases after it.
@@ -115,7 +118,7 @@ pub struct ModelReport {
     pub features: Vec<(FeatureDescription, f64)>,
     /// The columns without features.
     pub omitted: Vec<(ColumnRef, Omission)>,
-    /// Why its figures or values may be too high.
+    /// Why its figures or values may be wrong.
     pub warnings: Vec<Message>,
 }
 
@@ -157,13 +160,17 @@ pub async fn report(
                 .cloned(),
         );
     }
+    let mut warnings = leakage::warnings(host, &model.scorer);
+    if let Report::LifetimeValue(report) = &model.report {
+        warnings.extend(lifetime::warnings(report));
+    }
     Ok(ModelReport {
         version: published.version,
         horizon_days: published
             .definition
             .model()
             .map_or(0, |form| form.horizon_days),
-        warnings: warnings(host, &model.scorer),
+        warnings,
         model,
         features,
         omitted,

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use tagma_core::{
     ErrorKind, Message,
+    business_event::{BusinessEvent, columns},
     catalog::codec,
     error::ServiceError as Error,
     id::PeopleList,
@@ -75,6 +76,7 @@ pub(crate) struct Trainer<'a> {
     pub(crate) zone: String,
     pub(crate) today: i32,
     pub(crate) tables: Vec<TableSchema>,
+    events: Vec<BusinessEvent>,
 }
 
 /// Trains and validates the model of a tag, as of the host's `now()`.
@@ -89,6 +91,7 @@ pub async fn train(host: &dyn Host, run: TrainingRun<'_>) -> Result<TrainedModel
         today: day_of(host.as_of().0, zone)?,
         zone: zone.to_owned(),
         tables: readable_tables(host, run.form),
+        events: host.business_events(),
         run,
     };
     let model = match &trainer.run.form.method {
@@ -132,13 +135,21 @@ pub(crate) fn day_of(micros: i64, zone_name: &str) -> Result<i32> {
     day.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))
 }
 
-/// The tables that Tagma writes itself are read only if the form names them.
+/// Business events, and the tables that Tagma writes itself, are read only if the form names them.
 fn readable_tables(host: &dyn Host, form: &ModelForm) -> Vec<TableSchema> {
     let named = form.conditions.iter().flat_map(|expr| expr.tables());
-    let named: BTreeSet<&Name> = named.collect();
+    let events = host.business_events();
+    let mut named: BTreeSet<&Name> = named.collect();
+    for event in &events {
+        if named.contains(&event.name) {
+            named.extend(event.tables());
+        }
+    }
     let mut tables = host.tables();
     tables.retain(|one| {
-        named.contains(&one.name) || host.catalog().check_user_table(&one.name).is_ok()
+        let is_table = events.iter().all(|event| event.name != one.name);
+        named.contains(&one.name)
+            || (is_table && host.catalog().check_user_table(&one.name).is_ok())
     });
     tables
 }
@@ -182,6 +193,7 @@ impl Trainer<'_> {
             tag: self.run.tag.name.clone(),
             zone: self.zone.clone(),
             tables: self.tables.clone(),
+            events: self.events.clone(),
             without: self.run.refusing.clone(),
             person: None,
             groups: self.run.groups.clone(),
@@ -207,6 +219,12 @@ impl Trainer<'_> {
         history_days: u32,
     ) -> Result<(FeaturePlan, [u64; 2])> {
         let mut tables = self.tables.clone();
+        // A refund can be recorded on its order long after the cutoff.
+        for event in &self.events {
+            let refunds = [columns::REFUND, columns::NET_AMOUNT];
+            spec.excluded
+                .extend(refunds.map(|column| (event.name.clone(), Name::new(column).ok())));
+        }
         if let Labels::Campaign { entries, .. } = labels
             && entries.table != spec.outcome.table
         {
@@ -239,18 +257,28 @@ impl Trainer<'_> {
     }
 
     /// The day after the last row of the event's table. Later days may only be missing rows.
-    async fn end_of_table(&self, end_of_event: i32) -> Result<i32> {
+    pub(crate) async fn end_of_table(&self, end_of_event: i32) -> Result<i32> {
         let event = &self.run.form.rows;
-        let all = RowSelection {
-            events: Vec::new(),
-            filter: None,
-            ..event.clone()
-        };
-        if end_of_event == self.today || all == *event {
-            return Ok(end_of_event);
+        let defined = self.events.iter().filter(|one| one.name == event.table);
+        let sources = defined.flat_map(|one| &one.sources);
+        let sources = sources
+            .filter(|one| one.time.is_none())
+            .map(|one| &one.table);
+        let tables = BTreeSet::from_iter(sources.chain([&event.table]));
+        let mut end = end_of_event;
+        for table in tables {
+            let all = RowSelection {
+                table: table.clone(),
+                events: Vec::new(),
+                filter: None,
+                ..event.clone()
+            };
+            if end < self.today && all != *event {
+                let days = self.history(&all).await?.days;
+                end = days.map_or(end, |(_, last)| end.max(last + 1));
+            }
         }
-        let days = self.history(&all).await?.days;
-        Ok(days.map_or(end_of_event, |(_, last)| last + 1))
+        Ok(end)
     }
 
     async fn predict(&self) -> Result<StoredModel> {

@@ -42,6 +42,33 @@ pub fn marks_of(ids: &[u8]) -> impl Iterator<Item = Mark> + '_ {
     ids.iter().map(|id| Mark::Identifier(*id))
 }
 
+/// The account that a deletion of attributes is limited to: the start of its identifier's mark.
+///
+/// It follows the marks in the deletion's `_ids`. It is shorter than a mark, so [`marks_of`]
+/// ignores it. A deletion without one applies to all rows of its person.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct DeletedAccount(pub [u8; MARK_BYTES - 1]);
+
+impl DeletedAccount {
+    /// The account of the identifier with this mark.
+    pub fn new(mark: [u8; MARK_BYTES]) -> Self {
+        let [start @ .., _] = mark;
+        Self(start)
+    }
+
+    /// The account in a deletion's `_ids`.
+    pub fn of(ids: &[u8]) -> Option<Self> {
+        let (_, rest) = ids.as_chunks::<MARK_BYTES>();
+        rest.try_into().ok().map(Self)
+    }
+
+    /// Whether a row with these `_ids` names the account, or may, because it records no identifier.
+    pub fn covers(self, ids: &[u8]) -> bool {
+        let (marks, _) = ids.as_chunks::<MARK_BYTES>();
+        marks.is_empty() || marks.iter().any(|mark| Self::new(*mark) == self)
+    }
+}
+
 impl Groups {
     /// No rows, no marks.
     pub fn new() -> Self {

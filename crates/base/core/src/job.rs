@@ -197,6 +197,9 @@ pub struct TagStats {
     /// How the rules fell, of a tag of rules.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rules: Option<RuleStats>,
+    /// People of a live tag who got no value because theirs does not fit its kind, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unfit: Option<u64>,
 }
 
 /// How the rules of a tag fell.
@@ -299,6 +302,10 @@ impl TagStats {
             max: greatest.cloned(),
             top: most_frequent(shards),
             deciles: Vec::new(),
+            unfit: shards
+                .iter()
+                .filter_map(|shard| shard.unfit)
+                .reduce(u64::saturating_add),
             rules: rules.reduce(|a, b| RuleStats {
                 unmatched: a.unmatched + b.unmatched,
                 overlapping: a.overlapping + b.overlapping,
@@ -367,6 +374,7 @@ mod tests {
             top: vec![(Value::Text("上海".into()), 2)],
             deciles: vec![Value::Int(7)],
             rules: None,
+            unfit: None,
         };
         let bytes = codec::encode(&stats);
         assert_eq!(

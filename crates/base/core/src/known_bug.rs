@@ -70,6 +70,8 @@ pub const COMPONENT_BUGS: &[&str] = &[
     "bug.keeps_merged_entries",
     // A wait for an event ignores the rows from before the person entered the campaign.
     "bug.waits_only_for_later_rows",
+    // An entry into a campaign continues after its row is cancelled or deleted.
+    "bug.entries_ignore_their_rows",
     // The coupon code of a message with an unknown outcome is given to another person.
     "bug.reuses_unknown_coupons",
     // An erasure leaves the person's dead letters in the shards' runs.

@@ -5,11 +5,13 @@
 
 pub mod access;
 pub mod backoff;
+pub mod business_event;
 pub mod catalog;
 pub mod diagnostic;
 pub mod document;
 pub mod error;
 pub mod error_reason;
+pub mod event_notice;
 pub mod groups;
 pub mod id;
 pub mod insight;
@@ -30,6 +32,7 @@ pub mod segment;
 pub mod spreadsheet;
 pub mod sql_summary;
 pub mod sql_text;
+pub mod sql_views;
 pub mod tag_checks;
 pub mod time;
 pub mod value;

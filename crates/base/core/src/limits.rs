@@ -134,6 +134,9 @@ pub const CATEGORY_BYTES_MAX: usize = 1_024;
 /// Bytes of a text of a text tag.
 pub const TEXT_BYTES_MAX: usize = 64 * 1024;
 
+/// Bytes of the values and errors in the response to one lookup.
+pub const LOOKUP_BYTES_MAX: usize = 16 << 20;
+
 /// Texts that one person can have in a set tag.
 pub const SET_TEXTS_MAX: usize = 10_000;
 

@@ -58,6 +58,10 @@ pub struct SqlSummary {
     pub columns: BTreeSet<Name>,
     /// Those of `columns` that it does not only filter, join, group or sort by.
     pub selected_columns: BTreeSet<Name>,
+    /// Whether it may read columns that it does not name, as `*` and `NATURAL JOIN` do.
+    pub reads_unnamed_columns: bool,
+    /// Those of `tables` that it reads somewhere without `WHERE NOT is_refund`.
+    pub tables_with_refunds: BTreeSet<Name>,
     /// Its string literals.
     pub strings: BTreeSet<String>,
     /// How it depends on `as_of`.
@@ -94,7 +98,7 @@ impl SqlSummary {
 impl TagDefinition {
     /// The SQL that computes its values; `None` if segment expressions define them.
     pub fn computing_sql(&self) -> Option<&str> {
-        (!self.has_conditions()).then_some(self.sql.as_str())
+        (!self.has_conditions()).then_some(self.executed_sql())
     }
 }
 

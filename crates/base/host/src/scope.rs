@@ -2,6 +2,7 @@
 
 use tagma_core::{
     LogIndex, TagVersion,
+    business_event::{BusinessEvent, Metric},
     catalog::Catalog,
     schema::{TableSchema, TagDefinition},
     segment::{SavedSegment, Scope, TagSlot, VersionChoice, VersionLookup},
@@ -30,9 +31,9 @@ impl<'a> CatalogScope<'a> {
         }
     }
 
-    /// The names for a row scope, which an old index must not widen: saved segments are as they
-    /// are defined now, and a tag without a published version, whose negation is everybody, is
-    /// unknown.
+    /// The names for a row scope, which an old index must not widen: saved segments, business
+    /// events and metrics are as they are defined now, and a tag without a published version, whose
+    /// negation is everybody, is unknown.
     pub fn for_row_scope(self) -> Self {
         Self {
             is_row_scope: true,
@@ -136,6 +137,28 @@ impl Scope for CatalogScope<'_> {
     fn list_names(&self) -> Vec<String> {
         let names = self.catalog.list_names_at(self.index).into_iter();
         names.map(ToString::to_string).collect()
+    }
+
+    fn business_event(&self, name: &str) -> Option<BusinessEvent> {
+        self.catalog
+            .event_scope(self.segments_index())
+            .business_event(name)
+    }
+
+    fn business_event_names(&self) -> Vec<String> {
+        self.catalog
+            .event_scope(self.segments_index())
+            .business_event_names()
+    }
+
+    fn metric(&self, name: &str) -> Option<Metric> {
+        self.catalog.event_scope(self.segments_index()).metric(name)
+    }
+
+    fn metric_names(&self) -> Vec<String> {
+        self.catalog
+            .event_scope(self.segments_index())
+            .metric_names()
     }
 
     fn table(&self, name: &str) -> Option<TableSchema> {

@@ -35,6 +35,7 @@ struct Answer {
     installed: bool,
     mapping: Vec<FieldAnswer>,
     documents: Vec<DocumentAnswer>,
+    notes: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -90,6 +91,9 @@ pub(super) async fn run(
         grid.row([one.kind, one.name, one.state, one.missing.join(", ")]);
     }
     console.grid(&grid)?;
+    for note in &answer.notes {
+        console.note(&format!("note: {note}"));
+    }
     console.note(&match answer.directory {
         None => "change a mapping with --map KEY=TARGET".to_owned(),
         Some(path) if answer.installed => format!("installed the files in {path}"),
@@ -119,13 +123,15 @@ fn answer(options: &Options<'_>, project: &GetProjectResponse) -> Answer {
         installed: options.install,
         mapping: mapping.collect(),
         documents: documents.collect(),
+        notes: project.notes.clone(),
     }
 }
 
 fn cause(MissingInput { kind, key, .. }: &MissingInput) -> String {
     match kind.as_str() {
         "name" => format!("tag {key} (yours has another kind)"),
-        "type" => format!("suitable columns for tag {key}"),
+        "type" => format!("suitable columns for {key}"),
+        "source" | "property" => format!("{kind} {key} in your purchase event"),
         "permission" => "permissions manage_channels and deliver".to_owned(),
         _ => format!("{kind} {key}"),
     }
@@ -136,6 +142,7 @@ fn files(documents: &[MappedDocument]) -> Result<Vec<SourceFile>, Failure> {
     let mut texts: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for document in documents.iter().filter(|one| one.state == "new") {
         let name = match document.kind.as_str() {
+            "business_event" => "events.yaml",
             "tag" => "tags.yaml",
             "segment" => "segments.yaml",
             "template" => "profiles.yaml",

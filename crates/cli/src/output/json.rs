@@ -31,6 +31,8 @@ pub(crate) struct VersionAnswer {
     max: Option<String>,
     top: Vec<ValueAnswer>,
     duration_ms: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unfit_values: Option<u64>,
     rolled_back_to: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     reused_from: Option<u64>,
@@ -123,6 +125,7 @@ impl From<&Version> for VersionAnswer {
             max: text(&version.max),
             top: top.collect(),
             duration_ms: version.duration_ms,
+            unfit_values: Some(version.unfit_values).filter(|people| *people > 0),
             rolled_back_to: Some(version.rolled_back_to).filter(|number| *number > 0),
             reused_from: Some(version.reused_from).filter(|number| *number > 0),
             rules: version.rules.map(|rules| RulesAnswer {

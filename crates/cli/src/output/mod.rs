@@ -5,9 +5,11 @@ mod data_directory;
 mod json;
 mod progress;
 mod table;
+mod terminal;
 
 pub(crate) use self::called::called;
 pub(crate) use self::data_directory::DataDirectory;
 pub(crate) use self::json::{FailureAnswer, Instant, TagAnswer, VersionAnswer, last_run, text};
 pub(crate) use self::progress::{Bar, Bars};
 pub(crate) use self::table::Grid;
+pub(crate) use self::terminal::{TerminalWriter, cluster_zone};

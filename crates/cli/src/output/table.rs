@@ -1,6 +1,9 @@
 //! Tables: framed on a terminal, tab-separated lines elsewhere so that `cut` and `awk` work.
 
 use comfy_table::{CellAlignment, ContentArrangement, Table, presets::UTF8_FULL_CONDENSED};
+use tagma_core::time::Zone;
+
+use super::terminal::{instant, printable, with_local_times};
 
 /// A heading and rows of text.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -26,6 +29,21 @@ impl Grid {
         self.rows.push(cells);
     }
 
+    /// Whether a cell has a timestamp.
+    pub(crate) fn has_times(&self) -> bool {
+        let mut words = self.rows.iter().flatten().flat_map(|cell| cell.split(' '));
+        words.any(|word| instant(word).is_some())
+    }
+
+    /// The table for a terminal, with its timestamps in `zone` and a line that says so.
+    pub(crate) fn render_in(&self, zone: Zone) -> String {
+        let mut local = self.clone();
+        for cell in local.rows.iter_mut().flatten() {
+            *cell = with_local_times(cell, zone);
+        }
+        format!("{}\ntimes are in {zone}", local.framed())
+    }
+
     /// Lines without a final line end.
     pub(crate) fn render(&self, for_terminal: bool) -> String {
         if for_terminal {
@@ -40,8 +58,10 @@ impl Grid {
         let mut table = Table::new();
         table.load_preset(UTF8_FULL_CONDENSED);
         table.set_content_arrangement(ContentArrangement::Dynamic);
-        table.set_header(self.heading.clone());
-        table.add_rows(self.rows.clone());
+        table.set_header(self.heading.iter().map(|cell| printable(cell)));
+        for row in &self.rows {
+            table.add_row(row.iter().map(|cell| printable(cell)));
+        }
         for position in 0..self.heading.len() {
             let numeric =
                 !self.rows.is_empty() && self.rows.iter().all(|row| is_number(row, position));

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use tagma_core::{
     catalog::{Catalog, ObjectReplacement},
-    schema::TemplateDefinition,
+    document::{Node, ToDocument},
+    schema::{Name, TemplateDefinition},
     segment::{Expr, SegmentDefinition, parse, print},
 };
 
@@ -41,6 +42,10 @@ pub enum CopyKind {
     Snapshot,
     /// OneIDs in the audit log, and the keyed hashes of suppressions and opt-outs.
     AuditLog,
+    /// A table in which remaining rows mention one of their identifiers. From feature level 7.
+    Mention,
+    /// A table that was not searched for mentions. From feature level 7.
+    UnsearchedTable,
 }
 
 impl CopyKind {
@@ -58,6 +63,8 @@ impl CopyKind {
             Self::ScheduledExport => "scheduled_export",
             Self::Snapshot => "snapshot",
             Self::AuditLog => "audit_log",
+            Self::Mention => "mention",
+            Self::UnsearchedTable => "unsearched_table",
         }
     }
 }
@@ -133,20 +140,13 @@ pub(crate) fn with_common_copies(own: &[RemainingCopy], catalog: &Catalog) -> Ve
 pub fn quoted_literals(catalog: &Catalog) -> BTreeMap<String, BTreeSet<String>> {
     let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     let mut add = |kind: &str, name: &str, text: &str, has_numbers: bool| {
-        for literal in literals(text, has_numbers) {
+        for literal in literals(text, has_numbers).chain(words(text, has_numbers)) {
             let definitions = found.entry(literal.to_owned()).or_default();
             definitions.insert(format!("{kind} {name}"));
         }
     };
-    for (name, history) in &catalog.segments {
-        if let Some(segment) = history.current() {
-            add("segment", name.as_str(), &print(&segment.expr), true);
-        }
-    }
-    for (name, history) in &catalog.templates {
-        if let Some(template) = history.current() {
-            add("template", name.as_str(), &print(&template.expr), true);
-        }
+    for (kind, name, document) in current_documents(catalog) {
+        visit_texts(&document, &mut |text| add(kind, name.as_str(), text, true));
     }
     for (name, state) in &catalog.tags {
         let computed = state.versions.iter().map(|version| &version.definition);
@@ -155,11 +155,6 @@ pub fn quoted_literals(catalog: &Catalog) -> BTreeMap<String, BTreeSet<String>> 
             for condition in tag.conditions() {
                 add("tag", name.as_str(), &print(condition), true);
             }
-        }
-    }
-    for (name, view) in &catalog.views {
-        for (_, expr) in view.expressions() {
-            add("view", name.as_str(), &print(&expr), true);
         }
     }
     for (name, history) in &catalog.lists {
@@ -174,6 +169,65 @@ pub fn quoted_literals(catalog: &Catalog) -> BTreeMap<String, BTreeSet<String>> 
         }
     }
     found
+}
+
+/// The documents that can quote a person, in an expression, in SQL or in a description.
+fn current_documents(catalog: &Catalog) -> Vec<(&'static str, &Name, Node)> {
+    let mut all = Vec::new();
+    for (name, history) in &catalog.segments {
+        all.extend(
+            history
+                .current()
+                .map(|one| ("segment", name, one.to_document())),
+        );
+    }
+    for (name, history) in &catalog.templates {
+        all.extend(
+            history
+                .current()
+                .map(|one| ("template", name, one.to_document())),
+        );
+    }
+    for (name, state) in &catalog.tags {
+        all.extend(
+            state
+                .definitions
+                .current()
+                .map(|one| ("tag", name, one.to_document())),
+        );
+    }
+    for (name, view) in &catalog.views {
+        all.push(("view", name, view.to_document()));
+    }
+    for event in catalog.business_events_at(catalog.applied) {
+        all.push(("business_event", &event.name, event.to_document()));
+    }
+    for metric in catalog.metrics_at(catalog.applied) {
+        all.push(("metric", &metric.name, metric.to_document()));
+    }
+    all
+}
+
+fn visit_texts(node: &Node, visit: &mut dyn FnMut(&str)) {
+    match node {
+        Node::Text(text) => visit(text),
+        Node::List(items) => items.iter().for_each(|item| visit_texts(item, visit)),
+        Node::Map(entries) => entries
+            .iter()
+            .for_each(|(_, value)| visit_texts(value, visit)),
+        _ => {}
+    }
+}
+
+/// The addresses, and optionally the codes, in patterns, comments and prose.
+fn words(text: &str, has_numbers: bool) -> impl Iterator<Item = &str> {
+    let words = text.split(|char: char| !char.is_ascii_alphanumeric() && !"@._+-".contains(char));
+    words
+        .map(|word| word.trim_matches('.'))
+        .filter(move |word| {
+            let is_code = has_numbers && word.contains(|char: char| char.is_ascii_digit());
+            word.len() >= LITERAL_BYTES_MIN && (is_code || word.contains('@'))
+        })
 }
 
 fn literals(text: &str, has_numbers: bool) -> impl Iterator<Item = &str> {

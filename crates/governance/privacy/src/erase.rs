@@ -8,7 +8,8 @@ use tagma_core::{ErrorKind, LogIndex, OneId, catalog::RequestId, message};
 use tagma_identity::{IdentifierHash, Suppression};
 
 use crate::{
-    Entry, ErasureView, Error, Hide, Host, Outcome, Request, Result, SuppressionMode, Target,
+    CopyKind, Entry, ErasureView, Error, Hide, Host, Outcome, Request, Result, SuppressionMode,
+    Target,
     copies::with_channels,
     request::REQUEST_PREFIX,
     state::open_request,
@@ -121,6 +122,7 @@ async fn hide(
     let dead_letters = host.dead_letters(&identifiers).await?;
     let copies = host.copies_of(&oneids, &identifiers).await?;
     let sets = host.set_search(&people).await?;
+    let mentions = host.mention_search(&people).await;
     let now = host.now();
     let mut request = Request {
         id,
@@ -136,6 +138,7 @@ async fn hide(
         copies: with_channels(&copies, sets.channels.into_iter().map(|name| (name, 0))),
         ..Request::default()
     };
+    request.copies.extend(mentions.unsearched);
     let hide = Hide {
         people: people.into_iter().cloned().collect(),
         is_confirmed,
@@ -158,6 +161,10 @@ async fn hide(
         Ok(channels) => request.copies = with_channels(&copies, channels),
         Err(error) => tracing::warn!(%error, "cannot search the synced sets for erased people"),
     }
+    request
+        .copies
+        .retain(|copy| copy.kind != CopyKind::UnsearchedTable);
+    request.copies.extend(mentions.found.await);
     request.store(host).await?;
     Ok(request)
 }

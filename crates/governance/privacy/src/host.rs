@@ -65,6 +65,14 @@ pub struct SetSearch {
     pub recipients: Pin<Box<dyn Future<Output = Result<Recipients>> + Send>>,
 }
 
+/// A search for the identifiers of people in the rows that remain once they are hidden.
+pub struct MentionSearch {
+    /// What the receipt lists until the search has ended.
+    pub unsearched: Vec<RemainingCopy>,
+    /// The tables with a mention, and those that could not be searched.
+    pub found: Pin<Box<dyn Future<Output = Vec<RemainingCopy>> + Send>>,
+}
+
 /// Channels, each with a number of people.
 type Recipients = Vec<(String, u64)>;
 
@@ -114,6 +122,9 @@ pub trait Host: Node + Caller {
 
     /// Notes the current state of the synced sets, without reading them.
     async fn set_search(&self, people: &[&Person]) -> Result<SetSearch>;
+
+    /// Reads the people's identifiers, which only the returned search keeps.
+    async fn mention_search(&self, people: &[&Person]) -> MentionSearch;
 
     /// The channels with a synced set that may still contain people of the erasure at `index`.
     async fn unreachable_channels(&self, index: LogIndex) -> Result<Vec<String>>;

@@ -9,6 +9,7 @@ mod copies;
 mod erase;
 mod export;
 mod host;
+mod mentions;
 mod purge;
 mod request;
 mod schedule;
@@ -25,7 +26,8 @@ pub use self::erase::{EraseOptions, Erased, erase, unblock};
 pub use self::export::{
     CONTENT_BYTES_MAX, ExportFormat, PersonData, TableRows, TagValue, export_too_large, render,
 };
-pub use self::host::{Hide, Host, Lookup, Person, SetSearch, StepInput};
+pub use self::host::{Hide, Host, Lookup, MentionSearch, Person, SetSearch, StepInput};
+pub use self::mentions::{mention_pattern, mention_sql};
 pub use self::purge::{PurgeDriver, Step, request_purge};
 pub use self::request::{Request, SuppressionMode};
 pub use self::state::PrivacyState;

@@ -19,7 +19,7 @@ use crate::{
 /// Why a tag's values are not current.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StaleCause {
-    /// It has never run, or it or a segment or list that it reads has changed.
+    /// It has never run, or it or a segment, list or event that it reads has changed.
     Definition,
     /// Rows or people have changed.
     Data,
@@ -56,7 +56,7 @@ pub struct Staleness {
 /// What has changed since one run of a tag.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Changes {
-    /// The last entry that changed its definition, or a segment or list that it reads.
+    /// The last entry that changed its definition, or a segment, list or event that it reads.
     pub(crate) definition: Option<LogIndex>,
     /// The last entry that changed its rows or people.
     pub(crate) data: Option<LogIndex>,
@@ -65,6 +65,8 @@ pub(crate) struct Changes {
     /// Whether such a tag is refreshed automatically.
     refreshed_input: bool,
     pub(crate) date: bool,
+    /// Whether one of its events or metrics has been redefined.
+    events: bool,
 }
 
 /// A run of a tag, with or without published values.
@@ -166,6 +168,7 @@ impl<'a> Freshness<'a> {
         let (attempt, pending) = self.pending(tag, node, version);
         let has_due_input = inputs().any(|input| input.is_due);
         let is_due = match node.role {
+            _ if node.follows_events && pending.events => true,
             RefreshRole::None => false,
             RefreshRole::Leads => has_due_input || pending.cause().is_some(),
             RefreshRole::Follows => version.is_some() && (has_due_input || pending.refreshed_input),
@@ -249,6 +252,7 @@ impl<'a> Freshness<'a> {
             let last = catalog.lists.get(name)?.iter().next_back()?.0;
             (last > since).then_some(last)
         });
+        let events = self.graph.event_change(catalog, &tag.name, since);
         let own = is_redefined.then(|| last_edit(catalog, &tag.name));
         let mut data = catalog.input_changes.last_of_rows(&node.tables);
         if node.reads_population {
@@ -256,7 +260,8 @@ impl<'a> Freshness<'a> {
         }
         let newer = || node.tags.iter().filter(|tag| self.is_newer(tag, since));
         Changes {
-            definition: segments.chain(lists).chain(own).max(),
+            definition: segments.chain(lists).chain(own).chain(events).max(),
+            events: events.is_some(),
             data: (data > since).then_some(data),
             input: newer().next().is_some(),
             refreshed_input: newer().any(|input| self.graph.is_automatic(input)),

@@ -7,15 +7,25 @@ use std::{
 
 use tagma_core::{
     ErrorKind,
-    catalog::{Catalog, DataObject, History, Lineage},
+    catalog::{Catalog, DataObject, DefinitionRef, History, Lineage},
     segment::nearest,
     time::MICROS_PER_DAY,
 };
 
 use crate::{Error, Host, Result, View, report::USAGE_DAYS};
 
-const KINDS: [&str; 9] = [
-    "table", "column", "list", "tag", "segment", "template", "channel", "campaign", "delivery",
+const KINDS: [&str; 11] = [
+    "table",
+    "column",
+    "list",
+    "tag",
+    "segment",
+    "template",
+    "channel",
+    "campaign",
+    "delivery",
+    "business_event",
+    "metric",
 ];
 
 /// Printed as `KIND:NAME`.
@@ -36,9 +46,22 @@ impl NodeId {
         }
     }
 
+    fn defined(definition: &DefinitionRef) -> Self {
+        Self::new(definition.kind.document(), &definition.name)
+    }
+
     fn of(catalog: &Catalog, object: &DataObject) -> Self {
         match object {
-            DataObject::Rows(name) | DataObject::Table(name) => Self::new("table", name),
+            DataObject::Rows(name) | DataObject::Table(name) => {
+                Self::defined(&catalog.relation(name))
+            }
+            // An event is one node, with all of its columns and built-in metrics.
+            DataObject::Column(view, _)
+                if catalog.table_at(view.as_str(), catalog.applied).is_none() =>
+            {
+                Self::defined(&catalog.relation(view))
+            }
+            DataObject::Metric(metric) => Self::defined(&DefinitionRef::of_metric(metric)),
             DataObject::Column(table, column) => {
                 let schema = catalog.table_at(table.as_str(), catalog.applied);
                 let schema = schema.filter(|schema| schema.column(column.as_str()).is_none());
@@ -166,6 +189,16 @@ impl GraphBuilder<'_> {
             }
         }
         let catalog = view.whole();
+        for event in catalog.business_events_at(catalog.applied) {
+            let inputs = event.lineage().into_iter().flat_map(|(_, inputs)| inputs);
+            let object = DataObject::Table(event.name.clone());
+            self.define(&object, Some(&event.display), &inputs.collect());
+        }
+        for metric in catalog.metrics_at(catalog.applied) {
+            let inputs = BTreeSet::from_iter(metric.inputs());
+            let object = DataObject::stored_metric(metric.name.clone());
+            self.define(&object, Some(&metric.display), &inputs);
+        }
         for name in catalog.list_names_at(catalog.applied) {
             self.define(&DataObject::List(name.clone()), None, &nothing);
         }

@@ -5,9 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
+    LogIndex,
     catalog::{Catalog, DataObject, Lineage},
     journal::IDENTITIES,
-    schema::{Name, TagDefinition},
+    schema::{Name, TagDefinition, TagRefresh},
     sql_text::PEOPLE,
 };
 
@@ -34,12 +35,23 @@ pub(crate) struct TagNode {
     pub(crate) reads_population: bool,
     pub(crate) reads_clock: bool,
     pub(crate) role: RefreshRole,
+    /// Whether it runs when one of its events or metrics is redefined, whatever its role.
+    pub(crate) follows_events: bool,
+}
+
+/// The business events and metrics that a tag reads, also through other tags and segments.
+#[derive(Debug, Clone, Default)]
+struct EventInputs {
+    events: BTreeSet<Name>,
+    metrics: BTreeSet<Name>,
 }
 
 /// The inputs of all tags that can be stale. Live and manual tags cannot.
 #[derive(Debug, Clone, Default)]
 pub struct RefreshGraph {
     pub(crate) nodes: BTreeMap<Name, TagNode>,
+    /// Of every tag that reads an event, including live tags.
+    event_inputs: BTreeMap<Name, EventInputs>,
 }
 
 impl RefreshGraph {
@@ -54,15 +66,59 @@ impl RefreshGraph {
         let nodes = nodes.map(|tag| (tag.name.clone(), TagNode::new(catalog, lineage, tag)));
         let mut graph = Self {
             nodes: nodes.collect(),
+            event_inputs: BTreeMap::new(),
         };
+        if !catalog.business_events.is_empty() {
+            graph.add_events(catalog, lineage);
+        }
         graph.assign_roles(&tags);
         graph
     }
 
-    /// The tags that are refreshed automatically.
+    fn add_events(&mut self, catalog: &Catalog, lineage: &Lineage) {
+        for tag in catalog
+            .tags
+            .values()
+            .filter_map(|tag| tag.definitions.current())
+        {
+            let inputs = EventInputs::of(catalog, lineage, &tag.name);
+            if inputs.events.is_empty() {
+                continue;
+            }
+            self.event_inputs.insert(tag.name.clone(), inputs);
+            if let Some(node) = self.nodes.get_mut(&tag.name) {
+                node.follows_events = tag.refresh != Some(TagRefresh::Manual);
+            }
+        }
+    }
+
+    /// The business events that a tag reads, directly or not.
+    pub fn events_of(&self, tag: &Name) -> impl Iterator<Item = &Name> {
+        let inputs = self.event_inputs.get(tag).into_iter();
+        inputs.flat_map(|inputs| &inputs.events)
+    }
+
+    /// The last entry after `since` that redefined an event or metric of a tag.
+    pub(crate) fn event_change(
+        &self,
+        catalog: &Catalog,
+        tag: &Name,
+        since: LogIndex,
+    ) -> Option<LogIndex> {
+        let EventInputs { events, metrics } = self.event_inputs.get(tag)?;
+        let events = events
+            .iter()
+            .map(|name| catalog.event_redefined_after(name, since));
+        let metrics = metrics
+            .iter()
+            .map(|name| catalog.metric_redefined_after(name, since));
+        events.chain(metrics).flatten().max()
+    }
+
+    /// The tags that can become due.
     pub(crate) fn automatic(&self) -> impl Iterator<Item = &Name> {
         let nodes = self.nodes.iter();
-        let nodes = nodes.filter(|(_, node)| node.role != RefreshRole::None);
+        let nodes = nodes.filter(|(_, node)| node.role != RefreshRole::None || node.follows_events);
         nodes.map(|(name, _)| name)
     }
 
@@ -99,6 +155,45 @@ impl RefreshGraph {
     }
 }
 
+impl EventInputs {
+    fn of(catalog: &Catalog, lineage: &Lineage, tag: &Name) -> Self {
+        let now = catalog.applied;
+        let mut found = Self::default();
+        let mut seen = BTreeSet::new();
+        let mut open = vec![DataObject::Tag(tag.clone())];
+        while let Some(input) = open.pop() {
+            if !seen.insert(input.clone()) {
+                continue;
+            }
+            match &input {
+                DataObject::Tag(name) => {
+                    let tag = catalog.tag_at(name.as_str(), now).into_iter();
+                    found
+                        .events
+                        .extend(tag.flat_map(|tag| &tag.events).cloned());
+                    open.extend(lineage.tag_inputs(name));
+                }
+                DataObject::Segment(name) => {
+                    let segment = catalog.segment_at(name.as_str(), now).into_iter();
+                    open.extend(segment.flat_map(|one| lineage.inputs_of(&one.expr)));
+                }
+                DataObject::Metric(metric) => {
+                    found
+                        .metrics
+                        .extend(metric.event.is_none().then(|| metric.name.clone()));
+                    open.extend(lineage.with_inputs(vec![input.clone()]));
+                }
+                DataObject::Table(name) => {
+                    let event = catalog.business_event_at(name.as_str(), now);
+                    found.events.extend(event.map(|event| event.name.clone()));
+                }
+                _ => {}
+            }
+        }
+        found
+    }
+}
+
 impl TagNode {
     fn new(catalog: &Catalog, lineage: &Lineage, tag: &TagDefinition) -> Self {
         let mut conditions = tag.conditions();
@@ -115,7 +210,10 @@ impl TagNode {
                 DataObject::Rows(table)
                 | DataObject::Table(table)
                 | DataObject::Column(table, _) => {
-                    node.tables.insert(table);
+                    match catalog.business_event_at(table.as_str(), catalog.applied) {
+                        Some(event) => node.tables.extend(event.tables().into_iter().cloned()),
+                        None => node.tables.extend([table]),
+                    }
                 }
                 DataObject::Tag(name) if name != tag.name => {
                     let Some(input) = catalog.tag_at(name.as_str(), catalog.applied) else {
@@ -136,7 +234,7 @@ impl TagNode {
                 DataObject::List(name) => {
                     node.lists.insert(name);
                 }
-                DataObject::Tag(_) | DataObject::Template(_) => {}
+                DataObject::Tag(_) | DataObject::Template(_) | DataObject::Metric(_) => {}
             }
         }
         node

@@ -13,7 +13,11 @@ use tagma_core::{
     time::{self, MICROS_PER_DAY, TimeError, TimestampText, Zone},
 };
 
-use super::{NumericTime, Spelling, identifier, is_null_marker};
+use super::{
+    NumericTime, Spelling,
+    exact_number::{exact_integer, exact_number},
+    identifier, is_null_marker,
+};
 
 /// How the cells of a column are read.
 #[derive(Debug, Clone, Copy)]
@@ -135,7 +139,9 @@ impl ColumnBuilder {
             Values::Bool(builder) => builder.append_value(parse_bool(text.trim())?),
             Values::Int(builder) => {
                 let number = rules.spelling.number(text.trim());
-                let value = number.and_then(|number| number.parse().ok());
+                let knows_point =
+                    rules.spelling.decimal_comma || rules.spelling.thousands.is_some();
+                let value = number.and_then(|number| exact_integer(&number, knows_point));
                 builder.append_value(
                     value.ok_or_else(|| message!("not_an_integer", "not a 64-bit integer"))?,
                 );
@@ -341,9 +347,8 @@ fn parse_decimal(text: &str, column_type: ColumnType) -> Result<i128, Message> {
     let ColumnType::Decimal { precision, scale } = column_type else {
         return Err("not in a decimal column".into());
     };
-    let number: Decimal = text
-        .parse()
-        .map_err(|_| message!("not_a_number", "not a decimal number"))?;
+    let number =
+        exact_number(text).ok_or_else(|| message!("not_a_number", "not a decimal number"))?;
     let exact = number.rescale_exact(scale);
     let bound = power_of_ten(u32::from(precision)).unwrap_or(i128::MAX);
     let unscaled = exact

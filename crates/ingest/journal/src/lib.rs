@@ -29,6 +29,7 @@ pub use self::identity::operations::{NamedIdentifier, NamedPerson, PeopleChange,
 pub use self::identity::people_rows::PeopleContext;
 pub use self::identity::reresolve::build_reresolution;
 pub use self::identity::undo_repair::{AffectedPeople, build_settling};
+pub use self::keys::dump::{DumpComparison, DumpEffect};
 pub use self::keys::key_map::KeyMap;
 pub use self::keys::key_maps::{CommittedBatches, KeyMaps, too_many_keys};
 pub use self::keys::scans::{ErasedKeys, KeyReader, KeyRebuild, ReplacedKeys, SharedKeys};

@@ -212,6 +212,8 @@ pub struct LoadOptions {
     pub key_scope: Option<KeyScope>,
     /// What the rows do to the table.
     pub mode: LoadMode,
+    /// Whether to reject a file whose `_deleted` column would delete rows.
+    pub rejects_deletions: bool,
     /// Whether to propose a key for a new events table, and report rows that one already has.
     pub finds_duplicates: bool,
     /// IANA zone of timestamps without offset, for a table that is made.
@@ -253,6 +255,7 @@ impl LoadOptions {
             version: None,
             key_scope: None,
             mode: LoadMode::Add,
+            rejects_deletions: false,
             finds_duplicates: false,
             timezone: None,
             create: false,

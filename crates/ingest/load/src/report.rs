@@ -184,6 +184,8 @@ pub struct Replacement {
     pub rejected: u64,
     /// Whether these loads had replaced the table before: nothing was changed.
     pub already_replaced: bool,
+    /// Rows that stay as they are because the dump is older.
+    pub kept: u64,
 }
 
 impl Replacement {
@@ -206,6 +208,11 @@ impl Replacement {
             None if self.already_replaced => {
                 format!("table `{table}` was already replaced at index {index}: nothing changed")
             }
+            None if self.kept > 0 => format!(
+                "table `{table}` replaced at index {index}: deleted {share}, and kept {} that \
+                 were written after the dump was taken",
+                thousands(self.kept)
+            ),
             None => format!("table `{table}` replaced at index {index}: deleted {share}"),
         }
     }

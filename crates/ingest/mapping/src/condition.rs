@@ -1,6 +1,7 @@
 //! Rewrites segment expressions and row conditions.
 
 use tagma_core::{
+    business_event::columns::SOURCE,
     schema::{Name, TableSchema},
     segment::{ColumnRef, Scalar, parse, print_scalar, references},
 };
@@ -66,6 +67,16 @@ impl<'a> Inputs<'a> {
         let name = value_name(tokens, position)?;
         let table = scope.filter(|table| has_column(table, name))?;
         let values = compared_values(&tokens[position + 1..]);
+        if name == SOURCE
+            && self.template.is_purchase(table)
+            && let Some(sources) = &values
+        {
+            tokens.drain(position + 1..position + 3);
+            return Some(format!(
+                "{SOURCE} IN ({})",
+                self.events(table, sources).join(", ")
+            ));
+        }
         let Some(values) = values.filter(|_| is_event_column(table, name)) else {
             return Some(printed_name(self.column(table, name)));
         };

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
+    business_event::BusinessEvent,
     catalog::Catalog,
     schema::{Name, TableSchema, TagKind, UniqueText},
 };
@@ -14,6 +15,10 @@ pub struct Destination {
     pub tables: Vec<TableSchema>,
     /// The events in the rows of each table, where they are known.
     pub events: BTreeMap<Name, Vec<String>>,
+    /// The business events.
+    pub business_events: Vec<BusinessEvent>,
+    /// The purchase that the data of [`crate::Template::undefined_purchase_tables`] suggests.
+    pub proposed_purchase: Option<BusinessEvent>,
     /// The kinds of the tags, by name.
     pub tags: BTreeMap<String, TagKind>,
     /// Whether a tag holds people's names already.
@@ -25,13 +30,15 @@ pub struct Destination {
 }
 
 impl Destination {
-    /// The current definitions of `catalog`, without `events` and `allows_campaigns`.
+    /// The current definitions of `catalog`, without what depends on rows or on the caller.
     pub fn of(catalog: &Catalog) -> Self {
         let (mut found, index) = (Self::default(), catalog.applied);
         for name in catalog.table_names_at(index) {
             let table = catalog.table_at(name.as_str(), index);
             found.tables.extend(table.cloned());
         }
+        let events = catalog.business_events_at(index);
+        found.business_events.extend(events.into_iter().cloned());
         for name in catalog.tag_names_at(index) {
             let tag = catalog.tag_at(name.as_str(), index);
             found.has_name_tag |= tag.is_some_and(|tag| tag.text == Some(UniqueText::Name));
@@ -63,7 +70,11 @@ impl Destination {
 
     pub(crate) fn has(&self, kind: &'static str, name: &str) -> bool {
         match kind {
-            "table" => self.table(name).is_some(),
+            // They share one namespace.
+            "table" | "business_event" => {
+                let mut events = self.business_events.iter();
+                self.table(name).is_some() || events.any(|one| one.name.as_str() == name)
+            }
             "tag" => self.tags.contains_key(name),
             _ => self.others.contains(&(kind, name.to_owned())),
         }

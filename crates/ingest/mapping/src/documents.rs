@@ -1,6 +1,7 @@
 //! Rewrites each kind of document, key by key.
 
 use tagma_core::{
+    business_event::columns::AMOUNT,
     document::Node,
     schema::{TableSchema, TagDefinition, TagKind},
 };
@@ -8,7 +9,6 @@ use tagma_core::{
 use crate::{
     inputs::Inputs,
     nodes::{self, as_text, get, get_mut, remove, rewrite, rewrite_list, set},
-    synonyms::names_a_store,
     template::TemplateDocument,
     tokens::{TokenKind, tokenize},
 };
@@ -84,22 +84,14 @@ impl<'a> Inputs<'a> {
         if let Some(eligible) = get_mut(form, "eligible") {
             self.selection(eligible);
         }
-        let Some(table) = self.selection(form) else {
-            return;
-        };
-        // With a key of several columns, a row is a line of an order. Stores that number their own
-        // orders come first in the key.
-        if let Some(key @ [_, _, ..]) = self.table(table).map(|own| own.key.as_slice())
-            && method == "rfm"
-            && let Some(order) = key.iter().find(|column| !names_a_store(column.as_str()))
-        {
-            set(form, "order", order);
-        }
+        self.selection(form);
     }
 
-    /// Rewrites the keys that select rows or name their columns. Returns the template's table.
-    fn selection(&mut self, node: &mut Node) -> Option<&'a TableSchema> {
-        let table = self.rows(node, &["column", "amount", "order"])?;
+    /// Rewrites the keys that select rows or name their columns.
+    fn selection(&mut self, node: &mut Node) {
+        let Some(table) = self.rows(node, &["column", "amount", "order"]) else {
+            return;
+        };
         rewrite_list(node, "event", |events| {
             let events = events.iter().filter_map(as_text).map(str::to_owned);
             let mut events = self.events(table, &Vec::from_iter(events));
@@ -108,7 +100,6 @@ impl<'a> Inputs<'a> {
             }
             Vec::from_iter(events.into_iter().map(|event| Node::Text(event.to_owned())))
         });
-        Some(table)
     }
 
     /// Rewrites `table`, `where` and the keys that name `columns`. Returns the template's table.
@@ -198,9 +189,22 @@ impl<'a> Inputs<'a> {
 
     fn event_analysis(&mut self, node: &mut Node) {
         let rows = tokenize(nodes::text(node, "rows").unwrap_or_default());
-        let table = rows.iter().find_map(|token| match &token.kind {
+        let mut table = rows.iter().find_map(|token| match &token.kind {
             TokenKind::Group(subquery) => self.named_table(subquery),
             _ => None,
+        });
+        rewrite_list(node, "metrics", |mut metrics| {
+            for metric in &mut metrics {
+                if let Some((event, name)) = as_text(metric).and_then(|text| text.split_once('.'))
+                    && let Some(view) = self.template.table(event)
+                {
+                    // Only a purchase with an amount has these metrics.
+                    self.column(view, AMOUNT);
+                    table = Some(view);
+                    *metric = Node::Text(format!("{}.{name}", self.table_name(view)));
+                }
+            }
+            metrics
         });
         rewrite(node, "rows", |text| self.expression(text));
         get(node, "split_tag").inspect(|tag| self.named("tag", tag));
@@ -245,7 +249,7 @@ impl<'a> Inputs<'a> {
                     }
                 }
             }
-            Node::Number(_) | Node::Flag(_) => {}
+            Node::Number(_) | Node::Flag(_) | Node::Null => {}
         }
     }
 }

@@ -19,6 +19,9 @@ pub(crate) type Targets = BTreeMap<String, String>;
 /// The documents that are left out, by type key and name, with the causes.
 pub(crate) type LeftOut = BTreeMap<(&'static str, String), BTreeSet<MissingInput>>;
 
+/// The type key in [`LeftOut`] of the purchase, its columns and its sources.
+pub(crate) const PURCHASE_PART: &str = "purchase";
+
 /// A lookup that fails returns a placeholder, so that one pass finds all causes.
 pub(crate) struct Inputs<'a> {
     pub(crate) template: &'a Template,
@@ -149,7 +152,11 @@ impl<'a> Inputs<'a> {
         kept
     }
 
-    fn attempt<T>(&mut self, read: impl FnOnce(&mut Self) -> T) -> (T, BTreeSet<MissingInput>) {
+    /// The result of `read`, and what it lacks.
+    pub(crate) fn attempt<T>(
+        &mut self,
+        read: impl FnOnce(&mut Self) -> T,
+    ) -> (T, BTreeSet<MissingInput>) {
         let outer = take(&mut self.missing);
         let value = read(self);
         (value, replace(&mut self.missing, outer))
@@ -163,7 +170,9 @@ impl<'a> Inputs<'a> {
     ) -> Option<&'a str> {
         let target = self.targets.get(&key);
         self.used.insert(key.clone());
-        if target.is_none() {
+        if let Some(causes) = self.left_out.get(&(PURCHASE_PART, key.clone())) {
+            self.missing.extend(causes.iter().cloned());
+        } else if target.is_none() {
             self.missing.insert(MissingInput { kind, key, display });
         }
         target.map(String::as_str)

@@ -1,6 +1,7 @@
-//! Rewrites the documents of a project template for tables that already exist.
+//! Rewrites the documents of a project template for tables that already exist, and proposes
+//! [business events](events) for them.
 //!
-//! Pure: it reads a catalog and returns documents, which a client then applies.
+//! It changes nothing: it returns documents, which a client then applies.
 //!
 //! ```
 //! use tagma_mapping::{Destination, DocumentState, Template};
@@ -18,10 +19,12 @@
 mod condition;
 mod destination;
 mod documents;
+pub mod events;
 mod inputs;
 mod nodes;
 mod project;
 mod proposal;
+mod purchase;
 mod result;
 mod sql;
 mod synonyms;

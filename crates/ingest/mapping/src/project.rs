@@ -5,13 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use tagma_core::{
     document::{Node, parse_json_document},
     error::ServiceError,
-    schema::{TagKind, UniqueText},
+    schema::{Name, TagKind, UniqueText},
 };
 
 use crate::{
-    Destination, DocumentState, MappedDocument, MappedProject, MissingInput, MissingKind, Template,
+    Destination, DocumentState, MappedDocument, MappedProject, MappedTable, MissingInput,
+    MissingKind, Template,
     inputs::{Inputs, LeftOut, Targets},
     proposal::Proposal,
+    purchase::saved_purchase,
     template::TemplateDocument,
 };
 
@@ -26,33 +28,38 @@ impl Template {
         destination: &Destination,
         choices: &BTreeMap<String, String>,
     ) -> Result<MappedProject, ServiceError> {
-        let proposal = Proposal {
-            destination,
-            used: &self.used_keys(),
-            choices,
-        };
-        let tables = proposal.tables(self)?;
-        let mut targets = Targets::new();
-        for table in &tables {
-            let fields = table.columns.iter().chain(&table.events);
-            for field in fields.chain([&table.table]) {
-                targets.extend(field.target.clone().map(|to| (field.key.clone(), to)));
+        let mut tables = self.mapped_tables(destination, choices)?;
+        let mut targets = targets_of(&tables);
+        let none = LeftOut::new();
+        let inputs = Inputs::new(self, &destination.tables, &targets, &none);
+        let purchase = self
+            .purchase
+            .as_ref()
+            .map(|own| own.map(inputs, destination, choices));
+        let purchase = purchase.unwrap_or_default();
+        for field in tables.iter_mut().flat_map(|table| &mut table.columns) {
+            if let Some(target) = purchase.targets.get(&field.key) {
+                field.target = Some(target.clone());
             }
         }
+        targets.extend(purchase.targets);
+        let mut destination = destination.clone();
+        destination.tables.extend(purchase.view);
         // Each pass reaches one more level of dependents. Definitions have no cycles.
-        let (mut left_out, mut documents) = (LeftOut::new(), Vec::new());
+        let mut left_out = purchase.left_out.clone();
+        let mut documents = Vec::new();
         for _ in 0..=self.documents.len() {
             documents.clear();
             for document in &self.documents {
                 let inputs = Inputs::new(self, &destination.tables, &targets, &left_out);
-                documents.push(map_document(document, inputs, destination));
+                documents.push(map_document(document, inputs, &destination));
             }
             let found = documents
                 .iter()
                 .filter(|d| d.state == DocumentState::LeftOut);
             let causes = |one: &MappedDocument| BTreeSet::from_iter(one.missing.iter().cloned());
             let found = found.map(|one| ((one.kind, one.name.clone()), causes(one)));
-            let found = LeftOut::from_iter(found);
+            let found = LeftOut::from_iter(found.chain(purchase.left_out.clone()));
             if found == left_out {
                 break;
             }
@@ -62,7 +69,46 @@ impl Template {
         if !documents.iter().any(|d| d.kind == "campaign" && is_new(d)) {
             documents.retain(|one| one.kind != "channel");
         }
-        Ok(MappedProject { tables, documents })
+        Ok(MappedProject {
+            tables,
+            documents: purchase.document.into_iter().chain(documents).collect(),
+            notes: purchase.notes,
+        })
+    }
+
+    /// The counterparts of the tables of the template's purchase, unless a saved purchase reads one
+    /// of them. The caller should propose a purchase from their rows.
+    ///
+    /// # Errors
+    /// As [`Self::map`].
+    pub fn undefined_purchase_tables(
+        &self,
+        destination: &Destination,
+        choices: &BTreeMap<String, String>,
+    ) -> Result<Vec<Name>, ServiceError> {
+        let targets = targets_of(&self.mapped_tables(destination, choices)?);
+        let none = LeftOut::new();
+        let mut inputs = Inputs::new(self, &destination.tables, &targets, &none);
+        let tables = self
+            .purchase
+            .as_ref()
+            .map(|own| own.counterparts(&mut inputs));
+        Ok(tables
+            .filter(|tables| saved_purchase(destination, tables).is_none())
+            .unwrap_or_default())
+    }
+
+    fn mapped_tables(
+        &self,
+        destination: &Destination,
+        choices: &BTreeMap<String, String>,
+    ) -> Result<Vec<MappedTable>, ServiceError> {
+        let proposal = Proposal {
+            destination,
+            used: &self.used_keys(),
+            choices,
+        };
+        proposal.tables(self)
     }
 
     /// The keys of the tables, columns and events that any document reads.
@@ -72,8 +118,22 @@ impl Template {
         for document in &self.documents {
             inputs.rewritten(document);
         }
+        if let Some(purchase) = &self.purchase {
+            purchase.read_inputs(&mut inputs);
+        }
         inputs.used
     }
+}
+
+fn targets_of(tables: &[MappedTable]) -> Targets {
+    let mut targets = Targets::new();
+    for table in tables {
+        let fields = table.columns.iter().chain(&table.events);
+        for field in fields.chain([&table.table]) {
+            targets.extend(field.target.clone().map(|to| (field.key.clone(), to)));
+        }
+    }
+    targets
 }
 
 fn map_document(

@@ -7,6 +7,7 @@ use std::{
 
 use tagma_core::{
     ErrorKind, Message,
+    business_event::{BusinessEvent, EventKind},
     error::ServiceError,
     message,
     schema::{Column, ColumnType, TableKind, TableSchema},
@@ -19,6 +20,9 @@ use crate::{
 
 /// The events that a row of an orders export stands for.
 const PURCHASES: [&str; 2] = ["order", "treatment"];
+
+/// What a table gains as the counterpart of the template's orders if a saved purchase reads it.
+const PURCHASE_SCORE: usize = 40;
 
 /// A field, and a score for each of its candidates; 0 is never proposed.
 type ScoredField = (MappedField, Vec<usize>);
@@ -46,7 +50,8 @@ impl Proposal<'_> {
                 )));
             }
         }
-        let fields = self.resolve(sources.iter().map(|table| self.table(table)).collect())?;
+        let scored = sources.iter().map(|table| self.table(template, table));
+        let fields = self.resolve(scored.collect())?;
         let mut mapped = Vec::new();
         for (source, table) in sources.into_iter().zip(fields) {
             let (mut columns, mut events) = (Vec::new(), Vec::new());
@@ -66,12 +71,19 @@ impl Proposal<'_> {
         Ok(mapped)
     }
 
-    fn table(&self, source: &TableSchema) -> ScoredField {
+    fn table(&self, template: &Template, source: &TableSchema) -> ScoredField {
+        let has_orders = template
+            .purchase
+            .iter()
+            .any(|own| is_main_source(&own.event, source));
         let own = names(source.name.as_str(), &source.labels.display);
         let candidates = self.destination.tables.iter();
         let candidates = candidates.filter(|target| table_fits(source, target));
         let scored = candidates.map(|target| {
             let by_name = similarity(&own, &names(target.name.as_str(), &target.labels.display));
+            let mut events = self.destination.business_events.iter();
+            let is_purchase = has_orders && events.any(|event| is_main_source(event, target));
+            let by_name = by_name + if is_purchase { PURCHASE_SCORE } else { 0 };
             let columns = self.columns(source, target);
             let matches = columns
                 .iter()
@@ -175,6 +187,11 @@ impl Proposal<'_> {
     }
 }
 
+fn is_main_source(event: &BusinessEvent, table: &TableSchema) -> bool {
+    let first = event.sources.first();
+    event.kind == EventKind::Purchase && first.is_some_and(|source| source.table == table.name)
+}
+
 fn field(key: String, display: &DisplayNames, scored: Vec<(String, usize)>) -> ScoredField {
     let (candidates, scores) = scored.into_iter().unzip();
     let field = MappedField {
@@ -186,7 +203,7 @@ fn field(key: String, display: &DisplayNames, scored: Vec<(String, usize)>) -> S
     (field, scores)
 }
 
-fn names<'n>(name: &'n str, display: &'n DisplayNames) -> Vec<&'n str> {
+pub(crate) fn names<'n>(name: &'n str, display: &'n DisplayNames) -> Vec<&'n str> {
     let shown = display.values().map(String::as_str);
     [name].into_iter().chain(shown).collect()
 }
@@ -244,7 +261,7 @@ fn table_fits(source: &TableSchema, target: &TableSchema) -> bool {
     }
 }
 
-fn type_fits(wanted: ColumnType, found: ColumnType) -> bool {
+pub(crate) fn type_fits(wanted: ColumnType, found: ColumnType) -> bool {
     use ColumnType::{Date, Decimal, Float, Int, Timestamp};
     wanted == found
         || matches!(

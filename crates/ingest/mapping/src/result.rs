@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::document::Node;
+use tagma_core::{Message, document::Node};
 
 /// The target of an event that all rows of a table without an event column stand for.
 pub const EVERY_ROW: &str = "*";
@@ -17,6 +17,8 @@ pub struct MappedProject {
     pub tables: Vec<MappedTable>,
     /// Its other documents, in its order.
     pub documents: Vec<MappedDocument>,
+    /// What the documents count as a purchase, and what the user should check about that.
+    pub notes: Vec<Message>,
 }
 
 /// A table of the template, and its counterpart.
@@ -74,7 +76,7 @@ pub enum DocumentState {
 pub struct MissingInput {
     /// What is missing.
     pub kind: MissingKind,
-    /// The key of a [`MappedField`], or the name of a tag.
+    /// The key of a [`MappedField`], or the name of a tag, table or property.
     pub key: String,
     /// Display names by language.
     pub display: BTreeMap<String, String>,
@@ -89,6 +91,10 @@ pub enum MissingKind {
     Column,
     /// An event has no counterpart.
     Event,
+    /// The saved purchase does not read a mapped table.
+    Source,
+    /// The saved purchase lacks a property or an amount.
+    Property,
     /// An existing tag of another kind has the name.
     Name,
     /// The mapped columns do not suit the tag.
@@ -104,6 +110,8 @@ impl MissingKind {
             Self::Table => "table",
             Self::Column => "column",
             Self::Event => "event",
+            Self::Source => "source",
+            Self::Property => "property",
             Self::Name => "name",
             Self::Type => "type",
             Self::Permission => "permission",

@@ -92,15 +92,6 @@ pub(crate) fn similarity(template: &[&str], existing: &[&str]) -> usize {
     scores.max().unwrap_or(0)
 }
 
-/// Whether a column has the name or the number of a store.
-pub(crate) fn names_a_store(column: &str) -> bool {
-    let name = simplified(column);
-    let mut stores = "store shop branch 门店 店铺".split(' ');
-    let mut suffixes = "id no number code name 号 编号 编码 代码 名称".split(' ');
-    let rest = stores.find_map(|store| name.strip_prefix(store));
-    rest.is_some_and(|rest| rest.is_empty() || suffixes.any(|suffix| suffix == rest))
-}
-
 fn simplified(name: &str) -> String {
     let letters = name.chars().filter(|letter| letter.is_alphanumeric());
     letters.flat_map(char::to_lowercase).collect()

@@ -2,12 +2,12 @@
 
 use tagma_core::{
     ErrorKind,
-    document::{Document, Node, ToDocument, declared_tables, parse_documents_with},
+    document::{Document, Node, ToDocument, declared_tables, parse_documents},
     error::ServiceError,
     schema::{TableSchema, TagDefinition},
 };
 
-use crate::{Destination, nodes, result::DisplayNames};
+use crate::{Destination, nodes, purchase::TemplatePurchase, result::DisplayNames};
 
 /// The documents of a project template.
 #[derive(Debug)]
@@ -16,10 +16,11 @@ pub struct Template {
     pub(crate) tables: Vec<TableSchema>,
     /// How many of the first `tables` hold a user's data. The others are only for demonstrations.
     pub(crate) source_tables: usize,
+    pub(crate) purchase: Option<TemplatePurchase>,
     pub(crate) documents: Vec<TemplateDocument>,
 }
 
-/// A document other than a table or an identifier type.
+/// A document other than a table, a business event or an identifier type.
 #[derive(Debug)]
 pub(crate) struct TemplateDocument {
     pub(crate) kind: &'static str,
@@ -39,15 +40,23 @@ impl Template {
         let mut tables: Vec<TableSchema> = definitions.iter().flat_map(declared).collect();
         let source_tables = tables.len();
         tables.extend(campaigns.iter().flat_map(declared));
+        let text = [definitions, campaigns].concat().join("\n---\n");
+        let parsed = parse_documents(&text, "template");
+        let parsed = parsed.map_err(|error| ServiceError::wrap(ErrorKind::Internal, &error))?;
+        let mut purchase = None;
         let mut documents = Vec::new();
-        for text in definitions.iter().chain(campaigns) {
-            let parsed = parse_documents_with(text, "template", &tables);
-            let parsed = parsed.map_err(|error| ServiceError::wrap(ErrorKind::Internal, &error))?;
-            documents.extend(parsed.into_iter().filter_map(TemplateDocument::new));
+        for document in parsed {
+            match document {
+                Document::BusinessEvent(event) => {
+                    purchase = Some(TemplatePurchase::new(*event, &tables)?)
+                }
+                other => documents.extend(TemplateDocument::new(other)),
+            }
         }
         Ok(Self {
             tables,
             source_tables,
+            purchase,
             documents,
         })
     }
@@ -56,15 +65,28 @@ impl Template {
     pub fn conflicts(&self, destination: &Destination) -> Vec<String> {
         let tables = self.tables.iter().map(|one| ("table", one.name.as_str()));
         let others = self.documents.iter().map(|one| (one.kind, &*one.name));
-        let all = tables.chain(others);
+        let events = self
+            .purchase
+            .iter()
+            .map(|one| ("business_event", one.event.name.as_str()));
+        let all = tables.chain(events).chain(others);
         // All templates share one sandbox channel.
         all.filter(|(kind, name)| *kind != "channel" && destination.has(kind, name))
             .map(|(kind, name)| format!("{kind} {name}"))
             .collect()
     }
 
+    /// A table, or the view of the purchase.
     pub(crate) fn table(&self, name: &str) -> Option<&TableSchema> {
-        self.tables.iter().find(|one| one.name.as_str() == name)
+        let view = self.purchase.iter().map(|one| &one.view);
+        self.tables
+            .iter()
+            .chain(view)
+            .find(|one| one.name.as_str() == name)
+    }
+
+    pub(crate) fn is_purchase(&self, table: &TableSchema) -> bool {
+        self.purchase.iter().any(|one| one.view.name == table.name)
     }
 }
 

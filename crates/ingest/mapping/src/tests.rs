@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use tagma_core::{
-    document::declared_tables,
+    business_event::BusinessEvent,
+    document::{Document, declared_tables, parse_documents},
     schema::{Name, TagKind},
 };
 
@@ -33,6 +34,19 @@ identifiers: {phone: phone}
 columns: {at: timestamp, action: text, order: text, total: int}
 ";
 
+const PAID: &str = "
+business_event: paid
+kind: purchase
+sources:
+  - name: till
+    table: 订单明细
+    occurrence: 订单号
+    amount: 实付金额_元
+    status: {value: 状态, counted: [已完成]}
+    lookups: [{table: 目录, on: {商品名称: 名称}}]
+    properties: {类目: 目录.类目}
+";
+
 macro_rules! template {
     ($name:literal) => {{
         macro_rules! file {
@@ -48,6 +62,7 @@ macro_rules! template {
         }
         let definitions = [
             file!("tables"),
+            file!("events"),
             file!("tags"),
             file!("segments"),
             file!("profiles"),
@@ -134,13 +149,8 @@ fn two_uploads_get_the_store_half_of_retail() {
         r#""source":"会员名单.注册门店""#,
         &[],
     );
-    check(&mapped, "store_rfm", r#""order":"订单号""#, &[]);
-    check(
-        &mapped,
-        "follow_up",
-        r#""table":"订单明细","value":"实付金额_元""#,
-        &[],
-    );
+    check(&mapped, "store_rfm", "source IN ('订单明细')", &[]);
+    check(&mapped, "follow_up", r#""table":"purchase""#, &[]);
     let online = ["online_events"];
     for name in [
         "online_spend",
@@ -150,12 +160,17 @@ fn two_uploads_get_the_store_half_of_retail() {
     ] {
         check(&mapped, name, "LeftOut", &online);
     }
-    let only_stores = r#"FROM (SELECT oneid, ts FROM \"订单明细\") store_sales) GROUP BY"#;
-    check(&mapped, "days_since_purchase", only_stores, &online);
+    check(&mapped, "purchase", r#""amount":"实付金额_元""#, &online);
+    check(&mapped, "days_since_purchase", r#""table":"purchase""#, &[]);
     let tiles = r#"{"view":"revenue_by_store","width":6,"height":2},{"view":"store_repurchase""#;
     check(&mapped, "retail_dashboard", tiles, &online);
-    check(&mapped, "revenue_by_store", r#""split_column":"门店""#, &[]);
-    let eligible = r#""eligible":{"table":"订单明细""#;
+    check(
+        &mapped,
+        "revenue_by_store",
+        r#""split_column":"store""#,
+        &[],
+    );
+    let eligible = r#""eligible":{"table":"purchase""#;
     check(&mapped, "predicted_churn", eligible, &[]);
 }
 
@@ -181,12 +196,7 @@ fn events_are_renamed_or_stand_for_every_row() {
         ("store_sales", "订单明细"),
     ]);
     let mapped = template!("retail").map(&existing, &chosen).unwrap();
-    check(
-        &mapped,
-        "online_spend",
-        r#""table":"web","event":["purchase"]"#,
-        &[],
-    );
+    check(&mapped, "online_spend", "source IN ('web')", &[]);
     let cart = ["online_events:cart"];
     check(
         &mapped,
@@ -195,9 +205,8 @@ fn events_are_renamed_or_stand_for_every_row() {
         &cart,
     );
     check(&mapped, "online_conversion", "LeftOut", &cart);
-    let renamed =
-        r#"\"order\" AS category, CASE WHEN event = 'purchase' THEN 'order' END AS event"#;
-    check(&mapped, "categories_bought", renamed, &[]);
+    check(&mapped, "purchase", "event = 'purchase'", &[]);
+    check(&mapped, "purchase", r#""category":"\"order\"""#, &[]);
 
     let chosen = choices(&[("online_events", "web"), ("online_events:cart", "it's")]);
     let mapped = template!("retail").map(&existing, &chosen).unwrap();
@@ -206,13 +215,8 @@ fn events_are_renamed_or_stand_for_every_row() {
 
     let chosen = choices(&[("online_events", "订单明细")]);
     let mapped = template!("retail").map(&existing, &chosen).unwrap();
-    check(&mapped, "online_spend", r#""table":"订单明细","days""#, &[]);
-    check(
-        &mapped,
-        "days_since_purchase",
-        "'order' AS event",
-        &["store_sales"],
-    );
+    check(&mapped, "online_spend", "source IN ('订单明细')", &[]);
+    check(&mapped, "store_spend", "LeftOut", &["store_sales"]);
 }
 
 #[test]
@@ -279,9 +283,63 @@ fn wrong_choices_are_rejected() {
     }
 }
 
+/// Orders with a catalogue, and a purchase over them.
+fn shop() -> (Destination, BusinessEvent) {
+    let catalogue =
+        "{table: 目录, kind: reference, key: [名称], columns: {名称: text, 类目: text}}";
+    let tables = format!(
+        "{}---{WEB}---\n{catalogue}",
+        UPLOADED.replace("品类", "状态")
+    );
+    let Document::BusinessEvent(event) = parse_documents(PAID, "paid.yaml").unwrap().remove(0)
+    else {
+        panic!("not an event");
+    };
+    (destination(&tables), *event)
+}
+
 #[test]
-fn rfm_counts_orders_although_the_key_starts_with_the_store() {
-    let existing = destination(&UPLOADED.replace("key: [订单号,", "key: [门店, 订单号,"));
-    let mapped = template!("retail").map(&existing, &choices(&[])).unwrap();
-    check(&mapped, "store_rfm", r#""order":"订单号""#, &[]);
+fn a_saved_purchase_is_used_as_it_is() {
+    let (mut existing, event) = shop();
+    existing.business_events.push(event);
+    let template = template!("retail");
+    let chosen = choices(&[
+        ("store_sales.amount", "数量"),
+        ("online_events:order", "pay"),
+    ]);
+    assert!(
+        template
+            .undefined_purchase_tables(&existing, &chosen)
+            .unwrap()
+            .is_empty()
+    );
+    let mapped = template.map(&existing, &chosen).unwrap();
+    check(&mapped, "paid", "Exists", &[]);
+    check(
+        &mapped,
+        "retail_revenue",
+        r#"["paid.sales","paid.net_sales"]"#,
+        &[],
+    );
+    check(&mapped, "store_rfm", "source IN ('till')", &[]);
+    check(&mapped, "categories_bought", r#"\"类目\" AS category"#, &[]);
+    check(&mapped, "revenue_by_store", "LeftOut", &["store"]);
+    check(&mapped, "online_spend", "LeftOut", &["web"]);
+    assert_eq!(mapped.notes[1].diagnostic.id, "template_amount_defined");
+}
+
+#[test]
+fn a_proposed_purchase_keeps_its_statuses_and_yields_to_a_choice() {
+    let (mut existing, event) = shop();
+    existing.proposed_purchase = Some(event);
+    let chosen = choices(&[("store_sales.amount", "数量"), ("online_events", "")]);
+    let mapped = template!("retail").map(&existing, &chosen).unwrap();
+    for part in [
+        r#""confirmed":false"#,
+        "已完成",
+        "订单号",
+        r#""amount":"数量""#,
+    ] {
+        check(&mapped, "purchase", part, &["online_events"]);
+    }
 }

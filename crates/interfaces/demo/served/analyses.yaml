@@ -5,7 +5,7 @@ description: 在小程序浏览项目后，两周内预约并到店治疗。Peop
 funnel: >-
   funnel_step(INTERVAL '14 days', miniapp_events, event = 'view',
   EXISTS (SELECT 1 FROM appointments),
-  EXISTS (SELECT 1 FROM visits WHERE event = 'treatment'),
+  EXISTS (SELECT 1 FROM purchase),
   where => ts >= now() - INTERVAL '90 days')
 breakdown: [acquisition]
 ---
@@ -19,8 +19,7 @@ paths:
 view: visitors_by_city_tier
 display: {zh: 每周到店人数（按城市级别）, en: Weekly visitors by city tier}
 events:
-  rows: EXISTS (SELECT 1 FROM visits WHERE event = 'treatment')
-  measure: people
+  metrics: [purchase.buyers]
   period: week
   periods: 12
   split_tag: city_tier
@@ -36,9 +35,7 @@ events:
 view: monthly_revenue
 display: {zh: 每月治疗收入, en: Monthly treatment revenue}
 events:
-  rows: EXISTS (SELECT 1 FROM visits WHERE event = 'treatment')
-  measure: sum
-  column: amount
+  metrics: [purchase.sales, purchase.net_sales]
   period: month
   periods: 12
   compare: true

@@ -1,5 +1,5 @@
 # Single sends on the sandbox channel, in the form that `tagma deliver -f` reads.
-title: 会员日邀请 Member day invitation
+title: 会员日邀请 | Member day invitation
 audience: member_level IN ('银卡', '金卡', '黑金') AND lifecycle = '活跃' AND segment('reachable')
 channel: sandbox
 layer: member_level
@@ -11,7 +11,7 @@ variants:
 holdout: 20
 goal: {table: simulated_responses, where: "campaign = 'member_day'", value: amount, within: 7d}
 ---
-title: 新客复诊提醒 Second visit reminder
+title: 新客复诊提醒 | Second visit reminder
 audience: segment('second_visit') AND segment('reachable')
 channel: sandbox
 content: {text: "{{ customer_name | default('您好') }}，距上次治疗已有 {{ recency }} 天，欢迎预约免费复查。"}

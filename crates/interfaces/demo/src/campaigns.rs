@@ -11,8 +11,9 @@ use tagma_core::{ErrorKind, time::print_timestamp};
 use tagma_proto::pb::{
     catalog::v1::{ApplyRequest, SourceFile},
     delivery::v1::{
-        Campaign, ControlCampaignRequest, CreateDeliveryRequest, GetCampaignRequest,
+        Campaign, ConsentColumn, ControlCampaignRequest, CreateDeliveryRequest, GetCampaignRequest,
         GetDeliveryRequest, GetReportRequest, ListDeliveriesRequest, PeopleNumber,
+        SetConsentColumnRequest,
     },
     segment::v1::{CountRequest, MembersRequest, count_request, members_request},
 };
@@ -26,7 +27,7 @@ use crate::{
 
 pub(crate) const DOCUMENTS: &str = include_str!("../../../../docs/examples/campaigns/clinic.yaml");
 const SEND_DOCUMENTS: &str = include_str!("../served/sends.yaml");
-const TABLE: &str = "simulated_responses";
+pub(crate) const TABLE: &str = "simulated_responses";
 const IDENTIFIERS: [&str; 4] = ["crm_id", "unionid", "openid", "external_userid"];
 
 /// Each campaign, and the percentage of people who respond without and with its message.
@@ -75,6 +76,7 @@ pub(crate) async fn run(
         }
         applied => connection.wait_served(applied?.log_index).await?,
     }
+    bind_consent(connection).await?;
     report("running the demo campaigns with simulated responses");
     let sends = json_documents(SEND_DOCUMENTS)?.into_iter();
     let started = try_join3(
@@ -106,10 +108,26 @@ pub(crate) async fn run(
         for group in &responders {
             rows += &responses(connection, seed, group).await?;
         }
-        let columns = "campaign,amount,responded_at";
+        let columns = "campaign,amount,responded_at,coupon";
         load_rows(connection, TABLE, columns, &rows, root).await?;
     }
     Ok(true)
+}
+
+/// Members who have declined get no marketing. Followers have no row, and do get it.
+async fn bind_consent(connection: &Connection) -> Result<(), Failure> {
+    let column = Some(ConsentColumn {
+        table: "crm_members".to_owned(),
+        column: "marketing_consent".to_owned(),
+        state: "bound".to_owned(),
+        agrees: vec!["是".to_owned()],
+        blank_agrees: true,
+        ..ConsentColumn::default()
+    });
+    connection
+        .set_consent_column(SetConsentColumnRequest { column })
+        .await?;
+    Ok(())
 }
 
 /// Loads CSV lines that start with the cells from [`identified`], and then have `columns`.
@@ -254,12 +272,14 @@ async fn responses(
         "{} AND sample(percent => {percent}, seed => 21)",
         group.expr
     );
-    let (people, time) = identified(connection, &expr).await?;
+    let (people, time) = identified_oneids(connection, &expr).await?;
+    let codes = journeys::codes(connection, campaign).await?;
     let mut random = Random::new(seed, Purpose::Response, percent.into());
     let mut text = String::new();
-    for person in people {
+    for (oneid, person) in people {
+        let code = codes.get(&oneid).map_or("", String::as_str);
         let amount = 100 * random.between(2, 12);
-        text += &format!("{person},{campaign},{amount},{time}\n");
+        text += &format!("{person},{campaign},{amount},{time},{code}\n");
     }
     Ok(text)
 }
@@ -270,6 +290,15 @@ pub(crate) async fn identified(
     connection: &Connection,
     expr: &str,
 ) -> Result<(Vec<String>, String), Failure> {
+    let (people, time) = identified_oneids(connection, expr).await?;
+    Ok((people.into_iter().map(|person| person.1).collect(), time))
+}
+
+/// As [`identified`], with each member's OneID first.
+async fn identified_oneids(
+    connection: &Connection,
+    expr: &str,
+) -> Result<(Vec<(String, String)>, String), Failure> {
     let request = MembersRequest {
         expression: Some(members_request::Expression::Expr(expr.to_owned())),
         identifiers: IDENTIFIERS.map(str::to_owned).to_vec(),
@@ -286,7 +315,7 @@ pub(crate) async fn identified(
             if let Some((column, Some(value))) = values.find(|(_, value)| value.is_some()) {
                 let mut cells = [""; IDENTIFIERS.len()];
                 cells[column] = value.as_str();
-                people.push(cells.join(","));
+                people.push((row.cells[0].text().to_owned(), cells.join(",")));
             }
         }
     }

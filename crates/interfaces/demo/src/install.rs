@@ -36,6 +36,7 @@ macro_rules! example_files {
 
 /// The example's definitions, by file name.
 pub(crate) const DEFINITIONS: &[(&str, &str)] = example_files![
+    "events.yaml",
     "identifiers.yaml",
     "segments.yaml",
     "tables.yaml",

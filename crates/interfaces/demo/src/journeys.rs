@@ -2,15 +2,16 @@
 //!
 //! Every step can be repeated, so that an interrupted installation is completed.
 
-use std::path::Path;
+use std::{collections::HashMap, path::Path};
 
 use futures::{StreamExt, TryStreamExt, stream};
 use tagma_client::{Connection, Failure};
 use tagma_proto::pb::{
     catalog::v1::SourceFile,
     delivery::v1::{
-        AddCouponsRequest, CreateCouponPoolRequest, ListCouponPoolsRequest, ListInboxRequest,
-        ListSavedMessagesRequest, RecordClickRequest, SaveMessageRequest,
+        AddCouponsRequest, CouponValue, CreateCouponPoolRequest, ListCouponHoldersRequest,
+        ListCouponPoolsRequest, ListInboxRequest, ListSavedMessagesRequest, RecordClickRequest,
+        SaveMessageRequest, SetCouponValueRequest,
     },
 };
 
@@ -37,6 +38,12 @@ const TREATMENTS: [(&str, u32); 4] = [
     ("热玛吉", 12_800),
 ];
 
+/// Each journey, its pool, and what a redeemed code costs.
+const COUPONS: [(&str, &str, f64); 2] = [
+    (BOOKING_JOURNEY, "booking_offer", 100.0),
+    (BIRTHDAY_JOURNEY, "birthday_gift", 120.0),
+];
+
 /// Codes beyond those that a journey needs, for a visitor's own sends.
 const SPARE_CODES: u64 = 2_000;
 const CODES_PER_CALL: usize = 10_000;
@@ -56,14 +63,26 @@ pub(crate) async fn run(
     let pools = [
         (
             "booking_offer",
-            "预约立减 Booking offer",
+            "预约立减 | Booking offer",
             BOOKINGS_MAX as u64,
         ),
-        ("birthday_gift", "生日礼 Birthday gift", birthdays),
+        ("birthday_gift", "生日礼 | Birthday gift", birthdays),
     ];
     for (number, (name, title, needed)) in (0..).zip(pools) {
         let random = Random::new(seed, Purpose::Coupon, number);
         fill_pool(connection, name, title, needed + SPARE_CODES, random).await?;
+    }
+    for (_, pool, amount) in COUPONS {
+        let value = CouponValue {
+            amount,
+            table: campaigns::TABLE.to_owned(),
+            column: "coupon".to_owned(),
+        };
+        let request = SetCouponValueRequest {
+            pool: pool.to_owned(),
+            value: Some(value),
+        };
+        connection.set_coupon_value(request).await?;
     }
     let file = SourceFile {
         name: "campaigns/journeys.yaml".to_owned(),
@@ -96,6 +115,34 @@ pub(crate) async fn run(
         }));
     }
     Ok(responders)
+}
+
+/// The code that each person has from a campaign, by OneID.
+pub(crate) async fn codes(
+    connection: &Connection,
+    campaign: &str,
+) -> Result<HashMap<String, String>, Failure> {
+    let mut codes = HashMap::new();
+    let Some((_, pool, _)) = COUPONS.into_iter().find(|one| one.0 == campaign) else {
+        return Ok(codes);
+    };
+    let mut request = ListCouponHoldersRequest {
+        pool: pool.to_owned(),
+        limit: CODES_PER_CALL as u32,
+        ..ListCouponHoldersRequest::default()
+    };
+    loop {
+        let page = connection.list_coupon_holders(request.clone()).await?;
+        codes.extend(
+            page.holders
+                .into_iter()
+                .map(|one| (one.oneid.to_string(), one.code)),
+        );
+        if page.next_cursor.is_empty() {
+            return Ok(codes);
+        }
+        request.cursor = page.next_cursor;
+    }
 }
 
 async fn fill_pool(

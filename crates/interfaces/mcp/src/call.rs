@@ -104,7 +104,7 @@ impl<'a> ToolCall<'a> {
         if remarks.has_withheld {
             result["withheld"] = json!(
                 "some values are omitted because they could identify a person: names, codes, \
-                 contact details, and values that too few people have"
+                 free text, contact details, and values that too few people have"
             );
         }
         result

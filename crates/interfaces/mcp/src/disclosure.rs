@@ -15,6 +15,7 @@ use tagma_proto::pb::{
 use crate::{
     call::{Result, ToolCall},
     personal_columns::PersonalColumns,
+    tools::list_events,
 };
 
 /// How many people must have a value for it to be shown.
@@ -40,12 +41,8 @@ pub(crate) struct Disclosure<'a> {
 impl<'a> Disclosure<'a> {
     pub(crate) async fn load(call: &'a ToolCall<'a>) -> Result<Self> {
         let tags = call.rpc(ListRequest::default()).await?.tags;
-        let personal = if tags.iter().all(|tag| tag.text.is_empty()) {
-            PersonalColumns::default()
-        } else {
-            let tables = call.rpc(ListTablesRequest::default()).await?.tables;
-            PersonalColumns::find(&tags, &tables)
-        };
+        let tables = call.rpc(ListTablesRequest::default()).await?.tables;
+        let personal = PersonalColumns::find(&tags, &tables, &list_events(call).await?.events);
         Ok(Self {
             call,
             tags,
@@ -86,7 +83,7 @@ impl<'a> Disclosure<'a> {
             None => !tag.sql.is_empty(),
         };
         let mut personal = self.tags.iter().filter(|tag| !tag.text.is_empty());
-        column != "event" && personal.any(reads)
+        column != "event" && (personal.any(reads) || self.personal.has_column(&table, &column))
     }
 
     /// Whether a value of a tag, which so many people have, may be shown.

@@ -29,7 +29,9 @@ const CONFIRM: &str = "<h1>退订 <span lang=\"en\">Unsubscribe</span></h1>\
     <p>确认后，您将不再通过此渠道收到我们的消息。</p>\
     <p lang=\"en\">Confirm to stop receiving our messages on this channel.</p>\
     <form method=\"post\"><button name=\"List-Unsubscribe\" value=\"One-Click\">\
-    确认退订 <span lang=\"en\">Unsubscribe</span></button></form>";
+    确认退订 <span lang=\"en\">Unsubscribe</span></button>\
+    <p><button formaction=\"?all\">退订所有渠道 \
+    <span lang=\"en\">Stop on all channels</span></button></p></form>";
 
 const DONE: &str = "<h1>已退订</h1><p lang=\"en\">You have been unsubscribed.</p>";
 
@@ -71,11 +73,17 @@ pub(crate) fn confirmation_page() -> Response {
 }
 
 /// Opts out. The body is ignored: the page's form and one-click clients encode it differently.
-pub(crate) async fn unsubscribe(backend: &Backend, token: &str) -> Response {
+pub(crate) async fn unsubscribe(backend: &Backend, token: &str, all_channels: bool) -> Response {
     use ErrorKind::{Invalid, NotFound, PermissionDenied, Unauthenticated};
     let token = token.to_owned();
     let called: Result<UnsubscribeResponse> = backend
-        .unary(UNSUBSCRIBE, UnsubscribeRequest { token })
+        .unary(
+            UNSUBSCRIBE,
+            UnsubscribeRequest {
+                token,
+                all_channels,
+            },
+        )
         .await;
     match called.as_ref().map_err(Error::kind) {
         Ok(_) => page(StatusCode::OK, TITLE, DONE),

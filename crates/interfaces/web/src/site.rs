@@ -55,6 +55,16 @@ impl Site {
             let backend = Backend::new(self.routes.clone(), &head.headers, peer)?;
             return Ok(self.links.follow(backend, rest, head).await);
         }
+        // So can the unsubscribe page. Its token is the only authentication.
+        if let Some(token) = head.uri.path().strip_prefix("/unsubscribe/") {
+            if is_get {
+                return Ok(callbacks::confirmation_page());
+            } else if head.method == Method::POST {
+                let backend = Backend::new(self.routes.clone(), &head.headers, peer)?;
+                let all_channels = head.uri.query() == Some("all");
+                return Ok(callbacks::unsubscribe(&backend, token, all_channels).await);
+            }
+        }
         let host = check_host(&head.headers, &self.settings)?;
         if let Some(endpoint) = Endpoint::of(head.uri.path()) {
             // Without write keys, any page that the user opens could write to a local server.
@@ -75,7 +85,7 @@ impl Site {
         let path = head.uri.path().strip_prefix('/').unwrap_or_default();
         let (area, rest) = path.split_once('/').unwrap_or((path, ""));
         // A signature or token authenticates these, never a cookie, so any site may send them.
-        if !is_get && !matches!(area, "callbacks" | "unsubscribe") {
+        if !is_get && area != "callbacks" {
             check_origin(&head.headers, &host, &self.settings)?;
         }
         let cookies = Cookies::new(&head.headers, &host, self.settings.is_secure());
@@ -95,8 +105,6 @@ impl Site {
             (false, "api", _) => api::call(&backend, rest, &head.headers, body).await,
             (false, "download", _) => Ok(api::download(&backend, rest, &head.headers, body).await),
             (_, "callbacks", _) => callbacks::receive(&backend, rest, head, body).await,
-            (true, "unsubscribe", _) => Ok(callbacks::confirmation_page()),
-            (false, "unsubscribe", _) => Ok(callbacks::unsubscribe(&backend, rest).await),
             (true, "auth", "session") => Ok(browser.session().await),
             (false, "auth", "sign-in") => browser.sign_in(body).await,
             (false, "auth", "sign-out") => browser.sign_out().await,

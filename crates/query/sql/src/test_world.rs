@@ -110,6 +110,7 @@ pub(crate) fn table(table_name: &str, kind: TableKind) -> TableSchema {
         decimal_mark: None,
         date_order: None,
         max_age: None,
+        widen: Default::default(),
         outcome_filter: None,
         key: Vec::new(),
         version: None,
@@ -279,6 +280,7 @@ impl World {
             sql: sql.into(),
             zone: self.zone,
             timeout: None,
+            omits_unfit: false,
             part: TagPart::default(),
         }
     }

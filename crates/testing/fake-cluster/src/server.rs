@@ -329,6 +329,7 @@ impl ingest::quality_service_server::QualityService for Fake {
         Ok(Response::new(ingest::ListQualityResponse {
             loads,
             warnings: Vec::new(),
+            proposed_sensitive: Vec::new(),
         }))
     }
 }
@@ -378,6 +379,21 @@ impl catalog::catalog_service_server::CatalogService for Fake {
         }))
     }
 
+    /// One row of each table has been replaced.
+    async fn count_rows(
+        &self,
+        _: Request<catalog::CountRowsRequest>,
+    ) -> Result<Response<catalog::CountRowsResponse>, Status> {
+        let tables = self.tables.lock().expect("not poisoned").clone();
+        let rows = tables
+            .into_iter()
+            .map(|table| (table.name, table.rows.saturating_sub(1)));
+        Ok(Response::new(catalog::CountRowsResponse {
+            rows: rows.collect(),
+            log_index: 0,
+        }))
+    }
+
     async fn describe_table(
         &self,
         _: Request<catalog::DescribeTableRequest>,
@@ -418,6 +434,17 @@ impl catalog::catalog_service_server::CatalogService for Fake {
             table: Some(table.clone()),
             log_index: 7,
         }))
+    }
+
+    async fn widen_column(
+        &self,
+        _request: Request<catalog::WidenColumnRequest>,
+    ) -> Result<Response<catalog::WidenColumnResponse>, Status> {
+        Err(refused(
+            ErrorKind::Invalid,
+            "the table widens no column",
+            None,
+        ))
     }
 
     async fn delete_table(

@@ -79,9 +79,9 @@ description: 治疗前 14 天内在小程序看过或搜过同一项目的治疗
 timezone: Asia/Shanghai
 sql: |
   SELECT v.oneid, count(DISTINCT v.visit_id) AS value
-  FROM visits v
+  FROM purchase v
   JOIN miniapp_events e ON e.oneid = v.oneid AND e.project = v.project
-  WHERE v.event = 'treatment' AND e.event IN ('view', 'search')
+  WHERE NOT v.is_refund AND e.event IN ('view', 'search')
     AND e.ts < v.ts AND e.ts >= v.ts - INTERVAL '14 days'
   GROUP BY v.oneid
 ---
@@ -98,7 +98,7 @@ sql: |
   SELECT e.oneid, CAST(max(e.ts) AS DATE) AS value
   FROM miniapp_events e
   LEFT JOIN (
-    SELECT oneid, max(ts) AS last_at FROM visits WHERE event = 'treatment' GROUP BY oneid
+    SELECT oneid, max(ts) AS last_at FROM purchase WHERE NOT is_refund GROUP BY oneid
   ) treated ON treated.oneid = e.oneid
   WHERE e.event = 'claim_coupon' AND (treated.last_at IS NULL OR e.ts > treated.last_at)
   GROUP BY e.oneid

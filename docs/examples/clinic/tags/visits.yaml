@@ -1,6 +1,6 @@
 # Store activity: dates, frequency, spend and treatments. Not every point of sale reports to the
 # visits table, so completed appointments also count as visits, and the CRM provides a member's
-# last purchase date.
+# last purchase date. `purchase` (events.yaml) has a row for each treatment and each refund.
 tag: first_visit_on
 kind: date
 level: derived
@@ -13,7 +13,7 @@ timezone: Asia/Shanghai
 sql: |
   SELECT oneid, min(day) AS value
   FROM (
-    SELECT oneid, CAST(ts AS DATE) AS day FROM visits WHERE event = 'treatment'
+    SELECT oneid, CAST(ts AS DATE) AS day FROM purchase WHERE NOT is_refund
     UNION ALL
     SELECT oneid, CAST(ts AS DATE) AS day FROM appointments WHERE status = '已完成'
     UNION ALL
@@ -33,7 +33,7 @@ timezone: Asia/Shanghai
 sql: |
   SELECT oneid, days_between(max(day), @as_of) AS value
   FROM (
-    SELECT oneid, CAST(ts AS DATE) AS day FROM visits WHERE event = 'treatment'
+    SELECT oneid, CAST(ts AS DATE) AS day FROM purchase WHERE NOT is_refund
     UNION ALL
     SELECT oneid, CAST(ts AS DATE) AS day FROM appointments WHERE status = '已完成'
     UNION ALL
@@ -53,7 +53,7 @@ timezone: Asia/Shanghai
 sql: |
   SELECT oneid, count(DISTINCT day) AS value
   FROM (
-    SELECT oneid, CAST(ts AS DATE) AS day FROM visits WHERE event = 'treatment'
+    SELECT oneid, CAST(ts AS DATE) AS day FROM purchase WHERE NOT is_refund
     UNION ALL
     SELECT oneid, CAST(ts AS DATE) AS day FROM appointments WHERE status = '已完成'
   ) came
@@ -69,9 +69,12 @@ display: {zh: 近一年治疗次数, en: Treatments in a year}
 description: 最近 365 天的治疗次数；有消费记录而近一年没有治疗的人为 0。Number of treatments in the last 365 days; 0 for customers with only earlier visits.
 timezone: Asia/Shanghai
 sql: |
-  SELECT oneid,
-         count(*) FILTER (WHERE event = 'treatment' AND ts >= @as_of - INTERVAL '365 days') AS value
-  FROM visits GROUP BY oneid
+  SELECT came.oneid, coalesce(treated.treatments, 0) AS value
+  FROM (SELECT oneid FROM visits GROUP BY oneid) came
+  LEFT JOIN (
+    SELECT oneid, count(*) AS treatments
+    FROM purchase WHERE NOT is_refund AND ts >= @as_of - INTERVAL '365 days' GROUP BY oneid
+  ) treated ON treated.oneid = came.oneid
 ---
 tag: lifetime_value
 kind: decimal(18,2)
@@ -81,9 +84,7 @@ owner: growth-data
 sensitivity: sensitive
 display: {zh: 累计净消费, en: Lifetime value}
 description: 全部治疗实付减去退款（元）。Total paid for treatments minus refunds, in yuan.
-sql: |
-  SELECT oneid, sum(CASE WHEN event = 'refund' THEN -amount ELSE amount END) AS value
-  FROM visits WHERE event IN ('treatment', 'refund') GROUP BY oneid
+sql: SELECT oneid, sum(net_amount) AS value FROM purchase GROUP BY oneid
 ---
 tag: spend_365d
 kind: decimal(18,2)
@@ -96,7 +97,7 @@ description: 最近 365 天治疗实付金额（元），不扣退款。Amount p
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, sum(amount) AS value
-  FROM visits WHERE event = 'treatment' AND ts >= @as_of - INTERVAL '365 days' GROUP BY oneid
+  FROM purchase WHERE NOT is_refund AND ts >= @as_of - INTERVAL '365 days' GROUP BY oneid
 ---
 tag: spend_growth
 kind: decimal(9,2)
@@ -111,7 +112,7 @@ sql: |
   SELECT oneid,
          round(coalesce(sum(amount) FILTER (WHERE ts >= @as_of - INTERVAL '90 days'), 0)
                / sum(amount) FILTER (WHERE ts < @as_of - INTERVAL '90 days'), 2) AS value
-  FROM visits WHERE event = 'treatment' AND ts >= @as_of - INTERVAL '180 days' GROUP BY oneid
+  FROM purchase WHERE NOT is_refund AND ts >= @as_of - INTERVAL '180 days' GROUP BY oneid
 ---
 tag: average_ticket
 kind: decimal(12,2)
@@ -124,7 +125,7 @@ description: 每个治疗日的平均实付（元）。Average amount paid per t
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, round(sum(amount) / count(DISTINCT CAST(ts AS DATE)), 2) AS value
-  FROM visits WHERE event = 'treatment' GROUP BY oneid
+  FROM purchase WHERE NOT is_refund GROUP BY oneid
 ---
 tag: highest_ticket
 kind: decimal(12,2)
@@ -134,7 +135,7 @@ owner: growth-data
 sensitivity: sensitive
 display: {zh: 最高单笔消费, en: Highest ticket}
 description: 单个项目最高实付（元）。Maximum amount paid for one treatment.
-sql: SELECT oneid, max(amount) AS value FROM visits WHERE event = 'treatment' GROUP BY oneid
+sql: SELECT oneid, max(amount) AS value FROM purchase WHERE NOT is_refund GROUP BY oneid
 ---
 tag: visit_interval_days
 kind: int
@@ -148,7 +149,7 @@ timezone: Asia/Shanghai
 sql: |
   SELECT oneid,
          floor(days_between(min(ts), max(ts)) / (count(DISTINCT CAST(ts AS DATE)) - 1)) AS value
-  FROM visits WHERE event = 'treatment' GROUP BY oneid
+  FROM purchase WHERE NOT is_refund GROUP BY oneid
 ---
 tag: coupon_share
 kind: decimal(5,4)
@@ -162,7 +163,7 @@ tests:
   - range: {min: 0, max: 1}
 sql: |
   SELECT oneid, round(coalesce(sum(coupon_amount), 0) / sum(list_price), 4) AS value
-  FROM visits WHERE event = 'treatment' GROUP BY oneid
+  FROM purchase WHERE NOT is_refund GROUP BY oneid
 ---
 tag: campaign_share
 kind: decimal(5,4)
@@ -176,7 +177,7 @@ tests:
   - range: {min: 0, max: 1}
 sql: |
   SELECT oneid, round(count(campaign) / count(*), 4) AS value
-  FROM visits WHERE event = 'treatment' GROUP BY oneid
+  FROM purchase WHERE NOT is_refund GROUP BY oneid
 ---
 tag: last_refund_on
 kind: date
@@ -187,7 +188,9 @@ sensitivity: internal
 display: {zh: 最近退款日, en: Last refund}
 description: 最近一次退款的日期。Date of the latest refund.
 timezone: Asia/Shanghai
-sql: SELECT oneid, CAST(max(ts) AS DATE) AS value FROM visits WHERE event = 'refund' GROUP BY oneid
+sql: |
+  SELECT oneid, CAST(max(ts) AS DATE) AS value
+  FROM purchase WHERE is_refund OR refund > 0 GROUP BY oneid
 ---
 tag: refund_share
 kind: decimal(6,4)
@@ -199,9 +202,9 @@ display: {zh: 退款率, en: Refund share}
 description: 退款笔数与治疗次数之比。Refunds per treatment.
 sql: |
   SELECT oneid,
-         round(count(*) FILTER (WHERE event = 'refund')
-               / count(*) FILTER (WHERE event = 'treatment'), 4) AS value
-  FROM visits GROUP BY oneid
+         round(count(*) FILTER (WHERE is_refund OR refund > 0)
+               / count(*) FILTER (WHERE NOT is_refund), 4) AS value
+  FROM purchase GROUP BY oneid
 ---
 tag: satisfaction
 kind: decimal(3,2)
@@ -247,7 +250,7 @@ sql: |
     SELECT oneid, project,
            row_number() OVER (PARTITION BY oneid
                               ORDER BY count(*) DESC, max(ts) DESC, project) AS place
-    FROM visits WHERE event = 'treatment' GROUP BY oneid, project
+    FROM purchase WHERE NOT is_refund GROUP BY oneid, project
   ) ranked
   WHERE place = 1
 ---
@@ -264,7 +267,7 @@ sql: |
   FROM (
     SELECT oneid, category,
            row_number() OVER (PARTITION BY oneid ORDER BY sum(amount) DESC, category) AS place
-    FROM visits WHERE event = 'treatment' GROUP BY oneid, category
+    FROM purchase WHERE NOT is_refund GROUP BY oneid, category
   ) ranked
   WHERE place = 1
 ---
@@ -278,7 +281,7 @@ display: {zh: 体验过的项目数, en: Projects tried}
 description: 做过的不同项目数量。Number of distinct treatments received.
 sql: |
   SELECT oneid, count(DISTINCT project) AS value
-  FROM visits WHERE event = 'treatment' GROUP BY oneid
+  FROM purchase WHERE NOT is_refund GROUP BY oneid
 ---
 tag: projects_had
 kind: set
@@ -288,7 +291,7 @@ owner: medical-data
 sensitivity: sensitive
 display: {zh: 做过的项目, en: Projects had}
 description: 做过的全部项目。All treatments received.
-sql: SELECT oneid, project AS value FROM visits WHERE event = 'treatment'
+sql: SELECT oneid, project AS value FROM purchase WHERE NOT is_refund
 ---
 tag: cycle_due_days
 kind: int
@@ -301,8 +304,8 @@ description: 主做项目按周期还有几天该做下一次；负数为已过�
 timezone: Asia/Shanghai
 sql: |
   SELECT v.oneid, max(j.cycle_days) - days_between(max(v.ts), @as_of) AS value
-  FROM visits v
+  FROM purchase v
   JOIN people p ON p.oneid = v.oneid
   JOIN projects j ON j.project = p.main_project
-  WHERE v.event = 'treatment' AND v.project = p.main_project
+  WHERE NOT v.is_refund AND v.project = p.main_project
   GROUP BY v.oneid

@@ -110,6 +110,7 @@ pub(super) fn aggregate_from(number: i32, field: &str, place: Place<'_>) -> Resu
         Ok(pb::AggregateFunction::Avg) => Aggregate::Avg,
         Ok(pb::AggregateFunction::First) => Aggregate::First,
         Ok(pb::AggregateFunction::Last) => Aggregate::Last,
+        Ok(pb::AggregateFunction::Metric) => Aggregate::Metric,
         Ok(pb::AggregateFunction::Unspecified) | Err(_) => {
             return Err(refused(number, field, place));
         }
@@ -126,6 +127,7 @@ pub(super) fn aggregate_to(aggregate: Aggregate) -> i32 {
         Aggregate::Avg => pb::AggregateFunction::Avg,
         Aggregate::First => pb::AggregateFunction::First,
         Aggregate::Last => pb::AggregateFunction::Last,
+        Aggregate::Metric => pb::AggregateFunction::Metric,
     };
     function.into()
 }

@@ -30,6 +30,7 @@ fn an_assistant_builds_audiences_within_its_grant_and_sees_no_identifier() -> Re
     grants::even_an_admin_gets_no_identifier(&admin)?;
     grants::a_scoped_caller_sees_the_same_as_through_grpc(&store, &admin)?;
     grants::each_role_can_call_the_tools_of_its_permissions(&store, &admin, &delivery)?;
+    tools::business_events_are_listed_and_measured(&store, &admin)?;
     transports::http_needs_a_bearer_token_and_its_own_origin(&store, &admin)?;
     transports::bad_messages_are_rejected(&admin)
 }

@@ -179,6 +179,28 @@ pub(super) fn events_and_reports_are_measured(admin: &Assistant, delivery: &str)
     Ok(())
 }
 
+pub(super) fn business_events_are_listed_and_measured(
+    store: &Store,
+    admin: &Assistant,
+) -> Result<()> {
+    store.admin.ask(&["event", "propose", "events", "--save"])?;
+    let listed = admin.call("describe_tables", json!({}))?;
+    assert_eq!(texts(&listed["business_events"], "name"), ["purchase"]);
+    let described = admin.call("describe_tables", json!({"table": "purchase"}))?;
+    assert!(texts(&described["metrics"], "name").contains(&"purchase.sales"));
+    let arguments = json!({"metric": "purchase.sales", "split_column": "sku"});
+    let result = admin.call("analyze_events", arguments)?;
+    let total = ((0..SHOPPERS).map(payments).sum::<u64>() * 200).to_string();
+    assert_eq!(
+        result["groups"],
+        json!([{"value": "jeans", "total": total}])
+    );
+    assert!(result["warnings"].to_string().contains("unconfirmed"));
+    let buyers = admin.count("(SELECT metric(purchase.orders) FROM purchase) >= 1")?;
+    assert_eq!(buyers, count(|one| payments(one) > 0));
+    Ok(())
+}
+
 pub(super) fn a_draft_is_always_a_new_audience(store: &Store, admin: &Assistant) -> Result<()> {
     let segments = || -> Result<Vec<Value>> {
         let listed = store.admin.ask(&["segment", "list"])?;

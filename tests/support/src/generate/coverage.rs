@@ -422,6 +422,7 @@ pub(super) fn aggregate_name(aggregate: Aggregate, has_argument: bool) -> &'stat
         Aggregate::Avg => "avg",
         Aggregate::First => "first",
         Aggregate::Last => "last",
+        Aggregate::Metric => "metric",
     }
 }
 

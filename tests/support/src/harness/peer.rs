@@ -37,6 +37,14 @@ impl Peer {
         Self::start("duckdb_peer.py")
     }
 
+    /// Starts the generator of SQL with DuckDB's results. It serves [`Self::call`].
+    ///
+    /// # Errors
+    /// DuckDB cannot be installed, or does not start.
+    pub fn generated_sql() -> Result<Option<Self>> {
+        Self::start("sql_peer.py")
+    }
+
     /// Starts the references of predictions, like [`Self::clickhouse`]. They serve [`Self::call`].
     ///
     /// # Errors

@@ -202,6 +202,7 @@ impl Computation<'_> {
         let recipe = &self.step.tag.recipe;
         Ok(TagSpec {
             part: TagPart::Values,
+            omits_unfit: true,
             ..TagSpec::of(&recipe.tag, &recipe.zone)?
         })
     }

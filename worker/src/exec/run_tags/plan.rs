@@ -125,7 +125,8 @@ fn method<'j>(job: &'j TagJobSpec, tag: &TagDefinition) -> Result<Method<'j>, Er
     if let Some(plan) = job.rules.iter().find(|plan| plan.tag == tag.name) {
         return Ok(Method::Rules(plan));
     }
-    let spec = TagSpec::of(tag, &job.zone)?;
+    let mut spec = TagSpec::of(tag, &job.zone)?;
+    spec.omits_unfit |= job.live_as_of.contains_key(&tag.name);
     Ok(match job.given.iter().find(|given| given.tag == tag.name) {
         Some(given) => Method::Global(spec, given),
         None => Method::Sql {

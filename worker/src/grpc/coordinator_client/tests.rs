@@ -165,6 +165,13 @@ impl CatalogService for Fake {
         }))
     }
 
+    async fn count_rows(
+        &self,
+        _: Request<catalog::CountRowsRequest>,
+    ) -> Answer<catalog::CountRowsResponse> {
+        Err(refused(ErrorKind::Invalid))
+    }
+
     async fn describe_table(
         &self,
         _: Request<catalog::DescribeTableRequest>,
@@ -176,6 +183,13 @@ impl CatalogService for Fake {
         &self,
         _: Request<catalog::AddColumnsRequest>,
     ) -> Answer<catalog::AddColumnsResponse> {
+        Err(refused(ErrorKind::Invalid))
+    }
+
+    async fn widen_column(
+        &self,
+        _: Request<catalog::WidenColumnRequest>,
+    ) -> Answer<catalog::WidenColumnResponse> {
         Err(refused(ErrorKind::Invalid))
     }
 

@@ -60,6 +60,7 @@ fn checkpoint() -> Checkpoint {
         decimal_mark: None,
         date_order: None,
         max_age: None,
+        widen: Default::default(),
         outcome_filter: None,
         key: Vec::new(),
         version: None,

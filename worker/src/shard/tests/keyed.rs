@@ -97,6 +97,7 @@ impl Sql {
             sql: sql.to_owned(),
             zone: Zone::UTC,
             timeout: None,
+            omits_unfit: false,
             part: TagPart::default(),
         };
         let runtime = self.threads.sql().clone();

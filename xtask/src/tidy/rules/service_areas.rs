@@ -32,6 +32,7 @@ const AREAS: &[&str] = &[
     "tag",
     "tag_health",
     "connector",
+    "launch",
     "snapshots",
     "catalog",
     "events",
@@ -39,6 +40,7 @@ const AREAS: &[&str] = &[
     "cluster",
     "retention",
     "privacy",
+    "business_events",
     "project",
 ];
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tagma_core::{
     ErrorKind, Message,
     access::{Label, Permission},
-    catalog::{DefinitionKind, DefinitionRef},
+    catalog::{DataObject, DefinitionKind, DefinitionRef},
     message,
     schema::Name,
 };
@@ -193,6 +193,10 @@ impl CatalogService {
                     is_visible(&DefinitionRef::new(DefinitionKind::Segment, &name))
                 })
             });
+            plan.metrics.retain(|one| {
+                is_visible(&DefinitionRef::of_metric(&one.metric))
+                    && !view.hides(&DataObject::Metric(one.metric.clone()))
+            });
             plan.deliveries.retain(|one| {
                 deliveries
                     .iter()
@@ -204,6 +208,7 @@ impl CatalogService {
         }
         if !caller.sees_statistics() {
             (plan.segments, plan.population) = (Vec::new(), 0);
+            plan.metrics.clear();
         }
         // Listing all requests would spend a daily budget of people on their examples.
         if !caller.allows(Permission::ListMembers) || self.context.has_people_budget() {

@@ -27,6 +27,7 @@ use crate::{
         catalog::{
             apply::CheckedChange,
             definitions::CatalogService,
+            metric_effects::MetricEffect,
             plan::{PlanExtent, Planned, SegmentEffect},
             policy::TagOperation,
         },
@@ -52,6 +53,8 @@ pub(crate) struct StoredPlan {
     pub(crate) population: u64,
     pub(crate) changes: Vec<StoredChange>,
     pub(crate) segments: Vec<StoredEffect>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) metrics: Vec<MetricEffect>,
     pub(crate) deliveries: Vec<StoredDelivery>,
     pub(crate) approval_rules: Vec<String>,
     pub(crate) warnings: Vec<String>,
@@ -175,6 +178,7 @@ impl CatalogService {
             index: planned.index,
             at_us: planned.as_of.0,
             population: planned.population,
+            metrics: planned.metrics,
             changes: changes.map(|one| stored_change(one, documents)).collect(),
             segments: segments.map(|one| stored_effect(one, level)).collect(),
             deliveries: planned
@@ -277,7 +281,7 @@ fn only_in(people: &[OneId], others: &[OneId]) -> (u64, Vec<OneId>) {
     )
 }
 
-/// A new tag or segment gets all of its keys. Kinds that never need approval get none, because
+/// A new definition gets all of its keys. Kinds that never need approval get none, because
 /// their keys can hold what a reviewer may not see, such as the settings of a channel.
 fn stored_change(planned: PlannedChange, documents: &ApplyDocuments) -> StoredChange {
     let PlannedChange {
@@ -294,7 +298,19 @@ fn stored_change(planned: PlannedChange, documents: &ApplyDocuments) -> StoredCh
     let keys = match (change.document.as_str(), change.change) {
         ("tag", ChangeKind::Added) => tag.map(|new| all(new)),
         ("segment", ChangeKind::Added) => segment.map(|new| all(new)),
-        ("tag" | "segment" | "policy", _) => Some(keys),
+        ("business_event", ChangeKind::Added) => {
+            let mut events = documents.business_events.iter();
+            events
+                .find(|one| one.name == change.name)
+                .map(|new| all(new))
+        }
+        ("metric", ChangeKind::Added) => {
+            let mut metrics = documents.metrics.iter();
+            metrics
+                .find(|one| one.name == change.name)
+                .map(|new| all(new))
+        }
+        ("tag" | "segment" | "business_event" | "metric" | "policy", _) => Some(keys),
         _ => None,
     };
     let keys = keys.into_iter().flatten();

@@ -16,6 +16,7 @@ use tagma_core::{
     schema::{Name, TagDefinition, TagStatus},
     segment::Warning,
 };
+use tagma_delivery::inputs::DeliveryInputs;
 use tagma_delivery::{
     campaign::{self, CampaignSpec},
     spec::DeliverySpec,
@@ -28,7 +29,6 @@ use crate::{
         approval::graph::{Transition, current_tags, data_object, tag_ref},
         authz::View,
         catalog::definitions::CatalogService,
-        staging::delivery_inputs::DeliveryInputs,
     },
 };
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::TryStreamExt;
 use serde_json::Value as Json;
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, Message,
+    AsOf, ErrorKind, LogIndex, Message, ToMessage,
     access::Permission,
     catalog::{ApplyDocuments, DataObject},
     document::{Document, parse_json_document},
@@ -28,8 +28,12 @@ use crate::{
     error::{Error, Result},
     service::{
         Context,
-        catalog::{definitions::CatalogService, drafts::read_json},
+        catalog::{
+            definitions::{CatalogService, rejection},
+            drafts::read_json,
+        },
         read::{
+            event_notices::event_warnings,
             global_sql::{SqlSnapshot, failed},
             point::{ReadPoint, ReadRequest},
             selections,
@@ -74,8 +78,8 @@ impl CatalogService {
         let context = &self.context;
         let mut point = ReadPoint::resolve(context, read).await?;
         let as_of = point.as_of;
-        let tag = Box::pin(read_tag(context, &point, json)).await?;
-        let mut warnings = Box::pin(check(context, &point, &tag)).await?;
+        let mut tag = Box::pin(read_tag(context, &point, json)).await?;
+        let mut warnings = Box::pin(check(context, &point, &mut tag)).await?;
         if tag.live {
             let now = tag.live_now(as_of, &point.cluster_zone);
             point.as_of = now.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
@@ -147,7 +151,10 @@ async fn read_tag(context: &Context, point: &ReadPoint, json: &str) -> Result<Ta
         let kind = kind.unwrap_or(TagKind::Category);
         keys.insert("kind".to_owned(), kind.to_string().into());
     }
-    match parse_json_document(Json::Object(keys), &snapshot.tables) {
+    match parse_json_document(
+        Json::Object(keys),
+        &[snapshot.tables, snapshot.views].concat(),
+    ) {
         Ok(Document::Tag(tag)) if tag.lookalike().is_some() => {
             let message = "preview a lookalike tag with `LookalikeService.Lookalike`";
             Err(Error::new(ErrorKind::Invalid, message))
@@ -166,10 +173,24 @@ async fn read_tag(context: &Context, point: &ReadPoint, json: &str) -> Result<Ta
 }
 
 /// Checks the tag as `apply` does, and notes for the audit log what it reads. Returns warnings.
-async fn check(context: &Context, point: &ReadPoint, tag: &TagDefinition) -> Result<Vec<Message>> {
+async fn check(
+    context: &Context,
+    point: &ReadPoint,
+    tag: &mut TagDefinition,
+) -> Result<Vec<Message>> {
     let (nothing, sql) = (ApplyDocuments::default(), context.sql.sql());
     let staged = StagedCatalog::new(&point.catalog, &nothing, &point.cluster_zone);
-    let warnings = staged.check_tag(sql, tag).await?;
+    let wrong = staged.expand_tags(std::slice::from_mut(tag));
+    if !wrong.is_empty() {
+        return Err(rejection(&wrong));
+    }
+    let mut warnings = staged.check_tag(sql, tag).await?;
+    let mut events = tag.events.clone();
+    for expr in point.catalog.all_conditions(tag, point.index) {
+        events.extend(expr.tables().into_iter().cloned());
+    }
+    let notices = event_warnings(context, point, &events, &[]).await;
+    warnings.extend(notices.iter().map(ToMessage::to_message));
     if !tag.rules.is_empty() {
         return Ok(warnings);
     }

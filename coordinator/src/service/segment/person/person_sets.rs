@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 use tagma_core::{
     ErrorKind, Message, OneId, ToMessage,
+    limits::LOOKUP_BYTES_MAX,
+    message,
     segment::{Bound, Expr, Predicate, TagSlot},
 };
 
@@ -83,14 +85,14 @@ impl PersonSetQuery {
     /// out.
     ///
     /// # Errors
-    /// Those of asking their shards.
+    /// Those of asking their shards; Invalid if the results are too large, repeats included.
     pub(super) async fn ask(
         &self,
         context: &Context,
         point: &ReadPoint,
-        people: &[OneId],
+        requested: &[OneId],
     ) -> Result<BTreeMap<OneId, PersonResults>> {
-        let people = people.iter().copied();
+        let people = requested.iter().copied();
         let people = people.filter(|person| point.catalog.shards.contains_key(&person.shard()));
         let mut people: Vec<OneId> = people.collect();
         people.sort_unstable();
@@ -103,13 +105,34 @@ impl PersonSetQuery {
         let found = context.router.people(&self.question, &people, with_values);
         // The first set is everybody within the caller's row scope.
         let is_visible = |sets: &PersonSets| sets.alive && sets.holds.first() == Some(&Ok(true));
-        let alive = found
-            .await?
+        let mut found = found.await?;
+        found.retain(|_, sets| is_visible(sets));
+        let results = requested.iter().filter_map(|person| found.get(person));
+        if results.map(|sets| self.bytes(sets)).sum::<usize>() > LOOKUP_BYTES_MAX {
+            let problem = message!(
+                "lookup_too_large",
+                "the results exceed {limit} MiB: request fewer people or tags at a time",
+                limit = LOOKUP_BYTES_MAX >> 20
+            );
+            return Err(Error::new(ErrorKind::Invalid, problem));
+        }
+        Ok(found
             .into_iter()
-            .filter(|(_, sets)| is_visible(sets));
-        Ok(alive
             .map(|(person, sets)| (person, self.answers(sets)))
             .collect())
+    }
+
+    /// The bytes of text that [`Self::answers`] would return.
+    fn bytes(&self, sets: &PersonSets) -> usize {
+        let values = self
+            .slots
+            .iter()
+            .filter_map(|slot| sets.values.get(*slot)?.as_ref());
+        let errors = self.places.iter().filter_map(|place| match place {
+            Ok(place) => sets.holds.get(*place)?.as_ref().err(),
+            Err(problem) => Some(&problem.text),
+        });
+        values.chain(errors).map(String::len).sum()
     }
 
     fn answers(&self, mut sets: PersonSets) -> PersonResults {

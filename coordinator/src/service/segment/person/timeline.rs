@@ -8,7 +8,11 @@ use tagma_core::{
 };
 use tagma_sql::person_rows::RowPosition;
 
-use super::ProfileService;
+use super::{
+    ProfileService,
+    event_reader::{EventReader, has_identifier_column},
+    occurrences::{Occurrence, Occurrences},
+};
 use crate::{
     error::{Error, Result},
     query::{Recent, RecentRow},
@@ -27,18 +31,21 @@ pub(crate) struct TimelineQuery {
     pub(crate) person: String,
     /// Empty: all event tables, and keyed tables with a time column.
     pub(crate) tables: Vec<String>,
+    /// Whether the lines of business events are grouped.
+    pub(crate) occurrences: bool,
     pub(crate) page_size: Option<u32>,
     /// The cursor of the previous page.
     pub(crate) after: Option<String>,
     pub(crate) read: ReadRequest,
 }
 
-/// One row of a timeline.
+/// One row or occurrence of a timeline.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct TimelineEntry {
     pub(crate) table: Name,
     pub(crate) event: Option<String>,
     pub(crate) row: RecentRow,
+    pub(crate) occurrence: Option<Occurrence>,
 }
 
 /// A page of a timeline, newest row first.
@@ -64,16 +71,25 @@ impl ProfileService {
             let message = format!("`page_size` must be at most {PAGE_SIZE_MAX}, not {page_size}");
             return Err(Error::new(ErrorKind::Invalid, message));
         }
+        if query.occurrences && !query.tables.is_empty() {
+            let message = "set either `tables` or `occurrences`, not both";
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
         let before = query.after.as_deref().map(parse_cursor).transpose()?;
         let name = PersonName::parse(&query.person)?;
         let context = &self.context;
         let point = ReadPoint::resolve(context, &query.read).await?;
-        let tables = timeline_tables(&point, &query.tables)?;
+        let mut tables = timeline_tables(&point, &query.tables)?;
         let _permit = context.gates.counts.enter().await?;
         let identity = IdentityService::new(context.clone());
         let person = identity.existing_person(&name, point.index).await?;
         if tables.iter().any(has_identifier_column) {
             context.caller.note_reveal();
+        }
+        let mut grouped = Occurrences::default();
+        if query.occurrences {
+            grouped = Occurrences::read(EventReader::new(context, &point, person)).await?;
+            tables.retain(|table| !grouped.whole_tables.contains(&table.name));
         }
         let recent = Recent {
             person,
@@ -84,13 +100,25 @@ impl ProfileService {
         };
         let (router, catalog) = (&context.router, &point.catalog);
         let rows = router.recent_rows(catalog, point.index, &recent).await?;
-        let mut entries = merged(&recent.tables, rows)?;
+        let mut entries = row_entries(&recent.tables, rows)?;
+        // An occurrence takes the position of its earliest line.
+        entries.retain(|(position, _)| !grouped.by_position.contains_key(position));
+        let older = grouped.by_position.into_iter();
+        let older = older.filter(|(position, _)| before.is_none_or(|before| *position < before));
+        entries
+            .extend(older.map(|(position, found)| (position, occurrence_entry(position, found))));
+        entries.sort_by_key(|(position, _)| Reverse(*position));
         let has_more = entries.len() > page_size as usize;
         entries.truncate(page_size as usize);
         let last = entries.last().filter(|_| has_more);
+        let next = last.map(|(position, _)| cursor(*position));
+        // Its other lines are removed last, so that the cursor passes no unread row.
+        entries.retain(|(position, entry)| {
+            entry.occurrence.is_some() || !grouped.rows.contains(&position.sequence)
+        });
         Ok(TimelinePage {
             oneid: person,
-            next: last.map(|(position, _)| cursor(*position)),
+            next,
             entries: entries.into_iter().map(|(_, entry)| entry).collect(),
             index: point.index,
             as_of: point.as_of,
@@ -123,14 +151,21 @@ fn timeline_tables(point: &ReadPoint, names: &[String]) -> Result<Vec<TableSchem
     Ok(tables)
 }
 
-/// Whether the visible columns include raw identifiers.
-fn has_identifier_column(table: &TableSchema) -> bool {
-    let mut sources = table.identifiers.iter();
-    sources.any(|(_, source)| table.column(source.as_str()).is_some())
+fn occurrence_entry(position: RowPosition, occurrence: Occurrence) -> TimelineEntry {
+    TimelineEntry {
+        table: occurrence.table.clone(),
+        event: None,
+        row: RecentRow {
+            at: position.at,
+            sequence: Some(position.sequence),
+            values: Vec::new(),
+        },
+        occurrence: Some(occurrence),
+    }
 }
 
-/// The rows of all tables, newest first.
-fn merged(
+/// The rows of all tables, with their positions.
+fn row_entries(
     tables: &[TableSchema],
     rows: Vec<Vec<RecentRow>>,
 ) -> Result<Vec<(RowPosition, TimelineEntry)>> {
@@ -152,11 +187,11 @@ fn merged(
                 table: table.name.clone(),
                 event: event.map(|(_, value)| value.clone()),
                 row,
+                occurrence: None,
             };
             entries.push((position, entry));
         }
     }
-    entries.sort_by_key(|(position, _)| Reverse(*position));
     Ok(entries)
 }
 

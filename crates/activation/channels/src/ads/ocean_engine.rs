@@ -49,7 +49,7 @@ static OCEAN: Platform = Platform {
     name: "Ocean Engine",
     url: "https://api.oceanengine.com/open_api/2/dmp/",
     token_codes: &[40102, 40105],
-    retry_codes: &[40100..=40100, 40110..=40110, 50000..=50000],
+    retry_codes: &[40100..=40100, 40110..=40110, 40130..=40130, 50000..=50000],
     fatal_codes: &[(40103, AUTHORIZE_AGAIN), (40107, AUTHORIZE_AGAIN)],
     read_reply: Platform::read_code_and_data,
     token_request: |http, request| {

@@ -188,13 +188,11 @@ impl TencentAds {
         Ok(())
     }
 
-    /// A change with removals succeeds only once its files are processed. Until then the caller
-    /// keeps it stored and repeats it, so that a failed removal is not lost with this client.
+    /// A change succeeds only once its files are processed. Until then the caller
+    /// keeps it stored and repeats it, so that a failed file is not lost with this client.
     async fn change(&self, set: &str, change: &SetChange) -> Result<SetChanged, ChannelError> {
         self.upload_change(set, change).await?;
-        if !change.remove.is_empty() {
-            self.confirm_files(set).await?;
-        }
+        self.confirm_files(set).await?;
         Ok(SetChanged::default())
     }
 

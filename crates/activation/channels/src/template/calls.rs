@@ -3,7 +3,7 @@
 use minijinja::{Environment, Value};
 
 use super::{
-    formats,
+    formats, labels,
     scan::{Call, CallKind},
 };
 
@@ -29,6 +29,7 @@ fn link_problem(url: &str) -> Option<String> {
 pub(super) fn problem(engine: &Environment<'_>, source: &str, call: &Call<'_>) -> Option<String> {
     let name = call.name;
     let kind = match call.kind {
+        CallKind::Filter if name == labels::LABEL => return labels::problem(source, call),
         CallKind::Filter => "filter",
         CallKind::Test => "test",
         CallKind::Link => return link_problem(name),

@@ -11,12 +11,12 @@ use std::{
 
 use minijinja::{Environment, ErrorKind as JinjaErrorKind, Value};
 use serde_json::Map;
-use tagma_core::{ErrorKind, Value as TagValue, message, time::Zone};
+use tagma_core::{ErrorKind, Value as TagValue, message, schema::ValueLabel, time::Zone};
 
 use super::{
     calls, formats,
     inputs::{MessageValues, Rendered, Source, TemplateInputs, UnsubscribeUrl},
-    jinja, links,
+    jinja, labels, links, query_values,
     scan::{Scan, Variable, scan},
 };
 use crate::{ChannelError, Content, Escape, FieldInfo, KindInfo, settings};
@@ -74,6 +74,8 @@ pub struct ContentTemplate {
     engine: Environment<'static>,
     fields: Vec<Field>,
     tags: Vec<String>,
+    /// The labels of values, by tag.
+    labels: BTreeMap<String, Vec<ValueLabel>>,
     /// The names of the variables, sorted.
     names: Arc<[String]>,
     /// For each name, what it stands for, and its index in `tags` if it is a tag.
@@ -108,13 +110,19 @@ impl ContentTemplate {
     ) -> Result<Self, ChannelError> {
         settings::validate("content field", kind.content, content)?;
         let mut engine = jinja::engine();
+        engine.add_filter(query_values::FILTER, query_values::encode);
         let (mut fields, mut variables, mut tokens) = (Vec::new(), BTreeMap::new(), 0);
         for (name, source, info) in sources(kind, content)? {
             let template = jinja::template_name(fields.len(), info.escape);
             let scan = limited_scan(&name, &source, tokens)?;
             tokens += scan.tokens;
             variables.extend(scan.variables);
-            let added = engine.add_template_owned(template.clone(), scan.rewritten);
+            let rewritten = if kind.name == "email" {
+                query_values::with_encoding(&scan.rewritten)
+            } else {
+                scan.rewritten
+            };
+            let added = engine.add_template_owned(template.clone(), rewritten);
             added.map_err(|error| {
                 let (line, detail) = (error.line().unwrap_or(1), error.detail().unwrap_or(""));
                 ChannelError::Invalid(message!(
@@ -143,6 +151,7 @@ impl ContentTemplate {
             variables: variables.values().map(bind).collect(),
             tags,
             zone: Zone::UTC,
+            labels: BTreeMap::new(),
             constant: None,
         };
         if variables.is_empty() {
@@ -178,6 +187,25 @@ impl ContentTemplate {
     /// The per-message values that the templates read.
     pub fn inputs(&self) -> TemplateInputs {
         TemplateInputs::of(self.variables.iter().map(|(one, _)| &one.source))
+    }
+
+    /// Whether a template has the filter `label`.
+    pub fn has_labels(source: &str) -> bool {
+        scan(source)
+            .variables
+            .values()
+            .any(|one| one.language.is_some())
+    }
+
+    /// Gives the filter `label` the labels of each tag's values.
+    #[must_use]
+    pub fn with_labels(mut self, of_tag: &dyn Fn(&str) -> Vec<ValueLabel>) -> Self {
+        self.labels = self
+            .tags
+            .iter()
+            .map(|tag| (tag.clone(), of_tag(tag)))
+            .collect();
+        self
     }
 
     /// Shows timestamps in `zone` instead of UTC.
@@ -255,7 +283,11 @@ impl ContentTemplate {
     /// The value of a variable. `tag` is the person's value, if the variable is a tag.
     fn value(&self, variable: &Variable, tag: &TagValue, message: &dyn MessageValues) -> Value {
         let value = match &variable.source {
-            Source::Tag(_) => Some(jinja::value(tag, self.zone, variable.is_exact)),
+            Source::Tag(name) => {
+                let known = variable.language.as_ref().zip(self.labels.get(name));
+                let label = known.and_then(|(language, all)| labels::labelled(tag, all, language));
+                label.or_else(|| Some(jinja::value(tag, self.zone, variable.is_exact)))
+            }
             Source::Event(name) if message.lacks_event() => Some(match variable {
                 Variable {
                     is_amount: true, ..

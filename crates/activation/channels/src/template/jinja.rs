@@ -14,7 +14,7 @@ use tagma_core::{
     time::{Zone, print_local_timestamp, utc_to_local},
 };
 
-use super::{formats, guards};
+use super::{formats, guards, labels};
 use crate::{Escape, signature::RESERVED};
 
 /// The budget of one field: one unit for each instruction, and for each 64 bytes read or produced.
@@ -28,6 +28,7 @@ pub(super) fn engine() -> Environment<'static> {
         engine.remove_global(&name);
     }
     guards::add_to(&mut engine);
+    labels::add_to(&mut engine);
     formats::add_to(&mut engine, Zone::UTC);
     engine.set_fuel(Some(FUEL));
     engine.set_undefined_behavior(UndefinedBehavior::SemiStrict);

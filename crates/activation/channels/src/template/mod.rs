@@ -6,8 +6,10 @@ mod formats;
 mod guards;
 mod inputs;
 mod jinja;
+mod labels;
 mod lexer;
 mod links;
+mod query_values;
 mod scan;
 mod scopes;
 

@@ -11,6 +11,7 @@ use super::{
     formats,
     guards::{FACTOR, READ, READ_DEFINED},
     inputs::Source,
+    labels::LABEL,
     lexer::{Kind, Token, plain_string, tokens},
     scopes::Scopes,
 };
@@ -51,6 +52,8 @@ pub(super) struct Variable {
     pub(super) is_exact: bool,
     /// It is a property of an event that only `money` reads.
     pub(super) is_amount: bool,
+    /// The argument of the `label` filter that directly follows a tag.
+    pub(super) language: Option<String>,
 }
 
 /// The use of a filter, test, function or method.
@@ -283,6 +286,7 @@ impl<'s> Scanner<'s, '_> {
             source,
             is_exact: format.is_some(),
             is_amount: format == Some("money"),
+            language: None,
         };
         self.scan.variables.insert(alias, variable);
         (self.copied, self.replaced) = (end.offset + end.text.len(), last + 1);
@@ -324,6 +328,7 @@ impl<'s> Scanner<'s, '_> {
             source: Source::LinkFunction(url.to_owned()),
             is_exact: false,
             is_amount: false,
+            language: None,
         };
         self.scan.variables.insert(alias, variable);
         (self.copied, self.replaced) = (comma.offset + 1, index + 4);
@@ -396,11 +401,15 @@ impl<'s> Scanner<'s, '_> {
     fn variable(&mut self, index: usize) -> String {
         let name = self.text(index);
         let is_exact = !self.scopes.may_be_local(name) && self.format(index, index).is_some();
-        let alias = format!(
-            "{}{}",
-            if is_exact { "_exact_" } else { "" },
-            ascii_name(name)
-        );
+        let is_labelled = !self.scopes.may_be_local(name)
+            && [1, 2, 3].map(|ahead| self.text(index + ahead)) == ["|", LABEL, "("];
+        let argument = self.tokens.get(index + 4).copied().filter(|_| is_labelled);
+        let language = argument.as_ref().and_then(plain_string);
+        let alias = match language {
+            Some(language) => format!("_label_{}_{}", hex::encode(language), ascii_name(name)),
+            None if is_exact => format!("_exact_{}", ascii_name(name)),
+            None => ascii_name(name),
+        };
         if !self.scopes.is_local(name) {
             let source = match name.to_lowercase() {
                 name if name == UNSUBSCRIBE_URL => Source::UnsubscribeUrl,
@@ -410,6 +419,7 @@ impl<'s> Scanner<'s, '_> {
                 source,
                 is_exact,
                 is_amount: false,
+                language: language.map(str::to_owned),
             };
             self.scan.variables.insert(alias.clone(), variable);
         }

@@ -86,7 +86,7 @@ impl Runner {
     }
 
     /// Advances the members who are due (`indexes`), whose message is `decided`, or who are `woken`
-    /// and whose event has happened. Returns false if it only made merged members leave.
+    /// and whose event has happened. Returns false if it only applied merges or changed rows.
     async fn advance_members(
         &mut self,
         now: i64,
@@ -106,6 +106,9 @@ impl Runner {
         results.extend(happened.into_iter().map(|index| (index, true)));
         if indexes.is_empty() {
             return Ok(true);
+        }
+        if self.follow_rows(&indexes).await? {
+            return Ok(false);
         }
         let host = self.engine.host.clone();
         let merged = self.roster.merged_groups(&*host, &indexes).await?;
@@ -168,7 +171,7 @@ impl Runner {
         let mut steps: BTreeMap<_, Vec<usize>> = BTreeMap::new();
         for index in indexes {
             let member = &self.roster.members()[index];
-            if matches!(member.phase, Phase::Waiting(_)) {
+            if matches!(member.phase, Phase::Waiting(_)) && member.tie.suspension().is_none() {
                 let step = (member.version, member.step());
                 steps.entry(step).or_default().push(index);
             }
@@ -183,19 +186,21 @@ impl Runner {
         changes: &mut Changes,
     ) -> Result<Vec<Numbered>> {
         let (host, spec) = (&*self.engine.host, &self.run.spec);
+        let catalog = host.node().catalog();
         let numbered = |&index: &usize| (index, self.roster.members()[index].clone());
         let members = Vec::from_iter(indexes.iter().map(numbered));
         let is_new = |member: &Member| {
             member.phase == Phase::Ready
                 && changes.time - member.entered_at < GOAL_GRACE
-                && events::goal_since(spec, member) == member.entered_at
+                && events::goal_since(&catalog, spec, member) == member.entered_at
         };
         if spec.goal.is_none() || members.iter().all(|member| is_new(&member.1)) {
             return Ok(members);
         }
         let oneids = Vec::from_iter(members.iter().map(|(_, member)| member.oneid));
         let people = host.survivors(&oneids).await?.into_iter().zip(&members);
-        let people = people.map(|(now, member)| Some((now?, events::goal_since(spec, &member.1))));
+        let people =
+            people.map(|(now, member)| Some((now?, events::goal_since(&catalog, spec, &member.1))));
         let people = Vec::from_iter(people);
         let converted = have_reached_goal(host, &self.run, &people).await?;
         let mut others = Vec::new();

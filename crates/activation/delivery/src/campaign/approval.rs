@@ -22,9 +22,10 @@ use super::{
 use crate::{
     Approval, ApprovalCause, DELIVERY_POLICY_KEY, Decision, DeliveryPolicy, Engine, Error, Host,
     Outcome, Result, Review,
-    approval::{content_id, segments_id},
+    approval::{content_id, inputs_id, segments_id},
     codec::{from_record, put_record, to_json},
     delivery::{Delivery, active},
+    inputs::DeliveryInputs,
 };
 
 /// The number of clock hours whose entries count together.
@@ -63,14 +64,15 @@ fn content_of(spec: &CampaignSpec) -> String {
     }))
 }
 
-/// Identifies what a reviewer sees: [`content_of`], followed by the current state of its segments.
+/// Identifies what a reviewer sees: [`content_of`], followed by the current state of its inputs.
 fn reviewed_content(host: &dyn Host, spec: &CampaignSpec) -> String {
     let trigger = match &spec.start {
         Start::Enters(segment) => Some(format!("segment('{segment}')")),
         _ => None,
     };
     let exprs = spec.expressions().into_iter().chain(trigger.as_deref());
-    content_of(spec) + &segments_id(host, exprs)
+    let inputs = inputs_id(host, &DeliveryInputs::of_campaign(spec), &spec.channels());
+    content_of(spec) + &segments_id(host, exprs) + &inputs
 }
 
 /// The decision, if it is on the document `content`, whatever its segments were.
@@ -93,7 +95,7 @@ impl Run {
     /// The number of entries in 24 hours that need no further approval.
     fn allowed_entries(&self, host: &dyn Host, limit: u64) -> u64 {
         let granted = self.approvals.granted.as_ref();
-        let granted = granted.filter(|one| one.content_id == reviewed_content(host, &self.spec));
+        let granted = granted.filter(|one| one.is_on(&reviewed_content(host, &self.spec)));
         granted.map_or(limit, |granted| granted.people.max(limit))
     }
 

@@ -231,6 +231,7 @@ impl Engine {
             waves: Waves::default(),
             ended_at: None,
             is_expired: false,
+            too_old: None,
             versions: version.transpose()?.into_iter().collect(),
             editor: String::new(),
             approvals: Default::default(),
@@ -261,7 +262,7 @@ impl Engine {
             let applies = match self.delivery(&id)?.state {
                 DeliveryState::Paused => action != Action::Pause,
                 // Its tasks can still await staff.
-                DeliveryState::Completed => action == Action::Cancel,
+                DeliveryState::Completed => action != Action::Close,
                 other => other.is_active() && action != Action::Resume,
             };
             if applies {
@@ -270,6 +271,10 @@ impl Engine {
         }
         if state == CampaignState::Ended && !run.has_ended() {
             run.ended_at = self.max_ages().deliveries.map(|_| self.host.now());
+        }
+        let cause = tagma_core::Message::from_stored(&run.problem);
+        if action == Action::Resume && cause.diagnostic.id == crate::delivery::FAILED_TAG {
+            run.waves.accepted_start = run.next_start;
         }
         run.state = state;
         problem.clone_into(&mut run.problem);

@@ -37,7 +37,7 @@ pub(super) fn due_time(wait: &WaitUntil, value: &Value, from: i64, zone: Zone) -
     let time = wait.time.as_deref().and_then(time_of_day);
     let local = |day: i32| i64::from(day) * MICROS_PER_DAY + time.unwrap_or(0);
     let today = local_date(from, zone).ok()?;
-    if wait.tag.is_none() {
+    if !wait.has_date() {
         // An entry that is scheduled for this very time must not wait for a whole day.
         let mut times = (today..today + 3).filter_map(|day| local_to_utc(local(day), zone).ok());
         return times.find(|&time| time + MINUTE > from);

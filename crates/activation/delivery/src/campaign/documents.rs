@@ -5,14 +5,17 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use tagma_core::{
     ErrorKind, Message,
-    catalog::{Creator, Expected, JOURNEYS_LEVEL, Record, RecordChange},
+    catalog::{BUSINESS_EVENTS_LEVEL, Creator, Expected, JOURNEYS_LEVEL, Record, RecordChange},
     message,
 };
 
 use super::{
     CampaignEdit, CampaignSpec, CampaignState, EditEffect,
     journal::unchanged,
-    state::{CONVERSIONS_PREFIX, DOCUMENT_PREFIX, RUN_PREFIX, Run, TASKS_PREFIX, run_key},
+    state::{
+        CONVERSIONS_PREFIX, DOCUMENT_PREFIX, REPORT_GOAL_PREFIX, RUN_PREFIX, Run, TASKS_PREFIX,
+        run_key,
+    },
 };
 use crate::{
     Error, Host, Result,
@@ -192,6 +195,18 @@ impl CampaignRecords {
         if saver.level < JOURNEYS_LEVEL && (is_edit || spec.needs_journeys_level()) {
             return Err(upgrade_required(&spec.name, saver.level));
         }
+        if let Some(key) = spec.steps.iter().find_map(|step| step.lateness_key()) {
+            Error::require_level(key, BUSINESS_EVENTS_LEVEL, saver.level)?;
+        }
+        let needed = tagma_core::catalog::BUSINESS_EVENTS_LEVEL;
+        if saver.level < needed && spec.needs_tied_entries() {
+            let message = message!(
+                "tied_entries_upgrade_required",
+                "`cancel` and `wait_until.event` need feature level {needed}: upgrade all nodes",
+                needed
+            );
+            return Err(Error::new(ErrorKind::Incompatible, message));
+        }
         let mut edit = match &run {
             None => CampaignEdit {
                 effect: EditEffect::Draft,
@@ -252,7 +267,7 @@ impl CampaignRecords {
         let mut changes = vec![delete_record(document_key(name), expected)];
         if let Some(run) = self.decode_run()? {
             changes.push(delete_record(run_key(name), unchanged(self.run.as_ref())));
-            for prefix in [TASKS_PREFIX, CONVERSIONS_PREFIX] {
+            for prefix in [TASKS_PREFIX, CONVERSIONS_PREFIX, REPORT_GOAL_PREFIX] {
                 changes.push(delete_record(format!("{prefix}{}", run.id), Expected::Any));
             }
         }

@@ -414,6 +414,7 @@ impl Engine {
                 header.is_open &= live.contains(&number);
                 if is_current {
                     (header.spec.content, header.spec.variants) = (spec.content, spec.variants);
+                    header.spec.expires = spec.expires;
                 }
                 if header != delivery.header {
                     let expected = Expected::Revision(delivery.revision);

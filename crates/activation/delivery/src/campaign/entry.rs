@@ -13,6 +13,7 @@ use tagma_core::{ErrorKind, OneId, Value, catalog::Expected, message};
 use super::{
     Start,
     entry_event::{EntryEvent, EntryKey},
+    events::Tie,
     runner::{Changes, Runner},
     state::{Member, Run},
     waves::{Batch, HeldEntry, SMALL_BATCH_MAX, held_key},
@@ -30,6 +31,9 @@ pub(super) struct Newcomer {
     /// The value of the layer tag, or empty.
     pub(super) layer: String,
     pub(super) event: EntryEvent,
+    pub(super) tie: Tie,
+    /// The member whose entry they take over, together with its row.
+    pub(super) continues: Option<usize>,
 }
 
 impl Newcomer {
@@ -38,6 +42,8 @@ impl Newcomer {
             oneid,
             layer: String::new(),
             event: EntryEvent::default(),
+            tie: Tie::default(),
+            continues: None,
         }
     }
 }
@@ -79,6 +85,11 @@ impl Runner {
             // The start stays due, so the next turn follows without a delay of its own.
             tokio::time::sleep(REFRESH_POLL).await;
             return Ok(());
+        }
+        if run.waves.accepted_start != Some(due)
+            && let Some(problem) = self.engine.failed_tag_problem(audience)
+        {
+            return Err(crate::Error::invalid(problem));
         }
         let mut change = None;
         if is_scheduled && self.has_guards_level() {
@@ -249,6 +260,8 @@ impl Runner {
                     let qualifies = conditions.all(|value| *value == Value::Bool(true));
                     qualifies.then(|| Newcomer {
                         event: arrival.event,
+                        tie: arrival.tie,
+                        continues: arrival.continues,
                         ..self.newcomer(&person)
                     })
                 });
@@ -288,6 +301,7 @@ impl Runner {
                         && member.entered_at < since
                         && spec.allows_reentry(now - member.entered_at);
                     let time = match spec.event_start() {
+                        _ if member.tie.has_moved() => continue,
                         _ if !is_over => i64::MAX,
                         Some(_) => member.event.time(),
                         None => continue,
@@ -324,6 +338,10 @@ impl Runner {
             let mut member = Member::new(&self.run, newcomer.oneid, changes.time);
             (member.held_out, member.layer) = (assignment.held_out, layer.into());
             member.event = newcomer.event;
+            member.tie = newcomer.tie;
+            if let Some(index) = newcomer.continues {
+                member.continue_from(&self.roster.members()[index]);
+            }
             if stores_draws {
                 member.draws = assignment.draws;
             }

@@ -165,6 +165,13 @@ impl EntryEvent {
         named.collect()
     }
 
+    /// Replaces all properties of an event.
+    pub(super) fn set_properties(&mut self, properties: &[Value]) {
+        let encoded = Self::new(0, NO_KEY, &[], properties);
+        self.drop_properties();
+        self.0 = [&self.0[..], &encoded.0[MESSAGES..]].concat().into();
+    }
+
     pub(super) fn drop_properties(&mut self) {
         if self.has_properties() {
             self.0 = self.0[..self.properties_start()].into();

@@ -7,7 +7,7 @@ use tagma_core::catalog::{Expected, RecordChange};
 use super::{
     items::Items,
     journal::{Journal, unchanged},
-    state::{CONVERSIONS_PREFIX, Member, Phase, RUN_PREFIX, Run, run_key},
+    state::{CONVERSIONS_PREFIX, Member, Phase, REPORT_GOAL_PREFIX, RUN_PREFIX, Run, run_key},
     waves::{HeldEntry, held_key},
 };
 use crate::{
@@ -125,6 +125,7 @@ impl Engine {
         let changes = vec![
             put_record(run_key(name), unchanged(Some(&record)), &run, Vec::new()),
             delete_record(format!("{CONVERSIONS_PREFIX}{}", run.id), Expected::Any),
+            delete_record(format!("{REPORT_GOAL_PREFIX}{}", run.id), Expected::Any),
         ];
         self.delete_deliveries(&deliveries, changes).await
     }
@@ -154,6 +155,11 @@ fn replace_erased(members: &Items<Member>, erased: &dyn ErasedPeople) -> BTreeMa
         let mut member = member.clone();
         if was_held {
             member.event.drop_properties();
+            // Without its row, a suspended entry could never resume.
+            if member.tie.suspension().is_some() {
+                member.phase = member.phase.max(Phase::Left);
+            }
+            member.tie.row = None;
         }
         for draw in member.draws.iter_mut().filter(|one| erased.contains(**one)) {
             *draw = placeholders
@@ -164,6 +170,7 @@ fn replace_erased(members: &Items<Member>, erased: &dyn ErasedPeople) -> BTreeMa
         if let Some(&oneid) = own {
             (member.oneid, member.layer) = (oneid, String::new().into());
             member.event = member.event.erased();
+            member.tie = Default::default();
             member.phase = member.phase.max(Phase::Left);
         }
         replaced.insert(index, member);

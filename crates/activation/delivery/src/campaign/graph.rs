@@ -55,7 +55,7 @@ fn written_edges(step: &Step) -> Vec<(&str, Option<&str>)> {
     if let Some(wait) = &step.wait_for {
         edges.push((THEN, Some(wait.then.as_str())));
     }
-    if let Some(wait) = step.wait_until.as_ref().filter(|wait| wait.tag.is_some()) {
+    if let Some(wait) = step.wait_until.as_ref().filter(|wait| wait.has_date()) {
         edges.push((MISSING, Some(wait.missing.as_deref().unwrap_or(END))));
     }
     if step.split.is_empty() {

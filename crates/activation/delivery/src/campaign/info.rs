@@ -41,6 +41,8 @@ pub struct CampaignInfo {
     pub next_start: Option<i64>,
     /// Number of entries so far.
     pub entered: u64,
+    /// Number of rows that started nothing because they were older than `max_age`.
+    pub too_old: u64,
     /// Number of people who are in it now.
     pub active: u64,
     /// Segment expression for the people who have entered; empty for a draft.
@@ -121,6 +123,7 @@ impl Engine {
             started: None,
             next_start: None,
             entered: 0,
+            too_old: 0,
             active: 0,
             entered_expr: String::new(),
             version: 0,
@@ -158,6 +161,7 @@ impl Engine {
             started: Some(run.started_at),
             next_start: run.next_start,
             entered: run.entered,
+            too_old: run.too_old.unwrap_or(0),
             active: run.waiting.iter().sum(),
             simulated: run.simulated,
             author: run.author,

@@ -29,6 +29,8 @@ pub(super) struct Roster {
     sending: BTreeSet<(u16, u32, u32)>,
     /// By the OneID at entry.
     pub(super) by_oneid: PersonIndex,
+    /// (hash of its row, member) of those who had one at entry.
+    by_row: BTreeSet<(u64, u32)>,
     /// The layers of all members.
     pub(super) layers: HashSet<Arc<String>>,
     /// The number of members by the clock hour of their entry.
@@ -55,11 +57,15 @@ impl Roster {
             due,
             sending,
             by_oneid,
+            by_row,
             layers,
             entries_by_hour,
         } = self;
         let reindex = |index: usize, old: Option<&Member>, new: &mut Member| {
             let index = index as u32;
+            if old.is_none() && new.tie.hash != 0 {
+                by_row.insert((new.tie.hash, index));
+            }
             match layers.get(&new.layer.to_string()) {
                 Some(known) if !known.is_empty() => new.layer.0 = Some(known.clone()),
                 Some(_) => {}
@@ -133,6 +139,15 @@ impl Roster {
     pub(super) fn members_of(&self, oneid: OneId, aliases: &[OneId]) -> Vec<usize> {
         let oneid_at = |index: usize| self.members()[index].oneid;
         self.by_oneid.positions(oneid, aliases, oneid_at)
+    }
+
+    /// The members whose row has this hash, oldest first.
+    pub(super) fn members_of_row(&self, hash: u64) -> Vec<usize> {
+        let listed = self.by_row.range((hash, 0)..=(hash, u32::MAX));
+        let listed = listed.map(|one| one.1 as usize);
+        listed
+            .filter(|&index| self.members()[index].tie.hash == hash)
+            .collect()
     }
 
     /// The merged people among the members at `indexes`. The cost does not depend on the size of

@@ -137,6 +137,8 @@ pub(super) struct Changes {
     pub(super) tasks: Vec<Task>,
     /// Changes of other records.
     pub(super) records: Vec<RecordChange>,
+    /// Whether the new members continue entries that have been counted.
+    pub(super) continues_entries: bool,
     rows: BTreeMap<Event, Vec<OneId>>,
 }
 
@@ -174,7 +176,7 @@ impl Changes {
             ..Event::of(&member, "exited")
         };
         self.add_row(member.oneid, event);
-        let phase = if reason == reason::MERGED {
+        let phase = if [reason::MERGED, reason::ROW_MOVED].contains(&reason) {
             Phase::Merged
         } else {
             Phase::Left
@@ -194,6 +196,8 @@ pub(super) struct Runner {
     pub(super) idle_position: Option<String>,
     pub(super) committed_at: Instant,
     pub(super) date_sweep: DateSweep,
+    /// When the waits with `catch_up` are next checked.
+    pub(super) catch_up_at: i64,
     pub(super) events: EventState,
     /// The revision of the document when it was last found to have no edit to adopt.
     pub(super) adopted: Option<LogIndex>,
@@ -212,6 +216,7 @@ impl Runner {
             idle_position: None,
             committed_at: Instant::now(),
             date_sweep: DateSweep::default(),
+            catch_up_at: 0,
             events: EventState::default(),
             adopted: None,
             counted_audience: None,
@@ -270,6 +275,7 @@ impl Runner {
         if self.update_versions().await? {
             return Ok(Some(Duration::ZERO));
         }
+        self.end_covered_waits().await?;
         if self.run.entries_await_approval() {
             self.watch_events().await?;
             while self.advance().await? {}
@@ -410,6 +416,7 @@ impl Runner {
             match self.roster.members().get(*index) {
                 Some(old) if old.is_active() => run.count_exit(old),
                 Some(_) => {}
+                None if changes.continues_entries => {}
                 None => run.count_entry(member),
             }
             if member.is_active() {

@@ -82,7 +82,7 @@ pub enum Start {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EventStart {
-    /// An `events` or `keyed` table.
+    /// A business event, or an `events` or `keyed` table.
     pub table: String,
     /// Condition on its rows. `None`: every row counts.
     #[serde(default, rename = "where", skip_serializing_if = "Option::is_none")]
@@ -93,6 +93,9 @@ pub struct EventStart {
     /// A row whose time is older than this starts nothing. `None`: one day.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_age: Option<Span>,
+    /// Condition on the row that ends its entry. A business event's statuses also do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cancel: Option<String>,
 }
 
 /// What a campaign reads of the rows of one table, other than through its goal or an expression.
@@ -239,11 +242,21 @@ impl CampaignSpec {
             channel: message.channel.clone(),
             content: message.content.clone(),
             variants: message.variants.clone(),
+            service: message.service,
+            expires: message.expires,
             layer: self.layer.clone(),
             goal: self.goal.clone(),
             title: self.title.clone(),
             ..DeliverySpec::default()
         }
+    }
+
+    /// Whether a message or a fallback is declared a service message.
+    pub fn has_service_messages(&self) -> bool {
+        self.steps
+            .iter()
+            .flat_map(Step::messages)
+            .any(|message| message.service)
     }
 
     /// All segment expressions of the campaign.
@@ -286,6 +299,7 @@ impl CampaignSpec {
         for message in step.messages() {
             all.extend(self.delivery(message).inputs());
         }
+        all.event.extend(step.date_column());
         for source in step.task.iter().flat_map(|task| [&task.reason, &task.text]) {
             all.extend(ContentTemplate::inputs_of(source));
         }
@@ -296,7 +310,9 @@ impl CampaignSpec {
     pub fn row_reads(&self) -> Vec<RowRead<'_>> {
         let start = self.event_start().map(|start| RowRead {
             table: &start.table,
-            conditions: start.filter.as_deref().into_iter().collect(),
+            conditions: Vec::from_iter(
+                start.filter.iter().chain(&start.cancel).map(String::as_str),
+            ),
             columns: start.key.clone().into_iter().collect(),
         });
         let steps = self.steps.iter().flat_map(|step| self.row_reads_of(step));
@@ -327,6 +343,13 @@ impl CampaignSpec {
         self.event_start().is_some()
             || self.steps.iter().any(Step::has_journey_keys)
             || !self.inputs().is_empty()
+    }
+
+    /// Whether it has keys that need entries to be tied to their rows.
+    pub(super) fn needs_tied_entries(&self) -> bool {
+        self.event_start()
+            .is_some_and(|start| start.cancel.is_some())
+            || self.steps.iter().any(|step| step.date_column().is_some())
     }
 
     /// The channels of all steps and fallbacks.

@@ -13,13 +13,14 @@ use std::{ops::Deref, sync::Arc};
 use serde::{Deserialize, Serialize, Serializer, ser::SerializeSeq};
 use tagma_core::{OneId, catalog::Record};
 
-use super::{CampaignSpec, entry_event::EntryEvent, version::Version, waves::Waves};
+use super::{CampaignSpec, entry_event::EntryEvent, events::Tie, version::Version, waves::Waves};
 use crate::{Host, OutcomeRow, Result, codec::from_record};
 
 pub(super) const DOCUMENT_PREFIX: &str = "campaign/";
 pub(super) const RUN_PREFIX: &str = "campaign-state/";
 pub(crate) const TASKS_PREFIX: &str = "tasks/";
 pub(crate) const CONVERSIONS_PREFIX: &str = "conversions/";
+pub(crate) const REPORT_GOAL_PREFIX: &str = "report-goal/";
 
 /// Whether a campaign advances.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,6 +67,9 @@ pub(crate) struct Run {
     /// The position in the standing segment up to which people have entered.
     pub(crate) position: Option<String>,
     pub(crate) entered: u64,
+    /// How many rows were too old to start an entry. Needs `BUSINESS_EVENTS_LEVEL`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) too_old: Option<u64>,
     /// By the number of a step: how many people are at it.
     pub(crate) waiting: Vec<u64>,
     /// By the number of a step: how many people have been appended to its first delivery.
@@ -158,6 +162,9 @@ pub(crate) struct Member {
     pub(super) path: u64,
     #[serde(default)]
     pub(crate) event: EntryEvent,
+    /// Its row. Needs `BUSINESS_EVENTS_LEVEL`.
+    #[serde(default)]
+    pub(super) tie: Tie,
 }
 
 fn first_version() -> u16 {
@@ -167,9 +174,10 @@ fn first_version() -> u16 {
 /// Omits trailing fields that have their defaults, so that older versions can read the array.
 impl Serialize for Member {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let has_journey = self.version != 1 || self.path != 0 || !self.event.is_empty();
+        let has_tie = self.tie != Tie::default();
+        let has_journey = has_tie || self.version != 1 || self.path != 0 || !self.event.is_empty();
         let has_draws = has_journey || !self.draws.is_empty();
-        let len = 6 + usize::from(has_draws) + 3 * usize::from(has_journey);
+        let len = 6 + usize::from(has_draws) + 3 * usize::from(has_journey) + usize::from(has_tie);
         let mut fields = serializer.serialize_seq(Some(len))?;
         fields.serialize_element(&self.oneid)?;
         fields.serialize_element(&self.entered_at)?;
@@ -184,6 +192,9 @@ impl Serialize for Member {
             fields.serialize_element(&self.version)?;
             fields.serialize_element(&self.path)?;
             fields.serialize_element(&self.event)?;
+        }
+        if has_tie {
+            fields.serialize_element(&self.tie)?;
         }
         fields.end()
     }
@@ -239,6 +250,7 @@ impl Member {
             version: run.version(),
             path: 0,
             event: EntryEvent::default(),
+            tie: Tie::default(),
         }
     }
 

@@ -44,7 +44,7 @@ pub struct Step {
     /// Waits for an event or a click.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait_for: Option<WaitFor>,
-    /// Waits for a time of day, or for the date in a tag.
+    /// Waits for a time of day, or for the date in a tag or in the starting event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait_until: Option<WaitUntil>,
     /// A person follows the first branch that matches, or else `next`.
@@ -77,6 +77,12 @@ pub struct Message {
     /// Alternative messages, as in a delivery.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub variants: Vec<Variant>,
+    /// How long it may wait to be sent, from when the person reaches it. `None`: indefinitely.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires: Option<Span>,
+    /// Whether it is a service message, such as a reminder, which consent columns do not block.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub service: bool,
     /// The message for people whom this one cannot reach. It cannot have a fallback itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fallback: Option<Box<Message>>,
@@ -117,6 +123,9 @@ pub struct WaitFor {
     pub click: Option<String>,
     /// The longest wait, after which people follow `next`.
     pub timeout: Span,
+    /// How much longer people wait while the table has no row from after their timeout.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub catch_up: Option<Span>,
     /// ID of the step that follows when it happens, or `end`.
     #[serde(deserialize_with = "text")]
     pub then: String,
@@ -129,6 +138,9 @@ pub struct WaitUntil {
     /// A tag with dates or timestamps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tag: Option<String>,
+    /// A date or timestamp column of the starting event, which takes the place of `tag`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub event: Option<String>,
     /// How long before the tag's value the wait ends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<Span>,
@@ -203,6 +215,14 @@ impl SetTag {
 }
 
 impl Step {
+    /// `expires` or `catch_up`, if the step has one. Version 0.3 knows neither.
+    pub(super) fn lateness_key(&self) -> Option<&'static str> {
+        if self.messages().any(|message| message.expires.is_some()) {
+            return Some("expires");
+        }
+        self.wait_for.as_ref()?.catch_up.map(|_| "catch_up")
+    }
+
     /// The key that says what the step does, such as `send`.
     pub fn kind(&self) -> &'static str {
         self.kinds().next().unwrap_or_default()
@@ -242,6 +262,11 @@ impl Step {
         self.wait_until.as_ref()?.tag.as_ref()
     }
 
+    /// The column of the starting event whose date the step waits for.
+    pub(super) fn date_column(&self) -> Option<String> {
+        self.wait_until.as_ref()?.event.clone()
+    }
+
     /// Whether it has a key that version 0.2.0 does not know.
     pub(super) fn has_journey_keys(&self) -> bool {
         let is_old_kind = ["send", "wait", "condition", "task", "alert"].contains(&self.kind());
@@ -253,6 +278,8 @@ impl Step {
         let mut next = self.send.as_mut().or(self.alert.as_mut());
         while let Some(message) = next {
             message.content.clear();
+            // Like the texts, it belongs to the delivery, which all versions share.
+            message.expires = None;
             for variant in &mut message.variants {
                 variant.content.clear();
             }
@@ -370,7 +397,7 @@ impl Step {
 
 impl WaitFor {
     fn validate(&self) -> Result<()> {
-        let has_row_keys = self.filter.is_some() || self.key.is_some();
+        let has_row_keys = self.filter.is_some() || self.key.is_some() || self.catch_up.is_some();
         match (&self.table, &self.click) {
             (Some(_), None) => Ok(()),
             (None, Some(_)) if !has_row_keys => Ok(()),
@@ -383,6 +410,20 @@ impl WaitFor {
 }
 
 impl WaitUntil {
+    /// Whether it waits for a date, rather than for a time of day.
+    pub(super) fn has_date(&self) -> bool {
+        self.tag.is_some() || self.event.is_some()
+    }
+
+    /// Its date among the properties of an event.
+    pub(super) fn date_in(
+        &self,
+        event: &[(String, tagma_core::Value)],
+    ) -> Option<tagma_core::Value> {
+        let found = event.iter().find(|one| Some(&one.0) == self.event.as_ref());
+        found.map(|one| one.1.clone())
+    }
+
     fn validate(&self) -> Result<()> {
         let offset = self.before.or(self.after);
         let has_date_keys = offset.is_some() || self.yearly || self.missing.is_some();
@@ -394,10 +435,16 @@ impl WaitUntil {
                 "`{time}` is not a time of day: write HH:MM, such as \"10:00\"",
                 time
             )
-        } else if self.tag.is_none() && (self.time.is_none() || has_date_keys) {
+        } else if self.tag.is_some() && self.event.is_some() {
+            message!(
+                "wait_until_dates",
+                "`wait_until` can have `tag` or `event`, but not both"
+            )
+        } else if !self.has_date() && (self.time.is_none() || has_date_keys) {
             message!(
                 "wait_until_keys",
-                "`wait_until` needs either `time` alone, or a `tag` that holds a date"
+                "`wait_until` needs either `time` alone, or a `tag` that holds a date, or such a \
+                 column as `event`"
             )
         } else if self.before.is_some() && self.after.is_some() {
             message!(

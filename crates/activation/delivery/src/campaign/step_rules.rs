@@ -42,7 +42,7 @@ pub(super) async fn have_reached_goal(
     let until = host.now().max(from) + 1;
     let mut pages = host.goal_events(&run.author, goal, from, until).await?;
     while let Some(rows) = pages.try_next().await? {
-        for row in rows {
+        for row in rows.iter().filter(|row| !row.is_refund) {
             if let Some(time) = latest.get_mut(&row.oneid) {
                 *time = row.time.max(*time);
             }
@@ -113,6 +113,7 @@ impl StepRules {
         for ((veto, has_converted), event) in vetoes.iter_mut().zip(converted).zip(events) {
             let duplicate = event.is_duplicate.then_some(reason::MERGED);
             *veto = duplicate
+                .or(event.row_veto)
                 .or(has_converted.then_some(reason::GOAL))
                 .or(*veto);
         }

@@ -6,6 +6,7 @@ use tagma_core::{OneId, Value};
 
 use super::{
     CampaignSpec, SetTag, Step, WaitFor, WaitUntil,
+    batches::Batches,
     dates::{due_time, end_of_wait},
     events,
     roster::Roster,
@@ -13,7 +14,9 @@ use super::{
     state::{Member, Phase, Run},
     version::{Journey, Node},
 };
-use crate::{Engine, Field, Person, Result, TagChange, reason, task::TaskTemplate};
+use crate::{
+    Engine, Field, Person, Result, TagChange, inputs::DeliveryInputs, reason, task::TaskTemplate,
+};
 
 /// The index of `then` or `missing` among the edges of a wait.
 const FIRST_EDGE: usize = 0;
@@ -41,14 +44,18 @@ pub(super) struct Walk<'a> {
 }
 
 impl CampaignSpec {
-    /// The change that a step makes at `time`.
+    /// The change that a step makes at `time`. Everything that the campaign reads can decide who
+    /// gets the value.
     pub(super) fn tag_change(&self, step: &SetTag, time: i64) -> TagChange {
+        let DeliveryInputs(mut reads) = DeliveryInputs::of_campaign(self);
+        let DeliveryInputs(own) = DeliveryInputs::of_tag(&step.tag);
+        reads.retain(|read| !own.contains(read));
         TagChange {
             tag: step.tag.clone(),
             values: step.text().into_iter().collect(),
             time,
             note: format!("campaign {}", self.name),
-            reads: self.expressions().into_iter().map(Into::into).collect(),
+            reads,
         }
     }
 }
@@ -142,15 +149,21 @@ impl<'a> Walk<'a> {
         if let Some(change) = &step.set_tag {
             let subjects = self.read(members, &[]).await?;
             return self.set_tag(rank, change, subjects).await;
-        } else if let (Some(wait), Some(tag)) = (&step.wait_until, step.date_tag()) {
-            for subject in self.read(members, &[Field::Tag(tag.clone())]).await? {
+        } else if let Some(wait) = step.wait_until.as_ref().filter(|wait| wait.has_date()) {
+            let fields = Vec::from_iter(wait.tag.clone().map(Field::Tag));
+            for subject in self.read(members, &fields).await? {
                 self.wait_until(rank, wait, subject);
             }
             return Ok(());
         }
+        let late = self.late_batches(step).await?;
         for member in members {
             if self.result(member.0) {
                 self.follow(rank, FIRST_EDGE, member);
+            } else if let (Some(batches), Phase::Waiting(timeout)) = (&late, member.1.phase)
+                && let Some(end) = batches.extended(timeout, self.changes.time)
+            {
+                self.stay(member, Phase::Waiting(end));
             } else {
                 self.follow_next(rank, member);
             }
@@ -158,10 +171,24 @@ impl<'a> Walk<'a> {
         Ok(())
     }
 
+    /// The loads of the table that a step awaits, if its newest rows come only with the next one.
+    async fn late_batches(&self, step: &Step) -> Result<Option<Batches>> {
+        let Some(wait) = &step.wait_for else {
+            return Ok(None);
+        };
+        let host = &*self.engine.host;
+        let now = self.changes.time;
+        let batches = Batches::of(host, wait);
+        let is_late = batches.extended(now, now).is_some()
+            && !batches.is_streamed(host, &self.before.author, wait).await?;
+        Ok(is_late.then_some(batches))
+    }
+
     /// Takes a step with members who have reached it, or who need its fallback.
     async fn arrive(&mut self, rank: usize, members: Vec<Numbered>) -> Result<()> {
         let (step, zone) = (self.node(rank).step, self.engine.host.zone());
-        let compile = |task| TaskTemplate::compile(task, zone);
+        let compile =
+            |task| TaskTemplate::compile(task, zone).map(|one| one.with_labels(&*self.engine.host));
         let template = step.task.as_ref().map(compile).transpose()?;
         let conditions = [&self.before.spec.exit, &step.only_if, &step.condition];
         let is_present = conditions.map(Option::is_some);
@@ -170,18 +197,24 @@ impl<'a> Walk<'a> {
         let mut fields = Vec::from_iter(conditions.cloned().map(Field::Condition));
         fields.extend(step.date_tag().cloned().map(Field::Tag));
         fields.extend(template.iter().flat_map(TaskTemplate::tags).map(Field::Tag));
+        let control = self
+            .engine
+            .control_group_for_step(&self.before.spec, step)?;
         let mut subjects = Vec::new();
         for (member, mut person) in self.read(members, &fields).await? {
             let mut values = std::mem::take(&mut person.values).into_iter();
             let [exits, applies, passes] =
                 is_present.map(|present| present.then(|| values.next() == Some(Value::Bool(true))));
             person.values = values.collect();
+            let is_control = control
+                .as_ref()
+                .is_some_and(|group| group.contains(person.oneid));
             if exits == Some(true) {
                 self.changes.exit(member, reason::EXIT);
             } else if matches!(member.1.phase, Phase::Sending(_)) {
                 self.queue(rank, true, member.0, person.oneid);
                 self.follow_next(rank, member);
-            } else if applies == Some(false) || self.is_withheld(rank, &member) {
+            } else if applies == Some(false) || is_control || self.is_withheld(rank, &member) {
                 self.follow_next(rank, member);
             } else if passes == Some(false) {
                 self.changes.exit(member, "condition");
@@ -269,7 +302,11 @@ impl<'a> Walk<'a> {
             Phase::Waiting(until) => until,
             _ => self.changes.time,
         };
-        let value = person.values.first().unwrap_or(&Value::Null);
+        let own = wait.date_in(&member.1.event.properties(self.journey.properties));
+        let value = own
+            .as_ref()
+            .or(person.values.first())
+            .unwrap_or(&Value::Null);
         match due_time(wait, value, from, self.engine.host.zone()) {
             None => self.follow(rank, FIRST_EDGE, member),
             Some(time) if time <= self.changes.time => self.follow_next(rank, member),
@@ -281,7 +318,9 @@ impl<'a> Walk<'a> {
         let members = Vec::from_iter(all.iter().map(|((_, member), _)| member));
         let (engine, run, roster) = (self.engine, self.before, self.roster);
         let found = events::have_happened(engine, run, roster, self.journey, wait, &members);
-        let (found, timeout) = (found.await?, end_of_wait(self.changes.time, wait.timeout));
+        let found = found.await?;
+        let catch_up = wait.catch_up.map_or(0, |limit| limit.micros());
+        let timeout = end_of_wait(self.changes.time, wait.timeout) + catch_up;
         for ((member, _), has_happened) in all.into_iter().zip(found) {
             if has_happened {
                 self.follow(rank, FIRST_EDGE, member);

@@ -364,13 +364,14 @@ impl Walk<'_> {
     async fn wait_until(&self, wait: &WaitUntil, result: &mut TrialStep) -> Result<Choice> {
         let fields = Vec::from_iter(wait.tag.clone().map(Field::Tag));
         let value = self.read(&fields).await?.values.pop();
+        let value = value.or_else(|| wait.date_in(&self.event));
         let (now, zone) = (result.reached, self.engine.host.zone());
         let due = due_time(wait, &value.unwrap_or(Value::Null), now, zone);
         result.until = due.map(|time| time.max(now));
-        Ok(match (&wait.tag, due) {
-            (None, _) => (NEXT.to_owned(), "done"),
-            (Some(_), Some(_)) => (NEXT.to_owned(), "date"),
-            (Some(_), None) => (MISSING.to_owned(), "no_date"),
+        Ok(match (wait.has_date(), due) {
+            (false, _) => (NEXT.to_owned(), "done"),
+            (true, Some(_)) => (NEXT.to_owned(), "date"),
+            (true, None) => (MISSING.to_owned(), "no_date"),
         })
     }
 
@@ -392,7 +393,7 @@ impl Walk<'_> {
 
     async fn task(&self, task: &TaskSpec, now: i64) -> Result<TrialTask> {
         let host = &*self.engine.host;
-        let template = TaskTemplate::compile(task, host.zone())?;
+        let template = TaskTemplate::compile(task, host.zone())?.with_labels(host);
         let fields = Vec::from_iter(template.tags().into_iter().map(Field::Tag));
         let mut people = [Some(self.read(&fields).await?)];
         let refuses = !template.apply_purposes(host, &mut people).await?.is_empty();

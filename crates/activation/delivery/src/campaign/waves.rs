@@ -45,6 +45,9 @@ const MIXED_LIMIT_MIN: u64 = 100;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Waves {
+    /// The start for which a user has accepted the older values of a tag whose run failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) accepted_start: Option<i64>,
     pub(super) held: Option<HeldWave>,
     /// The hours whose entries say nothing about usual traffic.
     unusual_hours: BTreeSet<i64>,

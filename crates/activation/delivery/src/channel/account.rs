@@ -8,7 +8,8 @@ use std::sync::Arc;
 
 use futures::future::try_join_all;
 use serde_json::Value as Json;
-use tagma_core::{ErrorKind, OneId};
+use tagma_channels::Status;
+use tagma_core::{ErrorKind, OneId, catalog::BUSINESS_EVENTS_LEVEL};
 
 use super::OpenChannel;
 use crate::{
@@ -22,8 +23,27 @@ use crate::{
 pub(crate) enum Notice {
     OptOut,
     Bounce,
+    /// A mailbox has failed permanently, but may exist. Repeated, it counts as a bounce.
+    Failure,
     /// Suppresses the address, and opts it out.
     Complaint,
+}
+
+impl Notice {
+    /// What the result of a message says about its address.
+    pub(crate) fn of_status(status: &Status, channel: &OpenChannel) -> Option<Self> {
+        match status {
+            Status::HardBounce => Some(Self::Bounce),
+            Status::Failed(why) if why == "bad_address" && channel.kind.name == "email" => {
+                Some(Self::Failure)
+            }
+            _ => None,
+        }
+    }
+
+    fn opts_out(self) -> bool {
+        matches!(self, Self::OptOut | Self::Complaint)
+    }
 }
 
 /// The recipient that a notice is about.
@@ -128,11 +148,14 @@ impl Engine {
                 let Some((address, person)) = self.locate(document, *notice, subject) else {
                     continue;
                 };
-                if *notice != Notice::Bounce {
+                if notice.opts_out() {
                     book.set(address, Consent::OptedOut, person);
                 }
                 match notice {
                     Notice::Bounce => book.suppress(address, SuppressionCause::Bounce, now),
+                    Notice::Failure if host.feature_level() >= BUSINESS_EVENTS_LEVEL => {
+                        book.count_failure(address, now);
+                    }
                     Notice::Complaint if person.is_none() => {
                         book.suppress(address, SuppressionCause::Complaint, now);
                     }
@@ -147,6 +170,9 @@ impl Engine {
             }
         }
         try_join_all(Vec::from_iter(books.iter().map(|book| book.save(host)))).await?;
+        for book in &books {
+            book.failures.save(host).await?;
+        }
         let suppressions = books.iter().map(|book| book.suppressions.save(host));
         let suppressions = try_join_all(Vec::from_iter(suppressions));
         match futures::try_join!(suppressions, opt_outs.log.save(host)) {
@@ -165,11 +191,16 @@ impl Engine {
         subject: &NoticeSubject,
     ) -> Option<(AddressHash, Option<OneId>)> {
         match subject {
-            NoticeSubject::Address(address) => Some((self.address_hash(document, address), None)),
+            NoticeSubject::Address(address) => {
+                let channel = self.open_channel(document.name.as_str()).ok();
+                let channel = channel.filter(|_| notice == Notice::OptOut);
+                let owner = channel.and_then(|channel| channel.owner(address));
+                Some((self.address_hash(document, address), owner))
+            }
             NoticeSubject::Entry {
                 channel, address, ..
             } if channel == document.name.as_str() => Some((*address, None)),
-            NoticeSubject::Entry { .. } if notice == Notice::Bounce => None,
+            NoticeSubject::Entry { .. } if !notice.opts_out() => None,
             NoticeSubject::Entry { oneid, .. } => {
                 let other = self.open_channel(document.name.as_str()).ok()?;
                 Some((other.placeholder(*oneid), Some(*oneid)))

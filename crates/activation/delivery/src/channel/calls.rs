@@ -6,7 +6,11 @@ use std::collections::BTreeSet;
 use tagma_channels::AddressType;
 use tagma_core::OneId;
 
-use crate::{Consent, Engine, Result, spec::ChannelDocument};
+use crate::{
+    Consent, Engine, Result,
+    consent::{Medium, refusing},
+    spec::ChannelDocument,
+};
 
 impl Engine {
     /// Those of `people`, each given with all of their numbers, who must not be called.
@@ -14,13 +18,14 @@ impl Engine {
         &self,
         people: &[(OneId, &[String])],
     ) -> Result<BTreeSet<OneId>> {
-        let mut opted_out = BTreeSet::new();
+        let oneids = Vec::from_iter(people.iter().map(|person| person.0));
+        let mut opted_out =
+            BTreeSet::from_iter(refusing(&*self.host, Medium::Call, &oneids).await?);
         let mut channels = self.list_channels()?;
         channels.retain(|view| view.document.address.is_some());
         if people.is_empty() || channels.is_empty() {
             return Ok(opted_out);
         }
-        let oneids = Vec::from_iter(people.iter().map(|person| person.0));
         let aliases = self.host.aliases(&oneids).await?;
         for view in &channels {
             let document = &view.document;

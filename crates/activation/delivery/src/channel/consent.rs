@@ -45,6 +45,8 @@ pub(crate) struct ConsentBook {
     /// The addresses that a person has ever opted out. The person's data may no longer have them.
     by_person: RwLock<BTreeSet<(OneId, AddressHash)>>,
     pub(super) suppressions: KeyLog<Suppression>,
+    /// How often each mailbox has failed, and when it last did.
+    pub(super) failures: KeyLog<(u8, i64)>,
     pub(super) account_opt_outs: Arc<AccountOptOuts>,
 }
 
@@ -55,6 +57,7 @@ impl ConsentBook {
         let account_opt_outs = shared.get_or_try_init(|| AccountOptOuts::load(host));
         let account_opt_outs = account_opt_outs.await?.clone();
         let suppressions = KeyLog::load(host, format!("suppression/{channel}")).await?;
+        let failures = KeyLog::load(host, format!("mailbox-failures/{channel}")).await?;
         let choices: KeyLog<Choice> =
             KeyLog::load(host, format!("{CONSENT_PREFIX}{channel}")).await?;
         let by_person = {
@@ -68,6 +71,7 @@ impl ConsentBook {
             choices,
             by_person: RwLock::new(by_person),
             suppressions,
+            failures,
             account_opt_outs,
         }))
     }
@@ -84,7 +88,20 @@ impl ConsentBook {
             let opt_out = Choice(Consent::OptedOut, None);
             self.choices.update(hash, |old| old.or(Some(opt_out)));
         }
-        self.get(hash)
+        let international = channel
+            .international_hash(address)
+            .and_then(|other| self.get(other));
+        international
+            .filter(|consent| *consent == Consent::OptedOut)
+            .or(self.get(hash))
+    }
+
+    /// Records the consent of a normalized address in all of its spellings.
+    fn set_address(&self, channel: &OpenChannel, address: &str, consent: Consent) {
+        self.set(channel.hash(address), consent, channel.owner(address));
+        if let Some(international) = channel.international_hash(address) {
+            self.set(international, consent, None);
+        }
     }
 
     /// As [`OpenChannel::identify`], after taking over the account's opt-outs of the person.
@@ -285,11 +302,20 @@ impl Engine {
             .iter()
             .filter_map(|address| channel.client.normalize(address))
         {
-            book.set(channel.hash(&address), consent, None);
+            book.set_address(&channel, &address, consent);
             recorded += 1;
         }
         for person in &identities {
             recorded += u64::from(book.set_person(&channel, person, consent));
+        }
+        if consent == Consent::OptedIn && !people.is_empty() {
+            // The opt-out of a person also covered the other spelling of the current address.
+            let read = self.host.read(author, people, &channel.fields()).await?;
+            let values = read.iter().flatten().filter_map(|one| one.values.first());
+            let current = values.filter_map(|value| channel.normalize(value));
+            for hash in current.filter_map(|address| channel.international_hash(&address)) {
+                book.set(hash, consent, None);
+            }
         }
         book.save(&*self.host).await?;
         let unusable = (addresses.len() + people.len()) as u64 - recorded;
@@ -328,6 +354,18 @@ impl Engine {
                 None => None,
             },
         )
+    }
+
+    /// All OneIDs of those of up to [`READ_PEOPLE_MAX`] `people` who have opted out of a channel.
+    pub(crate) async fn opted_out(
+        &self,
+        channel: &OpenChannel,
+        people: &[OneId],
+    ) -> Result<Vec<OneId>> {
+        let book = self.consent(channel.name()).await?;
+        let identities = self.identities("", channel, people).await?;
+        let opted_out = identities.iter().filter(|one| book.is_opted_out(one));
+        Ok(opted_out.flat_map(Identity::oneids).collect())
     }
 
     pub(super) async fn identities(

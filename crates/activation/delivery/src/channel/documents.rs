@@ -27,6 +27,18 @@ fn not_found(name: &str) -> Error {
     Error::not_found(Message::unknown("channel", &name))
 }
 
+/// The keys of a channel that decide where its messages go, for comparison.
+pub(crate) fn destination(host: &dyn crate::Host, name: &str) -> Option<String> {
+    let ChannelDocument {
+        address,
+        staff,
+        settings,
+        require_opt_in,
+        ..
+    } = view(&host.record(&key(name))?).ok()?.document;
+    Some(codec::to_json(&(address, staff, settings, require_opt_in)))
+}
+
 fn view(record: &Record) -> Result<ChannelView> {
     let Body {
         document,
@@ -209,6 +221,7 @@ impl Engine {
         entered: &SecretValues,
     ) -> Result<ChannelView> {
         let document = with_stored_settings(json, entered)?;
+        document.check_level(self.host.feature_level())?;
         let name = document.name.to_string();
         let old = self
             .host

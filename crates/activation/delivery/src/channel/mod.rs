@@ -18,6 +18,7 @@ mod unsubscribe;
 pub(crate) use self::account::{AccountOptOuts, Notice, NoticeSubject};
 pub(crate) use self::budget::Usage;
 pub(crate) use self::consent::{CONSENT_PREFIX, ConsentBook, Identity};
+pub(crate) use self::documents::destination;
 pub use self::documents::{
     list, stage_delete, stage_document, stage_secrets, with_stored_settings,
 };

@@ -3,12 +3,14 @@
 use std::{sync::Arc, time::Instant};
 
 use parking_lot::Mutex;
-use tagma_channels::{Channel, ChannelError, KindInfo, Limits};
+use tagma_channels::{AddressType, Channel, ChannelError, KindInfo, Limits};
 use tagma_core::{LogIndex, OneId, Value};
 use tokio::sync::OnceCell;
 
 use super::{ConsentBook, Identity, Usage, budget::Window, caps::RecentMessages, documents};
-use crate::{Engine, Field, Person, Result, spec::ChannelDocument, storage::AddressHash};
+use crate::{
+    AddressRules, Engine, Field, Person, Result, spec::ChannelDocument, storage::AddressHash,
+};
 
 /// What all deliveries on a channel share. It outlives changes of the channel's document.
 #[derive(Default)]
@@ -32,6 +34,7 @@ pub(crate) struct OpenChannel {
     pub(crate) windows: Vec<Window>,
     pub(crate) state: Arc<ChannelState>,
     hash_key: [u8; 32],
+    address_rules: Option<Box<dyn AddressRules>>,
 }
 
 /// Where one person is reached.
@@ -82,6 +85,7 @@ impl Engine {
             windows: Window::all(&document.rate, &limits.rates),
             state: self.channel_state(name)?,
             hash_key: self.hash_key(name),
+            address_rules: self.host.address_rules(),
             client,
             limits,
             document,
@@ -99,6 +103,11 @@ impl Engine {
         hash_address(&self.hash_key(document.name.as_str()), document, address)
     }
 
+    /// As [`OpenChannel::placeholder`], also for a channel that cannot be opened.
+    pub(super) fn placeholder(&self, channel: &str, oneid: OneId) -> AddressHash {
+        placeholder(&self.hash_key(channel), oneid)
+    }
+
     /// Drops a channel's client, so that its secrets are read again.
     pub(crate) fn close_channel(&self, name: &str) {
         self.open_channels.lock().remove(&documents::key(name));
@@ -108,6 +117,10 @@ impl Engine {
 fn hash_address(key: &[u8; 32], document: &ChannelDocument, address: &str) -> AddressHash {
     let canonical = document.address.as_ref().and_then(|_| canonical(address));
     hash_text(key, canonical.as_deref().unwrap_or(address))
+}
+
+fn placeholder(key: &[u8; 32], oneid: OneId) -> AddressHash {
+    hash_text(key, &format!("\n{oneid}"))
 }
 
 fn hash_text(key: &[u8; 32], text: &str) -> AddressHash {
@@ -151,6 +164,29 @@ impl OpenChannel {
         hash_address(&self.hash_key, &self.document, address)
     }
 
+    /// The hash of a national phone number's international form. [`Self::hash`] knows no regions,
+    /// and stored hashes keep it from changing, so consent is kept under both.
+    pub(super) fn international_hash(&self, address: &str) -> Option<AddressHash> {
+        let rules = self.address_rules.as_ref()?;
+        let is_number = matches!(self.kind.address, AddressType::Any | AddressType::Phone)
+            && self.document.address.is_some()
+            && !address.contains(char::is_alphabetic)
+            && canonical(address).is_none();
+        is_number
+            .then(|| rules.phone(address))?
+            .map(|phone| self.hash(&phone))
+    }
+
+    /// Whose opt-out that of an address is, if addresses come from a tag. A tag has only its
+    /// current value, so the opt-out would otherwise be lost in a merge.
+    pub(super) fn owner(&self, address: &str) -> Option<OneId> {
+        self.document
+            .address
+            .as_ref()
+            .filter(|source| !source.contains('.'))?;
+        self.address_rules.as_ref()?.owner(address)
+    }
+
     pub(crate) fn hash_exactly(&self, address: &str) -> AddressHash {
         hash_text(&self.hash_key, address)
     }
@@ -179,7 +215,7 @@ impl OpenChannel {
 
     /// Stands in for the address of a person who has none, so that they can still opt out.
     pub(super) fn placeholder(&self, oneid: OneId) -> AddressHash {
-        self.hash_exactly(&format!("\n{oneid}"))
+        placeholder(&self.hash_key, oneid)
     }
 
     /// Who `person` is, and where they are reached, if anywhere. `aliases` are their other OneIDs.
@@ -190,7 +226,7 @@ impl OpenChannel {
     ) -> (Identity, Option<Recipient>) {
         let mut values = person.values.iter();
         let mut next = || values.next().unwrap_or(&Value::Null);
-        let (address, others): (_, Vec<_>) = if self.document.address.is_some() {
+        let (address, others): (Option<String>, Vec<String>) = if self.document.address.is_some() {
             let current = next();
             let all = match next() {
                 Value::Set(texts) => texts.as_slice(),
@@ -207,11 +243,19 @@ impl OpenChannel {
             )
         };
         let staff = Some(next()).filter(|staff| self.document.staff.is_some() && !staff.is_null());
+        let international = others
+            .iter()
+            .chain(&address)
+            .filter_map(|one| self.international_hash(one));
         let identity = Identity {
             address: address
                 .as_ref()
                 .map_or_else(|| self.placeholder(person.oneid), |own| self.hash(own)),
-            other_addresses: others.iter().map(|other| self.hash(other)).collect(),
+            other_addresses: others
+                .iter()
+                .map(|other| self.hash(other))
+                .chain(international)
+                .collect(),
             oneid: person.oneid,
             aliases: aliases.to_vec(),
         };

@@ -39,13 +39,17 @@ impl Index {
 }
 
 impl SharedCaps {
+    pub(super) fn each_index(&self, visit: impl FnMut(&mut RecentMessages)) {
+        self.0.lock().messages.iter_mut().for_each(visit);
+    }
+
     /// Notes that a message of a delivery to customers now may arrive, or no longer may.
     pub(crate) fn update(&self, header: &Header, old: &Entry, new: &Entry) {
         let mut index = self.0.lock();
         if index.policy.caps_apply_to(&header.spec.channel) {
             let messages = &mut index.messages[usize::from(header.simulated)];
             if new.may_arrive() {
-                messages.insert(new.oneid, new.time);
+                messages.insert(new);
             } else {
                 messages.remove(old.oneid, old.time);
             }
@@ -122,7 +126,7 @@ impl Engine {
                 let messages = &mut index.messages[usize::from(delivery.header.simulated)];
                 let entries = ledger.entries().iter();
                 for entry in entries.filter(|one| one.may_arrive() && one.time > since) {
-                    messages.insert(entry.oneid, entry.time);
+                    messages.insert(entry);
                 }
             }
             ledger.release_if_idle();

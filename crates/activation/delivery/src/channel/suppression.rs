@@ -2,14 +2,34 @@
 //!
 //! A suppression is separate from consent, so that loading a list of opt-ins does not lift it.
 
-use tagma_core::OneId;
+use tagma_core::{OneId, time::MICROS_PER_DAY};
 
 use super::{ConsentBook, OpenChannel, consent::check_request_size};
 use crate::{
     Consent, ConsentCounts, Engine, Result, Suppression, SuppressionCause, storage::AddressHash,
 };
 
+/// So many failures of a mailbox count as a hard bounce.
+const FAILURES_MAX: u8 = 3;
+/// After this time without a failure, the count starts again.
+const FAILURE_MEMORY: i64 = 90 * MICROS_PER_DAY;
+
 impl ConsentBook {
+    /// Counts at most one failure a day, because reports and messages can be repeated.
+    pub(super) fn count_failure(&self, address: AddressHash, now: i64) {
+        let old = self.failures.values().get(&address).copied();
+        let count = match old {
+            Some((_, last)) if now - last < MICROS_PER_DAY => return,
+            Some((count, last)) if now - last < FAILURE_MEMORY => count + 1,
+            _ => 1,
+        };
+        self.failures
+            .update(address, |_| (count < FAILURES_MAX).then_some((count, now)));
+        if count >= FAILURES_MAX {
+            self.suppress(address, SuppressionCause::Bounce, now);
+        }
+    }
+
     /// Whether a normalized address has opted out or complained, for a message to no known person.
     pub(crate) fn forbids_address(&self, channel: &OpenChannel, address: &str) -> bool {
         let cause = self.suppression(channel.hash(address)).map(|one| one.cause);

@@ -70,14 +70,49 @@ fn verify(key: &[u8; 32], token: &str) -> Option<(String, AddressHash, Option<On
 
 impl Engine {
     /// Opts out the recipient of an unsubscribe link: only the address, if they have been erased.
+    /// It covers the channels of the same account, or with `everywhere` all that reach customers.
     #[tagma_macros::boxed]
-    pub async fn unsubscribe(&self, token: &str) -> Result<()> {
+    pub async fn unsubscribe(&self, token: &str, everywhere: bool) -> Result<()> {
         let (channel, address, oneid) = verify(&signing_key(&*self.host), token)
             .ok_or_else(|| Error::invalid("this unsubscribe link is not valid"))?;
         let book = self.consent(&channel).await?;
         let erased = self.host.erased().await?;
         let oneid = oneid.filter(|oneid| !erased.contains(*oneid));
         book.set(address, Consent::OptedOut, oneid);
+        book.save(&*self.host).await?;
+        let Some(oneid) = oneid else { return Ok(()) };
+        let others = match self.open_channel(&channel) {
+            _ if everywhere => self
+                .list_channels()?
+                .into_iter()
+                .map(|one| one.document)
+                .collect(),
+            Ok(own) => self.account_channels(&own)?,
+            Err(_) => Vec::new(),
+        };
+        for other in others {
+            if other.name.as_str() != channel && !other.kind_info()?.addresses_staff() {
+                self.opt_out_person(other.name.as_str(), oneid).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn opt_out_person(&self, channel: &str, oneid: OneId) -> Result<()> {
+        let people = [oneid];
+        let recorded = self
+            .set_consent("", channel, Consent::OptedOut, &[], &people)
+            .await;
+        if recorded.is_ok_and(|counts| counts.recorded > 0) {
+            return Ok(());
+        }
+        // The addresses cannot be read now, which must not lose the opt-out.
+        let book = self.consent(channel).await?;
+        book.set(
+            self.placeholder(channel, oneid),
+            Consent::OptedOut,
+            Some(oneid),
+        );
         book.save(&*self.host).await
     }
 }

@@ -17,7 +17,7 @@ use crate::{
 };
 
 const PAGE_DEFAULT: usize = 100;
-const PAGE_MAX: usize = 10_000;
+pub(super) const PAGE_MAX: usize = 10_000;
 
 /// Which issued codes of a pool to list.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -156,7 +156,7 @@ impl Engine {
         Ok(page)
     }
 
-    async fn issued_codes(
+    pub(super) async fn issued_codes(
         &self,
         query: &HolderQuery,
         deliveries: &BTreeSet<String>,

@@ -10,6 +10,7 @@ use tagma_core::{
     time::{parse_date, print_date},
 };
 
+use super::CouponValue;
 use super::record::{
     CodeNumber, IssuedCodes, Pool, SPENT_PREFIX, StoredPool, Validity, pool_key, use_key,
 };
@@ -62,6 +63,8 @@ pub struct CouponPool {
     pub counts: CouponCounts,
     /// Oldest first.
     pub uploads: Vec<CouponUpload>,
+    /// What a redeemed code costs.
+    pub value: Option<CouponValue>,
 }
 
 /// What a dry run would take from a pool.
@@ -91,8 +94,13 @@ pub(super) fn parse_last_day(expires: Option<&str>) -> Result<Option<i32>> {
 impl Engine {
     /// Rejects `what` until all nodes understand it.
     pub(crate) fn require_journeys_level(&self, what: &str) -> Result<()> {
+        self.require_level(JOURNEYS_LEVEL, what)
+    }
+
+    /// Rejects `what` below the feature level `needed`.
+    pub(crate) fn require_level(&self, needed: u32, what: &str) -> Result<()> {
         let level = self.host.feature_level();
-        if level >= JOURNEYS_LEVEL {
+        if level >= needed {
             return Ok(());
         }
         let message = message!(
@@ -100,7 +108,7 @@ impl Engine {
             "{field} needs feature level {needed}, and the cluster is at level {level}: upgrade \
              all nodes first",
             field = what,
-            needed = JOURNEYS_LEVEL,
+            needed,
             level
         );
         Err(Error::new(ErrorKind::Incompatible, message))
@@ -150,6 +158,7 @@ impl Engine {
             creator: pool.creator,
             created_at: pool.created_at,
             counts: sums,
+            value: pool.value,
             uploads,
         })
     }
@@ -200,6 +209,7 @@ impl Engine {
             creator: author.to_owned(),
             created_at: self.host.now(),
             uploads: Vec::new(),
+            value: None,
         };
         let change = codec::put_record(key, Expected::Absent, &pool, Vec::new());
         self.host.commit(vec![change]).await?;

@@ -20,6 +20,7 @@ use tagma_core::{
     time::local_date,
 };
 
+use super::CouponValue;
 use crate::{Error, Host, Result, codec};
 
 pub(super) const POOL_PREFIX: &str = "coupon-pool/";
@@ -75,6 +76,8 @@ pub(super) struct Pool {
     pub(super) created_at: i64,
     /// Only appended to.
     pub(super) uploads: Vec<Upload>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) value: Option<CouponValue>,
 }
 
 /// The codes that one request added.

@@ -36,6 +36,15 @@ impl Engine {
             Action::Cancel if state == DeliveryState::Completed && may_await_staff() => {
                 header.cancelled_at = Some(self.host.now());
             }
+            // The pause takes the tasks back from staff, which makes the send active again.
+            Action::Pause | Action::Resume
+                if state == DeliveryState::Completed
+                    && !delivery.is_restored
+                    && delivery.count(Outcome::AwaitingStaff) > 0 =>
+            {
+                header.paused = (action == Action::Pause).then(String::new);
+                return Ok((header != delivery.header).then(|| replace_header(&delivery, &header)));
+            }
             Action::Pause | Action::Resume | Action::Cancel if !state.is_active() => {}
             Action::Pause => header.paused = header.paused.or(Some(String::new())),
             Action::Resume => {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tagma_channels::Mode;
 use tagma_core::{
     ErrorKind, OneId,
-    catalog::{Expected, GUARDS_LEVEL, RecordChange},
+    catalog::{BUSINESS_EVENTS_LEVEL, Expected, GUARDS_LEVEL, RecordChange},
     message,
 };
 
@@ -26,25 +26,23 @@ const GUARDS_LEVEL_CONTENT: [(&str, &str); 3] = [
     ("aliyun_sms", "template_text"),
 ];
 
+/// Random without a `request_id`.
+fn delivery_id(author: &str, request_id: &str) -> String {
+    let seed = match request_id {
+        "" => rand::random(),
+        _ => *blake3::hash(&codec::encode(&(author, request_id))).as_bytes(),
+    };
+    format!("d{}", hex::encode(&seed[..6]))
+}
+
 impl Engine {
     fn check_content_level(&self, kind: &str, spec: &DeliverySpec) -> Result<()> {
         let level = self.host.feature_level();
         for (own_kind, field) in GUARDS_LEVEL_CONTENT {
             let variants = spec.variants.iter().map(|variant| &variant.content);
             let mut contents = variants.chain([&spec.content]);
-            if level < GUARDS_LEVEL
-                && kind == own_kind
-                && contents.any(|content| content.contains_key(field))
-            {
-                let message = message!(
-                    "upgrade_required",
-                    "`{field}` needs feature level {needed}, and the cluster is at level {level}: \
-                     upgrade all nodes, or remove the field",
-                    field,
-                    needed = GUARDS_LEVEL,
-                    level
-                );
-                return Err(Error::new(ErrorKind::Incompatible, message));
+            if kind == own_kind && contents.any(|content| content.contains_key(field)) {
+                Error::require_level(field, GUARDS_LEVEL, level)?;
             }
         }
         Ok(())
@@ -55,6 +53,9 @@ impl Engine {
         spec.validate()?;
         spec.check_templates()?;
         self.check_inputs(spec)?;
+        if spec.expires.is_some() {
+            Error::require_level("expires", BUSINESS_EVENTS_LEVEL, self.host.feature_level())?;
+        }
         let channel = self.open_channel(&spec.channel)?;
         self.check_content_level(channel.kind.name, spec)?;
         let has_message = !spec.content.is_empty() || !spec.variants.is_empty();
@@ -67,6 +68,9 @@ impl Engine {
             Mode::Sync if has_message || has_report => {
                 "syncs a set, so the delivery cannot have `content`, `variants`, `layer`, \
                  `holdout` or `goal`"
+            }
+            Mode::Sync if spec.expires.is_some() => {
+                "syncs a set, so the delivery cannot have `expires`"
             }
             Mode::Sync if spec.send_at.is_some() => {
                 "syncs a set, so the delivery cannot have `send_at`"
@@ -103,6 +107,18 @@ impl Engine {
             Mode::Sync => channel.fields(),
         };
         drop(self.host.scan(author, &spec.audience, &fields).await?);
+        if spec.skip_converted {
+            self.require_level(
+                tagma_core::catalog::BUSINESS_EVENTS_LEVEL,
+                "`skip_converted`",
+            )?;
+            if spec.goal.is_none() {
+                return Err(Error::invalid(message!(
+                    "skip_needs_goal",
+                    "`skip_converted` requires a `goal`"
+                )));
+            }
+        }
         if let Some(goal) = &spec.goal {
             let now = self.host.now();
             drop(self.host.goal_events(author, goal, now, now).await?);
@@ -148,6 +164,13 @@ impl Engine {
         })
     }
 
+    /// Whether this request has already created its delivery.
+    pub fn has_request(&self, author: &str, request_id: &str) -> bool {
+        self.host
+            .record(&header_key(&delivery_id(author, request_id)))
+            .is_some()
+    }
+
     /// Starts a delivery. The same author and non-empty `request_id` return the same delivery.
     #[tagma_macros::boxed]
     pub async fn create_delivery(
@@ -170,11 +193,7 @@ impl Engine {
         request_id: &str,
         max_audience: Option<u64>,
     ) -> Result<DeliveryView> {
-        let seed = match request_id {
-            "" => rand::random(),
-            _ => *blake3::hash(&codec::encode(&(author, request_id))).as_bytes(),
-        };
-        let id = format!("d{}", hex::encode(&seed[..6]));
+        let id = delivery_id(author, request_id);
         let key = header_key(&id);
         let is_new = self.host.record(&key).is_none();
         if is_new {

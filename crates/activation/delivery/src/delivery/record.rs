@@ -21,7 +21,7 @@ use tagma_core::{
 use super::start::StartRules;
 use crate::{
     CampaignStep, DeliveryState, DeliveryView, Engine, Error, Outcome, OutcomeCount, Result,
-    SyncProgress, channel::Usage, codec, spec::DeliverySpec,
+    SyncProgress, channel::Usage, codec, ledger::Deadlines, spec::DeliverySpec,
 };
 
 const PREFIX: &str = "delivery/";
@@ -106,6 +106,8 @@ pub(crate) struct Progress {
     pub(crate) rejected: u64,
     /// Whether a sync has changes that `finish_sync` has not published.
     pub(crate) is_unpublished: bool,
+    #[serde(skip_serializing_if = "Deadlines::is_empty")]
+    pub(crate) deadlines: Deadlines,
 }
 
 /// The records of one delivery.

@@ -6,14 +6,17 @@
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    Message, message,
-    time::{MICROS_PER_SECOND, print_timestamp},
+    Message,
+    catalog::BUSINESS_EVENTS_LEVEL,
+    message,
+    time::{MICROS_PER_DAY, MICROS_PER_SECOND, print_timestamp},
 };
 
 use super::{Delivery, Header, control::replace_header};
 use crate::{
     DeliveryView, Engine, Error, Result,
-    approval::{Approval, ApprovalCause, Decision, Review, content_id, segments_id},
+    approval::{Approval, ApprovalCause, Decision, Review, content_id, inputs_id, segments_id},
+    inputs::DeliveryInputs,
     job::Next,
     spec::DeliverySpec,
 };
@@ -33,6 +36,18 @@ pub(crate) struct StartRules {
     requested: Option<u64>,
     /// The last decision.
     decision: Option<Decision>,
+    /// When it was frozen without an approval although the policy had a limit, and its size.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unapproved: Option<(i64, u64)>,
+    /// Whether it exceeds the limit only together with its author's other sends.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    exceeds_in_sum: bool,
+    /// Whether it has paused for a tag whose run failed, which it does only once.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    reported_failed_tag: bool,
+    /// Whether the content ID of the request has an [`inputs_id`].
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    covers_inputs: bool,
 }
 
 impl StartRules {
@@ -47,15 +62,50 @@ impl StartRules {
     /// Requests approval if the audience of `content` needs it, or updates the request.
     fn check_size(&mut self, people: u64, limit: Option<u64>, content: &str) {
         let decision = self.decision.as_ref();
-        let decision = decision.filter(|decision| decision.content_id == content);
+        let decision = decision.filter(|decision| decision.is_on(content));
         let approved = decision.map_or(0, |decision| decision.people);
         if self.awaits_approval() || limit.is_some_and(|limit| people > limit.max(approved)) {
             self.requested = Some(people);
+            self.covers_inputs = content.contains('.');
         }
     }
 }
 
+/// The ID of [`Engine::failed_tag_problem`].
+pub(crate) const FAILED_TAG: &str = "audience_tag_failed";
+
 impl Engine {
+    /// Why the user must decide whether to take this audience, if the user must.
+    pub(crate) fn failed_tag_problem(&self, audience: &str) -> Option<Message> {
+        let may_store = self.host.feature_level() >= BUSINESS_EVENTS_LEVEL;
+        let tag = self.host.failed_tag(audience).filter(|_| may_store)?;
+        Some(message!(
+            "audience_tag_failed",
+            "the last run of tag `{tag}` failed: correct it and resume, or resume now to use its \
+             older values",
+            tag
+        ))
+    }
+
+    /// The largest audience that needs no approval: the policy's limit, less the unapproved sends
+    /// of `author` in the last 24 hours, apart from `own`.
+    pub(crate) fn unapproved_limit(&self, author: &str, own: &str) -> Result<Option<u64>> {
+        let Some(limit) = self.delivery_policy()?.approve_above else {
+            return Ok(None);
+        };
+        let since = self.host.now() - MICROS_PER_DAY;
+        let sends = self.deliveries(|header| {
+            header.author == author
+                && header
+                    .start
+                    .unapproved
+                    .is_some_and(|(time, _)| time > since)
+        })?;
+        let others = sends.iter().filter(|send| send.id != own);
+        let sizes = others.filter_map(|send| Some(send.header.start.unapproved?.1));
+        Ok(Some(limit.saturating_sub(sizes.sum())))
+    }
+
     /// The time that `send_at` denotes, if it is set.
     pub(crate) fn send_time(&self, spec: &DeliverySpec) -> Result<Option<i64>> {
         let Some(time) = spec.send_time(self.host.zone())? else {
@@ -81,9 +131,18 @@ impl Engine {
         Ok(people)
     }
 
-    /// Identifies a send, and the current definitions of the segments in its audience.
-    fn send_content(&self, spec: &DeliverySpec) -> String {
-        content_id(&spec.to_json()) + &segments_id(&*self.host, [spec.audience.as_str()])
+    /// Identifies a send, and the current definitions of what it uses.
+    fn send_content(&self, Header { spec, start, .. }: &Header) -> String {
+        let id = content_id(&spec.to_json()) + &segments_id(&*self.host, [spec.audience.as_str()]);
+        // A request that was open during the upgrade keeps its ID.
+        if start.awaits_approval() && !start.covers_inputs {
+            return id;
+        }
+        id + &inputs_id(
+            &*self.host,
+            &DeliveryInputs::of_delivery(spec),
+            &[spec.channel.as_str()],
+        )
     }
 
     /// The rules of a new delivery.
@@ -119,7 +178,7 @@ impl Engine {
         // Below that level there is no `send_at`, so the audience is frozen right after this check.
         let may_store = self.require_journeys_level("a maximum audience").is_ok();
         rules.max_audience = max_audience.filter(|_| may_store);
-        rules.check_size(people, limit, &self.send_content(&header.spec));
+        rules.check_size(people, limit, &self.send_content(header));
         Ok(rules)
     }
 
@@ -133,13 +192,25 @@ impl Engine {
             );
             return Ok(Next::Wait(host.now() + MICROS_PER_SECOND, reason));
         }
-        let content = self.send_content(&header.spec);
+        if !header.start.reported_failed_tag
+            && let Some(problem) = self.failed_tag_problem(audience)
+        {
+            let _serial = self.changing.lock().await;
+            let delivery = self.load_delivery(id)?;
+            let mut paused = delivery.header.clone();
+            paused.start.reported_failed_tag = true;
+            paused.paused = Some(problem.to_stored(host.feature_level()));
+            host.commit(vec![replace_header(&delivery, &paused)])
+                .await?;
+            return Ok(Next::Continue);
+        }
+        let content = self.send_content(header);
         let mut pages = host.scan(&header.author, audience, &[]).await?;
         let mut people = Vec::new();
         while let Some(page) = pages.try_next().await? {
             people.extend(page.iter().map(|person| person.oneid));
         }
-        if content != self.send_content(&header.spec) {
+        if content != self.send_content(header) {
             // It is unknown which definition the scan has read.
             return Ok(Next::Continue);
         }
@@ -168,7 +239,17 @@ impl Engine {
             return Ok(());
         }
         let rules = &mut header.start;
-        rules.check_size(people, self.delivery_policy()?.approve_above, content);
+        let limit = self.delivery_policy()?.approve_above;
+        rules.check_size(people, limit, content);
+        if limit.is_some()
+            && !rules.awaits_approval()
+            && self.host.feature_level() >= BUSINESS_EVENTS_LEVEL
+        {
+            rules.check_size(people, self.unapproved_limit(&header.author, id)?, content);
+            rules.exceeds_in_sum = rules.awaits_approval();
+            let is_unapproved = !rules.exceeds_in_sum && rules.decision.is_none();
+            rules.unapproved = is_unapproved.then(|| (self.host.now(), people));
+        }
         if let Some(limit) = rules.max_audience.filter(|&limit| people > limit) {
             let problem = message!(
                 "audience_has_grown",
@@ -198,7 +279,7 @@ impl Engine {
         let is_open = delivery.state().is_active();
         // A policy that cannot be read relaxes nothing.
         let limit = self.delivery_policy().map(|policy| policy.approve_above);
-        let content_id = self.send_content(&delivery.header.spec);
+        let content_id = self.send_content(&delivery.header);
         (is_open || rejection.is_some()).then(|| Approval {
             cause: Some(match decision.filter(|decision| decision.approves()) {
                 Some(granted) if people > granted.people => ApprovalCause::Growth,
@@ -212,7 +293,7 @@ impl Engine {
             is_open,
             needs_second_user: limit.unwrap_or(Some(0)).is_some_and(|limit| {
                 // An audience that is not frozen yet can still grow.
-                people > limit || !delivery.progress.is_frozen
+                people > limit || start.exceeds_in_sum || !delivery.progress.is_frozen
             }),
         })
     }

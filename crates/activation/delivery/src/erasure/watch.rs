@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use tagma_core::{LogIndex, time::MICROS_PER_SECOND};
 use tokio::time::sleep;
 
-use crate::{Engine, Outcome, Result, job::CHECK_INTERVAL};
+use crate::{Engine, Outcome, Result, consent::RefusalWatch, job::CHECK_INTERVAL};
 
 const HOUR: i64 = 3_600 * MICROS_PER_SECOND;
 const RETRY_DELAY: Duration = Duration::from_secs(5);
@@ -22,6 +22,7 @@ struct Watch {
     refusals_searched_at: i64,
     next_search: i64,
     expired_at: i64,
+    consent: RefusalWatch,
 }
 
 /// Runs until it is aborted.
@@ -60,6 +61,7 @@ impl Watch {
             }
             result = result.and(found);
         }
+        result = result.and(self.consent.advance(engine).await);
         let now = host.now();
         self.next_search = now + (PAUSE_FACTOR * (now - started)).min(HOUR);
         result

@@ -103,7 +103,9 @@ impl Engine {
     /// Locks a ledger, which then includes everyone whom a campaign has appended.
     pub(crate) async fn lock_current_ledger(&self, id: &str) -> Result<LedgerGuard> {
         let mut ledger = self.lock_ledger(id).await?;
-        ledger.dequeue(&*self.host).await?;
+        // An edit of the campaign can have changed it since the ledger was loaded.
+        let expires = self.load_delivery(id)?.header.spec.expires;
+        ledger.dequeue(&*self.host, expires).await?;
         Ok(ledger)
     }
 

@@ -5,11 +5,13 @@ mod access;
 mod codes;
 mod deltas;
 mod erase;
+mod expiry;
 mod format;
 mod state;
 mod store;
 mod takers;
 
 pub(crate) use self::access::{LedgerGuard, LedgerSlot};
+pub(crate) use self::expiry::Deadlines;
 pub(crate) use self::format::{Entry, SentBatch};
 pub(crate) use self::state::{Ledger, outcome_of};

@@ -186,7 +186,7 @@ impl Ledger {
         if old.may_arrive() != entry.may_arrive() {
             let mut recent = self.channel.recent.lock();
             if entry.may_arrive() {
-                recent.insert(entry.oneid, entry.time);
+                recent.insert(&entry);
             } else {
                 recent.remove(old.oneid, old.time);
             }

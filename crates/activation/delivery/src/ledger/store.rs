@@ -17,6 +17,7 @@ use super::{
 use crate::{
     Engine, Error, Host, OutcomeRow, Result, codec,
     delivery::{Progress, progress_key, queue_prefix},
+    spec::Span,
     storage::{
         RecordWriter,
         outbox::{self, RowGroup},
@@ -84,7 +85,7 @@ impl Ledger {
     }
 
     /// Appends the people that a campaign has queued, in the order of its commits.
-    pub(super) async fn dequeue(&mut self, host: &dyn Host) -> Result<()> {
+    pub(super) async fn dequeue(&mut self, host: &dyn Host, expires: Option<Span>) -> Result<()> {
         if self.header.step.is_none() {
             return Ok(());
         }
@@ -99,6 +100,15 @@ impl Ledger {
                 people.extend(codec::load::<Vec<OneId>>(host, object).await?);
             }
             self.append(&people);
+            if let Some(expires) = expires {
+                // The key ends with the time at which they were queued.
+                let time = key.strip_prefix(&queue_prefix(&self.id));
+                let time = time.and_then(|digits| digits.parse().ok());
+                let end = self.entries().len();
+                self.progress
+                    .deadlines
+                    .add(end, time.unwrap_or(host.now()), expires);
+            }
             self.unsaved.dequeued.insert(key);
         }
         Ok(())

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use futures::TryStreamExt;
 use tagma_core::{OneId, catalog::Record, message, time::print_timestamp};
 
 use super::{
-    ComparedStep, Comparison, Report,
+    ComparedStep, Comparison, Report, ReportOptions, ReportRow,
     comparison::by_layer,
     experiment::{Experiment, Participation, Participations},
     results::Results,
@@ -189,6 +190,18 @@ impl Engine {
     /// them, because only that split is random.
     #[tagma_macros::boxed]
     pub async fn campaign_report(&self, viewer: &str, name: &str) -> Result<Report> {
+        self.campaign_report_with(viewer, name, &ReportOptions::default())
+            .await
+    }
+
+    /// As [`Self::campaign_report`], with options.
+    #[tagma_macros::boxed]
+    pub async fn campaign_report_with(
+        &self,
+        viewer: &str,
+        name: &str,
+        options: &ReportOptions,
+    ) -> Result<Report> {
         let _one_at_a_time = self.campaigns.report.lock().await;
         let (run, record) = self.reported_run(name)?;
         let mut tests = tests_of(&run);
@@ -210,6 +223,7 @@ impl Engine {
         let measured = Measured {
             id: &run.id,
             goal: run.spec.goal.as_ref(),
+            options,
             has_ended: run.state == CampaignState::Ended,
             row: &|oneid, time, event| run.row(oneid, time, event),
         };
@@ -225,7 +239,42 @@ impl Engine {
             let split = test.compare_split(&results, number, &messages, is_fair);
             report.comparisons.extend(split);
         }
+        if options.with_branches {
+            report.branches = self.branches(viewer, name, &results, &messages).await?;
+        }
         Ok(report)
+    }
+
+    /// Only outcome rows say which way an entry took. Branches are not random, so have no uplift.
+    async fn branches(
+        &self,
+        viewer: &str,
+        name: &str,
+        results: &Results<'_>,
+        messages: &Messages,
+    ) -> Result<Vec<ReportRow>> {
+        let mut rows = Vec::new();
+        for step in self.campaign(name)?.steps {
+            for edge in &step.edges {
+                if step.edges.len() < 2 || edge.expr.is_empty() {
+                    continue;
+                }
+                let mut pages = self.host.scan(viewer, &edge.expr, &[]).await?;
+                let mut people = Vec::new();
+                while let Some(page) = pages.try_next().await? {
+                    people.extend(page.iter().map(|person| person.oneid));
+                }
+                let people = PeopleSet::new(people, format!("({})", edge.expr))
+                    .within(&results.experiment.treated);
+                rows.push(results.row(
+                    &format!("{}/{}", step.id, edge.name),
+                    &people,
+                    messages,
+                    &[],
+                ));
+            }
+        }
+        Ok(rows)
     }
 
     async fn read_members(
@@ -260,7 +309,7 @@ impl Engine {
         Ok(entries.finish(self.rows_of(filter), "event = 'entered'".to_owned()))
     }
 
-    fn reported_run(&self, name: &str) -> Result<(Run, Record)> {
+    pub(super) fn reported_run(&self, name: &str) -> Result<(Run, Record)> {
         let message = match Run::read(&*self.host, name)? {
             Some((run, record)) if !run.is_expired => return Ok((run, record)),
             Some(_) => message!(

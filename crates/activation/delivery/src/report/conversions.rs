@@ -25,10 +25,29 @@ use crate::{
 pub(super) const CONVERSION_EVENTS: &str = "'converted', 'conversion_revoked'";
 
 /// A person's goal rows within their windows.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Conversion {
     first_at: i64,
     pub(super) revenue: f64,
+    pub(super) paid: f64,
+    pub(super) net: f64,
+}
+
+impl Conversion {
+    /// Sums the result of [`Engine::counted_rows`] by person.
+    pub(super) fn by_person(rows: &[(GoalRow, usize)]) -> BTreeMap<OneId, Self> {
+        let mut conversions = BTreeMap::new();
+        for (row, _) in rows {
+            let own = conversions.entry(row.oneid).or_insert(Self {
+                first_at: row.time,
+                ..Self::default()
+            });
+            own.revenue += row.value;
+            own.paid += row.paid;
+            own.net += row.net;
+        }
+        conversions
+    }
 }
 
 /// A row that has been written.
@@ -65,44 +84,47 @@ impl Engine {
         host.commit(vec![change]).await.map(|_| true)
     }
 
-    /// The people with a goal row in one of their windows. `starts` is sorted, and has the time at
-    /// which each window opens.
-    pub(super) async fn find_conversions(
+    /// The goal's rows in people's windows, each with the index in `starts` of its latest window.
+    /// `starts` is sorted, and has the time at which each window opens.
+    pub(super) async fn counted_rows(
         &self,
         viewer: &str,
         goal: &Goal,
         starts: &[(OneId, i64)],
-    ) -> Result<BTreeMap<OneId, Conversion>> {
-        let mut conversions = BTreeMap::new();
+    ) -> Result<Vec<(GoalRow, usize)>> {
+        let mut counted = Vec::new();
         let times = starts.iter().map(|start| start.1);
         let (Some(from), Some(last)) = (times.clone().min(), times.max()) else {
-            return Ok(conversions);
+            return Ok(counted);
         };
         let within = goal.within.micros();
         let until = (last + within).min(self.host.now() + 1).max(from);
         let mut pages = self.host.goal_events(viewer, goal, from, until).await?;
         while let Some(events) = pages.try_next().await? {
-            for row in events {
+            for mut row in events {
                 let GoalRow { oneid, time, .. } = row;
                 let earlier = &starts[..starts.partition_point(|&start| start <= (oneid, time))];
                 // A dated row of the window's first day counts even if it arrives after the window.
                 let counts = |start: i64| time < start + within || row.earliest <= start;
-                if earlier
-                    .last()
-                    .is_some_and(|start| start.0 == oneid && counts(start.1))
-                {
-                    let first = Conversion {
-                        first_at: time,
-                        revenue: 0.0,
-                    };
-                    let conversion = conversions.entry(oneid).or_insert(first);
-                    conversion.first_at = conversion.first_at.min(time);
-                    let value = Some(row.value).filter(|value| value.is_finite());
-                    conversion.revenue += value.unwrap_or(0.0);
+                let window = earlier.last().filter(|start| start.0 == oneid);
+                if !row.value.is_finite() {
+                    row.value = 0.0;
+                }
+                if window.is_some_and(|start| counts(start.1)) {
+                    counted.push((row, earlier.len() - 1));
                 }
             }
         }
-        Ok(conversions)
+        // A refund that precedes the conversion belongs to an earlier purchase.
+        counted.sort_by_key(|(row, _)| (row.oneid, row.time, row.is_refund));
+        let mut buyer = None;
+        counted.retain(|(row, _)| {
+            if !row.is_refund {
+                buyer = Some(row.oneid);
+            }
+            buyer == Some(row.oneid)
+        });
+        Ok(counted)
     }
 
     /// Adds the rows that make the outcomes table agree with `conversions`, for the people whom

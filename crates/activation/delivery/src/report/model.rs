@@ -1,7 +1,27 @@
 //! What a report contains.
 
 use super::{Estimate, Metric, Uplift};
-use crate::OutcomeCount;
+use crate::{OutcomeCount, coupon::CouponResult, spec::Goal};
+
+/// How a report differs from the usual one.
+#[derive(Debug, Clone, Default)]
+pub struct ReportOptions {
+    /// Measured in place of the saved goal. Its conversions get no rows and no expression.
+    pub goal: Option<Goal>,
+    /// Whether to fill [`Report::branches`].
+    pub with_branches: bool,
+}
+
+/// The conversions of one local day.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct DayResult {
+    /// The day, as `YYYY-MM-DD`.
+    pub day: String,
+    /// The people who first converted on it.
+    pub converted: u64,
+    /// The revenue of its rows.
+    pub revenue: f64,
+}
 
 /// The results of a delivery or a campaign.
 #[derive(Debug, Clone, PartialEq)]
@@ -14,6 +34,12 @@ pub struct Report {
     pub variants: Vec<ReportRow>,
     /// Results by the value of the layer tag.
     pub layers: Vec<ReportRow>,
+    /// Results by the way out of each step that has several, named `STEP/BRANCH`.
+    pub branches: Vec<ReportRow>,
+    /// Results of the treated by day, ascending.
+    pub days: Vec<DayResult>,
+    /// Codes by pool.
+    pub coupons: Vec<CouponResult>,
     /// People by the outcome of their messages.
     pub outcomes: Vec<OutcomeCount>,
     /// Messages and cost by channel, sorted by name. Alerts are not included.
@@ -24,6 +50,10 @@ pub struct Report {
     pub has_goal: bool,
     /// Whether the goal has a value.
     pub has_revenue: bool,
+    /// Whether the goal is a business event with an amount, so rows have paid and net revenue.
+    pub has_amounts: bool,
+    /// The business event or table of the goal.
+    pub goal_table: Option<String>,
     /// Whether a message had a tracked link.
     pub has_links: bool,
     /// Whether sending has ended, and so has the goal's window for everyone.
@@ -53,12 +83,16 @@ pub struct ReportRow {
     pub converted: PeopleNumber,
     /// Sum of the goal's value within the window.
     pub revenue: f64,
+    /// The amount paid within the window, if the goal is a business event.
+    pub paid_revenue: f64,
+    /// `paid_revenue` minus the refunds of those orders.
+    pub net_revenue: f64,
     /// `converted` divided by `people`, or 0. For a layer of dormant people it is the wake-up rate,
     /// and for a layer of active people the retention rate.
     pub conversion_rate: f64,
     /// The comparison with held-out people, if there is a goal and both groups have people.
     pub uplift: Option<Uplift>,
-    /// Cost of all messages to the group that have arrived or may have arrived.
+    /// Cost of the group's redeemed codes, and of its messages that have or may have arrived.
     pub cost: f64,
     /// `revenue` minus what the group would have brought if it had been held out. `None`: there is
     /// no uplift, or neither group has any revenue.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use tagma_core::OneId;
 
 use super::{
-    Metric, Report, ReportRow, Uplift,
+    DayResult, Metric, Report, ReportRow, Uplift,
     conversions::Conversion,
     estimate::{Sample, Unit, Z_95},
     experiment::Experiment,
@@ -14,6 +14,7 @@ use super::{
 };
 use crate::{
     OutcomeCount,
+    coupon::CouponResult,
     spec::{Goal, amount_of},
 };
 
@@ -21,10 +22,14 @@ use crate::{
 pub(super) struct Results<'a> {
     pub(super) experiment: &'a Experiment,
     pub(super) goal: Option<&'a Goal>,
+    /// As [`Report::has_amounts`].
+    pub(super) has_amounts: bool,
     pub(super) conversions: BTreeMap<OneId, Conversion>,
     pub(super) converted: PeopleSet,
     /// Its `by_person` is sorted.
     pub(super) spending: Spending,
+    pub(super) days: Vec<DayResult>,
+    pub(super) coupons: Vec<CouponResult>,
     pub(super) now: i64,
     /// As [`Report::is_final`].
     pub(super) is_final: bool,
@@ -32,7 +37,7 @@ pub(super) struct Results<'a> {
 
 impl Results<'_> {
     pub(super) fn has_revenue(&self) -> bool {
-        self.goal.is_some_and(|goal| goal.value.is_some())
+        self.has_amounts || self.goal.is_some_and(|goal| goal.value.is_some())
     }
 
     fn revenue(&self, person: OneId) -> f64 {
@@ -79,13 +84,19 @@ impl Results<'_> {
         let incremental_revenue = per_person.map(|one| one.estimate.times(all.len() as f64));
         let cost = amount_of(all.iter().map(|&person| self.cost(person)).sum());
         let paid_for = incremental_revenue.filter(|_| cost > 0.0);
+        let total = |amount: fn(&Conversion) -> f64| {
+            let own = all.iter().filter_map(|one| self.conversions.get(one));
+            own.fold(0.0, |sum, one| sum + amount(one))
+        };
         ReportRow {
             name: name.to_owned(),
             people: people.number(),
             sent: people.number_in(&messages.sent),
             delivered: people.number_in(&messages.delivered),
             clicked: people.number_in(&messages.clicked),
-            revenue: all.iter().fold(0.0, |sum, &one| sum + self.revenue(one)),
+            revenue: total(|one| one.revenue),
+            paid_revenue: total(|one| one.paid),
+            net_revenue: total(|one| one.net),
             conversion_rate: converted.count as f64 / all.len().max(1) as f64,
             converted,
             uplift: difference(Metric::Conversion).map(Uplift::of),
@@ -116,12 +127,17 @@ impl Results<'_> {
             total: self.row("", &experiment.treated, messages, held_out.people()),
             holdout: (!held_out.people().is_empty()).then(|| self.row("", held_out, messages, &[])),
             variants: Vec::new(),
+            branches: Vec::new(),
+            days: self.days.clone(),
+            coupons: self.coupons.clone(),
             layers: layers.collect(),
             outcomes: outcomes.collect(),
             channels: self.spending.channels(),
             comparisons: Vec::new(),
             has_goal: self.goal.is_some(),
             has_revenue: self.has_revenue(),
+            has_amounts: self.has_amounts,
+            goal_table: self.goal.map(|goal| goal.table.clone()),
             has_links: messages.has_links,
             is_final: self.is_final,
             simulated: false,

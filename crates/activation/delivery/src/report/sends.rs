@@ -53,6 +53,7 @@ pub(super) struct Spending {
     /// One item for each message with a cost.
     pub(super) by_person: Vec<(OneId, u64)>,
     by_channel: BTreeMap<String, ChannelTally>,
+    pub(super) deliveries: Vec<String>,
 }
 
 #[derive(Default)]
@@ -146,6 +147,7 @@ impl Engine {
         spending: &mut Spending,
     ) -> Result<SendResults> {
         let (delivery, clicks) = (self.delivery(id)?, self.clicked_positions(id).await?);
+        spending.deliveries.push(id.to_owned());
         let tally = spending.by_channel.entry(delivery.spec.channel);
         let (tally, mut clicked) = (tally.or_default(), Vec::new());
         let mut all = Entries {

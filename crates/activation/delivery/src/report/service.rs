@@ -2,23 +2,27 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::{OneId, message};
+use tagma_core::{
+    OneId, message,
+    time::{local_date, print_date},
+};
 
 use super::{
-    Report,
-    conversions::CONVERSION_EVENTS,
+    DayResult, Report, ReportOptions,
+    conversions::{CONVERSION_EVENTS, Conversion},
     experiment::Experiment,
     results::Results,
     sends::Spending,
     set::{PeopleSet, Rows},
 };
-use crate::{Engine, Error, OutcomeRow, READ_PEOPLE_MAX, Result, spec::Goal};
+use crate::{Engine, Error, GoalRow, OutcomeRow, READ_PEOPLE_MAX, Result, spec::Goal};
 
 /// The delivery or campaign that a report is about.
 pub(super) struct Measured<'a> {
     /// The ID of the delivery, or of the campaign's run.
     pub(super) id: &'a str,
     pub(super) goal: Option<&'a Goal>,
+    pub(super) options: &'a ReportOptions,
     pub(super) has_ended: bool,
     /// Makes one of its outcome rows.
     pub(super) row: &'a (dyn Fn(OneId, i64, &str) -> OutcomeRow + Send + Sync),
@@ -28,6 +32,18 @@ impl Engine {
     /// The report of a send, over the people in the row scope of `viewer`.
     #[tagma_macros::boxed]
     pub async fn delivery_report(&self, viewer: &str, id: &str) -> Result<Report> {
+        self.delivery_report_with(viewer, id, &ReportOptions::default())
+            .await
+    }
+
+    /// As [`Self::delivery_report`], with options.
+    #[tagma_macros::boxed]
+    pub async fn delivery_report_with(
+        &self,
+        viewer: &str,
+        id: &str,
+        options: &ReportOptions,
+    ) -> Result<Report> {
         let delivery = self.delivery(id)?;
         if delivery.sync.is_some() {
             let message = message!(
@@ -43,6 +59,7 @@ impl Engine {
         let measured = Measured {
             id,
             goal: delivery.spec.goal.as_ref(),
+            options,
             has_ended: !delivery.state.is_active(),
             row: &|oneid, time, event| OutcomeRow {
                 delivery: id.to_owned(),
@@ -82,6 +99,23 @@ impl Engine {
         }
     }
 
+    /// `rows` are sorted by person and time.
+    fn days(&self, rows: &[(GoalRow, usize)], people: &PeopleSet) -> Vec<DayResult> {
+        let zone = self.host.zone();
+        let mut days = BTreeMap::new();
+        let mut previous = None;
+        for (row, _) in rows.iter().filter(|one| people.contains(one.0.oneid)) {
+            let day = local_date(row.time, zone).unwrap_or_default();
+            let own = days.entry(day).or_insert_with(|| DayResult {
+                day: print_date(day),
+                ..DayResult::default()
+            });
+            own.converted += u64::from(previous.replace(row.oneid) != Some(row.oneid));
+            own.revenue += row.value;
+        }
+        days.into_values().collect()
+    }
+
     pub(super) async fn measure<'a>(
         &self,
         viewer: &str,
@@ -89,22 +123,42 @@ impl Engine {
         experiment: &'a Experiment,
         mut spending: Spending,
     ) -> Result<Results<'a>> {
-        let (goal, now, mut conversions) = (measured.goal, self.host.now(), BTreeMap::new());
+        let goal = measured.options.goal.as_ref().or(measured.goal);
+        let now = self.host.now();
+        let mut has_amounts = false;
+        let mut rows = Vec::new();
         if let Some(goal) = goal {
-            conversions = self
-                .find_conversions(viewer, goal, &experiment.starts)
-                .await?;
+            has_amounts = self.host.goal_has_amounts(viewer, goal).await?;
+            rows = self.counted_rows(viewer, goal, &experiment.starts).await?;
+        }
+        let conversions = Conversion::by_person(&rows);
+        let mut expr = format!(
+            "{} = 'converted'",
+            experiment.rows.last_event(CONVERSION_EVENTS)
+        );
+        if goal != measured.goal {
+            expr.clear();
+        } else if goal.is_some() {
             self.record_conversions(viewer, measured.id, &conversions, measured.row)
                 .await?;
         }
-        let last_event = experiment.rows.last_event(CONVERSION_EVENTS);
-        let expr = format!("{last_event} = 'converted'");
+        let coupons = self
+            .coupon_results(
+                viewer,
+                &spending.deliveries,
+                i64::MIN,
+                &mut spending.by_person,
+            )
+            .await?;
         let last_start = experiment.starts.iter().map(|start| start.1).max();
         let is_closed = |(goal, last): (&Goal, i64)| last + goal.within.micros() <= now;
         spending.by_person.sort_unstable();
         Ok(Results {
             experiment,
             goal,
+            has_amounts,
+            days: self.days(&rows, &experiment.treated),
+            coupons,
             converted: PeopleSet::new(conversions.keys().copied().collect(), expr),
             conversions,
             spending,

@@ -84,7 +84,10 @@ impl PeopleSet {
                 .iter()
                 .filter(|&&oneid| other.contains(oneid))
                 .count() as u64,
-            expr: format!("{} AND {}", self.expr(), other.expr()),
+            expr: match other.expr() {
+                none if none.is_empty() => none,
+                other => format!("{} AND {other}", self.expr()),
+            },
         }
     }
 }

@@ -358,10 +358,10 @@ impl Outgoing {
 
     async fn suppress_bounces(&self, engine: &Engine, channel: &OpenChannel, sent: &Sent) {
         let results = self.batch.messages.iter().zip(&sent.statuses);
-        let bounced = results.filter(|(_, status)| **status == Status::HardBounce);
-        let notices = bounced.map(|(message, _)| {
+        let notices = results.filter_map(|(message, status)| {
+            let notice = Notice::of_status(status, channel)?;
             let address = NoticeSubject::Address(message.address.clone());
-            (Notice::Bounce, address)
+            Some((notice, address))
         });
         let notices = Vec::from_iter(notices);
         // The result of the call must not be lost. The next save of suppressions includes these.

@@ -40,7 +40,7 @@ impl Report {
                 address,
                 status,
             } => {
-                let notice = (status == Status::HardBounce).then_some(Notice::Bounce);
+                let notice = Notice::of_status(&status, channel);
                 (Some(target), address, Some(status), notice)
             }
             CallbackEvent::OptOut { address } => (None, Some(address), None, Some(Notice::OptOut)),

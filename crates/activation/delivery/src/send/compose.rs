@@ -1,7 +1,7 @@
 //! Chooses a person's variant and renders its content.
 
 use std::{
-    collections::{BTreeSet, HashSet},
+    collections::{BTreeSet, HashMap},
     sync::Arc,
 };
 
@@ -12,6 +12,7 @@ use super::values::{PerMessage, Values};
 use crate::{
     Error, Field, Host, Person, Result, bucket,
     channel::{OpenChannel, UnsubscribeLinks},
+    consent::{self, Medium},
     coupon::{MessageCodes, sample_code},
     link::TrackedLinks,
     reason,
@@ -30,6 +31,8 @@ pub(crate) struct Composer {
     address_fields: usize,
     /// Whether messages go to staff, so that a refusal of personalization does not apply.
     pub(super) is_alert: bool,
+    /// Whether consent columns do not apply.
+    pub(super) is_service: bool,
     /// What the templates read apart from tags.
     pub(crate) inputs: TemplateInputs,
     /// The pools from which messages take codes. A sandbox has none by default.
@@ -112,7 +115,9 @@ impl Composer {
                 .iter()
                 .map(|tag| tag_field(&mut fields, tag))
                 .collect(),
-            content: content.in_zone(host.zone()),
+            content: content
+                .in_zone(host.zone())
+                .with_labels(&|tag| host.value_labels(tag)),
         };
         let templates = contents
             .into_iter()
@@ -127,6 +132,7 @@ impl Composer {
             tracked_links: TrackedLinks::new(host, id, &inputs.links, channel.kind)?,
             sample_codes: inputs.coupons.iter().map(sample).collect(),
             inputs,
+            is_service: spec.service,
             is_alert: channel.kind.addresses_staff(),
             channel,
             fields,
@@ -141,12 +147,12 @@ impl Composer {
 
     /// Removes the tags of those of `people` who refuse personalization, so that they get the
     /// default variant and each template's fallbacks. One value more than there are fields marks
-    /// them. Returns those whom the channel must not get.
+    /// them. Returns those whom the channel must not get, each with the reason.
     pub(super) async fn apply_purposes(
         &self,
         host: &dyn Host,
         people: Vec<&mut Person>,
-    ) -> Result<HashSet<OneId>> {
+    ) -> Result<HashMap<OneId, &'static str>> {
         let oneids = Vec::from_iter(people.iter().map(|person| person.oneid));
         let is_personal = self.fields.len() > self.address_fields || !self.inputs.event.is_empty();
         if is_personal && !self.is_alert {
@@ -158,7 +164,18 @@ impl Composer {
                 }
             }
         }
-        self.channel.document.unshared(host, &oneids).await
+        let unshared = self.channel.document.unshared(host, &oneids).await?;
+        let mut vetoes = HashMap::new();
+        vetoes.extend(
+            unshared
+                .into_iter()
+                .map(|one| (one, reason::SHARING_REFUSED)),
+        );
+        if !self.is_alert && !self.is_service {
+            let refusing = consent::refusing(host, Medium::of(self.channel.kind), &oneids).await?;
+            vetoes.extend(refusing.into_iter().map(|one| (one, reason::NO_CONSENT)));
+        }
+        Ok(vetoes)
     }
 
     /// The values of `people`, and those whom the channel must not get; as [`Host::read`] followed
@@ -168,7 +185,7 @@ impl Composer {
         host: &dyn Host,
         author: &str,
         people: &[OneId],
-    ) -> Result<(Vec<Option<Person>>, HashSet<OneId>)> {
+    ) -> Result<(Vec<Option<Person>>, HashMap<OneId, &'static str>)> {
         let mut people = host.read(author, people, &self.fields).await?;
         let existing = Vec::from_iter(people.iter_mut().flatten());
         let unshared = self.apply_purposes(host, existing).await?;

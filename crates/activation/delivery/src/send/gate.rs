@@ -2,7 +2,7 @@
 //!
 //! The hold-out comes last, so that held-out people passed the same rules as the recipients.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 
 use tagma_channels::Message;
 use tagma_core::OneId;
@@ -16,9 +16,11 @@ use crate::{
 };
 
 /// The veto for a person who is among those whom a channel must not get.
-pub(super) fn sharing_veto(unshared: &HashSet<OneId>, person: &Person) -> Option<&'static str> {
-    let is_unshared = unshared.contains(&person.oneid);
-    is_unshared.then_some(reason::SHARING_REFUSED)
+pub(super) fn refusal_veto(
+    vetoes: &HashMap<OneId, &'static str>,
+    person: &Person,
+) -> Option<&'static str> {
+    vetoes.get(&person.oneid).copied()
 }
 
 /// The rules of one delivery at one time.
@@ -65,7 +67,11 @@ impl Decision {
     pub(super) fn unless(self, veto: Option<&'static str>) -> Self {
         let is_skipped = matches!(self.verdict, Err((Outcome::Skipped, _)));
         match veto {
-            Some(reason::HELD_OUT_ADDRESS | reason::SHARING_REFUSED) if is_skipped => self,
+            Some(reason::HELD_OUT_ADDRESS | reason::CONTROL_GROUP | reason::SHARING_REFUSED)
+                if is_skipped =>
+            {
+                self
+            }
             Some(veto) => Self {
                 address: AddressHash::default(),
                 verdict: Err((Outcome::Skipped, veto)),

@@ -11,6 +11,7 @@ mod receipts;
 mod reserve;
 mod sender;
 mod values;
+mod vetoes;
 mod withdraw;
 
 pub(crate) use self::compose::Composer;

@@ -11,7 +11,7 @@ use tagma_core::{
 
 use super::{
     Composer, PerMessage,
-    gate::{Earlier, Gate, sharing_veto},
+    gate::{Earlier, Gate, refusal_veto},
 };
 use crate::{
     DeliveryPlan, Engine, Outcome, OutcomeCount, Result, channel::OpenChannel, coupon::CouponNeed,
@@ -95,7 +95,7 @@ impl Engine {
             });
         let removed = Vec::from_iter(removed);
         let audience = recipients + removed.iter().map(|count| count.people).sum::<u64>();
-        let limit = self.delivery_policy()?.approve_above;
+        let limit = self.unapproved_limit(author, "")?;
         let is_large = limit.is_some_and(|limit| audience > limit);
         let start = self.host.now().max(send_at.unwrap_or(i64::MIN));
         Ok(DeliveryPlan {
@@ -128,6 +128,7 @@ impl Engine {
             is_alert: composer.channel.kind.addresses_staff(),
             now: self.host.now(),
         };
+        let control = self.control_group_for(spec, gate.is_alert)?;
         let (mut addresses, message) = (HashSet::new(), PerMessage::default());
         let mut pages = self
             .host
@@ -135,12 +136,16 @@ impl Engine {
             .await?;
         while let Some(mut people) = pages.try_next().await? {
             let page = Vec::from_iter(&mut people);
-            let unshared = composer.apply_purposes(&*self.host, page).await?;
+            let refusals = composer.apply_purposes(&*self.host, page).await?;
             let aliases = self.aliases_of(&people).await?;
             for (person, aliases) in people.iter().zip(&aliases) {
                 let decision =
                     gate.decide(person.oneid, Some(person), aliases, &addresses, &message);
-                let decision = decision.unless(sharing_veto(&unshared, person));
+                let decision = decision.unless(refusal_veto(&refusals, person));
+                let group = control
+                    .as_ref()
+                    .filter(|group| group.contains(person.oneid));
+                let decision = decision.unless(group.map(|_| reason::CONTROL_GROUP));
                 addresses.insert(decision.address);
                 let read = decision.verdict.iter().flat_map(|one| &one.coupons);
                 for pool in read.filter(|pool| composer.pools.contains(*pool)) {

@@ -3,12 +3,12 @@
 use std::{cmp::Reverse, collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures::TryStreamExt;
-use tagma_channels::{Batch, ChannelError, Content, Message, Mode, Status};
+use tagma_channels::{Batch, ChannelError, Content, Message, Mode, Status, VariableLimit};
 use tagma_core::{Diagnostic, OneId, ToMessage, Value, message};
 
 use super::{
     Composer, PerMessage,
-    gate::{Gate, sharing_veto},
+    gate::{Gate, refusal_veto},
     ids,
 };
 use crate::{
@@ -22,6 +22,9 @@ use crate::{
     spec::DeliverySpec,
     storage::AddressHash,
 };
+
+/// The members whose messages are checked against the limits of variables.
+const VARIABLE_SAMPLE: usize = 2_000;
 
 const INBOX_DEFAULT: usize = 100;
 const INBOX_MAX: usize = 1_000;
@@ -86,6 +89,45 @@ impl Engine {
         self.consent(channel.name()).await
     }
 
+    /// Warns of the variables that the service would reject for the first members of the audience.
+    /// `None`: the channel has no such limits.
+    #[tagma_macros::boxed]
+    pub async fn check_variables(
+        &self,
+        author: &str,
+        spec: &DeliverySpec,
+    ) -> Result<Option<Vec<tagma_core::Message>>> {
+        let kind = self.channel_view(&spec.channel)?.document.kind_info()?;
+        let Some(limit) = VariableLimit::of(kind) else {
+            return Ok(None);
+        };
+        let composer = Composer::new(&*self.host, "", spec, self.check_spec(spec)?)?;
+        let mut pages = self
+            .host
+            .scan(author, &spec.audience, &composer.fields)
+            .await?;
+        let people = pages.try_next().await?.unwrap_or_default();
+        let mut unfit: BTreeMap<String, u64> = BTreeMap::new();
+        for person in people.iter().take(VARIABLE_SAMPLE) {
+            let variant = composer.variant(person.oneid, &composer.layer(person));
+            let content = display(&composer, variant, person, &PerMessage::default());
+            for name in content.iter().flat_map(|one| limit.exceeded_by(one)) {
+                *unfit.entry(name).or_default() += 1;
+            }
+        }
+        let warnings = unfit.into_iter().map(|(name, people)| {
+            message!(
+                "launch_unfit_variable",
+                "variable `{name}` is a URL or has more than {limit} characters for at least \
+             {people} people, and the service rejects that",
+                name,
+                limit = limit.chars_max,
+                people
+            )
+        });
+        Ok(Some(warnings.collect()))
+    }
+
     async fn sample(
         &self,
         author: &str,
@@ -105,7 +147,7 @@ impl Engine {
             Some(oneid) => oneid,
             None => self.first_member(author, &spec.audience, &composer).await?,
         };
-        let (mut people, unshared) = composer.read(&*self.host, author, &[oneid]).await?;
+        let (mut people, refusals) = composer.read(&*self.host, author, &[oneid]).await?;
         let person = people.pop().flatten().ok_or_else(|| {
             Error::not_found(tagma_core::Message::new(
                 format!("no person has OneID {oneid}"),
@@ -130,7 +172,7 @@ impl Engine {
             None => composer.variant(person.oneid, &composer.layer(&person)),
         };
         Ok(Sample {
-            veto: sharing_veto(&unshared, &person),
+            veto: refusal_veto(&refusals, &person),
             composer,
             person,
             variant,
@@ -156,8 +198,10 @@ impl Engine {
         let mut pages = self.host.scan(author, audience, &composer.fields).await?;
         while let Some(mut people) = pages.try_next().await? {
             let page = Vec::from_iter(&mut people);
-            let unshared = composer.apply_purposes(&*self.host, page).await?;
-            let mut shared = people.iter().filter(|one| !unshared.contains(&one.oneid));
+            let refusals = composer.apply_purposes(&*self.host, page).await?;
+            let mut shared = people
+                .iter()
+                .filter(|one| !refusals.contains_key(&one.oneid));
             if let Some(person) = shared.find(renders).or(people.first()) {
                 return Ok(person.oneid);
             }

@@ -66,6 +66,7 @@ impl Sender {
         let shared = engine
             .lock_shared_limits(channel, !pools.is_empty())
             .await?;
+        engine.find_orphans(channel, shared.is_some()).await?;
         self.supply.refresh(engine, pools).await?;
         let mut ledger = engine.lock_ledger(gate.id).await?;
         let next = self.candidates.iter().take(examined.max(100));

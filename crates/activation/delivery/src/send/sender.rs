@@ -14,13 +14,14 @@ use tagma_core::{
 use super::{
     Composer, PerMessage,
     call::Health,
-    gate::{Gate, sharing_veto},
+    gate::{Gate, refusal_veto},
     withdraw::Withdrawal,
 };
 use crate::{
     Engine, Outcome, Person, READ_PEOPLE_MAX, Result,
     campaign::{StepEvents, StepRules},
     channel::OpenChannel,
+    consent::data_version,
     coupon::Supply,
     delivery::{Delivery, Header},
     erasure::is_placeholder,
@@ -63,6 +64,8 @@ pub(crate) struct Sender {
     /// The candidates of the last read that are in the current round, or are suspects.
     pub(super) taken: Vec<Candidate>,
     read_at: i64,
+    /// The state of the consent columns before the last read.
+    consent_version: Vec<u64>,
     pub(super) read_people: usize,
     step_rules: StepRules,
     pub(super) step_events: StepEvents,
@@ -96,6 +99,9 @@ impl Sender {
         let (is_frozen, waiting) = {
             let mut ledger = engine.lock_current_ledger(id).await?;
             self.apply_requests(&mut ledger, &header, engine.tick());
+            if let Some(expires) = header.spec.expires {
+                ledger.expire(expires, engine.tick());
+            }
             let is_waiting = |position: u64| ledger.entry(position as u32).is_waiting();
             self.isolation.retain_suspects(is_waiting);
             (
@@ -160,8 +166,14 @@ impl Sender {
         if let Some(problem) = self.coupon_problem(engine, &gate).await? {
             return Ok(Next::Wait(now + MICROS_PER_SECOND, problem));
         }
-        if self.candidates.is_empty() || now - self.read_at > READ_LIFETIME {
+        let consent_version = data_version(&*engine.host);
+        let age = now - self.read_at;
+        // Grouping by content reads many people, so a busy table must not repeat it in each round.
+        let is_outdated = consent_version != self.consent_version
+            && (!composer.channel.limits.same_content || age > MICROS_PER_SECOND);
+        if self.candidates.is_empty() || age > READ_LIFETIME || is_outdated {
             self.read(engine, &header.author, &gate).await?;
+            self.consent_version = consent_version;
         }
         let round = self.reserve(engine, &mut gate).await?;
         let was_probing = self.isolation.is_probing();
@@ -336,22 +348,28 @@ impl Sender {
             (positions, listed)
         };
         let aliases = engine.host.aliases(&listed).await?;
-        let (people, unshared) = gate.composer.read(&*engine.host, author, &listed).await?;
+        let (people, refusals) = gate.composer.read(&*engine.host, author, &listed).await?;
         let events = self.step_events.read(engine, gate.id, &positions, &aliases);
         let mut events = events.await?;
         let (rules, channel) = (&mut self.step_rules, &gate.composer.channel);
         let vetoes = rules.check(engine, gate.id, channel, &people, &events);
         let vetoes = vetoes.await?;
+        let unmeasured = engine
+            .measurement_vetoes(gate.id, gate.is_alert, &people)
+            .await?;
         let candidates = people.into_iter().zip(aliases).enumerate();
-        let mut candidates =
-            Vec::from_iter(candidates.map(|(index, (person, aliases))| Candidate {
+        let mut candidates = Vec::from_iter(candidates.map(|(index, (person, aliases))| {
+            Candidate {
                 position: positions[index],
                 listed: listed[index],
-                veto: vetoes[index].or_else(|| sharing_veto(&unshared, person.as_ref()?)),
+                veto: vetoes[index]
+                    .or(unmeasured[index])
+                    .or_else(|| refusal_veto(&refusals, person.as_ref()?)),
                 person,
                 event: std::mem::take(&mut events[index].properties),
                 aliases: aliases.len(),
-            }));
+            }
+        }));
         if limits.same_content {
             candidates.sort_by_cached_key(|one| {
                 let message = PerMessage {

@@ -3,7 +3,7 @@
 use tagma_channels::{
     ContentTemplate, EventProperties, LinkBuilder, MessageValues, TemplateInputs,
 };
-use tagma_core::{Value, message};
+use tagma_core::{Value, catalog::BUSINESS_EVENTS_LEVEL, message};
 
 use super::Composer;
 use crate::{Engine, Error, Result, spec::DeliverySpec};
@@ -81,6 +81,11 @@ impl Engine {
         let inputs = spec.inputs();
         if !inputs.is_empty() {
             self.require_journeys_level("a message with a coupon, a link or an event's property")?;
+        }
+        for (_, source) in spec.templates() {
+            if ContentTemplate::has_labels(source) {
+                self.require_level(BUSINESS_EVENTS_LEVEL, "the filter `label`")?;
+            }
         }
         let mut pools = inputs.coupons.iter();
         pools.try_for_each(|name| self.coupon_pool(name).map(drop))

@@ -1,4 +1,5 @@
-//! Withdraws the messages of a cancelled send that still await staff, such as WeCom tasks.
+//! Withdraws messages that still await staff, such as WeCom tasks: those of a cancelled or
+//! paused send, and those that share a task with a person who has refused or been erased.
 //!
 //! WeCom reports no results of a cancelled task, so a task is looked up first. If the result of the
 //! cancellation is lost, the repeated look-up finds nothing, and its people become unknown.
@@ -10,8 +11,10 @@ use tagma_core::{ErrorKind, Message, message};
 
 use super::receipts::{TASK_PERIOD, rebuild_batch};
 use crate::{
-    Engine, Error, Outcome, Result,
-    delivery::Delivery,
+    Engine, Error, Outcome, READ_PEOPLE_MAX, Result,
+    consent::{Medium, refusing},
+    delivery::{Delivery, Header},
+    erasure::is_placeholder,
     job::{Next, backoff, micros},
     ledger::{Entry, Ledger},
     reason,
@@ -66,6 +69,74 @@ impl Withdrawal {
         );
         Next::Wait(self.not_before, self.problem.clone())
     }
+}
+
+impl Engine {
+    /// Cancels each task with a person who must no longer get it. Its unsent people pass the gate
+    /// again, which gives the others a new task.
+    pub(crate) async fn reissue_refused_tasks(&self) -> Result<()> {
+        self.reissue_tasks(|_| true).await
+    }
+
+    /// Cancels the tasks of sends that a user has paused. Resuming creates new ones.
+    pub(crate) async fn recall_paused_tasks(&self) -> Result<()> {
+        self.reissue_tasks(is_paused_by_user).await
+    }
+
+    async fn reissue_tasks(&self, keep: fn(&Header) -> bool) -> Result<()> {
+        let mut result = Ok(());
+        let deliveries = self.deliveries(|header| header.cancelled_at.is_none() && keep(header))?;
+        for delivery in deliveries {
+            let is_recent = self.host.now() - delivery.progress.last_sent_at <= TASK_PERIOD;
+            if is_recent && delivery.count(Outcome::AwaitingStaff) > 0 {
+                result = result.and(reissue(self, &delivery).await);
+            }
+        }
+        result
+    }
+}
+
+fn is_paused_by_user(header: &Header) -> bool {
+    header.paused.as_deref() == Some("")
+}
+
+async fn reissue(engine: &Engine, delivery: &Delivery) -> Result<()> {
+    let host = &*engine.host;
+    let channel = match engine.open_channel(&delivery.header.spec.channel) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+        other => other?,
+    };
+    let waiting = {
+        let ledger = engine.lock_ledger(&delivery.id).await?;
+        let entries = ledger.entries().iter().copied().filter(awaits_staff);
+        Vec::from_iter(entries.filter(|one| ledger.batches().contains_key(&one.time)))
+    };
+    let erased = host.erased().await?;
+    let mut times = BTreeSet::new();
+    for chunk in waiting.chunks(READ_PEOPLE_MAX) {
+        if is_paused_by_user(&delivery.header) {
+            times.extend(chunk.iter().map(|one| one.time));
+            continue;
+        }
+        let mut oneids = Vec::from_iter(chunk.iter().map(|one| one.oneid));
+        oneids.retain(|oneid| !is_placeholder(*oneid) && !erased.contains(*oneid));
+        let mut refused = engine.opted_out(&channel, &oneids).await?;
+        if !delivery.header.spec.service {
+            refused.extend(refusing(host, Medium::of(channel.kind), &oneids).await?);
+        }
+        let allowed = &BTreeSet::from_iter(oneids) - &BTreeSet::from_iter(refused);
+        times.extend(
+            chunk
+                .iter()
+                .filter(|one| !allowed.contains(&one.oneid))
+                .map(|one| one.time),
+        );
+    }
+    for time in times {
+        withdraw(engine, delivery, time, false).await?;
+        engine.lock_ledger(&delivery.id).await?.save(engine).await?;
+    }
+    Ok(())
 }
 
 fn awaits_staff(entry: &Entry) -> bool {
@@ -138,7 +209,13 @@ async fn withdraw(engine: &Engine, delivery: &Delivery, time: i64, is_overdue: b
     let mut ledger = engine.lock_ledger(&delivery.id).await?;
     let now = engine.tick();
     for position in unsent {
-        conclude(&mut ledger, position, Outcome::Skipped, now);
+        let old = ledger.entry(position);
+        if delivery.header.cancelled_at.is_none() && awaits_staff(&old) {
+            let again = Entry::pending(old.oneid, old.attempt.wrapping_add(1).max(1));
+            ledger.set(position, again, Some(now));
+        } else {
+            conclude(&mut ledger, position, Outcome::Skipped, now);
+        }
     }
     for (position, _) in entries {
         conclude(&mut ledger, position, Outcome::Unknown, now);

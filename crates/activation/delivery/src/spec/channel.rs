@@ -112,7 +112,7 @@ impl TagAlertRoutes {
     }
 }
 
-/// A daily period in the cluster's time zone. It may span midnight.
+/// A daily period. It may span midnight.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct QuietHours {
@@ -120,6 +120,9 @@ pub struct QuietHours {
     pub from: String,
     /// End, as `HH:MM`.
     pub to: String,
+    /// IANA name of their time zone. `None`: the cluster's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timezone: Option<String>,
 }
 
 /// The maximum number of messages to one person in any period.
@@ -156,6 +159,22 @@ impl ChannelDocument {
     /// The document as a JSON object.
     pub fn to_json(&self) -> String {
         crate::codec::to_json(self)
+    }
+
+    /// Rejects keys that nodes at this feature level cannot read.
+    pub fn check_level(&self, level: u32) -> Result<()> {
+        if self
+            .quiet_hours
+            .iter()
+            .all(|hours| hours.timezone.is_none())
+        {
+            return Ok(());
+        }
+        Error::require_level(
+            "`timezone`",
+            tagma_core::catalog::BUSINESS_EVENTS_LEVEL,
+            level,
+        )
     }
 
     /// The description of its kind.
@@ -208,6 +227,9 @@ impl ChannelDocument {
         tagma_channels::validate_settings(&self.kind, &self.settings)?;
         let is_source = |text: &String| text.splitn(2, '.').all(|part| Name::new(part).is_ok());
         let hours = self.quiet_hours.as_ref();
+        if let Some(name) = hours.and_then(|hours| hours.timezone.as_ref()) {
+            tagma_core::time::zone(name).map_err(|error| Error::invalid(error.to_string()))?;
+        }
         let problem = if kind.needs_address() && self.address.is_none() {
             message!(
                 "address_required",
@@ -275,8 +297,10 @@ impl QuietHours {
         Some((parse(&self.from)?, parse(&self.to)?)).filter(|(from, to)| from != to)
     }
 
-    /// The end of the quiet hours, if `time` is within them.
+    /// The end of the quiet hours, if `time` is within them. `zone` is the cluster's.
     pub fn end(&self, time: i64, zone: Zone) -> Option<i64> {
+        let own = self.timezone.as_deref().map(tagma_core::time::zone);
+        let zone = own.and_then(|own| own.ok()).unwrap_or(zone);
         let (from, to) = self.bounds()?;
         let local = utc_to_local(time, zone).ok()?;
         let length = (to - from).rem_euclid(MICROS_PER_DAY);

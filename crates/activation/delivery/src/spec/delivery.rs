@@ -46,10 +46,19 @@ pub struct DeliverySpec {
     /// What counts as a conversion.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub goal: Option<Goal>,
+    /// Whether people who have reached the goal since the send was created are skipped.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub skip_converted: bool,
     /// When the audience is frozen and sending begins. Without an offset, it is in the cluster's
     /// time zone. `None`: immediately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub send_at: Option<String>,
+    /// How long a message may wait to be sent, from `send_at` or else from its creation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires: Option<Span>,
+    /// Whether it is a service message, such as a reminder, which consent columns do not block.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub service: bool,
     /// Sync: name of the outside set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub set: Option<String>,
@@ -84,12 +93,12 @@ pub struct Variant {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Goal {
-    /// A table with a time column.
+    /// A business event, or a table with a time column.
     pub table: String,
     /// Condition on its rows. `None`: every row counts.
     #[serde(default, rename = "where", skip_serializing_if = "Option::is_none")]
     pub filter: Option<String>,
-    /// The numeric column that is summed as revenue.
+    /// The numeric column that is summed as revenue. `None`: a business event's net amount.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
     /// How long after the message a row counts. The default is 7 days.

@@ -10,6 +10,7 @@ use super::members::{Members, Presence, member_key};
 use crate::{
     Consent, Engine, Result,
     channel::{Identity, OpenChannel, Recipient},
+    consent::{Medium, refusing},
     delivery::Delivery,
     reason,
     storage::AddressHash,
@@ -55,6 +56,7 @@ pub(crate) async fn scan_people(
     channel: &OpenChannel,
     mut visit: impl FnMut(Verdict) + Send,
 ) -> Result<()> {
+    let control = engine.control_group()?;
     let consent = engine.consent(channel.name()).await?;
     let mut pages = engine
         .host
@@ -64,9 +66,17 @@ pub(crate) async fn scan_people(
         let aliases = engine.aliases_of(&people).await?;
         let oneids = Vec::from_iter(people.iter().map(|person| person.oneid));
         let unshared = channel.document.unshared(&*engine.host, &oneids).await?;
+        let refusing = refusing(&*engine.host, Medium::All, &oneids).await?;
         for (person, aliases) in people.iter().zip(&aliases) {
             let verdict = if unshared.contains(&person.oneid) {
                 Err(reason::SHARING_REFUSED)
+            } else if control
+                .as_ref()
+                .is_some_and(|group| group.contains(person.oneid))
+            {
+                Err(reason::CONTROL_GROUP)
+            } else if refusing.contains(&person.oneid) {
+                Err(reason::NO_CONSENT)
             } else {
                 consent.admit(channel, person, aliases)
             };
@@ -102,7 +112,13 @@ async fn scan_members(
                 staff,
             });
         }
-        Err((reason::OPTED_OUT | reason::SHARING_REFUSED, oneid)) => drop(opted_out.insert(oneid)),
+        Err((
+            reason::OPTED_OUT
+            | reason::NO_CONSENT
+            | reason::CONTROL_GROUP
+            | reason::SHARING_REFUSED,
+            oneid,
+        )) => drop(opted_out.insert(oneid)),
         _ => {}
     };
     scan_people(engine, author, audience, channel, visit_person).await?;

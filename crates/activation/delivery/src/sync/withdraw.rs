@@ -1,5 +1,5 @@
 //! Removes members from an outside set outside the runs of a sync: erased people, and people who
-//! refuse sharing. It also covers completed and cancelled syncs, whose sets still exist.
+//! have refused. It also covers completed and cancelled syncs, whose sets still exist.
 //!
 //! A member's address is deleted only after the removal has been published. A new leader therefore
 //! finds the member again, and repeats the removal.
@@ -17,8 +17,9 @@ use super::{
     members::{Members, Presence, StoredMember, member_key},
 };
 use crate::{
-    DeliveryState, Engine, ErasedPeople, Error, READ_PEOPLE_MAX, Result,
-    channel::{OpenChannel, Usage, has_restored_tokens},
+    Consent, DeliveryState, Engine, ErasedPeople, Error, READ_PEOPLE_MAX, Result,
+    channel::{CONSENT_PREFIX, OpenChannel, Usage, has_restored_tokens},
+    consent::{Medium, data_version, refusing},
     delivery::Delivery,
     job::{backoff, micros, rate_limited},
     storage::AddressHash,
@@ -149,6 +150,42 @@ impl Engine {
                 let slot = self.set_slot(&set.path());
                 withdrawals.entry(set).or_default().add(slot, found, false);
             }
+        }
+        Ok(())
+    }
+
+    /// Schedules the removal of the members who have opted out, or refuse in a consent column.
+    pub(crate) async fn find_refusing_members(&self, set: &SetName) -> Result<()> {
+        let host = &*self.host;
+        let has_choices = host
+            .record(&format!("{CONSENT_PREFIX}{}", set.channel))
+            .is_some();
+        let has_refusals = has_choices || !data_version(host).is_empty();
+        if !has_refusals || !self.has_sync_channel(set) {
+            return Ok(());
+        }
+        let channel = self.open_channel(&set.channel)?;
+        let book = self.consent(channel.name()).await?;
+        let mut withdrawals = self.withdrawals.lock().await;
+        let members = self.lock_members(set).await?;
+        let people = members.people().await?;
+        let mut found = Vec::new();
+        for chunk in people.chunks(READ_PEOPLE_MAX) {
+            let oneids = Vec::from_iter(chunk.iter().map(|one| one.1));
+            let mut refusing = refusing(host, Medium::All, &oneids).await?;
+            refusing.extend(self.opted_out(&channel, &oneids).await?);
+            let is_out = |member: Member| {
+                book.of_address(&channel, &member.address) == Some(Consent::OptedOut)
+            };
+            for one in chunk {
+                if refusing.contains(&one.1) || members.get(one.0)?.is_some_and(is_out) {
+                    found.push((one.0, one.1));
+                }
+            }
+        }
+        if !found.is_empty() {
+            let withdrawal = withdrawals.entry(set.clone()).or_default();
+            withdrawal.add(self.set_slot(&set.path()), found, false);
         }
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! Staff tasks: follow-ups that campaigns assign to a user or a store.
 
 mod erase;
+mod goal;
 mod model;
 mod phone;
 mod service;

@@ -33,7 +33,8 @@ pub struct Task {
     pub created: i64,
     /// When it is due.
     pub due: Option<i64>,
-    /// One of [`TASK_OUTCOMES`], or empty while the task is open.
+    /// One of [`TASK_OUTCOMES`], `goal` if the person has reached the goal, or empty
+    /// while the task is open.
     pub outcome: String,
     /// The note recorded with the outcome, or empty.
     pub note: String,
@@ -80,13 +81,14 @@ impl TaskViewer {
         self.may_reveal || is_assignee && !self.own_campaigns.contains(&task.campaign)
     }
 
-    /// Whether a query lists a task. Staff who belong to no store list a store's tasks by its name.
+    /// Whether a query may list a task. Staff of no store list a store's tasks by its name.
     pub(super) fn lists(&self, task: &Task, query: &TaskQuery) -> bool {
         let is_wanted = match query.assignee.as_str() {
             "" => self.sees_all || self.has_scope || self.is_own(task) || task.assignee.is_empty(),
             assignee => task.assignee == assignee,
         };
-        is_wanted && task.completed.is_some() == query.completed && self.is_assigned(task)
+        // The goal may have completed a task that is stored as open.
+        is_wanted && (query.completed || task.completed.is_none()) && self.is_assigned(task)
     }
 
     fn is_of_user(&self, task: &Task) -> bool {

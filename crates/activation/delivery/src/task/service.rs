@@ -68,13 +68,6 @@ impl Engine {
             tasks.extend(journals[key].items().iter().filter(matches).cloned());
         }
         drop(journals);
-        tasks.sort_by_key(|task| {
-            (
-                Reverse(task.completed),
-                task.due.unwrap_or(i64::MAX),
-                task.created,
-            )
-        });
         let oneids = Vec::from_iter(tasks.iter().map(|task| task.oneid));
         let people = self.task_people(viewer, &oneids).await?;
         let limit = if query.limit == 0 {
@@ -86,10 +79,19 @@ impl Engine {
             .into_iter()
             .zip(&people)
             .filter_map(|(task, oneid)| oneid.map(|oneid| Task { oneid, ..task }));
-        Ok(TaskList {
-            tasks: visible.take(limit as usize).collect(),
-            total: people.iter().flatten().count() as u64,
-        })
+        let mut tasks = Vec::from_iter(visible);
+        self.close_converted(&mut tasks).await;
+        tasks.retain(|task| task.completed.is_some() == query.completed);
+        tasks.sort_by_key(|task| {
+            (
+                Reverse(task.completed),
+                task.due.unwrap_or(i64::MAX),
+                task.created,
+            )
+        });
+        let total = tasks.len() as u64;
+        tasks.truncate(limit as usize);
+        Ok(TaskList { tasks, total })
     }
 
     /// One task, with the current OneID of its person.
@@ -107,7 +109,9 @@ impl Engine {
         drop(journals);
         let task = task.ok_or_else(|| missing(id))?;
         let oneid = self.visible_person(viewer, &task).await?;
-        Ok(Task { oneid, ..task })
+        let mut task = Task { oneid, ..task };
+        self.close_converted(std::slice::from_mut(&mut task)).await;
+        Ok(task)
     }
 
     /// Records the outcome of a task, and its row. Repeating the call changes nothing.

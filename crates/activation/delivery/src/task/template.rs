@@ -44,6 +44,14 @@ fn render(
 }
 
 impl TaskTemplate {
+    /// Gives the filter `label` the labels of the cluster's tags.
+    pub(crate) fn with_labels(mut self, host: &dyn Host) -> Self {
+        let labels = |tag: &str| host.value_labels(tag);
+        self.reason = self.reason.with_labels(&labels);
+        self.text = self.text.map(|text| text.with_labels(&labels));
+        self
+    }
+
     /// Compiles a stored step, whose timestamps are shown in `zone`.
     pub(crate) fn compile(spec: &TaskSpec, zone: Zone) -> Result<Self> {
         let text = (!spec.text.is_empty()).then(|| plain_text("text", &spec.text, zone));

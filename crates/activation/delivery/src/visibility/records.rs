@@ -125,7 +125,10 @@ pub(super) fn exists(catalog: &Catalog, object: &DataObject) -> bool {
             let table = catalog.table_at(table.as_str(), now);
             table.is_some_and(|table| table.column(name.as_str()).is_some())
         }
-        DataObject::Table(_) | DataObject::Segment(_) | DataObject::Template(_) => false,
+        DataObject::Table(_)
+        | DataObject::Segment(_)
+        | DataObject::Metric(_)
+        | DataObject::Template(_) => false,
     }
 }
 

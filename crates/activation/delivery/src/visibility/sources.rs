@@ -43,7 +43,7 @@ impl SourceInputs {
     pub(super) fn has_unknown(&self, catalog: &Catalog) -> bool {
         let now = catalog.applied;
         let lacks_tag = |name: &Name| catalog.tag_called(name.as_str(), now).is_none();
-        let lacks_table = |name: &Name| catalog.table_at(name.as_str(), now).is_none();
+        let lacks_table = |name: &Name| catalog.table_or_view_at(name.as_str(), now).is_none();
         let lacks_segment = |name: &Name| catalog.segment_at(name.as_str(), now).is_none();
         let lacks_list = |name: &Name| catalog.list_at(name.as_str(), now).is_none();
         self.exprs.iter().any(|expr| {

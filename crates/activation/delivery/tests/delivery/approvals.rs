@@ -308,3 +308,47 @@ async fn an_approval_does_not_cover_a_redefined_segment() {
     approve().await;
     assert_eq!(sent(&cluster), 12);
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_limit_applies_to_the_sum_of_an_authors_sends_in_a_day() {
+    let cluster = cluster_of(0, 3).await;
+    set_limit(&cluster, Some(5)).await;
+    cluster.finished(&cluster.deliver(json!({})).await).await;
+    let second = cluster.deliver(json!({"title": "second"})).await;
+    sleep(SETTLE).await;
+    let own = review_send(&cluster, &second, review("ann", 3)).await;
+    assert_eq!(
+        (own, sent(&cluster)),
+        (Some(ErrorKind::PermissionDenied), 3)
+    );
+    cluster.skip(DAY).await;
+    cluster
+        .finished(&cluster.deliver(json!({"title": "third"})).await)
+        .await;
+    assert_eq!(sent(&cluster), 6);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_approval_does_not_cover_a_changed_tag_or_channel() {
+    for changes_channel in [false, true] {
+        let cluster = cluster_of(0, 6).await;
+        set_limit(&cluster, Some(5)).await;
+        let id = cluster.deliver(json!({"send_at": TOMORROW})).await;
+        assert_eq!(review_send(&cluster, &id, review("bo", 6)).await, None);
+        if changes_channel {
+            cluster
+                .channel("main", json!({"require_opt_in": true}))
+                .await;
+        } else {
+            cluster
+                .people()
+                .inputs
+                .insert("tag tier".into(), "new".into());
+        }
+        cluster.skip(DAY).await;
+        assert_eq!(
+            summary(cluster.view(&id).approval),
+            ("pending", Some(ApprovalCause::Redefinition), 6)
+        );
+    }
+}

@@ -123,10 +123,16 @@ async fn an_unsubscribe_link_is_signed_and_follows_its_person() {
                 "A"
             },
         );
-        assert!(cluster.engine().unsubscribe(&changed).await.is_err());
-        assert!(cluster.engine().unsubscribe(&token[..index]).await.is_err());
+        assert!(cluster.engine().unsubscribe(&changed, false).await.is_err());
+        assert!(
+            cluster
+                .engine()
+                .unsubscribe(&token[..index], false)
+                .await
+                .is_err()
+        );
     }
-    cluster.engine().unsubscribe(token).await.unwrap();
+    cluster.engine().unsubscribe(token, false).await.unwrap();
     cluster.restart();
     // The survivor's tag no longer shows the address that opted out.
     cluster.people().merge(0, 1);
@@ -204,4 +210,21 @@ async fn an_opt_out_covers_every_spelling_of_its_address() {
         let expected = Vec::from_iter((!is_same).then_some(stored));
         assert_eq!(reached(&cluster).await, expected, "{stored}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_unsubscribe_link_can_stop_all_channels() {
+    let cluster = slow_cluster(2).await;
+    cluster.channel("other", json!({})).await;
+    let spec = json!({"channel": "other", "content": {"text": "{{ unsubscribe_url }}"}});
+    cluster.finished(&cluster.deliver(spec).await).await;
+    let url = cluster.service().received[0]
+        .1
+        .content
+        .text("text")
+        .to_owned();
+    let token = url.rsplit('/').next().unwrap();
+    cluster.engine().unsubscribe(token, true).await.unwrap();
+    cluster.restart();
+    assert_eq!(reached(&cluster).await, [address(1)]);
 }

@@ -244,7 +244,7 @@ async fn an_old_link_opts_out_the_address_without_its_oneid() {
     let through = cluster.people().erase(0);
     purge(&cluster, through, false).await;
     let token = message.content.text("text").rsplit('/').next().unwrap();
-    cluster.engine().unsubscribe(token).await.unwrap();
+    cluster.engine().unsubscribe(token, false).await.unwrap();
     assert!(!has_oneid(&cluster, 0));
     cluster.people().add_contact(1, &address(0), "amy");
     let id = cluster.deliver(json!({})).await;

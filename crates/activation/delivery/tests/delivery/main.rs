@@ -17,6 +17,7 @@ mod expiry;
 mod formats;
 mod holdout;
 mod host;
+mod lateness;
 mod limits;
 mod links;
 mod model;

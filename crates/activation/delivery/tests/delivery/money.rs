@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use serde_json::{Value as Json, json};
 use tagma_core::OneId;
-use tagma_delivery::report::{Estimate, Metric, Report, Verdict};
+use tagma_delivery::report::{Estimate, Metric, ProgramReport, Report, ReportOptions, Verdict};
 use tokio::time::sleep;
 
 use crate::{
@@ -292,4 +292,101 @@ async fn the_intervals_of_a_send_cover_known_effects_in_90_to_99_of_100_runs() {
 #[tokio::test(start_paused = true)]
 async fn the_intervals_of_a_split_cover_known_effects_in_90_to_99_of_100_runs() {
     check_coverage(true).await;
+}
+
+async fn program_report(cluster: &Cluster) -> ProgramReport {
+    let engine = cluster.engine();
+    let all = engine.marketing_deliveries(0).unwrap();
+    let goal = serde_json::from_value(goal()).unwrap();
+    engine.program_report("ann", &all, &goal, 0).await.unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn totals_credit_an_order_once_to_the_last_message_before_it() {
+    let cluster = cluster_of(0, 4).await;
+    let mut ids = Vec::new();
+    for (person, amount) in [(0, 10.0), (1, 200.0)] {
+        let id = cluster.deliver(json!({"goal": goal()})).await;
+        cluster.finished(&id).await;
+        sleep(SETTLE).await;
+        buy(&cluster, oneid(person), amount);
+        sleep(SETTLE).await;
+        ids.push(id);
+    }
+    let first = send_report(&cluster, &ids[0]).await;
+    assert_eq!((first.days[0].converted, first.days[0].revenue), (2, 210.0));
+    let ProgramReport { sources, total, .. } = program_report(&cluster).await;
+    assert_eq!(
+        (total.reached, total.converted, total.revenue),
+        (4, 2, 210.0)
+    );
+    let credited = Vec::from_iter(sources.iter().map(|one| (&one.delivery, one.revenue)));
+    assert_eq!(credited, [(&ids[1], 200.0), (&ids[0], 10.0)]);
+
+    cluster.skip(2 * DAY).await;
+    buy(&cluster, oneid(2), 5.0);
+    let options = ReportOptions {
+        goal: serde_json::from_value(json!({"table": "orders", "within": "7d"})).unwrap(),
+        with_branches: false,
+    };
+    let longer = cluster
+        .engine()
+        .delivery_report_with("ann", &ids[0], &options)
+        .await
+        .unwrap();
+    assert_eq!(longer.total.converted.count, 3);
+    assert_eq!(longer.total.converted.expr, "");
+    assert_eq!(send_report(&cluster, &ids[0]).await.total, first.total);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_control_group_gets_no_marketing_and_shows_its_effect() {
+    let cluster = cluster_of(0, 400).await;
+    for number in 0..400 {
+        let days = if number < 200 { 10 } else { 200 };
+        let time = cluster.now() - days * tagma_core::time::MICROS_PER_DAY;
+        cluster
+            .people()
+            .goal_events
+            .push((oneid(number), time, 1.0));
+    }
+    assert!(cluster.engine().set_control_group(51.0).await.is_err());
+    for (text, service) in [("a", false), ("b", false), ("c", true)] {
+        cluster.engine().set_control_group(25.0).await.unwrap();
+        let id = cluster
+            .deliver(json!({"content": {"text": text}, "service": service}))
+            .await;
+        cluster.finished(&id).await;
+        cluster.restart();
+    }
+    let [a, b, c] = ["a", "b", "c"].map(|text| recipients(&cluster, text));
+    assert!(a == b && (250..350).contains(&a.len()) && c.len() == 400);
+    // Active customers buy anyway, and dormant ones only after a message.
+    for number in (0..400).filter(|number| *number < 200 || a.contains(number)) {
+        buy(&cluster, oneid(number), 10.0);
+    }
+    let (_, measures) = program_report(&cluster).await.control.unwrap();
+    assert_eq!(
+        [measures[0].values, measures[1].values],
+        [[1.0, 1.0], [1.0, 0.0]]
+    );
+    assert_eq!(measures[2].people, [a.len() as u64, 400 - a.len() as u64]);
+    let is_clear = Vec::from_iter(measures.iter().map(|one| one.difference.unwrap().low > 0.0));
+    assert_eq!(is_clear, [false, true, true]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_waiting_send_can_skip_those_who_have_bought() {
+    let cluster = cluster_of(0, 4).await;
+    cluster
+        .channel("main", json!({"rate": [{"people": 2, "per": "1h"}]}))
+        .await;
+    let id = cluster
+        .deliver(json!({"content": {"text": "a"}, "goal": goal(), "skip_converted": true}))
+        .await;
+    sleep(SETTLE).await;
+    buy(&cluster, oneid(3), 10.0);
+    cluster.skip(DAY).await;
+    cluster.finished(&id).await;
+    assert_eq!(recipients(&cluster, "a"), [0, 1, 2]);
 }

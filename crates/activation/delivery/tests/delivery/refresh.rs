@@ -1,6 +1,7 @@
 //! Sends and campaigns that start while the tags of their audience are being refreshed.
 
 use serde_json::json;
+use tagma_delivery::Action;
 use tokio::time::sleep;
 
 use crate::{
@@ -33,4 +34,22 @@ async fn a_campaign_takes_its_audience_after_the_refresh() {
     cluster.people().is_refreshing = false;
     sleep(SETTLE).await;
     assert_eq!(recipients(&cluster, "a"), [0, 1, 2, 10]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_failed_run_pauses_until_the_user_resumes() {
+    let cluster = cluster_of(0, 3).await;
+    cluster.people().failed_tag = Some("tier".to_owned());
+    let id = cluster.deliver(json!({})).await;
+    start(&cluster, json!({})).await;
+    sleep(SETTLE).await;
+    assert!(cluster.view(&id).problem.contains("`tier` failed"));
+    assert!(info(&cluster).problem.contains("`tier` failed"));
+    assert!(cluster.service().calls.is_empty());
+    let engine = cluster.engine();
+    engine.control_delivery(&id, Action::Resume).await.unwrap();
+    engine.control_campaign("ann", "c", "resume").await.unwrap();
+    sleep(SETTLE).await;
+    assert_eq!(summary(&cluster.view(&id)), "accepted 3");
+    assert_eq!(info(&cluster).entered, 3);
 }

@@ -282,3 +282,17 @@ async fn an_addition_is_not_repeated_after_an_opt_out() {
     let added = Vec::from_iter(added.into_iter().map(|member| member.address));
     assert_eq!(added, [0, 2].map(address));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_set_that_was_synced_once_loses_a_member_who_opts_out() {
+    let cluster = sync_cluster(0, 3).await;
+    cluster.finished(&cluster.deliver(spec(None)).await).await;
+    set_vip(&cluster, [1], false);
+    cluster
+        .engine()
+        .set_consent("", "main", Consent::OptedOut, &[address(0)], &[])
+        .await
+        .unwrap();
+    until(|| outside(&cluster).len() < 3).await;
+    assert_eq!(outside(&cluster), BTreeSet::from([address(1), address(2)]));
+}

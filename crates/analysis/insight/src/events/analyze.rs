@@ -4,32 +4,44 @@ use std::cmp::Reverse;
 
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, Value,
-    insight::{EventCell, EventMeasure, EventQuery, EventSpec, EventTally, TallySpec, VALUES_MAX},
+    business_event::ResolvedMetric,
+    insight::{
+        EventCell, EventFigure, EventMeasure, EventQuery, EventSpec, EventTally, SeriesKind,
+        TallySpec,
+    },
     message,
-    segment::{Expr, ExpressionInput, Key, KeyCuts, Warning},
-    time::{self, local_date},
+    segment::{Bound, Expr, ExpressionInput, Key, KeyCuts, Warning},
+    time::{self, Zone, local_date},
 };
 
 use super::{
     calendar::{Range, out_of_range, ranges},
-    plan::plan,
-    series::{Series, SeriesBuilder, SeriesKind},
+    coverage::{Coverage, align},
+    event_plan,
+    plan::{Operand, Plan, bind_error, invalid},
+    series::{Series, SeriesBuilder},
+    split::{is_event, split_tag},
+    table_plan::TableRows,
 };
-use crate::{Error, Host, PreparedQuery, Result};
+use crate::{Error, Host, PreparedQuery, Result, Snapshot};
 
 const GROUPS_DEFAULT: u32 = 10;
 
 /// The result of an event analysis.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub struct EventAnalysis {
     /// The requested range.
     pub range: Range,
     /// The previous range, if it is compared.
     pub previous: Option<Range>,
-    /// All rows.
+    /// The time that the data covers, if the previous range is compared and there are rows.
+    pub coverage: Option<Coverage>,
+    /// All rows, for the measure or the first metric.
     pub all: Series,
-    /// The largest values of the split, then the other values, then the rows without a value.
+    /// The largest values of the split, the other values, and the rows without a value or a match.
     pub groups: Vec<Series>,
+    /// The results of each metric of the query.
+    pub metrics: Vec<MetricSeries>,
     /// The time zone of the periods.
     pub zone: String,
     /// The log index that was read.
@@ -38,6 +50,17 @@ pub struct EventAnalysis {
     pub as_of: AsOf,
     /// Warnings about the expressions and the data.
     pub warnings: Vec<Warning>,
+}
+
+/// The results of one metric.
+#[derive(Debug, Clone)]
+pub struct MetricSeries {
+    /// Its definition.
+    pub metric: ResolvedMetric,
+    /// All rows.
+    pub all: Series,
+    /// The same groups as in [`EventAnalysis::groups`].
+    pub groups: Vec<Series>,
 }
 
 /// A tally in which only `named` and NULL have a series.
@@ -58,55 +81,63 @@ pub async fn analyze(
     query: &EventQuery,
     audience: Option<ExpressionInput>,
 ) -> Result<EventAnalysis> {
-    let rows = query.checked();
-    let rows = rows.map_err(|problem| Error::new(ErrorKind::Invalid, problem))?;
+    query.check().map_err(invalid)?;
     let audience = audience.map_or(Ok(Expr::All), ExpressionInput::read)?;
     let point = &*host.snapshot().await?;
+    let metrics = query.resolve_metrics(&*point.names()).map_err(bind_error)?;
     // For the audit log, and to report errors and warnings as for any other expression.
-    let mut read = point.bind(&[&query.rows.expr, &audience])?;
+    let mut exprs = Vec::from_iter(query.rows.iter().map(|rows| rows.expr.clone()));
+    for expr in metrics.iter().flat_map(|own| query.metric_expressions(own)) {
+        if !exprs.contains(&expr) {
+            exprs.push(expr);
+        }
+    }
+    let mut read = point.bind(&Vec::from_iter(exprs.iter().chain([&audience])))?;
     let tag = Vec::from_iter(query.split_tag.iter().map(ToString::to_string));
     point.add_tags(&mut read, &tag)?;
-    let mut warnings = point.warnings(&read);
+    let mut warnings = point.warnings(&read).await;
     let zone = time::zone(point.zone()).map_err(|error| Error::wrap(error.kind(), &error))?;
-    let today = local_date(point.as_of().0, zone).map_err(out_of_range)?;
-    let mut ranges = ranges(query, today)?;
     let mut bound = point.bind_saved(&[&audience])?;
-    let plan = plan(point, query, rows, &mut bound, &mut ranges, zone)?;
+    let (plan, mut ranges, coverage) = plan(point, query, metrics, &mut bound, zone).await?;
 
     let _permit = point.admit().await?;
     let shards = point.prepare(&bound).await?;
-    let mut found = grouped(&*shards, query, plan.spec).await?;
+    let size = match query.measure {
+        EventMeasure::Average => Operand::Rows,
+        _ => plan.outputs[0].operands[0].1,
+    };
+    let mut found = grouped(&*shards, query, plan.passes[0].spec.clone(), size).await?;
+    let mut tallies = vec![found.tally];
+    for other in &plan.passes[1..] {
+        tallies.push(named_pass(&*shards, other.spec.clone(), &found.named).await?);
+    }
     // They report values that no person has, also outside a row scope.
     if bound.within.is_none() {
         warnings.append(&mut found.warnings);
     }
 
     let builder = SeriesBuilder {
-        measure: query.measure,
-        scale: plan.scale,
+        passes: &plan.passes,
+        tallies: &tallies,
         ranges: &ranges,
-        rows,
         audience: &audience,
-        split: plan.split.as_ref(),
         named: &found.named,
     };
-    let cells = |value: &Value| found.tally.groups.get(value).map_or(&[][..], Vec::as_slice);
-    let mut groups = Vec::new();
-    for value in &found.named {
-        groups.push(builder.series(SeriesKind::Value(value.clone()), cells(value))?);
-    }
-    let rest = [
-        (SeriesKind::Other, found.tally.other.as_slice()),
-        (SeriesKind::NoValue, cells(&Value::Null)),
-    ];
-    for (kind, cells) in rest {
-        if plan.split.is_some() && cells.iter().any(|cell| cell.rows > 0) {
-            groups.push(builder.series(kind, cells)?);
+    let mut metrics = Vec::new();
+    for output in &plan.outputs {
+        if let Some(metric) = output.metric.clone() {
+            metrics.push(MetricSeries {
+                metric,
+                all: builder.series(output, SeriesKind::All)?,
+                groups: builder.groups(output)?,
+            });
         }
     }
     Ok(EventAnalysis {
-        all: builder.series(SeriesKind::All, &found.tally.all)?,
-        groups,
+        all: builder.series(&plan.outputs[0], SeriesKind::All)?,
+        groups: builder.groups(&plan.outputs[0])?,
+        metrics,
+        coverage,
         range: ranges.pop().expect("the requested range is the last"),
         previous: ranges.pop(),
         zone: zone.name().to_owned(),
@@ -116,37 +147,76 @@ pub async fn analyze(
     })
 }
 
+/// Plans a checked query, and adds the tag of a split to `audience`.
+async fn plan(
+    point: &dyn Snapshot,
+    query: &EventQuery,
+    metrics: Vec<ResolvedMetric>,
+    audience: &mut Bound,
+    zone: Zone,
+) -> Result<(Plan, Vec<Range>, Option<Coverage>)> {
+    let today = local_date(point.as_of().0, zone).map_err(out_of_range)?;
+    let mut ranges = ranges(query, today)?;
+    let table = query
+        .selected()
+        .filter(|rows| !is_event(point, &rows.table));
+    let table = table.map(|rows| TableRows { point, rows });
+    let clock = match &table {
+        Some(table) => table.clock(query.time.as_ref(), zone)?,
+        None => event_plan::clock(query, zone)?,
+    };
+    let mut coverage = None;
+    if let [previous, current] = ranges.as_mut_slice() {
+        let timed = clock
+            .column
+            .table
+            .as_ref()
+            .or(query.selected().map(|rows| &rows.table));
+        let mut tables = Vec::from_iter(timed.cloned());
+        for metric in &metrics {
+            tables.extend(metric.measures.iter().map(|own| own.event.clone()));
+        }
+        tables.sort();
+        tables.dedup();
+        coverage = align(point, &tables, &clock, today, previous, current).await?;
+    }
+    let window = clock.window(&mut ranges)?;
+    let mut plan = match &table {
+        Some(table) => table.plan(query, &clock, &window)?,
+        None => event_plan::plan(point, query, metrics, &window)?,
+    };
+    if let Some(tag) = &query.split_tag {
+        let (split, named) = split_tag(point, tag, audience)?;
+        for pass in &mut plan.passes {
+            pass.spec.split = Some(split.clone());
+            pass.split = Some(named.clone());
+        }
+    }
+    Ok((plan, ranges, coverage))
+}
+
 /// One pass is enough unless the split has too many values to keep all their periods, or the
-/// distinct people of the other values are needed, which do not add up.
+/// results of the other values do not add up, as with distinct people. `size` ranks the values.
 async fn grouped(
     shards: &dyn PreparedQuery,
     query: &EventQuery,
-    mut spec: EventSpec,
+    spec: EventSpec,
+    size: Operand,
 ) -> Result<Grouped> {
     let (mut tally, warnings) = pass(shards, &spec).await?;
     let has_periods = !tally.has_too_many;
     if !has_periods {
-        let ends = |bounds: &Vec<i64>| vec![bounds[0], bounds[bounds.len() - 1]];
-        let totals = EventSpec {
-            ranges: spec.ranges.iter().map(ends).collect(),
-            ..spec.clone()
-        };
+        let totals = totals_of(&spec);
         tally = pass(shards, &totals).await?.0;
+        if tally.has_too_many {
+            return Err(too_many(&totals));
+        }
     }
-    if tally.has_too_many {
-        let problem = message!(
-            "events_too_many_values",
-            "the split has more than {limit} distinct values: choose another, or filter the rows",
-            limit = VALUES_MAX,
-        );
-        return Err(Error::new(ErrorKind::Invalid, problem));
-    }
-    let mut named = ranked(&tally, query.measure);
+    let mut named = ranked(&tally, size, 1 + spec.figures.len());
     let groups = query.groups.unwrap_or(GROUPS_DEFAULT) as usize;
     let others = named.split_off(groups.min(named.len()));
-    if !has_periods || (spec.counts_people && others.len() > 1) {
-        spec.named = Some(named.clone());
-        tally = pass(shards, &spec).await?.0;
+    if !has_periods || (!spec.is_additive() && others.len() > 1) {
+        tally = named_pass(shards, spec, &named).await?;
     } else {
         for series in others.iter().filter_map(|value| tally.groups.get(value)) {
             EventCell::add_series(&mut tally.other, series);
@@ -159,19 +229,56 @@ async fn grouped(
     })
 }
 
+/// The same request with one period per range.
+fn totals_of(spec: &EventSpec) -> EventSpec {
+    let ends = |bounds: &Vec<i64>| vec![bounds[0], bounds[bounds.len() - 1]];
+    EventSpec {
+        ranges: spec.ranges.iter().map(ends).collect(),
+        others: spec.others.iter().map(totals_of).collect(),
+        ..spec.clone()
+    }
+}
+
+fn too_many(spec: &EventSpec) -> Error {
+    if spec
+        .figures
+        .iter()
+        .any(|own| matches!(own, EventFigure::Distinct(_)))
+    {
+        return invalid(message!(
+            "events_too_many_distinct",
+            "a metric has too many distinct values: filter the rows, remove the split, or use SQL"
+        ));
+    }
+    invalid(message!(
+        "events_too_many_values",
+        "the split has more than {limit} distinct values: choose another, or filter the rows",
+        limit = spec.values_max(),
+    ))
+}
+
+async fn named_pass(
+    shards: &dyn PreparedQuery,
+    mut spec: EventSpec,
+    named: &[Value],
+) -> Result<EventTally> {
+    spec.named = Some(named.to_vec());
+    let (tally, _) = pass(shards, &spec).await?;
+    if tally.has_too_many {
+        return Err(too_many(&spec));
+    }
+    Ok(tally)
+}
+
 /// The values by their descending total in the requested range, and then in ascending order. Those
 /// that have rows only in the previous range come last.
-fn ranked(tally: &EventTally, measure: EventMeasure) -> Vec<Value> {
+fn ranked(tally: &EventTally, size: Operand, layers: usize) -> Vec<Value> {
     let groups = tally.groups.iter().filter(|(value, _)| !value.is_null());
     let mut groups = Vec::from_iter(groups);
     groups.sort_by_key(|(_, series)| {
-        let total = series.last().copied().unwrap_or_default();
-        let size = match measure {
-            EventMeasure::Count | EventMeasure::Average => total.rows.into(),
-            EventMeasure::People => total.people.into(),
-            EventMeasure::Sum => total.sum,
-        };
-        Reverse((total.rows > 0, size))
+        let width = series.len() / layers;
+        let (total, rows) = size.read(series, width, width.saturating_sub(1));
+        Reverse((rows > 0, total))
     });
     groups.into_iter().map(|(value, _)| value.clone()).collect()
 }
@@ -188,7 +295,10 @@ async fn pass(shards: &dyn PreparedQuery, spec: &EventSpec) -> Result<(EventTall
     let (tally, warnings) = shards.tally(&spec).await?;
     // An older worker would count its people, but not their rows.
     match tally.events {
-        Some(events) if tally.sizes.first() == Some(&events.people) => Ok((events, warnings)),
+        Some(mut events) if tally.sizes.first() == Some(&events.people) => {
+            events.count_distinct();
+            Ok((events, warnings))
+        }
         _ => {
             let problem = message!(
                 "events_old_worker",

@@ -30,6 +30,8 @@ pub struct Range {
     pub whole: Period,
     /// Its periods, oldest first.
     pub periods: Vec<Period>,
+    /// Where it was shortened, in the unit of the time column. Periods after `whole` are empty.
+    pub(super) end: Option<i64>,
 }
 
 /// The first and last day of a period, and whether the range cuts it.
@@ -134,6 +136,7 @@ fn range(days: &[Days], today: i32) -> Range {
     Range {
         whole: period(&(days[0].0, days[days.len() - 1].1, false)),
         periods: days.iter().map(period).collect(),
+        end: None,
     }
 }
 

@@ -2,27 +2,17 @@
 
 use tagma_core::{
     ErrorKind, Value,
-    insight::{EventCell, EventMeasure},
+    insight::{EventCell, EventTally, SeriesKind},
     message,
-    number::{Decimal, avg},
+    number::{Decimal, NumberError, avg},
     segment::{CompareOp, Expr, Literal, Rows, Scalar, print},
 };
 
-use super::calendar::Range;
+use super::{
+    calendar::Range,
+    plan::{Operand, Output, Pass, conjunction},
+};
 use crate::{Error, Result};
-
-/// Which rows a series has.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum SeriesKind {
-    /// All rows.
-    All,
-    /// The rows with this value of the split.
-    Value(Value),
-    /// The rows with a value that has no series of its own.
-    Other,
-    /// The rows without a value.
-    NoValue,
-}
 
 /// The results for some of the rows.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,7 +23,8 @@ pub struct Series {
     pub current: Values,
     /// The results in the previous range, if it is compared.
     pub previous: Option<Values>,
-    /// The start of an expression, which [`super::Period::segment_end`] completes.
+    /// The start of an expression, which [`super::Period::segment_end`] completes; empty if no
+    /// single subquery selects these rows.
     pub segment_start: String,
 }
 
@@ -49,7 +40,8 @@ pub struct Values {
 /// The result of a series in one period.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Point {
-    /// The measure as a decimal number; `None` for an average of no values.
+    /// The measure as a decimal number; `None` for an average of no values, a division by zero, or
+    /// a period after the end of a shortened range.
     pub value: Option<String>,
     /// The number of rows.
     pub rows: u64,
@@ -57,49 +49,115 @@ pub struct Point {
 
 /// Builds the series of one analysis.
 pub(super) struct SeriesBuilder<'a> {
-    pub(super) measure: EventMeasure,
-    pub(super) scale: u8,
+    pub(super) passes: &'a [Pass],
+    /// By pass.
+    pub(super) tallies: &'a [EventTally],
     pub(super) ranges: &'a [Range],
-    pub(super) rows: &'a Rows,
     pub(super) audience: &'a Expr,
-    pub(super) split: Option<&'a Scalar>,
     /// The values that have a series of their own.
     pub(super) named: &'a [Value],
 }
 
+impl Operand {
+    /// The unscaled number and the rows of cell `at`, in a series with `width` cells per layer.
+    pub(super) fn read(self, series: &[EventCell], width: usize, at: usize) -> (i128, u64) {
+        let cell = |layer: usize| series.get(layer * width + at).copied().unwrap_or_default();
+        let first = cell(0);
+        match self {
+            Self::Rows => (first.rows.into(), first.rows),
+            Self::RowsWithValue => ((first.rows - first.nulls).into(), first.rows),
+            Self::People => (first.people.into(), first.rows),
+            Self::Count { layer } => (cell(layer).sum, first.rows),
+            // This layer also has the refund lines.
+            Self::Sum { layer, .. } => (cell(layer).sum, cell(layer).rows.max(first.rows)),
+        }
+    }
+
+    fn scale(self) -> u8 {
+        match self {
+            Self::Sum { scale, .. } => scale,
+            _ => 0,
+        }
+    }
+}
+
+impl Output {
+    /// The result from the unscaled number of each operand.
+    fn value(&self, unscaled: &[i128]) -> std::result::Result<Option<String>, NumberError> {
+        let mut numbers = Vec::new();
+        for (number, (_, operand)) in unscaled.iter().zip(&self.operands) {
+            numbers.push(Decimal::new(*number, operand.scale())?);
+        }
+        let Some(metric) = &self.metric else {
+            let result = match numbers[..] {
+                [sum, count] => avg(sum, count.unscaled() as u64)?,
+                _ => numbers.first().copied(),
+            };
+            return Ok(result.map(|number| number.to_string()));
+        };
+        let values = numbers.iter().map(|number| match number.scale() {
+            0 => Value::Int(number.unscaled()),
+            scale => Value::Decimal {
+                unscaled: number.unscaled(),
+                scale,
+            },
+        });
+        let value = metric.evaluate(&Vec::from_iter(values))?;
+        Ok((!value.is_null()).then(|| value.to_text()))
+    }
+}
+
 impl SeriesBuilder<'_> {
-    pub(super) fn series(&self, kind: SeriesKind, cells: &[EventCell]) -> Result<Series> {
-        let point = |at: usize| self.point(cells.get(at).copied().unwrap_or_default());
+    /// The series of the split, which are the same for all outputs.
+    pub(super) fn groups(&self, output: &Output) -> Result<Vec<Series>> {
+        if self.passes[0].split.is_none() {
+            return Ok(Vec::new());
+        }
+        let named = self.named.iter().cloned().map(SeriesKind::Value);
+        let rest = [SeriesKind::Other, SeriesKind::NoValue, SeriesKind::NoMatch];
+        let kinds = named.chain(rest.into_iter().filter(|kind| self.has_rows(kind)));
+        kinds.map(|kind| self.series(output, kind)).collect()
+    }
+
+    fn has_rows(&self, kind: &SeriesKind) -> bool {
+        let mut cells = self.tallies.iter().flat_map(|tally| tally.series(kind));
+        cells.any(|cell| cell.rows > 0)
+    }
+
+    pub(super) fn series(&self, output: &Output, kind: SeriesKind) -> Result<Series> {
         let periods: usize = self.ranges.iter().map(|range| range.periods.len()).sum();
-        let (mut ranges, mut start) = (Vec::new(), 0);
+        let point = |at: usize| self.point(output, &kind, periods + self.ranges.len(), at);
+        let mut ranges = Vec::new();
+        let mut start = 0;
         for (number, range) in self.ranges.iter().enumerate() {
-            let end = start + range.periods.len();
+            let covered = range
+                .periods
+                .partition_point(|own| own.from <= range.whole.to);
+            let mut points = (start..start + covered)
+                .map(point)
+                .collect::<Result<Vec<_>>>()?;
+            points.resize(range.periods.len(), Point::default());
+            start += points.len();
             ranges.push(Values {
                 total: point(periods + number)?,
-                points: (start..end).map(point).collect::<Result<_>>()?,
+                points,
             });
-            start = end;
         }
+        let pass = &self.passes[output.operands[0].0];
         Ok(Series {
-            segment_start: self.segment_start(&kind),
+            segment_start: self.segment_start(pass, &kind),
             kind,
             current: ranges.pop().unwrap_or_default(),
             previous: ranges.pop(),
         })
     }
 
-    fn point(&self, cell: EventCell) -> Result<Point> {
-        let sum = || Decimal::new(cell.sum, self.scale);
-        let value = match self.measure {
-            EventMeasure::Count => Ok(Some(cell.rows.to_string())),
-            EventMeasure::People => Ok(Some(cell.people.to_string())),
-            EventMeasure::Sum => sum().map(|sum| Some(sum.to_string())),
-            EventMeasure::Average => {
-                let average = sum().and_then(|sum| avg(sum, cell.rows - cell.nulls));
-                average.map(|average| average.map(|own| own.to_string()))
-            }
+    fn point(&self, output: &Output, kind: &SeriesKind, width: usize, at: usize) -> Result<Point> {
+        let read = |&(pass, operand): &(usize, Operand)| {
+            operand.read(self.tallies[pass].series(kind), width, at)
         };
-        let value = value.map_err(|_| {
+        let (numbers, rows): (Vec<_>, Vec<_>) = output.operands.iter().map(read).unzip();
+        let value = output.value(&numbers).map_err(|_| {
             let problem = message!(
                 "events_overflow",
                 "the result cannot be computed exactly: it has more than 38 digits"
@@ -108,36 +166,40 @@ impl SeriesBuilder<'_> {
         })?;
         Ok(Point {
             value,
-            rows: cell.rows,
+            rows: rows[0],
         })
     }
 
     /// The expression for the people of a series, up to the last condition of its subquery.
-    fn segment_start(&self, kind: &SeriesKind) -> String {
+    fn segment_start(&self, pass: &Pass, kind: &SeriesKind) -> String {
+        // In a segment, a JOIN drops unmatched rows, and a business event gives them NULL.
+        let has_join = pass.rows.join.is_some();
+        let is_inexpressible = match kind {
+            SeriesKind::NoMatch => has_join || self.has_rows(&SeriesKind::NoValue),
+            SeriesKind::NoValue => !has_join && self.has_rows(&SeriesKind::NoMatch),
+            _ => false,
+        };
+        if is_inexpressible {
+            return String::new();
+        }
         let mut sets = match self.audience {
             Expr::All => Vec::new(),
             Expr::And(sets) => sets.clone(),
             audience => vec![audience.clone()],
         };
-        let mut conditions = match &self.rows.filter {
-            Some(Scalar::And(conditions)) => conditions.clone(),
-            filter => filter.iter().cloned().collect(),
-        };
-        match (self.split, self.condition(kind)) {
-            (Some(Scalar::Tag(_)), condition) => sets.extend(condition.map(Expr::Leaf)),
-            (_, condition) => conditions.extend(condition),
+        let mut condition = self.condition(pass, kind);
+        if matches!(pass.split, Some(Scalar::Tag(_))) {
+            sets.extend(condition.take().map(Expr::Leaf));
         }
+        let only_matches =
+            !pass.keeps_unmatched || (condition.is_some() && pass.spec.matched.is_some());
         // It holds the place of a period's conditions.
         let placeholder = Scalar::Literal(Literal::Bool(true));
-        let filter = if conditions.is_empty() {
-            placeholder
-        } else {
-            conditions.push(placeholder);
-            Scalar::And(conditions)
-        };
+        let conditions = pass.rows.filter.iter().chain(&condition);
         let exists = Expr::Leaf(Scalar::Exists(Box::new(Rows {
-            filter: Some(filter),
-            ..self.rows.clone()
+            table: pass.rows.table.clone(),
+            join: pass.rows.join.clone().filter(|_| only_matches),
+            filter: conjunction(conditions.chain([&placeholder])),
         })));
         let mut text = if sets.is_empty() {
             print(&exists)
@@ -149,8 +211,8 @@ impl SeriesBuilder<'_> {
         text
     }
 
-    fn condition(&self, kind: &SeriesKind) -> Option<Scalar> {
-        let value = Box::new(self.split?.clone());
+    fn condition(&self, pass: &Pass, kind: &SeriesKind) -> Option<Scalar> {
+        let value = Box::new(pass.split.clone()?);
         Some(match kind {
             SeriesKind::All => return None,
             SeriesKind::Value(own) => Scalar::Compare {
@@ -158,12 +220,16 @@ impl SeriesBuilder<'_> {
                 left: value,
                 right: Box::new(Scalar::Literal(literal(own))),
             },
+            SeriesKind::Other if self.named.is_empty() => Scalar::IsNull {
+                value,
+                negated: true,
+            },
             SeriesKind::Other => Scalar::In {
                 value,
                 list: self.named.iter().map(literal).collect(),
                 negated: true,
             },
-            SeriesKind::NoValue => Scalar::IsNull {
+            SeriesKind::NoValue | SeriesKind::NoMatch => Scalar::IsNull {
                 value,
                 negated: false,
             },

@@ -91,7 +91,7 @@ pub async fn paths(
         let Some(GroupTally::Values(counts)) = tally.tags.first().map(|tag| &tag.groups) else {
             continue;
         };
-        let mut warnings = point.warnings(&bound);
+        let mut warnings = point.warnings(&bound).await;
         // They report values that no person has, also outside a row scope.
         if bound.within.is_none() {
             warnings.extend(found);

@@ -1,7 +1,8 @@
-//! Keeps the text values of erased people out of the daily figures of tags.
+//! Keeps the values of erased people out of the daily figures of tags.
 //!
-//! The figures do not say who had a value. A text counts as an erased person's if few people had it
-//! and no person has it now. Such texts are hidden from an erasure on, and removed by its purge.
+//! The figures do not say who had a value. One counts as an erased person's if few people had it
+//! and no person has it now. Such values are hidden from an erasure on, and removed by its purge.
+//! A bin's boundary is also one person's value, and is rounded.
 
 use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 
@@ -20,6 +21,9 @@ use crate::{Host, Result, Snapshot};
 /// A value that at least this many people had identifies none of them.
 const COMMON_PEOPLE: u64 = 5;
 
+/// The significant digits that a rounded boundary keeps.
+const BOUNDARY_DIGITS: usize = 3;
+
 /// The values that people have at a snapshot, counted once for each tag that needs them.
 pub(super) struct CurrentValues<'a> {
     point: &'a dyn Snapshot,
@@ -34,7 +38,7 @@ impl<'a> CurrentValues<'a> {
         }
     }
 
-    /// Removes the rare texts that no person has any more, and returns whether there were any.
+    /// Removes or rounds the rare values that no person has, and returns whether there were any.
     ///
     /// # Errors
     /// Those of counting.
@@ -42,50 +46,83 @@ impl<'a> CurrentValues<'a> {
         let point = self.point;
         let version = point.catalog().version_at(tag.as_str(), point.index());
         let definition = version.map(|version| &version.definition);
-        // The values of rules are in the definition.
-        if definition.is_some_and(|definition| !definition.rules.is_empty()) {
-            return Ok(false);
-        }
         let kind = definition.map(|definition| definition.kind);
-        if !figures.groups.iter().any(|group| is_rare_text(group, kind)) {
+        let is_declared = |value: &str| {
+            let mut rules = definition
+                .into_iter()
+                .flat_map(|definition| &definition.rules);
+            matches!(value, "true" | "false") || rules.any(|rule| rule.value.to_text() == value)
+        };
+        let is_common = |group: &GroupSize| {
+            group.high.is_none() && (group.people >= COMMON_PEOPLE || is_declared(&group.value))
+        };
+        if figures.groups.iter().all(is_common) {
             return Ok(false);
         }
         let current = match self.by_tag.entry(tag.clone()) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(unknown) => {
                 let mut groups = Vec::new();
-                if matches!(kind, Some(TagKind::Category | TagKind::Set)) {
+                if kind.is_some_and(|kind| kind != TagKind::Text) {
                     groups = tag_groups(point, tag).await?.unwrap_or_default().1;
                 }
-                let groups = groups.into_iter().filter(|group| group.people > 0);
-                unknown.insert(groups.map(|group| group.value).collect())
+                let mut values = BTreeSet::new();
+                for group in groups.into_iter().filter(|group| group.people > 0) {
+                    values.insert(group.value);
+                    values.extend(group.high.map(|(high, _)| high));
+                }
+                unknown.insert(values)
             }
         };
         let before = figures.groups.len();
-        let is_kept =
-            |group: &GroupSize| !is_rare_text(group, kind) || current.contains(&group.value);
+        let is_kept = |group: &GroupSize| {
+            group.high.is_some() || is_common(group) || current.contains(&group.value)
+        };
         figures.groups.retain(is_kept);
         let has_dropped = figures.groups.len() < before;
         figures.truncated |= has_dropped;
-        Ok(has_dropped)
+        let mut has_rounded = false;
+        for group in &mut figures.groups {
+            let Some((high, _)) = &mut group.high else {
+                continue;
+            };
+            for boundary in [&mut group.value, high] {
+                let coarse = rounded(boundary);
+                if coarse != *boundary && !current.contains(boundary.as_str()) {
+                    *boundary = coarse;
+                    has_rounded = true;
+                }
+            }
+        }
+        Ok(has_dropped || has_rounded)
     }
 }
 
-/// `kind` is the tag's current one, which may differ from that of the recorded day.
-fn is_rare_text(group: &GroupSize, kind: Option<TagKind>) -> bool {
-    let value = group.value.as_str();
-    let is_of_kind = match kind {
-        Some(TagKind::Bool) => matches!(value, "true" | "false"),
-        Some(kind) if kind.is_ordered() => {
-            value.starts_with(|c: char| c.is_ascii_digit() || c == '-')
+/// The start of the month of a date or timestamp, or the leading digits of a number.
+fn rounded(boundary: &str) -> String {
+    if let Some(month) = boundary.get(..8).filter(|start| start.ends_with('-')) {
+        let time = if boundary.contains('T') {
+            "T00:00:00Z"
+        } else {
+            ""
+        };
+        return format!("{month}01{time}");
+    }
+    let mut digits = 0;
+    let round = |letter: char| {
+        let is_significant = letter.is_ascii_digit() && (digits > 0 || letter != '0');
+        digits += usize::from(is_significant);
+        if is_significant && digits > BOUNDARY_DIGITS {
+            '0'
+        } else {
+            letter
         }
-        _ => false,
     };
-    group.high.is_none() && group.people < COMMON_PEOPLE && !is_of_kind
+    boundary.chars().map(round).collect()
 }
 
-/// On the leader, rewrites the recorded days without the texts of erased people. Returns the bytes
-/// that it has written.
+/// On the leader, rewrites the recorded days without the values of erased people. Returns the
+/// bytes that it has written.
 ///
 /// # Errors
 /// Those of counting, of the store and of committing.
@@ -131,4 +168,23 @@ pub async fn purge_trends(host: &dyn Host) -> Result<u64> {
         host.change_records(vec![change]).await?;
     }
     Ok(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rounded_boundary_is_no_longer_one_persons_value() {
+        for (boundary, expected) in [
+            ("13800138000", "13800000000"),
+            ("-0.012345", "-0.012300"),
+            ("42", "42"),
+            ("1987-06-23", "1987-06-01"),
+            ("2026-03-09T08:15:02Z", "2026-03-01T00:00:00Z"),
+        ] {
+            assert_eq!(rounded(boundary), expected);
+            assert_eq!(rounded(expected), expected);
+        }
+    }
 }

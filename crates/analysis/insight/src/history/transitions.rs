@@ -146,7 +146,7 @@ async fn tally_pair(
     };
     let question = point.prepare(&bound).await?;
     let (tally, found) = question.tally(&spec).await?;
-    let mut warnings = point.warnings(&bound);
+    let mut warnings = point.warnings(&bound).await;
     // They report values that no person has, also outside a row scope.
     if bound.within.is_none() {
         warnings.extend(found);

@@ -257,11 +257,23 @@ async fn segment_figures(point: &dyn Snapshot, name: &Name) -> Result<Figures> {
     point.note("segment", name.as_str());
     let people = size_of(point, &Expr::Segment(name.clone())).await?;
     let saved = point.catalog().segment_at(name.as_str(), point.index());
-    let definition = digest(&saved.map(|saved| print(&saved.expr)).unwrap_or_default());
+    let source = saved.map(|saved| with_versions(point, &saved.expr, point.index()));
+    let definition = digest(&source.unwrap_or_default());
     Ok(Figures {
         definition,
         ..Figures::of_size(people)
     })
+}
+
+/// The text of a condition, followed by the version of each business event that it reads.
+fn with_versions(point: &dyn Snapshot, expr: &Expr, index: LogIndex) -> String {
+    let mut text = print(expr);
+    for name in expr.tables() {
+        if let Some(version) = point.catalog().business_event_version(name.as_str(), index) {
+            text += &format!("\n{version}");
+        }
+    }
+    text
 }
 
 async fn tag_figures(point: &dyn Snapshot, name: &Name) -> Result<Figures> {
@@ -291,8 +303,11 @@ async fn tag_figures(point: &dyn Snapshot, name: &Name) -> Result<Figures> {
     }
     let truncated = groups.len() > GROUPS_MAX;
     groups.truncate(GROUPS_MAX);
-    let mut source = vec![tag.sql.clone()];
-    source.extend(tag.conditions().map(print));
+    let mut source = vec![tag.executed_sql().to_owned()];
+    source.extend(
+        tag.conditions()
+            .map(|expr| with_versions(point, expr, published.source_index)),
+    );
     source.extend(tag.rules.iter().map(|rule| rule.value.to_text()));
     Ok(Figures {
         groups,

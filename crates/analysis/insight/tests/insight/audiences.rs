@@ -120,11 +120,14 @@ async fn each_bar_of_a_funnel_has_its_expression() {
     let host = FakeHost::new();
     let steps = "funnel_step(3600, events, event = 'view', event = 'pay')";
     script_sizes(&host, &[8, 5, 2, 8], Vec::new());
-    let found = funnel(&host, text(steps), None, &[]).await.unwrap().answer;
+    let found = funnel(&host, text(steps), None, &[], None)
+        .await
+        .unwrap()
+        .answer;
     let people = Vec::from_iter(found.bars.iter().map(|bar| bar.people));
     assert_eq!((found.people, people), (8, vec![5, 2]));
     assert_eq!(found.bars[1].segment, format!("{steps} >= 2"));
-    let error = funnel(&host, text("tier = 'g'"), None, &[]).await;
+    let error = funnel(&host, text("tier = 'g'"), None, &[], None).await;
     assert_eq!(error.unwrap_err().kind(), ErrorKind::Invalid);
 }
 

@@ -143,7 +143,7 @@ impl Snapshot for Cluster {
         Ok(slots)
     }
 
-    fn warnings(&self, bound: &Bound) -> Vec<Warning> {
+    async fn warnings(&self, bound: &Bound) -> Vec<Warning> {
         bound.warnings.clone()
     }
 

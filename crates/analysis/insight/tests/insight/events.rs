@@ -66,6 +66,12 @@ fn script(host: &FakeHost, events: EventTally) {
     calls.lock().tallies.push_back(Ok((tally, Vec::new())));
 }
 
+/// Scripts the times of the first and the last row.
+fn script_coverage(host: &FakeHost, times: [Value; 2]) {
+    let calls = host.cluster.lock().calls.clone();
+    calls.lock().rows.push_back(vec![times.into()]);
+}
+
 /// The cells of one period and its total: rows, rows without a number, people, sum.
 fn cells(cell: (u64, u64, u64, i128)) -> Vec<EventCell> {
     vec![cell.into(); 2]
@@ -178,12 +184,48 @@ async fn the_previous_range_compares_like_with_like() {
             ..of("orders")
         };
         script(&host, EventTally::default());
+        script_coverage(&host, [Value::Null, Value::Null]);
         let found = analyze(&host, &query, None).await.unwrap();
         let ranges = (days(&found.range), days(&found.previous.unwrap()));
         assert_eq!((&*ranges.0, &*ranges.1), (current, previous), "{query:?}");
         let points = found.all.previous.unwrap().points;
         assert_eq!(points.len(), found.range.periods.len());
         assert_eq!((points[0].value.as_deref(), points[0].rows), (Some("0"), 0));
+    }
+}
+
+#[tokio::test]
+async fn the_previous_range_ends_where_the_data_does() {
+    let at = |date: &str, minutes: i64| {
+        Value::Timestamp(
+            i64::from(day(&format!("2026-{date}"))) * MICROS_PER_DAY + minutes * 60_000_000,
+        )
+    };
+    // The first row's day, the last row, the end of the previous range, and its days with a value.
+    let cases = [
+        ("01-01", at("03-30", 678), "03-23T12", 7, true),
+        ("01-01", at("03-25", 678), "03-18T12", 2, true),
+        ("01-01", at("03-25", 0), "03-19T00", 2, true),
+        ("01-01", at("03-30", 1_439), "03-24T00", 7, true),
+        ("01-01", at("03-20", 678), "03-24T00", 7, false),
+        ("03-18", at("03-30", 678), "03-23T12", 7, false),
+    ];
+    let host = host();
+    let query = EventQuery {
+        days: Some(7),
+        compare: true,
+        ..of("orders")
+    };
+    for (first, last, end, days, is_comparable) in cases {
+        script(&host, EventTally::default());
+        script_coverage(&host, [at(first, 0), last]);
+        let found = analyze(&host, &query, None).await.unwrap();
+        let span = found.previous.unwrap().whole.segment_end;
+        assert!(span.ends_with(&format!("'2026-{end}:00:00Z')")), "{span}");
+        let points = found.all.previous.unwrap().points;
+        let values = points.iter().filter(|point| point.value.is_some()).count();
+        assert_eq!((points.len(), values), (7, days), "{span}");
+        assert_eq!(found.coverage.unwrap().is_comparable, is_comparable);
     }
 }
 

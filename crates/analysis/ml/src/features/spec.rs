@@ -122,6 +122,7 @@ pub(crate) fn all_rows(table: &TableSchema) -> RowSelection {
         events: Vec::new(),
         filter: None,
         days: None,
+        business_event: None,
     }
 }
 

@@ -60,6 +60,7 @@ fn spec(table: &str) -> PredictionSpec {
         events: Vec::new(),
         filter: None,
         days: None,
+        business_event: None,
     };
     PredictionSpec {
         outcome,
@@ -249,4 +250,17 @@ fn related_features_make_one_reason() {
         Vec::from_iter(reasons.map(|one| (one.feature, one.value, one.contribution))),
         expected
     );
+}
+
+#[test]
+fn a_property_that_copies_a_sensitive_column_is_no_feature() {
+    let text = "{business_event: visit, sources: [{table: visits, properties: {why: diagnosis, \
+                page: page}}]}";
+    let Some(Document::BusinessEvent(event)) = parse_documents(text, "event.yaml").unwrap().pop()
+    else {
+        panic!("no event");
+    };
+    let view = crate::scan::event_table(&event, &tables()).unwrap();
+    let used = spec("visit").category_columns(&[view]);
+    assert_eq!(used, ["visit.source", "visit.page"].map(column));
 }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, ops::Range};
 
-use tagma_core::schema::Name;
+use tagma_core::{business_event::columns, schema::Name};
 
 use super::input::{Encoding, Input, Inputs};
 use crate::{
@@ -297,6 +297,8 @@ fn sum(cells: &[f64]) -> f64 {
 pub(super) struct CustomerReader {
     input: usize,
     amount: Option<usize>,
+    /// The refunds of a business event, which have the scale of its amounts.
+    refund: Option<usize>,
     separates_amounts: bool,
     cutoff: i32,
 }
@@ -304,11 +306,21 @@ pub(super) struct CustomerReader {
 impl CustomerReader {
     pub(super) fn new(purchases: &Purchases, cutoff: i32, inputs: &mut Inputs) -> Result<Self> {
         let input = inputs.input(&purchases.rows, None)?;
-        let amount = purchases.amount.as_ref();
-        let amount = amount.map(|name| inputs.all[input].column(name, Encoding::Number));
+        let rows = &mut inputs.all[input];
+        let mut amount = purchases.amount.clone();
+        let mut refund = None;
+        let is_net = amount.as_ref().map(Name::as_str) == Some(columns::NET_AMOUNT);
+        if is_net && rows.is_business_event() {
+            rows.include_refunds();
+            amount = Name::new(columns::AMOUNT).ok();
+            refund = Name::new(columns::REFUND).ok();
+        }
+        let amount = amount.map(|name| rows.column(&name, Encoding::Number));
+        let refund = refund.map(|name| rows.column(&name, Encoding::Number));
         Ok(Self {
             input,
             amount: amount.transpose()?,
+            refund: refund.transpose()?,
             separates_amounts: purchases.separates_amounts,
             cutoff,
         })
@@ -325,10 +337,10 @@ impl CustomerReader {
             .map(|days| {
                 let own = start..start + days.len();
                 start = own.end;
-                self.day(
-                    days[0],
-                    amounts.map_or(&[][..], |column| &column.cells[own]),
-                )
+                let cells = |column: Option<usize>| {
+                    column.map_or(&[][..], |column| &input.columns[column].cells[own.clone()])
+                };
+                self.day(days[0], cells(self.amount), sum(cells(self.refund)))
             });
         let mut days = days.skip_while(|day| !day.is_purchase);
         let first = days.next()?;
@@ -357,9 +369,8 @@ impl CustomerReader {
     }
 
     /// A negative amount is a refund, and a day with only refunds is no purchase.
-    fn day(&self, date: i32, amounts: &[f64]) -> CustomerDay {
+    fn day(&self, date: i32, amounts: &[f64], mut refunds: f64) -> CustomerDay {
         let mut spend = 0.0;
-        let mut refunds = 0.0;
         for amount in amounts.iter().copied().filter(|amount| !amount.is_nan()) {
             if amount < 0.0 && self.separates_amounts {
                 refunds -= amount;

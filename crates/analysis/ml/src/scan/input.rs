@@ -3,15 +3,19 @@
 //! Every cell is stored as an `f64`, and NULL as NaN. A decimal stays unscaled, so that its sums
 //! are exact.
 
-use std::{collections::BTreeMap, ops::Range};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 use tagma_core::{
     OneId,
+    business_event::{BusinessEvent, columns},
     schema::{ColumnType, Name, RowSelection, TableSchema},
     sql_text::{quoted, string_literal},
 };
 
-use super::calendar::Calendar;
+use super::{business_events::event_sql, calendar::Calendar};
 use crate::{
     Error, Result,
     features::{dating_column, find_table, is_activity},
@@ -33,7 +37,7 @@ const OTHER_VALUE: f64 = -1.0;
 /// What the caller reads for one input.
 #[derive(Debug, Clone)]
 pub struct InputQuery {
-    /// The only table that `sql` reads.
+    /// The only table that `sql` reads, or the business event.
     pub table: TableSchema,
     /// It selects `oneid`, then the time if `has_time`, and then numbers, dates and texts.
     pub sql: String,
@@ -41,6 +45,8 @@ pub struct InputQuery {
     pub has_time: bool,
     /// If set, the table is read as it was before this value of its rank column.
     pub before: Option<i64>,
+    /// For a business event: the tables that `sql` reads instead, each with its own `before`.
+    pub sources: Vec<(TableSchema, Option<i64>)>,
 }
 
 /// The next rows of an input, by person and then by time.
@@ -130,6 +136,12 @@ impl Column {
 /// The buffered rows of one input.
 pub(super) struct Input {
     table: TableSchema,
+    /// What follows `FROM`.
+    relation: String,
+    /// See [`InputQuery::sources`].
+    sources: Vec<(TableSchema, Option<i64>)>,
+    /// The names of the columns that it selects or tests.
+    names: BTreeSet<Name>,
     conditions: String,
     before: Option<i64>,
     /// The time of an activity or the version of attributes, and whether it is a date.
@@ -146,6 +158,15 @@ pub(super) struct Input {
 }
 
 impl Input {
+    pub(super) fn is_business_event(&self) -> bool {
+        !self.sources.is_empty()
+    }
+
+    /// Makes the input of a business event read its refund lines too.
+    pub(super) fn include_refunds(&mut self) {
+        self.names.extend(Name::new(columns::IS_REFUND));
+    }
+
     pub(super) fn has_dates(&self) -> bool {
         matches!(self.time, Some((_, true)))
     }
@@ -167,6 +188,7 @@ impl Input {
             table: self.table.name.clone(),
             column: name.clone(),
         })?;
+        self.names.insert(name.clone());
         let (quoted, mut divisor) = (quoted(name), 1.0);
         let sql = match (declared.column_type, encoding) {
             (ColumnType::Timestamp, Encoding::Number) => format!("CAST({quoted} AS DATE)"),
@@ -200,7 +222,8 @@ impl Input {
         let columns = time.chain(self.columns.iter().map(|column| column.sql.clone()));
         let columns = columns.enumerate();
         let columns = columns.map(|(number, sql)| format!(", {sql} AS model_input_{number}"));
-        let (columns, table) = (String::from_iter(columns), quoted(&self.table.name));
+        let columns = String::from_iter(columns);
+        let table = &self.relation;
         let people = person.map_or("TRUE".to_owned(), |one| format!("oneid = {}", one.get()));
         let conditions = &self.conditions;
         InputQuery {
@@ -208,6 +231,7 @@ impl Input {
             sql: format!("SELECT oneid{columns} FROM {table} WHERE {people}{conditions}"),
             has_time: self.time.is_some(),
             before: self.before,
+            sources: self.sources.clone(),
         }
     }
 
@@ -273,14 +297,20 @@ impl Input {
 /// The inputs of a scan. Tasks that need the same rows share one.
 pub(super) struct Inputs {
     tables: Vec<TableSchema>,
+    events: Vec<BusinessEvent>,
     pub(super) calendar: Calendar,
     pub(super) all: Vec<Input>,
 }
 
 impl Inputs {
-    pub(super) fn new(tables: Vec<TableSchema>, calendar: Calendar) -> Self {
+    pub(super) fn new(
+        tables: Vec<TableSchema>,
+        events: Vec<BusinessEvent>,
+        calendar: Calendar,
+    ) -> Self {
         Self {
             tables,
+            events,
             calendar,
             all: Vec::new(),
         }
@@ -288,6 +318,25 @@ impl Inputs {
 
     pub(super) fn table(&self, name: &Name) -> Result<&TableSchema> {
         find_table(name, &self.tables)
+    }
+
+    /// Replaces the names of business events by their SQL, once all their columns are known.
+    pub(super) fn expand_events(&mut self) -> Result<()> {
+        for input in &mut self.all {
+            if let Some(event) = self.events.iter().find(|one| one.name == input.table.name) {
+                let sql = event_sql(event, &self.tables, input.names.clone())?;
+                input.relation = format!("({sql}) AS {}", quoted(&event.name));
+            }
+        }
+        Ok(())
+    }
+
+    /// The value of a table's rank column at a cutoff, if its rows replace each other.
+    fn before(&self, table: &TableSchema, cutoff: Option<i32>) -> Option<i64> {
+        Some(match dating_column(table)?.column_type {
+            ColumnType::Date => i64::from(cutoff?),
+            _ => self.calendar.midnight(cutoff?),
+        })
     }
 
     /// The position of the input with these rows, without their window. If the table's rows
@@ -298,12 +347,7 @@ impl Inputs {
             row_conditions(rows, &self.tables)?,
         );
         let dating = dating_column(&table);
-        let before = dating
-            .zip(cutoff)
-            .map(|(column, day)| match column.column_type {
-                ColumnType::Date => i64::from(day),
-                _ => self.calendar.midnight(day),
-            });
+        let before = self.before(&table, cutoff);
         let known = self.all.iter().position(|one| {
             (&one.table.name, &one.conditions, one.before) == (&table.name, &conditions, before)
         });
@@ -312,7 +356,20 @@ impl Inputs {
         }
         let time = table.time.as_ref().filter(|_| is_activity(&table));
         let time = time.and_then(|name| table.column(name.as_str())).or(dating);
+        let event = self.events.iter().find(|one| one.name == table.name);
+        let mut sources = Vec::new();
+        for name in event.iter().flat_map(|event| event.tables()) {
+            let source = self.table(name)?;
+            let cutoff = cutoff.filter(|_| before.is_some() && source.kind.is_of_people());
+            sources.push((source.clone(), self.before(source, cutoff)));
+        }
+        let filter = rows.filtered().ok().and_then(|rows| rows.filter);
+        let tested = filter.iter().flat_map(|filter| filter.columns());
+        let names = tested.map(|column| column.name.clone());
         self.all.push(Input {
+            relation: quoted(&table.name),
+            sources,
+            names: names.chain(table.time.clone()).collect(),
             time: time.map(|one| (one.name.clone(), one.column_type == ColumnType::Date)),
             table,
             conditions,

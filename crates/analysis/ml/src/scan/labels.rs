@@ -170,6 +170,7 @@ impl KeyReader {
             decimal_mark: None,
             date_order: None,
             max_age: None,
+            widen: Default::default(),
             outcome_filter: None,
         }
     }

@@ -4,6 +4,7 @@
 //! caller reads them and passes them in batch by batch. Each person is handled once all of their
 //! rows have arrived, for all cutoffs together, so memory does not depend on the number of people.
 
+mod business_events;
 mod calendar;
 mod features;
 mod input;
@@ -16,6 +17,7 @@ mod tasks;
 #[cfg(test)]
 mod tests;
 
+pub use self::business_events::event_table;
 pub use self::input::{Cells, InputQuery, RowBatch, row_conditions};
 pub use self::request::{Labels, Membership, Scan, Task};
 pub use self::result::{Example, ScanResult, Scores};

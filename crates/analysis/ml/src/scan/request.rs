@@ -5,6 +5,7 @@ use std::num::NonZeroU64;
 use serde::{Deserialize, Serialize};
 use tagma_core::{
     OneId,
+    business_event::BusinessEvent,
     id::PeopleList,
     job::SqlRowScope,
     schema::{Name, RowSelection, TableSchema, TagKind},
@@ -22,6 +23,9 @@ pub struct Scan {
     pub zone: String,
     /// The tables that it may read, each with its time zone.
     pub tables: Vec<TableSchema>,
+    /// The business events among them; see [`super::event_table`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub events: Vec<BusinessEvent>,
     /// The people whom it ignores.
     pub without: PeopleList,
     /// If set, only this person's rows are read.

@@ -32,9 +32,11 @@ impl Scanner {
         let zone = zone(&scan.zone).map_err(|_| Error::Input("the time zone is unknown"))?;
         let mut tables = scan.tables;
         tables.push(KeyReader::table());
-        let mut inputs = Inputs::new(tables, Calendar::new(zone));
+        let mut inputs = Inputs::new(tables, scan.events, Calendar::new(zone));
+        let visitor = visitor(scan.task, &mut inputs)?;
+        inputs.expand_events()?;
         Ok(Self {
-            visitor: visitor(scan.task, &mut inputs)?,
+            visitor,
             inputs,
             person: scan.person,
             without: scan.without,

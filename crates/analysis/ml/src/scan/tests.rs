@@ -136,6 +136,7 @@ fn columns(query: &InputQuery, rows: &[Row]) -> Vec<Cells<'static>> {
 
 fn run(task: Task, without: &[u32], batch_rows: usize) -> ScanResult {
     let scan = Scan {
+        events: Vec::new(),
         tag: name("score"),
         zone: ZONE.to_owned(),
         tables: declared_tables(TABLES),
@@ -270,7 +271,7 @@ fn tied_rows_give_the_same_category_in_training_and_in_scoring() {
     });
     for used in [0..count, position..position + 1] {
         let calendar = Calendar::new(zone(ZONE).unwrap());
-        let mut inputs = Inputs::new(declared_tables(TABLES), calendar);
+        let mut inputs = Inputs::new(declared_tables(TABLES), Vec::new(), calendar);
         let reader = FeatureReader::new(&plan, &used.collect(), cutoff, &mut inputs).unwrap();
         let input = inputs.all.last_mut().unwrap();
         let batch = RowBatch {

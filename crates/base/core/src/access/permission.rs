@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::catalog::{GOVERNANCE_LEVEL, PRIVACY_LEVEL, RECORDS_LEVEL};
+use crate::catalog::{BUSINESS_EVENTS_LEVEL, GOVERNANCE_LEVEL, PRIVACY_LEVEL, RECORDS_LEVEL};
 
 /// One kind of action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
@@ -60,11 +60,15 @@ pub enum Permission {
     ManageConnectors,
     /// Erase people, export a person's data, and read erasure receipts.
     Privacy,
+    /// Add the rows of an uploaded file to an existing table, which [`Self::Load`] also allows.
+    Upload,
+    /// Declare service messages, which consent columns do not block.
+    SendService,
 }
 
 impl Permission {
     /// All permissions, in declaration order.
-    pub const ALL: [Self; 25] = [
+    pub const ALL: [Self; 27] = [
         Self::Browse,
         Self::Count,
         Self::Lookup,
@@ -90,6 +94,8 @@ impl Permission {
         Self::Collect,
         Self::ManageConnectors,
         Self::Privacy,
+        Self::Upload,
+        Self::SendService,
     ];
 
     /// The stable name in the API and on the command line.
@@ -120,6 +126,8 @@ impl Permission {
             Self::Collect => "collect",
             Self::ManageConnectors => "manage_connectors",
             Self::Privacy => "privacy",
+            Self::Upload => "upload",
+            Self::SendService => "send_service",
         }
     }
 
@@ -141,6 +149,7 @@ impl Permission {
                 | Self::Sql
                 | Self::DefineSegments
                 | Self::Deliver
+                | Self::SendService
                 | Self::Tasks
                 | Self::SetTags
         )
@@ -151,6 +160,7 @@ impl Permission {
     pub(super) fn denied_with(self) -> &'static [Self] {
         match self {
             Self::Deliver | Self::ManageChannels => &[Self::Export],
+            Self::SendService => &[Self::Deliver, Self::Export, Self::Define],
             Self::Tasks => &[Self::Lookup],
             Self::ManagePolicy | Self::Approve => &[Self::Define],
             Self::SetTags => &[
@@ -160,7 +170,7 @@ impl Permission {
                 Self::Define,
                 Self::Load,
             ],
-            Self::Collect => &[Self::Load],
+            Self::Collect | Self::Upload => &[Self::Load],
             Self::ManageConnectors => &[Self::Load, Self::Define],
             Self::Privacy => &[Self::Lookup, Self::EditIdentity, Self::Load, Self::Export],
             _ => &[],
@@ -177,6 +187,7 @@ impl Permission {
             | Self::Collect
             | Self::ManageConnectors => GOVERNANCE_LEVEL,
             Self::Privacy => PRIVACY_LEVEL,
+            Self::Upload | Self::SendService => BUSINESS_EVENTS_LEVEL,
             _ => 0,
         }
     }

@@ -1,6 +1,9 @@
 //! Removes the literals from SQL and segment expressions before they are logged.
 //!
-//! Works on tokens, so that it also handles text that does not parse.
+//! Works on tokens, so that it also handles text that does not parse. Comments and strings
+//! must end where the query's dialect ends them, or a part of the query would go unrecorded.
+
+use crate::sql_text::SqlDialect;
 
 /// Consecutive digits from which a name is treated as a value that lacks its quotes.
 const VALUE_DIGITS: usize = 5;
@@ -10,10 +13,17 @@ const VALUE_DIGITS: usize = 5;
 pub fn redact_literals(text: &str) -> String {
     let mut redacted = String::with_capacity(text.len());
     let mut rest = text;
+    let dialect = SqlDialect::split(text).0;
+    let mut previous = "";
     while let Some(first) = rest.chars().next() {
         let (length, replacement) = match first {
-            '\'' => {
-                let length = quoted_length(rest, '\'', redacted.ends_with(['e', 'E']));
+            '\'' | '"' if first == '\'' || dialect.is_some() => {
+                let escapes = match dialect {
+                    Some(SqlDialect::Spark) => !previous.eq_ignore_ascii_case("r"),
+                    Some(SqlDialect::MySql) => true,
+                    None => previous.eq_ignore_ascii_case("e"),
+                };
+                let length = quoted_length(rest, first, escapes);
                 let is_name = names_definition(&redacted) && !is_value(&rest[..length]);
                 (length, (!is_name).then_some("?"))
             }
@@ -21,26 +31,62 @@ pub fn redact_literals(text: &str) -> String {
                 let length = quoted_length(rest, first, false);
                 (length, is_value(&rest[..length]).then_some("?"))
             }
-            // Dollar quotes have tags of their own choice: everything up to the last one goes.
-            '$' => match rest.rfind('$') {
-                Some(last) if last > 1 => (last + 1, Some("?")),
-                _ => (rest.len(), Some("?")),
-            },
-            _ if rest.starts_with("--") => (rest.find('\n').unwrap_or(rest.len()), Some("")),
-            _ if rest.starts_with("/*") => {
-                (rest.rfind("*/").map_or(rest.len(), |at| at + 2), Some(" "))
+            '$' => (dollar_length(rest), Some("?")),
+            _ if starts_line_comment(rest, dialect) => {
+                (rest.find(['\n', '\r']).unwrap_or(rest.len()), Some(""))
             }
+            // MySQL runs the text of such a comment.
+            '/' if dialect == Some(SqlDialect::MySql) && rest.starts_with("/*!") => (3, None),
+            '/' if rest.starts_with("/*") => (comment_length(rest, dialect), Some(" ")),
             _ if is_word(first) => {
-                let length = rest.find(|char| !is_word(char)).unwrap_or(rest.len());
+                let length = rest
+                    .find(|char| !is_word(char) && char != '$')
+                    .unwrap_or(rest.len());
                 let is_number = first.is_ascii_digit() || is_value(&rest[..length]);
                 (length, is_number.then_some("?"))
             }
             _ => (first.len_utf8(), None),
         };
         redacted.push_str(replacement.unwrap_or(&rest[..length]));
-        rest = &rest[length..];
+        (previous, rest) = rest.split_at(length);
     }
     redacted
+}
+
+fn starts_line_comment(text: &str, dialect: Option<SqlDialect>) -> bool {
+    let is_mysql = dialect == Some(SqlDialect::MySql);
+    match text.strip_prefix("--") {
+        Some(rest) => !is_mysql || rest.starts_with(char::is_whitespace),
+        None => is_mysql && text.starts_with('#'),
+    }
+}
+
+/// Bytes of the block comment at the start of `text`. Comments nest, except in MySQL.
+fn comment_length(text: &str, dialect: Option<SqlDialect>) -> usize {
+    let mut depth = 1;
+    let mut end = 2;
+    while depth > 0 && end < text.len() {
+        let change = match &text.as_bytes()[end..] {
+            [b'*', b'/', ..] => -1,
+            [b'/', b'*', ..] if dialect != Some(SqlDialect::MySql) => 1,
+            _ => 0,
+        };
+        depth += change;
+        end += if change == 0 { 1 } else { 2 };
+    }
+    end
+}
+
+/// Bytes of the `$tag$…$tag$` string or of the parameter at the start of `text`.
+fn dollar_length(text: &str) -> usize {
+    let after_tag =
+        text[1..].trim_start_matches(|char: char| char.is_alphanumeric() || char == '_');
+    let Some(body) = after_tag.strip_prefix('$') else {
+        return text.len() - after_tag.len();
+    };
+    let quote = &text[..text.len() - body.len()];
+    body.find(quote)
+        .map_or(text.len(), |end| end + 2 * quote.len())
 }
 
 fn is_word(char: char) -> bool {
@@ -104,6 +150,16 @@ mod tests {
             ),
             (r"a = E'it\'s 138' AND b = 'x\'", "a = E? AND b = ?"),
             ("a = $x$ 138 $x$ -- 138\nAND b /* 138 */", "a = ? \nAND b  "),
+            ("/* 图 */ a /* b /* c */ d */ e /* f", "  a   e  "),
+            (
+                "$$x$$, a$b, $1 FROM t WHERE $$y$$",
+                "?, a$b, ? FROM t WHERE ?",
+            ),
+            (r"a LIKE'\' FROM t", "a LIKE? FROM t"),
+            (
+                r#"SET dialect = mysql; 'a\'b', "c", 1--d /*! e */ /* /* */ f # g"#,
+                "SET dialect = mysql; ?, ?, ?--d /*! e */   f ",
+            ),
             ("a = 'never closed 138", "a = ?"),
         ] {
             assert_eq!(redact_literals(text), redacted);

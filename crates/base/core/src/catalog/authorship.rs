@@ -82,6 +82,8 @@ impl Catalog {
             DefinitionKind::Tag => since(self.tags.get(name).map(|tag| &tag.definitions)),
             DefinitionKind::Segment => since(self.segments.get(name)),
             DefinitionKind::Template => since(self.templates.get(name)),
+            DefinitionKind::BusinessEvent => since(self.business_events.get(name)),
+            DefinitionKind::Metric => since(self.metrics.get(name)),
             DefinitionKind::View => self.views.get(name).map(|_| LogIndex::ZERO),
         }?;
         let recorded = self.last_changes.get(&key(definition)).cloned();
@@ -104,6 +106,8 @@ impl Catalog {
     pub(super) fn check_revisions(&self, documents: &ApplyDocuments) -> Result<(), Refusal> {
         for (definition, based_on) in &documents.revisions {
             let is_new = *based_on == LogIndex::ZERO;
+            // A new status must be classifiable at once, wherever its event is maintained.
+            let is_event = definition.kind == DefinitionKind::BusinessEvent;
             let (id, problem) = match self.last_change(definition) {
                 None if is_new => continue,
                 None => (
@@ -111,7 +115,7 @@ impl Catalog {
                     "was deleted after you opened it: save it as a new definition",
                 ),
                 Some(_) if is_new => ("name_in_use", "already exists: choose another name"),
-                Some(last) if last.author.origin == Origin::Repository => (
+                Some(last) if last.author.origin == Origin::Repository && !is_event => (
                     "maintained_in_repository",
                     "is maintained in a repository: change its file, or save a copy under another \
                      name",

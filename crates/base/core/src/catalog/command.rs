@@ -24,6 +24,7 @@ use super::{
     worker::{ShardPlacement, is_one, one},
 };
 use crate::{
+    business_event::{BusinessEvent, Metric},
     id::{LogIndex, NodeId, Ordinal, PeopleList, ShardEpoch, ShardId, TagVersion},
     quality::{FileProfile, LoadCounts},
     schema::{
@@ -493,6 +494,10 @@ pub struct ApplyDocuments {
     pub tables: Vec<TableSchema>,
     /// Tags.
     pub tags: Vec<TagDefinition>,
+    /// Other tags whose derived SQL changes with these events and tables. They keep their author,
+    /// and are not reported as changes, because the caller may not see them all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rederived_tags: Vec<TagDefinition>,
     /// Saved segments.
     pub segments: Vec<SegmentDefinition>,
     /// Templates of profiles.
@@ -507,6 +512,12 @@ pub struct ApplyDocuments {
     /// Saved views.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub views: Vec<ViewDefinition>,
+    /// Business events.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub business_events: Vec<BusinessEvent>,
+    /// Metrics.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub metrics: Vec<Metric>,
     /// Who submits them; `None`: Tagma itself, or the feature level is too low to record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub author: Option<Author>,

@@ -67,7 +67,11 @@ impl Catalog {
         let is_deleted = match definition.kind {
             DefinitionKind::Tag => is_deleted_after(&self.tags.get(name)?.definitions, index),
             DefinitionKind::Segment => is_deleted_after(self.segments.get(name)?, index),
-            DefinitionKind::Table | DefinitionKind::Template | DefinitionKind::View => false,
+            DefinitionKind::Table
+            | DefinitionKind::Template
+            | DefinitionKind::BusinessEvent
+            | DefinitionKind::Metric
+            | DefinitionKind::View => false,
         };
         let last = self.last_change(definition).filter(|_| !is_deleted)?;
         last.creator

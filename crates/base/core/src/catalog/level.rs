@@ -19,7 +19,15 @@ use crate::{
 };
 
 /// The newest level that this version knows.
-pub const FEATURE_LEVEL: u32 = 6;
+pub const FEATURE_LEVEL: u32 = 7;
+
+/// The level from which business events and metrics may be defined. Workers must support it too,
+/// because an older one would ignore parts of the plans that read them.
+pub const BUSINESS_EVENTS_LEVEL: u32 = 7;
+
+/// The level from which a deletion of attributes is limited to the account that it names. Workers
+/// must support it too.
+pub const ACCOUNT_DELETION_LEVEL: u32 = 7;
 
 /// The level from which keys may be table-wide, rows may be deleted or replaced, and tables may be
 /// converted. Workers must support it too.
@@ -205,6 +213,13 @@ impl ApplyDocuments {
     /// The level from which on they may be proposed: older versions overlook templates, patterns of
     /// columns, which segments are standing, what goes, and the sensitivity of columns.
     pub fn level(&self) -> u32 {
+        if self.tables.iter().any(|table| !table.widen.is_empty()) {
+            return BUSINESS_EVENTS_LEVEL;
+        }
+        let reads_events = self.tags.iter().any(|tag| tag.expanded_sql.is_some());
+        if self.has_events_or_metrics() || reads_events || !self.rederived_tags.is_empty() {
+            return BUSINESS_EVENTS_LEVEL;
+        }
         let mut digests = self.identifiers.iter();
         if let Some(digest) = digests.find(|one| one.normalize.is_digest()) {
             return digest.level();

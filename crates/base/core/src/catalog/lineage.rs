@@ -13,13 +13,14 @@ use super::{
 };
 use crate::{
     access::Label,
+    business_event::{Metric, MetricRef},
     id::LogIndex,
     schema::{Name, TableSchema, TagDefinition},
     segment::{Expr, lists, parse, references},
     sql_summary::SqlSummaries,
 };
 
-/// Something that has a label.
+/// Something that has a label. The views of business events count as tables.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DataObject {
@@ -37,6 +38,8 @@ pub enum DataObject {
     List(Name),
     /// A profile template.
     Template(Name),
+    /// A metric.
+    Metric(MetricRef),
 }
 
 /// What each object reads, and its effective label.
@@ -117,6 +120,7 @@ impl Lineage {
         for table in catalog.tables.values().filter_map(|table| table.current()) {
             lineage.add_table(table);
         }
+        lineage.add_events(catalog);
         for (name, tag) in &catalog.tags {
             let definitions = tag.retained_definitions();
             let inputs = definitions.flat_map(|tag| lineage.read_by_tag(tag, sql));
@@ -150,7 +154,8 @@ impl Lineage {
         lineage.inherit();
         let tags = catalog.tags.values();
         let tags = tags.filter_map(|tag| tag.definitions.current());
-        let reads = tags.filter_map(|tag| Some((tag.name.clone(), sql.get(&tag.sql)?.clone())));
+        let reads =
+            tags.filter_map(|tag| Some((tag.name.clone(), sql.get(tag.executed_sql())?.clone())));
         lineage.current = catalog.readers(&reads.collect());
         lineage
     }
@@ -307,6 +312,25 @@ impl Lineage {
         self.add(whole, Label::LOWEST, required.collect());
     }
 
+    fn add_events(&mut self, catalog: &Catalog) {
+        let events = catalog
+            .business_events
+            .values()
+            .flat_map(|all| all.values());
+        for (object, inputs) in events.flat_map(|event| event.lineage()) {
+            self.labels.entry(object.clone()).or_insert(Label::LOWEST);
+            self.inputs.entry(object).or_default().extend(inputs);
+        }
+        for (name, metric) in &catalog.metrics {
+            let inputs = metric.values().flat_map(Metric::inputs).collect();
+            self.add(
+                DataObject::stored_metric(name.clone()),
+                Label::LOWEST,
+                inputs,
+            );
+        }
+    }
+
     fn read_by_tag(
         &self,
         tag: &TagDefinition,
@@ -315,7 +339,8 @@ impl Lineage {
         let mut inputs = self.read_by_all(tag.conditions());
         let column = |table: &Name, name: &Name| DataObject::Column(table.clone(), name.clone());
         inputs.extend(tag.source.iter().map(|of| column(&of.table, &of.column)));
-        if let Some(reads) = sql.get(&tag.sql) {
+        inputs.extend(tag.events.iter().cloned().map(DataObject::Table));
+        if let Some(reads) = sql.get(tag.executed_sql()) {
             inputs.extend(reads.tables.iter().cloned().map(DataObject::Rows));
             inputs.extend(reads.tags.iter().cloned().map(DataObject::Tag));
             inputs.extend(
@@ -336,6 +361,7 @@ impl Lineage {
                 let displayed = self.displayed.get(name.as_str()).into_iter().flatten();
                 inputs.extend(displayed.chain([name]).cloned().map(DataObject::Tag));
             }
+            inputs.extend(expr.metrics().into_iter().map(DataObject::Metric));
             let columns = expr.columns();
             for table in expr.tables() {
                 inputs.insert(DataObject::Table(table.clone()));

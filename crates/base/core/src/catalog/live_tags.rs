@@ -183,8 +183,8 @@ impl Catalog {
         }
         let (run, start) = (&version.definition, version.source_index);
         let is_same = run.live
-            && (run.kind, &run.sql, &run.rules, &run.timezone)
-                == (tag.kind, &tag.sql, &tag.rules, &tag.timezone)
+            && (run.kind, run.executed_sql(), &run.rules, &run.timezone)
+                == (tag.kind, tag.executed_sql(), &tag.rules, &tag.timezone)
             && (clock.is_none() || run.schedule == tag.schedule);
         // If an input cannot be updated, that input is due first.
         let inputs = self.live_inputs(version, self.applied).unwrap_or_default();
@@ -204,9 +204,41 @@ impl Catalog {
         version.rolled_back_to.is_some() && declared.is_none_or(|(from, _)| from <= version.index)
     }
 
-    /// Whether a saved segment or the type of a column that a version reads has changed.
+    /// The entry that last changed a business event, if its sources were different at `since`.
+    pub fn event_redefined_after(&self, name: &Name, since: LogIndex) -> Option<LogIndex> {
+        let history = self.business_events.get(name)?;
+        let meaning = |index| history.at(index).map(|event| &event.sources);
+        let last = history.iter().next_back()?.0;
+        (last > since && meaning(since) != meaning(last)).then_some(last)
+    }
+
+    /// As [`Self::event_redefined_after`], for what a metric computes.
+    pub fn metric_redefined_after(&self, name: &Name, since: LogIndex) -> Option<LogIndex> {
+        let history = self.metrics.get(name)?;
+        let meaning = |index| history.at(index).map(|metric| &metric.definition);
+        let last = history.iter().next_back()?.0;
+        (last > since && meaning(since) != meaning(last)).then_some(last)
+    }
+
+    /// Metrics can read each other, so a condition that has one depends on all of them.
+    fn reads_redefined_event(&self, expr: &Expr, since: LogIndex) -> bool {
+        let mut tables = expr.tables().into_iter();
+        let mut metrics = self.metrics.keys();
+        tables.any(|name| self.event_redefined_after(name, since).is_some())
+            || (!expr.metrics().is_empty()
+                && metrics.any(|name| self.metric_redefined_after(name, since).is_some()))
+    }
+
+    /// Whether a saved segment, an event or the type of a column that a version reads has changed.
     fn reads_redefined(&self, version: &Published) -> bool {
         let (then, now) = (version.source_index, self.applied);
+        let conditions = self.all_conditions(&version.definition, then);
+        if conditions
+            .iter()
+            .any(|expr| self.reads_redefined_event(expr, then))
+        {
+            return true;
+        }
         let meaning = |name: &Name, index| {
             let saved = self.segment_at(name.as_str(), index)?;
             Some((&saved.expr, &saved.timezone))

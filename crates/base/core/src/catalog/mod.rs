@@ -1,5 +1,4 @@
 //! The catalog: everything that the Raft log decides, as a pure state machine.
-//!
 //! [`Catalog::apply`] is total and deterministic: it does no I/O, and entries refer to the objects
 //! that hold rows and identifiers. Collections are persistent maps, so a clone is cheap.
 
@@ -8,6 +7,7 @@ mod apply;
 mod arrival_times;
 mod authorship;
 mod backed_up;
+mod business_events;
 mod change_people;
 pub mod codec;
 mod command;

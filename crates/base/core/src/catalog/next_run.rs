@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::state::Catalog;
 use crate::{
+    business_event::{BusinessEvent, Metric},
     schema::{ColumnType, Name, OnMissing, TableSchema, TagDefinition, TagKind, TagSource},
     segment::{
         Aggregate, ColumnRef, CompareOp, Expr, Literal, Rows, SavedSegment, Scalar, Scope, StandIn,
@@ -178,6 +179,22 @@ impl Scope for AfterRun<'_> {
 
     fn list_names(&self) -> Vec<String> {
         self.scope.list_names()
+    }
+
+    fn business_event(&self, name: &str) -> Option<BusinessEvent> {
+        self.scope.business_event(name)
+    }
+
+    fn business_event_names(&self) -> Vec<String> {
+        self.scope.business_event_names()
+    }
+
+    fn metric(&self, name: &str) -> Option<Metric> {
+        self.scope.metric(name)
+    }
+
+    fn metric_names(&self) -> Vec<String> {
+        self.scope.metric_names()
     }
 
     fn table(&self, name: &str) -> Option<TableSchema> {

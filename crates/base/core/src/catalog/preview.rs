@@ -63,11 +63,15 @@ impl Catalog {
         sql: &BTreeMap<Name, SqlReads>,
     ) -> Result<Preview, Refusal> {
         let next = LogIndex(self.applied.0 + 1);
-        let documents = ApplyDocuments {
+        let mut documents = ApplyDocuments {
             chain: self.chain + 1,
             planned: None,
             ..documents.clone()
         };
+        // This may be a caller's view, to which hidden tags must not be added.
+        documents
+            .rederived_tags
+            .retain(|tag| self.tags.contains_key(&tag.name));
         let mut after = self.clone();
         let changes = match after.define(next, &documents) {
             Outcome::Applied(changes) => changes,
@@ -90,7 +94,7 @@ impl Catalog {
         let moved = self.moved_tags(&after, (&readers, &segments));
         let next_run = NextRun::new(&after, &moved);
         let moved = moved.into_iter().map(DefinitionRef::tag);
-        let moved: Vec<DefinitionRef> = moved.collect();
+        let moved: Vec<DefinitionRef> = moved.chain(self.restated_in(&after)).collect();
         segments.extend(named(readers.of(&moved), DefinitionKind::Segment));
         Ok(Preview {
             changes,
@@ -113,6 +117,8 @@ impl Catalog {
             "table" => current(self.tables.get(name)).map(Definition::said),
             "tag" => tag().map(Definition::said),
             "template" => current(self.templates.get(name)).map(Definition::said),
+            "business_event" => current(self.business_events.get(name)).map(Definition::said),
+            "metric" => current(self.metrics.get(name)).map(Definition::said),
             "view" => self.views.get(name).map(Definition::said),
             // The catalog does not interpret their records.
             "channel" | "campaign" | "policy" | "connector" | "message" | "export" => None,
@@ -147,7 +153,8 @@ impl Catalog {
             })
         });
         let tables = tables.map(|(name, _)| DefinitionRef::new(DefinitionKind::Table, name));
-        let first: Vec<DefinitionRef> = other.chain(segments).chain(tables).collect();
+        let mut first = self.restated_in(after);
+        first.extend(other.chain(segments).chain(tables));
         let mut moved = readers.of(&first);
         moved.extend(first);
         named(moved, DefinitionKind::Tag).collect()
@@ -193,7 +200,7 @@ fn readers_of(change: &Change, readers: &Readers) -> Vec<DefinitionRef> {
 
 /// Whether two definitions of a tag give the same values.
 fn is_computed_alike(one: &TagDefinition, other: &TagDefinition) -> bool {
-    one.sql == other.sql
+    one.executed_sql() == other.executed_sql()
         && one.source == other.source
         && one.rules == other.rules
         && one.lookalike() == other.lookalike()

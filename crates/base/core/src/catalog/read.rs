@@ -13,6 +13,18 @@ use crate::{
 };
 
 impl Catalog {
+    /// The types and columns of the identifiers that a table has gained since it was created.
+    pub fn added_identifiers(&self, table: &Name) -> Vec<&(Name, Name)> {
+        let Some(history) = self.tables.get(table) else {
+            return Vec::new();
+        };
+        let first = history.iter().rev().map_while(|(_, schema)| schema).last();
+        let versions = first.zip(history.current());
+        versions.map_or_else(Vec::new, |(first, current)| {
+            first.identifiers_added_by(current)
+        })
+    }
+
     /// The cluster's name; empty before there is one.
     pub fn cluster_id(&self) -> &str {
         let cluster = self.cluster.as_ref();

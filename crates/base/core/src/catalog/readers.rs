@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{history::History, state::Catalog};
 use crate::{
+    business_event::{MetricDefinition, MetricRef},
     schema::{Name, TagDefinition, TemplateDefinition},
     segment::{Expr, references},
 };
@@ -38,15 +39,21 @@ pub enum DefinitionKind {
     Template,
     /// A saved view.
     View,
+    /// A business event.
+    BusinessEvent,
+    /// A metric.
+    Metric,
 }
 
 impl DefinitionKind {
-    const ALL: [Self; 5] = [
+    const ALL: [Self; 7] = [
         Self::Table,
         Self::Tag,
         Self::Segment,
         Self::Template,
         Self::View,
+        Self::BusinessEvent,
+        Self::Metric,
     ];
 
     /// The kind whose documents begin with this key.
@@ -63,6 +70,8 @@ impl DefinitionKind {
             Self::Segment => "segment",
             Self::Template => "template",
             Self::View => "view",
+            Self::BusinessEvent => "business_event",
+            Self::Metric => "metric",
         }
     }
 }
@@ -86,6 +95,14 @@ impl DefinitionRef {
     pub(super) fn tag(name: Name) -> Self {
         let kind = DefinitionKind::Tag;
         Self { kind, name }
+    }
+
+    /// What defines a metric: its own document, or the event of a built-in one.
+    pub fn of_metric(metric: &MetricRef) -> Self {
+        match &metric.event {
+            Some(event) => Self::new(DefinitionKind::BusinessEvent, event),
+            None => Self::new(DefinitionKind::Metric, &metric.name),
+        }
     }
 
     /// `None` for identifier types.
@@ -144,8 +161,23 @@ impl Catalog {
 
     /// Who reads whom now. `sql` says it of the tags that have some.
     pub(super) fn readers(&self, sql: &BTreeMap<Name, SqlReads>) -> Readers {
-        use DefinitionKind::{Segment, Tag, Template};
+        use DefinitionKind::{BusinessEvent, Metric, Segment, Table, Tag, Template};
         let mut readers = Readers::default();
+        for event in self.business_events.values().filter_map(History::current) {
+            let tables = event.tables().into_iter();
+            let tables = tables.map(|name| DefinitionRef::new(Table, name));
+            readers.add(&DefinitionRef::new(BusinessEvent, &event.name), tables);
+        }
+        for metric in self.metrics.values().filter_map(History::current) {
+            let reads = match &metric.definition {
+                MetricDefinition::Measure(of) => vec![DefinitionRef::new(BusinessEvent, &of.event)],
+                MetricDefinition::Formula(formula) => {
+                    let operands = formula.columns().into_iter().map(MetricRef::from);
+                    operands.map(|one| DefinitionRef::of_metric(&one)).collect()
+                }
+            };
+            readers.add(&DefinitionRef::new(Metric, &metric.name), reads);
+        }
         for tag in self.tags.values().filter_map(|t| t.definitions.current()) {
             let reads = self.read_by_tag(tag, sql.get(&tag.name));
             readers.add(&DefinitionRef::new(Tag, &tag.name), reads);
@@ -169,6 +201,7 @@ impl Catalog {
         let tables = tag.source.iter().map(|source| &source.table);
         let tables = tables.chain(sql.into_iter().flat_map(|sql| &sql.tables));
         reads.extend(tables.map(|name| DefinitionRef::new(Table, name)));
+        reads.extend(tag.events.iter().map(|name| self.relation(name)));
         let tags = sql.into_iter().flat_map(|sql| &sql.tags);
         reads.extend(tags.map(|name| DefinitionRef::new(Tag, name)));
         reads
@@ -176,15 +209,17 @@ impl Catalog {
 
     /// What an expression names itself.
     fn read_by(&self, expr: &Expr) -> Vec<DefinitionRef> {
-        use DefinitionKind::{Segment, Table, Tag};
+        use DefinitionKind::{Segment, Tag};
         let tags = expr.tags().into_iter();
         let tags = tags.filter_map(|name| self.tag_called(name.as_str(), self.applied));
         let tags = tags.map(|tag| DefinitionRef::new(Tag, &tag.name));
         let tables = expr.tables().into_iter();
-        let tables = tables.map(|name| DefinitionRef::new(Table, name));
+        let tables = tables.map(|name| self.relation(name));
+        let metrics = expr.metrics().into_iter();
+        let metrics = metrics.map(|metric| DefinitionRef::of_metric(&metric));
         let segments = references(expr).into_iter();
         let segments = segments.map(|name| DefinitionRef::new(Segment, name));
-        tags.chain(tables).chain(segments).collect()
+        tags.chain(tables).chain(metrics).chain(segments).collect()
     }
 }
 

@@ -27,6 +27,7 @@ use super::{
     worker::{Assignment, Worker},
 };
 use crate::{
+    business_event::{BusinessEvent, Metric},
     id::{AsOf, LogIndex, NodeId, OneId, Ordinal, PeopleList, ShardId, TagVersion, Term},
     quality::{LoadCounts, LoadQuality},
     schema::{
@@ -226,6 +227,12 @@ pub struct Catalog {
     /// Which erasures are hidden, and which are purged.
     #[serde(default, skip_serializing_if = "Erasures::is_empty")]
     pub erasures: Erasures,
+    /// Business events by name.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub business_events: OrdMap<Name, History<BusinessEvent>>,
+    /// The metrics that are not built in, by name.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub metrics: OrdMap<Name, History<Metric>>,
 }
 
 /// How much ever came to a table, copies not counted.

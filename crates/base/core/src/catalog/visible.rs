@@ -39,7 +39,7 @@ impl Catalog {
         let Self {
             // Filtered below.
             tags, segments, lists, templates, tables, load_quality, jobs, ended_runs, failed_jobs,
-            table_rows, producers,
+            table_rows, producers, business_events, metrics,
             // Not filtered, although they can name hidden objects. Code that shows them to a caller
             // must filter them, or require a permission.
             producer_names: _, load_counts: _, table_deletions: _,
@@ -65,6 +65,7 @@ impl Catalog {
                 DataObject::Template(name) => drop(templates.remove(name)),
                 DataObject::Table(name) => {
                     tables.remove(name);
+                    business_events.remove(name);
                     load_quality.remove(name);
                     table_rows.remove(name);
                 }
@@ -77,11 +78,16 @@ impl Catalog {
                         load.profile.columns.retain(|other| other.name != *column);
                     }
                 }
-                DataObject::Rows(_) => {}
+                DataObject::Metric(one) if one.event.is_none() => drop(metrics.remove(&one.name)),
+                // A built-in metric is hidden with its event or the event's amounts.
+                DataObject::Metric(_) | DataObject::Rows(_) => {}
             }
         }
         *templates = changed(templates, |history| {
             *history = history.map(|template| template_hiding(template, hidden));
+        });
+        *business_events = changed(business_events, |history| {
+            *history = history.map(|event| event.hiding(hidden));
         });
         hide_loads(producers, hidden);
         hide_runs(jobs, ended_runs, tags, hidden);
@@ -197,6 +203,7 @@ fn without_column(table: &TableSchema, column: &Name) -> TableSchema {
     table.patterns.retain(|(name, _)| name != column);
     table.sensitivity.retain(|(name, _)| name != column);
     table.display_names.remove(column);
+    table.widen.remove(column);
     table.labels.columns.remove(column);
     table
 }

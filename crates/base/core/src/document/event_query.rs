@@ -22,7 +22,17 @@ const MEASURES: [(&str, EventMeasure); 4] = [
 
 /// Reads the record; `None` if it has a fault, which is noted.
 pub(super) fn read(fields: &mut Fields<'_>) -> Option<EventQuery> {
-    fields.require("rows");
+    let names = fields.one_or_more("metrics");
+    if names.is_empty() {
+        fields.require("rows");
+    }
+    let mut metrics = Vec::new();
+    for (text, line) in names {
+        match EventQuery::parse_metric(&text) {
+            Ok(metric) => metrics.push(metric),
+            Err(problem) => fields.fault(line, problem, ""),
+        }
+    }
     let rows = parsed(fields, "rows", |text| match parse(text) {
         Ok(expr) => Ok(WrittenExpr {
             text: text.to_owned(),
@@ -43,8 +53,11 @@ pub(super) fn read(fields: &mut Fields<'_>) -> Option<EventQuery> {
     let split_tag = fields.optional_name("split_tag");
     let groups = fields.count("groups", 1, EVENT_GROUPS_MAX);
     let compare = fields.flag("compare");
+    if rows.is_none() && metrics.is_empty() {
+        return None;
+    }
     let query = EventQuery {
-        rows: rows?,
+        rows,
         measure: measure.or((!has_measure).then_some(EventMeasure::Count))?,
         column,
         time,
@@ -57,8 +70,9 @@ pub(super) fn read(fields: &mut Fields<'_>) -> Option<EventQuery> {
         split_tag: split_tag.map(|(name, _)| name),
         groups,
         compare: compare.is_some_and(|(compare, _)| compare),
+        metrics,
     };
-    if let Err(problem) = query.checked() {
+    if let Err(problem) = query.check() {
         fields.fault(fields.first_line(), problem.text, "");
         fields.diagnose(*problem.diagnostic);
         return None;
@@ -95,6 +109,7 @@ pub(super) fn write(query: &EventQuery) -> Node {
         split_tag,
         groups,
         compare,
+        metrics,
     } = query;
     let text = |text: &str| Node::Text(text.to_owned());
     let named = |ColumnRef { table, name }: &ColumnRef| match table {
@@ -102,9 +117,15 @@ pub(super) fn write(query: &EventQuery) -> Node {
         None => text(name.as_str()),
     };
     let measure = MEASURES.iter().find(|(_, known)| known == measure);
+    let measure = measure.filter(|_| metrics.is_empty());
+    let metrics = Vec::from_iter(metrics.iter().map(|metric| Node::Text(metric.to_string())));
     let period = PERIODS.iter().find(|(_, known)| known == period);
     let keys = [
-        ("rows", Some(text(&rows.text))),
+        (
+            "metrics",
+            (!metrics.is_empty()).then_some(Node::List(metrics)),
+        ),
+        ("rows", rows.as_ref().map(|rows| text(&rows.text))),
         ("measure", measure.map(|(name, _)| text(name))),
         ("column", column.as_ref().map(named)),
         ("time", time.as_ref().map(named)),

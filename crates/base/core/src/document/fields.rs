@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{
     error::Fault,
-    yaml::{Content, Entry, Yaml, is_null},
+    yaml::{Content, Entry, Yaml, boolean, is_null},
 };
 use crate::{
     Message, diagnostic::Diagnostic, limits::NAME_BYTES_MAX, message, schema::Name,
@@ -190,6 +190,14 @@ impl<'a> Fields<'a> {
 
     /// Text that is only shown: without its line.
     pub(super) fn words(&mut self, key: &'static str) -> Option<String> {
+        // An empty key that affects results, such as `where`, stays an error.
+        if ["description", "owner", "category"].contains(&key)
+            && let Some(Content::Scalar(text, true)) =
+                self.entries.get(key).map(|entry| &entry.value.content)
+            && is_null(text)
+        {
+            self.entries.remove(key);
+        }
         self.text(key).map(|(text, _)| text)
     }
 
@@ -256,10 +264,9 @@ impl<'a> Fields<'a> {
     /// `true` or `false`.
     pub(super) fn flag(&mut self, key: &'static str) -> Option<(bool, u32)> {
         let (text, line) = self.text(key)?;
-        match text.as_str() {
-            "true" => Some((true, line)),
-            "false" => Some((false, line)),
-            _ => {
+        match boolean(&text) {
+            Some(flag) => Some((flag, line)),
+            None => {
                 self.fault(
                     line,
                     message!(
@@ -282,7 +289,10 @@ impl<'a> Fields<'a> {
         choices: &[(&'static str, T)],
     ) -> Option<T> {
         let (text, line) = self.text(key)?;
-        if let Some((_, value)) = choices.iter().find(|(word, _)| *word == text) {
+        if let Some((_, value)) = choices
+            .iter()
+            .find(|(word, _)| word.eq_ignore_ascii_case(&text))
+        {
             return Some(*value);
         }
         let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
@@ -319,6 +329,13 @@ impl<'a> Fields<'a> {
         let Some(entry) = self.take(key) else {
             return Vec::new();
         };
+        // `a, b` could be one item or two.
+        if let Content::Scalar(text, _) = &entry.value.content
+            && !is_null(text)
+            && !text.contains([',', '，', '、', ';', ' ', '\n'])
+        {
+            return vec![(text.clone(), entry.line)];
+        }
         let Content::List(items) = &entry.value.content else {
             let problem = format!("`{key}` must be a list");
             self.fault(entry.line, problem, "for example [a, b]");
@@ -329,6 +346,26 @@ impl<'a> Fields<'a> {
             .iter()
             .filter_map(|item| Some((self.scalar(item, &what)?, item.line)))
             .collect()
+    }
+
+    /// One value or a list, untrimmed and with their lines. `None` is an unquoted null in a list.
+    pub(super) fn exact_values(&mut self, key: &'static str) -> Vec<(Option<String>, u32)> {
+        let Some(entry) = self.take(key) else {
+            return Vec::new();
+        };
+        let Content::List(items) = entry.value.content else {
+            let text = self.scalar(&entry.value, &format!("`{key}`"));
+            return Vec::from_iter(text.map(|text| (Some(text), entry.line)));
+        };
+        let mut values = Vec::new();
+        for Yaml { line, content } in items {
+            match content {
+                Content::Scalar(text, true) if is_null(&text) => values.push((None, line)),
+                Content::Scalar(text, _) => values.push((Some(text), line)),
+                _ => self.fault(line, format!("`{key}` must list single values"), ""),
+            }
+        }
+        values
     }
 
     /// A map of texts in written order, with the lines of its keys.

@@ -2,6 +2,7 @@
 
 use super::{fields::Fields, value::value_of};
 use crate::{
+    business_event::columns::NET_AMOUNT,
     diagnostic::Diagnostic,
     limits::CATEGORY_BYTES_MAX,
     message,
@@ -55,10 +56,12 @@ impl Fields<'_> {
             let form = self.record(key, hint, |fields| fields.model(key, tables));
             return form.map(Box::new).map(TagForm::Model);
         }
-        self.record(key, hint, |fields| fields.row_form(key).map(TagForm::Rows))
+        self.record(key, hint, |fields| {
+            fields.row_form(key, tables).map(TagForm::Rows)
+        })
     }
 
-    fn row_form(&mut self, key: &str) -> Option<RowForm> {
+    fn row_form(&mut self, key: &str, tables: &[TableSchema]) -> Option<RowForm> {
         let rows = self.row_selection();
         let table = rows.as_ref().map(|rows| &rows.table);
         let computation = match key {
@@ -67,7 +70,7 @@ impl Fields<'_> {
             "last" => self.event_value().map(Computation::Last),
             "preference" => self.preference().map(Computation::Preference),
             "recommend" => self.recommend().map(Box::new).map(Computation::Recommend),
-            _ => self.rfm(table).map(Box::new).map(Computation::Rfm),
+            _ => self.rfm(table, tables).map(Box::new).map(Computation::Rfm),
         };
         Some(RowForm {
             rows: rows?,
@@ -86,6 +89,7 @@ impl Fields<'_> {
             events,
             filter,
             days,
+            business_event: None,
         })
     }
 
@@ -213,8 +217,12 @@ impl Fields<'_> {
         })
     }
 
-    fn rfm(&mut self, table: Option<&Name>) -> Option<RfmForm> {
-        let amount = self.required_name("amount");
+    fn rfm(&mut self, table: Option<&Name>, tables: &[TableSchema]) -> Option<RfmForm> {
+        let schema = tables.iter().find(|known| Some(&known.name) == table);
+        let amount = match schema.and_then(|schema| schema.column(NET_AMOUNT)) {
+            Some(net) if !self.has("amount") => Some(net.name.clone()),
+            _ => self.required_name("amount"),
+        };
         let thresholds = ["recency", "frequency", "monetary"].map(|key| self.threshold(key));
         if self.has("order") && self.has("count") {
             let problem = "`count` cannot be combined with `order`, which counts orders";

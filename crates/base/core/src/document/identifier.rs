@@ -54,8 +54,8 @@ pub struct IdentifierSpec {
     pub normalize: Normalizer,
     /// Default region of phone numbers, ISO 3166 alpha-2 in upper case.
     pub region: Option<String>,
-    /// 1 is strongest.
-    pub priority: u16,
+    /// 1 is strongest; `None`: that of the existing type, or 1 for a new one.
+    pub priority: Option<u16>,
     /// Values that never identify anybody, as written.
     pub blocked: Vec<String>,
     /// Regular expressions for whole normalised values that never identify anybody.
@@ -91,7 +91,7 @@ impl IdentifierSpec {
             normalize: self.normalize,
             normalize_version,
             region: self.region,
-            priority: self.priority,
+            priority: self.priority.unwrap_or(1),
             blocked: self.blocked,
             blocked_patterns: self.blocked_patterns,
             limit: self.limit,
@@ -115,13 +115,13 @@ impl fmt::Display for IdentifierSpec {
         if let Some(region) = &self.region {
             writeln!(f, "region: {}", quoted(region))?;
         }
-        match &self.hash_of {
-            None => writeln!(f, "priority: {}", self.priority)?,
-            Some(hash_of) => {
-                writeln!(f, "hash_of: {}", quoted(hash_of.identifier.as_str()))?;
-                if let Some(spelling) = hash_of.spelling {
-                    writeln!(f, "spelling: {}", spelling.name())?;
-                }
+        if let Some(priority) = self.priority {
+            writeln!(f, "priority: {priority}")?;
+        }
+        if let Some(hash_of) = &self.hash_of {
+            writeln!(f, "hash_of: {}", quoted(hash_of.identifier.as_str()))?;
+            if let Some(spelling) = hash_of.spelling {
+                writeln!(f, "spelling: {}", spelling.name())?;
             }
         }
         if let Some(limit) = &self.limit {
@@ -164,7 +164,7 @@ pub(super) fn identifier(fields: &mut Fields<'_>) -> Option<IdentifierSpec> {
         .unwrap_or(Normalizer::Trim);
     let region = region(fields, normalize);
     let hash_of = hash_of(fields, normalize);
-    let priority = fields.count("priority", 1, PRIORITY_MAX).unwrap_or(1);
+    let priority = fields.count("priority", 1, PRIORITY_MAX);
     let blocked = fields.texts("blocked");
     let blocked_patterns = blocked_patterns(fields);
     let limit = fields.limit();
@@ -178,7 +178,7 @@ pub(super) fn identifier(fields: &mut Fields<'_>) -> Option<IdentifierSpec> {
         name: name?,
         normalize,
         region,
-        priority: priority as u16,
+        priority: priority.map(|priority| priority as u16),
         blocked,
         blocked_patterns,
         limit,

@@ -118,6 +118,7 @@ impl Definition for TableSchema {
             decimal_mark,
             date_order,
             max_age,
+            widen,
             outcome_filter: _,
         } = self;
         let columns = columns
@@ -154,6 +155,7 @@ impl Definition for TableSchema {
         said.extend(names(&labels.display));
         said.extend(entries("column_display", &displays(&labels.columns)));
         said.extend(entries("event_display", &displays(&labels.events)));
+        said.extend(list("widen", &Vec::from_iter(widen)));
         said.extend(add_columns.then(|| ("add_columns", "true".to_owned())));
         said
     }
@@ -185,6 +187,8 @@ impl Definition for TagDefinition {
             refresh,
             text,
             values,
+            expanded_sql: _,
+            events: _,
         } = self;
         let mut said = vec![
             ("kind", kind.to_string()),
@@ -304,22 +308,28 @@ impl Definition for ViewDefinition {
             "breakdown",
             "options",
         ];
-        let Node::Map(written) = self.to_document() else {
-            return Said::new();
-        };
-        let said = written.into_iter().filter_map(|(key, node)| {
-            let key = KEYS.into_iter().find(|known| *known == key)?;
-            match node {
-                Node::Text(text) => Some((key, text)),
-                Node::Map(_) => entries(key, &node),
-                Node::List(tiles) if key == "tiles" => {
-                    lines(key, &Vec::from_iter(tiles.iter().map(Node::inline)))
-                }
-                _ => Some((key, node.inline())),
-            }
-        });
-        said.collect()
+        said_by_keys(self, &KEYS)
     }
+}
+
+/// These top-level keys of a definition's document.
+pub(super) fn said_by_keys(definition: &dyn ToDocument, keys: &[&'static str]) -> Said {
+    let Node::Map(written) = definition.to_document() else {
+        return Said::new();
+    };
+    let said = written.into_iter().filter_map(|(key, node)| {
+        let key = keys.iter().copied().find(|known| *known == key)?;
+        match node {
+            Node::Text(text) => Some((key, text)),
+            Node::Map(_) => entries(key, &node),
+            Node::List(tiles) if key == "tiles" => {
+                lines(key, &Vec::from_iter(tiles.iter().map(Node::inline)))
+            }
+            Node::List(_) if key == "sources" => Some((key, node.to_yaml().trim_end().to_owned())),
+            _ => Some((key, node.inline())),
+        }
+    });
+    said.collect()
 }
 
 /// The keys of a map, a line each.
@@ -366,6 +376,8 @@ mod tests {
             Document::Tag(tag) => tag.said(),
             Document::Segment(segment) => segment.said(),
             Document::Template(template) => template.said(),
+            Document::BusinessEvent(event) => event.said(),
+            Document::Metric(metric) => metric.said(),
             Document::View(view) => view.said(),
             Document::Export(export) => export.said(),
             Document::Channel(_)

@@ -39,7 +39,11 @@ impl Fields<'_> {
                 days = fields.count("days", 1, DAYS_MAX);
                 Some(())
             });
-        } else if self.words("manual").is_none_or(|text| text != "true") {
+        } else if self
+            .words("manual")
+            .and_then(|text| super::yaml::boolean(&text))
+            != Some(true)
+        {
             self.fault(line, "invalid value for `manual`", HINT);
         }
         let (Some(kind), Some(table)) = (kind, table) else {

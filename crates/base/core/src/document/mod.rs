@@ -3,7 +3,9 @@
 //! Owns the words of the documents and their errors: file, document, line, and what to write
 //! instead. Needs no catalog: whether the names in them exist is decided where they are applied.
 
+mod business_event;
 mod dashboard;
+mod declarations;
 mod error;
 mod event_query;
 mod export;
@@ -15,6 +17,7 @@ mod key_values;
 mod limit;
 mod lookalike;
 mod manual;
+mod metric;
 mod model;
 mod node;
 mod opaque;
@@ -22,6 +25,7 @@ mod origin;
 mod policy;
 mod read;
 mod recommend;
+mod retyped;
 mod segment;
 mod table;
 mod tag;
@@ -33,6 +37,7 @@ mod view;
 mod write;
 mod yaml;
 
+pub use self::declarations::Declarations;
 pub use self::error::{DocumentError, Fault};
 pub use self::export::{ExportDefinition, ExportDestination, ExportedNames};
 pub use self::fields::is_language;

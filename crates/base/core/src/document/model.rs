@@ -85,6 +85,7 @@ impl Fields<'_> {
             events,
             filter,
             days: None,
+            business_event: None,
         };
         if let Err(problem) = rows.filter_sql() {
             self.fault(line, format!("`where`: {problem}"), "");
@@ -154,6 +155,7 @@ impl Fields<'_> {
                 events: ExperimentForm::ENTRY_EVENTS.map(str::to_owned).to_vec(),
                 filter: Some(format!("campaign = {}", string_literal(&name))),
                 days: None,
+                business_event: None,
             };
             return Some(ExperimentForm::Campaign { name, entries });
         }
@@ -228,6 +230,7 @@ fn named_rows(form: &ModelForm) -> Vec<RowSelection> {
         events: Vec::new(),
         filter: Some(format!("{} IS NOT NULL", quoted(column))),
         days: None,
+        business_event: None,
     };
     let mut named = vec![form.rows.clone()];
     named.extend(form.eligible.clone());

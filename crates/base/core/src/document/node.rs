@@ -14,6 +14,8 @@ pub enum Node {
     Number(u32),
     /// A flag.
     Flag(bool),
+    /// NULL, as an item of a list.
+    Null,
     /// A list.
     List(Vec<Node>),
     /// Keys in their order.
@@ -26,6 +28,7 @@ impl Serialize for Node {
             Self::Text(text) => serializer.serialize_str(text),
             Self::Number(number) => serializer.serialize_u32(*number),
             Self::Flag(flag) => serializer.serialize_bool(*flag),
+            Self::Null => serializer.serialize_unit(),
             Self::List(items) => serializer.collect_seq(items),
             Self::Map(entries) => {
                 serializer.collect_map(entries.iter().map(|(key, value)| (key, value)))
@@ -53,6 +56,7 @@ impl Node {
             Self::Text(text) => scalar(text, true),
             Self::Number(number) => number.to_string(),
             Self::Flag(flag) => flag.to_string(),
+            Self::Null => "null".to_owned(),
             Self::List(items) => {
                 let items: Vec<String> = items.iter().map(Self::inline).collect();
                 format!("[{}]", items.join(", "))

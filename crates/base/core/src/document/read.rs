@@ -3,10 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::{
+    business_event::business_event,
+    declarations::Declarations,
     error::{DocumentError, FAULTS_MAX, Fault},
     export::{ExportDefinition, export},
     fields::Fields,
     identifier::{IdentifierSpec, identifier},
+    metric::metric,
     opaque::{OpaqueDocument, opaque},
     segment::segment,
     table::table,
@@ -16,12 +19,13 @@ use super::{
     yaml::{Content, Entry, Root, documents},
 };
 use crate::{
+    business_event::{BusinessEvent, Metric},
     schema::{Name, TableSchema, TagDefinition, TemplateDefinition, ViewDefinition},
     segment::{SegmentDefinition, nearest},
 };
 
 /// The key that a document is known by; exactly one of them is there.
-const KINDS: [&str; 12] = [
+const KINDS: [&str; 14] = [
     "identifier",
     "table",
     "tag",
@@ -34,6 +38,8 @@ const KINDS: [&str; 12] = [
     "connector",
     "message",
     "export",
+    "business_event",
+    "metric",
 ];
 
 /// One declaration.
@@ -63,6 +69,10 @@ pub enum Document {
     Message(OpaqueDocument),
     /// A scheduled export.
     Export(Box<ExportDefinition>),
+    /// A business event.
+    BusinessEvent(Box<BusinessEvent>),
+    /// A metric.
+    Metric(Box<Metric>),
 }
 
 impl Document {
@@ -81,6 +91,8 @@ impl Document {
             Self::Connector(_) => KINDS[9],
             Self::Message(_) => KINDS[10],
             Self::Export(_) => KINDS[11],
+            Self::BusinessEvent(_) => KINDS[12],
+            Self::Metric(_) => KINDS[13],
         }
     }
 
@@ -94,6 +106,8 @@ impl Document {
             Self::Template(definition) => &definition.name,
             Self::View(definition) => &definition.name,
             Self::Export(definition) => &definition.name,
+            Self::BusinessEvent(event) => &event.name,
+            Self::Metric(metric) => &metric.name,
             Self::Channel(document)
             | Self::Campaign(document)
             | Self::Policy(document)
@@ -108,7 +122,7 @@ impl Document {
 /// # Errors
 /// [`DocumentError`] with everything that is wrong.
 pub fn parse_documents(text: &str, file_name: &str) -> Result<Vec<Document>, DocumentError> {
-    parse_documents_with(text, file_name, &declared_tables(text))
+    parse_documents_with(text, file_name, &Declarations::of(&[text]).relations())
 }
 
 /// The tables that a file declares. What is wrong with the file is ignored.
@@ -246,6 +260,10 @@ fn read(kind: &str, mut fields: Fields<'_>, tables: &[TableSchema]) -> Option<Do
         "tag" => tag(&mut fields, tables).map(Document::Tag),
         "view" => view(&mut fields).map(|view| Document::View(Box::new(view))),
         "export" => export(&mut fields).map(|export| Document::Export(Box::new(export))),
+        "business_event" => business_event(&mut fields)
+            .map(Box::new)
+            .map(Document::BusinessEvent),
+        "metric" => metric(&mut fields).map(Box::new).map(Document::Metric),
         "template" => template(&mut fields).map(Document::Template),
         _ => segment(&mut fields).map(Document::Segment),
     };

@@ -64,7 +64,8 @@ pub(super) fn table(fields: &mut Fields<'_>) -> Option<TableSchema> {
     } else {
         check_dropped(fields, &columns, &identifiers);
     }
-    Some(TableSchema {
+    let widened = widened(fields, &columns);
+    let mut table = TableSchema {
         name: name?,
         kind: kind?,
         columns: columns.into_iter().map(|(column, _)| column).collect(),
@@ -84,13 +85,38 @@ pub(super) fn table(fields: &mut Fields<'_>) -> Option<TableSchema> {
         decimal_mark,
         date_order,
         max_age,
+        widen: Default::default(),
         outcome_filter: None,
-    })
+    };
+    // A listed column may since have become text, or a part of the key.
+    table.widen = widened
+        .into_iter()
+        .filter(|name| table.can_widen(name))
+        .collect();
+    Some(table)
+}
+
+fn widened(fields: &mut Fields<'_>, columns: &[(Column, u32)]) -> Vec<Name> {
+    let mut names = Vec::new();
+    for (text, line) in fields.lines("widen") {
+        match columns
+            .iter()
+            .find(|(one, _)| one.name.as_str() == text.to_lowercase())
+        {
+            Some((column, _)) => names.push(column.name.clone()),
+            None => fields.fault(
+                line,
+                format!("`widen` lists `{text}`, which is not in `columns`"),
+                "",
+            ),
+        }
+    }
+    names
 }
 
 fn kind(fields: &mut Fields<'_>) -> Option<TableKind> {
     let (text, line) = fields.required_text("kind")?;
-    let kind = TableKind::named(&text);
+    let kind = TableKind::named(&text.to_ascii_lowercase());
     if kind.is_none() {
         let kinds = TableKind::ALL.map(TableKind::name);
         let hint = match nearest(&text, kinds) {

@@ -94,6 +94,8 @@ pub(super) fn tag(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<Tag
         refresh,
         text,
         values,
+        expanded_sql: None,
+        events: Default::default(),
     })
 }
 

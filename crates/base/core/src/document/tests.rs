@@ -123,7 +123,7 @@ fn what_is_left_out_has_its_default() {
     let Document::Identifier(spec) = &documents[1] else {
         panic!("no identifier");
     };
-    assert_eq!((spec.normalize, spec.priority), (Normalizer::Trim, 1));
+    assert_eq!((spec.normalize, spec.priority), (Normalizer::Trim, None));
     assert_eq!(parse_documents("", "f"), Ok(Vec::new()));
     assert_eq!(
         parse_documents("---\n# nothing\n---\n", "f"),
@@ -220,7 +220,7 @@ fn identifiers_and_segments_are_checked() {
     refused("identifier: a\nregion: CN\n", 2, &["only to phone numbers"]);
     refused("identifier: a\npriority: 0\n", 2, &["1 to 1000"]);
     refused(
-        "identifier: a\nblocked: x\n",
+        "identifier: a\nblocked: x, y\n",
         2,
         &["`blocked` must be a list"],
     );

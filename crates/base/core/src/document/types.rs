@@ -30,10 +30,15 @@ const COLUMN_TYPES: [&str; 7] = [
     "timestamp",
 ];
 
+fn folded(text: &str) -> String {
+    text.to_ascii_lowercase().replace(" (", "(")
+}
+
 impl Fields<'_> {
     /// The kind of a tag; a missing key is a fault.
     pub(super) fn tag_kind(&mut self) -> Option<TagKind> {
         let (text, line) = self.required_text("kind")?;
+        let text = folded(&text);
         match text.as_str() {
             "bool" => return Some(TagKind::Bool),
             "category" => return Some(TagKind::Category),
@@ -54,6 +59,8 @@ impl Fields<'_> {
 
     /// The type of a column.
     pub(super) fn column_type(&mut self, text: &str, line: u32) -> Option<ColumnType> {
+        let folded = folded(text);
+        let text = folded.as_str();
         Some(match text {
             "bool" => ColumnType::Bool,
             "int" => ColumnType::Int,

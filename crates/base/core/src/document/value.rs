@@ -11,7 +11,7 @@ use crate::{
 /// The text as a value of a tag of that kind, of a set as one of its texts; else what to write.
 pub(super) fn value_of(kind: TagKind, text: &str) -> Result<Value, String> {
     match kind {
-        TagKind::Bool => match text {
+        TagKind::Bool => match text.to_ascii_lowercase().as_str() {
             "true" => Ok(Value::Bool(true)),
             "false" => Ok(Value::Bool(false)),
             _ => Err("expected true or false".to_owned()),

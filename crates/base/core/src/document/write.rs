@@ -34,7 +34,7 @@ impl Keys {
             Node::List(items) => items.is_empty(),
             Node::Map(entries) => entries.is_empty(),
             Node::Flag(flag) => !flag,
-            Node::Text(_) | Node::Number(_) => false,
+            Node::Text(_) | Node::Number(_) | Node::Null => false,
         };
         if !is_empty {
             self.0.push((key.to_owned(), node));
@@ -57,7 +57,15 @@ impl Keys {
         self.maybe(key, value.map(text))
     }
 
-    fn described(
+    /// A flag whose default is `true`.
+    pub(super) fn unless_true(mut self, key: &str, flag: bool) -> Self {
+        if !flag {
+            self.0.push((key.to_owned(), Node::Flag(false)));
+        }
+        self
+    }
+
+    pub(super) fn described(
         self,
         display: &BTreeMap<String, String>,
         owner: Option<&String>,
@@ -81,7 +89,7 @@ pub(super) fn list(items: impl IntoIterator<Item = impl ToString>) -> Node {
     Node::List(items.into_iter().map(text).collect())
 }
 
-fn map(entries: impl IntoIterator<Item = (impl ToString, impl ToString)>) -> Node {
+pub(super) fn map(entries: impl IntoIterator<Item = (impl ToString, impl ToString)>) -> Node {
     let entries = entries.into_iter();
     Node::Map(
         entries
@@ -130,6 +138,8 @@ impl ToDocument for TagDefinition {
             refresh,
             text: unique_text,
             values: labels,
+            expanded_sql: _,
+            events: _,
         } = self;
         let (dialect, sql) = SqlDialect::split(sql);
         let values = match (form, source) {
@@ -216,6 +226,7 @@ pub(super) fn selection(rows: &RowSelection) -> Keys {
         events,
         filter,
         days,
+        business_event: _,
     } = rows;
     Keys::default()
         .text("table", table)
@@ -431,6 +442,7 @@ impl ToDocument for TableSchema {
             decimal_mark,
             date_order,
             max_age,
+            widen,
             outcome_filter: _,
         } = self;
         let TableLabels {
@@ -459,6 +471,7 @@ impl ToDocument for TableSchema {
             .with("keep_ids", Node::Flag(*keep_ids))
             .with("add_columns", Node::Flag(*add_columns))
             .with("columns", map(columns))
+            .with("widen", list(widen))
             .with("patterns", map(patterns))
             .with("sensitivity", map(levels))
             .with("display_names", map(display_names))

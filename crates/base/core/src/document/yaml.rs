@@ -7,7 +7,10 @@ use std::collections::BTreeSet;
 
 use serde_saphyr::granit_parser::{Event, Parser, ScalarStyle, Span};
 
-use super::error::{FAULTS_MAX, Fault};
+use super::{
+    error::{FAULTS_MAX, Fault},
+    retyped::repaired,
+};
 use crate::limits::DOCUMENTS_MAX;
 
 /// Levels of lists and maps in a document; a campaign needs nine.
@@ -41,6 +44,7 @@ pub(super) struct Entry {
 }
 
 /// A document: its number in the file from 1, and its tree.
+#[derive(Clone)]
 pub(super) struct Root {
     pub(super) number: u32,
     pub(super) tree: Yaml,
@@ -48,6 +52,26 @@ pub(super) struct Root {
 
 /// Reads all documents. Empty ones count, but are left out; broken ones are faults.
 pub(super) fn documents(text: &str, faults: &mut Vec<Fault>) -> Vec<Root> {
+    let is_valid = |roots: &[Root], found: &[Fault]| {
+        found.is_empty()
+            && roots
+                .iter()
+                .all(|root| matches!(root.tree.content, Content::Map(_)))
+    };
+    let known = faults.len();
+    let roots = parse(text, faults);
+    if !is_valid(&roots, &faults[known..]) {
+        let mut remaining = Vec::new();
+        let retyped = parse(&repaired(text), &mut remaining);
+        if is_valid(&retyped, &remaining) {
+            faults.truncate(known);
+            return retyped;
+        }
+    }
+    roots
+}
+
+fn parse(text: &str, faults: &mut Vec<Fault>) -> Vec<Root> {
     let mut parser = Parser::new_from_str(text);
     let mut builder = Builder::default();
     let mut roots = Vec::new();
@@ -117,6 +141,8 @@ struct Builder {
     open: Vec<Open>,
     /// Finished values of the current document.
     values: usize,
+    /// Whether the next null is the value of a key that was joined with the value before it.
+    skips_null: bool,
 }
 
 impl Builder {
@@ -178,7 +204,19 @@ impl Builder {
     }
 
     fn scalar(&mut self, text: String, plain: bool, line: u32) -> Result<Option<Root>, Problem> {
-        if let Some(Open::Map(_, _, key @ None, keys)) = self.open.last_mut() {
+        if std::mem::take(&mut self.skips_null) && plain && is_null(&text) {
+            return Ok(None);
+        }
+        if let Some(Open::Map(_, entries, key @ None, keys)) = self.open.last_mut() {
+            // Between braces, YAML splits `decimal(18,2)` into a value and a key without one.
+            if let Some(Content::Scalar(start, true)) =
+                entries.last_mut().map(|one| &mut one.value.content)
+                && is_split_decimal(start, &text)
+            {
+                *start += &format!(",{text}");
+                self.skips_null = true;
+                return Ok(None);
+            }
             if !keys.insert(text.clone()) {
                 return Err(Problem {
                     line: line as usize,
@@ -218,6 +256,23 @@ impl Builder {
             }
         }
         Ok(None)
+    }
+}
+
+fn is_split_decimal(start: &str, end: &str) -> bool {
+    let is_number = |text: &str| text.trim().parse::<u8>().is_ok();
+    end.strip_suffix(')').is_some_and(is_number)
+        && start.split_once('(').is_some_and(|(name, digits)| {
+            name.trim().eq_ignore_ascii_case("decimal") && is_number(digits)
+        })
+}
+
+/// `true`, `yes` or `on`, or their opposites, in any case.
+pub(super) fn boolean(text: &str) -> Option<bool> {
+    match text.to_ascii_lowercase().as_str() {
+        "true" | "yes" | "on" => Some(true),
+        "false" | "no" | "off" => Some(false),
+        _ => None,
     }
 }
 

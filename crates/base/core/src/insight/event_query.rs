@@ -3,9 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Message, message,
+    Message,
+    business_event::{self, EventAggregate, MetricRef, ResolvedMetric, resolve_metric},
+    message,
     schema::{Name, WrittenExpr},
-    segment::{Aggregate, ColumnRef, DateUnit, Expr, Rows, Scalar, Subquery},
+    segment::{Aggregate, BindError, ColumnRef, DateUnit, Expr, Rows, Scalar, Scope, Subquery},
     time::{parse_date, print_date},
 };
 
@@ -15,26 +17,29 @@ pub const EVENT_PERIODS_MAX: u32 = 400;
 /// Maximum number of values of a split that have a series of their own.
 pub const EVENT_GROUPS_MAX: u32 = 50;
 
+/// Maximum number of metrics in an event analysis.
+const METRICS_MAX: usize = 10;
+
 /// What is computed from the rows of a period.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum EventMeasure {
-    /// The number of rows.
+    /// The number of rows, or of occurrences of a business event.
     #[default]
     Count,
     /// The number of distinct people.
     People,
     /// The sum of a column.
     Sum,
-    /// The average of a column's values.
+    /// The average of a column's values, or per occurrence of a business event.
     Average,
 }
 
 /// A measure of some rows by day, week or month. The fields are the keys of its document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventQuery {
-    /// A single `EXISTS (…)`.
-    pub rows: WrittenExpr,
+    /// A single `EXISTS (…)`; `None`: all lines of the events of `metrics`.
+    pub rows: Option<WrittenExpr>,
     /// What is computed.
     pub measure: EventMeasure,
     /// The column of a sum or an average.
@@ -59,13 +64,16 @@ pub struct EventQuery {
     pub groups: Option<u32>,
     /// Whether the previous range is computed too.
     pub compare: bool,
+    /// What is computed instead of `measure`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub metrics: Vec<MetricRef>,
 }
 
 impl EventQuery {
     /// The daily number of `rows` in the default range.
     pub fn new(rows: WrittenExpr) -> Self {
         Self {
-            rows,
+            rows: Some(rows),
             measure: EventMeasure::Count,
             column: None,
             time: None,
@@ -78,6 +86,7 @@ impl EventQuery {
             split_tag: None,
             groups: None,
             compare: false,
+            metrics: Vec::new(),
         }
     }
 
@@ -100,6 +109,28 @@ impl EventQuery {
         }
     }
 
+    /// Reads a metric that is written as `name` or `event.name`.
+    ///
+    /// # Errors
+    /// If a part is not a name.
+    pub fn parse_metric(text: &str) -> Result<MetricRef, Message> {
+        MetricRef::parse(text).map_err(|_| {
+            message!(
+                "events_metric_name",
+                "`{text}` is not a metric: write `name` or `event.name`",
+                text = text.chars().take(100).collect::<String>(),
+            )
+        })
+    }
+
+    /// The subquery of `rows`, if it is a single `EXISTS`.
+    pub fn selected(&self) -> Option<&Rows> {
+        match &self.rows.as_ref()?.expr {
+            Expr::Leaf(Scalar::Exists(rows)) => Some(rows),
+            _ => None,
+        }
+    }
+
     /// Reads a day of the range.
     ///
     /// # Errors
@@ -115,17 +146,30 @@ impl EventQuery {
         })
     }
 
-    /// Checks that the fields fit together, and returns the rows.
+    /// Checks that the fields fit together.
     ///
     /// # Errors
     /// The first rule that is broken.
-    pub fn checked(&self) -> Result<&Rows, Message> {
-        let Expr::Leaf(Scalar::Exists(rows)) = &self.rows.expr else {
+    pub fn check(&self) -> Result<(), Message> {
+        if self.selected().is_none() && (self.rows.is_some() || self.metrics.is_empty()) {
             return Err(message!(
                 "events_rows",
                 "`rows` must be a single EXISTS (SELECT 1 FROM table WHERE …)"
             ));
-        };
+        }
+        if self.metrics.len() > METRICS_MAX {
+            return Err(message!(
+                "events_too_many_metrics",
+                "an analysis can have at most {limit} metrics",
+                limit = METRICS_MAX,
+            ));
+        }
+        if !self.metrics.is_empty() && self.measure != EventMeasure::Count {
+            return Err(message!(
+                "events_metrics_and_measure",
+                "set `metrics` or `measure`, not both"
+            ));
+        }
         if matches!(self.measure, EventMeasure::Sum | EventMeasure::Average)
             != self.column.is_some()
         {
@@ -148,8 +192,7 @@ impl EventQuery {
                 groups,
             ));
         }
-        self.check_range()?;
-        Ok(rows)
+        self.check_range()
     }
 
     fn check_range(&self) -> Result<(), Message> {
@@ -192,14 +235,35 @@ impl EventQuery {
         ))
     }
 
-    /// Expressions that select people and together name every table, column and tag that it reads.
+    /// The definitions of `metrics`.
+    ///
+    /// # Errors
+    /// If one is unknown, or measures another event than `rows` selects.
+    pub fn resolve_metrics(&self, scope: &dyn Scope) -> Result<Vec<ResolvedMetric>, BindError> {
+        let mut found = Vec::new();
+        for reference in &self.metrics {
+            let metric = resolve_metric(reference, scope)?;
+            if let Some(rows) = self.selected()
+                && let Some(other) = metric.measures.iter().find(|own| own.event != rows.table)
+            {
+                return Err(BindError::Definition(message!(
+                    "events_metric_event",
+                    "`{metric}` measures `{event}`, but the rows are selected from `{table}`",
+                    metric = reference,
+                    event = other.event,
+                    table = rows.table,
+                )));
+            }
+            found.push(metric);
+        }
+        Ok(found)
+    }
+
+    /// Expressions that select people and together name every table, column and tag that it reads,
+    /// except those of [`Self::metric_expressions`].
     pub fn expressions(&self) -> Vec<Expr> {
-        let mut found = vec![self.rows.expr.clone()];
-        let has_value = |value: Scalar| {
-            let (value, negated) = (Box::new(value), true);
-            Expr::Leaf(Scalar::IsNull { value, negated })
-        };
-        if let Expr::Leaf(Scalar::Exists(rows)) = &self.rows.expr {
+        let mut found = Vec::from_iter(self.rows.iter().map(|rows| rows.expr.clone()));
+        if let Some(rows) = self.selected() {
             let declared_time = ColumnRef {
                 table: Some(rows.table.clone()),
                 name: Name::new("ts").expect("it consists of letters"),
@@ -210,19 +274,53 @@ impl EventQuery {
                 (Aggregate::Count, self.split_column.as_ref()),
             ];
             for (aggregate, column) in columns {
-                let Some(column) = column else { continue };
-                found.push(has_value(Scalar::Subquery(Box::new(Subquery {
-                    aggregate,
-                    argument: Some(Scalar::Column(column.clone())),
-                    rows: Rows {
-                        filter: None,
-                        ..Rows::clone(rows)
-                    },
-                }))));
+                let column = column.cloned().map(Scalar::Column);
+                found.extend(column.map(|column| aggregated(aggregate, column, rows)));
             }
         }
         let tag = self.split_tag.clone().map(Scalar::Tag);
         found.extend(tag.map(has_value));
         found
     }
+
+    /// Expressions that select people and name the events and columns that a metric reads here.
+    pub fn metric_expressions(&self, metric: &ResolvedMetric) -> Vec<Expr> {
+        let mut found = Vec::new();
+        for measure in &metric.measures {
+            let rows = Rows {
+                table: measure.event.clone(),
+                join: None,
+                filter: measure.filter.clone(),
+            };
+            let split = self.split_column.clone().map(Scalar::Column);
+            let measured = match &measure.aggregate {
+                EventAggregate::Sum(name) | EventAggregate::Distinct(name) => {
+                    Some(business_event::column(name))
+                }
+                EventAggregate::Occurrences | EventAggregate::People { .. } => None,
+            };
+            let columns = split.into_iter().chain(measured);
+            found.extend(columns.map(|column| aggregated(Aggregate::Count, column, &rows)));
+            found.push(Expr::Leaf(Scalar::Exists(Box::new(rows))));
+        }
+        found
+    }
+}
+
+fn has_value(value: Scalar) -> Expr {
+    Expr::Leaf(Scalar::IsNull {
+        value: Box::new(value),
+        negated: true,
+    })
+}
+
+fn aggregated(aggregate: Aggregate, column: Scalar, rows: &Rows) -> Expr {
+    has_value(Scalar::Subquery(Box::new(Subquery {
+        aggregate,
+        argument: Some(column),
+        rows: Rows {
+            filter: None,
+            ..rows.clone()
+        },
+    })))
 }

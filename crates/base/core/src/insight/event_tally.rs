@@ -1,17 +1,21 @@
 //! What shards compute for an event analysis. Shards have disjoint people, so all figures add up.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::tally::VALUES_MAX;
-use crate::{segment::RowPlan, value::Value};
+use super::{event_query::EVENT_GROUPS_MAX, tally::VALUES_MAX};
+use crate::{
+    segment::{Node, RowPlan},
+    value::Value,
+};
 
-/// Maximum number of values of a split times the number of periods, in one pass.
+/// Maximum number of values of a split times the numbers of periods and layers, in one pass.
 const CELLS_MAX: usize = 1 << 17;
 
-/// Rows to aggregate by period and group.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// Rows to aggregate by period and group. Workers below feature level 7 ignore the fields that have
+/// a default.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventSpec {
     /// One source, and one query whose conditions select the rows.
     pub rows: RowPlan,
@@ -28,15 +32,58 @@ pub struct EventSpec {
     pub ranges: Vec<Vec<i64>>,
     /// Whether distinct people are counted.
     pub counts_people: bool,
+    /// Further results, each in its own layer of every series.
+    #[serde(default)]
+    pub figures: Vec<EventFigure>,
+    /// The place of a column that is NULL exactly where the lookup of the split has no match.
+    #[serde(default)]
+    pub matched: Option<usize>,
+    /// Whether the rows are refund lines, which count as neither rows, people nor occurrences.
+    #[serde(default)]
+    pub is_refund: bool,
+    /// The other branches of a business event, whose rows go into the same cells. They have the
+    /// same periods and kinds of figures; their own `named` and `others` are ignored.
+    #[serde(default)]
+    pub others: Vec<EventSpec>,
+}
+
+/// A result that is returned in [`EventCell::sum`] of its layer.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum EventFigure {
+    /// The sum of a number.
+    Sum(Node),
+    /// The number of occurrences.
+    Occurrences,
+    /// The number of people with at least this many occurrences.
+    Repeaters(u32),
+    /// The number of distinct values, once [`EventTally::count_distinct`] has been called.
+    Distinct(Node),
+}
+
+/// Which rows a series has.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum SeriesKind {
+    /// All rows.
+    All,
+    /// The rows with this value of the split.
+    Value(Value),
+    /// The rows with a value that has no series of its own.
+    Other,
+    /// The rows without a value.
+    NoValue,
+    /// The rows without a match in the reference table of the split.
+    NoMatch,
 }
 
 /// What the rows of an event analysis are grouped by.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EventSplit {
     /// The column at this place of the source.
     Column(usize),
     /// The tag in this slot of the audience's plan.
     Tag(usize),
+    /// An expression over the columns of the source.
+    Computed(Node),
 }
 
 /// The figures of some rows. It is encoded as an array, because a tally has many.
@@ -53,8 +100,8 @@ pub struct EventCell {
     pub sum: i128,
 }
 
-/// Series of cells. Each has the periods of all ranges in order, and then one total per range. An
-/// empty series has no rows.
+/// Series of cells. Each has a first layer, and then one per figure. A layer has the periods of all
+/// ranges in order, and then one total per range. An empty series has no rows.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventTally {
     /// The people of the audience on the shards that are included.
@@ -67,6 +114,12 @@ pub struct EventTally {
     pub other: Vec<EventCell>,
     /// Whether there were more than [`EventSpec::values_max`] values. The series are then void.
     pub has_too_many: bool,
+    /// The rows for which [`EventSpec::matched`] and the split are NULL.
+    #[serde(default)]
+    pub unmatched: Vec<EventCell>,
+    /// By series and value of an [`EventFigure::Distinct`], the cells in which it occurs.
+    #[serde(default)]
+    pub distinct: BTreeMap<(SeriesKind, Value), BTreeSet<u32>>,
 }
 
 impl EventSpec {
@@ -78,7 +131,19 @@ impl EventSpec {
 
     /// The maximum number of values of the split that a shard distinguishes.
     pub fn values_max(&self) -> usize {
-        (CELLS_MAX / self.periods().max(1)).min(VALUES_MAX)
+        let cells = self.periods().max(1) * (1 + self.figures.len());
+        (CELLS_MAX / cells).clamp(EVENT_GROUPS_MAX as usize, VALUES_MAX)
+    }
+
+    /// This branch and the others.
+    pub fn branches(&self) -> impl Iterator<Item = &Self> {
+        std::iter::once(self).chain(&self.others)
+    }
+
+    /// Whether the series of two values add up to the series of both.
+    pub fn is_additive(&self) -> bool {
+        let is_sum = |figure: &EventFigure| matches!(figure, EventFigure::Sum(_));
+        !self.counts_people && self.figures.iter().all(is_sum)
     }
 }
 
@@ -134,15 +199,52 @@ impl EventTally {
         self.people += other.people;
         EventCell::add_series(&mut self.all, &other.all);
         EventCell::add_series(&mut self.other, &other.other);
+        EventCell::add_series(&mut self.unmatched, &other.unmatched);
+        for (key, cells) in other.distinct {
+            self.distinct.entry(key).or_default().extend(cells);
+        }
         for (value, series) in other.groups {
             EventCell::add_series(self.groups.entry(value).or_default(), &series);
         }
         // This bounds the size of a response, whatever the number of shards.
         let values = self.groups.len() - usize::from(self.groups.contains_key(&Value::Null));
-        let is_too_large = values > VALUES_MAX || values * self.all.len() > 2 * CELLS_MAX;
+        let is_too_large = values > VALUES_MAX
+            || (values > EVENT_GROUPS_MAX as usize && values * self.all.len() > 2 * CELLS_MAX)
+            || self.distinct.len() > 2 * CELLS_MAX;
         self.has_too_many |= other.has_too_many || is_too_large;
         if self.has_too_many {
             self.groups.clear();
+            self.distinct.clear();
+        }
+    }
+
+    /// The cells of a series, which are empty or zero if it has no rows.
+    pub fn series(&self, kind: &SeriesKind) -> &[EventCell] {
+        let value = match kind {
+            SeriesKind::All => return &self.all,
+            SeriesKind::Other => return &self.other,
+            SeriesKind::NoMatch => return &self.unmatched,
+            SeriesKind::NoValue => &Value::Null,
+            SeriesKind::Value(value) => value,
+        };
+        self.groups.get(value).map_or(&[][..], Vec::as_slice)
+    }
+
+    /// Counts the distinct values in their cells. Call it after all shards have been added.
+    pub fn count_distinct(&mut self) {
+        for ((kind, _), cells) in std::mem::take(&mut self.distinct) {
+            let series = match kind {
+                SeriesKind::All => &mut self.all,
+                SeriesKind::Other => &mut self.other,
+                SeriesKind::NoMatch => &mut self.unmatched,
+                SeriesKind::NoValue => self.groups.entry(Value::Null).or_default(),
+                SeriesKind::Value(value) => self.groups.entry(value).or_default(),
+            };
+            for at in cells {
+                if let Some(cell) = series.get_mut(at as usize) {
+                    cell.add_number(1);
+                }
+            }
         }
     }
 }
@@ -173,6 +275,20 @@ mod tests {
         assert_eq!(total.all, [(6, 3, 3, (1 << 100) - 2).into()]);
         let first = &total.groups[&Value::Text("a".to_owned())];
         assert_eq!(*first, [(4, 2, 2, (1 << 100) + 5).into()]);
+    }
+
+    #[test]
+    fn a_distinct_value_counts_once_across_shards() {
+        let mut total = EventTally::default();
+        for value in [1, 2, 1] {
+            let mut shard = tally("a", 0);
+            shard
+                .distinct
+                .insert((SeriesKind::All, Value::Int(value)), [0].into());
+            total.add(codec::decode(&codec::encode(&shard), "tally").expect("a tally"));
+        }
+        total.count_distinct();
+        assert_eq!(total.all[0].sum, 2);
     }
 
     #[test]

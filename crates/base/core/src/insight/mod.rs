@@ -29,7 +29,9 @@ pub use self::deciles::{Tenths, decile_ranks, decile_value};
 pub use self::discovery::adjusted;
 pub use self::error::InsightError;
 pub use self::event_query::{EVENT_GROUPS_MAX, EVENT_PERIODS_MAX, EventMeasure, EventQuery};
-pub use self::event_tally::{EventCell, EventSpec, EventSplit, EventTally};
+pub use self::event_tally::{
+    EventCell, EventFigure, EventSpec, EventSplit, EventTally, SeriesKind,
+};
 pub use self::group::{Group, GroupBy};
 pub use self::inquiry::{Counted, Inquiry, TagAsked, TagCounts};
 pub(crate) use self::numbers::raw;

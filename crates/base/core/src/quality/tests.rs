@@ -271,6 +271,7 @@ fn values_of_identifiers_and_what_is_too_much_are_not_admitted() {
         decimal_mark: None,
         date_order: None,
         max_age: None,
+        widen: Default::default(),
         outcome_filter: None,
         key: Vec::new(),
         version: None,

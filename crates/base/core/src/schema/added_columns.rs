@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::{CLEAR_COLUMN, Column, ColumnType, DELETED_COLUMN, HIDDEN_COLUMNS, Name, TableSchema};
-use crate::limits::ADDED_COLUMNS_MAX;
+use crate::{limits::ADDED_COLUMNS_MAX, segment::Warning};
 
 /// The display name of an added column is cut off after this many characters.
 const DISPLAY_NAME_CHARS_MAX: usize = 128;
@@ -83,6 +83,18 @@ impl TableSchema {
         Some(&source.name)
     }
 
+    /// The warnings for a query that reads columns without their unparsed values.
+    pub fn unparsed_warnings(&self, is_read: &dyn Fn(&Name) -> bool) -> Vec<Warning> {
+        let warnings = self.columns.iter().filter_map(|unparsed| {
+            let column = self.source_of_unparsed(&unparsed.name)?;
+            (is_read(column) && !is_read(&unparsed.name)).then(|| Warning::UnparsedValues {
+                table: self.name.clone(),
+                column: column.clone(),
+            })
+        });
+        warnings.collect()
+    }
+
     /// As [`TableSchema::with_columns`], but columns for unparsed values need no `add_columns`.
     ///
     /// # Errors
@@ -130,6 +142,7 @@ impl TableSchema {
     /// Appends the columns of `current` that this definition omits, with their display names,
     /// patterns and sensitivities. Without `add_columns`, only those for unparsed values.
     pub fn keep_columns_of(&mut self, current: &Self) {
+        self.keep_scales_of(current);
         let listed: BTreeSet<Name> = self.columns.iter().map(|c| c.name.clone()).collect();
         for column in current.columns.iter().filter(|c| !listed.contains(&c.name)) {
             let name = &column.name;
@@ -137,6 +150,7 @@ impl TableSchema {
                 continue;
             }
             self.columns.push(column.clone());
+            self.widen.extend(current.widen.get(name).cloned());
             if let Some(display) = current.display_names.get(name) {
                 self.display_names.insert(name.clone(), display.clone());
             }
@@ -172,6 +186,18 @@ mod tests {
             column_type: ColumnType::Int,
             display_name: Some(format!("${name}")),
         }
+    }
+
+    #[test]
+    fn added_columns_of_personal_data_are_proposed_and_keep_their_level() {
+        let open = table("add_columns: true\ncolumns: {at: timestamp}");
+        let mut added = ["income", "f7", "has_phone", "points"].map(column);
+        added[1].display_name = Some("Home phone".to_owned());
+        added[2].column_type = ColumnType::Bool;
+        let extended = open.with_columns(&added).expect("allowed");
+        assert!(extended.sensitivity.is_empty());
+        let proposed = added.map(|new| extended.is_proposed_sensitive(&new.name, ""));
+        assert_eq!(proposed, [true, true, false, false]);
     }
 
     #[test]

@@ -1,14 +1,14 @@
-//! What a declared table may become: columns are added, types get wider, and a table of people is
-//! converted between `events`, `keyed` and `attributes`.
+//! What a declared table may become: columns and identifiers are added, types get wider, and a
+//! table of people is converted between `events`, `keyed` and `attributes`.
 //!
 //! Owns the rule by which stored rows stay what they were: every value of the narrower type is a
 //! value of the wider one, exactly. Must not know how rows are stored.
 
-use super::{Column, ColumnType, Name, TableSchema};
+use super::{Column, ColumnType, Name, TableKind, TableSchema};
 use crate::{Diagnostic, Message, ToMessage};
 
 /// Digits of the greatest Int64.
-const INT_DIGITS: u8 = 19;
+pub(super) const INT_DIGITS: u8 = 19;
 
 /// Why a table cannot become another, and what to do instead.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -55,8 +55,9 @@ pub enum NoSuccessor {
     /// Something else than columns differs.
     #[error(
         "`{what}` of existing table `{table}` cannot be changed from {is} to {asked}: only adding \
-         columns, widening types and converting between events, keyed and attributes are \
-         allowed; keep the setting, or declare a table with a different name and load into it"
+         columns or identifiers, widening types and converting between events, keyed and \
+         attributes are allowed; keep the setting, or declare a table with a different name and \
+         load into it"
     )]
     Other {
         /// The table.
@@ -204,7 +205,11 @@ impl TableSchema {
     /// A text that is equal for two schemas of a table if the same rows outrank each other.
     pub fn ranking_rule(&self) -> String {
         let (key, rank) = (listed(&self.key), named(self.rank_column()));
-        format!("{} {key} {rank}", self.kind.name())
+        match self.kind {
+            // Runs that were split without regard to identifiers must be split again.
+            TableKind::Attributes => format!("attributes per identifiers {rank}"),
+            kind => format!("{} {key} {rank}", kind.name()),
+        }
     }
 
     /// The columns that `new` widens to text.
@@ -226,6 +231,14 @@ impl TableSchema {
     /// Live values continue by the schema of their run.
     pub fn outdates_live_reader(&self, new: &Self, reads_column: &dyn Fn(&Name) -> bool) -> bool {
         self.is_converted_by(new) || self.columns_widened_to_text(new).any(reads_column)
+    }
+
+    /// The types and columns of the identifiers that only `new` has.
+    pub fn identifiers_added_by<'a>(&self, new: &'a Self) -> Vec<&'a (Name, Name)> {
+        new.identifiers
+            .iter()
+            .filter(|pair| !self.identifiers.contains(pair))
+            .collect()
     }
 
     /// Checks everything but the columns.
@@ -254,7 +267,15 @@ impl TableSchema {
             ("identifiers", [self, new].map(pairs)),
             ("keep_ids", [self, new].map(|t| t.keep_ids.to_string())),
         ];
+        let gains_identifiers = !self.identifiers.is_empty()
+            && !self.identifiers_added_by(new).is_empty()
+            && new.identifiers_added_by(self).is_empty();
         for (what, [is, asked]) in parts {
+            // A stored column that becomes an identifier stays stored.
+            if gains_identifiers && (what == "identifiers" || (what == "keep_ids" && new.keep_ids))
+            {
+                continue;
+            }
             let is_convertible = match what {
                 "kind" | "key" | "version" => true,
                 // Runs record whether they are ordered by a time, but not by which column.
@@ -353,6 +374,7 @@ mod tests {
             decimal_mark: None,
             date_order: None,
             max_age: None,
+            widen: Default::default(),
             outcome_filter: None,
             key: vec![name("a")],
             version: None,
@@ -579,11 +601,14 @@ mod tests {
             assert_eq!(old.check_successor(&converted), Ok(()));
             assert_ne!(old.ranking_rule(), converted.ranking_rule());
         }
+        let gained = change(&|t| t.identifiers.push((name("crm_id"), name("crm_id"))));
+        assert_eq!(old.check_successor(&gained), Ok(()));
+        assert!(gained.check_successor(&old).is_err());
         refused(
-            &change(&|t| t.identifiers.push((name("crm_id"), name("crm_id")))),
+            &change(&|t| t.identifiers = vec![(name("crm_id"), name("crm_id"))]),
             &[
                 "`identifiers` of existing table `t` cannot be changed from {phone: mobile} to \
-                 {crm_id: crm_id, phone: mobile}",
+                 {crm_id: crm_id}",
             ],
         );
         refused(

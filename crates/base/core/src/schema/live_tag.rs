@@ -7,6 +7,7 @@ use crate::{
     id::AsOf,
     schedule::Schedule,
     segment::{Expr, references},
+    sql_views::split_views,
     time::{self, TimeError, local_date, local_midnight},
 };
 
@@ -78,6 +79,10 @@ impl TagDefinition {
                 }
             }
             tag.sql = form.sql(tag.kind)?;
+            if let Some(expanded) = &mut tag.expanded_sql {
+                let views = expanded.len() - split_views(expanded).1.len();
+                expanded.replace_range(views.., &tag.sql);
+            }
         }
         Ok(tag)
     }
@@ -105,7 +110,7 @@ mod tests {
     use super::*;
     use crate::{
         schema::TagKind,
-        segment::parse,
+        segment::{Interval, parse},
         time::{parse_date, zone},
     };
 
@@ -141,6 +146,21 @@ mod tests {
         let nightly = tag(None, Some("0 3 * * *"));
         assert_eq!(tick(&nightly, utc(day, 0)), utc(day, 16 * 60));
         assert_eq!(tick(&nightly, utc(day, 16 * 60)), utc(day, 19 * 60));
+    }
+
+    #[test]
+    fn a_window_starts_at_midnight_when_the_hour_before_it_is_repeated() {
+        let name = "America/Santiago";
+        let now = tag(None, None)
+            .live_now(utc("2026-04-05", 15 * 60), name)
+            .expect("in range");
+        let back = Interval {
+            months: 0,
+            days: -1,
+            micros: 0,
+        };
+        let start = time::shift(now.0, back, zone(name).expect("a zone"));
+        assert_eq!(start, Ok(utc("2026-04-05", 4 * 60).0 - 1));
     }
 
     #[test]

@@ -11,22 +11,25 @@ mod max_age;
 mod name;
 mod outcome_filter;
 mod pattern;
+mod personal_data;
 mod table;
 mod tag;
 mod tag_test;
 mod tag_values;
 mod template;
 mod view;
+mod widening;
 
 pub use self::added_columns::{AddColumnError, NewColumn};
 pub use self::blocked::{BlockedPatterns, InvalidPattern};
 pub use self::dashboard::{TILES_MAX, Tile, TileKind};
 pub use self::evolution::NoSuccessor;
+pub(crate) use self::form::operand_with;
 pub use self::form::{
-    AggregateForm, AggregateFunction, Bin, Computation, EventValue, ExperimentForm, LifetimeValue,
-    LookalikeForm, LookalikeModel, ManualForm, ModelForm, ModelMethod, OrderLines, PreferenceForm,
-    RFM_CLASSES, ReasonTexts, RecommendForm, RecommendOptions, RfmForm, RowForm, RowSelection,
-    TagForm, Threshold,
+    AggregateForm, AggregateFunction, Bin, Computation, EventShape, EventValue, ExperimentForm,
+    LifetimeValue, LookalikeForm, LookalikeModel, ManualForm, ModelForm, ModelMethod, OrderLines,
+    PreferenceForm, RFM_CLASSES, ReasonTexts, RecommendForm, RecommendOptions, RfmForm, RowForm,
+    RowSelection, TagForm, Threshold,
 };
 pub use self::identifier::{
     HashOf, IdentifierType, LimitWindow, Normalizer, PersonLimit, PhoneSpelling,
@@ -35,6 +38,7 @@ pub use self::max_age::MaxAge;
 pub use self::name::{InvalidName, Name};
 pub use self::outcome_filter::OutcomeFilter;
 pub use self::pattern::ValuePattern;
+pub use self::personal_data::{looks_like_free_text, looks_sensitive};
 pub use self::table::{
     CLEAR_COLUMN, Column, ColumnType, DELETED_COLUMN, DateOrder, DecimalMark, HIDDEN_COLUMNS,
     KeyScope, TableKind, TableLabels, TableSchema, cleared_names,

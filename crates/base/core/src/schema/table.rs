@@ -1,6 +1,10 @@
 //! Tables: kind, columns, time, identifiers.
 
-use std::{collections::BTreeMap, fmt, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    sync::Arc,
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -289,6 +293,9 @@ pub struct TableSchema {
     /// The order of ambiguous dates in the table's files. It does not affect stored rows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub date_order: Option<DateOrder>,
+    /// The numeric columns to which loads may add decimal places.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub widen: BTreeSet<Name>,
     /// Rows expire when their time is older than this, or their arrival if they have no time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_age: Option<MaxAge>,

@@ -1,6 +1,9 @@
 //! Tags: kind, SQL, tests.
 
-use std::{collections::BTreeMap, fmt};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -258,6 +261,12 @@ pub struct TagDefinition {
     /// The display order and the labels of its values. It can have other values too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub values: Vec<ValueLabel>,
+    /// `sql` with the views of `events`. The leader derives it again when one of them changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expanded_sql: Option<String>,
+    /// The business events that `sql` reads.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub events: BTreeSet<Name>,
 }
 
 impl TagDefinition {
@@ -287,7 +296,14 @@ impl TagDefinition {
             refresh: None,
             text: None,
             values: Vec::new(),
+            expanded_sql: None,
+            events: BTreeSet::new(),
         }
+    }
+
+    /// Its SQL as workers run it, over tables only.
+    pub fn executed_sql(&self) -> &str {
+        self.expanded_sql.as_deref().unwrap_or(&self.sql)
     }
 
     /// The document key that defines its values.

@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Name, Tile};
 use crate::{
+    business_event::{MetricRef, resolve_metric},
     insight::EventQuery,
-    segment::{DateUnit, Expr, Scalar},
+    segment::{DateUnit, Expr, Scalar, Scope},
 };
 
 /// A saved analysis or a dashboard. It does not prevent the deletion of what it reads.
@@ -95,6 +96,26 @@ impl ViewDefinition {
             self.query,
             ViewQuery::Events(_) | ViewQuery::Paths { .. } | ViewQuery::Dashboard(_)
         )
+    }
+
+    /// The metrics of an event analysis; none for another view.
+    pub fn metrics(&self) -> &[MetricRef] {
+        match &self.query {
+            ViewQuery::Events(query) => &query.metrics,
+            _ => &[],
+        }
+    }
+
+    /// [`Self::expressions`], and those of its metrics that `scope` defines.
+    pub fn expressions_in(&self, scope: &dyn Scope) -> Vec<(&'static str, Expr)> {
+        let mut found = self.expressions();
+        if let ViewQuery::Events(query) = &self.query {
+            let metrics = query.metrics.iter();
+            let metrics = metrics.filter_map(|metric| resolve_metric(metric, scope).ok());
+            let exprs = metrics.flat_map(|metric| query.metric_expressions(&metric));
+            found.extend(exprs.map(|expr| ("events", expr)));
+        }
+        found
     }
 
     /// Its expressions, each with its document key and in a form that selects people.

@@ -3,10 +3,11 @@
 use std::{collections::BTreeSet, sync::LazyLock};
 
 use super::{
+    rows::Aggregate,
     tree::{Expr, Scalar},
     version::VersionChoice,
 };
-use crate::{schema::Name, sql_summary::TimeUse};
+use crate::{business_event::MetricRef, schema::Name, sql_summary::TimeUse};
 
 /// The alias of a table's event column, which labels the steps of a path by default.
 pub(super) static EVENT: LazyLock<Name> =
@@ -162,6 +163,20 @@ impl Expr {
             };
             found.insert(table);
             found.extend(join.as_ref().map(|join| &join.table));
+        });
+        found
+    }
+
+    /// The metrics that the expression names itself, such as `purchase.orders`.
+    pub fn metrics(&self) -> BTreeSet<MetricRef> {
+        let mut found = BTreeSet::new();
+        self.each_value(&mut |value| {
+            if let Scalar::Subquery(query) = value
+                && query.aggregate == Aggregate::Metric
+                && let Some(Scalar::Column(name)) = &query.argument
+            {
+                found.insert(MetricRef::from(name));
+            }
         });
         found
     }

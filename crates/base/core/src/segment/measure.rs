@@ -207,7 +207,7 @@ impl Scalar {
     }
 
     /// Calls `visit` for each value directly below, in written order.
-    pub(super) fn each_child<'a>(&'a self, visit: &mut dyn FnMut(&'a Self)) {
+    pub(crate) fn each_child<'a>(&'a self, visit: &mut dyn FnMut(&'a Self)) {
         match self {
             Self::Tag(_) | Self::Literal(_) | Self::Now | Self::Today | Self::Column(_) => {}
             Self::VersionedTag(..) => {}

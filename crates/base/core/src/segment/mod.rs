@@ -31,8 +31,8 @@ mod version;
 mod warning;
 
 pub use self::bind::{
-    BindError, Bound, RowScope, SavedSegment, Scope, bind, bind_each, bind_many, bind_within,
-    rows_are_disjoint,
+    BindError, Bound, BoundBranch, RowScope, SavedSegment, Scope, bind, bind_branches, bind_each,
+    bind_many, bind_within, rows_are_disjoint,
 };
 pub use self::calendar_field::{CalendarField, DatePart};
 pub use self::conjuncts::{conjuncts, leaves, lists, references};
@@ -41,13 +41,14 @@ pub use self::expression_input::ExpressionInput;
 pub use self::like::LikePattern;
 pub use self::measure::{Measure, TreeError};
 pub use self::nearest::nearest;
+pub(crate) use self::parse::parse_row_value;
 pub use self::parse::{ParseError, parse};
 pub use self::plan::{Node, NodeKind, Plan, Predicate, TagSlot};
 pub use self::position::Position;
 pub use self::print::{print, print_scalar};
 pub use self::row_plan::{
-    FunnelPart, JoinedTable, RowColumn, RowCondition, RowFigure, RowPath, RowPlan, RowQuery,
-    RowSource,
+    FunnelPart, JoinedTable, OccurrenceKey, RowColumn, RowCondition, RowFigure, RowPath, RowPlan,
+    RowQuery, RowSource,
 };
 pub use self::rows::{Aggregate, ColumnRef, Join, Rows, Subquery};
 pub use self::selection::{

@@ -139,7 +139,7 @@ impl Scalar {
     }
 
     /// Calls `visit` for each value directly below, in written order.
-    pub(super) fn each_child_mut(&mut self, visit: &mut dyn FnMut(&mut Self)) {
+    pub(crate) fn each_child_mut(&mut self, visit: &mut dyn FnMut(&mut Self)) {
         match self {
             Self::Tag(_) | Self::Literal(_) | Self::Now | Self::Today | Self::Column(_) => {}
             Self::VersionedTag(..) => {}

@@ -2,6 +2,8 @@
 //!
 //! Questions over one table share a [`RowSource`], so that its rows are read once.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -10,7 +12,7 @@ use super::{
     timeline::{FunnelRule, PathRule, SequencePattern},
 };
 use crate::{
-    schema::{ColumnType, Name, TableSchema},
+    schema::{Column, ColumnType, Name, TableSchema},
     value::{Value, ValueType},
 };
 
@@ -21,6 +23,9 @@ pub struct RowPlan {
     pub sources: Vec<RowSource>,
     /// What is asked; `NodeKind::Rows` indexes into it.
     pub queries: Vec<RowQuery>,
+    /// The business events that were expanded, except those that only a row scope reads.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub events: BTreeSet<Name>,
 }
 
 /// The rows of a table, each with its partner in a reference table if there is a JOIN.
@@ -32,6 +37,12 @@ pub struct RowSource {
     pub join: Option<JoinedTable>,
     /// Columns that are read; `NodeKind::Column` indexes into it.
     pub columns: Vec<RowColumn>,
+    /// Left joins: a row without a match has NULL in their columns.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lookups: Vec<JoinedTable>,
+    /// The column that orders the rows, if it is not the table's declared time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<Name>,
 }
 
 /// A reference table, by its whole key.
@@ -47,12 +58,15 @@ pub struct JoinedTable {
 /// A column that is read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowColumn {
-    /// Whether it is one of the reference table.
+    /// Whether it is one of a reference table.
     pub joined: bool,
     /// As it is stored.
     pub name: Name,
     /// Its type at the index. Floats are read as decimals with nine digits after the point.
     pub column_type: ColumnType,
+    /// The position of its table in [`RowSource::lookups`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lookup: Option<usize>,
 }
 
 /// One question about the rows of each person.
@@ -71,6 +85,22 @@ pub struct RowQuery {
     pub figure: RowFigure,
     /// Type of the answer.
     pub value_type: ValueType,
+    /// The earlier query to whose result its rows are added. The queries of one result are
+    /// consecutive, and their figures have the same kind and type.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub into: Option<usize>,
+    /// The key by which a count of rows, a sequence, a funnel or a path treats rows as one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub occurrence: Option<OccurrenceKey>,
+}
+
+/// Identifies an occurrence among a person's rows. A row with a NULL in it is its own occurrence.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OccurrenceKey {
+    /// Distinguishes equal keys in different sources of an event.
+    pub source: usize,
+    /// Positions in [`RowSource::columns`]; at least one.
+    pub columns: Vec<usize>,
 }
 
 /// A condition on a row: TRUE where all of its parts are.
@@ -130,6 +160,66 @@ pub struct RowPath {
     pub label: Node,
     /// How it is followed.
     pub rule: PathRule,
+}
+
+impl RowPlan {
+    /// The number of the query that has the result of query `number`.
+    pub fn target(&self, number: usize) -> usize {
+        let query = &self.queries[number];
+        match &query.figure {
+            RowFigure::FunnelPart(part) => part.first,
+            _ => query.into.unwrap_or(number),
+        }
+    }
+
+    /// All queries that contribute to the same result as query `number`.
+    pub fn parts(&self, number: usize) -> &[RowQuery] {
+        let first = self.target(number);
+        let end = (number..self.queries.len()).find(|later| self.target(*later) != first);
+        &self.queries[first..end.unwrap_or(self.queries.len())]
+    }
+}
+
+impl RowSource {
+    /// The position of a column in [`Self::columns`], to which it is added if needed.
+    pub fn place(&mut self, column: RowColumn) -> usize {
+        let known = self.columns.iter().position(|known| *known == column);
+        known.unwrap_or_else(|| {
+            self.columns.push(column);
+            self.columns.len() - 1
+        })
+    }
+
+    /// The reference tables: that of the JOIN, then those of the lookups.
+    pub fn references(&self) -> impl Iterator<Item = &JoinedTable> {
+        self.join.iter().chain(&self.lookups)
+    }
+
+    /// The table, followed by its reference tables.
+    pub fn tables(&self) -> impl Iterator<Item = &TableSchema> {
+        std::iter::once(&self.table).chain(self.references().map(|join| &join.table))
+    }
+
+    /// The column that orders the rows.
+    pub fn time_column(&self) -> Option<&Column> {
+        let name = self.time.as_ref().or(self.table.time.as_ref())?;
+        self.table.column(name.as_str())
+    }
+
+    /// Whether the rows have a date but no time of day.
+    pub fn has_only_dates(&self) -> bool {
+        self.time_column()
+            .is_some_and(|column| column.column_type == ColumnType::Date)
+    }
+
+    /// The table's columns that a scan must read besides the declared time. Names may repeat.
+    pub fn stored_columns(&self) -> impl Iterator<Item = &Name> {
+        let own = self.columns.iter().filter(|column| !column.joined);
+        let keys = self.references().flat_map(|join| &join.on);
+        own.map(|column| &column.name)
+            .chain(keys.map(|(own, _)| own))
+            .chain(&self.time)
+    }
 }
 
 impl RowQuery {

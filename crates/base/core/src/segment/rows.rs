@@ -38,11 +38,14 @@ pub enum Aggregate {
     First,
     /// Of the latest row by (time, arrival) that has one.
     Last,
+    /// `metric([event.]name)` over a business event. The name is held like a column's. Binding
+    /// replaces it with other aggregates.
+    Metric,
 }
 
 impl Aggregate {
     /// Every aggregate with the name that it is called by.
-    pub(super) const NAMES: [(&str, Self); 7] = [
+    pub(super) const NAMES: [(&str, Self); 8] = [
         ("count", Self::Count),
         ("sum", Self::Sum),
         ("min", Self::Min),
@@ -50,6 +53,7 @@ impl Aggregate {
         ("avg", Self::Avg),
         ("first", Self::First),
         ("last", Self::Last),
+        ("metric", Self::Metric),
     ];
 
     /// As it is written; `count` also for `count(DISTINCT …)`.
@@ -67,7 +71,7 @@ impl Aggregate {
 /// `FROM table [JOIN reference ON key] [WHERE condition]`: rows of the person.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Rows {
-    /// A table whose rows are those of people.
+    /// A table whose rows are those of people, or a business event.
     pub table: Name,
     /// What is known of each row besides.
     pub join: Option<Join>,

@@ -4,7 +4,10 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Message, ToMessage, diagnostic::Diagnostic, id::LogIndex, schema::Name};
+use crate::{
+    Message, ToMessage, diagnostic::Diagnostic, event_notice::EventWarning, id::LogIndex,
+    schema::Name,
+};
 
 /// A hint beside an answer.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -45,12 +48,10 @@ pub enum Warning {
         /// The date, as written.
         date: String,
     },
-    /// A step of a funnel has only dates, which precede the previous step's times on the same day.
-    StepHasOnlyDates {
-        /// The table of the step.
-        table: Name,
-        /// The step, numbered from 1.
-        step: usize,
+    /// `count(*)` reads a business event whose occurrences can have several lines.
+    CountsLines {
+        /// The event.
+        event: Name,
     },
     /// The query reads a tag with `refresh: on_load` whose inputs have changed since its last run.
     StaleTag {
@@ -58,6 +59,17 @@ pub enum Warning {
         tag: Name,
         /// Whether a refresh is running or due.
         refreshing: bool,
+    },
+    /// The query reads a stale tag that is not refreshed automatically.
+    OutdatedTag(Name),
+    /// The query reads a business event whose figures may be wrong.
+    Event(EventWarning),
+    /// The query reads a column, but not the values of events that did not fit its type.
+    UnparsedValues {
+        /// The table.
+        table: Name,
+        /// The column.
+        column: Name,
     },
     /// The warning of a worker that is too old to send more than its text.
     Text(String),
@@ -85,13 +97,16 @@ impl Warning {
             Self::DateIsMidnight { condition, date } => Diagnostic::new("date_is_midnight")
                 .with("condition", condition)
                 .with("date", date),
-            Self::StepHasOnlyDates { table, step } => Diagnostic::new("step_has_only_dates")
-                .with("table", table)
-                .with("step", step),
+            Self::CountsLines { event } => Diagnostic::new("counts_lines").with("event", event),
             Self::StaleTag { tag, refreshing } if *refreshing => {
                 Diagnostic::new("refreshing_tag").with("tag", tag)
             }
             Self::StaleTag { tag, .. } => Diagnostic::new("stale_tag").with("tag", tag),
+            Self::Event(warning) => *warning.to_message().diagnostic,
+            Self::UnparsedValues { table, column } => Diagnostic::new("unparsed_values_omitted")
+                .with("table", table)
+                .with("column", column),
+            Self::OutdatedTag(tag) => Diagnostic::new("outdated_tag").with("tag", tag),
             Self::Text(_) => Diagnostic::default(),
         }
     }
@@ -139,11 +154,10 @@ impl fmt::Display for Warning {
                      `< {keyword}{date} + INTERVAL '1 day'`"
                 )
             }
-            Self::StepHasOnlyDates { table, step } => write!(
+            Self::CountsLines { event } => write!(
                 f,
-                "funnel step {step} misses the rows of `{table}` on the day of the previous step, \
-                 because they have only a date, which counts as midnight; to count them, load the \
-                 table with a time of day"
+                "count(*) counts the lines of `{event}`, and one occurrence can have several; to \
+                 count occurrences, use metric({event}.count)"
             ),
             Self::StaleTag { tag, refreshing } if *refreshing => write!(
                 f,
@@ -152,6 +166,16 @@ impl fmt::Display for Warning {
             Self::StaleTag { tag, .. } => write!(
                 f,
                 "tag `{tag}` is out of date and could not be refreshed: see `tagma tag show {tag}`"
+            ),
+            Self::Event(warning) => write!(f, "{}", warning.to_message()),
+            Self::UnparsedValues { table, column } => write!(
+                f,
+                "the result omits values that did not fit the type of `{table}.{column}`: they are \
+                 in `{column}__unparsed`"
+            ),
+            Self::OutdatedTag(tag) => write!(
+                f,
+                "tag `{tag}` is out of date: run `tagma tag run`, or set `refresh: on_load`"
             ),
             Self::Text(text) => f.write_str(text),
         }

@@ -1,9 +1,11 @@
 //! Steps on the calendar: shifting, truncating, counting days.
 
+use std::ops::Range;
+
 use chrono::{Datelike, NaiveDate};
 
 use super::{
-    MICROS_PER_DAY, check_date, check_timestamp,
+    MICROS_PER_DAY, MICROS_PER_SECOND, check_date, check_timestamp,
     error::TimeError,
     zone::{Zone, local_to_utc, utc_to_local},
 };
@@ -20,6 +22,16 @@ pub fn local_midnight(days: i32, zone: Zone) -> Result<i64, TimeError> {
     local_to_utc(i64::from(check_date(days)?) * MICROS_PER_DAY, zone)
 }
 
+/// "The last `days` days": the local day of `now` and the `days - 1` days before it, as instants.
+///
+/// # Errors
+/// [`TimeError::OutOfRange`].
+pub fn last_days(days: u32, now: i64, zone: Zone) -> Result<Range<i64>, TimeError> {
+    let tomorrow = local_date(now, zone)? + 1;
+    let first = tomorrow.saturating_sub_unsigned(days);
+    Ok(local_midnight(first, zone)?..local_midnight(tomorrow, zone)?)
+}
+
 /// The local day of an instant.
 ///
 /// # Errors
@@ -29,7 +41,8 @@ pub fn local_date(micros: i64, zone: Zone) -> Result<i32, TimeError> {
 }
 
 /// `micros` moved by months (clamped to the month's end), then days, both on the local calendar,
-/// then by exact microseconds.
+/// then by exact microseconds. The last microsecond of a day, which is the `now()` of a live tag,
+/// moves to the last one of the other day, even if the clocks change at that midnight.
 ///
 /// # Errors
 /// [`TimeError::OutOfRange`] where a stage leaves years 1 to 9999.
@@ -39,7 +52,12 @@ pub fn shift(micros: i64, by: Interval, zone: Zone) -> Result<i64, TimeError> {
         let local = utc_to_local(moved, zone)?;
         let day = shift_date(day_of(local), by.months, by.days)?;
         let clock = local.rem_euclid(MICROS_PER_DAY);
-        moved = local_to_utc(i64::from(day) * MICROS_PER_DAY + clock, zone)?;
+        let ends_day = (clock + 1) % MICROS_PER_SECOND == 0
+            && local_date(moved + 1, zone).is_ok_and(|next| next > day_of(local));
+        moved = match ends_day.then(|| local_midnight(day + 1, zone)) {
+            Some(Ok(midnight)) => midnight - 1,
+            _ => local_to_utc(i64::from(day) * MICROS_PER_DAY + clock, zone)?,
+        };
     }
     let moved = moved.checked_add(by.micros).ok_or(TimeError::OutOfRange)?;
     check_timestamp(moved)

@@ -18,8 +18,8 @@ pub use self::bounds::{
     check_date, check_timestamp,
 };
 pub use self::calendar::{
-    date_trunc_date, date_trunc_timestamp, days_between, local_date, local_midnight, shift,
-    shift_date,
+    date_trunc_date, date_trunc_timestamp, days_between, last_days, local_date, local_midnight,
+    shift, shift_date,
 };
 pub use self::duration::{
     DurationError, parse_age, parse_duration, print_age, print_duration, whole_seconds,

@@ -31,6 +31,8 @@ struct CampaignAnswer {
     next_start: Option<Instant>,
     entered: u64,
     active: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    too_old: Option<u64>,
     held_entries: Option<HeldAnswer>,
     approval: Option<ApprovalAnswer>,
     steps: Vec<StepAnswer>,
@@ -59,6 +61,7 @@ impl From<Campaign> for CampaignAnswer {
             next_start: campaign.next_start_unix_us.map(Instant::new),
             entered: campaign.entered,
             active: campaign.active,
+            too_old: Some(campaign.too_old).filter(|&rows| rows > 0),
             held_entries: campaign.held_entries.map(|held| HeldAnswer {
                 people: held.people,
                 expr: held.expr,
@@ -124,6 +127,11 @@ pub(super) fn print(campaign: Option<Campaign>, console: &mut Console) -> Result
         thousands(answer.entered),
         thousands(answer.active)
     ));
+    if let Some(rows) = answer.too_old.map(thousands) {
+        console.note(&format!(
+            "rows older than `max_age`, which started nothing: {rows}"
+        ));
+    }
     if let Some(creator) = answer.creator {
         console.note(&format!("creator: {creator}"));
     }

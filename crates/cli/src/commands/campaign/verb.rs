@@ -6,10 +6,11 @@ use tagma_proto::pb::delivery::v1::{
     ControlCampaignRequest, DeleteCampaignRequest, GetCampaignRequest, ListCampaignsRequest, Review,
 };
 
-use super::{response, steps};
+use super::{response, steps, why};
 use crate::commands::delivery::review::{ApproveArgs, NoteArgs};
 use crate::{
-    commands::delivery::{report, trial},
+    commands::delivery::{goal::ReportGoalArgs, report, trial},
+    commands::launch::{LaunchArgs, Subject},
     console::Console,
 };
 
@@ -22,7 +23,13 @@ pub(crate) enum CampaignVerb {
     Show(ShowArgs),
     Test(trial::TestArgs),
     /// Start a draft campaign; it runs with your permissions and row scope
-    Start(NameArgs),
+    Start {
+        #[command(flatten)]
+        campaign: NameArgs,
+        #[command(flatten)]
+        launch: LaunchArgs,
+    },
+    Why(why::WhyArgs),
     /// Pause a campaign and its deliveries
     Pause(NameArgs),
     /// Resume a paused campaign
@@ -51,7 +58,12 @@ pub(crate) enum CampaignVerb {
         args: NoteArgs,
     },
     /// Show conversions, revenue and the uplift against the hold-out group
-    Report(NameArgs),
+    Report {
+        #[command(flatten)]
+        campaign: NameArgs,
+        #[command(flatten)]
+        goal: ReportGoalArgs,
+    },
     /// Delete a campaign that is a draft or has ended
     Delete(NameArgs),
 }
@@ -103,8 +115,8 @@ pub(crate) async fn run(
             return response::print(campaign, console);
         }
         CampaignVerb::Test(args) => return trial::run(args, connection, console).await,
-        CampaignVerb::Report(args) => {
-            return report::of_campaign(&args.name, connection, console).await;
+        CampaignVerb::Report { campaign, goal } => {
+            return report::of_campaign(&campaign.name, goal, connection, console).await;
         }
         CampaignVerb::Delete(NameArgs { name }) => {
             let request = DeleteCampaignRequest { name: name.clone() };
@@ -113,7 +125,19 @@ pub(crate) async fn run(
             let answer = serde_json::json!({"campaign": name});
             return console.json(&answer).map(drop);
         }
-        CampaignVerb::Start(args) => ("start", &args.name, None),
+        CampaignVerb::Why(args) => return why::run(args, connection, console).await,
+        CampaignVerb::Start { campaign, launch } => {
+            if launch.can_stop(console) {
+                launch
+                    .confirm(
+                        Subject::Campaign(campaign.name.clone()),
+                        connection,
+                        console,
+                    )
+                    .await?;
+            }
+            ("start", &campaign.name, None)
+        }
         CampaignVerb::Pause(args) => ("pause", &args.name, None),
         CampaignVerb::Resume(args) => ("resume", &args.name, None),
         CampaignVerb::End(args) => ("end", &args.name, None),
@@ -139,5 +163,6 @@ pub(crate) async fn run(
         review,
     };
     let changed = connection.control_campaign(request).await?;
+    console.warn(changed.warnings);
     response::print(changed.campaign, console)
 }

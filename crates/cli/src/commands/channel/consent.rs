@@ -9,6 +9,7 @@ use tagma_core::schema::Name;
 use tagma_load::{IdColumn, IdentifierFile, parse_column};
 use tagma_proto::pb::delivery::v1::{GetConsentRequest, SetConsentRequest};
 
+use super::consent_columns::{self, BindArgs, UnbindArgs};
 use crate::{
     args::{parse_person, resolve_person},
     commands::load::files::{FileFormat, TextArgs},
@@ -19,13 +20,17 @@ use crate::{
 /// The most addresses that `SetConsent` accepts.
 const ADDRESSES_PER_CALL: usize = 100_000;
 
-/// Record and look up the opt-ins and opt-outs of a channel's addresses
+/// Enforce consent columns, and record the opt-ins and opt-outs of a channel's addresses
 #[derive(Debug, Subcommand)]
 pub(crate) enum ConsentVerb {
     Set(SetArgs),
     Load(Box<LoadArgs>),
     Show(ShowArgs),
     Lift(LiftArgs),
+    /// List the columns that are bound as marketing consent, or look like it
+    Columns,
+    Bind(BindArgs),
+    Unbind(UnbindArgs),
 }
 
 /// Record an opt-in or an opt-out for addresses, or for the current addresses of people
@@ -131,6 +136,9 @@ pub(crate) async fn run(
             let addresses = read(args, console).await?;
             record(&args.consent, &addresses, Vec::new(), connection, console).await
         }
+        ConsentVerb::Columns => consent_columns::list(connection, console).await,
+        ConsentVerb::Bind(args) => consent_columns::bind(args, connection, console).await,
+        ConsentVerb::Unbind(args) => consent_columns::unbind(args, connection, console).await,
         ConsentVerb::Show(args) => show(args, connection, console).await,
         ConsentVerb::Lift(args) => lift(args, connection, console).await,
     }

@@ -1,6 +1,7 @@
 //! Channels, and the consent of their addresses.
 
 mod consent;
+mod consent_columns;
 mod contacts;
 mod inbox;
 mod list;

@@ -5,8 +5,8 @@ use serde::Serialize;
 use serde_json::json;
 use tagma_client::{Connection, Failure};
 use tagma_proto::pb::delivery::v1::{
-    CouponCounts, CouponPool, CreateCouponPoolRequest, DeleteCouponPoolRequest,
-    ListCouponPoolsRequest, ReleaseCouponsRequest, SetCouponExpiryRequest,
+    CouponCounts, CouponPool, CouponValue, CreateCouponPoolRequest, DeleteCouponPoolRequest,
+    ListCouponPoolsRequest, ReleaseCouponsRequest, SetCouponExpiryRequest, SetCouponValueRequest,
 };
 
 use super::coupon_codes::{self, AddArgs, HoldersArgs};
@@ -28,6 +28,7 @@ pub(crate) enum CouponVerb {
     Add(Box<AddArgs>),
     Holders(HoldersArgs),
     Expire(ExpireArgs),
+    Value(ValueArgs),
     /// Make codes available that are withheld since a restore; only if none was sent after the
     /// backup
     Release(PoolArgs),
@@ -63,6 +64,21 @@ pub(crate) struct ExpireArgs {
     upload: Option<u32>,
 }
 
+/// Set what a code costs when an order names it, for the cost in reports
+#[derive(Debug, clap::Args)]
+pub(crate) struct ValueArgs {
+    /// Pool name
+    pool: String,
+    /// Cost of one redeemed code
+    amount: f64,
+    /// Business event or table of the orders
+    #[arg(long, value_name = "TABLE", default_value = "purchase")]
+    table: String,
+    /// Its column that has the code
+    #[arg(long, value_name = "COLUMN")]
+    column: String,
+}
+
 #[derive(Debug, Serialize)]
 struct CountsAnswer {
     total: u64,
@@ -90,6 +106,7 @@ struct PoolAnswer {
     #[serde(flatten)]
     counts: CountsAnswer,
     uploads: Vec<UploadAnswer>,
+    value: Option<serde_json::Value>,
 }
 
 impl CountsAnswer {
@@ -133,6 +150,9 @@ impl From<CouponPool> for PoolAnswer {
             created: Instant::new(pool.created_unix_us),
             counts: CountsAnswer::new(pool.counts),
             uploads: uploads.collect(),
+            value: pool
+                .value
+                .map(|one| json!({"amount": one.amount, "table": one.table, "column": one.column})),
         }
     }
 }
@@ -169,6 +189,18 @@ pub(super) async fn run(
                 expires: day.unwrap_or_default(),
             };
             connection.set_coupon_expiry(request).await?.pool
+        }
+        CouponVerb::Value(args) => {
+            let value = CouponValue {
+                amount: args.amount,
+                table: args.table.clone(),
+                column: args.column.clone(),
+            };
+            let request = SetCouponValueRequest {
+                pool: args.pool.clone(),
+                value: Some(value),
+            };
+            connection.set_coupon_value(request).await?.pool
         }
         CouponVerb::Release(PoolArgs { pool }) => {
             let request = ReleaseCouponsRequest { pool: pool.clone() };

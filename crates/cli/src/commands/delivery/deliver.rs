@@ -16,6 +16,7 @@ use super::{
 };
 use crate::{
     args::{parse_person, resolve_person},
+    commands::launch::{LaunchArgs, Subject},
     console::Console,
     output::{Instant, text},
 };
@@ -36,6 +37,8 @@ use crate::{
 pub(crate) struct DeliverArgs {
     #[command(flatten)]
     spec: SpecArgs,
+    #[command(flatten)]
+    launch: LaunchArgs,
     /// Wait until a send is completed or a sync has run; fail if it is paused, held or cancelled
     #[arg(long, conflicts_with_all = ["dry_run", "sample"])]
     wait: bool,
@@ -108,7 +111,9 @@ pub(super) async fn run(
     console: &mut Console,
 ) -> Result<(), Failure> {
     let json = args.spec.to_json(connection).await?;
+    let subject = Subject::DeliveryJson(json.clone());
     if args.dry_run {
+        args.launch.warn(subject, connection, console).await?;
         return dry_run(json, connection, console).await;
     }
     let oneid = match &args.person {
@@ -134,12 +139,17 @@ pub(super) async fn run(
         };
         return send_test(request, connection, console).await;
     }
+    if args.launch.can_stop(console) {
+        args.launch.confirm(subject, connection, console).await?;
+    }
     let request = CreateDeliveryRequest {
         json,
         request_id: args.request_id.clone().unwrap_or_else(request_id),
         max_audience: args.max_audience.unwrap_or(0),
     };
-    let mut delivery = response::required(connection.create_delivery(request).await?.delivery)?;
+    let created = connection.create_delivery(request).await?;
+    console.warn(created.warnings);
+    let mut delivery = response::required(created.delivery)?;
     if !console.is_json() {
         console.line(&delivery.id)?;
     }

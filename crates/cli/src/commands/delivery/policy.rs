@@ -32,6 +32,9 @@ pub(crate) struct PolicyArgs {
     /// Number of people above which a second user must approve a send or campaign, or `none`
     #[arg(long, value_name = "N", value_parser = parse_limit)]
     approve_above: Option<Value>,
+    /// Whether the warnings of the launch check are errors
+    #[arg(long, value_name = "BOOL")]
+    strict: Option<bool>,
 }
 
 fn items(text: &str) -> impl Iterator<Item = &str> {
@@ -73,6 +76,7 @@ pub(super) async fn run(
         ("caps", &args.caps),
         ("exempt_channels", &args.exempt),
         ("approve_above", &args.approve_above),
+        ("strict", &args.strict.map(Value::Bool)),
     ];
     if args.file.is_some() || flags.iter().any(|flag| flag.1.is_some()) {
         let mut keys: Map<String, Value> = match &args.file {
@@ -92,11 +96,14 @@ pub(super) async fn run(
     }
     let policy = DeliveryPolicy::from_json(&stored.json);
     let policy = policy.map_err(|error| Failure::internal("GetDeliveryPolicy", error))?;
-    let answer = json!({
+    let mut answer = json!({
         "caps": policy.caps,
         "exempt_channels": policy.exempt_channels,
         "approve_above": policy.approve_above,
     });
+    if policy.strict {
+        answer["strict"] = true.into();
+    }
     if console.json(&answer)? {
         return Ok(());
     }
@@ -111,5 +118,6 @@ pub(super) async fn run(
         }
         grid.row([rule.to_owned(), values.join(",")]);
     }
+    grid.row(["strict".to_owned(), policy.strict.to_string()]);
     console.grid(&grid)
 }

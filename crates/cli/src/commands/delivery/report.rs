@@ -1,11 +1,14 @@
 //! `tagma delivery report` and `tagma campaign report`.
 
 use serde::Serialize;
+use serde_json::{Value, json};
 use tagma_client::{Connection, Failure, thousands};
 use tagma_proto::pb::delivery::v1::{
     ChannelResult, Comparison, ComparisonArm, Estimate, GetReportRequest, PeopleNumber, ReportRow,
+    SetReportGoalRequest,
 };
 
+use super::goal::ReportGoalArgs;
 use super::response::{OutcomeAnswer, outcome_grid, outcomes};
 use crate::{
     console::Console,
@@ -18,16 +21,22 @@ struct Answer {
     holdout: Option<RowAnswer>,
     variants: Vec<RowAnswer>,
     layers: Vec<RowAnswer>,
+    branches: Vec<RowAnswer>,
+    days: Vec<Value>,
+    coupons: Vec<Value>,
     outcomes: Vec<OutcomeAnswer>,
     channels: Vec<ChannelAnswer>,
     comparisons: Vec<ComparisonAnswer>,
     has_goal: bool,
+    other_goal: Option<Value>,
     has_revenue: bool,
+    has_amounts: bool,
     has_links: bool,
     is_final: bool,
     simulated: bool,
     merged_people: u64,
     removed_from_holdout: u64,
+    warnings: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -38,6 +47,8 @@ struct RowAnswer {
     delivered: NumberAnswer,
     converted: NumberAnswer,
     revenue: f64,
+    paid_revenue: f64,
+    net_revenue: f64,
     conversion_rate: f64,
     uplift: Option<UpliftAnswer>,
     clicked: NumberAnswer,
@@ -159,6 +170,8 @@ impl From<ReportRow> for RowAnswer {
             incremental_revenue: estimate(row.incremental_revenue),
             return_on_cost: estimate(row.return_on_cost),
             revenue: row.revenue,
+            paid_revenue: row.paid_revenue,
+            net_revenue: row.net_revenue,
             conversion_rate: row.conversion_rate,
             uplift: row.uplift.map(|uplift| UpliftAnswer {
                 difference: uplift.difference,
@@ -172,35 +185,73 @@ impl From<ReportRow> for RowAnswer {
 
 pub(super) async fn of_delivery(
     id: &str,
+    goal: &ReportGoalArgs,
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
     let request = GetReportRequest {
         delivery: id.to_owned(),
         campaign: String::new(),
+        goal: goal.flags.to_json(),
+        with_branches: false,
     };
-    run(request, connection, console).await
+    run(request, goal.save, connection, console).await
 }
 
 pub(crate) async fn of_campaign(
     name: &str,
+    goal: &ReportGoalArgs,
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
     let request = GetReportRequest {
         delivery: String::new(),
         campaign: name.to_owned(),
+        goal: goal.flags.to_json(),
+        with_branches: true,
     };
-    run(request, connection, console).await
+    run(request, goal.save, connection, console).await
 }
 
 async fn run(
     request: GetReportRequest,
+    saves: bool,
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
+    if saves {
+        let GetReportRequest {
+            delivery,
+            campaign,
+            goal,
+            ..
+        } = request.clone();
+        connection
+            .set_report_goal(SetReportGoalRequest {
+                delivery,
+                campaign,
+                goal,
+            })
+            .await?;
+    }
     let report = connection.get_report(request).await?;
+    let notices = report.event_notices.into_iter();
+    let days = report
+        .days
+        .iter()
+        .map(|one| json!({"day": one.day, "converted": one.converted, "revenue": one.revenue}));
+    let coupons = report.coupons.iter().map(|one| {
+        json!({
+            "pool": one.pool,
+            "issued": one.issued,
+            "redeemed": one.redeemed,
+            "cost": one.cost,
+        })
+    });
     let answer = Answer {
+        branches: report.branches.into_iter().map(RowAnswer::from).collect(),
+        days: days.collect(),
+        coupons: coupons.collect(),
         total: report.total.unwrap_or_default().into(),
         holdout: report.holdout.map(RowAnswer::from),
         variants: report.variants.into_iter().map(RowAnswer::from).collect(),
@@ -209,12 +260,15 @@ async fn run(
         channels: report.channels.into_iter().map(Into::into).collect(),
         comparisons: report.comparisons.into_iter().map(Into::into).collect(),
         has_goal: report.has_goal,
+        other_goal: serde_json::from_str(&report.goal).ok(),
         has_revenue: report.has_revenue,
+        has_amounts: report.has_amounts,
         has_links: report.has_links,
         is_final: report.is_final,
         simulated: report.simulated,
         merged_people: report.merged_people,
         removed_from_holdout: report.removed_from_holdout,
+        warnings: notices.flat_map(|notice| notice.warnings).collect(),
     };
     if console.json(&answer)? {
         return Ok(());
@@ -227,9 +281,29 @@ async fn run(
     if answer.has_cost() || answer.has_links {
         console.summary(&channel_grid(&answer.channels));
     }
+    if !answer.days.is_empty() {
+        console.summary(&object_grid(
+            &answer.days,
+            &["day", "converted", "revenue"],
+            2,
+        ));
+    }
+    if !answer.coupons.is_empty() {
+        console.summary(&object_grid(
+            &answer.coupons,
+            &["pool", "issued", "redeemed", "cost"],
+            2,
+        ));
+    }
     console.summary(&outcome_grid(&answer.outcomes));
     if answer.has_cost() && answer.channels.iter().any(|one| one.unpriced_messages > 0) {
         console.note("some messages were sent without a price, so the cost is too low");
+    }
+    for warning in &answer.warnings {
+        console.note(&format!("warning: {warning}"));
+    }
+    if let Some(goal) = &answer.other_goal {
+        console.note(&format!("measured by another goal: {goal}"));
     }
     if !answer.has_goal {
         console.note("no goal is defined, so conversions are not measured");
@@ -353,6 +427,20 @@ fn channel_grid(channels: &[ChannelAnswer]) -> Grid {
     grid
 }
 
+/// The `keys` of JSON objects, with fractions rounded to `decimals` places.
+pub(super) fn object_grid(objects: &[Value], keys: &[&'static str], decimals: usize) -> Grid {
+    let mut grid = Grid::new(keys);
+    for object in objects {
+        grid.row_of(Vec::from_iter(keys.iter().map(|key| match &object[*key] {
+            Value::Null => String::new(),
+            Value::String(text) => text.clone(),
+            number if number.is_f64() => format!("{:.decimals$}", number.as_f64().unwrap_or(0.0)),
+            other => other.to_string(),
+        })));
+    }
+    grid
+}
+
 fn grid(answer: &Answer) -> Grid {
     let mut heading = vec!["group", "name", "people", "sent", "delivered"];
     if answer.has_goal {
@@ -360,6 +448,8 @@ fn grid(answer: &Answer) -> Grid {
     }
     let first_columns = heading.len();
     let later = [
+        ("paid", answer.has_amounts),
+        ("after refunds", answer.has_amounts),
         ("clicked", answer.has_links),
         ("cost", answer.has_cost()),
         (
@@ -375,6 +465,7 @@ fn grid(answer: &Answer) -> Grid {
         ("hold-out", answer.holdout.as_slice()),
         ("variant", answer.variants.as_slice()),
         ("layer", answer.layers.as_slice()),
+        ("branch", answer.branches.as_slice()),
     ];
     for (group, rows) in groups {
         for row in rows {
@@ -391,6 +482,8 @@ fn grid(answer: &Answer) -> Grid {
             ];
             cells.truncate(first_columns);
             let values = [
+                format!("{:.2}", row.paid_revenue),
+                format!("{:.2}", row.net_revenue),
                 row.clicked.count.to_string(),
                 format!("{:.2}", row.cost),
                 interval(row.incremental_revenue, 1.0, 0),

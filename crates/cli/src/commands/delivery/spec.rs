@@ -32,22 +32,22 @@ pub(super) struct SpecArgs {
     /// Tag by whose values the report is broken down
     #[arg(long, value_name = "TAG")]
     layer: Option<String>,
-    /// Events table whose rows count as conversions
-    #[arg(long, value_name = "TABLE")]
-    goal: Option<String>,
-    /// Condition on the rows of --goal
-    #[arg(long, value_name = "CONDITION")]
-    goal_where: Option<String>,
-    /// Column of --goal whose sum is reported as revenue
-    #[arg(long, value_name = "COLUMN")]
-    goal_value: Option<String>,
-    /// Time after the message in which a row of --goal counts, such as 7d
-    #[arg(long, value_name = "TIME")]
-    goal_within: Option<String>,
+    #[command(flatten)]
+    goal: super::goal::GoalArgs,
+    /// Skip people who reach the goal while their message waits
+    #[arg(long)]
+    skip_converted: bool,
+    /// Declare a service message, such as a reminder, which consent columns do not block; needs the
+    /// send_service permission
+    #[arg(long)]
+    service: bool,
     /// Time at which the audience is frozen and sending begins, such as "2027-03-08 10:00" in the
     /// cluster's time zone [default: now]
     #[arg(long, value_name = "TIMESTAMP")]
     send_at: Option<String>,
+    /// Skip the messages that are still unsent after this time, such as 2h [default: never]
+    #[arg(long, value_name = "DURATION")]
+    expires: Option<String>,
     /// For a sync: name of the outside set
     #[arg(long, value_name = "NAME")]
     set: Option<String>,
@@ -69,6 +69,7 @@ impl SpecArgs {
             ("title", &self.title),
             ("layer", &self.layer),
             ("send_at", &self.send_at),
+            ("expires", &self.expires),
             ("set", &self.set),
             ("every", &self.every),
         ];
@@ -87,16 +88,14 @@ impl SpecArgs {
         for (field, template) in &self.content {
             insert_nested(&mut spec, "content", field, template)?;
         }
-        let goal = [
-            ("table", &self.goal),
-            ("where", &self.goal_where),
-            ("value", &self.goal_value),
-            ("within", &self.goal_within),
-        ];
-        for (key, value) in goal {
-            if let Some(value) = value {
-                insert_nested(&mut spec, "goal", key, value)?;
-            }
+        for (key, value) in self.goal.keys() {
+            insert_nested(&mut spec, "goal", key, value)?;
+        }
+        if self.service {
+            spec.insert("service".to_owned(), true.into());
+        }
+        if self.skip_converted {
+            spec.insert("skip_converted".to_owned(), true.into());
         }
         Ok(Value::Object(spec).to_string())
     }

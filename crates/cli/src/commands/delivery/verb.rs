@@ -5,7 +5,9 @@ use tagma_client::{Connection, Failure};
 
 use super::{
     control::{self, IdArgs, WaitArgs},
-    deliver, list, report,
+    deliver,
+    goal::ReportGoalArgs,
+    list, program, report,
     review::{ApproveArgs, NoteArgs},
 };
 use crate::{
@@ -66,7 +68,14 @@ pub(crate) enum DeliveryVerb {
         args: NoteArgs,
     },
     /// Show clicks, conversions, revenue and cost, against the hold-out group and between variants
-    Report(IdArgs),
+    Report {
+        #[command(flatten)]
+        delivery: IdArgs,
+        #[command(flatten)]
+        goal: ReportGoalArgs,
+    },
+    Totals(program::TotalsArgs),
+    ControlGroup(program::ControlGroupArgs),
     Policy(Box<super::policy::PolicyArgs>),
 }
 
@@ -100,8 +109,12 @@ async fn run_verb(
         DeliveryVerb::List(args) => return list::run(args, connection, console).await,
         DeliveryVerb::Show(args) => return control::show(args, connection, console).await,
         DeliveryVerb::Policy(args) => return super::policy::run(args, connection, console).await,
-        DeliveryVerb::Report(args) => {
-            return report::of_delivery(&args.id, connection, console).await;
+        DeliveryVerb::Totals(args) => return program::totals(args, connection, console).await,
+        DeliveryVerb::ControlGroup(args) => {
+            return program::set_control_group(args, connection, console).await;
+        }
+        DeliveryVerb::Report { delivery, goal } => {
+            return report::of_delivery(&delivery.id, goal, connection, console).await;
         }
         DeliveryVerb::Approve { delivery, args } => {
             let review = args.review();

@@ -6,7 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
-    AsOf,
+    AsOf, Diagnostic,
+    business_event::{BusinessEvent, Metric},
     document::{Document, TagPolicy},
     error::chain,
     schema::{Name, TableSchema, TagDefinition, TagStatus},
@@ -163,6 +164,8 @@ fn expressions(document: &Document) -> Vec<(String, &Expr, Option<&str>)> {
         Document::Template(template) => vec![("`when`".to_owned(), &template.expr, None)],
         Document::Identifier(_)
         | Document::Table(_)
+        | Document::BusinessEvent(_)
+        | Document::Metric(_)
         | Document::View(_)
         | Document::Policy(_)
         | Document::Connector(_)
@@ -175,6 +178,9 @@ fn expressions(document: &Document) -> Vec<(String, &Expr, Option<&str>)> {
 
 /// Whether all that is wrong is a name that no document defines.
 fn is_unknown(error: &BindError) -> bool {
+    if let BindError::Definition(problem) = error {
+        return missing_name(&problem.diagnostic).is_some();
+    }
     matches!(
         error,
         BindError::UnknownTag { .. }
@@ -184,11 +190,24 @@ fn is_unknown(error: &BindError) -> bool {
     )
 }
 
+/// The kind and the name of what an event or a metric needs and the files lack.
+pub(super) fn missing_name(problem: &Diagnostic) -> Option<(&str, &str)> {
+    let argument = |name: &str| problem.arguments.get(name).map(String::as_str);
+    match problem.id.as_str() {
+        "in_definition" => missing_name(problem.nested.get("problem")?),
+        // An unknown `EVENT.NAME` means that the files have the event, so no cluster can supply it.
+        "unknown_name" => argument("kind").zip(argument("name").filter(|name| !name.contains('.'))),
+        _ => None,
+    }
+}
+
 /// The definitions of the files, and no others.
 struct Defined<'d> {
     tags: BTreeMap<&'d str, &'d TagDefinition>,
     segments: BTreeMap<&'d str, &'d SegmentDefinition>,
     tables: BTreeMap<&'d str, &'d TableSchema>,
+    events: BTreeMap<&'d str, &'d BusinessEvent>,
+    metrics: BTreeMap<&'d str, &'d Metric>,
     channels: BTreeSet<&'d str>,
 }
 
@@ -198,6 +217,8 @@ impl<'d> Defined<'d> {
             tags: BTreeMap::new(),
             segments: BTreeMap::new(),
             tables: BTreeMap::new(),
+            events: BTreeMap::new(),
+            metrics: BTreeMap::new(),
             channels: BTreeSet::new(),
         };
         for (_, document) in documents {
@@ -211,6 +232,12 @@ impl<'d> Defined<'d> {
                 }
                 Document::Table(table) => {
                     defined.tables.insert(name, table);
+                }
+                Document::BusinessEvent(event) => {
+                    defined.events.insert(name, event);
+                }
+                Document::Metric(metric) => {
+                    defined.metrics.insert(name, metric);
                 }
                 Document::Channel(_) => {
                     defined.channels.insert(name);
@@ -280,6 +307,7 @@ impl<'d> Defined<'d> {
         look("tag", tags.collect(), self.tag_names());
         let tables = expr.tables().into_iter();
         let tables = tables.filter(|name| !self.tables.contains_key(name.as_str()));
+        let tables = tables.filter(|name| !self.events.contains_key(name.as_str()));
         look("table", tables.collect(), self.table_names());
         let segments = references(expr).into_iter();
         let segments = segments.filter(|name| !self.segments.contains_key(name.as_str()));
@@ -329,6 +357,14 @@ impl Scope for Defined<'_> {
 
     fn list_names(&self) -> Vec<String> {
         Vec::new()
+    }
+
+    fn business_event(&self, name: &str) -> Option<BusinessEvent> {
+        self.events.get(name).copied().cloned()
+    }
+
+    fn metric(&self, name: &str) -> Option<Metric> {
+        self.metrics.get(name).copied().cloned()
     }
 
     fn table(&self, name: &str) -> Option<TableSchema> {

@@ -22,7 +22,8 @@ use crate::{
 /// or indirectly. For each segment that changes, or depends on a changed definition, it shows the
 /// size before and after and how many people would enter and leave. Rule tags and column tags are
 /// evaluated with the values that their next run would produce. If identifier rules change, it
-/// shows how many people `tagma identity re-resolve` would merge and split.
+/// shows how many people `tagma identity re-resolve` would merge and split. For a changed business
+/// event or metric, it shows the totals before and after.
 ///
 ///     tagma plan -f definitions/
 ///     tagma plan -f definitions/ --out change.json && tagma apply --plan change.json
@@ -110,6 +111,7 @@ pub(super) fn answer(planned: PlanResponse) -> Answer {
             .people
             .map(|effect| plan_response::people(effect, planned.population)),
         deliveries: planned.deliveries.into_iter().map(Into::into).collect(),
+        metrics: planned.metrics.into_iter().map(Into::into).collect(),
         population: planned.population,
         definitions_index: planned.definitions_index,
         index: planned.log_index,
@@ -279,6 +281,18 @@ pub(super) fn show(answer: &Answer, console: &mut Console) -> Result<(), Failure
         }
     }
     let differing = differing.count();
+    if !answer.metrics.is_empty() {
+        let mut grid = Grid::new(&["metric", "total now", "then"]);
+        let cell = |value: Option<&str>| value.unwrap_or("-").to_owned();
+        for metric in &answer.metrics {
+            grid.row([
+                metric.name.clone(),
+                cell(metric.before.as_deref()),
+                cell(metric.after.as_deref()),
+            ]);
+        }
+        console.grid(&grid)?;
+    }
     if !answer.segments.is_empty() {
         let heading = ["segment", "people now", "then", "enter", "leave"];
         let mut grid = Grid::new(&heading);

@@ -2,7 +2,9 @@
 
 use serde::Serialize;
 use tagma_proto::pb::{
-    catalog::v1::{AffectedDelivery, PeopleEffect, PlannedChange, Reader, SegmentEffect},
+    catalog::v1::{
+        AffectedDelivery, MetricEffect, PeopleEffect, PlannedChange, Reader, SegmentEffect,
+    },
     insight::v1::ValueTgi,
 };
 
@@ -15,6 +17,9 @@ use crate::{
 pub(super) struct Answer {
     pub(super) changes: Vec<ChangeAnswer>,
     pub(super) segments: Vec<SegmentAnswer>,
+    /// The totals of the metrics whose definitions change.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) metrics: Vec<MetricTotals>,
     /// What re-resolving would do; none: no rule of identifiers would be another one.
     pub(super) people: Option<PeopleAnswer>,
     /// Active deliveries and campaigns that read a changed definition.
@@ -53,6 +58,24 @@ impl DeliveryAnswer {
         let title = self.title.as_ref().map(|title| format!(" ({title})"));
         let (title, reads) = (title.unwrap_or_default(), self.reads.join(", "));
         format!("! active {} {}{title} reads {reads}", self.kind, self.name)
+    }
+}
+
+/// Values are exact decimals.
+#[derive(Debug, Serialize)]
+pub(super) struct MetricTotals {
+    pub(super) name: String,
+    pub(super) before: Option<String>,
+    pub(super) after: Option<String>,
+}
+
+impl From<MetricEffect> for MetricTotals {
+    fn from(effect: MetricEffect) -> Self {
+        Self {
+            name: effect.name,
+            before: effect.before,
+            after: effect.after,
+        }
     }
 }
 

@@ -4,12 +4,12 @@ use std::{collections::BTreeMap, path::PathBuf};
 
 use serde::Serialize;
 use tagma_client::Failure;
-use tagma_core::document::{Document, declared_tables, parse_documents_with};
+use tagma_core::document::{Declarations, Document, parse_documents_with};
 use tagma_proto::pb::catalog::v1::SourceFile;
 use tokio::task::spawn_blocking;
 
 use super::{
-    cross_check::{Findings, cross_check},
+    cross_check::{Findings, cross_check, missing_name},
     source_files,
 };
 use crate::{console::Console, output::Grid};
@@ -78,9 +78,20 @@ fn check(files: &[SourceFile]) -> Result<Answer, Failure> {
     let mut wrong: Vec<String> = Vec::new();
     let mut found: Vec<(String, Document)> = Vec::new();
     let mut places: BTreeMap<(&'static str, String), String> = BTreeMap::new();
-    let tables = files.iter().flat_map(|file| declared_tables(&file.text));
-    let tables: Vec<_> = tables.collect();
+    let declared = Declarations::of(&Vec::from_iter(files.iter().map(|file| file.text.as_str())));
+    let tables = declared.relations();
+    let has_open_table = tables.iter().any(|table| table.add_columns);
+    let mut undefined = Vec::new();
     for file in files {
+        if let Err(mut error) = declared.check(&file.text, &file.name) {
+            error.faults.retain(|fault| {
+                let missing = fault.diagnostic.as_ref().and_then(missing_name);
+                let missing = missing.filter(|(kind, _)| *kind != "column" || has_open_table);
+                undefined.extend(missing.map(|(kind, name)| format!("{kind} `{name}`")));
+                missing.is_none()
+            });
+            wrong.extend((!error.faults.is_empty()).then(|| error.to_string()));
+        }
         let documents = match parse_documents_with(&file.text, &file.name, &tables) {
             Ok(documents) => documents,
             Err(error) => {
@@ -100,10 +111,11 @@ fn check(files: &[SourceFile]) -> Result<Answer, Failure> {
         }
     }
     // What cannot be read defines nothing: others would miss it.
-    let findings = match wrong.is_empty() {
+    let mut findings = match wrong.is_empty() {
         true => cross_check(&found),
         false => Findings::default(),
     };
+    findings.undefined.extend(undefined);
     wrong.extend(findings.wrong);
     if !wrong.is_empty() {
         return Err(Failure::invalid(wrong.join("\n")));

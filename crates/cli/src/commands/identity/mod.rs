@@ -5,6 +5,7 @@ mod lift;
 mod merge;
 mod pair;
 mod release;
+mod repair;
 pub(crate) mod reresolve;
 mod resolve;
 mod types;

@@ -3,7 +3,7 @@
 use clap::Subcommand;
 use tagma_client::{Connection, Failure};
 
-use super::{explain, lift, merge, release, reresolve, resolve, types, unbind, unmerge};
+use super::{explain, lift, merge, release, repair, reresolve, resolve, types, unbind, unmerge};
 use crate::console::Console;
 
 /// Look up, merge, unmerge and re-resolve people
@@ -14,6 +14,7 @@ pub(crate) enum IdentityVerb {
     Types(types::TypesArgs),
     Merge(merge::MergeArgs),
     Unmerge(unmerge::UnmergeArgs),
+    Repair(repair::RepairArgs),
     Lift(lift::LiftArgs),
     Unbind(unbind::UnbindArgs),
     Release(release::ReleaseArgs),
@@ -36,6 +37,7 @@ pub(crate) async fn run(
         IdentityVerb::Types(_) => types::run(connection, console).await,
         IdentityVerb::Merge(args) => merge::run(args, connection, console).await,
         IdentityVerb::Unmerge(args) => unmerge::run(args, connection, console).await,
+        IdentityVerb::Repair(args) => repair::run(args, connection, console).await,
         IdentityVerb::Lift(args) => lift::run(args, connection, console).await,
         IdentityVerb::Unbind(args) => unbind::run(args, connection, console).await,
         IdentityVerb::Release(args) => release::run(args, connection, console).await,

@@ -25,20 +25,25 @@ use crate::{
     output::{Grid, Instant},
 };
 
-/// Show the count, people, sum or average of a table's rows by day, week or month
+/// Show metrics, or the count, people, sum or average of rows, by day, week or month
 ///
+///     tagma events --metric purchase.sales --metric purchase.orders --by week --split category
 ///     tagma events --table orders --sum amount --by week --split store --compare
 ///     tagma events --table events --where "event = 'pay'" --people --split-tag city
 ///     tagma events --table members --time joined --by month --from 2026-01-01
 ///
-/// Without --people, --sum or --average, rows are counted. The range consists of whole days and
-/// ends today; by default it has 30 days, 12 weeks or 12 months.
+/// By default, the rows of a table or the occurrences of a business event are counted. The range
+/// consists of whole days and ends today; by default it has 30 days, 12 weeks or 12 months.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct EventsArgs {
-    /// Table of the rows
-    #[arg(long, value_parser = parse_table)]
-    table: Name,
+    /// Metric to compute, such as purchase.net_sales; repeat it for up to 10
+    #[arg(long, value_name = "METRIC", group = "measure", conflicts_with_all = ["join", "time"])]
+    metric: Vec<String>,
+    /// Business event or table of the rows [default: the event of --metric]
+    #[arg(long, visible_alias = "event", value_parser = parse_table)]
+    #[arg(required_unless_present = "metric")]
+    table: Option<Name>,
     /// Condition on the rows [default: all rows]
     #[arg(long = "where", value_name = "CONDITION")]
     filter: Option<String>,
@@ -54,7 +59,7 @@ pub(crate) struct EventsArgs {
     /// Numeric column to add up
     #[arg(long, value_name = "COLUMN", group = "measure")]
     sum: Option<String>,
-    /// Numeric column to average over the rows that have a value
+    /// Numeric column to average over the rows that have a value, or over occurrences
     #[arg(long, value_name = "COLUMN", group = "measure")]
     average: Option<String>,
     /// Date or timestamp column that places a row in a period [default: the table's time column]
@@ -84,7 +89,7 @@ pub(crate) struct EventsArgs {
     /// Number of values that are shown separately, from 1 to 50; the rest is `(other)`
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = positive())]
     groups: u32,
-    /// Also show the previous range of the same length
+    /// Also show the previous range of the same length, cut where the data ends
     #[arg(long)]
     compare: bool,
     /// Read only the rows of people who match this expression [default: all people]
@@ -106,6 +111,8 @@ enum Period {
 struct Answer<'a> {
     all: SeriesAnswer<'a>,
     groups: Vec<SeriesAnswer<'a>>,
+    metrics: Vec<MetricAnswer<'a>>,
+    coverage: Option<CoverageAnswer<'a>>,
     timezone: &'a str,
     index: u64,
     as_of: Instant,
@@ -114,8 +121,26 @@ struct Answer<'a> {
 }
 
 #[derive(Debug, Serialize)]
+struct MetricAnswer<'a> {
+    name: &'a str,
+    format: &'a str,
+    sentence: &'a str,
+    all: SeriesAnswer<'a>,
+    groups: Vec<SeriesAnswer<'a>>,
+}
+
+#[derive(Debug, Serialize)]
+struct CoverageAnswer<'a> {
+    from: &'a str,
+    to: &'a str,
+    last: Option<Instant>,
+    shortened: bool,
+    comparable: bool,
+}
+
+#[derive(Debug, Serialize)]
 struct SeriesAnswer<'a> {
-    /// `all`, `value`, `other` or `no_value`.
+    /// `all`, `value`, `other`, `no_value` or `no_match`.
     kind: &'static str,
     value: Option<&'a str>,
     current: Option<RangeAnswer<'a>>,
@@ -136,8 +161,8 @@ struct PointAnswer<'a> {
     /// An exact decimal number; `None` for an average of no values.
     value: Option<&'a str>,
     rows: u64,
-    /// The people who have these rows.
-    segment: String,
+    /// The people who have these rows, if a subquery can select them.
+    segment: Option<String>,
 }
 
 pub(crate) async fn run(
@@ -159,6 +184,27 @@ pub(crate) async fn run(
         console.note(&format!("warning: {warning}"));
     }
     console.grid(&grid(&answer))?;
+    for metric in &answer.metrics {
+        console.note(&format!("{}: {}", metric.name, metric.sentence));
+    }
+    if let Some(CoverageAnswer {
+        from,
+        to,
+        shortened,
+        comparable,
+        ..
+    }) = answer.coverage
+    {
+        if !comparable {
+            console.note(&format!(
+                "warning: the totals are not comparable: the data covers only {from} to {to}"
+            ));
+        } else if shortened {
+            console.note(&format!(
+                "the data ends on {to}, so the previous range is shortened to the same span"
+            ));
+        }
+    }
     let moment = moment(found.log_index, found.as_of_unix_us, found.elapsed_us);
     console.note(&format!("days in {}; {moment}", found.timezone));
     Ok(())
@@ -179,13 +225,31 @@ fn audience(expr: String) -> Audience {
     }
 }
 
-fn query(args: &EventsArgs) -> Result<EventQuery, Failure> {
-    let text = |value: &Option<String>| value.clone().unwrap_or_default();
-    let mut rows = rows_where("--where", &args.table, &text(&args.filter))?;
+/// The expression of the rows; `None` for all lines of the metrics' events.
+fn rows(args: &EventsArgs) -> Result<Option<Audience>, Failure> {
+    let event = |metric: &String| parse_table(metric.split_once('.')?.0).ok();
+    let table = match (&args.table, &args.filter) {
+        (Some(table), _) => table.clone(),
+        (None, None) => return Ok(None),
+        (None, Some(_)) => args.metric.iter().find_map(event).ok_or_else(|| {
+            Failure::Usage("--where requires --event, whose lines it selects".to_owned())
+        })?,
+    };
+    let mut rows = rows_where(
+        "--where",
+        &table,
+        args.filter.as_deref().unwrap_or_default(),
+    )?;
     rows.join = args.join.clone().map(|table| Join {
         table,
         on: args.on.clone(),
     });
+    let exists = Expr::Leaf(Scalar::Exists(Box::new(rows)));
+    Ok(Some(audience(print(&exists))))
+}
+
+fn query(args: &EventsArgs) -> Result<EventQuery, Failure> {
+    let text = |value: &Option<String>| value.clone().unwrap_or_default();
     let (measure, column) = match (&args.sum, &args.average) {
         (Some(column), _) => (EventMeasure::Sum, column.clone()),
         (_, Some(column)) => (EventMeasure::Average, column.clone()),
@@ -198,7 +262,8 @@ fn query(args: &EventsArgs) -> Result<EventQuery, Failure> {
         Period::Month => DateUnit::Month,
     };
     Ok(EventQuery {
-        rows: Some(audience(print(&Expr::Leaf(Scalar::Exists(Box::new(rows)))))),
+        rows: rows(args)?,
+        metrics: args.metric.clone(),
         measure: measure.into(),
         column,
         time: text(&args.time),
@@ -215,16 +280,40 @@ fn query(args: &EventsArgs) -> Result<EventQuery, Failure> {
 }
 
 fn answer(found: &AnalyzeEventsResponse) -> Answer<'_> {
-    let groups = found.groups.iter();
+    let metrics = found.metrics.iter().map(|metric| MetricAnswer {
+        name: &metric.name,
+        format: &metric.format,
+        sentence: &metric.sentence,
+        all: series_answer(found, metric.all.as_ref()),
+        groups: group_answers(found, &metric.groups),
+    });
     Answer {
         all: series_answer(found, found.all.as_ref()),
-        groups: groups.map(|one| series_answer(found, Some(one))).collect(),
+        groups: group_answers(found, &found.groups),
+        metrics: metrics.collect(),
+        coverage: found.coverage.as_ref().map(|own| CoverageAnswer {
+            from: &own.from,
+            to: &own.to,
+            last: own.last_unix_us.map(Instant::new),
+            shortened: own.shortened,
+            comparable: own.comparable,
+        }),
         timezone: &found.timezone,
         index: found.log_index,
         as_of: Instant::new(found.as_of_unix_us),
         elapsed_ms: found.elapsed_us as f64 / 1_000.0,
         warnings: &found.warnings,
     }
+}
+
+fn group_answers<'a>(
+    found: &'a AnalyzeEventsResponse,
+    groups: &'a [EventSeries],
+) -> Vec<SeriesAnswer<'a>> {
+    groups
+        .iter()
+        .map(|one| series_answer(found, Some(one)))
+        .collect()
 }
 
 fn series_answer<'a>(
@@ -235,6 +324,7 @@ fn series_answer<'a>(
         Some(EventSeriesKind::Value) => "value",
         Some(EventSeriesKind::Other) => "other",
         Some(EventSeriesKind::NoValue) => "no_value",
+        Some(EventSeriesKind::NoMatch) => "no_match",
         _ => "all",
     };
     let (range, previous) = (found.range.as_ref(), found.previous_range.as_ref());
@@ -257,7 +347,8 @@ fn range_answer<'a>(
         partial: period.partial,
         value: Some(&*point.value).filter(|value| !value.is_empty()),
         rows: point.rows,
-        segment: format!("{}{}", series.segment_start, period.segment_end),
+        segment: (!series.segment_start.is_empty())
+            .then(|| format!("{}{}", series.segment_start, period.segment_end)),
     };
     Some(RangeAnswer {
         total: point((range.whole.as_ref()?, values.total.as_ref()?)),
@@ -272,14 +363,18 @@ fn range_answer<'a>(
 
 /// A column for each series, and a line for each period and total; the previous range comes first.
 fn grid(answer: &Answer<'_>) -> Grid {
-    let series = Vec::from_iter([&answer.all].into_iter().chain(&answer.groups));
-    let names = series.iter().map(|one| match (one.value, one.kind) {
-        (Some(value), _) => value,
-        (None, "other") => "(other)",
-        (None, "no_value") => "(no value)",
-        (None, _) => "all",
-    });
-    let mut grid = Grid::new(&Vec::from_iter(["period"].into_iter().chain(names)));
+    let mut series: Vec<&SeriesAnswer<'_>> = Vec::new();
+    let mut names = vec!["period".to_owned()];
+    for metric in &answer.metrics {
+        series.extend([&metric.all].into_iter().chain(&metric.groups));
+        names.push(metric.name.to_owned());
+        names.extend(metric.groups.iter().map(heading));
+    }
+    if series.is_empty() {
+        series.extend([&answer.all].into_iter().chain(&answer.groups));
+        names.extend(series.iter().copied().map(heading));
+    }
+    let mut grid = Grid::new(&Vec::from_iter(names.iter().map(String::as_str)));
     let previous = series.iter().filter_map(|one| one.previous.as_ref());
     let current = series.iter().filter_map(|one| one.current.as_ref());
     let ranges = [
@@ -300,6 +395,14 @@ fn grid(answer: &Answer<'_>) -> Grid {
         }
     }
     grid
+}
+
+fn heading(series: &SeriesAnswer<'_>) -> String {
+    match (series.value, series.kind) {
+        (Some(value), _) => value.to_owned(),
+        (None, "all") => "all".to_owned(),
+        (None, kind) => format!("({})", kind.replace('_', " ")),
+    }
 }
 
 fn label(point: &PointAnswer<'_>) -> String {

@@ -10,12 +10,12 @@ use tagma_core::{
 };
 use tagma_proto::{
     convert::segment::expr_to_wire,
-    pb::insight::v1::{Audience, FunnelRequest},
+    pb::insight::v1::{Audience, FunnelRequest, FunnelSplit},
 };
 
 use super::{
     bins::BinArgs,
-    funnel_response::{FunnelAnswer, groups, steps},
+    funnel_response::{FunnelAnswer, groups, split, steps},
     rows::{condition, parse_table, rows_where},
     sheet::{LimitArgs, moment, note_cut},
 };
@@ -28,6 +28,7 @@ use crate::{
 ///
 ///     tagma funnel "event = 'view'" "event = 'cart'" "event = 'pay'" --table events --window 7d
 ///     tagma funnel "event = 'view'" "event = 'pay'" --table events --window 1d --by city
+///     tagma funnel TRUE TRUE --table purchase --window 7d --split category
 ///
 /// Each step is a condition on a row of the table. A person counts towards the furthest step that
 /// any sequence of their rows reaches within the window, which starts at the first step. With
@@ -39,7 +40,7 @@ pub(crate) struct FunnelArgs {
     /// Conditions of the steps, in order
     #[arg(value_name = "CONDITION", required = true)]
     steps: Vec<String>,
-    /// Table that the steps refer to; it must have a time column
+    /// Business event or table that the steps refer to; a table must have a time column
     #[arg(long, value_parser = parse_table)]
     table: Name,
     /// Maximum time from the first step to any later step: 90s, 30m, 12h, 7d, 2w
@@ -63,6 +64,12 @@ pub(crate) struct FunnelArgs {
     /// Also break down the funnel by the values of this tag; can be repeated
     #[arg(long = "by", value_name = "TAG")]
     tags: Vec<String>,
+    /// Also split the funnel by the values of this column of one step
+    #[arg(long, value_name = "COLUMN")]
+    split: Option<String>,
+    /// Number of the step that --split refers to [default: 1]
+    #[arg(long, value_name = "STEP", requires = "split")]
+    split_step: Option<u32>,
     #[command(flatten)]
     limit: LimitArgs,
     #[command(flatten)]
@@ -148,6 +155,10 @@ pub(crate) async fn run(
         expression: Some(expr_to_wire(&funnel).into()),
         audience,
         tags: args.bins.of(&args.tags)?,
+        split: args.split.clone().map(|column| FunnelSplit {
+            step: args.split_step.unwrap_or(1),
+            column,
+        }),
         at: Some(args.at.resolve(connection).await?),
     };
     let came = connection.funnel(request).await?;
@@ -167,6 +178,10 @@ pub(crate) async fn run(
             let (lines, shown_lines) = (tag.groups.len(), shown.groups.len());
             note_cut(console, &shown.tag.tag, lines, shown_lines);
         }
+    }
+    if let Some(column) = &args.split {
+        console.line("")?;
+        console.grid(&split(&answer, column))?;
     }
     let people = thousands(came.count);
     let moment = moment(came.log_index, came.as_of_unix_us, came.elapsed_us);

@@ -18,11 +18,24 @@ pub(super) struct FunnelAnswer {
     population: u64,
     steps: Vec<StepAnswer>,
     pub(super) tags: Vec<DistributionAnswer>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    groups: Vec<SplitGroup>,
     index: u64,
     as_of: Instant,
     elapsed_ms: f64,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
+}
+
+/// The funnel for a value of `--split`.
+#[derive(Debug, Serialize)]
+struct SplitGroup {
+    value: Option<String>,
+    is_other: bool,
+    /// People per step.
+    steps: Vec<u64>,
+    /// The same people as expressions.
+    segments: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -83,11 +96,18 @@ impl FunnelAnswer {
                 groups: groups.collect(),
             }
         });
+        let groups = came.groups.iter().map(|group| SplitGroup {
+            value: group.value.clone(),
+            is_other: group.is_other,
+            steps: group.bars.iter().map(|bar| bar.count).collect(),
+            segments: group.bars.iter().map(|bar| bar.segment.clone()).collect(),
+        });
         Self {
             count: came.count,
             population: came.population,
             steps: steps.collect(),
             tags: tags.collect(),
+            groups: groups.collect(),
             index: came.log_index,
             as_of: Instant::new(came.as_of_unix_us),
             elapsed_ms: came.elapsed_us as f64 / 1_000.0,
@@ -130,21 +150,45 @@ pub(super) fn steps(answer: &FunnelAnswer, draws: bool) -> Grid {
 
 /// People of each step by the values of tags, and how many of the first come to the last.
 pub(super) fn groups(came: &FunnelResponse, answer: &FunnelAnswer) -> Grid {
-    let steps = (1..=answer.steps.len()).map(|number| format!("step {number}"));
-    let heading = ["tag", "value"].map(str::to_owned).into_iter().chain(steps);
-    let heading: Vec<String> = heading.chain(["last of first".to_owned()]).collect();
-    let mut grid = Grid::new(&heading.iter().map(String::as_str).collect::<Vec<_>>());
+    let mut grid = conversion_grid(&["tag", "value"], answer);
     for (tag, shown) in came.tags.iter().zip(&answer.tags) {
         for group in &shown.groups {
-            let mut row = vec![label(tag.tag.as_ref()), group.group.value.clone()];
-            row.extend(group.steps.iter().map(u64::to_string));
-            let ends = group.steps.last().zip(group.steps.first());
-            row.push(
-                ends.map(|(last, first)| percent(*last, *first))
-                    .unwrap_or_default(),
-            );
-            grid.row_of(row);
+            let names = vec![label(tag.tag.as_ref()), group.group.value.clone()];
+            grid.row_of(conversion_row(names, &group.steps));
         }
     }
     grid
+}
+
+/// The same by the values of a step's column.
+pub(super) fn split(answer: &FunnelAnswer, column: &str) -> Grid {
+    let mut grid = conversion_grid(&[column], answer);
+    for group in &answer.groups {
+        let unnamed = if group.is_other {
+            "(other)"
+        } else {
+            "(no value)"
+        };
+        let name = group.value.as_deref().unwrap_or(unnamed);
+        grid.row_of(conversion_row(vec![name.to_owned()], &group.steps));
+    }
+    grid
+}
+
+fn conversion_grid(names: &[&str], answer: &FunnelAnswer) -> Grid {
+    let steps = Vec::from_iter((1..=answer.steps.len()).map(|number| format!("step {number}")));
+    let mut heading = names.to_vec();
+    heading.extend(steps.iter().map(String::as_str));
+    heading.push("last of first");
+    Grid::new(&heading)
+}
+
+fn conversion_row(mut row: Vec<String>, steps: &[u64]) -> Vec<String> {
+    row.extend(steps.iter().map(u64::to_string));
+    let ends = steps.last().zip(steps.first());
+    row.push(
+        ends.map(|(last, first)| percent(*last, *first))
+            .unwrap_or_default(),
+    );
+    row
 }

@@ -7,7 +7,7 @@ use encoding_rs::Encoding;
 use serde::Serialize;
 use tagma_cells::{DateOrder, Spelling};
 use tagma_client::{Connection, Failure};
-use tagma_core::schema::{KeyScope, Name, TableKind};
+use tagma_core::schema::{KeyScope, Name, Sensitivity, TableKind};
 use tagma_load::{
     Delimiter, FailedFile, IdColumn, LoadEvent, LoadMode, LoadOptions, LoadReport, Normalization,
     ProposedKey, RenamedColumn, Replacement, Session, TextOptions, TypedColumn, draft_table,
@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     LoadVerb,
+    review::review,
     summary::{closing_lines, detail_lines, loaded_line, outcome, summarise},
 };
 use crate::{
@@ -127,6 +128,9 @@ pub(crate) struct LoadArgs {
     /// Column type for --create, instead of the inferred one: int, decimal(18,2), text, …
     #[arg(long = "type", value_name = "COLUMN=TYPE")]
     types: Vec<TypedColumn>,
+    /// Sensitivity of a column for --create, such as address=sensitive; can be repeated
+    #[arg(long, value_name = "COLUMN=LEVEL", value_parser = parse_sensitivity, requires = "create")]
+    sensitivity: Vec<(Name, Sensitivity)>,
     /// Column that is not loaded, by its header or name; can be repeated
     #[arg(long, value_name = "COLUMN")]
     exclude: Vec<String>,
@@ -239,6 +243,13 @@ pub(crate) enum Scope {
     Person,
 }
 
+fn parse_sensitivity(text: &str) -> Result<(Name, Sensitivity), String> {
+    let expected = "expected COLUMN=LEVEL, with public, internal, sensitive or restricted";
+    let (column, level) = text.rsplit_once('=').ok_or(expected)?;
+    let level = Sensitivity::from_name(level).ok_or(expected)?;
+    Ok((parse_column(column)?, level))
+}
+
 impl From<Scope> for KeyScope {
     fn from(scope: Scope) -> Self {
         match scope {
@@ -278,6 +289,15 @@ pub(crate) async fn run(
     stop: &CancellationToken,
 ) -> Result<(), Failure> {
     let options = args.options()?;
+    if args.create && console.shows_progress() {
+        let status = connection.status(Default::default()).await?;
+        if status.timezone == "UTC" && status.timezone_changeable && !status.timezone_chosen {
+            console.note(
+                "the cluster's time zone is UTC, which decides its days and quiet hours; `tagma \
+                 cluster timezone` can change it only while no table exists",
+            );
+        }
+    }
     let bars = Bars::new(console.shows_progress());
     let session = Session {
         connection,
@@ -302,13 +322,14 @@ pub(crate) async fn run(
             false => console.line(drafted.documents.trim_end()),
         };
     }
-    let done = load_files(&session, &args.files, &options, &mut tell).await?;
+    let mut done = load_files(&session, &args.files, &options, &mut tell).await?;
     drop(bars);
+    let proposal = review(connection, &options, &mut done).await;
     summarise(&done, console);
     for line in done.quarantined.iter().flat_map(|report| report.lines()) {
         console.note(&line);
     }
-    for line in closing_lines(&done) {
+    for line in closing_lines(&done).into_iter().chain(proposal) {
         console.note(&line);
     }
     let outcome = outcome(&done);
@@ -346,6 +367,7 @@ impl LoadArgs {
                 (_, true, allow_deletions) => LoadMode::Replace { allow_deletions },
                 _ => LoadMode::Add,
             },
+            rejects_deletions: false,
             finds_duplicates: !self.no_duplicate_check,
             ids: self.ids.clone(),
             comparisons: self.comparisons.clone(),
@@ -354,7 +376,7 @@ impl LoadArgs {
             event: self.event.clone(),
             timezone: self.timezone.clone(),
             types: self.types.clone(),
-            sensitivity: Vec::new(),
+            sensitivity: self.sensitivity.clone(),
             exclude: self.exclude.clone(),
             rename: self.rename.clone(),
             add_columns: self.add_columns,

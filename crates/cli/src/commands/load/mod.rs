@@ -2,6 +2,7 @@
 
 pub(crate) mod files;
 pub(crate) mod list;
+mod review;
 mod summary;
 #[cfg(test)]
 mod tests;

@@ -4,6 +4,7 @@ mod erase;
 mod export;
 mod purposes;
 mod receipt;
+mod requests;
 mod verb;
 
 pub(crate) use self::verb::{PrivacyVerb, run};

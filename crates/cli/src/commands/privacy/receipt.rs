@@ -256,6 +256,8 @@ fn describe(copy: &RemainingCopy) -> String {
             format!("channel `{name}` received data of {people} of the people")
         }
         "synced_set" => format!("a set in channel `{name}` could not be updated in time"),
+        "mention" => format!("other rows of table `{name}` mention an identifier"),
+        "unsearched_table" => format!("table `{name}` could not be searched for mentions"),
         "source" => format!("the files or systems from which table `{name}` is loaded"),
         "connector" => format!("the source of connector `{name}`"),
         "definition" => format!("{name}, or an earlier version, quotes an identifier"),

@@ -2,7 +2,7 @@
 
 use tagma_client::{Connection, Failure};
 
-use super::{erase, export, purposes, receipt};
+use super::{erase, export, purposes, receipt, requests};
 use crate::console::Console;
 
 /// Erase people, export a person's data, and record refusals of personalization or sharing
@@ -11,6 +11,7 @@ pub(crate) enum PrivacyVerb {
     Preview(erase::PreviewArgs),
     Erase(erase::EraseArgs),
     List(receipt::ListArgs),
+    Requests(requests::RequestsArgs),
     Show(receipt::ShowArgs),
     Purge(receipt::PurgeArgs),
     Unblock(erase::UnblockArgs),
@@ -34,6 +35,7 @@ pub(crate) async fn run(
         PrivacyVerb::Preview(args) => erase::preview(args, connection, console).await,
         PrivacyVerb::Erase(args) => erase::erase(args, connection, console).await,
         PrivacyVerb::List(args) => receipt::list(args, connection, console).await,
+        PrivacyVerb::Requests(_) => requests::run(connection, console).await,
         PrivacyVerb::Show(args) => receipt::show(args, connection, console).await,
         PrivacyVerb::Purge(args) => receipt::purge(args, connection, console).await,
         PrivacyVerb::Unblock(args) => erase::unblock(args, connection, console).await,

@@ -9,7 +9,14 @@ use tagma_proto::pb::{
     segment::v1::{FreezeSegmentRequest, FreezeSegmentResponse},
 };
 
-use crate::{args::ReadAtArgs, commands::list::ListAnswer, console::Console};
+use crate::{
+    args::ReadAtArgs,
+    commands::{
+        launch::{LaunchArgs, Subject},
+        list::ListAnswer,
+    },
+    console::Console,
+};
 
 /// Save the current members of a segment as a static list
 ///
@@ -30,6 +37,8 @@ pub(crate) struct FreezeArgs {
     list: Option<Name>,
     #[command(flatten)]
     at: ReadAtArgs,
+    #[command(flatten)]
+    launch: LaunchArgs,
 }
 
 #[derive(Debug, Serialize)]
@@ -60,6 +69,11 @@ pub(crate) async fn run(
         }
     };
     let expr = saved.map_or_else(|| args.segment.clone(), |name| format!("segment('{name}')"));
+    if at.log_index.is_none() {
+        args.launch
+            .confirm(Subject::Audience(expr.clone()), connection, console)
+            .await?;
+    }
     let request = FreezeSegmentRequest {
         expression: Some(expr.into()),
         at: Some(at),

@@ -9,9 +9,13 @@ use arrow::{
 };
 use serde::Serialize;
 use tagma_client::{Connection, Failure, thousands};
-use tagma_core::{OneId, time::print_timestamp};
+use tagma_core::{
+    OneId,
+    time::{Zone, print_timestamp},
+};
 use tagma_load::export::{
-    CsvMembers, CsvOptions, Existing, MemberTarget, MemberWriter, members_schema, open_file,
+    CsvMembers, CsvOptions, Existing, MemberFormat, MemberTarget, MemberWriter, members_schema,
+    open_file,
 };
 use tagma_proto::{
     RemoteError,
@@ -21,8 +25,9 @@ use tagma_proto::{
 use super::member_stream::MemberStream;
 use crate::{
     args::{CsvArgs, OverwriteArgs, ReadAtArgs},
+    commands::launch::{LaunchArgs, Subject},
     console::Console,
-    output::{Bar, Instant},
+    output::{Bar, Instant, cluster_zone},
 };
 
 /// Export the people who match an expression to a file
@@ -59,6 +64,8 @@ pub(crate) struct MembersArgs {
     after: Option<OneId>,
     #[command(flatten)]
     at: ReadAtArgs,
+    #[command(flatten)]
+    launch: LaunchArgs,
 }
 
 #[derive(Debug, Serialize)]
@@ -86,6 +93,11 @@ pub(crate) async fn run(
         after_oneid: args.after.map_or(0, OneId::get),
         ..MembersRequest::default()
     };
+    if request.at.as_ref().is_none_or(|at| at.log_index.is_none()) {
+        args.launch
+            .confirm(Subject::Audience(args.expr.clone()), connection, console)
+            .await?;
+    }
     let destination = Destination {
         target: &args.out,
         existing: args.overwrite.existing(),
@@ -142,7 +154,11 @@ pub(super) async fn write_to(
             Box::new(|schema| Ok(Box::new(CsvMembers::new(output, schema, csv)?)))
         }
         MemberTarget::File { path, format } => {
-            Box::new(|schema| open_file((path, existing), *format, csv, schema))
+            let zone = match format {
+                MemberFormat::Excel => cluster_zone(connection).await?,
+                _ => Zone::UTC,
+            };
+            Box::new(move |schema| open_file((path, existing), *format, csv, schema, zone))
         }
     };
     receive(connection, request, open, (shows_progress, received)).await

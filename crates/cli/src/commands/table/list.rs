@@ -1,16 +1,22 @@
 //! `tagma table list`.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use serde::Serialize;
 use tagma_client::{Connection, Failure, thousands};
-use tagma_proto::pb::{catalog::v1::ListTablesRequest, ingest::v1::ListQualityRequest};
+use tagma_proto::pb::{
+    catalog::v1::{CountRowsRequest, ListTablesRequest},
+    ingest::v1::ListQualityRequest,
+};
 
 use super::{load_response::LoadAnswer, response::TableAnswer};
 use crate::{
     console::Console,
     output::{Grid, Instant},
 };
+
+/// Counting needs the workers, and the list must be available without them.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// List tables, each with its last load and the number of drift warnings for that load
 #[derive(Debug, clap::Args)]
@@ -25,6 +31,9 @@ struct Answer {
 struct Listed {
     #[serde(flatten)]
     table: TableAnswer,
+    /// Absent if the rows were not counted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rows_in_effect: Option<u64>,
     last_load: Option<LastLoad>,
 }
 
@@ -39,7 +48,19 @@ struct LastLoad {
 }
 
 pub(crate) async fn run(connection: &Connection, console: &mut Console) -> Result<(), Failure> {
-    let answer = ask(connection).await?;
+    let mut answer = ask(connection).await?;
+    // A caller who may not see statistics gets no number of rows.
+    if answer.tables.iter().any(|listed| listed.table.rows > 0) {
+        let counting = connection.count_rows(CountRowsRequest::default());
+        match tokio::time::timeout(COUNT_TIMEOUT, counting).await {
+            Ok(Ok(counted)) => {
+                for listed in &mut answer.tables {
+                    listed.rows_in_effect = counted.rows.get(&listed.table.name).copied();
+                }
+            }
+            _ => console.note("warning: the rows could not be counted; replaced rows are included"),
+        }
+    }
     if console.json(&answer)? {
         return Ok(());
     }
@@ -55,7 +76,12 @@ pub(crate) async fn run(connection: &Connection, console: &mut Console) -> Resul
         "last load",
         "flagged",
     ]);
-    for Listed { table, last_load } in answer.tables {
+    for Listed {
+        table,
+        rows_in_effect,
+        last_load,
+    } in answer.tables
+    {
         let identifiers: Vec<String> = table.identifiers.into_iter().map(|i| i.r#type).collect();
         let (last, flagged) = last_load.map_or_else(Default::default, |last| {
             (last.finished_at.0, last.flagged.to_string())
@@ -68,7 +94,7 @@ pub(crate) async fn run(connection: &Connection, console: &mut Console) -> Resul
             table.time.unwrap_or_default(),
             identifiers.join(", "),
             table.columns.len().to_string(),
-            thousands(table.rows),
+            thousands(rows_in_effect.unwrap_or(table.rows)),
             last,
             flagged,
         ]);
@@ -87,6 +113,7 @@ async fn ask(connection: &Connection) -> Result<Answer, Failure> {
         .collect();
     let tables = listed.tables.iter().map(|table| Listed {
         table: TableAnswer::from(table),
+        rows_in_effect: None,
         last_load: last.remove(&table.name).map(|load| LastLoad {
             flagged: load.flagged(),
             id: load.id,

@@ -92,7 +92,14 @@ async fn ask(name: &str, connection: &Connection) -> Result<Answer, Failure> {
         return Err(Failure::local(ErrorKind::NotFound, message));
     };
     let request = ListQualityRequest { table: name };
-    let kept = connection.list_quality(request).await?;
+    let mut kept = connection.list_quality(request).await?;
+    if !kept.proposed_sensitive.is_empty() {
+        kept.warnings.push(format!(
+            "these columns look sensitive, and marketers and staff can read them: {}; declare \
+             their `sensitivity`, as `internal` if that is intended",
+            kept.proposed_sensitive.join(", ")
+        ));
+    }
     Ok(Answer {
         table: TableAnswer::from(table),
         loads: kept.loads.into_iter().map(LoadAnswer::from).collect(),

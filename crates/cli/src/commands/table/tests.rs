@@ -28,6 +28,7 @@ fn table() -> Table {
             r#type: "phone".to_owned(),
             column: "mobile".to_owned(),
             display_name: String::new(),
+            added: false,
         }],
         key: vec!["order_id".to_owned()],
         rows: 1_203,
@@ -218,7 +219,7 @@ async fn a_table_without_loads_has_its_columns() {
                     order_id\ttext\tkey\namount\tdecimal(12,2)\t\n";
     assert_eq!((code, data.as_str()), (0, expected));
     let (_, data, _) = server.tagma(&["table", "list"]).await;
-    assert!(data.ends_with("\tphone\t2\t1,203\t\t\n"), "{data}");
+    assert!(data.ends_with("\tphone\t2\t1,202\t\t\n"), "{data}");
     let (code, _, rest) = server.tagma(&["table", "show", "none"]).await;
     assert_eq!(code, 1);
     assert!(rest.contains("table `none` does not exist"), "{rest}");

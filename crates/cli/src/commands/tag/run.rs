@@ -65,6 +65,8 @@ struct Answer {
     index: u64,
     versions: Vec<VersionAnswer>,
     failures: Vec<FailureAnswer>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 pub(crate) async fn run(
@@ -105,6 +107,7 @@ pub(crate) async fn run(
         index: run.log_index,
         versions: run.versions.iter().map(VersionAnswer::from).collect(),
         failures: run.failures.iter().map(FailureAnswer::from).collect(),
+        warnings: run.warnings.clone(),
     };
     if !console.json(&answer)? {
         tell(&run, console)?;
@@ -128,7 +131,7 @@ fn lacks_model(failure: &tag::Failure, all: &[tag::Failure]) -> bool {
 fn tell(run: &RunResponse, console: &mut Console) -> Result<(), Failure> {
     if !run.versions.is_empty() {
         console.grid(&versions::grid(&run.versions))?;
-        versions::tell_rules(console, &run.versions);
+        versions::note_unassigned(console, &run.versions);
         let skipped = run.versions.iter().filter(|one| one.reused_from > 0);
         let (skipped, all) = (skipped.count(), run.versions.len());
         if skipped > 0 {
@@ -138,6 +141,9 @@ fn tell(run: &RunResponse, console: &mut Console) -> Result<(), Failure> {
             ));
         }
         console.note(&format!("published at index {}", run.log_index));
+    }
+    for warning in &run.warnings {
+        console.note(&format!("warning: {warning}"));
     }
     versions::tell_failures(console, &run.failures);
     Ok(())

@@ -83,7 +83,7 @@ pub(crate) async fn run(
     };
     note_live(console, &tag);
     console.grid(&versions::grid(std::slice::from_ref(newest)))?;
-    versions::tell_rules(console, std::slice::from_ref(newest));
+    versions::note_unassigned(console, std::slice::from_ref(newest));
     console.line(&inputs(newest))?;
     if !newest.deciles.is_empty() {
         console.line(&format!("deciles: {}", newest.deciles.join(" | ")))?;

@@ -33,9 +33,16 @@ pub(super) fn grid(versions: &[Version]) -> Grid {
     grid
 }
 
-/// Says of tags of rules for how many people no rule holds, or several.
-pub(super) fn tell_rules(console: &mut Console, versions: &[Version]) {
+/// Reports the people whose value did not fit, and how the rules matched.
+pub(super) fn note_unassigned(console: &mut Console, versions: &[Version]) {
     for version in versions {
+        if version.unfit_values > 0 {
+            console.note(&format!(
+                "warning: {}: {} of {} people have no value because theirs is too long or has \
+                 too many digits for the tag's kind",
+                version.tag, version.unfit_values, version.population
+            ));
+        }
         let Some(rules) = &version.rules else {
             continue;
         };

@@ -11,7 +11,7 @@ const STYLE: &str = "body{font:15px/1.5 system-ui,sans-serif;margin:2rem;color:#
     white-space:pre-wrap}";
 
 /// The key and the English and Chinese titles of each section, in order.
-const SECTIONS: [(&str, &str, &str); 12] = [
+const SECTIONS: [(&str, &str, &str); 13] = [
     ("identifiers", "How we identify you", "身份标识"),
     ("tags", "Tags that describe you", "标签"),
     ("segments", "Audiences that include you", "所属人群"),
@@ -30,6 +30,11 @@ const SECTIONS: [(&str, &str, &str); 12] = [
         "channels",
         "Channels that received your data",
         "数据接收渠道",
+    ),
+    (
+        "exports",
+        "Regular exports that may have included your data",
+        "可能包含你的数据的定时导出",
     ),
     (
         "dead_letters",

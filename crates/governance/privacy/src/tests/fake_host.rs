@@ -242,6 +242,13 @@ impl Host for FakeHost {
         })
     }
 
+    async fn mention_search(&self, _: &[&Person]) -> crate::MentionSearch {
+        crate::MentionSearch {
+            unsearched: Vec::new(),
+            found: Box::pin(std::future::ready(Vec::new())),
+        }
+    }
+
     async fn unreachable_channels(&self, _: LogIndex) -> Result<Vec<String>> {
         let world = self.world.lock();
         let mut steps = world.steps.iter();

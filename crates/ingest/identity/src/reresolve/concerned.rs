@@ -19,6 +19,9 @@ pub struct Concerned {
     /// Whether an operator keeps somebody apart whom rules could join: then each of them comes by
     /// itself.
     pub alone: bool,
+    /// Whether they are two separated people, who are regrouped instead of resolved again. Such a
+    /// pair is never read together with other groups.
+    pub separated: bool,
 }
 
 /// Who has to be looked at under `rules`, ascending by the first of each.
@@ -119,7 +122,11 @@ impl Ties {
             let alone = broken.contains(&group);
             let size = if alone { 1 } else { people.len() };
             let parts = people.chunks(size).map(<[OneId]>::to_vec);
-            concerned.extend(parts.map(|people| Concerned { people, alone }));
+            concerned.extend(parts.map(|people| Concerned {
+                people,
+                alone,
+                separated: false,
+            }));
         }
         concerned.sort_unstable_by(|a, b| a.people.cmp(&b.people));
         concerned

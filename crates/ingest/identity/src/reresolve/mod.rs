@@ -10,12 +10,14 @@ mod outcome;
 mod owners;
 mod past;
 mod resolved;
+mod separated;
 
 pub use self::concerned::{Concerned, concerned};
 pub use self::error::Error;
 pub use self::outcome::{Outcome, RowAfter, reresolve};
 pub use self::owners::Joined;
 pub use self::past::{Past, PastRow};
+pub use self::separated::{grew_while_merged, regroup_separated};
 
 #[cfg(test)]
 mod hashed_tests;

@@ -38,11 +38,11 @@ pub struct Outcome {
     /// Identifiers that are nobody's any more.
     pub unbound: Vec<NewIdentifier>,
     /// With whose each one was.
-    rows: BTreeMap<RowSeq, (OneId, RowAfter)>,
+    pub(super) rows: BTreeMap<RowSeq, (OneId, RowAfter)>,
     /// Who has each identifier.
-    identifiers: BTreeMap<IdentifierHash, (OneId, OneId)>,
+    pub(super) identifiers: BTreeMap<IdentifierHash, (OneId, OneId)>,
     /// As it is afterwards.
-    forest: Forest,
+    pub(super) forest: Forest,
 }
 
 /// Whose a row is, and what it is known by.

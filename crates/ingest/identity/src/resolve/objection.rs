@@ -54,7 +54,7 @@ impl Batch<'_> {
         candidates: &Candidates,
     ) -> Result<Option<Objection>, Error> {
         let joins = candidates.joins();
-        if joins && let Some(person) = self.kept_apart(&candidates.people) {
+        if joins && let Some(person) = self.kept_apart(candidates) {
             return Ok(Some(Objection::Person(person)));
         }
         let origins = match joins {
@@ -71,8 +71,10 @@ impl Batch<'_> {
         Ok(overused.map(Objection::Quarantine))
     }
 
-    /// Of two people who are kept apart, the one that stands back: who was merged away once.
-    fn kept_apart(&self, people: &[OneId]) -> Option<OneId> {
+    /// Of two people who are kept apart, the one whom the record names by the weaker type. If the
+    /// types are the same, it is the one who had been merged away.
+    fn kept_apart(&self, candidates: &Candidates) -> Option<OneId> {
+        let people = &candidates.people;
         if !people.iter().any(|person| self.separated.contains(person)) {
             return None;
         }
@@ -85,8 +87,13 @@ impl Batch<'_> {
             (self.created_at(*loser), self.created_at(*survivor))
         };
         let pairs = self.forest.separations().filter(named);
-        let first = pairs.min_by_key(age);
-        first.map(|(loser, _)| self.forest.root(loser))
+        let (loser, survivor) = pairs.min_by_key(age)?;
+        let weakness = |person: &OneId| {
+            let named = candidates.list[candidates.strongest_of(*person)?].identifier;
+            Some((named.priority, self.rules.plain_type(named.type_number)))
+        };
+        let pair = [survivor, loser].map(|origin| self.forest.root(origin));
+        pair.into_iter().max_by_key(weakness)
     }
 
     fn origins_of(&self, people: &[OneId]) -> usize {

@@ -16,7 +16,7 @@ pub struct RecordIdentifier {
 impl RecordIdentifier {
     /// Strength within a record: priority, then type, then hash, so that the order in which a
     /// record names its identifiers never shows.
-    pub(super) fn rank(&self) -> (u16, u16, IdentifierHash) {
+    pub(crate) fn rank(&self) -> (u16, u16, IdentifierHash) {
         (self.priority, self.type_number, self.hash)
     }
 }

@@ -18,11 +18,12 @@ use tagma_core::{
 };
 use tagma_identity::{
     HashKey, IdentifierHash, IdentityMap, LayerBuilder, Normalized, TypeRule,
-    reresolve::{Outcome, Past, PastRow, reresolve},
+    reresolve::{Outcome, Past, PastRow, regroup_separated, reresolve},
     resolve::{RecordIdentifier, Rules},
 };
 
 use super::{
+    added_identifiers::{AddedColumns, added_columns},
     dropped_identifiers::identifiers_of,
     people_rows::{About, ArrowResult, Batch, PeopleContext, Rows, read_all},
 };
@@ -35,6 +36,8 @@ pub struct PeopleHistory {
     pub people: BTreeSet<OneId>,
     /// Those of them whom nothing may join with others.
     pub alone: BTreeSet<OneId>,
+    /// Whether they are two separated people, who are regrouped instead of resolved again.
+    pub separated: bool,
     /// Index at which their rows were read.
     pub read_at: LogIndex,
     /// Index of the entry that began the re-resolution; `None` in a preview, and when people are
@@ -53,7 +56,8 @@ pub struct ReresolveContext {
     pub(crate) ground: PeopleContext,
     rules: Rules,
     /// By number.
-    types: BTreeMap<u16, TypeRule>,
+    pub(super) types: BTreeMap<u16, TypeRule>,
+    pub(super) added: AddedColumns,
     names: BTreeMap<u16, Name>,
     /// Declared values that mean nobody.
     blocked: BTreeSet<IdentifierHash>,
@@ -83,6 +87,7 @@ impl ReresolveContext {
             rules: Rules::new(declared()),
             blocked: blocked.collect(),
             types,
+            added: added_columns(catalog),
             names: names.collect(),
             has_patterns: declared().any(|one| !one.blocked_patterns.is_empty()),
         })
@@ -146,6 +151,11 @@ impl ReresolveContext {
         Ok(())
     }
 
+    fn priority(&self, type_number: u16) -> u16 {
+        let rule = self.types.get(&type_number);
+        rule.map_or(u16::MAX, TypeRule::priority)
+    }
+
     /// Name of a type.
     pub(crate) fn name(&self, type_number: u16) -> String {
         let name = self.names.get(&type_number);
@@ -162,10 +172,9 @@ impl ReresolveContext {
     }
 
     fn record(&self, type_number: u16, hash: IdentifierHash) -> RecordIdentifier {
-        let rule = self.types.get(&type_number);
         RecordIdentifier {
             type_number,
-            priority: rule.map_or(u16::MAX, TypeRule::priority),
+            priority: self.priority(type_number),
             hash,
         }
     }
@@ -206,7 +215,11 @@ pub(super) fn decide(
     let mut placement = placement.map_err(|error| Error::wrap(error.kind(), &error))?;
     let mut layer = LayerBuilder::new(shard_count, map.creation_count());
     let past = past(remembered, rows, ground, map)?;
-    let outcome = reresolve(map, &ground.rules, &past, (&mut placement, &mut layer));
+    let outcome = if remembered.separated {
+        regroup_separated(map, &past, &|number| ground.priority(number), &mut layer)
+    } else {
+        reresolve(map, &ground.rules, &past, (&mut placement, &mut layer))
+    };
     let outcome = outcome.map_err(|error| Error::wrap(error.kind(), &error))?;
     Ok((outcome, layer))
 }
@@ -224,7 +237,10 @@ fn past(
         blocked: ground.blocked.clone(),
         ..Past::default()
     };
-    let known = Known::of(&remembered.people, ground, map)?;
+    let mut known = Known::of(&remembered.people, ground, map)?;
+    if remembered.separated {
+        known.share_among(&remembered.people);
+    }
     let damaged = |error: ArrowError| Error::wrap(ErrorKind::Corrupt, &error);
     let plain = ground.ground.plain_identifiers(tables).map_err(damaged)?;
     past.digests = plain
@@ -250,6 +266,9 @@ fn past(
     }
     for row in &mut past.rows {
         row.left_out = lost.remove(&row.seq).unwrap_or_default();
+        // An added identifier that a rule has dropped is also found in the row's own column.
+        let mut seen = BTreeSet::new();
+        row.left_out.retain(|one| seen.insert(one.hash));
     }
     past.rows.sort_unstable_by_key(|row| row.seq);
     Ok(past)
@@ -304,6 +323,16 @@ impl Known {
             }
         }
         Ok(known)
+    }
+
+    /// Lets the rows of each of `people` name the identifiers of all of them.
+    fn share_among(&mut self, people: &BTreeSet<OneId>) {
+        for ((_, mark), records) in std::mem::take(&mut self.by_mark) {
+            for person in people {
+                let same = self.by_mark.entry((*person, mark)).or_default();
+                same.extend_from_slice(&records);
+            }
+        }
     }
 
     /// The rows of a batch. Those that were written before rows told what they named count as

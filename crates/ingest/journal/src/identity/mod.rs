@@ -1,6 +1,7 @@
 //! Identity operations: builds the entries that apply merges, carry out operator changes, repair
 //! people after an undo, and re-resolve them.
 
+mod added_identifiers;
 pub(crate) mod apply_merges;
 pub(crate) mod digests;
 pub(crate) mod dropped_identifiers;

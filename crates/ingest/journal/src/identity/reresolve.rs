@@ -12,10 +12,11 @@ use arrow::{
     array::{Array, ArrayRef, BinaryArray, Int64Array, RecordBatch},
     error::ArrowError,
 };
-use tagma_cells::columns::{numbers, texts};
+use tagma_cells::columns::{Ids, numbers, texts};
 use tagma_core::{
     ErrorKind, OneId, ShardId, Term,
     catalog::PeopleOperation,
+    groups::DeletedAccount,
     id::RowSeq,
     journal::{Departure, IDENTITIES, LEFT_OUT, MERGES, SectionParts},
     schema::HIDDEN_COLUMNS,
@@ -70,6 +71,7 @@ pub fn build_reresolution(
         told: told(&hidden, &ground.ground).map_err(internal)?,
         ground,
         outcome,
+        keeps_marks: remembered.separated,
         lost: BTreeSet::new(),
         sections: BTreeMap::new(),
     };
@@ -149,6 +151,8 @@ struct Writing<'a> {
     told: BTreeMap<IdentifierHash, IdentifierEvidence>,
     ground: &'a ReresolveContext,
     outcome: Outcome,
+    /// Whether rows only move, and name the same identifiers as before.
+    keeps_marks: bool,
     /// What rules have left out of rows, as far as it is written.
     lost: BTreeSet<(RowSeq, IdentifierHash)>,
     sections: BTreeMap<ShardId, SectionParts>,
@@ -195,7 +199,11 @@ impl Writing<'_> {
             let addresses: Vec<Option<Address>> = (0..batch.places.len())
                 .map(|row| self.address(rows, batch, (row, after[row])))
                 .collect();
-            moved.add(&known_by(batch, &after)?, &addresses)?;
+            if self.keeps_marks {
+                moved.add(&batch.rows, &addresses)?;
+            } else {
+                moved.add(&known_by(batch, &after)?, &addresses)?;
+            }
             let lost = addresses.iter().zip(&batch.identifiers).zip(&after);
             let lost = lost.filter(|((address, _), _)| address.is_some());
             let lost: Vec<(RowSeq, IdentifierHash)> = lost
@@ -322,9 +330,16 @@ fn known_by(batch: &Batch, after: &[After<'_>]) -> ArrowResult<RecordBatch> {
         return Ok(batch.rows.clone());
     }
     let [.., ids] = HIDDEN_COLUMNS;
-    let marks = after
-        .iter()
-        .map(|(_, after)| after.map(|after| marks(&after.kept)));
+    let before = Ids::of(&batch.rows);
+    let marks = after.iter().enumerate().map(|(row, (_, after))| {
+        let mut marks = marks(&(*after)?.kept);
+        // If rows no longer name the account, its deletion must apply to the person to hide them.
+        let account = before.row(row).and_then(DeletedAccount::of);
+        if let Some(account) = account.filter(|account| account.covers(&marks)) {
+            marks.extend(account.0);
+        }
+        Some(marks)
+    });
     let marks: BinaryArray = marks.collect();
     let schema = batch.rows.schema();
     let mut columns: Vec<ArrayRef> = batch.rows.columns().to_vec();

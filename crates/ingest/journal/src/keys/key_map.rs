@@ -153,14 +153,8 @@ impl KeyMap {
     /// Whether a reset or the key's winner outranks `row`.
     pub(super) fn outranks(&self, row: &Candidate<'_>) -> bool {
         let winner = self.winners[row.key.partition()].get(&row.key);
-        let is_higher = |winner: &Winner| {
-            let version = match winner.form {
-                VersionForm::Null => Cell::Null,
-                VersionForm::Inline => Cell::Number(i128::from(winner.version)),
-                VersionForm::Long => self.long_versions[&row.key].cell(),
-            };
-            (version, winner.seq) > (row.version, row.seq)
-        };
+        let is_higher =
+            |winner: &Winner| (self.version(row.key, winner), winner.seq) > (row.version, row.seq);
         self.resets.get(&row.key).is_some_and(|seq| *seq > row.seq) || winner.is_some_and(is_higher)
     }
 
@@ -229,15 +223,31 @@ impl KeyMap {
         }
     }
 
-    /// The number of keys with a row in effect, and how many of them `other` has never seen.
-    pub(super) fn count_missing(&self, other: &Self) -> (u64, u64) {
-        let (mut total, mut missing) = (0, 0);
-        for (own, others) in self.winners.iter().zip(&other.winners) {
-            for (key, _) in own.iter().filter(|(_, winner)| !winner.is_deletion) {
-                total += 1;
-                missing += u64::from(!others.contains_key(key) && !other.resets.contains_key(key));
-            }
+    fn version(&self, key: KeyHash, winner: &Winner) -> Cell<'_> {
+        match winner.form {
+            VersionForm::Null => Cell::Null,
+            VersionForm::Inline => Cell::Number(i128::from(winner.version)),
+            VersionForm::Long => self.long_versions[&key].cell(),
         }
-        (total, missing)
+    }
+
+    /// The winning row or deletion of each key.
+    pub(super) fn winners(&self) -> impl Iterator<Item = Candidate<'_>> {
+        self.winners
+            .iter()
+            .flatten()
+            .map(|(key, winner)| Candidate {
+                key: *key,
+                version: self.version(*key, winner),
+                seq: winner.seq,
+                is_deletion: winner.is_deletion,
+            })
+    }
+
+    /// The winning version of a key, which is null after a reset. `None`: it was never offered.
+    pub(super) fn version_of(&self, key: KeyHash) -> Option<Cell<'_>> {
+        let winner = self.winners[key.partition()].get(&key);
+        let reset = self.resets.contains_key(&key).then_some(Cell::Null);
+        winner.map(|winner| self.version(key, winner)).or(reset)
     }
 }

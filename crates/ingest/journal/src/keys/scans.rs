@@ -11,6 +11,7 @@ use tagma_core::{
 };
 
 use super::{
+    dump::DumpComparison,
     key_map::{Candidate, KeyMap},
     key_maps::too_many_keys,
     row_keys::ByKey,
@@ -220,7 +221,7 @@ pub struct ReplacedKeys {
     old: KeyMap,
     new: KeyMap,
     /// The replaced rows with a null in the key. Each counts as a missing key.
-    keyless: u64,
+    keyless: Vec<i64>,
     before: i64,
     bytes_max: usize,
     scans: usize,
@@ -233,17 +234,16 @@ impl ReplacedKeys {
         Self {
             old,
             new,
-            keyless: 0,
+            keyless: Vec::new(),
             before,
             bytes_max,
             scans: 0,
         }
     }
 
-    /// The number of keys in effect among the replaced rows, and of those that no later row has.
-    pub fn counts(&self) -> (u64, u64) {
-        let (total, missing) = self.old.count_missing(&self.new);
-        (total + self.keyless, missing + self.keyless)
+    /// Adds the keys that were read.
+    pub fn add_to(&self, comparison: &mut DumpComparison) {
+        comparison.add(&self.old, &self.new, &self.keyless);
     }
 }
 
@@ -266,7 +266,8 @@ impl KeyReader for ReplacedKeys {
                 }
             }
         })?;
-        self.keyless += keyless.iter().filter(|seq| **seq < before).count() as u64;
+        self.keyless
+            .extend(keyless.into_iter().filter(|seq| *seq < before));
         if self.old.bytes().max(self.new.bytes()) > self.bytes_max {
             return Err(too_many_keys(&self.old.table().name, self.bytes_max));
         }

@@ -12,8 +12,8 @@ use tagma_core::{
 
 use super::key_maps::BatchChanges;
 use crate::{
-    CommittedBatches, KeyMap, KeyMaps, KeyReader, KeyRebuild, ReplacedKeys, Result, SharedKeys,
-    write::fixture,
+    CommittedBatches, DumpComparison, KeyMap, KeyMaps, KeyReader, KeyRebuild, ReplacedKeys, Result,
+    SharedKeys, write::fixture,
 };
 
 #[derive(Debug, Clone, Copy)]
@@ -181,7 +181,10 @@ fn replaced_and_shared_keys_are_counted_by_the_scope_and_memory_is_bounded() {
     for (scope, expected) in [(KeyScope::Table, (3, 1)), (KeyScope::Person, (3, 2))] {
         let mut replaced = ReplacedKeys::new(&table(scope, ColumnType::Int), 0, 4, usize::MAX);
         read(&mut replaced, &rows).expect("read");
-        assert_eq!(replaced.counts(), expected, "{scope:?}");
+        let mut comparison = DumpComparison::default();
+        replaced.add_to(&mut comparison);
+        let effect = comparison.effect(4, 4, 4);
+        assert_eq!((effect.total, effect.deleted), expected, "{scope:?}");
     }
     let table = table(KeyScope::Table, ColumnType::Int);
     let mut shared = SharedKeys::new(&table, 1);

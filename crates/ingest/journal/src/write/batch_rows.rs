@@ -21,6 +21,7 @@ use tagma_identity::{Dropped, IdentifierHash, Rejection, Resolution, Resolved};
 use super::{
     built_in_rows::{DeadLetters, Identities, MergeRow, Merges},
     dead_row::DeadRow,
+    hidden_columns::HiddenColumns,
     original::Originals,
     replayed_ranges::ReplayedRanges,
     request::{PreparedWrite, RowIdentifier},
@@ -91,6 +92,16 @@ impl<'a, 'w> Named<'a, 'w> {
             let mut left_out = self.left_out.iter().map(|one| self.known(one));
             !left_out.any(|lost| lost.identifier.hash == known.identifier.hash)
         })
+    }
+
+    /// If the row is a deletion that names an account, records that in its hidden columns.
+    fn limit_deletion(self, write: &PreparedWrite, row: usize, hidden: &mut HiddenColumns) {
+        let mut kept = self.kept().map(|known| known.identifier);
+        if write.is_deletion(row)
+            && let Some(account) = kept.find(|one| Some(one.type_number) == write.account_type)
+        {
+            hidden.limit_deletion(account.hash);
+        }
     }
 
     /// What rules of types have left out: other rules may let it count again.
@@ -260,6 +271,7 @@ impl<'a> BatchRows<'a> {
                     rows.hidden.push(oneid, own, origin);
                     rows.hidden
                         .name(named.kept().map(|known| known.identifier.hash));
+                    named.limit_deletion(write, row, &mut rows.hidden);
                     self.tell((write, row), record, (oneid, origin), number);
                     self.tell_lost((write, row), named, (oneid, origin), own);
                 }

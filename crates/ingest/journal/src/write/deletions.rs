@@ -5,10 +5,10 @@ use std::collections::HashSet;
 use arrow::array::{Array, AsArray, RecordBatch};
 use tagma_core::{
     ErrorKind, Message,
-    catalog::ROW_CHANGES_LEVEL,
+    catalog::{ACCOUNT_DELETION_LEVEL, Catalog, ROW_CHANGES_LEVEL},
     message,
     quality::Reason,
-    schema::{DELETED_COLUMN, TableSchema},
+    schema::{DELETED_COLUMN, TableKind, TableSchema},
 };
 use tagma_identity::IdentityMap;
 
@@ -51,6 +51,19 @@ pub(super) fn flags(table: &TableSchema, rows: &RecordBatch, level: u32) -> Resu
         return Err(Error::new(ErrorKind::Conflict, message));
     }
     Ok(flags.iter().map(|flag| flag == Some(true)).collect())
+}
+
+/// The strongest identifier type of an `attributes` table, whose values are its accounts. One that
+/// the table has gained does not count, because earlier rows do not name it.
+pub(super) fn account_type(table: &TableSchema, catalog: &Catalog) -> Option<u16> {
+    if table.kind != TableKind::Attributes || catalog.level < ACCOUNT_DELETION_LEVEL {
+        return None;
+    }
+    let added = catalog.added_identifiers(&table.name);
+    let types = table.identifiers.iter().filter(|one| !added.contains(one));
+    let types = types.filter_map(|(name, _)| catalog.identifiers.get(name));
+    let strongest = types.min_by_key(|one| (one.priority, one.hash_of.is_some()));
+    strongest.map(|one| one.number)
 }
 
 /// Checks a deletion of a table-wide key. A replayed one keeps its place in the order of arrival.

@@ -46,6 +46,7 @@ pub(crate) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite
         decimal_mark: None,
         date_order: None,
         max_age: None,
+        widen: Default::default(),
         outcome_filter: None,
         key: Vec::new(),
         version: None,
@@ -65,6 +66,7 @@ pub(crate) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite
         letters: None,
     };
     PreparedWrite {
+        account_type: None,
         level: 0,
         producer: ProducerId(producer),
         epoch: 1,

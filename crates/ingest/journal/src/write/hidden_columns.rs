@@ -11,7 +11,7 @@ use arrow::{
 };
 use tagma_core::{
     OneId,
-    groups::{ADDRESSED_BY_ONEID, MARK_BYTES},
+    groups::{ADDRESSED_BY_ONEID, DeletedAccount, MARK_BYTES},
     schema::HIDDEN_COLUMNS,
 };
 use tagma_identity::IdentifierHash;
@@ -66,6 +66,15 @@ impl HiddenColumns {
     /// What the row that was pushed last is known by.
     pub(crate) fn name(&mut self, identifiers: impl IntoIterator<Item = IdentifierHash>) {
         self.ids.push(identifiers);
+    }
+
+    /// Limits the deletion that was named last to the rows that name `account`.
+    pub(super) fn limit_deletion(&mut self, account: IdentifierHash) {
+        let DeletedAccount(suffix) = DeletedAccount::new(account.start());
+        if let Some(length) = self.ids.lengths.last_mut() {
+            self.ids.bytes.extend(suffix);
+            *length += suffix.len();
+        }
     }
 
     /// Marks the row that was pushed last as addressed by OneID.

@@ -89,6 +89,7 @@ impl<'a> Preparer<'a> {
             dead,
             suppressed: 0,
             suppressed_letters: Vec::new(),
+            account_type: None,
             counts: None,
             bytes,
             copies,
@@ -115,6 +116,7 @@ impl<'a> Preparer<'a> {
         let (rows, numbers, places) = (read.rows, read.numbers, read.places);
         let table = Arc::clone(&write.table);
         let deleted = deletions::flags(&table, &rows, self.catalog.level)?;
+        write.account_type = deletions::account_type(&table, self.catalog);
         let is_resolved = table.kind.is_of_people() && write.raw.people.is_none();
         let identifier_columns = self.identifier_columns(write, &rows, is_resolved)?;
         let capacity = rows.num_rows() * identifier_columns.len();

@@ -81,6 +81,8 @@ pub struct PreparedWrite {
     pub(crate) ends: Vec<usize>,
     /// Whether each row is a deletion; empty if none is.
     pub(crate) deleted: Vec<bool>,
+    /// The identifier type by which a deletion of attributes names an account.
+    pub(crate) account_type: Option<u16>,
     /// Rows that go to no table.
     pub dead: Vec<DeadRow>,
     /// The number of rows, rejected ones included, that were dropped because of an erasure.

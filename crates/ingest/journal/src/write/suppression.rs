@@ -7,8 +7,8 @@
 //! | is rejected | dropped |
 //!
 //! A permanently suppressed identifier is blocked in every row. Any other is blocked in rows that
-//! are older than its cutoff or were stored at the erasure, and in undated rows until a newer row
-//! has brought it back. A row that was dated in the future when it first arrived counts as undated.
+//! are older than its cutoff or were stored at the erasure, in undated rows that are no new
+//! sign-up, and in those that arrived before their date until a newer row has brought it back.
 //! A plain value and its digests count as one identifier.
 
 use std::collections::HashMap;
@@ -17,21 +17,22 @@ use arrow::{
     array::{BooleanArray, RecordBatch},
     compute::filter_record_batch,
 };
-use imbl::OrdMap;
 use tagma_cells::{CellRules, ColumnBuilder, Spelling};
 use tagma_core::{
     ErrorKind,
     catalog::Catalog,
-    schema::{IdentifierType, Name, TableSchema},
+    schema::TableSchema,
     time::{MICROS_PER_SECOND, Zone},
 };
 use tagma_identity::{HashKey, IdentifierHash, IdentityMap, RecordIdentifier, Suppression};
 
 use super::{
+    identifier_columns::IdentifierColumns,
     identifier_scanner::{IdentifierScanner, letter_cells},
     planned_rows::{DatedRow, instant},
     prepare::table_zone,
     request::PreparedWrite,
+    sign_up::{SignUpEvidence, creation_time, is_dated_by_changes},
     stored_columns::with_nulls,
 };
 use crate::{Error, Result};
@@ -68,6 +69,8 @@ pub(super) struct FilteredBatch {
 struct RowAge<'r> {
     /// The earliest of its dates.
     time_us: Option<i64>,
+    /// Its time of creation, which counts only if it has no date.
+    created_us: Option<i64>,
     /// How it is remembered, with the key of that hash. `None` for a rejected row.
     dated: Option<(DatedRow<'r>, &'r HashKey)>,
     /// False for a deletion or a rejected row, which never brings a person back.
@@ -80,14 +83,6 @@ enum Verdict {
     /// It is kept without its identifiers of these types.
     Strip(Vec<u16>),
     Drop,
-}
-
-/// The identifier columns of a table, by the number of their type.
-struct IdentifierColumns<'t> {
-    table: &'t TableSchema,
-    columns: Vec<(u16, &'t Name)>,
-    /// The number of each hashed form, with that of its plain type.
-    forms: Vec<(u16, u16)>,
 }
 
 impl<'a> SuppressionFilter<'a> {
@@ -173,6 +168,7 @@ impl<'a> SuppressionFilter<'a> {
     ) -> Result<bool> {
         let age = RowAge {
             time_us,
+            created_us: None,
             dated: None,
             can_return: true,
         };
@@ -300,10 +296,12 @@ impl<'a> SuppressionFilter<'a> {
         for hash in named {
             let age = RowAge {
                 time_us: table.and_then(|table| letter_time(table, zone, original)),
+                created_us: None,
                 dated: None,
                 can_return: false,
             };
-            if self.is_blocked(hash, age, &[])? {
+            let is_undated = table.is_some_and(|table| table.dating_column().is_none());
+            if is_undated || self.is_blocked(hash, age, &[])? {
                 return Ok(true);
             }
         }
@@ -317,9 +315,25 @@ impl<'a> SuppressionFilter<'a> {
         columns: &IdentifierColumns<'_>,
     ) -> Result<Verdict> {
         let (mut blocked, mut others) = (Vec::new(), Vec::new());
-        for forms in columns.values(named) {
+        let values = columns.values(named);
+        let strongest_new = self.strongest_new(&values);
+        for forms in values {
             for one in forms {
-                if self.is_blocked(one.hash, age, forms)? {
+                let mut is_blocked = self.is_blocked(one.hash, age, forms)?;
+                if let Some(Suppression::Before(cutoff)) = self.map.suppression(one.hash)
+                    && age.time_us.is_none()
+                    && age.can_return
+                {
+                    let since_erasure = cutoff..=self.horizon_us;
+                    let evidence = SignUpEvidence {
+                        has_returned: !is_blocked,
+                        has_new_identifier: strongest_new
+                            .is_some_and(|new| new.priority <= one.priority),
+                        is_created_later: age.created_us.map(|time| since_erasure.contains(&time)),
+                    };
+                    is_blocked = !evidence.is_sufficient();
+                }
+                if is_blocked {
                     blocked.push(one);
                 } else {
                     others.push(one);
@@ -342,6 +356,19 @@ impl<'a> SuppressionFilter<'a> {
             }
         }
         Ok(Verdict::Drop)
+    }
+
+    /// The strongest of a row's values that no erased person had. A shared one is never suppressed.
+    fn strongest_new(&self, values: &[&[RecordIdentifier]]) -> Option<RecordIdentifier> {
+        let forest = self.map.forest();
+        let is_new = |one: &RecordIdentifier| {
+            self.map.suppression(one.hash).is_none()
+                && !forest.is_quarantined(one.hash)
+                && !forest.sharing().is_shared(one.hash)
+        };
+        let new = values.iter().filter(|forms| forms.iter().all(is_new));
+        new.filter_map(|forms| forms.first().copied())
+            .min_by_key(|one| one.priority)
     }
 
     /// `forms` are those of the identifier's value. Any of them can have brought the person back.
@@ -425,8 +452,12 @@ impl<'r> RowAge<'r> {
     ) -> Self {
         let columns = table.time.iter().chain(&table.version);
         let columns = columns.filter_map(|name| rows.column_by_name(name.as_str()));
+        let time_us = columns.filter_map(|one| instant(one, row, zone)).min();
+        let created_us = creation_time(rows, row, zone);
+        let began_us = created_us.filter(|_| is_dated_by_changes(table));
         Self {
-            time_us: columns.filter_map(|one| instant(one, row, zone)).min(),
+            time_us: time_us.map(|time| time.min(began_us.unwrap_or(time))),
+            created_us,
             dated: DatedRow::of(table, zone, rows, row).map(|dated| (dated, key)),
             can_return: true,
         }
@@ -441,55 +472,7 @@ impl<'r> RowAge<'r> {
     }
 }
 
-impl<'t> IdentifierColumns<'t> {
-    fn of(table: &'t TableSchema, types: &OrdMap<Name, IdentifierType>) -> Self {
-        let columns = table.identifiers.iter();
-        let columns = columns.filter_map(|(kind, column)| Some((types.get(kind)?.number, column)));
-        let forms = types.values().filter_map(|form| {
-            let plain = types.get(&form.hash_of.as_ref()?.identifier)?;
-            Some((form.number, plain.number))
-        });
-        Self {
-            table,
-            columns: columns.collect(),
-            forms: forms.collect(),
-        }
-    }
-
-    /// The plain type of a hashed form; any other type itself.
-    fn plain_type(&self, type_number: u16) -> u16 {
-        let form = self.forms.iter().find(|(form, _)| *form == type_number);
-        form.map_or(type_number, |(_, plain)| *plain)
-    }
-
-    /// The plain type of a type, and all its hashed forms.
-    fn with_forms(&self, type_number: u16) -> Vec<u16> {
-        let plain = self.plain_type(type_number);
-        let forms = self.forms.iter().filter(|(_, own)| *own == plain);
-        forms.map(|(form, _)| *form).chain([plain]).collect()
-    }
-
-    /// Splits a row's identifiers into values: a plain one with its digests, or a single one.
-    fn values<'r>(&self, mut named: &'r [RecordIdentifier]) -> Vec<&'r [RecordIdentifier]> {
-        let mut values = Vec::with_capacity(named.len());
-        while let [first, rest @ ..] = named {
-            let is_digest = |one: &&RecordIdentifier| {
-                self.forms.contains(&(one.type_number, first.type_number))
-            };
-            let (value, later) = named.split_at(1 + rest.iter().take_while(is_digest).count());
-            values.push(value);
-            named = later;
-        }
-        values
-    }
-
-    fn is_key(&self, type_number: u16) -> bool {
-        let (plain, mut columns) = (self.plain_type(type_number), self.columns.iter());
-        columns.any(|(number, column)| {
-            self.plain_type(*number) == plain && self.table.key.contains(column)
-        })
-    }
-
+impl IdentifierColumns<'_> {
     /// `rows` with nulls in place of the identifiers that `verdicts` strip.
     fn strip(&self, rows: &RecordBatch, verdicts: &[Verdict]) -> Result<RecordBatch> {
         let mut rows = rows.clone();

@@ -38,7 +38,13 @@ columns: {at: timestamp, action: text, member: text, email: text, note: text}
 table: profiles
 kind: attributes
 identifiers: {member: member, email: email}
-columns: {note: text}
+columns: {note: text, joined_at: timestamp, updated_at: timestamp}
+---
+table: patients
+kind: attributes
+time: updated_at
+identifiers: {member: member}
+columns: {joined_at: timestamp, updated_at: timestamp}
 ---
 table: orders
 kind: keyed
@@ -262,14 +268,46 @@ fn a_newer_row_brings_a_person_back_and_older_rows_stay_out() {
     let planned = "at=2025-01-01T00:00:00Z";
     assert_eq!(cluster.visit(planned, "member=ann").counts(), [0, 0, 1, 0]);
     let rows = ["member=ann", &format!("{NEW} member=ann"), "member=ann"];
-    assert_eq!(cluster.write("visits", &rows).counts(), [2, 0, 1, 1]);
+    assert_eq!(cluster.write("visits", &rows).counts(), [1, 0, 2, 1]);
     assert_eq!(cluster.visit(OLD, "member=ann").counts(), [0, 0, 1, 0]);
     let undated = cluster.write("profiles", &["member=ann", "email=ann@x.cn"]);
-    assert_eq!(
-        undated.counts(),
-        [1, 0, 1, 0],
-        "only one identifier is back"
-    );
+    assert_eq!(undated.counts(), [0, 0, 2, 0], "they may be her old rows");
+}
+
+#[test]
+fn an_undated_row_gets_in_only_as_a_new_sign_up() {
+    for (has_returned, row, is_kept) in [
+        (true, "member=ann note=changed updated_NEW", false),
+        (true, "member=ann joined_OLD updated_NEW", false),
+        (true, "member=ann email=new@x.cn", false),
+        (true, "member=new email=ann@x.cn joined_OLD", false),
+        (true, "member=ann note=rejected joined_at=never", false),
+        (true, "member=ann joined_NEW", true),
+        (true, "member=new email=ann@x.cn", true),
+        (false, "member=ann joined_NEW", false),
+        (false, "member=new email=ann@x.cn", false),
+        (false, "member=new email=ann@x.cn joined_NEW", true),
+    ] {
+        let mut cluster = Cluster::without_ann(OLDER);
+        if has_returned {
+            cluster.visit(NEW, "member=ann email=ann@x.cn action=refund");
+        }
+        let row = row.replace("NEW", NEW).replace("OLD", OLD);
+        let expected = if is_kept { [1, 0, 0] } else { [0, 0, 1] };
+        for _night in 0..2 {
+            let counts = cluster.write("profiles", &[&row]).counts();
+            assert_eq!(counts[..3], expected, "{has_returned}: {row}");
+        }
+    }
+}
+
+#[test]
+fn a_later_change_does_not_restore_an_erased_account() {
+    let mut cluster = Cluster::without_ann(OLDER);
+    for (joined, expected) in [(OLD, [0, 0, 1, 0]), (NEW, [1, 0, 0, 1])] {
+        let row = format!("member=ann joined_{joined} updated_{NEW}");
+        assert_eq!(cluster.write("patients", &[&row]).counts(), expected);
+    }
 }
 
 /// Ann's visits with one action at one time, as a shard or a source has them.

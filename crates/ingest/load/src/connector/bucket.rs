@@ -308,6 +308,18 @@ fn report(
             Diagnostic::new("duplicate_rows").with("rows", found.rows),
         )
     }));
+    for reason in outcome
+        .loads
+        .iter()
+        .filter_map(|load| load.duplicates_unchecked.as_ref())
+    {
+        warnings.push(message!(
+            "object_not_compared",
+            "`{url}` was not checked for rows that the table already has: {reason}",
+            url,
+            reason
+        ));
+    }
     for warning in &outcome.warnings {
         let warning = Message::from(warning);
         if !warnings.contains(&warning) {

@@ -166,6 +166,11 @@ impl ConnectorDocument {
         }
     }
 
+    /// Whether it has `compare: never`, which release 0.3.0 cannot read.
+    pub fn never_compares(&self) -> bool {
+        matches!(&self.source, SourceSettings::Database(source) if source.never_compares())
+    }
+
     /// Checks that its settings, and those of a requested run, suit a table of this `kind`.
     ///
     /// # Errors

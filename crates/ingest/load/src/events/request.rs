@@ -49,7 +49,8 @@ struct Batch<'a> {
 }
 
 /// Decodes a request that arrived at `arrived_us`, in Unix microseconds. An invalid message becomes
-/// a rejected record. `default_type` applies to Segment messages without a `type`.
+/// a rejected record. `default_type` applies to Segment messages without a `type`, and `project` to
+/// Sensors messages without one.
 ///
 /// # Errors
 /// The request as a whole is malformed or too large.
@@ -57,10 +58,14 @@ pub fn decode(
     format: EventFormat,
     json: &[u8],
     default_type: &str,
+    project: &str,
     arrived_us: i64,
 ) -> Result<DecodedRequest, String> {
     let json = std::str::from_utf8(json).map_err(|_| "the request is not valid UTF-8")?;
     check_json(json).map_err(|why| format!("the request is not valid JSON: {why}"))?;
+    if project.len() > ID_BYTES_MAX {
+        return Err(format!("`project` is longer than {ID_BYTES_MAX} bytes"));
+    }
     let batch = split(json.trim())?;
     let mut events = Records::new(EventTable::Events, arrived_us);
     let mut users = Records::new(EventTable::Users, arrived_us);
@@ -77,7 +82,10 @@ pub fn decode(
                 text(&members, &["messageId"]).map(str::to_owned),
                 segment::translate(&members, default_type, batch.sent_at),
             ),
-            EventFormat::Sensors => (content_ids.of(&members), sensors::translate(&members)),
+            EventFormat::Sensors => (
+                content_ids.of(&members),
+                sensors::translate(&members, project),
+            ),
         };
         let id = id.as_deref();
         let pushed = message.and_then(|mut message| {

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use tagma_cells::Cell;
+use tagma_cells::{Cell, cells};
 use tagma_core::time::{check_timestamp, print_timestamp};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -13,8 +13,14 @@ use super::{
     tables::{ANONYMOUS_ID, EVENT, EventTable, MESSAGE_TYPE, TIME, USER_ID},
 };
 
+/// The type of the message that asks for an erasure. The reason of its dead letter contains it.
+pub const PROFILE_DELETE: &str = "profile_delete";
+
 /// The maximum size of an ID in Sensors' SDKs.
 const IDENTITY_BYTES_MAX: usize = 255;
+
+/// The column for a project other than the default one.
+const PROJECT: &str = "sensors_project";
 
 /// Derives the IDs of one request's messages from their content. `_track_id` alone has too few
 /// bits, and some SDKs do not send it.
@@ -60,7 +66,10 @@ impl ContentIds {
     }
 }
 
-pub(super) fn translate<'a>(members: &'a [Member<'a>]) -> Result<Message<'a>, String> {
+pub(super) fn translate<'a>(
+    members: &'a [Member<'a>],
+    project: &'a str,
+) -> Result<Message<'a>, String> {
     let message_type = text(members, &["type"]).unwrap_or_default();
     let (table, scope, event) = match message_type {
         "track" | "track_signup" | "track_id_bind" => {
@@ -73,6 +82,12 @@ pub(super) fn translate<'a>(members: &'a [Member<'a>]) -> Result<Message<'a>, St
         }
         "profile_set" => (EventTable::Users, Scope::Property, None),
         "profile_unset" => (EventTable::Users, Scope::Unset, None),
+        // Write keys are public, so the message itself erases nothing.
+        PROFILE_DELETE => {
+            return Err(format!(
+                "an admin must confirm `{PROFILE_DELETE}`: see `tagma privacy requests`"
+            ));
+        }
         other => return Err(unsupported(other)),
     };
     let mut message = Message::new(table, members);
@@ -81,6 +96,12 @@ pub(super) fn translate<'a>(members: &'a [Member<'a>]) -> Result<Message<'a>, St
     message.set(TIME, text(members, &["time"]).map(time).transpose()?);
     set_person(&mut message, members, message_type);
     message.clock = clock(members);
+    let project = text(members, &["project"]).unwrap_or(project);
+    if !["", "default"].contains(&project) {
+        message
+            .fields
+            .push((Scope::Property, PROJECT, Cell::Text(project.into())));
+    }
     for (path, cell) in members {
         let (scope, key) = match path.split_once('.') {
             Some(("properties", "$is_login_id")) => continue,
@@ -93,6 +114,19 @@ pub(super) fn translate<'a>(members: &'a [Member<'a>]) -> Result<Message<'a>, St
         message.fields.push((scope, key, cell.clone()));
     }
     Ok(message)
+}
+
+/// The identifier column and the value of the person whom a `profile_delete` message names.
+pub fn profile_to_delete(json: &str) -> Option<(String, String)> {
+    let mut members = Vec::new();
+    cells(json, &mut members).ok()?;
+    text(&members, &["type"]).filter(|found| *found == PROFILE_DELETE)?;
+    let mut message = Message::new(EventTable::Users, &members);
+    set_person(&mut message, &members, PROFILE_DELETE);
+    // The login ID comes first. With it, the device may be another person's.
+    let (_, column, value) = message.fields.first()?;
+    let value = value.clone().into_text(false).ok()??.into_owned();
+    Some(((*column).to_owned(), value))
 }
 
 /// `distinct_id` is the login ID after a login, and the anonymous ID before it.

@@ -20,7 +20,7 @@ const NOW_MS: i64 = 1_767_225_600_000;
 const DAY_MS: i64 = 86_400_000;
 
 fn decode(format: EventFormat, request: &str) -> Result<DecodedRequest, String> {
-    super::decode(format, request.as_bytes(), "track", NOW_MS * 1_000)
+    super::decode(format, request.as_bytes(), "track", "", NOW_MS * 1_000)
 }
 
 fn default_table(kind: EventTable) -> TableSchema {
@@ -330,4 +330,28 @@ fn links_name_the_identifiers_that_a_row_cannot_hold() {
     );
     let expected = [(LinkKind::Bind, "member:u phone:138".to_owned())];
     assert_eq!(links(Sensors, message("track_id_bind", 1), &own), expected);
+}
+
+#[test]
+fn the_sensors_project_of_a_message_or_its_url_is_stored() {
+    let message =
+        |project| json!({"type": "track", "event": "a", "distinct_id": "d", "project": project});
+    let request = json!([message(""), message("test"), message("default")]).to_string();
+    let decoded = super::decode(Sensors, request.as_bytes(), "", "live", NOW_MS * 1_000).unwrap();
+    let (rows, _) = write(&mut default_table(EventTable::Events), &decoded.records[0]);
+    let projects = Vec::from_iter(rows.iter().map(|row| row["sensors_project"].as_str()));
+    assert_eq!(projects, [Some("live"), Some("test"), None]);
+}
+
+#[test]
+fn a_query_that_omits_unparsed_values_gets_a_warning() {
+    let table = declared("events", "", "n: int, n__unparsed: text");
+    let warnings = |read: &[&str]| {
+        table
+            .unparsed_warnings(&|name| read.contains(&name.as_str()))
+            .len()
+    };
+    assert_eq!(warnings(&["n"]), 1);
+    assert_eq!(warnings(&["n", "n__unparsed"]), 0);
+    assert_eq!(warnings(&["ts"]), 0);
 }

@@ -19,7 +19,7 @@ use futures::{
     stream::{self, BoxStream},
 };
 use tagma_client::Failure;
-use tagma_core::ErrorKind;
+use tagma_core::{ErrorKind, time::Zone};
 use tagma_proto::pb::segment::v1::MembersRequest;
 use tokio::{runtime::Handle, sync::mpsc, task::spawn_blocking};
 
@@ -61,6 +61,8 @@ impl DownloadFormat {
 pub struct Download {
     /// Its format.
     pub format: DownloadFormat,
+    /// The zone of the timestamps in a workbook.
+    pub zone: Zone,
     /// Texts for the header row, by column name.
     pub headers: HashMap<String, String>,
     /// The columns if there is no batch.
@@ -111,7 +113,7 @@ impl Download {
         let directory = ScratchDirectory::new().map_err(no_temporary_file)?;
         let path = directory.path().join("export.xlsx");
         let file = NewFile::create(&path, Existing::REPLACED)?;
-        let writer = ExcelMembers::new(file, &first.schema())?;
+        let writer = ExcelMembers::new(file, &first.schema(), self.zone)?;
         self.write_rows(Box::new(writer), &first, input)?;
         let mut file = File::open(&path).map_err(no_temporary_file)?;
         let copied = io::copy(&mut file, output);

@@ -5,7 +5,7 @@
 //! | null | empty |
 //! | bool | a logical value |
 //! | finite float; int or decimal of up to 15 digits, which is what Excel keeps | a number |
-//! | date or timestamp from March 1900 to the end of 9999 | a date; timestamps are in UTC |
+//! | date or timestamp from March 1900 to the end of 9999 | a date; timestamps in a named zone |
 //! | anything else | a string, which is never evaluated and keeps every digit |
 
 use std::{
@@ -19,7 +19,10 @@ use arrow::{
 };
 use rust_xlsxwriter::{Format, Workbook, Worksheet, XlsxError};
 use tagma_client::Failure;
-use tagma_core::{Diagnostic, ErrorKind, time::MICROS_PER_DAY};
+use tagma_core::{
+    Diagnostic, ErrorKind,
+    time::{MICROS_PER_DAY, Zone, utc_to_local},
+};
 
 use super::{MemberWriter, NewFile, text_of};
 
@@ -45,6 +48,7 @@ const SHEET_BYTES_MAX: u64 = 4_000_000_000;
 pub(crate) struct ExcelMembers {
     file: NewFile,
     workbook: Workbook,
+    zone: Zone,
     /// The number format of each column.
     formats: Vec<Format>,
     /// Rows written, including the header row.
@@ -58,7 +62,7 @@ impl ExcelMembers {
     ///
     /// # Errors
     /// The output cannot be written.
-    pub(crate) fn new(file: NewFile, schema: &SchemaRef) -> Result<Self, Failure> {
+    pub(crate) fn new(file: NewFile, schema: &SchemaRef, zone: Zone) -> Result<Self, Failure> {
         let mut workbook = Workbook::new();
         let mut formats = Vec::new();
         guarded(|| {
@@ -66,7 +70,7 @@ impl ExcelMembers {
             let sheet = workbook.add_worksheet_with_constant_memory()?;
             sheet.set_name("people")?;
             for (column, field) in (0..=u16::MAX).zip(schema.fields()) {
-                let (format, width) = appearance(field.data_type());
+                let (format, width) = appearance(field.data_type(), zone);
                 formats.push(Format::new().set_num_format(format));
                 sheet.set_column_width(column, width)?;
                 sheet.write_string(0, column, field.name())?;
@@ -76,6 +80,7 @@ impl ExcelMembers {
         Ok(Self {
             file,
             workbook,
+            zone,
             formats,
             rows: 1,
             bytes: 0,
@@ -105,7 +110,7 @@ impl MemberWriter for ExcelMembers {
                     continue;
                 }
                 self.bytes += text.len() as u64 + CELL_MARKUP_BYTES;
-                let cell = Cell::of(values.as_ref(), row, text);
+                let cell = Cell::of(values.as_ref(), row, text, self.zone);
                 guarded(|| cell.write(sheet, self.rows, column, format))?;
             }
             self.rows += 1;
@@ -130,7 +135,7 @@ enum Cell {
 
 impl Cell {
     /// The cell for a value that is not null, whose text in CSV is `text`.
-    fn of(values: &dyn Array, row: usize, text: String) -> Self {
+    fn of(values: &dyn Array, row: usize, text: String, zone: Zone) -> Self {
         let number = match values.data_type() {
             DataType::Boolean => return Self::Bool(values.as_boolean().value(row)),
             DataType::Float64 => text.parse().ok().filter(|number: &f64| number.is_finite()),
@@ -140,8 +145,12 @@ impl Cell {
             DataType::Date32 => serial(values.as_primitive::<Date32Type>().value(row).into(), 0),
             DataType::Timestamp(TimeUnit::Microsecond, _) => {
                 let micros = values.as_primitive::<TimestampMicrosecondType>().value(row);
-                let days = micros.div_euclid(MICROS_PER_DAY);
-                serial(days, micros.rem_euclid(MICROS_PER_DAY))
+                utc_to_local(micros, zone).ok().and_then(|local| {
+                    serial(
+                        local.div_euclid(MICROS_PER_DAY),
+                        local.rem_euclid(MICROS_PER_DAY),
+                    )
+                })
             }
             _ => None,
         };
@@ -181,7 +190,7 @@ fn serial(days: i64, micros: i64) -> Option<f64> {
 }
 
 /// The number format and width of a column. A number that is too wide is displayed as `###`.
-fn appearance(data_type: &DataType) -> (String, u8) {
+fn appearance(data_type: &DataType, zone: Zone) -> (String, u8) {
     match data_type {
         DataType::Int64 | DataType::Decimal128(_, 0) => ("0".to_owned(), 18),
         DataType::Decimal128(_, scale) => {
@@ -189,7 +198,10 @@ fn appearance(data_type: &DataType) -> (String, u8) {
             (format!("0.{}", "0".repeat(places.into())), 18 + places)
         }
         DataType::Date32 => ("yyyy-mm-dd".to_owned(), 12),
-        DataType::Timestamp(..) => ("yyyy-mm-dd hh:mm:ss \"UTC\"".to_owned(), 25),
+        DataType::Timestamp(..) => (
+            format!("yyyy-mm-dd hh:mm:ss \"{zone}\""),
+            22 + zone.name().len() as u8,
+        ),
         _ => ("General".to_owned(), 18),
     }
 }
@@ -241,7 +253,8 @@ mod tests {
     fn start(path: &Path, values: ArrayRef) -> (ExcelMembers, RecordBatch) {
         let batch = RecordBatch::try_from_iter([("编号", values)]).expect("fits");
         let file = NewFile::create(path, Existing::REPLACED).expect("created");
-        let writer = ExcelMembers::new(file, &batch.schema()).expect("started");
+        let zone = tagma_core::time::zone("Asia/Shanghai").expect("a zone");
+        let writer = ExcelMembers::new(file, &batch.schema(), zone).expect("started");
         (writer, batch)
     }
 
@@ -280,8 +293,9 @@ mod tests {
         assert_eq!(cells(BooleanArray::from(vec![false])), ["false"]);
         let dates = Date32Array::from(vec![0, -25_508, -25_509]);
         assert_eq!(cells(dates), ["date 25569", "date 61", "text 1900-02-28"]);
-        let times = TimestampMicrosecondArray::from(vec![-MICROS_PER_DAY / 4]);
-        assert_eq!(cells(times.with_timezone("UTC")), ["date 25568.75"]);
+        // 22:00 in UTC is 06:00 on the next day.
+        let times = TimestampMicrosecondArray::from(vec![-MICROS_PER_DAY / 12]);
+        assert_eq!(cells(times.with_timezone("UTC")), ["date 25569.25"]);
     }
 
     #[test]

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use tagma_client::Failure;
+use tagma_core::time::Zone;
 
 use super::{CsvMembers, CsvOptions, ExcelMembers, Existing, JsonLines, NewFile, ParquetMembers};
 
@@ -83,7 +84,7 @@ impl MemberTarget {
     }
 }
 
-/// A writer of `format` to a new file at `path`.
+/// A writer of `format` to a new file at `path`. A workbook has its timestamps in `zone`.
 ///
 /// # Errors
 /// Where the file cannot be made, or is there already and may not be replaced.
@@ -92,11 +93,12 @@ pub fn open_file(
     format: MemberFormat,
     csv: CsvOptions,
     schema: &SchemaRef,
+    zone: Zone,
 ) -> Result<Box<dyn MemberWriter>, Failure> {
     let file = NewFile::create(path, existing)?;
     Ok(match format {
         MemberFormat::Csv => Box::new(FileCsv(CsvMembers::new(file, schema, csv)?)),
-        MemberFormat::Excel => Box::new(ExcelMembers::new(file, schema)?),
+        MemberFormat::Excel => Box::new(ExcelMembers::new(file, schema, zone)?),
         MemberFormat::Parquet => Box::new(ParquetMembers::new(file, schema)?),
         MemberFormat::JsonLines => Box::new(JsonLines::new(file)),
     })

@@ -67,6 +67,19 @@ impl Meaning {
     }
 }
 
+/// Whether a header suggests dates.
+pub(super) fn names_a_date(header: &str) -> bool {
+    const ENDS: &str = "at on since until time born dob birthday birthdate joined created expiry";
+    let words = words(header);
+    words
+        .last()
+        .is_some_and(|last| ENDS.split(' ').any(|end| end == last))
+        || words.iter().any(|word| word == "date" || word == "fecha")
+        || ["datum", "日期", "时间", "生日", "到期", "有效期"]
+            .iter()
+            .any(|part| words.concat().contains(part))
+}
+
 /// The words of `Order No.`, `order_no` or `orderNo`, in lower case.
 fn words(header: &str) -> Vec<String> {
     let mut spaced = String::new();

@@ -293,3 +293,14 @@ fn a_file_that_fills_a_sheet_may_have_lost_rows() {
     assert!(decisions[0].contains("as many rows as a sheet can hold"));
     assert!(warning_in(&decisions[0]).is_some());
 }
+
+#[test]
+fn serial_dates_are_pointed_out_only_under_the_header_of_a_date() {
+    let doubts = create(
+        "a.csv",
+        "id,birthday,points\na,32874,32874\nb,36526,36526\n",
+    )
+    .doubts;
+    assert_eq!(doubts.len(), 1, "{doubts:?}");
+    assert!(doubts[0].contains("--type birthday=date"), "{doubts:?}");
+}

@@ -19,6 +19,7 @@ pub(super) mod limits;
 pub(super) mod list_file;
 mod merged_amounts;
 pub(super) mod notation;
+pub(super) mod omitted_columns;
 pub(super) mod open;
 pub(super) mod parquet;
 pub(super) mod partition;

@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
 use encoding_rs::Encoding;
-use tagma_cells::{Spelling, column_name};
+use tagma_cells::{NumericTime, Spelling, column_name};
 use tagma_client::{Progress, thousands};
 use tagma_core::{
     Diagnostic, Message, message,
@@ -15,7 +15,7 @@ use tagma_core::{
 
 use super::{
     header::{Header, NameRules},
-    header_words::Meaning,
+    header_words::{Meaning, names_a_date},
     json,
     merged_amounts::MergedAmounts,
     parquet,
@@ -27,7 +27,7 @@ use crate::{
     Format, LoadError,
     table::{
         conventions::{Ambiguity, CellTypes, Evidence},
-        guess::{ColumnContext, ColumnObservations, Example, Guess},
+        guess::{ColumnContext, ColumnObservations, DecimalPlaces, Example, Guess},
     },
 };
 
@@ -119,6 +119,8 @@ pub(crate) struct ScannedColumn {
     pub(super) ambiguity: Option<Ambiguity>,
     /// The first number such as `1.38E+17`.
     pub(super) rounded: Option<Example>,
+    /// `None` if the source declares the type.
+    places: Option<DecimalPlaces>,
     /// Kept until [`Self::detect`].
     looks: Option<Box<ColumnObservations>>,
 }
@@ -143,6 +145,7 @@ impl ScannedColumn {
             cell_types: CellTypes::default(),
             ambiguity: None,
             rounded: None,
+            places: None,
             looks: None,
         }
     }
@@ -179,7 +182,36 @@ impl ScannedColumn {
         self.has_code_values = looks.has_code_values();
         self.ambiguity = looks.ambiguity();
         self.rounded = looks.rounded();
+        self.places = Some(looks.places());
         self.looks = Some(Box::new(looks));
+    }
+
+    /// The decimal places of its numbers. `1.200` has none, unless the caller `knows_point`.
+    pub(crate) fn decimal_places(&self, knows_point: bool) -> DecimalPlaces {
+        match (self.places, self.guess.map(|guess| guess.column_type)) {
+            (Some(places), _) if knows_point || self.ambiguity.is_none() => places,
+            (None, Some(ColumnType::Decimal { scale, .. })) => DecimalPlaces {
+                needed: scale,
+                written: scale,
+            },
+            _ => DecimalPlaces::default(),
+        }
+    }
+
+    /// The end of a sentence about the column, if its numbers are probably dates.
+    pub(crate) fn serial_dates(&self) -> Option<Message> {
+        let value = &self.example.as_ref()?.value;
+        let header = self.display_name.as_deref().unwrap_or(self.name.as_str());
+        let is_likely = self.guess?.has_five_digits()
+            && names_a_date(header)
+            && NumericTime::parse(value, false).is_some();
+        is_likely.then(|| {
+            message!(
+                "serial_dates",
+                "has numbers such as `{value}`, which look like a spreadsheet's serial dates",
+                value
+            )
+        })
     }
 
     /// What its header says about its numbers.

@@ -18,6 +18,8 @@ pub(crate) struct TableFacts {
     pub(super) key: Vec<Name>,
     pub(super) version: Option<Name>,
     pub(super) is_attributes: bool,
+    /// Whether loads may add decimal places to some column.
+    pub(super) widens: bool,
     /// Its `decimal_mark` and `date_order`.
     pub(super) notation: Evidence,
 }
@@ -36,6 +38,7 @@ impl TableFacts {
                 key: options.key.clone(),
                 version: options.version.clone(),
                 is_attributes: options.kind == Some(TableKind::Attributes),
+                widens: false,
                 notation: Evidence::default(),
             };
         };
@@ -45,6 +48,7 @@ impl TableFacts {
             key: table.key.clone(),
             version: table.version.clone(),
             is_attributes: table.kind == TableKind::Attributes,
+            widens: !table.widen.is_empty(),
             notation: Evidence::declared(table.decimal_mark, table.date_order),
         }
     }

@@ -29,8 +29,9 @@ use crate::{
     table::{
         add_columns::add_columns,
         declare::{self, Draft},
-        plan, schema,
+        plan, schema, sensitivity,
         target::Target,
+        widen::{fixed_column_warnings, missing_scales, widen_column},
     },
 };
 
@@ -186,8 +187,7 @@ impl<'a> Run<'a> {
         if !scanned.is_empty() {
             let target = match known {
                 Some(target) if self.options.mode == LoadMode::Delete => target,
-                Some(target) if target.table.add_columns => self.extend(&scanned, target).await?,
-                Some(target) => target,
+                Some(target) => self.adapt(&scanned, target).await?,
                 None => self.make(&scanned).await?,
             };
             self.load(&scanned, &target).await?;
@@ -305,15 +305,46 @@ impl<'a> Run<'a> {
 
     async fn make(&mut self, scanned: &[Scanned]) -> Result<Target, Failure> {
         let draft = self.draft(scanned).await?;
-        declare::make(self.session.connection, draft).await
+        declare::make(self.session.connection, self.options, draft).await
+    }
+
+    /// Adds and widens columns, as far as the table allows that.
+    pub(super) async fn adapt(
+        &mut self,
+        scanned: &[Scanned],
+        mut target: Target,
+    ) -> Result<Target, Failure> {
+        if target.table.add_columns {
+            target = self.extend(scanned, target).await?;
+        }
+        let scans = Vec::from_iter(scanned.iter().map(|file| &file.scan));
+        let fixed = fixed_column_warnings(self.options, &scans, &target.table);
+        self.done.warnings.extend(fixed);
+        for (column, scale) in missing_scales(self.options, &scans, &target.table) {
+            match widen_column(self.session.connection, &mut target, &column, scale).await {
+                Ok(warnings) => {
+                    let note = format!("widened column `{column}` to {scale} decimal places");
+                    self.tell(LoadEvent::Note(&note));
+                    self.done.warnings.extend(warnings);
+                }
+                Err(failure)
+                    if matches!(
+                        failure.kind(),
+                        ErrorKind::Invalid | ErrorKind::PermissionDenied
+                    ) =>
+                {
+                    self.done.warnings.push(format!(
+                        "rows with more decimal places in `{column}` are dead letters: {failure}"
+                    ))
+                }
+                Err(failure) => return Err(failure),
+            }
+        }
+        Ok(target)
     }
 
     /// Adds the columns that the table does not have yet.
-    pub(super) async fn extend(
-        &mut self,
-        scanned: &[Scanned],
-        target: Target,
-    ) -> Result<Target, Failure> {
+    async fn extend(&mut self, scanned: &[Scanned], target: Target) -> Result<Target, Failure> {
         let scans: Vec<Scan> = scanned.iter().map(|scanned| scanned.scan.clone()).collect();
         let new = schema::new_columns(self.options, &scans, &target.table)?;
         if new.is_empty() {
@@ -328,6 +359,9 @@ impl<'a> Run<'a> {
         self.tell(LoadEvent::Note(&format!(
             "added to table `{name}`: {added}"
         )));
+        if let Some(note) = sensitivity::proposal(&extended.table, Some(&target.table), &scans) {
+            self.tell(LoadEvent::Note(&note));
+        }
         Ok(extended)
     }
 

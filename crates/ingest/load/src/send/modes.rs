@@ -80,6 +80,7 @@ pub(super) async fn replace(
         table: options.table.to_string(),
         loads: loads.iter().copied().collect(),
         allow_deletions,
+        keep_newer: true,
     };
     let response = connection.replace_table(request).await?;
     if response.log_index > 0 {
@@ -94,5 +95,6 @@ pub(super) async fn replace(
         total: response.total,
         rejected: response.rejected,
         already_replaced: response.was_replaced,
+        kept: response.kept,
     }))
 }

@@ -14,6 +14,7 @@ use crate::{
         plan::{self, FilePlan},
         row_key::ReplacedRows,
         schema, target,
+        widen::missing_scales,
     },
     upload::{InvalidRows, StagedFile},
 };
@@ -107,6 +108,9 @@ pub(crate) async fn check_staged(
             column_type: added.column_type,
         }));
     }
+    for (column, scale) in missing_scales(options, &[&scanned.scan], &table) {
+        table.widen_to(&column, scale);
+    }
     let zone = target::zone(session.connection, &table).await?;
     let plan = plan::plan(&scanned.scan, options, &table, zone)?;
     let mut chunks = open_chunks(&scanned.source, &scanned.scan, &plan)?;
@@ -149,9 +153,7 @@ pub(crate) async fn plan_source(
     let (Some(file), Some(mut target)) = (scanned.pop(), target) else {
         return Err(Failure::invalid("the source has no rows"));
     };
-    if target.table.add_columns {
-        target = run.extend(std::slice::from_ref(&file), target).await?;
-    }
+    target = run.adapt(std::slice::from_ref(&file), target).await?;
     let zone = target::zone(session.connection, &target.table).await?;
     Ok(PlannedSource {
         plan: plan::plan(&file.scan, options, &target.table, zone)?,

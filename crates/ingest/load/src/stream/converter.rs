@@ -1,15 +1,28 @@
 //! The messages of one partition as rows of its table, whose definition can change meanwhile.
 
+use std::collections::HashSet;
+
+use tagma_cells::key_column;
 use tagma_client::{Connection, Failure};
 use tagma_core::schema::{TableKind, TableSchema};
+use tagma_proto::pb::catalog::v1::WidenColumnRequest;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
-    Message, StreamOptions, StreamProgress, change::ChangeDecoder, entry::Entry, new_columns,
-    position::Position, rows::RowsBuilder,
+    Message, StreamOptions, StreamProgress,
+    change::{ChangeDecoder, FLATTENED, FLATTENED_MARK, is_flattened},
+    entry::Entry,
+    new_columns,
+    position::Position,
+    rows::RowsBuilder,
+    wider_columns,
 };
 use crate::{LoadOptions, declared_table};
+
+/// The number of messages among which a repeat is noticed.
+const RECENT_MAX: usize = 50_000;
 
 /// Converts the messages of one partition.
 pub(super) struct Converter {
@@ -20,6 +33,8 @@ pub(super) struct Converter {
     refreshed: Instant,
     /// Whether no message of the partition has ever been read.
     is_new: bool,
+    /// Hashes of recent messages.
+    recent: HashSet<u64>,
 }
 
 impl Converter {
@@ -31,6 +46,7 @@ impl Converter {
             decoder: options.changes.clone().map(decoder),
             refreshed: Instant::now(),
             is_new,
+            recent: HashSet::new(),
         }
     }
 
@@ -62,6 +78,9 @@ impl Converter {
             if let Some((reason, _)) = decoded.0.iter().find_map(|one| one.undecodable.as_ref()) {
                 progress.warn(&format!("changes became dead letters: {reason}"));
             }
+            for warning in std::mem::take(&mut decoder.warnings) {
+                progress.warn(&warning);
+            }
             return decoded;
         }
         let is_tombstone = |message: &Message| message.key.is_some() && message.value.is_none();
@@ -71,7 +90,21 @@ impl Converter {
                  `\"_deleted\": true` instead",
             );
         }
-        let entries: Vec<Entry> = messages.into_iter().map(Entry::plain).collect();
+        let mut entries: Vec<Entry> = messages.into_iter().map(Entry::plain).collect();
+        self.warn_of_repeats(&entries, progress);
+        let table = &self.options.table;
+        let has_mark = |entry: &Entry| entry.rows.iter().any(|row| is_flattened(row));
+        if table.kind != TableKind::Events
+            && let Some(first) = entries.iter().position(has_mark)
+        {
+            // The queries of a table that stores the mark can filter on it.
+            if key_column(FLATTENED_MARK).is_none_or(|name| table.column(name.as_str()).is_none()) {
+                let offset = entries[first].offset;
+                entries.truncate(first);
+                return (entries, Some((offset, FLATTENED.to_owned())));
+            }
+            progress.warn(FLATTENED);
+        }
         let first = entries.iter().find_map(|one| one.rows.first());
         let Some(row) = first else {
             return (entries, None);
@@ -103,6 +136,58 @@ impl Converter {
             self.set_table(table);
         }
         Ok(())
+    }
+
+    /// Adds the decimal places that `entries` need.
+    ///
+    /// # Errors
+    /// As [`Self::add_columns`].
+    pub(super) async fn widen_columns(
+        &mut self,
+        connection: &Connection,
+        entries: &[Entry],
+        progress: &StreamProgress,
+        stop: &CancellationToken,
+    ) -> Result<(), Failure> {
+        let scales = wider_columns::find(
+            &self.options.table,
+            entries
+                .iter()
+                .flat_map(|entry| &entry.rows)
+                .map(|row| &row[..]),
+        );
+        for (column, scale) in scales {
+            let request = WidenColumnRequest {
+                table: self.options.table.name.to_string(),
+                column: column.to_string(),
+                scale: scale.into(),
+            };
+            if let Some(table) = wider_columns::widen(connection, request, progress, stop).await? {
+                self.set_table(table);
+            } else {
+                // It is tried again after the next refresh.
+                self.options.table.widen.remove(&column);
+            }
+        }
+        Ok(())
+    }
+
+    /// Equal messages with equal times are probably one event. Without a time, they need not be.
+    fn warn_of_repeats(&mut self, entries: &[Entry], progress: &StreamProgress) {
+        let table = &self.options.table;
+        if table.kind != TableKind::Events || table.time.is_none() {
+            return;
+        }
+        if self.recent.len() >= RECENT_MAX {
+            self.recent.clear();
+        }
+        let rows = entries.iter().flat_map(|entry| &entry.rows);
+        if rows.filter(|row| !self.recent.insert(xxh3_64(row))).count() > 0 {
+            progress.warn(
+                "identical messages arrived, and each counts as a row: if they are repeats, make \
+                 the table `keyed` with `tagma table convert`",
+            );
+        }
     }
 
     fn set_table(&mut self, table: TableSchema) {

@@ -31,6 +31,7 @@ mod rewind;
 mod rows;
 mod run;
 mod send;
+mod wider_columns;
 
 #[cfg(test)]
 mod fake_log_tests;

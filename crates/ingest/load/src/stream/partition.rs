@@ -17,7 +17,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     StartFrom, StreamOptions,
+    change::{UnchangedState, UnchangedValues},
     converter::Converter,
+    entry::Entry,
     log_source::{Bounds, FetchLimits, Fetched, LogSource, SourceError},
     metrics,
     position::Position,
@@ -70,6 +72,7 @@ struct Running {
     is_taken: watch::Sender<u64>,
     in_flight: FuturesOrdered<BoxFuture<'static, Result<Taken, Failure>>>,
     empty_reads: u32,
+    unchanged: UnchangedState,
     /// The delay before the next read, after an error.
     delay: Duration,
 }
@@ -122,6 +125,7 @@ impl<S: LogSource> Partition<S> {
             until: self.options.until_end.then_some(bounds.end),
             in_flight: FuturesOrdered::new(),
             empty_reads: 0,
+            unchanged: UnchangedState::default(),
             delay: Duration::ZERO,
         };
         self.follow_rewind(&mut running, bounds, None).await?;
@@ -323,9 +327,18 @@ impl<S: LogSource> Partition<S> {
         if !messages.is_empty() {
             converter.refresh(&self.connection).await;
         }
-        let (entries, halt) = converter.decode(&running.next, messages, &self.progressed);
+        let (mut entries, halt) = converter.decode(&running.next, messages, &self.progressed);
+        if self.options.changes.is_some()
+            && let Some(values) =
+                UnchangedValues::find(converter.rows.table(), &entries, &running.unchanged)
+        {
+            self.fill_unchanged(running, values, &mut entries).await?;
+        }
         converter
             .add_columns(&self.connection, &entries, &self.stop)
+            .await?;
+        converter
+            .widen_columns(&self.connection, &entries, &self.progressed, &self.stop)
             .await?;
         for entry in entries {
             converter.rows.push(&entry);
@@ -346,6 +359,37 @@ impl<S: LogSource> Partition<S> {
         halt.map_or(Ok(()), |(offset, why)| {
             Err(self.refused(&format!("offset {offset}: {why}")))
         })
+    }
+
+    /// Completes rows from the table, once the partition's earlier rows are committed.
+    async fn fill_unchanged(
+        &self,
+        running: &mut Running,
+        mut values: UnchangedValues<'_>,
+        entries: &mut [Entry],
+    ) -> Result<(), Failure> {
+        while let Some(taken) = running.in_flight.next().await {
+            // The requests behind a failed one would wait for it forever.
+            let taken = taken.inspect_err(|_| running.in_flight = FuturesOrdered::new())?;
+            self.taken(running, &taken);
+        }
+        let failure = loop {
+            match values
+                .read(&self.connection, self.options.zone.name())
+                .await
+            {
+                Err(Failure::Remote(error)) if passes(&error) => {
+                    self.wait_to_retry(SourceError::Unavailable(error.message))
+                        .await?
+                }
+                other => break other.err(),
+            }
+        };
+        self.progressed.succeeded(Operation::Read(self.partition));
+        for warning in values.fill(entries, failure.as_ref(), &mut running.unchanged) {
+            self.progressed.warn(&warning);
+        }
+        Ok(())
     }
 
     /// Sends rows with the position after them.

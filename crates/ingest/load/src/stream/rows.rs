@@ -20,7 +20,7 @@ use tagma_core::{
 use tagma_proto::pb::ingest::v1::DeadLetter;
 
 use super::{Envelope, StreamOptions, change::stored_parts, entry::Entry};
-use crate::{LETTER_BYTES_MAX, ONLY_ITS_START, encode_stream};
+use crate::{LETTER_BYTES_MAX, ONLY_ITS_START, encode_stream, read::omitted_columns::only_columns};
 
 /// Messages of a request, wrong ones included.
 const MESSAGES_MAX: usize = 8_192;
@@ -269,7 +269,18 @@ impl RowsBuilder {
                 appended.map_err(|reason| tagma_cells::row_reasons::invalid_value(name, reason)),
             );
         }
-        outcome.map_err(|reason| (reason, String::from_utf8_lossy(value).into_owned()))
+        outcome.map_err(|reason| (reason, self.original(value)))
+    }
+
+    /// What the dead letter of a message keeps.
+    fn original(&self, value: &[u8]) -> String {
+        let text = String::from_utf8_lossy(value);
+        if !self.ignores_unknown {
+            return text.into_owned();
+        }
+        only_columns(&text, &|path| {
+            key_column(path).is_some_and(|name| self.names.contains(&name))
+        })
     }
 
     fn append_nulls(&mut self) {
@@ -280,7 +291,7 @@ impl RowsBuilder {
 
     fn read<'v>(&mut self, value: &'v [u8]) -> Result<Vec<Option<Cow<'v, str>>>, (String, String)> {
         if value.len() > LETTER_BYTES_MAX {
-            let start = String::from_utf8_lossy(&value[..KEPT_CHARS]).into_owned();
+            let start = self.original(&value[..KEPT_CHARS]);
             let reason = format!(
                 "the message is {} bytes long, more than {} MiB: {ONLY_ITS_START}",
                 value.len(),
@@ -288,23 +299,25 @@ impl RowsBuilder {
             );
             return Err((reason, start));
         }
-        let original = || String::from_utf8_lossy(value).into_owned();
         if value.len() > MESSAGE_BYTES_MAX {
             let reason = format!("the message is {} bytes long, more than 1 MiB", value.len());
-            return Err((reason, original()));
+            return Err((reason, self.original(value)));
         }
         let text = std::str::from_utf8(value).map_err(|error| {
             (
                 format!("the message is not valid UTF-8: {error}"),
-                original(),
+                self.original(value),
             )
         })?;
-        let found = self.cells(text).map_err(|reason| (reason, original()))?;
+        let found = self
+            .cells(text)
+            .map_err(|reason| (reason, self.original(value)))?;
         if let Some(advice) = self.envelope_advice(&found) {
             let kept = stored_parts(&self.table, value);
             return Err(unreplayable(&advice, kept.as_bytes()));
         }
-        self.values(found).map_err(|reason| (reason, original()))
+        self.values(found)
+            .map_err(|reason| (reason, self.original(value)))
     }
 
     /// One value per column.

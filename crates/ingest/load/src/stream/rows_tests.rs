@@ -51,6 +51,7 @@ fn builder(ignores_unknown: bool) -> RowsBuilder {
             decimal_mark: None,
             date_order: None,
             max_age: None,
+            widen: Default::default(),
             outcome_filter: None,
             key: Vec::new(),
             version: None,
@@ -108,6 +109,20 @@ fn unknown_keys_set_the_row_aside_unless_they_are_left_out() {
             (good, letters)
         );
     }
+}
+
+#[test]
+fn a_dead_letter_lacks_the_keys_that_are_ignored() {
+    let mut rows = builder(true);
+    let message = br#"{"mobile":"1","dx":"secret","order":{"total":"x","note":"secret"}}"#;
+    rows.push(&entry(0, Some(message)));
+    rows.push(&entry(1, Some(&message[..30])));
+    let letters = rows.finish().rejected;
+    assert_eq!(
+        letters[0].original,
+        r#"{"mobile":"1","order":{"total":"x"}}"#
+    );
+    assert!(!letters[1].original.contains("secret"));
 }
 
 #[test]

@@ -150,6 +150,7 @@ fn options() -> StreamOptions {
             decimal_mark: None,
             date_order: None,
             max_age: None,
+            widen: Default::default(),
             outcome_filter: None,
             key: Vec::new(),
             version: None,
@@ -375,6 +376,7 @@ async fn new_keys_become_columns_of_a_table_that_adds_them() {
             r#type: "crm_id".to_owned(),
             column: "who".to_owned(),
             display_name: String::new(),
+            added: false,
         }],
         add_columns: true,
         ..catalog::Table::default()

@@ -33,5 +33,6 @@ pub(crate) async fn add_columns(
     Ok(Target {
         table: target::from_wire(&table)?,
         first_types: target::first_types(&table),
+        added_identifiers: target::added_identifiers(&table),
     })
 }

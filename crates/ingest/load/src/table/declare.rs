@@ -2,7 +2,9 @@
 
 use tagma_client::{Connection, Failure};
 use tagma_core::{
-    ErrorKind, message,
+    ErrorKind,
+    catalog::BUSINESS_EVENTS_LEVEL,
+    message,
     schema::{KeyScope, Name, TableKind, TableSchema},
 };
 use tagma_proto::pb::catalog::v1::{
@@ -10,7 +12,7 @@ use tagma_proto::pb::catalog::v1::{
 };
 
 use super::{
-    document, normalization, schema,
+    document, normalization, schema, sensitivity,
     target::{self, FirstTypes, Target},
 };
 use crate::{
@@ -54,10 +56,15 @@ async fn declared(
         normalization::check(options, &known.await?.types)?;
     }
     let first_types = target::first_types(table);
+    let added_identifiers = target::added_identifiers(table);
     let table = target::from_wire(table)?;
     target::check(options, &table)?;
     check_key_scope(options, &table)?;
-    Ok(Some(Target { table, first_types }))
+    Ok(Some(Target {
+        table,
+        first_types,
+        added_identifiers,
+    }))
 }
 
 fn check_key_scope(options: &LoadOptions, table: &TableSchema) -> Result<(), Failure> {
@@ -135,7 +142,9 @@ pub(crate) async fn draft(
     let new = new.filter(|identifier| is_new(identifier));
     let notes = new.filter_map(|identifier| normalization::note(options, identifier));
     let mut notes: Vec<String> = notes.collect();
+    notes.extend(sensitivity::proposal(&table, None, scans));
     notes.extend(normalization::priority_notes(&table, &known));
+    notes.extend(normalization::uniqueness_note(&table, &known));
     let priorities = normalization::priorities(&table, &known);
     let text = document::render(&table, &priorities, |identifier| {
         is_new(identifier).then(|| normalization::keys(options, identifier))
@@ -147,7 +156,19 @@ pub(crate) async fn draft(
 ///
 /// # Errors
 /// As for every call.
-pub(crate) async fn make(connection: &Connection, draft: Draft) -> Result<Target, Failure> {
+pub(crate) async fn make(
+    connection: &Connection,
+    options: &LoadOptions,
+    mut draft: Draft,
+) -> Result<Target, Failure> {
+    // A printed draft lacks this key: in a user's file, the types are declared.
+    let inferred = super::widen::inferred_numbers(options, &draft.table);
+    if !inferred.is_empty()
+        && super::key_scope::supports_level(connection, BUSINESS_EVENTS_LEVEL).await?
+    {
+        draft.text += &format!("widen: {}\n", serde_json::json!(inferred));
+        draft.table.widen = inferred;
+    }
     let file = SourceFile {
         name: format!("--create {}", draft.table.name),
         text: draft.text,
@@ -164,5 +185,6 @@ pub(crate) async fn make(connection: &Connection, draft: Draft) -> Result<Target
     Ok(Target {
         table: draft.table,
         first_types: FirstTypes::new(),
+        added_identifiers: Vec::new(),
     })
 }

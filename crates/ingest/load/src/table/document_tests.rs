@@ -49,6 +49,7 @@ fn table() -> TableSchema {
         decimal_mark: None,
         date_order: None,
         max_age: None,
+        widen: Default::default(),
         outcome_filter: None,
         key: Vec::new(),
         version: None,
@@ -110,8 +111,8 @@ fn documents_are_read_back_as_they_were_meant() {
         else {
             panic!("{documents:?}");
         };
-        assert_eq!((phone.name.as_str(), phone.priority), ("phone", 1));
-        assert_eq!((crm.name.as_str(), crm.priority), ("crm_id", 2));
+        assert_eq!((phone.name.as_str(), phone.priority), ("phone", Some(1)));
+        assert_eq!((crm.name.as_str(), crm.priority), ("crm_id", Some(2)));
     }
 }
 

@@ -25,7 +25,7 @@ use super::{
 };
 pub(crate) use super::{
     look::InferenceRules,
-    tally::{Example, Guess},
+    tally::{DecimalPlaces, Example, Guess},
 };
 use crate::read::header_words::Meaning;
 
@@ -238,6 +238,14 @@ impl ColumnObservations {
     /// After [`Self::detect`]: the numbers that were read with a decimal point without proof.
     pub(crate) fn ambiguity(&self) -> Option<Ambiguity> {
         self.ambiguity.clone()
+    }
+
+    pub(crate) fn places(&self) -> DecimalPlaces {
+        self.tally.places
+    }
+
+    pub(crate) fn is_mostly_numbers(&self) -> bool {
+        self.tally.is_mostly_numbers()
     }
 
     /// The first number such as `1.38E+17`.

@@ -26,12 +26,17 @@ const LEVEL_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// # Errors
 /// As for every call.
 pub(crate) async fn supports_row_changes(connection: &Connection) -> Result<bool, Failure> {
+    supports_level(connection, ROW_CHANGES_LEVEL).await
+}
+
+/// Whether the cluster has this feature level, or reaches it within a moment.
+pub(super) async fn supports_level(connection: &Connection, level: u32) -> Result<bool, Failure> {
     for _ in 0..LEVEL_POLLS {
         let status = connection.status(StatusRequest {}).await?;
         let levels = status.nodes.iter().filter_map(|node| node.feature_level);
-        let is_rising = levels.min().is_some_and(|min| min >= ROW_CHANGES_LEVEL);
-        if status.feature_level >= ROW_CHANGES_LEVEL || !is_rising {
-            return Ok(status.feature_level >= ROW_CHANGES_LEVEL);
+        let is_rising = levels.min().is_some_and(|min| min >= level);
+        if status.feature_level >= level || !is_rising {
+            return Ok(status.feature_level >= level);
         }
         tokio::time::sleep(LEVEL_POLL_INTERVAL).await;
     }

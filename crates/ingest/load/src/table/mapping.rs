@@ -66,7 +66,11 @@ pub(crate) fn digest(scan: &Scan, target: &Target, plan: &FilePlan, null_clears:
         .iter()
         .map(|(id, column)| (id.as_str(), column.as_str()));
     // Priorities may change, and do not change what a row says.
-    let ids: BTreeSet<_> = ids.collect();
+    let mut ids: BTreeSet<_> = ids.collect();
+    // A file that was loaded before the table gained an identifier must still be recognized.
+    for (id, column) in &target.added_identifiers {
+        ids.remove(&(id.as_str(), column.as_str()));
+    }
     // Whether the table has a partition's column does not change which rows are loaded.
     let columns = plan.columns.iter();
     let columns = columns.filter(|c| !scan.partition_values.contains_key(&c.name));

@@ -15,5 +15,7 @@ pub(super) mod normalization;
 pub(super) mod plan;
 pub(super) mod row_key;
 pub(super) mod schema;
+pub(super) mod sensitivity;
 mod tally;
 pub(super) mod target;
+pub(super) mod widen;

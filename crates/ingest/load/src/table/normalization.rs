@@ -169,6 +169,20 @@ pub(crate) fn priority_notes(table: &TableSchema, known: &[IdentifierType]) -> V
     notes.collect()
 }
 
+/// Proposes `unique` for a table's strongest type, if it is new and weaker ones can merge it.
+pub(crate) fn uniqueness_note(table: &TableSchema, known: &[IdentifierType]) -> Option<String> {
+    let ((name, _), weaker) = table.identifiers.split_first()?;
+    let (other, _) = weaker.last()?;
+    let is_new = known.iter().all(|known| known.name != name.as_str());
+    is_new.then(|| {
+        format!(
+            "different `{name}` values that share one `{other}` become one person; if a person has \
+             only one `{name}`, add `unique: true` to that identifier type, and run `tagma \
+             identity re-resolve`"
+        )
+    })
+}
+
 fn find<'o>(options: &'o LoadOptions, identifier: &Name) -> Option<&'o Normalization> {
     let mut comparisons = options.comparisons.iter();
     comparisons.find(|comparison| comparison.identifier == *identifier)

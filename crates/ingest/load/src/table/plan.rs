@@ -204,7 +204,9 @@ pub(crate) fn check_deletions(
     if is_stored || scan.columns.iter().all(|column| column.name != *DELETED) {
         return Ok(());
     }
-    let remedy = if table.is_some_and(|table| table.kind == TableKind::Events) {
+    let remedy = if options.rejects_deletions {
+        "this upload may only add rows: deleting requires the `load` permission"
+    } else if table.is_some_and(|table| table.kind == TableKind::Events) {
         "an events table cannot delete rows: use a table of kind keyed or attributes, or --rename \
          or --exclude the column"
     } else if options.mode == LoadMode::Delete {

@@ -81,6 +81,7 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
         decimal_mark: None,
         date_order: None,
         max_age: None,
+        widen: Default::default(),
         outcome_filter: None,
     })
 }
@@ -271,7 +272,17 @@ pub(crate) fn doubts(options: &LoadOptions, scan: &Scan) -> Vec<String> {
                     "{doubt}; use --type {name}=TYPE to store such rows as dead letters instead"
                 )
             }
-            (None, None) => continue,
+            (None, None) => {
+                let Some(serials) = column.serial_dates() else {
+                    continue;
+                };
+                let time = if inferred == Some(ColumnType::Int) {
+                    "date"
+                } else {
+                    "timestamp"
+                };
+                format!("{serials}; if so, create the table with --type {name}={time}")
+            }
         };
         doubts.push(format!("`{}`: column `{name}` {told}", scan.file.display()));
     }

@@ -1,5 +1,6 @@
 //! The looks of a column's values, counted, and the type that holds them all.
 
+use tagma_cells::{ROUNDED_EXPONENT_MIN, exact_number};
 use tagma_core::{Diagnostic, Message, message, schema::ColumnType};
 
 use super::{column_type, look::Look};
@@ -11,8 +12,6 @@ const DECIMAL_DIGITS: u32 = 18;
 const DECIMAL_DIGITS_MAX: u32 = 38;
 /// Digits that a float always holds exactly.
 const FLOAT_DIGITS: u32 = 15;
-/// Spreadsheets write numbers with an exponent from this one on, and drop their last digits.
-const ROUNDED_EXPONENT_MIN: u32 = 11;
 /// Whole numbers of this length look like phone numbers or IDs.
 const LONG_CODE_DIGITS: u32 = 10;
 /// Whole numbers that all have the same length, of at least this, look like postcodes or IDs.
@@ -42,6 +41,29 @@ pub(crate) struct Guess {
     accepts_text: bool,
 }
 
+/// The decimal places of a column's numbers, apart from those with too many to widen it for.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct DecimalPlaces {
+    /// Without trailing zeros.
+    pub(crate) needed: u8,
+    /// With them, as a new table would have.
+    pub(crate) written: u8,
+}
+
+impl DecimalPlaces {
+    fn see(&mut self, value: &str, scale: u32) {
+        let digits = value.chars().rev().skip_while(|c| !c.is_numeric());
+        let zeros = digits.take_while(|c| *c == '0').count() as u32;
+        let needed = scale.saturating_sub(zeros);
+        if needed <= u32::from(ColumnType::WIDENED_SCALE_MAX) {
+            self.needed = self.needed.max(needed as u8);
+        }
+        if scale <= DECIMAL_SCALE_MAX {
+            self.written = self.written.max(scale as u8);
+        }
+    }
+}
+
 /// Values of one look.
 #[derive(Debug, Clone, Default)]
 struct Seen {
@@ -61,6 +83,7 @@ pub(super) struct Tally {
     texts: Seen,
     integer_digits: u32,
     scale: u32,
+    pub(super) places: DecimalPlaces,
     /// The digits of the shortest whole number.
     shortest_int: Option<u32>,
     has_nonzero_int: bool,
@@ -91,6 +114,13 @@ impl Tally {
         }
         if let Look::Decimal { scale, .. } = look {
             self.scale = self.scale.max(scale);
+            if scale > u32::from(self.places.needed) {
+                self.places.see(value, scale);
+            }
+        } else if look == Look::Float
+            && let Some(number) = exact_number(&value.replace(',', "."))
+        {
+            self.places.see(&number.to_string(), number.scale().into());
         }
         match look {
             Look::Int { digits } => {
@@ -123,6 +153,8 @@ impl Tally {
     pub(super) fn merge(&mut self, other: &Self) {
         self.integer_digits = self.integer_digits.max(other.integer_digits);
         self.scale = self.scale.max(other.scale);
+        self.places.needed = self.places.needed.max(other.places.needed);
+        self.places.written = self.places.written.max(other.places.written);
         let shortest = self.shortest_int.into_iter().chain(other.shortest_int);
         self.shortest_int = shortest.min();
         self.has_text_with_digits |= other.has_text_with_digits;
@@ -150,6 +182,7 @@ impl Tally {
     /// Likewise for numbers with decimals.
     pub(super) fn clear_decimals(&mut self) {
         (self.decimals, self.scale) = (Seen::default(), 0);
+        self.places = DecimalPlaces::default();
     }
 
     pub(super) fn count(&self) -> u64 {
@@ -382,6 +415,11 @@ impl Guess {
             has_long_numbers: false,
             accepts_text: false,
         }
+    }
+
+    /// Whether the largest number has five digits, as the serial number of a date has.
+    pub(crate) fn has_five_digits(self) -> bool {
+        self.integer_digits == 5 && self.column_type != ColumnType::Text
     }
 
     /// The same guess for a column that another file can make text.

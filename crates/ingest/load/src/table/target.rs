@@ -76,6 +76,11 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
         decimal_mark: DecimalMark::named(&table.decimal_mark),
         date_order: tagma_cells::DateOrder::named(&table.date_order),
         max_age: table.max_age.parse().ok(),
+        widen: table
+            .widen
+            .iter()
+            .map(|column| name(column))
+            .collect::<Result<_, _>>()?,
         outcome_filter: None,
         columns,
         time: optional(&table.time)?,
@@ -98,11 +103,20 @@ pub(crate) fn first_types(table: &Table) -> FirstTypes {
         .collect()
 }
 
+/// The types and columns of the identifiers that the table gained after it was created.
+pub(crate) fn added_identifiers(table: &Table) -> Vec<(String, String)> {
+    let added = table.identifiers.iter().filter(|id| id.added);
+    added
+        .map(|id| (id.r#type.clone(), id.column.clone()))
+        .collect()
+}
+
 /// A table that rows go to, and the types by which its loads are known.
 #[derive(Debug, Clone)]
 pub(crate) struct Target {
     pub(crate) table: TableSchema,
     pub(crate) first_types: FirstTypes,
+    pub(crate) added_identifiers: Vec<(String, String)>,
 }
 
 /// Checks that the flags agree with a table that exists.

@@ -23,6 +23,7 @@ fn listed() -> Table {
             r#type: "phone".to_owned(),
             column: "mobile".to_owned(),
             display_name: String::new(),
+            added: false,
         }],
         timezone: String::new(),
         ..Table::default()

@@ -205,6 +205,7 @@ fn replacement_message(replacement: &Replacement) -> ReplaceTableResponse {
         total: replacement.total,
         rejected: replacement.rejected,
         was_replaced: replacement.already_replaced,
+        kept: replacement.kept,
     }
 }
 

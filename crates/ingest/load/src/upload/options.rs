@@ -142,6 +142,7 @@ pub(super) fn target_options(target: &UploadTarget) -> Result<LoadOptions, Failu
             KeyScope::named(text).ok_or("expected table or person")
         })?,
         mode: mode(target)?,
+        rejects_deletions: target.reject_deletions,
         finds_duplicates: true,
         ..LoadOptions::new(table)
     };

@@ -220,6 +220,7 @@ fn column((column, (count, distinct)): (&ScannedColumn, &(u64, HashSet<u64>))) -
         r#type: column_type::print(inferred.unwrap_or(ColumnType::Text)),
         value_count: *count,
         distinct_count: distinct.len() as u64,
+        looks_sensitive: column.looks_sensitive(),
     }
 }
 
@@ -227,7 +228,11 @@ fn notes(scan: &Scan) -> Vec<Message> {
     let mut notes = [scan.decisions.clone(), scan.notes.clone()].concat();
     for column in &scan.columns {
         let name = &column.name;
-        let decision = column.decision.iter();
+        let decision = column
+            .decision
+            .clone()
+            .into_iter()
+            .chain(column.serial_dates());
         notes.extend(decision.map(|decision| {
             message!(
                 "column_note",

@@ -9,6 +9,15 @@ use tonic::metadata::AsciiMetadataValue;
 use super::{Connection, Endpoints};
 use crate::Failure;
 
+impl Clone for Connection {
+    fn clone(&self) -> Self {
+        Self {
+            authorization: self.authorization.clone(),
+            ..self.without_token()
+        }
+    }
+}
+
 impl Connection {
     /// A connection to one of `endpoints`, comma-separated URLs; nothing is opened yet. `https://`
     /// endpoints are verified against the system's CAs. Each call may take `request_timeout`,

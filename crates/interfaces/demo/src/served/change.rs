@@ -6,7 +6,7 @@ use tagma_proto::pb::catalog::v1::{ListChangesRequest, SaveChangeRequest, Source
 
 use super::documents::refreshing_tag_files;
 
-const TITLE: &str = "沉睡门槛改为 150 天 Dormant after 150 days instead of 180";
+const TITLE: &str = "沉睡门槛改为 150 天 | Dormant after 150 days instead of 180";
 
 /// Submits the demo's change request for review, unless it exists. A review needs a second user,
 /// so without authentication it is saved as a draft, which a visitor can publish.

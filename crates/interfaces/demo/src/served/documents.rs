@@ -29,7 +29,8 @@ pub(super) const LIVE_TAGS: [&str; 4] = [
 
 /// Applies everything that the history needs. `today` dates the promotion of a neglected tag.
 pub(crate) async fn define(connection: &Connection, today: i32) -> Result<(), Failure> {
-    let mut files = example(|name| name == "identifiers.yaml" || name == "tables.yaml");
+    let mut files =
+        example(|name| matches!(name, "identifiers.yaml" | "tables.yaml" | "events.yaml"));
     files.extend(tag_files());
     files.push(neglected_tags(today));
     apply(connection, files).await?;

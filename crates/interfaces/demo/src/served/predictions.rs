@@ -73,10 +73,10 @@ pub(super) fn files(start: i32) -> Vec<SourceFile> {
     let mut files = example(|name| name == "templates.yaml");
     for file in &mut files {
         for next in [
-            "她是谁 Customer details\n    tags: [gender, age_band, city, skin",
+            "她是谁 | Customer details\n    tags: [gender, age_band, city, skin",
             "从哪里来",
         ] {
-            let section = format!("预测 Predictions\n    tags: [{tags}]\n  - heading: {next}");
+            let section = format!("预测 | Predictions\n    tags: [{tags}]\n  - heading: {next}");
             file.text = file.text.replace(next, &section);
         }
     }

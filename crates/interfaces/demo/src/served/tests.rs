@@ -121,7 +121,7 @@ async fn activity_is_steady_and_related_treatments_go_together() {
 fn the_documents_are_valid_and_the_change_moves_one_threshold() {
     let example = |wanted| DEFINITIONS.iter().find(|file| file.0 == wanted).unwrap().1;
     let tags = |text: &str| {
-        let text = format!("{text}\n---\n{}", example("tables.yaml"));
+        let text = [text, example("tables.yaml"), example("events.yaml")].join("\n---\n");
         let parsed = parse_documents(&text, "tags.yaml").unwrap().into_iter();
         Vec::from_iter(parsed.filter_map(|document| match document {
             Document::Tag(tag) => Some(tag),
@@ -145,7 +145,7 @@ fn the_documents_are_valid_and_the_change_moves_one_threshold() {
     assert!(names.any(|name| name == documents::OUTDATED_TAG));
 
     let files = predictions::files(TODAY);
-    assert_eq!(files[0].text.matches("预测 Predictions").count(), 2);
+    assert_eq!(files[0].text.matches("预测 | Predictions").count(), 2);
     let counts = Vec::from_iter(files.iter().map(|file| tags(&file.text).len()));
     assert_eq!(counts, [0, 4]);
 

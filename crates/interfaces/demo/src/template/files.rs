@@ -30,7 +30,8 @@ pub enum ProjectTemplate {
 
 macro_rules! files {
     ($template:literal) => {
-        files!($template: "tables.yaml", "tags.yaml", "segments.yaml", "profiles.yaml")
+        files!($template:
+            "tables.yaml", "events.yaml", "tags.yaml", "segments.yaml", "profiles.yaml")
     };
     ($template:literal: $($name:literal),+) => {
         vec![$(($name, include_str!(concat!("../../templates/", $template, "/", $name)))),+]
@@ -51,7 +52,7 @@ impl ProjectTemplate {
         }
     }
 
-    /// The identifier types, tables, tags, segments and profile templates.
+    /// The identifier types, tables, purchase, tags, segments and profile templates.
     pub fn definitions(self) -> Vec<SourceFile> {
         let files = match self {
             Self::Clinic => {

@@ -2,29 +2,25 @@
 view: revenue
 display: {zh: 销售额, en: Revenue}
 events:
-  rows: EXISTS (SELECT 1 FROM orders)
-  measure: sum
-  column: amount
+  metrics: [product_order.sales, product_order.net_sales]
   days: 30
   compare: true
 ---
 view: revenue_by_category
 display: {zh: 各品类每周销售额, en: Weekly revenue by category}
 events:
-  rows: EXISTS (SELECT 1 FROM orders)
-  measure: sum
-  column: amount
+  metrics: [product_order.sales]
   period: week
   periods: 12
   split_column: category
 ---
 view: buyers
 display: {zh: 每周下单人数, en: Weekly buyers}
-events: {rows: EXISTS (SELECT 1 FROM orders), measure: people, period: week, periods: 12}
+events: {metrics: [product_order.buyers], period: week, periods: 12}
 ---
 view: repurchase
 display: {zh: 复购, en: Repeat purchases}
-retention: {first: EXISTS (SELECT 1 FROM orders), period: month, periods: 6}
+retention: {first: EXISTS (SELECT 1 FROM product_order), period: month, periods: 6}
 ---
 view: beauty_dashboard
 display: {zh: 美妆经营看板, en: Beauty performance}

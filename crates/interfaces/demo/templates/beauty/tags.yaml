@@ -78,7 +78,7 @@ level: derived
 category: 偏好
 owner: data
 refresh: on_load
-preference: {table: orders, column: category, amount: amount}
+preference: {table: product_order, column: category, amount: net_amount}
 ---
 tag: viewed_products
 display: {zh: 常看商品, en: Viewed products}
@@ -100,12 +100,12 @@ aggregate: {table: product_views, days: 60, function: count, include_zero: true}
 ---
 tag: spend_365d
 display: {zh: 近一年消费, en: Spend in 365 days}
-description: 订单金额之和。The sum of order amounts.
+description: 扣除退款后的订单金额。Order amounts after refunds.
 level: derived
 category: 消费
 owner: data
 refresh: on_load
-aggregate: {table: orders, days: 365, function: sum, column: amount, include_zero: true}
+aggregate: {table: product_order, days: 365, function: sum, column: net_amount, include_zero: true}
 ---
 tag: days_since_order
 display: {zh: 距上次下单天数, en: Days since last order}
@@ -114,7 +114,7 @@ level: derived
 category: 消费
 owner: data
 refresh: on_load
-last: {table: orders, value: days_since}
+last: {table: product_order, value: days_since}
 ---
 tag: next_products
 display: {zh: 推荐商品, en: Next best products}
@@ -123,7 +123,7 @@ level: business
 category: 推荐
 owner: marketing
 schedule: '0 3 * * *'
-recommend: {table: orders, column: product, top: 3, tags: [skin_type, skin_concern]}
+recommend: {table: product_order, column: product, top: 3, tags: [skin_type, skin_concern]}
 ---
 tag: next_product_pitch
 display: {zh: 推荐语, en: Recommendation text}
@@ -133,7 +133,7 @@ category: 推荐
 owner: marketing
 schedule: '0 3 * * *'
 recommend:
-  table: orders
+  table: product_order
   column: product
   tags: [skin_type, skin_concern]
   reasons:
@@ -159,7 +159,7 @@ level: business
 category: 预测
 owner: marketing
 schedule: '0 3 * * *'
-predict: {table: orders, horizon: 60}
+predict: {table: product_order, horizon: 60}
 ---
 tag: predicted_churn
 display: {zh: 流失预警（预测）, en: Predicted churn}
@@ -168,7 +168,7 @@ level: business
 category: 预测
 owner: marketing
 schedule: '0 3 * * *'
-predict: {table: orders, horizon: 90, negate: true, eligible: {table: orders, days: 365}}
+predict: {table: product_order, horizon: 90, negate: true, eligible: {table: product_order, days: 365}}
 ---
 # It has no values until the campaign has run, with 50 buyers in its hold-out alone.
 tag: predicted_sensitivity
@@ -178,4 +178,4 @@ level: business
 category: 预测
 owner: marketing
 schedule: '0 3 * * *'
-uplift: {table: orders, horizon: 14, campaign: recommend_products}
+uplift: {table: product_order, horizon: 14, campaign: recommend_products}

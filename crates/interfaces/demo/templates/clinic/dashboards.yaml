@@ -2,18 +2,14 @@
 view: treatment_revenue
 display: {zh: 治疗收入, en: Treatment revenue}
 events:
-  rows: EXISTS (SELECT 1 FROM visits WHERE event = 'treatment')
-  measure: sum
-  column: amount
+  metrics: [purchase.sales, purchase.net_sales]
   days: 30
   compare: true
 ---
 view: revenue_by_category
 display: {zh: 各类项目每周收入, en: Weekly revenue by category}
 events:
-  rows: EXISTS (SELECT 1 FROM visits WHERE event = 'treatment')
-  measure: sum
-  column: amount
+  metrics: [purchase.sales]
   period: week
   periods: 12
   split_column: category
@@ -28,7 +24,7 @@ funnel: >-
 view: repeat_treatments
 display: {zh: 复诊留存, en: Repeat treatments}
 retention:
-  first: EXISTS (SELECT 1 FROM visits WHERE event = 'treatment')
+  first: EXISTS (SELECT 1 FROM purchase)
   period: month
   periods: 6
 ---

@@ -6,7 +6,7 @@ level: business
 category: 客户运营/生命周期
 owner: growth-data
 schedule: '0 3 * * *'
-predict: {table: visits, event: treatment, horizon: 60}
+predict: {table: purchase, horizon: 60}
 ---
 tag: predicted_churn
 display: {zh: 流失预警（预测）, en: Predicted churn}
@@ -16,8 +16,7 @@ category: 客户运营/流失
 owner: growth-data
 schedule: '0 3 * * *'
 predict:
-  table: visits
-  event: treatment
+  table: purchase
   horizon: 90
   negate: true
-  eligible: {table: visits, event: treatment, days: 365}
+  eligible: {table: purchase, days: 365}

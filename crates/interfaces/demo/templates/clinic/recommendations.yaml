@@ -6,7 +6,7 @@ level: business
 category: 项目/推荐
 owner: marketing
 schedule: '0 3 * * *'
-recommend: {table: visits, event: treatment, column: project, top: 3, tags: [gender, age_band]}
+recommend: {table: purchase, column: project, top: 3, tags: [gender, age_band]}
 ---
 tag: next_treatment_pitch
 display: {zh: 推荐语, en: Recommendation text}
@@ -16,8 +16,7 @@ category: 项目/推荐
 owner: marketing
 schedule: '0 3 * * *'
 recommend:
-  table: visits
-  event: treatment
+  table: purchase
   column: project
   tags: [gender, age_band]
   reasons:

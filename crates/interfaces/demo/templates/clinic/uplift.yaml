@@ -7,4 +7,4 @@ level: business
 category: 客户运营/营销
 owner: growth-data
 schedule: '0 3 * * *'
-uplift: {table: visits, event: treatment, horizon: 14, campaign: wake_up}
+uplift: {table: purchase, horizon: 14, campaign: wake_up}

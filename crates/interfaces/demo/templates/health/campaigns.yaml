@@ -1,21 +1,21 @@
 # The sandbox channel sends nothing. Campaigns are drafts until you start them.
 # Campaign names and task texts are visible below the `sensitive` clearance, so they name no finding.
 channel: sandbox
-title: 沙盒 Sandbox
+title: 沙盒 | Sandbox
 kind: sandbox
 ---
 campaign: annual_package
-title: 年度套餐推荐 Annual package
+title: 年度套餐推荐 | Annual package
 audience: segment('checkup_due') AND marketing_consent
 start: {once: true}
 holdout: 10
-goal: {table: orders, value: amount, within: 30d}
+goal: {table: package_order, within: 30d}
 steps:
   - send: {channel: sandbox, content: {text: "又到年度体检的时间了，为您推荐「{{ next_package }}」。"}}
 ---
 # Risk alerts for the current members of the segment.
 campaign: member_care
-title: 会员关怀 Member care
+title: 会员关怀 | Member care
 audience: segment('high_risk')
 start: {once: true}
 steps:
@@ -24,7 +24,7 @@ steps:
 ---
 # The same for each person who enters it later.
 campaign: ongoing_care
-title: 持续关怀 Ongoing care
+title: 持续关怀 | Ongoing care
 start: {enters: high_risk}
 reentry: 90d
 steps:

@@ -3,9 +3,7 @@
 view: revenue
 display: {zh: 每月销售额, en: Monthly revenue}
 events:
-  rows: EXISTS (SELECT 1 FROM orders)
-  measure: sum
-  column: amount
+  metrics: [package_order.sales, package_order.net_sales]
   period: month
   periods: 12
   compare: true
@@ -13,9 +11,7 @@ events:
 view: revenue_by_package
 display: {zh: 各套餐每月销售额, en: Monthly revenue by package}
 events:
-  rows: EXISTS (SELECT 1 FROM orders)
-  measure: sum
-  column: amount
+  metrics: [package_order.sales]
   period: month
   periods: 12
   split_column: package

@@ -255,7 +255,7 @@ category: 推荐
 owner: marketing
 schedule: '0 3 * * *'
 recommend:
-  table: orders
+  table: package_order
   column: package
   include_bought: true
   tags: [pressure_band, glucose_band, weight_band, activity_level]
@@ -267,7 +267,7 @@ level: business
 category: 预测
 owner: marketing
 schedule: '0 3 * * *'
-predict: {table: orders, horizon: 180}
+predict: {table: package_order, horizon: 180}
 ---
 tag: predicted_churn
 display: {zh: 流失预警（预测）, en: Predicted churn}
@@ -286,4 +286,4 @@ level: business
 category: 预测
 owner: marketing
 schedule: '0 3 * * *'
-uplift: {table: orders, horizon: 30, campaign: annual_package}
+uplift: {table: package_order, horizon: 30, campaign: annual_package}

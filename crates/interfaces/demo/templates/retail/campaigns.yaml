@@ -1,14 +1,14 @@
 # The sandbox channel sends nothing. Campaigns are drafts until you start them.
 channel: sandbox
-title: 沙盒 Sandbox
+title: 沙盒 | Sandbox
 kind: sandbox
 ---
 campaign: follow_up
-title: 高价值会员跟进 High-value follow-up
+title: 高价值会员跟进 | High-value follow-up
 audience: segment('high_value_lapsing') AND marketing_consent
 start: {once: true}
 holdout: 10
-goal: {table: store_sales, value: amount, within: 14d}
+goal: {table: retail_order, where: "source = 'store_sales'", within: 14d}
 steps:
   - send: {channel: sandbox, content: {text: "{{ home_store }}为您留了一份会员礼，欢迎到店领取。"}}
   - task:
@@ -18,10 +18,10 @@ steps:
       due: 3d
 ---
 campaign: online_to_store
-title: 线上引流到店 Online to store
+title: 线上引流到店 | Online to store
 audience: segment('online_only') AND marketing_consent
 start: {once: true}
 holdout: 10
-goal: {table: store_sales, value: amount, within: 14d}
+goal: {table: retail_order, where: "source = 'store_sales'", within: 14d}
 steps:
   - send: {channel: sandbox, content: {text: "到{{ home_store }}选购{{ online_interest | default('任意') }}商品，享九折。"}}

@@ -1,19 +1,16 @@
 # Saved analyses, and a dashboard of them. Apply this file with or after the campaigns.
-view: store_revenue
-display: {zh: 门店销售额, en: Store revenue}
+view: retail_revenue
+display: {zh: 销售额, en: Revenue}
 events:
-  rows: EXISTS (SELECT 1 FROM store_sales)
-  measure: sum
-  column: amount
+  metrics: [retail_order.sales, retail_order.net_sales]
   days: 30
   compare: true
 ---
 view: revenue_by_store
 display: {zh: 各门店每周销售额, en: Weekly revenue by store}
 events:
-  rows: EXISTS (SELECT 1 FROM store_sales)
-  measure: sum
-  column: amount
+  rows: EXISTS (SELECT 1 FROM retail_order WHERE source = 'store_sales')
+  metrics: [retail_order.sales]
   period: week
   periods: 12
   split_column: store
@@ -26,7 +23,10 @@ funnel: >-
 ---
 view: store_repurchase
 display: {zh: 门店复购, en: Repeat purchases in stores}
-retention: {first: EXISTS (SELECT 1 FROM store_sales), period: month, periods: 6}
+retention:
+  first: EXISTS (SELECT 1 FROM retail_order WHERE source = 'store_sales')
+  period: month
+  periods: 6
 ---
 view: retail_dashboard
 display: {zh: 零售经营看板, en: Retail performance}
@@ -34,7 +34,7 @@ tiles:
   - {segment: high_value, width: 4}
   - {segment: high_value_lapsing, width: 4}
   - {segment: online_only, width: 4}
-  - {view: store_revenue}
+  - {view: retail_revenue}
   - {view: revenue_by_store}
   - {view: online_conversion}
   - {view: store_repurchase}

@@ -39,12 +39,12 @@ source: members.joined_on
 ---
 tag: store_spend
 display: {zh: 门店消费, en: Store spend}
-description: 近一年的门店消费。Spend in stores in 365 days.
+description: 近一年的门店消费，已扣除退款。Spend in stores in 365 days, after refunds.
 level: derived
 category: 门店
 owner: data
 refresh: on_load
-aggregate: {table: store_sales, days: 365, function: sum, column: amount, include_zero: true}
+aggregate: {table: retail_order, where: "source = 'store_sales'", days: 365, function: sum, column: net_amount, include_zero: true}
 ---
 tag: store_rfm
 display: {zh: 门店RFM, en: Store RFM}
@@ -53,16 +53,16 @@ level: business
 category: 门店
 owner: marketing
 refresh: on_load
-rfm: {table: store_sales, days: 365, amount: amount}
+rfm: {table: retail_order, where: "source = 'store_sales'", days: 365, amount: net_amount}
 ---
 tag: online_spend
 display: {zh: 线上消费, en: Online spend}
-description: 近一年的线上订单金额。Online orders in 365 days.
+description: 近一年的线上订单金额，已扣除退款。Online orders in 365 days, after refunds.
 level: derived
 category: 线上
 owner: data
 refresh: on_load
-aggregate: {table: online_events, event: order, days: 365, function: sum, column: amount, include_zero: true}
+aggregate: {table: retail_order, where: "source = 'online_events'", days: 365, function: sum, column: net_amount, include_zero: true}
 ---
 tag: online_interest
 display: {zh: 线上兴趣, en: Online interest}
@@ -75,17 +75,12 @@ preference: {table: online_events, event: [view, cart], days: 30, column: catego
 ---
 tag: total_spend
 display: {zh: 全渠道消费, en: Total spend}
-description: 门店与线上消费之和。Store spend plus online spend.
+description: 近一年各渠道的消费，已扣除退款。Spend in all channels in 365 days, after refunds.
 level: derived
 category: 全渠道
 owner: data
 refresh: on_load
-kind: decimal(18,2)
-sql: |
-  SELECT oneid, round(sum(spend), 2) AS value FROM (
-    SELECT oneid, store_spend AS spend FROM people
-    UNION ALL SELECT oneid, online_spend AS spend FROM people
-  ) GROUP BY oneid
+aggregate: {table: retail_order, days: 365, function: sum, column: net_amount, include_zero: true}
 ---
 tag: days_since_purchase
 display: {zh: 距上次购买天数, en: Days since last purchase}
@@ -94,12 +89,7 @@ level: derived
 category: 全渠道
 owner: data
 refresh: on_load
-kind: int
-sql: |
-  SELECT oneid, days_between(max(ts), now()) AS value FROM (
-    SELECT oneid, ts FROM store_sales
-    UNION ALL SELECT oneid, ts FROM online_events WHERE event = 'order'
-  ) GROUP BY oneid
+last: {table: retail_order, value: days_since}
 ---
 tag: categories_bought
 display: {zh: 已购品类, en: Categories bought}
@@ -109,9 +99,7 @@ category: 全渠道
 owner: data
 refresh: on_load
 kind: set
-sql: |
-  SELECT oneid, category AS value FROM store_sales
-  UNION ALL SELECT oneid, category AS value FROM online_events WHERE event = 'order'
+sql: SELECT oneid, category AS value FROM retail_order WHERE NOT is_refund
 ---
 tag: shopping_channel
 display: {zh: 购物渠道, en: Shopping channel}
@@ -160,7 +148,7 @@ level: business
 category: 门店
 owner: marketing
 schedule: '0 3 * * *'
-recommend: {table: store_sales, column: category, tags: [online_interest]}
+recommend: {table: retail_order, where: "source = 'store_sales'", column: category, tags: [online_interest]}
 ---
 tag: predicted_potential
 display: {zh: 高潜（预测）, en: Predicted potential}
@@ -169,7 +157,7 @@ level: business
 category: 预测
 owner: marketing
 schedule: '0 3 * * *'
-predict: {table: store_sales, horizon: 60}
+predict: {table: retail_order, where: "source = 'store_sales'", horizon: 60}
 ---
 tag: predicted_churn
 display: {zh: 流失预警（预测）, en: Predicted churn}
@@ -178,7 +166,12 @@ level: business
 category: 预测
 owner: marketing
 schedule: '0 3 * * *'
-predict: {table: store_sales, horizon: 90, negate: true, eligible: {table: store_sales, days: 365}}
+predict:
+  table: retail_order
+  where: source = 'store_sales'
+  horizon: 90
+  negate: true
+  eligible: {table: retail_order, where: "source = 'store_sales'", days: 365}
 ---
 # It has no values until the campaign has run, with 50 buyers in its hold-out alone.
 tag: predicted_sensitivity
@@ -188,4 +181,4 @@ level: business
 category: 预测
 owner: marketing
 schedule: '0 3 * * *'
-uplift: {table: store_sales, horizon: 14, campaign: follow_up}
+uplift: {table: retail_order, where: "source = 'store_sales'", horizon: 14, campaign: follow_up}

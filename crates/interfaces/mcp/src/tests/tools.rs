@@ -6,7 +6,10 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tagma_core::{schema::Name, segment::parse};
 use tagma_proto::pb::{
-    catalog::v1::{ApplyRequest, ApplyResponse, ListTablesRequest, ListTablesResponse},
+    catalog::v1::{
+        ApplyRequest, ApplyResponse, ListBusinessEventsRequest, ListTablesRequest,
+        ListTablesResponse,
+    },
     delivery::v1::{
         Delivery, GetDeliveryRequest, GetDeliveryResponse, GetReportRequest, GetReportResponse,
         PeopleNumber, ReportRow,
@@ -30,7 +33,10 @@ fn tag(name: &str, chinese: &str, description: &str) -> Tag {
 }
 
 fn with_tags(tags: Vec<Tag>) -> FakeApi {
-    FakeApi::default().on(move |_: &ListRequest| ListResponse { tags: tags.clone() })
+    let api = FakeApi::default();
+    let api = api.on(|_: &ListBusinessEventsRequest| Default::default());
+    let api = api.on(|_: &ListTablesRequest| ListTablesResponse::default());
+    api.on(move |_: &ListRequest| ListResponse { tags: tags.clone() })
 }
 
 /// Serves these values, most common first, as the coordinator searches them.
@@ -171,7 +177,6 @@ async fn a_common_name_is_withheld_from_copies_and_from_layers() {
     });
     let api = with_tags(vec![name, copy, tag("city", "城市", "")]);
     let api = with_values(api, "copy", vec![("王伟".to_owned(), 300)]);
-    let api = api.on(|_: &ListTablesRequest| ListTablesResponse::default());
     let api = api.on(|request: &GetDeliveryRequest| GetDeliveryResponse {
         delivery: Some(Delivery {
             json: json!({"layer": request.id}).to_string(),

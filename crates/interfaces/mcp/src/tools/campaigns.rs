@@ -72,6 +72,7 @@ async fn campaign_report(call: &ToolCall<'_>) -> Result<Value> {
     let request = GetReportRequest {
         campaign: call.arguments.text("campaign").to_owned(),
         delivery: call.arguments.text("delivery").to_owned(),
+        ..GetReportRequest::default()
     };
     if request.campaign.is_empty() == request.delivery.is_empty() {
         let rule = "give either `campaign` or `delivery`, as list_campaigns returns them";
@@ -97,6 +98,9 @@ async fn campaign_report(call: &ToolCall<'_>) -> Result<Value> {
     });
     let tests = report.comparisons.iter();
     let tests = tests.map(|comparison| test(call, &report, comparison));
+    for notice in &report.event_notices {
+        call.warn(notice.warnings.iter().cloned());
+    }
     Ok(json!({
         "is_final": report.is_final,
         "simulated": report.simulated,
@@ -160,6 +164,8 @@ fn results(report: &GetReportResponse, row: &ReportRow) -> Value {
         "conversion_rate": report.has_goal.then_some(rounded(row.conversion_rate)),
         "uplift": uplift,
         "revenue": report.has_revenue.then_some(rounded(row.revenue)),
+        "paid_revenue": report.has_amounts.then_some(rounded(row.paid_revenue)),
+        "net_revenue": report.has_amounts.then_some(rounded(row.net_revenue)),
         "incremental_revenue": row.incremental_revenue.as_ref().map(interval),
         "cost": rounded(row.cost),
         "return_on_cost": row.return_on_cost.as_ref().map(interval),

@@ -10,7 +10,7 @@ use tagma_proto::pb::{
     segment::v1::{CountManyRequest, DateUnit, ReadAt, SegmentInput, segment_input},
 };
 
-use super::insights::AUDIENCE;
+use super::{insights::AUDIENCE, list_events};
 use crate::{
     call::{Result, ToolCall, invalid, present},
     disclosure::Disclosure,
@@ -20,13 +20,19 @@ use crate::{
 
 pub(super) const ANALYZE_EVENTS: ToolSpec = ToolSpec {
     name: "analyze_events",
-    description: "Measures the rows of a table over time, such as revenue by week and store. The \
+    description: "Computes a metric, or measures the rows of a table or business event, over \
+        time, such as sales by week and store. Prefer a metric for sales, orders and buyers. The \
         default range is the last 30 days, 12 weeks or 12 months. Numbers are exact decimals in \
         strings. With a split, each period's `groups` follow the order of the result's `groups`.",
     parameters: &[
         parameter(
+            "metric",
+            Kind::Text,
+            "A metric from describe_tables, such as purchase.sales. `rows` is then optional.",
+        ),
+        parameter(
             "rows",
-            Kind::RequiredText,
+            Kind::Text,
             "The rows as one EXISTS, such as: EXISTS (SELECT 1 FROM events WHERE event = 'pay')",
         ),
         parameter(
@@ -61,6 +67,12 @@ pub(super) const ANALYZE_EVENTS: ToolSpec = ToolSpec {
 };
 
 async fn analyze_events(call: &ToolCall<'_>) -> Result<Value> {
+    if ["metric", "rows"]
+        .iter()
+        .all(|name| call.arguments.text(name).trim().is_empty())
+    {
+        return Err(invalid("`metric` or `rows` is required".to_owned()));
+    }
     check_measured_column(call).await?;
     let request = AnalyzeEventsRequest {
         query: Some(query(call)),
@@ -87,33 +99,42 @@ async fn analyze_events(call: &ToolCall<'_>) -> Result<Value> {
     }
     let groups: Vec<Value> = groups.into_iter().map(described).collect();
     Ok(json!({
+        "definition": response.metrics.first().map(|metric| &metric.sentence),
         "timezone": response.timezone,
         "range": days(response.range.as_ref()),
         "total": total(all.current.as_ref()),
         "previous_range": days(response.previous_range.as_ref()),
         "previous_total": total(all.previous.as_ref()),
+        "data_ends": response.coverage.as_ref().map(|data| &data.to),
+        "comparable": response.coverage.as_ref().map(|data| data.comparable),
         "groups": (!groups.is_empty()).then_some(groups),
         "periods": periods,
     }))
 }
 
-/// The column that an argument names, paired with each table of `rows`, to which it may belong.
-fn possible_columns(call: &ToolCall<'_>, argument: &str) -> Result<Vec<(Name, Name)>> {
+/// The column that an argument names, paired with each table or event to which it may belong.
+async fn possible_columns(call: &ToolCall<'_>, argument: &str) -> Result<Vec<(String, Name)>> {
     let text = call.arguments.text(argument).trim();
     if text.is_empty() {
         return Ok(Vec::new());
     }
     let column = insight::EventQuery::parse_column(text);
     let column = column.map_err(|problem| invalid(problem.to_string()))?;
+    if !call.arguments.text("metric").is_empty() {
+        let events = list_events(call).await?.events.into_iter();
+        return Ok(events
+            .map(|event| (event.name, column.name.clone()))
+            .collect());
+    }
     let rows = parse(call.arguments.text("rows"));
     let rows = rows.map_err(|error| invalid(format!("`rows`: {error}")))?;
-    let tables = rows.tables().into_iter().cloned();
+    let tables = rows.tables().into_iter().map(Name::to_string);
     Ok(tables.map(|table| (table, column.name.clone())).collect())
 }
 
 /// Rejects a column of codes, because its sum over one row is that row's code.
 async fn check_measured_column(call: &ToolCall<'_>) -> Result<()> {
-    let mut columns = possible_columns(call, "column")?;
+    let mut columns = possible_columns(call, "column").await?;
     if columns.is_empty() {
         return Ok(());
     }
@@ -133,7 +154,8 @@ fn query(call: &ToolCall<'_>) -> EventQuery {
         "people" => EventMeasure::People,
         "sum" => EventMeasure::Sum,
         "average" => EventMeasure::Average,
-        _ => EventMeasure::Count,
+        "count" => EventMeasure::Count,
+        _ => EventMeasure::Unspecified,
     };
     let period = match call.arguments.text("period") {
         "week" => DateUnit::Week,
@@ -142,6 +164,7 @@ fn query(call: &ToolCall<'_>) -> EventQuery {
     };
     EventQuery {
         rows: call.audience("rows"),
+        metrics: Vec::from_iter(present(call.arguments.text("metric")).map(str::to_owned)),
         measure: measure.into(),
         column: text("column"),
         time: text("time_column"),
@@ -167,7 +190,7 @@ async fn shown_groups<'a>(
         return Ok(rest);
     };
     let disclosure = Disclosure::load(call).await?;
-    let mut columns = possible_columns(call, "split_column")?.into_iter();
+    let mut columns = possible_columns(call, "split_column").await?.into_iter();
     if columns.any(|(table, name)| disclosure.is_personal_column(table.as_str(), name.as_str())) {
         call.note_withheld();
         return Ok(rest);
@@ -201,6 +224,7 @@ fn described(series: &EventSeries) -> Value {
     let mut group = match series.kind() {
         EventSeriesKind::Value => json!({"value": series.value}),
         EventSeriesKind::NoValue => json!({"rows": "without a value"}),
+        EventSeriesKind::NoMatch => json!({"rows": "without a match in the reference table"}),
         _ => json!({"rows": "with other values"}),
     };
     group["total"] = json!(total(series.current.as_ref()));

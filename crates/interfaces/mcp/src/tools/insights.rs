@@ -160,6 +160,7 @@ async fn compare_audiences(call: &ToolCall<'_>) -> Result<Value> {
 async fn analyze_funnel(call: &ToolCall<'_>) -> Result<Value> {
     let expressions = ["funnel", "audience"].map(|name| call.arguments.text(name));
     let request = FunnelRequest {
+        split: None,
         expression: Some(expressions[0].to_owned().into()),
         audience: call.audience("audience"),
         tags: tag_groups(call),

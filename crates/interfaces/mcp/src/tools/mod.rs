@@ -1,6 +1,7 @@
 //! The tools, one file per topic.
 
 mod audiences;
+mod business_events;
 mod campaigns;
 mod events;
 mod insights;
@@ -8,6 +9,7 @@ mod tables;
 mod tags;
 mod values;
 
+pub(crate) use self::business_events::list_events;
 use crate::parameters::ToolSpec;
 
 /// In the order in which an assistant usually needs them.

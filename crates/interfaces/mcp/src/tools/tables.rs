@@ -6,7 +6,10 @@ use tagma_proto::pb::catalog::v1::{
     Column, DescribeTableRequest, ListTablesRequest, RowSummary, Table, TableEvent,
 };
 
-use super::tags::{LIMIT, OFFSET};
+use super::{
+    business_events::{self, list_events},
+    tags::{LIMIT, OFFSET},
+};
 use crate::{
     call::{Result, ToolCall, present},
     disclosure::shows,
@@ -17,9 +20,10 @@ pub(super) const DESCRIBE_TABLES: ToolSpec = ToolSpec {
     name: "describe_tables",
     description: "Lists the tables that subqueries, funnels and event analyses can read, with the \
         names of their columns. With `table`, it returns that table's column types, time range \
-        and events.",
+        and events. It also lists business events, such as a purchase, with their metrics. Prefer \
+        them: they work wherever a table does, and exclude cancelled orders.",
     parameters: &[
-        parameter("table", Kind::Text, "Name of one table."),
+        parameter("table", Kind::Text, "Name of one table or business event."),
         LIMIT,
         OFFSET,
     ],
@@ -29,10 +33,23 @@ pub(super) const DESCRIBE_TABLES: ToolSpec = ToolSpec {
 
 async fn describe_tables(call: &ToolCall<'_>) -> Result<Value> {
     let table = call.arguments.text("table").to_owned();
+    let listed = list_events(call).await?;
+    if let Some(event) = listed
+        .events
+        .iter()
+        .find(|one| one.name == table.to_lowercase())
+    {
+        return Ok(business_events::described(event, &listed.metrics, true));
+    }
     if table.is_empty() {
         let tables = call.rpc(ListTablesRequest::default()).await?.tables;
         let tables = tables.iter().map(outline).collect();
-        return Ok(json!({"tables": call.page("tables", tables)}));
+        let mut result = json!({"tables": call.page("tables", tables)});
+        if !listed.events.is_empty() {
+            let outline = |event| business_events::described(event, &listed.metrics, false);
+            result["business_events"] = listed.events.iter().map(outline).collect();
+        }
+        return Ok(result);
     }
     let response = call.rpc(DescribeTableRequest { table, at: None }).await?;
     let table = response.table.unwrap_or_default();
@@ -61,7 +78,7 @@ fn outline(table: &Table) -> Value {
     })
 }
 
-fn described_column(column: &Column) -> Value {
+pub(super) fn described_column(column: &Column) -> Value {
     let display = if column.display.is_empty() {
         json!(present(&column.display_name))
     } else {

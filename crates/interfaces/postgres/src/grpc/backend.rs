@@ -14,8 +14,8 @@ use tagma_proto::{
             LoginRequest, LogoutRequest, WhoAmIRequest, auth_service_client::AuthServiceClient,
         },
         sql::v1::{
-            DescribeRequest, DescribeResponse, QueryRequest, QueryResponse,
-            sql_service_client::SqlServiceClient,
+            DescribeRequest, DescribeResponse, GetAccessRevisionRequest, QueryRequest,
+            QueryResponse, sql_service_client::SqlServiceClient,
         },
     },
 };
@@ -79,6 +79,20 @@ impl Backend {
             Err(error) if error.is_fatal || error.code == code::CANNOT_CONNECT_NOW => Err(error),
             _ => Ok(()),
         }
+    }
+
+    /// Fails if the caller may no longer see all rows of a query that had this access revision.
+    pub(crate) async fn check_access(&self, revision: &str) -> Result<()> {
+        let current = self
+            .sql()
+            .get_access_revision(GetAccessRevisionRequest {})
+            .await?;
+        if current.into_inner().access_revision == revision {
+            return Ok(());
+        }
+        let message = "your permissions have changed or a person was erased since the query \
+                       started: run it again";
+        Err(Error::new(code::SERIALIZATION_FAILURE, message))
     }
 
     /// Ends the connection's own login. If that fails, the login expires.

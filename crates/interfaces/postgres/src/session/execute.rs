@@ -68,6 +68,13 @@ impl Session<'_> {
         if is_local || portal.fetched > 0 {
             self.backend.check_credentials().await?;
         }
+        let started = match &prepared.statement {
+            Statement::Fetch { cursor, .. } => Some(self.portals.cursor(cursor)?),
+            _ => portal.result.as_mut(),
+        };
+        if let Some(revision) = started.and_then(|result| result.access_revision.clone()) {
+            self.backend.check_access(&revision).await?;
+        }
         let tag = match &prepared.statement {
             Statement::Empty => {
                 self.send(&Response::EmptyQueryResponse(EmptyQueryResponse::new()));
@@ -192,7 +199,9 @@ impl Session<'_> {
                 as_of_unix_us: head.as_of_unix_us,
             });
         }
-        ResultSet::streamed(from_ipc(head.rows_ipc)?, rest)
+        let mut result = ResultSet::streamed(from_ipc(head.rows_ipc)?, rest)?;
+        result.access_revision = Some(head.access_revision);
+        Ok(result)
     }
 }
 

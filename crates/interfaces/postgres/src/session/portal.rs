@@ -21,7 +21,7 @@ const STATEMENTS_MAX: usize = 1000;
 const STATEMENT_BYTES_MAX: usize = 8 * 1024 * 1024;
 const PORTALS_MAX: usize = 32;
 
-/// How long an unused portal stays open. No erasure reaches the rows that it has read ahead.
+/// How long an unused portal stays open. The rows that it has read ahead stay in memory.
 const UNUSED_MAX: Duration = Duration::from_secs(3_600);
 
 pub(super) struct Prepared {

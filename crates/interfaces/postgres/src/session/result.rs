@@ -31,6 +31,8 @@ type Part = Result<Option<(RecordBatch, OwnedSemaphorePermit)>>;
 
 pub(super) struct ResultSet {
     pub(super) columns: Columns,
+    /// That of its query; `None` if the rows are settings.
+    pub(super) access_revision: Option<String>,
     schema: SchemaRef,
     /// The rest of the batch that is being sent.
     batch: RecordBatch,
@@ -71,6 +73,7 @@ impl ResultSet {
             schema: batch.schema(),
             batch,
             source: None,
+            access_revision: None,
         })
     }
 

@@ -118,6 +118,7 @@ impl<'a> Endpoint<'a> {
             format: format.to_owned(),
             json: json.into(),
             default_type: default_type.to_owned(),
+            project: form_field(query, "project").unwrap_or_default(),
         };
         let collected: Result<CollectResponse> = backend.unary(COLLECT, request).await;
         // SDKs retry only after 429 and server errors.

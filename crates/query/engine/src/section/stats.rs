@@ -18,6 +18,8 @@ pub struct SectionStats {
     pub top: Vec<(Value, u64)>,
     /// Sum of int and decimal, in units of the last digit.
     pub sum: Option<i128>,
+    /// People whom the writer omitted because their value does not fit. It is not in the section.
+    pub unfit: u64,
 }
 
 /// Sorts and cuts to the most frequent.

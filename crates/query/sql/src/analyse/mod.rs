@@ -7,6 +7,7 @@
 //! [`summarize`] says what a text refers to without planning it.
 
 mod clock;
+mod collation;
 mod day_end;
 mod earliest_times;
 mod error;

@@ -6,19 +6,20 @@
 use std::collections::BTreeSet;
 
 use sqlparser::ast::{
-    Distinct, ExcludeSelectItem, Expr, Function, FunctionArgumentClause, FunctionArguments,
-    GroupByExpr, Ident, JoinConstraint, JoinOperator, NamedWindowExpr, ObjectName, ObjectNamePart,
-    OrderByExpr, OrderByKind, Query, Select, SelectItem, TableFactor, TableWithJoins,
-    WildcardAdditionalOptions, WindowSpec, WindowType,
+    BinaryOperator, Distinct, ExcludeSelectItem, Expr, Function, FunctionArgumentClause,
+    FunctionArguments, GroupByExpr, Ident, JoinConstraint, JoinOperator, NamedWindowExpr,
+    ObjectName, OrderByExpr, OrderByKind, Query, Select, SelectItem, TableFactor, TableWithJoins,
+    UnaryOperator, WildcardAdditionalOptions, WindowSpec, WindowType,
 };
+use tagma_core::business_event::columns::IS_REFUND;
 use tagma_core::schema::{Name, TagDefinition};
 use tagma_core::sql_summary::SqlSummary;
 
 use super::clock::time_use;
 use crate::global::{Question, table_columns};
-use crate::guard::syntax::{as_string, normalized, plain_name};
+use crate::guard::syntax::{as_string, plain_name};
 use crate::guard::walk::{Node, Step, walk_query};
-use crate::guard::{Error, read_allowed_forms, translate_ad_hoc_query};
+use crate::guard::{Error, WithScopes, read_allowed_forms, translate_ad_hoc_query};
 use crate::session::TRAIN_MODEL;
 
 /// The summary of the SQL of a tag or a saved view; [`SqlSummary::unknown`] if it is not one query
@@ -61,23 +62,17 @@ pub(crate) fn summarize_query(query: &mut Query) -> SqlSummary {
 #[derive(Default)]
 struct Collector {
     summary: SqlSummary,
-    /// The `WITH` clause of each enclosing query.
-    scopes: Vec<WithScope>,
+    scopes: WithScopes,
     /// The addresses of the expressions that only filter, join, group or sort.
     criteria: BTreeSet<usize>,
     /// For each enclosing query and expression, whether it is part of such an expression.
     in_criterion: Vec<bool>,
+    /// The addresses of the table names whose `SELECT` excludes refund lines.
+    without_refunds: BTreeSet<usize>,
 }
 
-struct WithScope {
-    names: Vec<String>,
-    /// The subqueries that have been visited. Those of `WITH` come first, and each of their names
-    /// hides a table only after its own definition.
-    visited: usize,
-}
-
-fn address(expr: &Expr) -> usize {
-    std::ptr::from_ref(expr).addr()
+fn address<T>(node: &T) -> usize {
+    std::ptr::from_ref(node).addr()
 }
 
 fn name_of(ident: &Ident) -> Option<Name> {
@@ -90,32 +85,29 @@ fn last_name(name: &ObjectName) -> Option<Name> {
 
 impl Collector {
     fn step(&mut self, step: Step<'_>) {
+        self.scopes.follow(&step);
         match step {
             Step::Enter(Node::Query(query)) => self.enter_query(query),
             Step::Enter(Node::Select(select)) => self.enter_select(select),
-            Step::Enter(Node::Table(TableFactor::Table { name, .. })) => self.add_table(name),
+            Step::Enter(Node::Table(TableFactor::Table { name, alias, .. })) => {
+                let renames = alias
+                    .as_ref()
+                    .is_some_and(|alias| !alias.columns.is_empty());
+                self.summary.reads_unnamed_columns |= renames;
+                self.add_table(name);
+            }
             Step::Enter(Node::Table(TableFactor::NestedJoin {
                 table_with_joins, ..
             })) => self.add_joins(table_with_joins),
             Step::Enter(Node::Expr(expr)) => self.enter_expr(expr),
-            Step::Leave(Node::Expr(_)) => {
+            Step::Leave(Node::Expr(_) | Node::Query(_)) => {
                 self.in_criterion.pop();
-            }
-            Step::Leave(Node::Query(_)) => {
-                self.in_criterion.pop();
-                self.scopes.pop();
-                if let Some(outer) = self.scopes.last_mut() {
-                    outer.visited += 1;
-                }
             }
             _ => {}
         }
     }
 
     fn enter_query(&mut self, query: &Query) {
-        let with = query.with.iter().flat_map(|with| &with.cte_tables);
-        let names = with.map(|cte| normalized(&cte.alias.name)).collect();
-        self.scopes.push(WithScope { names, visited: 0 });
         self.in_criterion.push(false);
         if let Some(order) = &query.order_by
             && let OrderByKind::Expressions(keys) = &order.kind
@@ -139,9 +131,17 @@ impl Collector {
                 self.mark_window(window);
             }
         }
+        if let [TableWithJoins { relation, joins }] = select.from.as_slice()
+            && let TableFactor::Table { name, .. } = relation
+            && joins.is_empty()
+            && select.selection.as_ref().is_some_and(excludes_refunds)
+        {
+            self.without_refunds.insert(address(name));
+        }
         for from in &select.from {
             self.add_joins(from);
         }
+        self.summary.reads_unnamed_columns |= select.projection.is_empty();
         for item in &select.projection {
             if let SelectItem::Wildcard(options) | SelectItem::QualifiedWildcard(_, options) = item
             {
@@ -152,7 +152,7 @@ impl Collector {
 
     fn enter_expr(&mut self, expr: &mut Expr) {
         let in_criterion =
-            self.criteria.remove(&address(expr)) || self.in_criterion.last() == Some(&true);
+            self.criteria.remove(&address::<Expr>(expr)) || self.in_criterion.last() == Some(&true);
         self.in_criterion.push(in_criterion);
         self.summary.time = self.summary.time.join(time_use(expr));
         self.summary
@@ -191,21 +191,20 @@ impl Collector {
     }
 
     fn add_table(&mut self, name: &ObjectName) {
-        if let [ObjectNamePart::Identifier(bare)] = name.0.as_slice() {
-            let bare = normalized(bare);
-            let scopes = self.scopes.iter();
-            let mut defined = scopes.flat_map(|scope| scope.names.iter().take(scope.visited));
-            if defined.any(|own| *own == bare) {
-                return;
-            }
+        if self.scopes.defines(name) {
+            return;
         }
         self.summary.tables.extend(last_name(name));
+        if !self.without_refunds.contains(&address(name)) {
+            self.summary.tables_with_refunds.extend(last_name(name));
+        }
     }
 
     fn add_joins(&mut self, from: &TableWithJoins) {
         for join in &from.joins {
             match constraint(&join.join_operator) {
                 Some(JoinConstraint::On(condition)) => self.mark(std::slice::from_ref(condition)),
+                Some(JoinConstraint::Natural) => self.summary.reads_unnamed_columns = true,
                 Some(JoinConstraint::Using(names)) => self.add_columns(names),
                 _ => {}
             }
@@ -214,6 +213,7 @@ impl Collector {
 
     /// Adds the columns that `* EXCLUDE`, `* EXCEPT` and `* REPLACE` name.
     fn add_wildcard(&mut self, options: &WildcardAdditionalOptions) {
+        self.summary.reads_unnamed_columns = true;
         match &options.opt_exclude {
             Some(ExcludeSelectItem::Single(name)) => self.add_columns(std::slice::from_ref(name)),
             Some(ExcludeSelectItem::Multiple(names)) => self.add_columns(names),
@@ -247,6 +247,25 @@ impl Collector {
     fn mark_window(&mut self, window: &WindowSpec) {
         self.mark(&window.partition_by);
         self.mark_order(&window.order_by);
+    }
+}
+
+fn excludes_refunds(condition: &Expr) -> bool {
+    match condition {
+        Expr::Nested(inner) => excludes_refunds(inner),
+        Expr::BinaryOp {
+            left,
+            op: BinaryOperator::And,
+            right,
+        } => excludes_refunds(left) || excludes_refunds(right),
+        Expr::UnaryOp {
+            op: UnaryOperator::Not,
+            expr,
+        }
+        | Expr::IsNotTrue(expr) => {
+            matches!(expr.as_ref(), Expr::Identifier(name) if name.value == IS_REFUND)
+        }
+        _ => false,
     }
 }
 

@@ -12,6 +12,7 @@ use tagma_core::AsOf;
 use tagma_core::schema::{Name, TableSchema, TagKind};
 use tagma_core::time::Zone;
 
+use super::collation::case_warning;
 use super::day_end::{day_end, stored_timestamps};
 use super::lists::input_schema;
 use super::summary::summarize;
@@ -72,6 +73,7 @@ fn offline_plan(
 /// The warnings about `sql` and its plan as it was written.
 pub(crate) fn warnings(sql: &str, plan: &LogicalPlan) -> Vec<String> {
     let mut found = BTreeSet::from_iter(text_warnings(sql));
+    found.extend(case_warning(sql, plan));
     let timestamps = stored_timestamps(plan);
     // A plan that cannot be walked fails elsewhere, with its own error.
     let _ = plan.apply_with_subqueries(|node| {

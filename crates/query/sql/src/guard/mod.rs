@@ -26,7 +26,6 @@ mod parameters;
 mod postgres;
 mod queries;
 mod read;
-mod redefined;
 mod rewrite;
 mod size;
 #[cfg(test)]
@@ -38,6 +37,8 @@ mod tests;
 mod tokens;
 mod translate;
 mod unique_names;
+mod using;
+mod views;
 pub(crate) mod walk;
 
 pub(crate) use self::aliases::ALIASES;
@@ -52,3 +53,5 @@ pub(crate) use self::read::{
 };
 pub(crate) use self::translate::DIALECT_FUNCTIONS;
 pub(crate) use self::unique_names::{make_casts_visible, make_names_unique, quoted_names};
+pub(crate) use self::using::resolve_using;
+pub(crate) use self::views::WithScopes;

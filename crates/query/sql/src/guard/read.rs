@@ -2,13 +2,14 @@
 
 use sqlparser::ast::{Expr, Query, Statement};
 use tagma_core::sql_text::SqlDialect;
+use tagma_core::sql_views::split_views;
 
 use super::error::{self, Error};
 use super::metadata::{self, TableList};
 use super::syntax::{arguments, is_placeholder, plain_name, string};
 use super::translate::{portability_warnings, translate};
 use super::walk::{Node, Step, walk_query};
-use super::{allowed, dialect, postgres, rewrite, size, tables, tokens};
+use super::{allowed, dialect, postgres, rewrite, size, tables, tokens, views};
 
 /// Whether `sql` is one query of the allowed forms, whatever tables there are.
 ///
@@ -35,7 +36,9 @@ pub(crate) fn read_query(sql: &str) -> Result<Box<Query>, Error> {
 
 /// As [`read_query`], without the size limits that only planning needs.
 pub(crate) fn read_allowed_forms(sql: &str) -> Result<Box<Query>, Error> {
+    let (declared, sql) = split_views(sql);
     let mut query = rewritten(sql)?;
+    views::inline(&mut query, &declared)?;
     allowed::check(&mut query, false)?;
     Ok(query)
 }
@@ -91,7 +94,8 @@ fn translated<'a>(
     sql: &str,
     visible: &'a TableList<'a>,
 ) -> Result<(AdHocQuery, Option<postgres::Translator<'a>>), Error> {
-    let (query, postgres_types, translator) = match postgres::declared_query(sql) {
+    let (declared, sql) = split_views(sql);
+    let (mut query, postgres_types, translator) = match postgres::declared_query(sql) {
         Some(sql) => {
             let (statements, mut translator) = postgres::parse(sql, visible)?;
             let mut query = only_query(statements)?;
@@ -101,6 +105,7 @@ fn translated<'a>(
         }
         None => (rewritten(sql)?, Vec::new(), None),
     };
+    views::inline(&mut query, &declared)?;
     let read = AdHocQuery {
         query,
         postgres_types,
@@ -124,7 +129,7 @@ fn expanded(sql: &str, visible: &TableList<'_>) -> Result<AdHocQuery, Error> {
 /// The warnings that follow from the text of `sql` alone; none if it cannot be parsed.
 pub(crate) fn text_warnings(sql: &str) -> Vec<String> {
     let mut warnings = Vec::new();
-    if let Ok((None, mut query)) = parsed(sql, &mut warnings)
+    if let Ok((None, mut query)) = parsed(split_views(sql).1, &mut warnings)
         && rewrite::limit_depth(&mut query).is_ok()
     {
         warnings.extend(portability_warnings(&mut query).unwrap_or_default());
@@ -132,7 +137,7 @@ pub(crate) fn text_warnings(sql: &str) -> Vec<String> {
     warnings
 }
 
-fn rewritten(sql: &str) -> Result<Box<Query>, Error> {
+pub(super) fn rewritten(sql: &str) -> Result<Box<Query>, Error> {
     let (dialect, mut query) = parsed(sql, &mut Vec::new())?;
     if let Some(dialect) = dialect {
         translate(&mut query, dialect)?;

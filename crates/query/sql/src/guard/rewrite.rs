@@ -5,7 +5,6 @@ use tagma_core::limits::SEGMENT_NODES_MAX;
 
 use super::aliases::{self, Alias};
 use super::error::{Error, place_of};
-use super::redefined::Redefined;
 use super::syntax::{arguments, binary, call, nested, null, number, plain_name, rename, take};
 use super::walk::{Node, Step, walk_expr, walk_query};
 use super::{calls, generators, grouping, operators, size};
@@ -38,7 +37,6 @@ pub(super) struct Rewriter {
     depth: usize,
     /// Nodes that exist twice now.
     copied: usize,
-    redefined: Redefined,
 }
 
 /// Names a column after the alias that was written, not after the SQL that replaces it.
@@ -64,7 +62,6 @@ impl Rewriter {
             Step::Leave(Node::Select(select)) => {
                 grouping::rewrite(select)?;
                 generators::rewrite(select, self)?;
-                self.redefined.separate(select)?;
             }
             Step::Enter(Node::Expr(expr)) => self.enter_expr(expr)?,
             Step::Leave(Node::Expr(expr)) => self.leave_expr(expr)?,

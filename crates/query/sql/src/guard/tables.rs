@@ -9,7 +9,7 @@ use super::error::{Error, place_of};
 use super::walk::{Node, Step, walk_query};
 
 /// Each join has the columns of all tables before it.
-const TABLES_MAX: usize = 100;
+pub(super) const TABLES_MAX: usize = 100;
 
 /// Refuses a query that reads more.
 pub(super) fn check(query: &mut Query) -> Result<(), Error> {

@@ -8,7 +8,7 @@ use std::mem::{replace, swap};
 
 use sqlparser::ast::{
     BinaryOperator, Cte, Expr, Ident, OrderByExpr, OrderByKind, Query, Select, SelectItem, SetExpr,
-    TableFactor, Value, WildcardAdditionalOptions,
+    TableFactor, TableWithJoins, Value, WildcardAdditionalOptions,
 };
 use sqlparser::parser::Parser;
 
@@ -35,6 +35,17 @@ struct Scope {
 
 /// Gives the columns of every SELECT distinct names, which also differ from those of its sort keys.
 pub(crate) fn make_names_unique(query: &mut Query, probe: &ColumnProbe<'_>) -> Result<(), Error> {
+    each_query(query, probe, &mut |namer, query| namer.query(query))
+}
+
+type QueryVisitor<'a> = dyn FnMut(&mut Namer<'_>, &mut Query) -> Result<(), Error> + 'a;
+
+/// Visits inner queries first, each with a [`Namer`] that knows the WITH queries in its scope.
+pub(super) fn each_query(
+    query: &mut Query,
+    probe: &ColumnProbe<'_>,
+    visit: &mut QueryVisitor<'_>,
+) -> Result<(), Error> {
     let mut namer = Namer {
         probe,
         probes: 0,
@@ -50,7 +61,7 @@ pub(crate) fn make_names_unique(query: &mut Query, probe: &ColumnProbe<'_>) -> R
                 });
             }
             Step::Leave(Node::Query(query)) => {
-                namer.query(query)?;
+                visit(&mut namer, query)?;
                 namer.scopes.pop();
                 if let Some(scope) = namer.scopes.last_mut()
                     && let Some(mut cte) = scope.pending.pop()
@@ -103,9 +114,10 @@ pub(crate) fn quoted_names(query: &mut Query) -> Result<Vec<String>, Error> {
 }
 
 /// A column of a SELECT.
-struct Item {
-    expr: Expr,
-    name: String,
+#[derive(Clone)]
+pub(super) struct Item {
+    pub(super) expr: Expr,
+    pub(super) name: String,
 }
 
 impl Item {
@@ -130,7 +142,7 @@ impl Item {
             || (self.is_column() && other.is_column() && tables.is_none_or(|(a, b)| a == b))
     }
 
-    fn into_select_item(self) -> SelectItem {
+    pub(super) fn into_select_item(self) -> SelectItem {
         if self.is_column() {
             return SelectItem::UnnamedExpr(self.expr);
         }
@@ -141,7 +153,8 @@ impl Item {
     }
 }
 
-struct Namer<'a> {
+/// Finds and renames the columns of a SELECT.
+pub(super) struct Namer<'a> {
     probe: &'a ColumnProbe<'a>,
     probes: usize,
     scopes: Vec<Scope>,
@@ -215,7 +228,7 @@ impl Namer<'_> {
                 SelectItem::Wildcard(options) | SelectItem::QualifiedWildcard(_, options)
                     if options.opt_replace.is_none() =>
                 {
-                    items.extend(self.expand(select, item.clone())?);
+                    items.extend(self.expand(&select.from, item.clone())?);
                     if items.len() > COLUMNS_MAX {
                         return None;
                     }
@@ -229,7 +242,12 @@ impl Namer<'_> {
         Some(items)
     }
 
-    fn expand(&mut self, select: &Select, wildcard: SelectItem) -> Option<Vec<Item>> {
+    /// The columns of a wildcard over `from`; `None` if that cannot be planned on its own.
+    pub(super) fn expand(
+        &mut self,
+        from: &[TableWithJoins],
+        wildcard: SelectItem,
+    ) -> Option<Vec<Item>> {
         self.probes += 1;
         if self.probes > PROBES_MAX {
             return None;
@@ -238,7 +256,8 @@ impl Namer<'_> {
         let ctes = self.scopes.iter().flat_map(|scope| &scope.rewritten);
         query.with.as_mut()?.cte_tables = ctes.cloned().collect();
         if let SetExpr::Select(own) = query.body.as_mut() {
-            (own.projection, own.from) = (vec![wildcard], select.from.clone());
+            own.projection = vec![wildcard];
+            own.from = from.to_vec();
         }
         let items = (self.probe)(query)?.into_iter().map(|(table, name)| {
             let expr = match table {
@@ -270,7 +289,7 @@ impl Namer<'_> {
             return Ok(false);
         }
         let all = SelectItem::Wildcard(WildcardAdditionalOptions::default());
-        let columns = self.expand(select, all).unwrap_or_default();
+        let columns = self.expand(&select.from, all).unwrap_or_default();
         Ok(columns.iter().any(|column| names.contains(&column.name)))
     }
 
@@ -344,14 +363,14 @@ fn select_from(body: &mut SetExpr, names: &[String]) -> Result<(), Error> {
     Ok(())
 }
 
-fn parsed(sql: &str) -> Result<Box<Query>, Error> {
+pub(super) fn parsed(sql: &str) -> Result<Box<Query>, Error> {
     let dialect = TagmaDialect::default();
     let parser = Parser::new(&dialect).try_with_sql(sql);
     let query = parser.and_then(|mut parser| parser.parse_query());
     query.map_err(error::syntax)
 }
 
-fn quoted(name: &str) -> Ident {
+pub(super) fn quoted(name: &str) -> Ident {
     Ident::with_quote('"', name)
 }
 

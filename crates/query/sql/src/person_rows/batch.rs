@@ -9,6 +9,7 @@ use tagma_core::schema::{Name, TableSchema};
 use tagma_core::segment::scalar::{EvalError, Input, eval};
 use tagma_core::segment::{Node, NodeKind, RowSource};
 
+use super::arithmetic;
 use super::cells::{Cells, Kept};
 use super::error::Error;
 use super::uniform::is_uniform;
@@ -33,7 +34,7 @@ impl RowBatch {
     /// Reads stored rows as the table declares them.
     pub(super) fn of(source: &RowSource, stored: &RecordBatch) -> Result<Self, Error> {
         let table = &source.table;
-        let time = table.time.as_ref();
+        let time = source.time_column().map(|column| &column.name);
         let own = source.columns.iter().filter(|column| !column.joined);
         Ok(Self {
             oneids: numbers(stored, ONEID)?.clone(),
@@ -103,8 +104,8 @@ impl RowBatch {
         }
     }
 
-    /// The values of a node for `rows`, NULL for all others; people whose rows have none are told
-    /// to `fail`.
+    /// The values of a node for `rows`, which are the only ones that may be read. Errors are
+    /// reported to `fail`.
     pub(super) fn cells(
         &self,
         node: &Node,
@@ -114,6 +115,11 @@ impl RowBatch {
         if let NodeKind::Column(place) = node.kind {
             let column = self.columns.get(place);
             return Cells::of(column.ok_or(Error::Shape("a column was not read"))?);
+        }
+        if arithmetic::is_worthwhile(self, rows)
+            && let Some(numbers) = arithmetic::numbers(self, node)
+        {
+            return Ok(Cells::Numbers(numbers));
         }
         let mut values = vec![Kept::Null; self.rows()];
         for row in rows.iter().map(|row| *row as usize) {

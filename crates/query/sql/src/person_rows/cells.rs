@@ -46,6 +46,8 @@ pub(super) enum Cells<'a> {
     Timestamp(&'a TimestampMicrosecondArray),
     /// Computed for the rows that were asked about.
     Computed(Vec<Kept>),
+    /// Computed for all rows, without their scale.
+    Numbers(Decimal128Array),
 }
 
 impl<'a> Cells<'a> {
@@ -77,6 +79,7 @@ impl<'a> Cells<'a> {
             Self::Text(array) => array.is_null(row),
             Self::Date(array) => array.is_null(row),
             Self::Timestamp(array) => array.is_null(row),
+            Self::Numbers(array) => array.is_null(row),
             Self::Computed(_) => false,
         };
         if is_null {
@@ -90,6 +93,7 @@ impl<'a> Cells<'a> {
             Self::Text(array) => Cell::Text(array.value(row)),
             Self::Date(array) => Cell::Number(array.value(row).into()),
             Self::Timestamp(array) => Cell::Number(array.value(row).into()),
+            Self::Numbers(array) => Cell::Number(array.value(row)),
             Self::Computed(values) => values.get(row).map_or(Cell::Null, Kept::cell),
         })
     }
@@ -106,6 +110,7 @@ impl<'a> Cells<'a> {
         match self {
             Self::Int(array) => each_number(array, rows, take),
             Self::Decimal(array) => each_number(array, rows, take),
+            Self::Numbers(array) => each_number(array, rows, take),
             Self::Date(array) => each_number(array, rows, take),
             Self::Timestamp(array) => each_number(array, rows, take),
             _ => rows.for_each(|row| match self.cell(row) {

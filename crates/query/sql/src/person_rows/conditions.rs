@@ -6,6 +6,7 @@ use tagma_core::segment::scalar::EvalError;
 use tagma_core::segment::{CompareOp, LikePattern, Node, NodeKind};
 use tagma_core::{Value, ValueType};
 
+use super::arithmetic;
 use super::batch::RowBatch;
 use super::cells::Cells;
 use super::error::Error;
@@ -60,6 +61,15 @@ pub(super) fn uncertain(
     if checks.is_empty() {
         return;
     }
+    if arithmetic::is_worthwhile(batch, rows) {
+        let truths = checks
+            .iter()
+            .map(|check| arithmetic::condition(batch, check));
+        if let Some(truths) = truths.collect::<Option<Vec<_>>>() {
+            rows.retain(|row| truths.iter().all(|truth| truth.value(*row as usize)));
+            return;
+        }
+    }
     rows.retain(|row| {
         // All are asked, so that an error depends on no order.
         let mut holds = true;
@@ -77,7 +87,7 @@ pub(super) fn uncertain(
 }
 
 /// The three-valued truth of a condition that has no error for any row.
-fn truth(batch: &RowBatch, node: &Node) -> Result<BooleanArray, Error> {
+pub(super) fn truth(batch: &RowBatch, node: &Node) -> Result<BooleanArray, Error> {
     if tested_column(node).is_some_and(|place| batch.is_uniform(place)) {
         return Ok(repeated(&truth(&batch.first(), node)?, batch.rows()));
     }
@@ -90,6 +100,8 @@ fn truth(batch: &RowBatch, node: &Node) -> Result<BooleanArray, Error> {
                     .clone(),
             )
         }
+        NodeKind::Literal(Value::Bool(truth)) => Some(vec![*truth; batch.rows()].into()),
+        NodeKind::Literal(Value::Null) => Some(BooleanArray::new_null(batch.rows())),
         NodeKind::And(parts) => Some(joined(batch, parts, and_kleene)?),
         NodeKind::Or(parts) => Some(joined(batch, parts, or_kleene)?),
         NodeKind::Not(inner) => Some(not(&truth(batch, inner)?)?),
@@ -208,7 +220,7 @@ fn numbers_where(
         }
         Cells::Date(array) => Some(BooleanArray::from_unary(array, |value| holds(value.into()))),
         Cells::Decimal(array) => Some(BooleanArray::from_unary(array, holds)),
-        Cells::Float(_) | Cells::Text(_) | Cells::Computed(_) => None,
+        Cells::Float(_) | Cells::Text(_) | Cells::Computed(_) | Cells::Numbers(_) => None,
     })
 }
 

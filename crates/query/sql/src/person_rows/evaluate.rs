@@ -72,7 +72,10 @@ pub async fn find_people_in_parts(
 ) -> Result<RowLeaves, Error> {
     let parts = parts.min(chunk_count(rows.ordinals));
     // Each part would load the reference table.
-    let has_join = plan.sources.iter().any(|source| source.join.is_some());
+    let has_join = plan
+        .sources
+        .iter()
+        .any(|source| source.references().next().is_some());
     if parts > 1 && !has_join {
         match find_in_tasks(runtime, rows, plan, people, leaves.clone(), parts).await {
             Err(error) if error.kind() == ErrorKind::Exhausted => {}

@@ -10,7 +10,9 @@ use arrow::array::{Array, AsArray, TimestampMicrosecondArray};
 use arrow::datatypes::{Date32Type, TimestampMicrosecondType};
 use datafusion::execution::memory_pool::MemoryReservation;
 use tagma_core::segment::scalar::EvalError;
-use tagma_core::segment::{FunnelSearch, RowCondition, RowFigure, RowQuery, SequenceSearch};
+use tagma_core::segment::{
+    FunnelSearch, RowCondition, RowFigure, RowPlan, RowQuery, SequenceSearch,
+};
 use tagma_core::time::{Zone, local_midnight, print_date};
 use tagma_engine::eval::RowLeaves;
 use tagma_engine::timeline::{IndexedRows, Matcher, TiedRow, TimelineSearch, Workspace};
@@ -19,6 +21,8 @@ use super::batch::RowBatch;
 use super::conditions::{certain, satisfying, uncertain};
 use super::error::Error;
 use super::indexed::SourceIndex;
+use super::merged_timeline::{TimelineRow, add_in_order};
+use super::occurrences::Occurrences;
 use super::results::ChunkAnswers;
 use super::tally::Tally;
 use crate::arrow_types::SEQ;
@@ -29,8 +33,14 @@ use crate::run::{ColumnCursor, StoredBlock};
 pub(super) struct InOrder<'p> {
     /// Of the query in the plan that gets the answers.
     number: usize,
-    /// Its position among the parts of a funnel across tables.
+    /// Its position among the queries of its result, if their rows must be joined or merged first.
     part: Option<usize>,
+    /// The noted rows by occurrence, if they need [`add_in_order`].
+    merged: Option<Vec<TimelineRow>>,
+    occurrences: Occurrences,
+    /// The time zone of its dates, if it is in a funnel that also has timestamps.
+    date_zone: Option<Zone>,
+    sees_others: bool,
     pub(super) query: &'p RowQuery,
     search: TimelineSearch,
     /// Each with its bit.
@@ -76,15 +86,22 @@ impl<'p> InOrder<'p> {
     /// Nothing is noted yet; `None` for questions that do not ask about order. With `leaves`, the
     /// levels of a funnel that they treat like 0 are reported as 0.
     pub(super) fn of(
-        number: usize,
-        query: &'p RowQuery,
+        plan: &'p RowPlan,
+        own: usize,
+        zone: Zone,
         leaves: Option<&RowLeaves>,
     ) -> Option<Self> {
+        let query = &plan.queries[own];
         let (conditions, sees_others) = ordered_conditions(&query.figure)?;
-        let (number, part) = match &query.figure {
-            RowFigure::FunnelPart(part) => (part.first, Some(number.checked_sub(part.first)?)),
-            _ => (number, None),
-        };
+        let number = plan.target(own);
+        let parts = plan.parts(own);
+        let has_dates = |part: &RowQuery| plan.sources[part.source].has_only_dates();
+        let mixes_times = !matches!(query.figure, RowFigure::Sequence(..))
+            && parts.iter().any(|part| has_dates(part) != has_dates(query));
+        let is_merged = mixes_times
+            || parts.iter().any(|part| part.occurrence.is_some())
+            // The search numbers its tables with one byte.
+            || parts.len() >= usize::from(u8::MAX);
         let funnel = |rule, steps| {
             let funnel = Matcher::Funnel(FunnelSearch::new(rule, steps));
             let max = funnel.max_level();
@@ -98,7 +115,11 @@ impl<'p> InOrder<'p> {
         };
         Some(Self {
             number,
-            part,
+            part: (is_merged || parts.len() > 1).then(|| own - number),
+            merged: is_merged.then(Vec::new),
+            occurrences: Occurrences::default(),
+            date_zone: (mixes_times && has_dates(query)).then_some(zone),
+            sees_others,
             query,
             search: TimelineSearch::new(matcher, min_level, sees_others),
             conditions,
@@ -108,7 +129,7 @@ impl<'p> InOrder<'p> {
         })
     }
 
-    /// Whether it is a part of a funnel across tables, which waits for [`join_parts`].
+    /// Whether it waits for [`join_parts`], and so cannot use the timeline index.
     pub(super) fn is_part(&self) -> bool {
         self.part.is_some()
     }
@@ -147,8 +168,27 @@ impl<'p> InOrder<'p> {
             }
         }
         let (times, arrivals) = (times.values(), batch.seqs.values());
-        self.search
-            .add_scanned(&seen, places, times, &self.satisfied, arrivals);
+        let Some(merged) = &mut self.merged else {
+            self.search
+                .add_scanned(&seen, places, times, &self.satisfied, arrivals);
+            return Ok(());
+        };
+        seen.retain(|row| self.sees_others || self.satisfied[*row as usize] != 0);
+        let key = self.query.occurrence.as_ref();
+        let numbers = self.occurrences.number_lines(key, batch, &seen, places)?;
+        for (row, number) in seen.iter().map(|row| *row as usize).zip(numbers) {
+            let line = TimelineRow {
+                place: places[row],
+                time: times[row],
+                part: self.part.unwrap_or(0) as u32,
+                arrival: arrivals[row],
+                conditions: self.satisfied[row],
+            };
+            match merged.get_mut(number as usize) {
+                Some(occurrence) => occurrence.merge(line),
+                None => merged.push(line),
+            }
+        }
         Ok(())
     }
 
@@ -221,15 +261,25 @@ impl<'p> InOrder<'p> {
 
     /// Bytes that are held for noted rows.
     pub(super) fn bytes(&self) -> usize {
-        self.search.bytes()
+        // The rows are copied once when the parts are joined.
+        let merged = 2 * self.merged.as_ref().map_or(0, Vec::capacity);
+        self.search.bytes() + merged * size_of::<TimelineRow>() + self.occurrences.bytes()
     }
 }
 
-/// Moves the noted rows of each funnel across tables to its first part.
+/// Moves the noted rows of each sequence or funnel to its first part.
 pub(super) fn join_parts(mut parts: Vec<&mut InOrder<'_>>) {
     parts.sort_by_key(|own| (own.number, own.part));
     for funnel in parts.chunk_by_mut(|a, b| a.number == b.number) {
-        if let [first, others @ ..] = funnel {
+        if funnel[0].merged.is_some() {
+            let date_zones = Vec::from_iter(funnel.iter().map(|part| part.date_zone));
+            let mut rows = Vec::new();
+            for part in funnel.iter_mut() {
+                part.occurrences = Occurrences::default();
+                rows.extend(part.merged.replace(Vec::new()).unwrap_or_default());
+            }
+            add_in_order(rows, &date_zones, &mut funnel[0].search);
+        } else if let [first, others @ ..] = funnel {
             for (table, other) in (1..).zip(others) {
                 first.search.take_scanned(&mut other.search, table);
             }

@@ -51,7 +51,8 @@ pub(super) struct IndexPlan<'p> {
 impl<'p> IndexPlan<'p> {
     /// `None` if the source must be scanned.
     pub(super) fn of(source: &'p RowSource, queries: &[&RowQuery]) -> Option<Self> {
-        if !has_timeline(&source.table) || source.join.is_some() || queries.len() > QUERIES_MAX {
+        let is_plain = source.time.is_none() && source.references().next().is_none();
+        if !has_timeline(&source.table) || !is_plain || queries.len() > QUERIES_MAX {
             return None;
         }
         let plans = queries.iter().map(|query| QueryPlan::of(source, query));
@@ -68,6 +69,8 @@ impl<'p> IndexPlan<'p> {
                 plan.needs_order |= matches!(aggregate, Aggregate::First | Aggregate::Last);
                 read.extend(argument);
             }
+            plan.columns
+                .extend(query.occurrence.iter().flat_map(|key| &key.columns));
             plan.columns.extend(read.into_iter().flat_map(columns_of));
         }
         Some(plan)
@@ -213,6 +216,14 @@ fn time_range(test: &Node, place: usize) -> Option<TimeRange> {
             let from = compared(value, CompareOp::GtEq, low)?;
             Some(from.intersection(compared(value, CompareOp::LtEq, high)?))
         }
+        // Any range but `ALL` excludes the rows without a time.
+        NodeKind::IsNull {
+            value,
+            negated: true,
+        } if value.kind == NodeKind::Column(place) => Some(TimeRange {
+            first: i64::MIN + 1,
+            last: i64::MAX,
+        }),
         _ => None,
     }
 }
@@ -223,7 +234,7 @@ fn place_of(source: &RowSource, name: Option<&Name>) -> Option<usize> {
 }
 
 /// The places of the columns that a node reads.
-fn columns_of(node: &Node) -> Vec<usize> {
+pub(super) fn columns_of(node: &Node) -> Vec<usize> {
     let (mut places, mut open) = (Vec::new(), vec![node]);
     while let Some(node) = open.pop() {
         if let NodeKind::Column(place) = node.kind {

@@ -14,6 +14,7 @@
 //! the engine chunk by chunk. Conditions and arguments mean what they mean for tags: what the
 //! columns-at-a-time forms do not cover is computed by [`tagma_core::segment::scalar`].
 
+mod arithmetic;
 mod batch;
 mod cells;
 mod conditions;
@@ -31,6 +32,8 @@ mod index_plan;
 mod index_tests;
 mod indexed;
 mod lookup;
+mod merged_timeline;
+mod occurrences;
 #[cfg(test)]
 mod order_tests;
 mod paths;

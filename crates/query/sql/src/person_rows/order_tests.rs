@@ -267,3 +267,44 @@ fn a_funnel_across_tables_equals_the_funnel_over_their_union() {
     }
     assert_eq!(levels.len(), 4, "every level occurs");
 }
+
+#[test]
+fn a_dated_step_follows_the_earlier_steps_of_its_day() {
+    let dated = |person: u32, days: i64| Row {
+        day: Some((MARCH / DAY + days) as i32),
+        ..row(person, u64::from(person) + 1, "pay")
+    };
+    let web = [
+        at(0, 11, "view", 600),
+        at(0, 12, "share", 630),
+        at(0, 13, "view", 900),
+        at(1, 14, "view", 600),
+        at(2, 15, "view", 1_440),
+        at(3, 16, "share", 500),
+        at(3, 17, "view", 600),
+    ];
+    let mut orders = table("orders", TableKind::Events);
+    orders.time = Some(name("day"));
+    let mut world = World::new();
+    world.add(table("web", TableKind::Events), 1_000, &web, &[]);
+    world.add(
+        orders,
+        1_000,
+        &[dated(0, 0), dated(1, 7), dated(2, 0), dated(3, 0)],
+        &[],
+    );
+    let order = "EXISTS (SELECT 1 FROM orders)";
+    let middle = format!("event = 'view', {order}, event = 'share'");
+    for (window, steps, expected) in [
+        ("1 hour", middle.clone(), [3, 1, 1, 2]),
+        (
+            "7 days",
+            format!("{middle}, mode => 'strict_increase'"),
+            [3, 2, 1, 2],
+        ),
+        ("1 day", format!("{order}, event = 'view'"), [2, 1, 2, 2]),
+    ] {
+        let funnel = format!("funnel_step(INTERVAL '{window}', web, {steps})");
+        assert_eq!(answers(&world, &funnel), expected.map(int), "{funnel}");
+    }
+}

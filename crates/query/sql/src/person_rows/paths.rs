@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use tagma_core::segment::scalar::EvalError;
-use tagma_core::segment::{PathRule, RowFigure, RowPath, RowQuery};
+use tagma_core::segment::{PathRule, RowFigure, RowPath, RowPlan, RowQuery};
 use tagma_core::time::Zone;
 
 use super::batch::RowBatch;
@@ -14,6 +14,7 @@ use super::cells::Cell;
 use super::conditions::{certain, satisfying, uncertain};
 use super::error::Error;
 use super::in_order::instants;
+use super::occurrences::Occurrences;
 use super::results::ChunkAnswers;
 use super::tally::Tally;
 
@@ -25,6 +26,7 @@ const LABEL_BYTES: usize = 80;
 struct PathRow {
     place: u16,
     time: i64,
+    part: u16,
     arrival: i64,
     label: u32,
     is_start: bool,
@@ -45,7 +47,11 @@ pub(super) struct PathRows<'p> {
     path: &'p RowPath,
     /// The query number and the offset of each step.
     steps: Vec<(usize, i32)>,
+    /// The position of its source among those of a business event.
+    part: usize,
+    /// By number of the occurrence.
     rows: Vec<PathRow>,
+    occurrences: Occurrences,
     labels: Labels,
 }
 
@@ -64,17 +70,17 @@ impl Labels {
 
 impl<'p> PathRows<'p> {
     /// Removes the steps of paths from the numbered queries of one source, and groups them by path.
-    pub(super) fn take_from(queries: &mut Vec<(usize, &'p RowQuery)>) -> Vec<Self> {
+    pub(super) fn take_from(plan: &RowPlan, queries: &mut Vec<(usize, &'p RowQuery)>) -> Vec<Self> {
         let mut paths: Vec<Self> = Vec::new();
         for (number, query) in std::mem::take(queries) {
             let RowFigure::PathStep(offset, path) = &query.figure else {
                 queries.push((number, query));
                 continue;
             };
+            let part = number - plan.target(number);
+            let number = plan.target(number);
             let same = paths.iter_mut().find(|known| {
-                *known.path == **path
-                    && known.query.tests == query.tests
-                    && known.query.checks == query.checks
+                known.part == part && is_same_path(plan.parts(known.steps[0].0), plan.parts(number))
             });
             match same {
                 Some(known) => known.steps.push((number, *offset)),
@@ -82,7 +88,9 @@ impl<'p> PathRows<'p> {
                     query,
                     path,
                     steps: vec![(number, *offset)],
+                    part,
                     rows: Vec::new(),
+                    occurrences: Occurrences::default(),
                     labels: Labels::default(),
                 }),
             }
@@ -118,18 +126,52 @@ impl<'p> PathRows<'p> {
             is_start[row as usize] = true;
         }
         let labels = batch.cells(&self.path.label, &seen, fail)?;
+        let mut labelled = Vec::new();
+        let mut lines = Vec::new();
         labels.for_each(&seen, fail, |row, cell| {
             if let Cell::Text(text) = cell {
-                self.rows.push(PathRow {
+                labelled.push(row as u32);
+                lines.push(PathRow {
                     place: places[row] as u16,
                     time: times.value(row),
+                    part: self.part as u16,
                     arrival: batch.seqs.value(row),
                     label: self.labels.code(text),
                     is_start: is_start[row],
                 });
             }
         });
+        let key = self.query.occurrence.as_ref();
+        let numbers = self
+            .occurrences
+            .number_lines(key, batch, &labelled, places)?;
+        let text = |code: &u32| &self.labels.texts[*code as usize];
+        for (line, number) in lines.into_iter().zip(numbers) {
+            match self.rows.get_mut(number as usize) {
+                Some(known) => {
+                    *known = PathRow {
+                        label: std::cmp::min_by_key(known.label, line.label, text),
+                        is_start: known.is_start || line.is_start,
+                        ..line.min(*known)
+                    };
+                }
+                None => self.rows.push(line),
+            }
+        }
         Ok(())
+    }
+
+    /// Takes the collected rows of another source of the same path.
+    fn take_rows(&mut self, other: &mut PathRows<'_>) {
+        let codes = Vec::from_iter(other.labels.texts.iter().map(|text| self.labels.code(text)));
+        self.rows.extend(
+            std::mem::take(&mut other.rows)
+                .into_iter()
+                .map(|row| PathRow {
+                    label: codes[row.label as usize],
+                    ..row
+                }),
+        );
     }
 
     /// Writes the steps of every person with collected rows, and drops the rows.
@@ -155,11 +197,37 @@ impl<'p> PathRows<'p> {
             }
         }
         self.rows.clear();
+        self.occurrences = Occurrences::default();
     }
 
     pub(super) fn bytes(&self) -> usize {
-        self.rows.capacity() * size_of::<PathRow>() + self.labels.bytes
+        self.rows.capacity() * size_of::<PathRow>() + self.labels.bytes + self.occurrences.bytes()
     }
+}
+
+/// Moves the collected rows of each path to its first source.
+pub(super) fn join_paths(mut parts: Vec<&mut PathRows<'_>>) {
+    parts.sort_by_key(|own| (own.steps[0].0, own.part));
+    for path in parts.chunk_by_mut(|a, b| a.steps == b.steps) {
+        if let [first, others @ ..] = path {
+            others.iter_mut().for_each(|other| first.take_rows(other));
+        }
+    }
+}
+
+/// Whether the queries of two steps differ only in their offset.
+fn is_same_path(first: &[RowQuery], second: &[RowQuery]) -> bool {
+    let is_same = |(a, b): (&RowQuery, &RowQuery)| match (&a.figure, &b.figure) {
+        (RowFigure::PathStep(_, path), RowFigure::PathStep(_, other)) => {
+            path == other
+                && a.source == b.source
+                && a.tests == b.tests
+                && a.checks == b.checks
+                && a.occurrence == b.occurrence
+        }
+        _ => false,
+    };
+    first.len() == second.len() && first.iter().zip(second).all(is_same)
 }
 
 /// The row that is `offset` steps from `rows[start]`, unless the path ends before it.

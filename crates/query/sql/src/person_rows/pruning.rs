@@ -36,9 +36,7 @@ pub(super) fn needed(source: &RowSource, queries: &[&RowQuery]) -> Option<Expr> 
 /// Rows that a question about their order sees.
 fn seen(source: &RowSource, figure: &RowFigure) -> Option<Expr> {
     // A date may have no midnight, which is an error that no skipping may hide.
-    let time = source.table.time.as_ref()?;
-    let time = source.table.column(time.as_str())?;
-    if time.column_type != ColumnType::Timestamp {
+    if source.time_column()?.column_type != ColumnType::Timestamp {
         return None;
     }
     let conditions: Vec<&RowCondition> = match figure {

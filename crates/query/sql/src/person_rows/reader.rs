@@ -7,22 +7,22 @@ use datafusion::execution::TaskContext;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::logical_expr::Expr;
 use tagma_core::schema::{Name, TableSchema};
-use tagma_core::segment::{RowPlan, RowQuery, RowSource};
+use tagma_core::segment::{RowFigure, RowPlan, RowQuery, RowSource};
 use tagma_core::time::{Zone, zone as zone_named};
 use tagma_core::{OneId, Ordinal, ShardId};
 use tagma_engine::alive::AliveView;
 use tagma_engine::eval::RowLeaves;
 use tagma_engine::timeline::Workspace;
 
-use super::batch::{RowBatch, declared};
+use super::batch::RowBatch;
 use super::conditions::certain;
 use super::error::Error;
 use super::feed::Feed;
-use super::in_order::{InOrder, SearchMemory, join_parts};
+use super::in_order::{InOrder, SearchMemory, instants, join_parts};
 use super::index_plan::IndexPlan;
 use super::indexed::SourceIndex;
-use super::lookup::Lookup;
-use super::paths::PathRows;
+use super::lookup::Lookups;
+use super::paths::{PathRows, join_paths};
 use super::pruning::needed;
 use super::results::ChunkAnswers;
 use crate::run::BlockReader;
@@ -59,7 +59,7 @@ pub(super) struct ChunkPass<'a> {
 /// A source with the questions about it.
 pub(super) struct Reader<'p> {
     source: &'p RowSource,
-    /// With their numbers; those about the order of rows apart.
+    /// With the numbers of their results; those about the order of rows apart.
     queries: Vec<(usize, &'p RowQuery)>,
     in_order: Vec<InOrder<'p>>,
     paths: Vec<PathRows<'p>>,
@@ -71,7 +71,7 @@ pub(super) struct Reader<'p> {
     index: Option<SourceIndex<'p>>,
     /// The rows that are not read through the index.
     feeds: Vec<Feed>,
-    lookup: Option<Lookup>,
+    lookups: Lookups,
 }
 
 impl<'p> Reader<'p> {
@@ -85,30 +85,31 @@ impl<'p> Reader<'p> {
         pass: Option<&ChunkPass<'_>>,
     ) -> Result<Self, Error> {
         let source = &plan.sources[number];
+        let zone = source.table.timezone.as_deref().unwrap_or("UTC");
+        let zone =
+            zone_named(zone).map_err(|_| Error::Shape("a table has an unknown time zone"))?;
         let (mut queries, mut in_order) = (Vec::new(), Vec::new());
         let numbered = plan.queries.iter().enumerate();
         for (number, query) in numbered.filter(|(_, query)| query.source == number) {
-            match InOrder::of(number, query, pass.map(|pass| pass.leaves)) {
+            match InOrder::of(plan, number, zone, pass.map(|pass| pass.leaves)) {
                 Some(ordered) => in_order.push(ordered),
                 None => queries.push((number, query)),
             }
         }
-        let paths = PathRows::take_from(&mut queries);
+        let paths = PathRows::take_from(plan, &mut queries);
+        for (number, _) in &mut queries {
+            *number = plan.target(*number);
+        }
         let mut asked: Vec<&RowQuery> = queries.iter().map(|(_, query)| *query).collect();
         asked.extend(in_order.iter().map(|ordered| ordered.query));
         asked.extend(paths.iter().map(|path| path.query));
-        let lookup = match &source.join {
-            Some(join) => {
-                let at = table(tables, &join.table)?;
-                Some(Lookup::load(context, source, join, &at).await?)
-            }
-            None => None,
-        };
+        let lookups = Lookups::load(context, source, tables).await?;
         let memory = MemoryConsumer::new("sequence and funnel rows");
         let memory = memory.register(context.memory_pool());
         let (mut at, mut index) = (table(tables, &source.table)?, None);
         if let Some(pass) = pass
             && paths.is_empty()
+            && !in_order.iter().any(InOrder::is_part)
             && let Some(plan) = IndexPlan::of(source, &asked)
             && !pass.has_split_people(&at)
         {
@@ -119,16 +120,14 @@ impl<'p> Reader<'p> {
             }
             index = Some(opened);
         }
-        let read = source.columns.iter().filter(|column| !column.joined);
-        let read = read.map(|column| &column.name);
-        let keys = lookup.iter().flat_map(|lookup| &lookup.own);
-        let names: Vec<&str> = read.chain(keys).map(Name::as_str).collect();
+        let names: Vec<&str> = source.stored_columns().map(Name::as_str).collect();
         let filters: Vec<Expr> = needed(source, &asked).into_iter().chain(own).collect();
-        let streams = match at.may_have_rows() {
-            true => ShardTable::new(at, Zone::UTC).streams(context, &names, &filters)?,
-            false => Vec::new(),
+        // A source has no queries if conditions exclude its branch of a business event.
+        let streams = if at.may_have_rows() && !asked.is_empty() {
+            ShardTable::new(at, Zone::UTC).streams(context, &names, &filters)?
+        } else {
+            Vec::new()
         };
-        let zone = source.table.timezone.as_deref().unwrap_or("UTC");
         Ok(Self {
             source,
             queries,
@@ -139,10 +138,10 @@ impl<'p> Reader<'p> {
                 reserved: memory.new_empty(),
             },
             memory,
-            zone: zone_named(zone).map_err(|_| Error::Shape("a table has an unknown time zone"))?,
+            zone,
             index,
             feeds: streams.into_iter().map(Feed::new).collect(),
-            lookup,
+            lookups,
         })
     }
 
@@ -159,18 +158,17 @@ impl<'p> Reader<'p> {
         let ops::Range { start, end } = range.oneids();
         for feed in &mut self.feeds {
             while let Some(stored) = feed.next(start, end).await? {
-                let mut batch = RowBatch::of(self.source, &stored)?;
-                if let Some(lookup) = &self.lookup {
-                    let keys = lookup.own.iter();
-                    let keys = keys.map(|name| declared(&self.source.table, &stored, name));
-                    batch = lookup.join(&batch, &keys.collect::<Result<Vec<_>, _>>()?)?;
-                }
+                let batch = self.lookups.batch(self.source, &stored)?;
                 // Ranges are those of a chunk at most.
                 let places = batch.oneids.values().iter();
                 let places: Vec<u32> = places.map(|oneid| (oneid - start) as u32).collect();
                 for (number, query) in &self.queries {
                     let mut rows = certain(&batch, &query.tests)?;
-                    answers.answers[*number].add(query, &batch, &mut rows, &places, memory)?;
+                    let timed = needs_instants(answers.plan, *number, self.source)
+                        .then(|| with_instants(&batch, self.zone, &mut rows))
+                        .transpose()?;
+                    let batch = timed.as_ref().unwrap_or(&batch);
+                    answers.answers[*number].add(query, batch, &mut rows, &places, memory)?;
                     let people = rows.iter().map(|row| places[*row as usize] as u16);
                     people.for_each(|place| answers.met.insert(place));
                 }
@@ -192,12 +190,29 @@ impl<'p> Reader<'p> {
             let (index, memory) = (self.index.as_ref(), &mut self.search_memory);
             in_order.finish(index, memory, answers).await?;
         }
-        for path in &mut self.paths {
-            path.finish(answers);
-            memory.try_resize(answers.bytes())?;
-        }
         Ok(())
     }
+}
+
+/// Whether result `number` compares the dates of `source` with the times of other sources.
+fn needs_instants(plan: &RowPlan, number: usize, source: &RowSource) -> bool {
+    let figure = &plan.queries[number].figure;
+    matches!(figure, RowFigure::Aggregate(aggregate, _) if aggregate.needs_time())
+        && source.has_only_dates()
+        && plan.parts(number).len() > 1
+}
+
+/// The batch with the midnights of `rows` as its times.
+fn with_instants(batch: &RowBatch, zone: Zone, rows: &mut Vec<u32>) -> Result<RowBatch, Error> {
+    let mut failed = None;
+    let times = instants(batch, zone, rows, &mut |_, error| failed = Some(error))?;
+    if let Some(error) = failed {
+        return Err(Error::Row(error));
+    }
+    Ok(RowBatch {
+        time: Some(Arc::new(times)),
+        ..batch.clone()
+    })
 }
 
 /// Adds the rows of all sources to the answers of the people in `range`.
@@ -212,11 +227,21 @@ pub(super) async fn read_all(
     }
     let ordered = readers.iter_mut().flat_map(|reader| &mut reader.in_order);
     join_parts(ordered.filter(|own| own.is_part()).collect());
+    join_paths(
+        readers
+            .iter_mut()
+            .flat_map(|reader| &mut reader.paths)
+            .collect(),
+    );
     for reader in readers {
-        if reader.in_order.iter().any(InOrder::is_part) {
+        if reader.in_order.iter().any(InOrder::is_part) || !reader.paths.is_empty() {
             let noted = reader.in_order.iter().map(InOrder::bytes);
             let collected = reader.paths.iter().map(PathRows::bytes);
             reader.memory.try_resize(noted.chain(collected).sum())?;
+        }
+        for path in &mut reader.paths {
+            path.finish(answers);
+            memory.try_resize(answers.bytes())?;
         }
         for part in reader.in_order.iter_mut().filter(|own| own.is_part()) {
             part.finish(None, &mut reader.search_memory, answers)

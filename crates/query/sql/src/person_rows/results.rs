@@ -12,6 +12,7 @@ use tagma_engine::eval::RowAnswers;
 use super::batch::RowBatch;
 use super::conditions::uncertain;
 use super::error::Error;
+use super::occurrences::Occurrences;
 use super::tally::Tally;
 
 /// A question's tally, and the people whose rows have no answer.
@@ -20,6 +21,8 @@ pub(super) struct Answer {
     pub(super) tally: Tally,
     /// By place, the first error.
     pub(super) failed: BTreeMap<usize, EvalError>,
+    /// Those that have been counted.
+    occurrences: Occurrences,
 }
 
 impl Answer {
@@ -27,6 +30,7 @@ impl Answer {
         Self {
             tally: Tally::new(&query.figure, people),
             failed: BTreeMap::new(),
+            occurrences: Occurrences::default(),
         }
     }
 
@@ -40,7 +44,12 @@ impl Answer {
         places: &[u32],
         memory: &MemoryReservation,
     ) -> Result<(), Error> {
-        let Self { tally, failed } = self;
+        let before = self.bytes();
+        let Self {
+            tally,
+            failed,
+            occurrences,
+        } = self;
         let mut fail = |row: usize, error| {
             failed.entry(places[row] as usize).or_insert(error);
         };
@@ -49,13 +58,19 @@ impl Answer {
             RowFigure::Aggregate(_, argument) => argument.as_ref(),
             _ => None,
         };
-        let before = tally.bytes();
+        if let Some(key) = &query.occurrence {
+            occurrences.retain_new(key, batch, rows, places)?;
+        }
         tally.add(batch, argument, (rows.as_slice(), places), &mut fail)?;
         // One after the other: one row may widen thousands of tallies.
-        if tally.bytes() > before {
-            memory.try_grow(tally.bytes() - before)?;
+        if self.bytes() > before {
+            memory.try_grow(self.bytes() - before)?;
         }
         Ok(())
+    }
+
+    fn bytes(&self) -> usize {
+        self.tally.bytes() + self.occurrences.bytes()
     }
 
     pub(super) fn of(&self, query: &RowQuery, place: usize) -> Result<Value, EvalError> {
@@ -121,6 +136,9 @@ impl<'p> ChunkAnswers<'p> {
     pub(super) fn path(&self, place: usize) -> Result<Option<Vec<String>>, EvalError> {
         let mut labels: Option<Vec<String>> = None;
         for (query, answer) in self.plan.queries.iter().zip(&self.answers) {
+            if query.into.is_some() {
+                continue;
+            }
             let Value::Text(label) = answer.of(query, place)? else {
                 break;
             };
@@ -133,8 +151,7 @@ impl<'p> ChunkAnswers<'p> {
     }
 
     pub(super) fn bytes(&self) -> usize {
-        let tallies = self.answers.iter().map(|answer| answer.tally.bytes());
-        tallies.sum()
+        self.answers.iter().map(Answer::bytes).sum()
     }
 }
 

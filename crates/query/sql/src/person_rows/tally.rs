@@ -43,7 +43,8 @@ impl Tally {
         };
         let scale = argument.as_ref().map_or(0, |node| node.value_type.scale());
         match aggregate {
-            Aggregate::Count => Self::Count(vec![0; people]),
+            // No plan has a metric: binding replaces it.
+            Aggregate::Count | Aggregate::Metric => Self::Count(vec![0; people]),
             Aggregate::CountDistinct => Self::Distinct(Distinct::new(people)),
             Aggregate::Sum => Self::Sum(Sums::new(people)),
             Aggregate::Avg => Self::Average(Sums::new(people), vec![0; people], scale),

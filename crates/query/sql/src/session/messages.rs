@@ -11,7 +11,11 @@ use super::build::{CATALOG, SCHEMA};
 use super::classify::kind_of;
 
 /// Applied in order.
-const REPLACEMENTS: [(&str, &str); 21] = [
+const REPLACEMENTS: [(&str, &str); 22] = [
+    (
+        r"(?s)^.*does not support logical expression (?:ScalarSubquery|Exists|InSubquery)\(.*",
+        "this subquery is not supported here: write it as a JOIN",
+    ),
     (
         r"(Error during planning|Schema error|SQL error|Execution error|Arrow error): ",
         "",
@@ -59,7 +63,7 @@ const REPLACEMENTS: [(&str, &str); 21] = [
     (r"\b(?:Large)?List\(", "ARRAY("),
 ];
 
-static PATTERNS: LazyLock<[(Regex, &str); 21]> = LazyLock::new(|| {
+static PATTERNS: LazyLock<[(Regex, &str); REPLACEMENTS.len()]> = LazyLock::new(|| {
     REPLACEMENTS.map(|(pattern, to)| (Regex::new(pattern).expect("a constant pattern"), to))
 });
 

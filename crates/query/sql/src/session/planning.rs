@@ -18,9 +18,10 @@ use sqlparser::ast::{Query, Statement};
 use tokio::runtime::Handle;
 use tokio::task::JoinError;
 
+use super::corrections::{corrected, with_guards};
 use super::stop::Stop;
 use super::unnest::unnest_joins;
-use crate::guard::{self, make_casts_visible, make_names_unique, quoted_names};
+use crate::guard::{self, make_casts_visible, make_names_unique, quoted_names, resolve_using};
 
 /// How DataFusion reports expressions that have equal names, or a sort key that it does not find
 /// among the columns because of its name. It gives these errors only as text.
@@ -35,7 +36,7 @@ const NAME_CLASHES: [&str; 4] = [
 /// another one twice.
 const CONDITION_PARTS_MAX: usize = 20_000;
 
-type Rule = Arc<dyn OptimizerRule + Send + Sync>;
+pub(super) type Rule = Arc<dyn OptimizerRule + Send + Sync>;
 
 /// A rule of the optimiser that is applied until the query is to end.
 #[derive(Debug)]
@@ -83,7 +84,7 @@ fn parts(condition: &Expr) -> Result<usize> {
 
 /// DataFusion's rules, until `stop`.
 pub(super) fn optimiser_rules(stop: &Stop) -> Vec<Rule> {
-    let rules = Optimizer::new().rules.into_iter();
+    let rules = with_guards(Optimizer::new().rules).into_iter();
     let until = |rule| -> Rule {
         let stop = stop.clone();
         Arc::new(Until { rule, stop })
@@ -118,6 +119,7 @@ pub(crate) async fn written_plan_in(
     mut query: Box<Query>,
 ) -> Result<LogicalPlan> {
     let invalid = |error: guard::Error| DataFusionError::Plan(error.to_string());
+    resolve_using(&mut query, &|probe| columns_of(state, probe)).map_err(invalid)?;
     let mut plan = state.statement_to_plan(statement(query.clone())).await;
     let names = match &plan {
         Err(_) => quoted_names(&mut query).map_err(invalid)?,
@@ -138,7 +140,7 @@ pub(crate) async fn written_plan_in(
         .with_allow_dml(false)
         .with_allow_statements(false);
     read_only.verify_plan(&plan)?;
-    unnest_joins(plan)
+    corrected(unnest_joins(plan)?)
 }
 
 fn statement(query: Box<Query>) -> DfStatement {

@@ -1,5 +1,7 @@
 //! Attribute tables: of each person and column the latest value that is not null, unless a later
-//! row has cleared it or deleted all of the person's values.
+//! row has cleared it or deleted its account or person.
+
+use std::collections::{BTreeMap, HashSet};
 
 use arrow::array::{
     Array, ArrayRef, AsArray, BooleanArray, RecordBatch, RecordBatchOptions, StringArray,
@@ -11,11 +13,12 @@ use arrow::error::ArrowError;
 use datafusion::common::{DataFusionError, Result};
 use datafusion::execution::SendableRecordBatchStream;
 use futures::{Stream, TryStreamExt, stream};
+use tagma_core::groups::DeletedAccount;
 use tagma_core::row_changes::RowSet;
 use tagma_core::schema::{CLEAR_COLUMN, Name, cleared_names};
 
 use crate::arrow_types::{ONEID, SEQ};
-use crate::columns::numbers;
+use crate::columns::{Ids, numbers};
 
 /// One row a person out of `rows`, which are ordered by (oneid, time, _seq).
 pub(super) fn latest_per_column(
@@ -28,7 +31,8 @@ pub(super) fn latest_per_column(
         open: None,
         deletions,
         time,
-        deleted_through: (0, 0),
+        person: 0,
+        deleted_through: BTreeMap::new(),
     });
     stream::try_unfold(state, |state| async move {
         let Some(mut latest) = state else {
@@ -39,18 +43,23 @@ pub(super) fn latest_per_column(
                 return Ok(Some((done, Some(latest))));
             }
         }
-        Ok(latest.open.map(|last| (last, None)))
+        let last = latest
+            .open
+            .map(|rows| collapse(&rows, &[(0, rows.num_rows())]));
+        Ok(last.transpose()?.map(|last| (last, None)))
     })
 }
 
 struct Latest {
     rows: SendableRecordBatchStream,
-    /// The person whose rows may go on in the next batch, as one row.
+    /// The reduced rows of the person who may have more in the next batch.
     open: Option<RecordBatch>,
     deletions: RowSet,
     time: Option<Name>,
-    /// The OneID and `_seq` of the last deletion without a time.
-    deleted_through: (i64, i64),
+    /// The OneID of the last row.
+    person: i64,
+    /// The `_seq` of that person's last deletions without a time, by account.
+    deleted_through: BTreeMap<Option<DeletedAccount>, i64>,
 }
 
 impl Latest {
@@ -59,14 +68,15 @@ impl Latest {
         if batch.num_rows() == 0 {
             return Ok(None);
         }
+        let carried = self.open.as_ref().map_or(0, RecordBatch::num_rows);
         let rows = match self.open.take() {
             Some(open) => concat_batches(&batch.schema(), [&open, batch])?,
             None => batch.clone(),
         };
-        let rows = self.without_deleted(rows)?;
+        let rows = self.without_deleted(rows, carried)?;
         let mut people = people_of(&rows)?;
         let last = people.pop();
-        self.open = last.map(|last| collapse(&rows, &[last])).transpose()?;
+        self.open = last.map(|last| self.reduced(&rows, last)).transpose()?;
         if people.is_empty() {
             return Ok(None);
         }
@@ -74,8 +84,9 @@ impl Latest {
     }
 
     /// A deletion removes the person's rows that precede it. One without a time precedes the rows
-    /// that have one, and removes the rows and deletions that arrived before it.
-    fn without_deleted(&mut self, rows: RecordBatch) -> Result<RecordBatch> {
+    /// that have one, and removes the rows and deletions that arrived before it. If it names an
+    /// account, both hold only for that account. The first `carried` rows have been here before.
+    fn without_deleted(&mut self, rows: RecordBatch, carried: usize) -> Result<RecordBatch> {
         if self.deletions.is_empty() {
             return Ok(rows);
         }
@@ -85,25 +96,62 @@ impl Latest {
         let times = times.and_then(|time| rows.column_by_name(time.as_str()));
         let is_deletion = self.deletions.contains_each(seqs);
         let mut stays = vec![false; rows.num_rows()];
-        let mut undeleted = 0;
-        for (row, (oneid, seq)) in oneids.iter().zip(seqs).enumerate() {
-            if *oneid != oneids[undeleted] {
-                undeleted = row;
+        let ids = Ids::of(&rows);
+        let ids = |row: usize| ids.row(row).unwrap_or_default();
+        // The current person's rows that no deletion has removed so far.
+        let mut undeleted = Vec::from_iter(0..carried);
+        if oneids[0] != self.person {
+            // All rows of the last person so far were deleted, so an earlier one was carried.
+            undeleted.drain(..).for_each(|row| stays[row] = true);
+        }
+        for (row, (oneid, seq)) in oneids.iter().zip(seqs).enumerate().skip(carried) {
+            if *oneid != self.person {
+                self.person = *oneid;
+                self.deleted_through.clear();
+                undeleted.drain(..).for_each(|row| stays[row] = true);
             }
-            let (person, last) = self.deleted_through;
-            if *oneid == person && *seq <= last {
+            let account = DeletedAccount::of(ids(row));
+            let is_reached_by = |deleted: Option<DeletedAccount>| match deleted {
+                Some(_) if is_deletion[row] => deleted == account,
+                Some(deleted) => deleted.covers(ids(row)),
+                None => true,
+            };
+            let mut earlier = self.deleted_through.iter();
+            if earlier.any(|(deleted, last)| seq <= last && is_reached_by(*deleted)) {
                 continue;
             }
-            if is_deletion[row] {
-                stays[undeleted..row].fill(false);
-                undeleted = row;
-                if times.is_none_or(|times| times.is_null(row)) {
-                    self.deleted_through = (*oneid, *seq);
-                }
+            if !is_deletion[row] {
+                undeleted.push(row);
+                continue;
             }
-            stays[row] = !is_deletion[row];
+            undeleted.retain(|other| account.is_some_and(|one| !one.covers(ids(*other))));
+            if times.is_none_or(|times| times.is_null(row)) {
+                self.deleted_through.insert(account, *seq);
+            }
         }
+        undeleted.into_iter().for_each(|row| stays[row] = true);
         Ok(filter_record_batch(&rows, &BooleanArray::from(stays))?)
+    }
+
+    /// Reduces the rows of a person to what the next batch needs.
+    fn reduced(&self, rows: &RecordBatch, (start, end): (usize, usize)) -> Result<RecordBatch> {
+        if self.deletions.is_empty() {
+            return Ok(collapse(rows, &[(start, end)])?);
+        }
+        // A deletion that is still to come removes one account's rows, and uncovers another's.
+        let own = rows.slice(start, end - start);
+        let ids = Ids::of(&own);
+        let cleared = Cleared::of(&own);
+        let mut decided = HashSet::new();
+        let mut is_needed = vec![false; own.num_rows()];
+        for (column, field) in own.columns().iter().zip(own.schema_ref().fields()) {
+            decided.clear();
+            for (row, is_needed) in is_needed.iter_mut().enumerate().rev() {
+                let decides = column.is_valid(row) || cleared.names(row, field.name());
+                *is_needed |= decides && decided.insert(ids.row(row));
+            }
+        }
+        Ok(filter_record_batch(&own, &BooleanArray::from(is_needed))?)
     }
 }
 

@@ -20,7 +20,7 @@ use super::exposure::Exposure;
 use super::rewind::Rewind;
 use super::scan::StoredRows;
 use super::table_at::TableAt;
-use crate::arrow_types::{FROM, ONEID, ORIGIN, SEQ, stored_schema};
+use crate::arrow_types::{FROM, IDS, ONEID, ORIGIN, SEQ, stored_schema};
 use crate::run::sort_columns;
 
 /// A table of a shard: `oneid` (but for a reference table), the declared columns, and `ts` and
@@ -104,6 +104,9 @@ impl ShardTable {
         if !self.at.departed.is_empty() {
             need(FROM)?;
             need(ORIGIN)?;
+        }
+        if at.needs_identifiers() {
+            need(IDS)?;
         }
         match self.combine() {
             Combine::Newest(key) => {

@@ -15,6 +15,7 @@ use arrow::datatypes::{DataType, Field, Schema};
 use arrow::error::ArrowError;
 use arrow::row::{RowConverter, Rows, SortField};
 use tagma_core::LogIndex;
+use tagma_core::groups::MARK_BYTES;
 use tagma_core::id::RowSeq;
 use tagma_core::row_changes::HiddenRows;
 use tagma_core::schema::{CLEAR_COLUMN, TableKind, TableSchema, cleared_names};
@@ -23,7 +24,7 @@ use super::combine::Absent;
 use super::retracted::Retracted;
 use super::table_at::TableAt;
 use crate::arrow_types::{ONEID, ORIGIN, SEQ};
-use crate::columns::numbers;
+use crate::columns::{Ids, numbers};
 use crate::run::{BlockReader, Error, RowFilter, RunMerger, RunMeta};
 
 /// A temporary column of row positions. No declared column can have this name.
@@ -202,7 +203,10 @@ fn needed_attributes(
     let clear = clear.and_then(|column| column.as_string_opt::<i32>());
     let (oneids, seqs) = (numbers(rows, ONEID)?.values(), numbers(rows, SEQ)?.values());
     let (origins, is_deletion) = (origins(rows)?, |row: usize| deletions[row]);
-    let group = |row: usize| (oneids[row], origins.value(row));
+    // A deletion of one account can uncover the rows that name other identifiers.
+    let ids = Ids::of(rows);
+    let marks = |row: usize| ids.row(row).map(|ids| ids.as_chunks::<MARK_BYTES>().0);
+    let group = |row: usize| (oneids[row], origins.value(row), marks(row));
     let mut order = Vec::from_iter((0..rows.num_rows()).rev());
     order.sort_by_key(|row| group(*row));
     let mut needed = vec![false; rows.num_rows()];

@@ -52,6 +52,11 @@ impl TableAt {
         }
     }
 
+    /// Whether `_ids` decides which rows are in effect, because a deletion can name an account.
+    pub fn needs_identifiers(&self) -> bool {
+        self.schema.kind == TableKind::Attributes && !self.hidden.deletions().is_empty()
+    }
+
     /// The schema by which all stored rows can be read: as wide as the widest run.
     pub(super) fn reading_schema(&self) -> TableSchema {
         let stored = self.runs.iter().flat_map(|run| &run.decimals);

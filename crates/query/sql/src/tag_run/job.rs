@@ -46,6 +46,8 @@ pub struct TagSpec {
     pub timeout: Option<Duration>,
     /// Which part of it.
     pub part: TagPart,
+    /// Whether a person whose value does not fit `kind` gets none. Otherwise the tag fails.
+    pub omits_unfit: bool,
 }
 
 impl TagSpec {
@@ -57,9 +59,10 @@ impl TagSpec {
         Ok(Self {
             name: tag.name.clone(),
             kind: tag.kind,
-            sql: tag.sql.clone(),
+            sql: tag.executed_sql().to_owned(),
             zone: time::zone(tag.timezone.as_deref().unwrap_or(default_zone))?,
             timeout: None,
+            omits_unfit: tag.live,
             part: if tag.live {
                 TagPart::Live
             } else {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use datafusion::common::DataFusionError;
+use datafusion::common::{Column, DataFusionError};
 use datafusion::execution::TaskContext;
 use datafusion::logical_expr::{LogicalPlan, LogicalPlanBuilder, col};
 use datafusion::physical_plan::ExecutionPlan;
@@ -115,8 +115,19 @@ pub(super) async fn physical(
     written: LogicalPlan,
     stop: &Stop,
 ) -> Result<(LogicalPlan, Arc<dyn ExecutionPlan>), DataFusionError> {
+    physical_in_order(context, written, vec![ONEID.into()], stop).await
+}
+
+/// The same, with rows in the ascending order of these columns.
+pub(super) async fn physical_in_order(
+    context: &SessionContext,
+    written: LogicalPlan,
+    order: Vec<Column>,
+    stop: &Stop,
+) -> Result<(LogicalPlan, Arc<dyn ExecutionPlan>), DataFusionError> {
     let state = context.state();
-    let ordered = LogicalPlanBuilder::from(written).sort([col(ONEID).sort(true, false)])?;
+    let order = Vec::from_iter(order.into_iter().map(|one| col(one).sort(true, false)));
+    let ordered = LogicalPlanBuilder::from(written).sort(order)?;
     let optimised = state.optimize(&ordered.build()?)?;
     let plan = state
         .query_planner()

@@ -1,4 +1,4 @@
-//! Streams rows of one table for a tag that computes its values without SQL, such as a model.
+//! Streams rows for a tag that computes its values without SQL, such as a model.
 
 use std::sync::Arc;
 
@@ -11,25 +11,25 @@ use tagma_core::OneId;
 
 use super::error::Error;
 use super::job::{ShardAt, TagSpec};
-use super::plan::{physical, unplanned};
+use super::plan::{physical_in_order, unplanned};
 use crate::guard::read_query;
 use crate::session::{SqlRuntime, Stop, build_session, on_deep_stack, written_plan};
 use crate::tables::{ShardTable, TableAt};
 
-/// The table of a row scan, and which of its rows exist.
+/// The tables of a row scan, and which of their rows exist.
 #[derive(Debug, Clone)]
-pub struct ScannedTable {
-    /// The table.
-    pub at: TableAt,
-    /// If set, the table is read as it was before this value of its rank column, which is in
+pub struct ScannedTables {
+    /// A table with a number is read as it was before that value of its rank column, which is in
     /// microseconds or in days.
-    pub before: Option<i64>,
+    pub tables: Vec<(TableAt, Option<i64>)>,
+    /// Whether to sort each person's rows by the second column, and not keep the stored order.
+    pub sorts_by_time: bool,
     /// If set, the SQL selects only this person's rows.
     pub person: Option<OneId>,
 }
 
-/// The rows of `spec.sql`, which selects `oneid` and other columns from `table`. They are in the
-/// table's order: by person, and then by time. The tables of `shard` are not read. Stack as for
+/// The rows of `spec.sql`, which selects `oneid` and other columns from `scanned`. They are
+/// ordered by person, and then by time. The tables of `shard` are not read. Stack as for
 /// [`super::run_tag`].
 ///
 /// # Errors
@@ -39,7 +39,7 @@ pub async fn scan_rows(
     runtime: &SqlRuntime,
     spec: &TagSpec,
     shard: &ShardAt,
-    table: ScannedTable,
+    scanned: ScannedTables,
     stop: &Stop,
 ) -> Result<BoxStream<'static, Result<RecordBatch, Error>>, Error> {
     let mut session = shard.session(spec.zone);
@@ -51,16 +51,20 @@ pub async fn scan_rows(
             source,
         })?;
         let opened = async {
-            let at = match table.person {
-                Some(person) => table.at.of_person(person)?,
-                None => table.at,
-            };
             let context = build_session(&runtime, &session, &stop)?;
-            let name = TableReference::bare(at.schema.name.as_str());
-            let provider = ShardTable::new(at, own.zone).before(table.before);
-            context.register_table(name, Arc::new(provider))?;
+            for (at, before) in scanned.tables {
+                let at = match scanned.person {
+                    Some(person) if at.schema.kind.is_of_people() => at.of_person(person)?,
+                    _ => at,
+                };
+                let name = TableReference::bare(at.schema.name.as_str());
+                let provider = ShardTable::new(at, own.zone).before(before);
+                context.register_table(name, Arc::new(provider))?;
+            }
             let written = written_plan(&context, query).await?;
-            let (_, plan) = physical(&context, written, &stop).await?;
+            let mut order = written.schema().columns();
+            order.truncate(1 + usize::from(scanned.sorts_by_time));
+            let (_, plan) = physical_in_order(&context, written, order, &stop).await?;
             execute_stream(plan, context.task_ctx())
         };
         opened.await.map_err(|error| unplanned(&own, &error))

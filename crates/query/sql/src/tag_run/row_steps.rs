@@ -16,6 +16,7 @@ use datafusion::optimizer::simplify_expressions::{ExprSimplifier, SimplifyContex
 use datafusion::physical_expr::{PhysicalExpr, create_physical_expr};
 
 use super::shape::LogicalStep;
+use crate::session::with_separate_lists;
 
 /// Turns batches of a shared scan into the `oneid` and `value` of one tag.
 pub(super) struct RowSteps {
@@ -145,7 +146,7 @@ pub(super) fn simplified(simplifier: &ExprSimplifier, expr: Expr) -> Result<Expr
     if matches!(expr, Expr::Column(_) | Expr::Literal(..)) {
         return Ok(expr);
     }
-    let expr = simplifier.simplify(expr)?;
+    let expr = simplifier.simplify(with_separate_lists(expr)?.data)?;
     let is_nanoseconds = |to: &DataType| matches!(to, DataType::Timestamp(TimeUnit::Nanosecond, _));
     let mixes_times = expr.exists(|part| {
         Ok(matches!(part, Expr::Cast(cast) if is_nanoseconds(cast.field.data_type())))

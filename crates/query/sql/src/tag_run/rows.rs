@@ -21,6 +21,7 @@ pub(super) struct RowCounts {
     pub(super) values: u64,
     pub(super) nulls: u64,
     pub(super) not_alive: u64,
+    pub(super) unfit: u64,
 }
 
 /// What has been seen; rows come ordered by oneid.
@@ -33,6 +34,8 @@ pub(super) struct Rows<'a> {
     twice: Vec<String>,
     /// Of a set tag: the person at hand, and the texts that were in its rows so far.
     gathered: Option<(OneId, BTreeSet<String>)>,
+    /// The last person who was omitted for a value that does not fit.
+    omitted: Option<OneId>,
 }
 
 impl<'a> Rows<'a> {
@@ -45,6 +48,7 @@ impl<'a> Rows<'a> {
             last,
             twice: Vec::new(),
             gathered: None,
+            omitted: None,
         }
     }
 
@@ -68,17 +72,29 @@ impl<'a> Rows<'a> {
                 self.counts.not_alive += 1;
                 continue;
             }
-            let value = values.value(row).map_err(|reason| Error::Value {
+            match values.value(row) {
+                _ if self.omitted == Some(person) => {}
+                Err(reason) => self.reject(person, reason)?,
+                Ok(Value::Null) => self.counts.nulls += 1,
+                Ok(value) if self.spec.kind == TagKind::Set => self.gather(person, value, sink)?,
+                Ok(value) => self.keep(person, value, sink)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Omits a person whose value does not fit, or fails.
+    fn reject(&mut self, person: OneId, reason: String) -> Result<(), Error> {
+        if !self.spec.omits_unfit {
+            return Err(Error::Value {
                 tag: self.spec.name.clone(),
                 person,
                 reason,
-            })?;
-            match value {
-                Value::Null => self.counts.nulls += 1,
-                value if self.spec.kind == TagKind::Set => self.gather(person, value, sink)?,
-                value => self.keep(person, value, sink)?,
-            }
+            });
         }
+        self.gathered.take_if(|(own, _)| *own == person);
+        self.omitted = Some(person);
+        self.counts.unfit += 1;
         Ok(())
     }
 
@@ -129,11 +145,10 @@ impl<'a> Rows<'a> {
             _ => {}
         }
         if texts.len() > SET_TEXTS_MAX {
-            return Err(Error::Value {
-                tag: self.spec.name.clone(),
+            return self.reject(
                 person,
-                reason: format!("the set has more than {SET_TEXTS_MAX} strings"),
-            });
+                format!("the set has more than {SET_TEXTS_MAX} strings"),
+            );
         }
         Ok(())
     }

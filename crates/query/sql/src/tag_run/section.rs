@@ -211,10 +211,15 @@ impl<'a> SectionWriter<'a> {
     }
 
     pub(super) fn finish(mut self) -> Result<EncodedSection, Error> {
+        let mut unfit = 0;
         if let Some(rows) = self.by_row.take() {
             let builder = &mut self.builder;
-            rows.finish(&mut |person, value| Ok(builder.push(person.ordinal(), value)?))?;
+            let counts =
+                rows.finish(&mut |person, value| Ok(builder.push(person.ordinal(), value)?))?;
+            unfit = counts.unfit;
         }
-        Ok(self.builder.finish())
+        let mut section = self.builder.finish();
+        section.stats.unfit = unfit;
+        Ok(section)
     }
 }

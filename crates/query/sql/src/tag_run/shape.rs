@@ -2,17 +2,23 @@
 //!
 //! Such a plan is a chain: one table scan, filters, at most one `GROUP BY oneid`, and then filters
 //! and projections. Column names are unique at every node, so qualifiers and aliases are dropped.
+//! One projection below the grouping, such as the view of a business event, is substituted.
 
 use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{DFSchema, Result};
 use datafusion::logical_expr::expr::AggregateFunction;
-use datafusion::logical_expr::{Aggregate, Expr, ExprSchemable, LogicalPlan, TableScan, ident};
+use datafusion::logical_expr::{
+    Aggregate, Expr, ExprSchemable, LogicalPlan, Projection, TableScan, ident,
+};
 
 use crate::arrow_types::ONEID;
 use crate::tables::PEOPLE;
 
 /// The aggregates that the dense operator computes. One other would slow down the whole scan.
 const SHARED_AGGREGATES: [&str; 7] = ["count", "sum", "avg", "min", "max", "bool_and", "bool_or"];
+
+/// The references to a view's columns that one expression may have.
+const SUBSTITUTIONS_MAX: usize = 32;
 
 /// The parts of a tag's plan.
 pub(super) struct TagShape {
@@ -37,6 +43,7 @@ impl TagShape {
     pub(super) fn of(plan: &LogicalPlan) -> Option<Self> {
         let (mut steps, mut node) = (Vec::new(), plan);
         let mut aggregates = None;
+        let mut view_conditions = Vec::new();
         while !is_filtered_scan(node) {
             node = match node {
                 LogicalPlan::SubqueryAlias(alias) => &alias.input,
@@ -55,11 +62,17 @@ impl TagShape {
                     aggregates = Some(per_person_aggregates(aggregate)?);
                     &aggregate.input
                 }
+                LogicalPlan::Aggregate(aggregate) => {
+                    let view = filtered_view(&aggregate.input, &mut view_conditions)?;
+                    aggregates = Some(aggregates_over_view(aggregate, view)?);
+                    &view.input
+                }
                 _ => return None,
             };
         }
         steps.reverse();
-        let (scan, conditions) = filtered_scan(node)?;
+        let (scan, mut conditions) = filtered_scan(node)?;
+        conditions.extend(view_conditions);
         Some(Self {
             scan: scan.clone(),
             conditions,
@@ -92,6 +105,55 @@ fn filtered_scan(plan: &LogicalPlan) -> Option<(&TableScan, Vec<Expr>)> {
         LogicalPlan::SubqueryAlias(alias) => filtered_scan(&alias.input),
         _ => None,
     }
+}
+
+/// The projection of a filtered scan that `plan` filters. Adds those filters to `conditions`.
+fn filtered_view<'a>(plan: &'a LogicalPlan, conditions: &mut Vec<Expr>) -> Option<&'a Projection> {
+    match plan {
+        LogicalPlan::Projection(view) => is_filtered_scan(&view.input).then_some(view),
+        LogicalPlan::SubqueryAlias(alias) => filtered_view(&alias.input, conditions),
+        LogicalPlan::Filter(filter) => {
+            let view = filtered_view(&filter.input, conditions)?;
+            conditions.push(substituted(filter.predicate.clone(), view)?);
+            Some(view)
+        }
+        _ => None,
+    }
+}
+
+fn aggregates_over_view(
+    aggregate: &Aggregate,
+    view: &Projection,
+) -> Option<Vec<(String, AggregateFunction)>> {
+    if substituted(ident(ONEID), view)? != ident(ONEID) {
+        return None;
+    }
+    let calls = per_person_aggregates(aggregate)?.into_iter();
+    let calls = calls.map(
+        |(name, call)| match substituted(Expr::AggregateFunction(call), view)? {
+            Expr::AggregateFunction(call) => Some((name, call)),
+            _ => None,
+        },
+    );
+    calls.collect()
+}
+
+/// An expression over the columns of `view` as one over the columns of its table; `None` also if
+/// the copies would make it too large.
+fn substituted(expr: Expr, view: &Projection) -> Option<Expr> {
+    let mut copies = 0;
+    let replaced: Result<Transformed<Expr>> = expr.transform_up(|part| {
+        let Expr::Column(column) = &part else {
+            return Ok(Transformed::no(part));
+        };
+        copies += 1;
+        if copies > SUBSTITUTIONS_MAX {
+            return Ok(Transformed::no(part));
+        }
+        let position = view.schema.as_arrow().index_of(&column.name)?;
+        Ok(Transformed::yes(view.expr[position].clone()))
+    });
+    unqualified(&replaced.ok().filter(|_| copies <= SUBSTITUTIONS_MAX)?.data)
 }
 
 fn per_person_aggregates(aggregate: &Aggregate) -> Option<Vec<(String, AggregateFunction)>> {

@@ -1,5 +1,6 @@
 //! Whole runs of tags over a small shard in memory.
 
+mod business_events;
 mod live;
 mod local;
 mod meaning;

@@ -138,6 +138,13 @@ impl identity::identity_service_server::IdentityService for Fake {
         Ok(Response::new(identity::ReleaseResponse { log_index: 15 }))
     }
 
+    async fn repair_separations(
+        &self,
+        _: Request<identity::RepairSeparationsRequest>,
+    ) -> Result<Response<identity::RepairSeparationsResponse>, Status> {
+        Err(Status::unimplemented("not scripted"))
+    }
+
     async fn reresolve(
         &self,
         request: Request<identity::ReresolveRequest>,

@@ -154,6 +154,7 @@ impl InsightService for Fake {
             count: 40,
             population: 50,
             bars: vec![bar("view", 20), bar("pay", 5)],
+            groups: Vec::new(),
             tags: vec![distribution(&[30, 16, 4], &[10, 4, 1])],
             log_index: 42,
             as_of_unix_us: AS_OF,

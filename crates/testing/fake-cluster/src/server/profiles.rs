@@ -83,6 +83,13 @@ impl profile::profile_service_server::ProfileService for Fake {
         Err(Status::unimplemented("not scripted"))
     }
 
+    async fn summarize_person(
+        &self,
+        _: Request<profile::SummarizePersonRequest>,
+    ) -> Result<Response<profile::SummarizePersonResponse>, Status> {
+        Err(Status::unimplemented("not scripted"))
+    }
+
     async fn search_people(
         &self,
         _: Request<profile::SearchPeopleRequest>,

@@ -123,6 +123,7 @@ pub(super) fn plan() -> catalog::PlanResponse {
         definitions_index: 7,
         changes: vec![change],
         segments: vec![effect],
+        metrics: Vec::new(),
         log_index: 42,
         as_of_unix_us: AS_OF,
         population: 23_570,
@@ -154,6 +155,7 @@ fn table(name: &str, document: &str) -> catalog::Table {
                 r#type: key,
                 column: value,
                 display_name: String::new(),
+                added: false,
             }),
             (true, "display_names", _) => {
                 if let Some(column) = table.columns.iter_mut().find(|column| column.name == key) {

@@ -243,6 +243,7 @@ fn aggregated(aggregate: Aggregate, values: &[Value], scale: u8) -> Result<Value
         Aggregate::Max => first_that(CompareOp::Gt),
         Aggregate::First => values.first().cloned().unwrap_or(Value::Null),
         Aggregate::Last => values.last().cloned().unwrap_or(Value::Null),
+        Aggregate::Metric => return Err(OracleError::Mismatch("a table has no metrics".into())),
     })
 }
 

@@ -55,6 +55,13 @@ impl Evaluator<'_> {
         if by.months != 0 || by.days != 0 {
             let local = calendar::step(calendar::to_local(micros, self.zone)?, by)?;
             instant = calendar::to_instant(local, self.zone)?;
+            let date = |at| calendar::to_local(at, self.zone).map(|time| time.date());
+            if matches!((date(micros), date(micros + 1)), (Ok(own), Ok(next)) if own < next)
+                && let Some(next) = local.date().succ_opt()
+                && let Ok(end) = calendar::to_instant(next.and_time(NaiveTime::MIN), self.zone)
+            {
+                instant = end - 1;
+            }
         }
         let instant = instant
             .checked_add(by.micros)

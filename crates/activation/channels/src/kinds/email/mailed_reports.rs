@@ -119,12 +119,8 @@ fn feedback(fields: &Message<'_>) -> Option<Feedback> {
             let status = field(fields, "Status").unwrap_or_default();
             let diagnosis = field(fields, "Diagnostic-Code").unwrap_or_default();
             let code = if status.starts_with('5') { 550 } else { 450 };
-            let is_hard = SmtpReply::new(code, &format!("{status} {diagnosis}")).is_hard_bounce();
-            Some(if is_hard {
-                Feedback::HardBounce
-            } else {
-                Feedback::SoftBounce
-            })
+            let reply = SmtpReply::new(code, &format!("{status} {diagnosis}"));
+            Some(Feedback::of_reply(&reply))
         }
         _ => None,
     }

@@ -10,9 +10,14 @@ use crate::{CallbackEvent, ChannelError, Environment, wechat::api::items};
 /// means that the next server accepted the message, and a bounce can follow.
 pub(super) fn events(body: &Value) -> Result<Vec<CallbackEvent>, ChannelError> {
     if let Some(entries) = body.as_array() {
-        Ok(entries.iter().filter_map(sendgrid).collect())
+        let events = entries
+            .iter()
+            .flat_map(|one| [sendgrid(one), earlier_opt_out(one, "email")]);
+        Ok(events.flatten().collect())
     } else if body["event-data"].is_object() {
-        Ok(Vec::from_iter(mailgun(&body["event-data"])))
+        let event = &body["event-data"];
+        let events = [mailgun(event), earlier_opt_out(event, "recipient")];
+        Ok(events.into_iter().flatten().collect())
     } else if body["Type"].is_string() {
         // SNS also forwards plain text, such as SES's test of the topic.
         let message = serde_json::from_str(text(&body["Message"]));
@@ -95,6 +100,16 @@ fn ses(event: &Value) -> Vec<CallbackEvent> {
     events.collect()
 }
 
+/// SendGrid and Mailgun drop a message to an address that has unsubscribed with them.
+fn earlier_opt_out(event: &Value, address_key: &str) -> Option<CallbackEvent> {
+    match text(&event["reason"]) {
+        "Unsubscribed Address" | "suppress-unsubscribe" => {
+            Feedback::OptOut.event(text(&event[address_key]), None)
+        }
+        _ => None,
+    }
+}
+
 fn sendgrid(event: &Value) -> Option<CallbackEvent> {
     let feedback = match text(&event["event"]) {
         "bounce" if event["type"] != "blocked" => {
@@ -103,6 +118,7 @@ fn sendgrid(event: &Value) -> Option<CallbackEvent> {
         }
         "dropped" if event["reason"] == "Bounced Address" => Feedback::HardBounce,
         "bounce" | "dropped" => Feedback::SoftBounce,
+        "unsubscribe" | "group_unsubscribe" => Feedback::OptOut,
         "spamreport" => Feedback::Complaint,
         _ => return None,
     };
@@ -119,6 +135,7 @@ fn mailgun(event: &Value) -> Option<CallbackEvent> {
             let reply = ["enhanced-code", "message"].map(|key| text(&status[key]));
             bounce(u16::try_from(code).unwrap_or_default(), &reply.join(" "))
         }
+        "unsubscribed" => Feedback::OptOut,
         "complained" => Feedback::Complaint,
         _ => return None,
     };
@@ -128,11 +145,7 @@ fn mailgun(event: &Value) -> Option<CallbackEvent> {
 
 /// These providers also call a full mailbox or a blocked sender permanent, so the reply decides.
 fn bounce(code: u16, reply: &str) -> Feedback {
-    if SmtpReply::new(code, reply).is_hard_bounce() {
-        Feedback::HardBounce
-    } else {
-        Feedback::SoftBounce
-    }
+    Feedback::of_reply(&SmtpReply::new(code, reply))
 }
 
 fn text(value: &Value) -> &str {
@@ -142,6 +155,21 @@ fn text(value: &Value) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_providers_own_unsubscribe_link_opts_out() {
+        for body in [
+            serde_json::json!([{"event": "unsubscribe", "email": "Ann@a.cn"}]),
+            serde_json::json!([
+                {"event": "dropped", "reason": "Unsubscribed Address", "email": "ann@a.cn"}
+            ]),
+            serde_json::json!([{"event": "group_unsubscribe", "email": "ann@a.cn"}]),
+            serde_json::json!({"event-data": {"event": "unsubscribed", "recipient": "ann@a.cn"}}),
+        ] {
+            let address = "ann@a.cn".to_owned();
+            assert_eq!(events(&body).unwrap(), [CallbackEvent::OptOut { address }]);
+        }
+    }
 
     #[test]
     fn only_the_hosts_of_sns_need_no_entry_in_the_allow_list() {

@@ -6,7 +6,7 @@
 use std::fmt;
 
 /// How servers that use no specific status code say that a mailbox does not exist.
-const NO_SUCH_MAILBOX: [&str; 7] = [
+const NO_SUCH_MAILBOX: [&str; 8] = [
     "user unknown",
     "unknown user",
     "no such user",
@@ -14,6 +14,7 @@ const NO_SUCH_MAILBOX: [&str; 7] = [
     "user not exist",
     "mailbox not found",
     "no such mailbox",
+    "user doesn't have a",
 ];
 
 /// A negative reply.
@@ -57,7 +58,13 @@ impl SmtpReply {
     /// Whether the address does not exist. A full mailbox or a spam filter is no such proof.
     pub(super) fn is_hard_bounce(&self) -> bool {
         let says_so = match self.status.as_str() {
-            "5.1.1" | "5.1.2" | "5.1.3" | "5.1.6" | "5.1.10" => true,
+            "5.1.1" | "5.1.2" | "5.1.3" | "5.1.6" | "5.1.10" | "5.4.4" => true,
+            // Outlook.com
+            "5.5.0" => self.text.contains("mailbox unavailable"),
+            // Microsoft 365, for an address that is not in the directory
+            "5.4.1" => self
+                .text
+                .contains("recipient address rejected: access denied"),
             "" | "5.0.0" | "5.1.0" => NO_SUCH_MAILBOX.iter().any(|text| self.text.contains(text)),
             _ => false,
         };
@@ -75,4 +82,40 @@ fn is_status(word: &str) -> bool {
     let is_number = |part: &str| (1..=3).contains(&part.len());
     let parts = Vec::from_iter(word.splitn(4, '.'));
     matches!(parts[..], ["4" | "5", subject, detail] if is_number(subject) && is_number(detail))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_large_providers_replies_for_a_missing_mailbox_are_hard_bounces() {
+        for (code, text, expected) in [
+            (
+                550,
+                "5.5.0 Requested action not taken: mailbox unavailable",
+                true,
+            ),
+            (550, "5.4.1 Recipient address rejected: Access denied", true),
+            (
+                554,
+                "delivery error: dd This user doesn't have a yahoo.com account",
+                true,
+            ),
+            (550, "5.4.4 Unable to route", true),
+            (550, "5.4.1 Relay access denied", false),
+            (
+                554,
+                "5.7.1 Recipient address rejected: Access denied",
+                false,
+            ),
+            (450, "4.5.0 mailbox unavailable", false),
+        ] {
+            assert_eq!(
+                SmtpReply::new(code, text).is_hard_bounce(),
+                expected,
+                "{text}"
+            );
+        }
+    }
 }

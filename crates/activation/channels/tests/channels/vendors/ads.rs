@@ -143,7 +143,7 @@ async fn an_update_that_fails_later_is_repeated_in_order_and_never_counts_as_don
 }
 
 #[tokio::test]
-async fn a_tencent_removal_succeeds_only_once_it_is_processed() {
+async fn a_tencent_change_succeeds_only_once_it_is_processed() {
     let server = Server::start(TencentAds::default());
     let client = || open("tencent_ads", &server, json!({}));
     let members = || server.state().audiences[0].members.clone();
@@ -152,17 +152,12 @@ async fn a_tencent_removal_succeeds_only_once_it_is_processed() {
     let addition = change("add", &["13800138000", "13900139000"], &[]);
     let removal = change("remove", &[], &["13900139000"]);
 
-    // The addition fails, so both files are uploaded again, in order.
+    // The addition fails, so its file is uploaded again.
     server.state().failing_updates = 1;
-    channel.change_set(&set, &addition).await.unwrap();
-    assert_delayed(channel.change_set(&set, &removal).await);
+    assert_delayed(channel.change_set(&set, &addition).await);
     // Another upload would fail.
     server.state().failing_updates = 1;
-    channel.change_set(&set, &removal).await.unwrap();
-    assert_eq!(members(), expected);
-
     channel.change_set(&set, &addition).await.unwrap();
-    assert_delayed(channel.finish_sync(&set, &SUMMARY).await);
     channel.finish_sync(&set, &SUMMARY).await.unwrap();
 
     // The removal never succeeds on this client, so a new leader repeats it.
@@ -203,7 +198,7 @@ async fn temporary_errors_are_retried_and_a_run_of_unlisted_ones_pauses() {
     let coded = |code: i64| json!({"code": code});
     let codes = [10001, 11008, 30000, 30099].map(coded);
     classify("tencent_ads", TencentAds::default(), &codes, coded(777)).await;
-    let codes = [40100, 40110, 50000].map(coded);
+    let codes = [40100, 40110, 40130, 50000].map(coded);
     classify("ocean_engine", OceanEngine::default(), &codes, coded(777)).await;
     let errors = [coded(613), json!({"code": 777, "is_transient": true})];
     let errors = errors.map(|error| json!({"error": error}));

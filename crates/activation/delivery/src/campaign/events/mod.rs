@@ -6,14 +6,18 @@
 
 mod ended;
 mod export;
+mod follow;
 mod messages;
 mod queries;
 mod start;
 mod step_events;
+mod tie;
 mod waits;
 mod watch;
 
+pub use self::queries::cancel_warning;
 pub(super) use self::queries::{check, first_position, goal_since, start_query};
 pub(crate) use self::step_events::{MessageEvent, StepEvents};
+pub(super) use self::tie::Tie;
 pub(super) use self::waits::have_happened;
 pub(super) use self::watch::{EventState, POLL_INTERVAL};

@@ -1,6 +1,6 @@
 //! The queries of a campaign's events, and the times from which rows count.
 
-use tagma_core::Value;
+use tagma_core::{Message, Value, catalog::Catalog, message, schema::TableKind};
 
 use crate::{
     EventQuery, Host, Result,
@@ -24,6 +24,8 @@ pub(in crate::campaign) fn start_query(spec: &CampaignSpec) -> Option<EventQuery
         conditions: conditions.map(str::to_owned).collect(),
         properties: spec.event_properties(),
         omits_repeats: true,
+        is_current: false,
+        cancel: start.cancel.clone(),
     })
 }
 
@@ -63,31 +65,18 @@ pub(in crate::campaign) async fn check(
         };
         let of_start = start_query(&alone).filter(|query| Some(query) != start.as_ref());
         let of_wait = step.wait_for.as_ref().and_then(wait_query);
-        for query in [of_wait, of_start].iter().flatten() {
+        let of_date = step
+            .date_column()
+            .zip(start.clone())
+            .map(|(column, start)| {
+                let column = column.replace('"', "\"\"");
+                EventQuery {
+                    conditions: vec![format!("year(\"{column}\") IS NOT NULL")],
+                    ..start
+                }
+            });
+        for query in [of_wait, of_start, of_date].iter().flatten() {
             let checked = check_query(host, author, query).await;
-            checked.map_err(|error| in_step(&step_id(&spec.steps, position), &error))?;
-        }
-    }
-    check_tags(host, author, spec).await
-}
-
-/// Checks that no tag that a step sets is less sensitive than the rows that select its people.
-async fn check_tags(host: &dyn Host, author: &str, spec: &CampaignSpec) -> Result<()> {
-    let mut reads = Vec::new();
-    for rows in spec.row_reads() {
-        let (table, columns) = (rows.table.to_lowercase(), rows.columns.iter());
-        let columns = columns.map(|column| format!("\"{}\" IS NULL", column.to_lowercase()));
-        let conditions = rows.conditions.iter().map(|&one| one.to_owned());
-        let conditions = conditions.chain(columns).chain(["TRUE".to_owned()]);
-        // The line break ends a trailing comment.
-        let exists = |one| format!("EXISTS (SELECT 1 FROM \"{table}\" WHERE {one}\n)");
-        reads.extend(conditions.map(exists));
-    }
-    for (position, step) in spec.steps.iter().enumerate() {
-        if let Some(set) = step.set_tag.as_ref().filter(|_| !reads.is_empty()) {
-            let mut change = spec.tag_change(set, host.now());
-            change.reads.clone_from(&reads);
-            let checked = host.set_tag(author, &change, &[]).await;
             checked.map_err(|error| in_step(&step_id(&spec.steps, position), &error))?;
         }
     }
@@ -124,11 +113,43 @@ pub(super) fn is_start_table(spec: &CampaignSpec, table: &str) -> bool {
     start.is_some_and(|start| start.table.eq_ignore_ascii_case(table))
 }
 
+/// Whether a table or a business event shares a table with the campaign's start.
+pub(super) fn reads_start_table(catalog: &Catalog, spec: &CampaignSpec, name: &str) -> bool {
+    let tables = |name: &str| {
+        let name = name.to_lowercase();
+        match catalog.business_event_at(&name, catalog.applied) {
+            Some(event) => Vec::from_iter(event.sources.iter().map(|one| one.table.to_string())),
+            None => vec![name],
+        }
+    };
+    let own = spec.event_start().map(|start| tables(&start.table));
+    own.is_some_and(|own| tables(name).iter().any(|table| own.contains(table)))
+}
+
+/// A warning if a campaign starts on a `keyed` table, and does not say what cancels a row.
+pub fn cancel_warning(catalog: &Catalog, spec: &CampaignSpec) -> Option<Message> {
+    let start = spec.event_start().filter(|start| start.cancel.is_none())?;
+    let table = catalog.table_at(&start.table.to_lowercase(), catalog.applied)?;
+    (table.kind == TableKind::Keyed).then(|| {
+        message!(
+            "campaign_without_cancel",
+            "campaign `{name}` continues after a row of `{table}` is cancelled: add a condition as \
+             `start.event.cancel`, or start on a business event",
+            name = spec.name,
+            table = table.name
+        )
+    })
+}
+
 /// The time from which a row of the goal makes a member leave. An order can be loaded together with
 /// the cart that it follows, but the row that started the entry must not count.
-pub(in crate::campaign) fn goal_since(spec: &CampaignSpec, member: &Member) -> i64 {
+pub(in crate::campaign) fn goal_since(
+    catalog: &Catalog,
+    spec: &CampaignSpec,
+    member: &Member,
+) -> i64 {
     match &spec.goal {
-        Some(goal) if !is_start_table(spec, &goal.table) => member.since(),
+        Some(goal) if !reads_start_table(catalog, spec, &goal.table) => member.since(),
         _ => member.entered_at,
     }
 }

@@ -3,10 +3,13 @@
 use std::collections::HashMap;
 
 use futures::TryStreamExt;
-use tagma_core::{OneId, time::MICROS_PER_DAY};
+use tagma_core::{OneId, catalog::BUSINESS_EVENTS_LEVEL, time::MICROS_PER_DAY};
 use tokio::time::Instant;
 
-use super::queries::{hash_key, start_query};
+use super::{
+    queries::{hash_key, start_query},
+    tie::Tie,
+};
 use crate::{
     Error, EventQuery, EventRow, Host, READ_PEOPLE_MAX, Result,
     campaign::{
@@ -22,6 +25,8 @@ use crate::{
 
 /// Older rows are a backfill, unless the campaign sets `max_age`.
 const MAX_AGE_DEFAULT: i64 = MICROS_PER_DAY;
+/// The time of a change can be that of its arrival, which is later known only to the hour.
+const ARRIVAL_PRECISION: i64 = MICROS_PER_DAY / 24;
 
 impl Runner {
     /// The rows that start entries, with what the current version stores of them.
@@ -50,19 +55,30 @@ impl Runner {
         let after = self.idle_position.as_ref().or(self.run.position.as_ref());
         let read = host.new_events(&self.run.author, &query, after.map(String::as_str));
         let (rows, position) = read.await?;
+        let mut too_old = 0;
+        if let Some(after) = after.filter(|after| **after != position)
+            && host.feature_level() >= BUSINESS_EVENTS_LEVEL
+        {
+            let between = [after.as_str(), position.as_str()];
+            too_old = host.old_events(&self.run.author, &query, between).await?;
+        }
         // The table is read during at most half of the time.
         self.events.next_start_poll = Some(Instant::now() + started.elapsed());
         let is_stored = self.run.position.as_ref() == Some(&position);
-        if rows.is_empty() && (is_stored || self.committed_at.elapsed() < POSITION_INTERVAL) {
+        if rows.is_empty()
+            && too_old == 0
+            && (is_stored || self.committed_at.elapsed() < POSITION_INTERVAL)
+        {
             self.idle_position = Some(position);
             return Ok(());
         }
-        let arrivals = rows.into_iter();
+        let arrivals = self.omit_known_rows(rows).await?.into_iter();
         let arrivals = Vec::from_iter(arrivals.filter_map(|row| newcomer(&*host, &query, &row)));
         self.end_waits_of(&oneids(&arrivals)).await?;
         let people = self.read_newcomers(arrivals, None, i64::MAX).await?;
         let run = Run {
             position: Some(position),
+            too_old: Some(self.run.too_old.unwrap_or(0) + too_old).filter(|&rows| rows > 0),
             ..self.run.clone()
         };
         let batch = Batch {
@@ -97,13 +113,15 @@ impl Runner {
             let mut people = Vec::from_iter(times.keys().map(|entry| entry.0));
             people.sort_unstable();
             people.dedup();
-            query.since = times.values().copied().min();
+            query.since = times.values().min().map(|time| time - ARRIVAL_PRECISION);
             let mut pages = host.events(&self.run.author, &query, Some(&people)).await?;
             let mut rows = Vec::new();
             while let Some(page) = pages.try_next().await? {
                 rows.extend(page.into_iter().filter(|row| {
                     let held = times.get(&(row.oneid, hash_key(host, &row.key)));
-                    held.is_some_and(|&time| row.earliest >= time)
+                    let is_change = row.origin.as_ref().is_some_and(|origin| origin.is_change);
+                    let margin = i64::from(is_change) * ARRIVAL_PRECISION;
+                    held.is_some_and(|&time| row.earliest + margin >= time)
                 }));
             }
             rows.sort_unstable_by_key(|row| (row.earliest, row.arrival));
@@ -121,6 +139,7 @@ fn newcomer(host: &dyn Host, query: &EventQuery, row: &EventRow) -> Option<Newco
     let key = hash_key(host, &row.key);
     Some(Newcomer {
         event: EntryEvent::new(row.earliest, key, &row.conditions, &row.properties),
+        tie: Tie::of(host, row),
         ..Newcomer::of(row.oneid)
     })
 }

@@ -5,13 +5,15 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use tagma_core::{OneId, Value, catalog::ObjectRef};
+use tagma_core::{
+    OneId, Value,
+    catalog::{Catalog, ObjectRef},
+};
 
-use super::{messages::step_of_delivery, queries::goal_since};
+use super::{messages::step_of_delivery, queries::goal_since, tie::verdicts};
 use crate::{
     CampaignStep, Engine, Result,
     campaign::{
-        entry_event::EntryEvent,
         journal::read_object,
         state::{Member, Run},
     },
@@ -31,9 +33,8 @@ pub(crate) struct StepEvents {
 }
 
 struct OpenMessage {
-    version: u16,
     goal_since: i64,
-    event: EntryEvent,
+    member: Member,
 }
 
 /// What the entry of one message says about it.
@@ -44,6 +45,8 @@ pub(crate) struct MessageEvent {
     pub(crate) goal_since: Option<i64>,
     /// Whether the person has this message for the same key already, under a merged OneID.
     pub(crate) is_duplicate: bool,
+    /// Why the present state of the entry's row forbids the message, if it does.
+    pub(crate) row_veto: Option<&'static str>,
 }
 
 impl StepEvents {
@@ -70,17 +73,27 @@ impl StepEvents {
         let common = pairs.take_while(|(read, now)| read == now).count();
         // A compacted object has the newest members of those that it replaces.
         self.objects.truncate(common);
+        let catalog = engine.host.node().catalog();
         for object in objects.into_iter().skip(common) {
             for (_, member) in read_object::<Member>(&*engine.host, &object).await? {
-                self.add(&run, delivery, &member);
+                self.add(&catalog, &run, delivery, &member);
             }
             self.objects.push(object);
         }
+        let mut members = Vec::new();
+        let mut vetoes = Vec::new();
         for (event, position) in events.iter_mut().zip(positions) {
             if let Some(open) = self.open.get(position) {
-                event.properties = open.event.properties(run.properties_of(open.version));
+                let member = &open.member;
+                event.properties = member.event.properties(run.properties_of(member.version));
                 event.goal_since = Some(open.goal_since);
+                members.push(member);
+                vetoes.push(&mut event.row_veto);
             }
+        }
+        let found = verdicts(&*engine.host, &run, &members, &[]).await?;
+        for (veto, verdict) in vetoes.into_iter().zip(found) {
+            *veto = verdict.veto();
         }
         if self.is_keyed && !step.is_alert && aliases.iter().any(|others| !others.is_empty()) {
             let duplicates = self.duplicates(engine, id, &step, positions, aliases);
@@ -91,7 +104,7 @@ impl StepEvents {
         Ok(events)
     }
 
-    fn add(&mut self, run: &Run, delivery: (u16, bool), member: &Member) {
+    fn add(&mut self, catalog: &Catalog, run: &Run, delivery: (u16, bool), member: &Member) {
         let mut messages = member.event.messages();
         let Some(message) = messages.find(|one| (one.step, one.is_fallback) == delivery) else {
             return;
@@ -103,9 +116,8 @@ impl StepEvents {
         }
         if message.is_open {
             let open = OpenMessage {
-                version: member.version,
-                goal_since: goal_since(&run.spec, member),
-                event: member.event.clone(),
+                goal_since: goal_since(catalog, &run.spec, member),
+                member: member.clone(),
             };
             self.open.insert(message.position, open);
         } else {

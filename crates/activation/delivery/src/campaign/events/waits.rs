@@ -46,10 +46,17 @@ impl RowRule {
     pub(super) fn counts(&self, member: &Member, row: &EventRow, key: &EntryKey) -> bool {
         let event = &member.event;
         let is_own_kind = self.own_row.is_some_and(|bit| event.matches(bit));
+        // An entry from before ties has the time of its row, and not that of the change.
+        let is_change = row.origin.as_ref().is_some_and(|origin| origin.is_change);
+        let own_time = if is_change && member.tie.row.is_none() {
+            member.entered_at
+        } else {
+            event.time()
+        };
         row.time >= member.since()
             && !(row.time < member.entered_at && known_bug("bug.waits_only_for_later_rows"))
             && (!self.is_keyed || event.key() == key)
-            && (!is_own_kind || row.earliest > event.time())
+            && (!is_own_kind || row.earliest > own_time)
     }
 }
 

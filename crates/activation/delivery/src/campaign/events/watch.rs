@@ -14,6 +14,7 @@ use tagma_core::{LogIndex, OneId};
 use tokio::time::Instant;
 
 use super::{
+    follow::RowSweep,
     messages::OpenMessages,
     queries::{check_query, hash_key, start_query, wait_query},
     waits::{RowRule, clicked_step},
@@ -44,9 +45,10 @@ pub(in crate::campaign) struct EventState {
     positions: Vec<(EventQuery, String)>,
     /// By delivery: the revision of its clicks, and their ledger positions.
     clicks: HashMap<String, (Option<LogIndex>, BTreeSet<u32>)>,
-    woken: BTreeSet<usize>,
+    pub(super) woken: BTreeSet<usize>,
     /// The members before this one have left, and have no open message.
-    first_unfinished: usize,
+    pub(super) first_unfinished: usize,
+    pub(super) row_sweep: RowSweep,
     pub(super) open_messages: OpenMessages,
 }
 
@@ -151,6 +153,7 @@ impl Runner {
             self.events.next_wait_poll = Some(Instant::now() + PAUSE_FACTOR * started.elapsed());
         }
         self.wake_on_new_clicks(&waits).await?;
+        self.sweep_rows().await?;
         self.close_messages().await
     }
 

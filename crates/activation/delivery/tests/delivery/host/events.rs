@@ -81,6 +81,7 @@ impl People {
         let rows = events.filter_map(|(arrival, event)| {
             let (key, properties) = (query.key.as_ref(), query.properties.iter());
             Some(EventRow {
+                origin: None,
                 oneid: self.visible(author, event.oneid)?,
                 arrival: arrival as i64,
                 time: event.time,

@@ -49,6 +49,10 @@ pub(crate) struct People {
     pub(crate) goal_is_dated: bool,
     /// The change of every expression's inputs, until it is reset.
     pub(crate) input_change: Option<InputChange>,
+    /// A tag of every expression whose last run failed.
+    pub(crate) failed_tag: Option<String>,
+    /// The definitions of the tags and lists of every expression.
+    pub(crate) inputs: std::collections::BTreeMap<String, String>,
     /// Whether the tags of every expression are being refreshed.
     pub(crate) is_refreshing: bool,
     /// The feature level, if it is not the newest.

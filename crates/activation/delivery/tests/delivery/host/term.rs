@@ -15,7 +15,7 @@ use tagma_core::{
 };
 use tagma_delivery::{
     ErasedPeople, Error, EventQuery, EventRow, Field, GoalRow, Host, InputChange, OutcomeRow,
-    Pages, Person, READ_PEOPLE_MAX, Result, TagChange, spec::Goal,
+    Pages, Person, READ_PEOPLE_MAX, Result, TagChange, consent::ColumnValues, spec::Goal,
 };
 use tagma_host::Node;
 
@@ -252,6 +252,25 @@ impl Host for Term {
         Ok(oneids.iter().copied().filter(refuses).collect())
     }
 
+    /// A tag of the column's name stands for it.
+    async fn column_values(
+        &self,
+        _: &str,
+        column: &str,
+        people: &[OneId],
+    ) -> Result<Vec<ColumnValues>> {
+        let people = self
+            .read("", people, &[Field::Tag(column.to_owned())])
+            .await?;
+        let values = people.into_iter().map(|person| ColumnValues {
+            current: person
+                .and_then(|mut one| one.values.pop())
+                .unwrap_or(Value::Null),
+            history: Vec::new(),
+        });
+        Ok(values.collect())
+    }
+
     fn sharing_revision(&self) -> Option<LogIndex> {
         let refusals = self.world.state.lock().people.refusals.len() as u64;
         (refusals > 0).then_some(LogIndex(refusals))
@@ -334,6 +353,9 @@ impl Host for Term {
                     time,
                     earliest: if is_dated { midnight(time) } else { time },
                     value,
+                    paid: 0.0,
+                    net: 0.0,
+                    is_refund: false,
                 })
             };
             let rows = people.goal_events.iter().filter_map(row);
@@ -341,6 +363,10 @@ impl Host for Term {
             Ok(pages(&Vec::from_iter(rows)))
         });
         events.await
+    }
+
+    async fn goal_has_amounts(&self, _: &str, _: &Goal) -> Result<bool> {
+        Ok(false)
     }
 
     async fn entered(
@@ -416,6 +442,14 @@ impl Host for Term {
 
     fn segment_definitions(&self, _: &str) -> std::collections::BTreeMap<String, String> {
         self.world.state.lock().people.segments.clone()
+    }
+
+    fn input_definitions(&self, _: &str) -> std::collections::BTreeMap<String, String> {
+        self.world.state.lock().people.inputs.clone()
+    }
+
+    fn failed_tag(&self, _: &str) -> Option<String> {
+        self.world.state.lock().people.failed_tag.clone()
     }
 
     async fn awaits_refresh(&self, _: &str, _: i64) -> Result<bool> {

@@ -35,12 +35,17 @@ impl Observer {
             sees_all: true,
             ..TaskViewer::default()
         };
-        let query = TaskQuery {
-            limit: 1_000,
-            ..TaskQuery::default()
-        };
-        let listed = cluster.engine().list_tasks(&viewer, &query).await.unwrap();
-        for task in listed.tasks {
+        let mut tasks = Vec::new();
+        for completed in [false, true] {
+            let query = TaskQuery {
+                completed,
+                limit: 1_000,
+                ..TaskQuery::default()
+            };
+            let listed = cluster.engine().list_tasks(&viewer, &query).await.unwrap();
+            tasks.extend(listed.tasks);
+        }
+        for task in tasks {
             if self.tasks.insert(task.id) {
                 let what = format!("task {}", task.reason);
                 self.add(fact(task.oneid, task.step, what));

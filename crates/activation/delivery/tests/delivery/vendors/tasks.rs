@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::json;
-use tagma_delivery::{Action, DeliveryState};
+use tagma_delivery::{Action, Consent, DeliveryState};
 use tagma_fake_channels::{Fault, Server, wecom::Wecom};
 
 use super::doubles::{document, real_cluster};
@@ -94,4 +94,46 @@ async fn ending_a_campaign_cancels_its_tasks_although_its_author_is_disabled() {
         .unwrap();
     let expected = ("unknown/cancelled 4".to_owned(), 0);
     assert_eq!(withdrawn(&cluster, &server, &id).await, expected);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_opt_out_replaces_a_waiting_task_by_one_for_its_other_customers() {
+    let (cluster, server) = corporation().await;
+    let id = cluster.deliver(json!({})).await;
+    assert_eq!(summary(&cluster.finished(&id).await), "awaiting_staff 4");
+    cluster
+        .engine()
+        .set_consent("", "main", Consent::OptedOut, &["wm0".to_owned()], &[])
+        .await
+        .unwrap();
+    until(|| server.state().tasks.len() == 3).await;
+    let outcomes = summary(&cluster.finished(&id).await);
+    assert!(outcomes.contains("skipped/opted_out 1"), "{outcomes}");
+    let mut state = server.state();
+    state.confirm_tasks();
+    let results = state.tasks.iter().flat_map(|task| &task.results);
+    let sent = results.filter(|(_, status)| **status == 1);
+    let mut customers = Vec::from_iter(sent.map(|((_, customer), _)| customer.as_str()));
+    customers.sort_unstable();
+    assert_eq!(customers, ["wm1", "wm2", "wm3"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pause_takes_tasks_back_until_the_send_is_resumed() {
+    let (cluster, server) = corporation().await;
+    let confirm = || {
+        let mut state = server.state();
+        state.confirm_tasks();
+        let results = state.tasks.iter().flat_map(|task| task.results.values());
+        results.filter(|status| **status == 1).count()
+    };
+    let id = cluster.deliver(json!({})).await;
+    cluster.finished(&id).await;
+    control(&cluster, &id, Action::Pause).await;
+    until(|| !summary(&cluster.view(&id)).contains("awaiting_staff")).await;
+    assert_eq!(cluster.view(&id).state, DeliveryState::Paused);
+    assert_eq!(confirm(), 0);
+    control(&cluster, &id, Action::Resume).await;
+    assert_eq!(summary(&cluster.finished(&id).await), "awaiting_staff 4");
+    assert_eq!(confirm(), 4);
 }

@@ -3,7 +3,7 @@
 use super::super::{
     command::ApplyDocuments,
     history::History,
-    level::ROW_CHANGES_LEVEL,
+    level::{BUSINESS_EVENTS_LEVEL, ROW_CHANGES_LEVEL},
     outcome::{Change, ChangeKind, Outcome, Refusal},
     readers::DefinitionKind,
     state::{Catalog, Due},
@@ -14,7 +14,10 @@ use crate::{
     id::LogIndex,
     journal::BUILT_IN,
     message,
-    schema::{IdentifierType, Name, Normalizer, TableSchema, TagDefinition, TemplateDefinition},
+    schema::{
+        ColumnType, IdentifierType, Name, Normalizer, TableSchema, TagDefinition,
+        TemplateDefinition,
+    },
     segment::{Expr, SegmentDefinition, lists, references},
 };
 
@@ -119,13 +122,25 @@ impl Catalog {
         self.check_revisions(documents)?;
         self.refuse_deleted_since(documents)?;
         self.refuse_table_deleted_since(documents)?;
+        self.refuse_events_changed_since(documents.checked)?;
         let mut changes = self.declare_identifiers(index, documents)?;
         for table in &documents.tables {
             changes.push(self.define_table(index, table)?);
         }
+        for event in &documents.business_events {
+            let change = replace(&mut self.business_events, index, &event.name, event);
+            changes.push(changed("business_event", &event.name, change));
+        }
+        for metric in &documents.metrics {
+            let change = replace(&mut self.metrics, index, &metric.name, metric);
+            changes.push(changed("metric", &metric.name, change));
+        }
         for tag in &documents.tags {
             self.define_manual_table(index, tag)?;
             changes.push(self.define_tag(index, tag)?);
+        }
+        for tag in &documents.rederived_tags {
+            self.define_tag(index, tag)?;
         }
         for segment in &documents.segments {
             changes.push(self.define_segment(index, segment));
@@ -146,6 +161,7 @@ impl Catalog {
             }
             changes.push(changed("tag", name, ChangeKind::Changed));
         }
+        self.check_event_tables(index)?;
         self.refuse_cycles(documents)?;
         self.refuse_unknown_lists(documents)?;
         Ok(changes)
@@ -249,9 +265,46 @@ impl Catalog {
         if known.is_some_and(|old| old.is_converted_by(new)) {
             self.check_convertible(&new.name)?;
         }
-        let change = change_of(known, new);
-        set(&mut self.tables, index, &new.name, new, change);
+        if let Some(old) = known {
+            self.check_added_identifiers(old, new)?;
+        }
+        let change = replace(&mut self.tables, index, &new.name, new);
         Ok(changed("table", &new.name, change))
+    }
+
+    fn check_added_identifiers(&self, old: &TableSchema, new: &TableSchema) -> Result<(), Refusal> {
+        let added = old.identifiers_added_by(new);
+        if added.is_empty() {
+            return Ok(());
+        }
+        let mut stored = added
+            .iter()
+            .filter_map(|(_, column)| new.column(column.as_str()));
+        let message = if self.level < BUSINESS_EVENTS_LEVEL {
+            message!(
+                "upgrade_required",
+                "adding an identifier to table `{table}` requires feature level {needed}, and the \
+                 cluster is at level {level}: upgrade all nodes first",
+                table = new.name,
+                needed = BUSINESS_EVENTS_LEVEL,
+                level = self.level
+            )
+        } else if self.running_reresolution().is_some() {
+            message!(
+                "identifier_added_during_reresolution",
+                "table `{table}` cannot gain an identifier during a re-resolution: retry after it",
+                table = new.name
+            )
+        } else if let Some(column) = stored.find(|own| own.column_type != ColumnType::Text) {
+            message!(
+                "identifier_not_text",
+                "the identifier column `{column}` must be text",
+                column = column.name
+            )
+        } else {
+            return Ok(());
+        };
+        Err(Refusal::new(ErrorKind::Conflict, message))
     }
 
     fn define_tag(&mut self, index: LogIndex, new: &TagDefinition) -> Defined {
@@ -290,8 +343,7 @@ impl Catalog {
     }
 
     fn define_segment(&mut self, index: LogIndex, new: &SegmentDefinition) -> Change {
-        let change = change_of(self.segments.get(&new.name).and_then(History::current), new);
-        set(&mut self.segments, index, &new.name, new, change);
+        let change = replace(&mut self.segments, index, &new.name, new);
         changed("segment", &new.name, change)
     }
 
@@ -300,9 +352,7 @@ impl Catalog {
     }
 
     fn define_template(&mut self, index: LogIndex, new: &TemplateDefinition) -> Change {
-        let known = self.templates.get(&new.name).and_then(History::current);
-        let change = change_of(known, new);
-        set(&mut self.templates, index, &new.name, new, change);
+        let change = replace(&mut self.templates, index, &new.name, new);
         changed("template", &new.name, change)
     }
 
@@ -380,16 +430,18 @@ fn changed(document: &str, name: &Name, change: ChangeKind) -> Change {
     }
 }
 
-fn set<T: Clone>(
+/// Adds a version to a definition's history, unless it equals the current one.
+fn replace<T: Clone + PartialEq>(
     map: &mut imbl::OrdMap<Name, History<T>>,
     index: LogIndex,
     name: &Name,
     value: &T,
-    change: ChangeKind,
-) {
+) -> ChangeKind {
+    let change = change_of(map.get(name).and_then(History::current), value);
     if change != ChangeKind::Unchanged {
         map.entry(name.clone())
             .or_default()
             .set(index, Some(value.clone()));
     }
+    change
 }

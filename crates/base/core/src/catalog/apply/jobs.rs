@@ -264,7 +264,7 @@ impl Catalog {
     /// log entries, and the analyzer changes between releases.
     fn table_outdating(&self, version: &Published) -> Option<&Name> {
         let tag = Some(&version.definition).filter(|tag| tag.live)?;
-        let mut text = tag.sql.clone();
+        let mut text = tag.executed_sql().to_owned();
         for expr in self.all_conditions(tag, version.source_index) {
             text.push('\n');
             text.push_str(&print(&expr));

@@ -82,6 +82,7 @@ impl Catalog {
             decimal_mark: None,
             date_order: None,
             max_age: None,
+            widen: Default::default(),
             outcome_filter: None,
         }
     }

@@ -1,6 +1,6 @@
 //! Definitions that go because a whole set of documents does not name them.
 //!
-//! Owns which these are: tags, segments, templates and views that were not made in the console.
+//! Owns which these are: the definitions that were not made in the console.
 //! Tables and identifier types stay, since rows and people are made of them, and so do the segments
 //! of people who refuse a purpose.
 
@@ -42,6 +42,8 @@ impl Catalog {
                 DefinitionKind::Segment => end(&mut self.segments, index, name),
                 DefinitionKind::Template => end(&mut self.templates, index, name),
                 DefinitionKind::View => self.views.remove(name).is_some(),
+                DefinitionKind::BusinessEvent => end(&mut self.business_events, index, name),
+                DefinitionKind::Metric => end(&mut self.metrics, index, name),
                 DefinitionKind::Table => false,
             };
             if was_there {
@@ -69,14 +71,16 @@ impl Catalog {
         unnamed
     }
 
-    /// The current tables, tags, segments, templates and views, by kind and name. The built-in
+    /// The current definitions, by kind and name. The built-in
     /// tables of outcomes and of manual tags have no document, and are omitted.
     pub fn definitions(&self) -> Vec<DefinitionRef> {
-        use DefinitionKind::{Segment, Table, Tag, Template, View};
+        use DefinitionKind::{BusinessEvent, Metric, Segment, Table, Tag, Template, View};
         let tables = self.tables.values().filter_map(History::current);
         let tags = self.tags.values().filter_map(|t| t.definitions.current());
         let segments = self.segments.values().filter_map(History::current);
         let templates = self.templates.values().filter_map(History::current);
+        let events = self.business_events.values().filter_map(History::current);
+        let metrics = self.metrics.values().filter_map(History::current);
         tables
             .filter(|table| self.outcomes_table.as_ref() != Some(&table.name))
             .filter(|table| !table.is_manual())
@@ -85,19 +89,27 @@ impl Catalog {
             .chain(segments.map(|segment| (Segment, &segment.name)))
             .chain(templates.map(|template| (Template, &template.name)))
             .chain(self.views.keys().map(|name| (View, name)))
+            .chain(events.map(|event| (BusinessEvent, &event.name)))
+            .chain(metrics.map(|metric| (Metric, &metric.name)))
             .map(|(kind, name)| DefinitionRef::new(kind, name))
             .collect()
     }
 }
 
 impl ApplyDocuments {
-    /// The tags, segments, templates and views that they define.
+    /// What they define, except identifier types and tables.
     pub fn definitions(&self) -> impl Iterator<Item = DefinitionRef> + '_ {
-        use DefinitionKind::{Segment, Tag, Template, View};
+        use DefinitionKind::{BusinessEvent, Metric, Segment, Tag, Template, View};
         let tags = self.tags.iter().map(|tag| (Tag, &tag.name));
         tags.chain(self.segments.iter().map(|one| (Segment, &one.name)))
             .chain(self.templates.iter().map(|one| (Template, &one.name)))
             .chain(self.views.iter().map(|one| (View, &one.name)))
+            .chain(
+                self.business_events
+                    .iter()
+                    .map(|one| (BusinessEvent, &one.name)),
+            )
+            .chain(self.metrics.iter().map(|one| (Metric, &one.name)))
             .map(|(kind, name)| DefinitionRef::new(kind, name))
     }
 }

@@ -199,6 +199,7 @@ fn tables_of_tagmas_own_cannot_be_declared() {
             decimal_mark: None,
             date_order: None,
             max_age: None,
+            widen: Default::default(),
             outcome_filter: None,
             key: Vec::new(),
             version: None,

@@ -56,7 +56,7 @@ fn tables_are_checked() {
         &["built-in alias of `at`"],
     );
     refused(
-        &(with("c: int") + "keep_ids: yes\n"),
+        &(with("c: int") + "keep_ids: maybe\n"),
         5,
         &["expected true or false"],
     );
@@ -147,7 +147,7 @@ fn keys_and_versions_are_read_and_checked() {
         5,
         &["`id` appears twice in the key"],
     );
-    refused(&keyed("key: id\n"), 5, &["`key` must be a list"]);
+    refused(&keyed("key: id, at\n"), 5, &["`key` must be a list"]);
     refused(&keyed("version: at\n"), 1, &["needs a `key`"]);
     refused(
         &keyed("key: [id]\nversion: ok\n"),

@@ -308,9 +308,9 @@ fn tags_are_checked() {
         &["an integer from 1 to"],
     );
     refused(
-        "tag: t\nkind: int\nsql: x\nowner:\n",
+        "tag: t\nkind: int\nsql: x\nschedule:\n",
         4,
-        &["`owner` has no value"],
+        &["`schedule` has no value"],
     );
     refused(
         "tag: t\nkind: int\nsql: x\nowner: [a]\n",

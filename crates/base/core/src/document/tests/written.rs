@@ -77,6 +77,8 @@ fn written(document: &Document) -> Option<Node> {
         Document::Tag(tag) => Some(tag.to_document()),
         Document::Segment(segment) => Some(segment.to_document()),
         Document::Template(template) => Some(template.to_document()),
+        Document::BusinessEvent(event) => Some(event.to_document()),
+        Document::Metric(metric) => Some(metric.to_document()),
         Document::View(view) => Some(view.to_document()),
         Document::Export(export) => Some(export.to_document()),
     }

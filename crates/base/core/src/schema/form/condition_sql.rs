@@ -3,24 +3,35 @@
 //! The SQL is printed from the syntax tree, so no text of a document reaches it unquoted.
 
 use crate::{
-    segment::{ArithmeticOp, CompareOp, DatePart, DateUnit, Literal, Scalar, print_scalar},
+    segment::{
+        ArithmeticOp, ColumnRef, CompareOp, DatePart, DateUnit, Literal, Scalar, print_scalar,
+    },
     sql_text::{quoted, string_literal},
 };
 
 type Sql = Result<String, String>;
+
+/// Prints a column.
+type ColumnSql<'a> = &'a dyn Fn(&ColumnRef) -> String;
 
 /// The value as an operand: in parentheses if it has an operator.
 ///
 /// # Errors
 /// Names the part that SQL cannot express.
 pub(super) fn operand(scalar: &Scalar) -> Sql {
-    Ok(match operation(scalar)? {
+    operand_with(scalar, &|column| quoted(&column.name))
+}
+
+/// As [`operand`], with the caller's SQL for each column.
+pub(crate) fn operand_with(scalar: &Scalar, columns: ColumnSql<'_>) -> Sql {
+    Ok(match operation(scalar, columns)? {
         Some(sql) => format!("({sql})"),
-        None => primary(scalar)?,
+        None => primary(scalar, columns)?,
     })
 }
 
-fn joined(items: &[Scalar], separator: &str) -> Sql {
+fn joined(items: &[Scalar], separator: &str, columns: ColumnSql<'_>) -> Sql {
+    let operand = |value: &Scalar| operand_with(value, columns);
     let items: Result<Vec<String>, String> = items.iter().map(operand).collect();
     Ok(items?.join(separator))
 }
@@ -30,7 +41,8 @@ fn literal(literal: &Literal) -> String {
 }
 
 /// `None` if the value has no operator.
-fn operation(scalar: &Scalar) -> Result<Option<String>, String> {
+fn operation(scalar: &Scalar, columns: ColumnSql<'_>) -> Result<Option<String>, String> {
+    let operand = |value: &Scalar| operand_with(value, columns);
     let not = |negated: &bool| if *negated { "NOT " } else { "" };
     Ok(Some(match scalar {
         Scalar::Compare { op, left, right } => {
@@ -68,8 +80,8 @@ fn operation(scalar: &Scalar) -> Result<Option<String>, String> {
             format!("{value} {}LIKE {pattern}", not(negated))
         }
         Scalar::IsNull { value, negated } => format!("{} IS {}NULL", operand(value)?, not(negated)),
-        Scalar::And(items) => joined(items, " AND ")?,
-        Scalar::Or(items) => joined(items, " OR ")?,
+        Scalar::And(items) => joined(items, " AND ", columns)?,
+        Scalar::Or(items) => joined(items, " OR ", columns)?,
         Scalar::Not(inner) => format!("NOT {}", operand(inner)?),
         Scalar::Shift { value, by } => {
             // Both languages spell intervals alike.
@@ -83,14 +95,15 @@ fn operation(scalar: &Scalar) -> Result<Option<String>, String> {
     }))
 }
 
-fn primary(scalar: &Scalar) -> Sql {
+fn primary(scalar: &Scalar, columns: ColumnSql<'_>) -> Sql {
+    let operand = |value: &Scalar| operand_with(value, columns);
     Ok(match scalar {
-        Scalar::Column(column) => quoted(&column.name),
+        Scalar::Column(column) => columns(column),
         Scalar::Literal(value) => literal(value),
         Scalar::Now => "now()".to_owned(),
         Scalar::Today => "today()".to_owned(),
         Scalar::Lower(value) => format!("lower({})", operand(value)?),
-        Scalar::Coalesce(items) => format!("coalesce({})", joined(items, ", ")?),
+        Scalar::Coalesce(items) => format!("coalesce({})", joined(items, ", ", columns)?),
         Scalar::Prefix { value, start } => {
             format!(
                 "starts_with({}, {})",

@@ -6,7 +6,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{order_lines::OrderLines, recommend::RecommendForm};
+use super::{order_lines::OrderLines, over_event::EventShape, recommend::RecommendForm};
 use crate::{
     schema::Name,
     segment::{Expr, Rows, Scalar, parse},
@@ -42,8 +42,11 @@ pub struct RowSelection {
     pub events: Vec<String>,
     /// A condition on the row in the segment language, as written.
     pub filter: Option<String>,
-    /// The window: so many days up to `now()`.
+    /// The window: so many days up to `now()`. Over a business event, they are calendar days.
     pub days: Option<u32>,
+    /// Set if `table` is a business event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub business_event: Option<EventShape>,
 }
 
 /// How a person's rows become a value.

@@ -100,6 +100,7 @@ impl TagDefinition {
             decimal_mark: None,
             date_order: None,
             max_age: None,
+            widen: Default::default(),
             outcome_filter: None,
         })
     }

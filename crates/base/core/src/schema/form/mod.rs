@@ -6,11 +6,13 @@ mod lookalike;
 mod manual;
 mod model;
 mod order_lines;
+mod over_event;
 mod recommend;
 mod sql;
 mod tag_form;
 mod typing;
 
+pub(crate) use self::condition_sql::operand_with;
 pub use self::definition::{
     AggregateForm, AggregateFunction, Bin, Computation, EventValue, PreferenceForm, RFM_CLASSES,
     RfmForm, RowForm, RowSelection, Threshold,
@@ -19,5 +21,6 @@ pub use self::lookalike::{LookalikeForm, LookalikeModel};
 pub use self::manual::ManualForm;
 pub use self::model::{ExperimentForm, LifetimeValue, ModelForm, ModelMethod};
 pub use self::order_lines::OrderLines;
+pub use self::over_event::EventShape;
 pub use self::recommend::{ReasonTexts, RecommendForm, RecommendOptions};
 pub use self::tag_form::TagForm;

@@ -41,6 +41,7 @@ impl OrderLines {
             events: Vec::new(),
             filter: Some(condition.clone()),
             days: None,
+            business_event: None,
         });
         rows.map(|rows| rows.filtered()).transpose()
     }
@@ -53,11 +54,12 @@ impl OrderLines {
         self.sql(table).map(drop)
     }
 
-    pub(super) fn sql(&self, table: &Name) -> Result<LineSql, String> {
+    fn sql(&self, table: &Name) -> Result<LineSql, String> {
         let condition = self.refund_rows(table)?.and_then(|rows| rows.filter);
         Ok(LineSql {
             order: self.order.as_ref().map(quoted),
             refund: condition.map(|c| operand(&c)).transpose()?,
+            is_signed: false,
         })
     }
 }
@@ -65,7 +67,9 @@ impl OrderLines {
 /// [`OrderLines`] as SQL. Without its keys, each method returns the plain aggregate.
 pub(super) struct LineSql {
     pub(super) order: Option<String>,
-    refund: Option<String>,
+    pub(super) refund: Option<String>,
+    /// Whether the values of refunds already have the sign with which they add up.
+    pub(super) is_signed: bool,
 }
 
 impl LineSql {
@@ -102,7 +106,7 @@ impl LineSql {
 
     /// The sum of `column`, from which refunds are subtracted whatever their sign.
     pub(super) fn net_sum(&self, column: &str) -> String {
-        match &self.refund {
+        match self.refund.as_ref().filter(|_| !self.is_signed) {
             Some(refund) => format!(
                 "sum(CASE WHEN {refund} AND {column} > 0 THEN 0 - {column} ELSE {column} END)"
             ),
@@ -156,6 +160,14 @@ impl RowForm {
 }
 
 impl RowSelection {
+    /// How its rows make up purchases: as its business event says, or else as the form's `keys` do.
+    pub(super) fn lines(&self, keys: &OrderLines) -> Result<LineSql, String> {
+        match self.business_event {
+            Some(shape) => shape.lines(self),
+            None => keys.sql(&self.table),
+        }
+    }
+
     /// As [`RowSelection::filtered`], with the events in the filter.
     fn with_events(&self) -> Result<Rows, String> {
         let mut rows = self.filtered()?;

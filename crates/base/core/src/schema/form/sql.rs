@@ -9,6 +9,7 @@ use super::{
         AggregateForm, AggregateFunction, Computation, EventValue, PreferenceForm, RfmForm,
         RowForm, RowSelection, Threshold,
     },
+    order_lines::OrderLines,
 };
 use crate::{
     schema::{Name, TagKind},
@@ -66,17 +67,19 @@ impl RowSelection {
         self.filtered()?.filter.as_ref().map(operand).transpose()
     }
 
-    /// `FROM … WHERE …`. With `until_now`, later rows are excluded even without a window.
+    /// `FROM … WHERE …`. With `until_now`, later rows are excluded even without a window. The
+    /// refund lines of a business event are excluded.
     pub(super) fn source(
         &self,
         until_now: bool,
         not_null: Option<&Name>,
     ) -> Result<String, String> {
-        let condition = not_null.map(|column| format!("{} IS NOT NULL", quoted(column)));
-        self.source_with(until_now, condition)
+        let purchase = self.lines(&OrderLines::default())?.purchase();
+        let conditions = not_null.map(is_not_null).into_iter().chain(purchase);
+        self.source_with(until_now, conditions.reduce(|a, b| format!("{a} AND {b}")))
     }
 
-    /// As [`RowSelection::source`], with any further condition.
+    /// As [`RowSelection::source`], with refund lines and any further condition.
     fn source_with(&self, until_now: bool, condition: Option<String>) -> Result<String, String> {
         let mut conditions = Vec::new();
         if !self.events.is_empty() {
@@ -87,12 +90,16 @@ impl RowSelection {
                 .collect();
             conditions.push(format!("event IN ({})", events.join(", ")));
         }
-        if let Some(days) = self.days {
-            conditions.push(format!("ts >= now() - INTERVAL '{days} days'"));
-        }
-        if until_now || self.days.is_some() {
-            conditions.push("ts <= now()".to_owned());
-        }
+        conditions.extend(match self.days {
+            Some(days) if self.business_event.is_some() => Some(format!(
+                "ts >= today() - INTERVAL '{} days' AND ts < today() + INTERVAL '1 day'",
+                days.saturating_sub(1)
+            )),
+            Some(days) => Some(format!(
+                "ts >= now() - INTERVAL '{days} days' AND ts <= now()"
+            )),
+            None => until_now.then(|| "ts <= now()".to_owned()),
+        });
         conditions.extend(condition);
         conditions.extend(self.filter_sql()?);
         let mut sql = format!("FROM {}", quoted(&self.table));
@@ -127,20 +134,21 @@ impl AggregateForm {
     /// The aggregate for one person, and the `FROM … WHERE …` of its rows.
     fn number(&self, rows: &RowSelection) -> Result<(String, String), String> {
         use AggregateFunction::{Avg, Count, CountDays, CountDistinct, Max, Min, Sum};
-        let (lines, name) = (self.lines.sql(&rows.table)?, self.function.name());
+        let lines = rows.lines(&self.lines)?;
+        let name = self.function.name();
         let column = self.column.as_ref().map(quoted).unwrap_or_default();
         let (plain, net) = (format!("{name}({column})"), lines.net_sum(&column));
-        let all = rows.source(false, None)?;
+        let all = rows.source_with(false, None)?;
         let purchases = rows.source_with(false, lines.purchase())?;
         Ok(match (self.function, &lines.order) {
             (Count, _) => (lines.orders(None), purchases),
             (CountDays, _) => (COUNT_DAYS.to_owned(), purchases),
             (CountDistinct, _) => (format!("count(DISTINCT {column})"), purchases),
             (Sum, _) => (net, all),
-            (Avg, _) if self.lines.is_default() => (plain, all),
+            (Avg, None) if lines.refund.is_none() => (plain, all),
             (Avg, _) => {
                 let orders = lines.orders(lines.purchase().as_deref());
-                let source = rows.source(false, self.column.as_ref())?;
+                let source = rows.source_with(false, self.column.as_ref().map(is_not_null))?;
                 (format!("{net} / {orders}"), source)
             }
             (Min | Max, None) => (plain, purchases),
@@ -202,14 +210,16 @@ fn event_sql(
 impl PreferenceForm {
     fn sql(&self, rows: &RowSelection) -> Result<String, String> {
         let column = quoted(&self.column);
+        let lines = rows.lines(&OrderLines::default())?;
         let score = match &self.amount {
             Some(amount) => format!("coalesce(sum({}), 0)", quoted(amount)),
-            None => "count(*)".to_owned(),
+            None => lines.orders(lines.purchase().as_deref()),
         };
-        let source = rows.source(false, Some(&self.column))?;
+        let source = rows.source_with(false, Some(is_not_null(&self.column)))?;
+        let having = lines.having_purchase();
         let scored = nested(&format!(
             "SELECT oneid, CAST({column} AS TEXT) AS choice, {score} AS score\n{source}\n\
-             GROUP BY oneid, {column}"
+             GROUP BY oneid, {column}{having}"
         ));
         let ranked = nested(&format!(
             "SELECT oneid, choice,\n  \
@@ -253,7 +263,7 @@ impl RfmForm {
     }
 
     fn buyers(&self, rows: &RowSelection) -> Result<String, String> {
-        let lines = self.lines.sql(&rows.table)?;
+        let lines = rows.lines(&self.lines)?;
         let frequency = if self.counts_days {
             lines.of_purchases(COUNT_DAYS)
         } else {
@@ -262,7 +272,7 @@ impl RfmForm {
         let (last, having) = (lines.of_purchases("max(ts)"), lines.having_purchase());
         let (net, source) = (
             lines.net_sum(&quoted(&self.amount)),
-            rows.source(true, None)?,
+            rows.source_with(true, None)?,
         );
         let buyers = nested(&format!(
             "SELECT oneid, days_between({last}, now()) AS r, {frequency} AS f,\n  \
@@ -315,6 +325,10 @@ impl Threshold {
             Self::Percentile(percent) => format!("quantile({measure}, 0.{percent:02})"),
         }
     }
+}
+
+fn is_not_null(column: &Name) -> String {
+    format!("{} IS NOT NULL", quoted(column))
 }
 
 /// A value in the type of the tag, where a cast is needed and cannot surprise.

@@ -144,6 +144,7 @@ pub fn bind_within(
     }
     // Warnings about the row scope would disclose its definition.
     let warnings = std::mem::take(&mut binder.warnings);
+    let events = std::mem::take(&mut binder.rows.plan.events);
     let mut within = None;
     if let Some(row_scope) = row_scope {
         binder.scope = row_scope.names;
@@ -157,6 +158,7 @@ pub fn bind_within(
                 .map_err(|_| BindError::RowScope)?,
         );
     }
+    binder.rows.plan.events = events;
     let (tags, rows) = binder.into_inputs();
     Ok(Bound {
         predicates,

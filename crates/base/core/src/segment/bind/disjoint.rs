@@ -9,7 +9,7 @@ use crate::{
     id::AsOf,
     segment::{
         plan::{Node, NodeKind},
-        row_plan::RowCondition,
+        row_plan::{RowCondition, RowQuery},
         rows::Rows,
         scalar::{Input, compare_values, eval},
         tree::{CompareOp, Expr, Scalar},
@@ -17,7 +17,7 @@ use crate::{
     value::{Value, ValueType},
 };
 
-/// Whether two selections of one table provably have no row in common.
+/// Whether two selections of one table or business event provably have no row in common.
 ///
 /// # Errors
 /// One of them cannot be bound.
@@ -29,15 +29,18 @@ pub fn rows_are_disjoint(
 ) -> Result<bool, BindError> {
     let [first, second] = selections.map(|rows| Expr::Leaf(Scalar::Exists(Box::new(rows))));
     let bound = bind_many(&[&first, &second], scope, as_of, zone)?;
-    let conditions = bound.rows.queries.into_iter().map(|query| RowCondition {
-        tests: query.tests,
-        checks: query.checks,
-    });
-    // Equal selections share one query.
-    Ok(match conditions.collect::<Vec<_>>().as_slice() {
-        [first, second] => are_disjoint(first, second),
-        _ => false,
-    })
+    let plan = &bound.rows;
+    let (first, second) = plan.queries.split_at(plan.parts(0).len());
+    let condition = |query: &RowQuery| RowCondition {
+        tests: query.tests.clone(),
+        checks: query.checks.clone(),
+    };
+    let table = |query: &RowQuery| &plan.sources[query.source].table.name;
+    let excludes = |a: &RowQuery, b: &RowQuery| {
+        table(a) != table(b) || (a.source == b.source && are_disjoint(&condition(a), &condition(b)))
+    };
+    // Equal selections share their queries.
+    Ok(!second.is_empty() && first.iter().all(|a| second.iter().all(|b| excludes(a, b))))
 }
 
 /// Whether the two conditions, on the same source, are provably never TRUE for the same row.

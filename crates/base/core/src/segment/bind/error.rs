@@ -132,6 +132,9 @@ pub enum BindError {
          including nested segments"
     )]
     Selections,
+    /// A business event or a metric cannot be used.
+    #[error("{0}")]
+    Definition(Message),
     /// Types that do not fit.
     #[error("{problem} in `{}`{}", shown(fragment), after(hint.as_deref()))]
     Type {
@@ -178,6 +181,7 @@ impl BindError {
         match self {
             Self::Tree(error) => error.diagnostic(),
             Self::Zone(error) | Self::AsOf(error) => *error.to_message().diagnostic,
+            Self::Definition(message) => (*message.diagnostic).clone(),
             Self::RowScope => Diagnostic::new("invalid_row_scope"),
             Self::UnknownTag { name, nearest } => {
                 Diagnostic::unknown("tag", name, nearest.as_ref())
@@ -241,9 +245,12 @@ impl BindError {
             Self::Type { fragment, .. } | Self::Literal { fragment, .. } => {
                 place::of_fragment(text, fragment)
             }
-            Self::Tree(_) | Self::Zone(_) | Self::AsOf(_) | Self::Selections | Self::RowScope => {
-                None
-            }
+            Self::Tree(_)
+            | Self::Zone(_)
+            | Self::AsOf(_)
+            | Self::Selections
+            | Self::RowScope
+            | Self::Definition(_) => None,
         }
     }
 }

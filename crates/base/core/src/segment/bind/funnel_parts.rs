@@ -1,83 +1,67 @@
-//! Binds a funnel whose steps are in several tables, as one query per table.
+//! Binds a funnel whose steps are in several tables, as one query per table or event branch.
 
-use super::{error::BindError, set::Binder};
+use super::{
+    error::BindError,
+    events::{event_read, without_empty},
+    set::Binder,
+};
 use crate::{
-    schema::{ColumnType, Name},
+    schema::Name,
     segment::{
         row_plan::{FunnelPart, RowCondition, RowFigure, RowQuery},
         rows::Rows,
         timeline::{FunnelSearch, FunnelStep},
         tree::Scalar,
-        warning::Warning,
     },
     value::ValueType,
 };
 
 impl Binder<'_> {
-    /// The queries of the funnel `call`, of which the first will have the number `first`.
+    /// The queries of the funnel `call`. [`FunnelPart::first`] is set when they join the plan.
     pub(super) fn funnel_parts(
         &mut self,
         funnel: &FunnelStep,
-        first: usize,
         call: &Scalar,
     ) -> Result<Vec<RowQuery>, BindError> {
-        let named = funnel.conditions().map(|step| split(funnel, step).0);
-        let mut tables: Vec<&Name> = Vec::new();
-        for table in named.chain([&funnel.table]) {
-            if !tables.contains(&table) {
-                tables.push(table);
-            }
-        }
         let mut parts = Vec::new();
-        for table in tables {
-            parts.push(self.funnel_part(funnel, table, first, call)?);
-        }
-        self.warn_of_dates(funnel);
-        Ok(parts)
-    }
-
-    /// Warns of each step with dates that follows one with timestamps.
-    fn warn_of_dates(&mut self, funnel: &FunnelStep) {
-        for (step, pair) in (2..).zip(funnel.steps.windows(2)) {
-            let table = split(funnel, &pair[1]).0;
-            if !self.has_only_dates(table) || self.has_only_dates(split(funnel, &pair[0]).0) {
+        for table in funnel.tables() {
+            let rows = Rows {
+                table: table.clone(),
+                join: None,
+                filter: None,
+            };
+            let Some(event) = self.scope.business_event(table.as_str()) else {
+                let source = self.source(&rows, call)?;
+                parts.push(self.funnel_part(funnel, table, source, call)?);
                 continue;
+            };
+            let steps = funnel.conditions().map(|step| funnel.rows_of(step));
+            let own = steps.filter_map(|(named, condition)| condition.filter(|_| named == table));
+            let read = event_read(&Vec::from_iter(own.chain(&funnel.filter)));
+            let mut queries = Vec::new();
+            for branch in self.branches(&event, &rows, &read, call)? {
+                self.open_branch(&branch);
+                let query = self.funnel_part(funnel, table, branch.source, call)?;
+                queries.push(self.close_branch(&branch, query, true)?);
             }
-            let table = table.clone();
-            let warning = Warning::StepHasOnlyDates { table, step };
-            if !self.warnings.contains(&warning) {
-                self.warnings.push(warning);
-            }
+            parts.extend(without_empty(queries));
         }
-    }
-
-    /// Whether the time column of a bound table is a date.
-    fn has_only_dates(&self, name: &Name) -> bool {
-        let mut tables = self.rows.plan.sources.iter().map(|source| &source.table);
-        let table = tables.find(|table| table.name == *name);
-        let time = table.and_then(|table| table.column(table.time.as_ref()?.as_str()));
-        time.is_some_and(|column| column.column_type == ColumnType::Date)
+        Ok(parts)
     }
 
     fn funnel_part(
         &mut self,
         funnel: &FunnelStep,
         table: &Name,
-        first: usize,
+        source: usize,
         call: &Scalar,
     ) -> Result<RowQuery, BindError> {
-        let rows = Rows {
-            table: table.clone(),
-            join: None,
-            filter: None,
-        };
-        let source = self.source(&rows, call)?;
         self.refuse_without_time("funnel_step()", source, call)?;
         self.rows.open = Some(source);
         let RowCondition { tests, checks } = self.optional_condition(funnel.filter.as_ref())?;
         let mut own = Vec::new();
         for (index, step) in funnel.conditions().enumerate() {
-            let (named, condition) = split(funnel, step);
+            let (named, condition) = funnel.rows_of(step);
             if named == table {
                 own.push((index, self.optional_condition(condition)?));
             }
@@ -100,26 +84,14 @@ impl Binder<'_> {
             tests,
             checks,
             figure: RowFigure::FunnelPart(Box::new(FunnelPart {
-                first,
+                first: 0,
                 rule: funnel.rule.clone(),
                 steps,
                 conditions: conditions.collect(),
             })),
             value_type: ValueType::Int,
+            into: None,
+            occurrence: None,
         })
-    }
-
-    /// Without a condition, every row matches.
-    fn optional_condition(&mut self, scalar: Option<&Scalar>) -> Result<RowCondition, BindError> {
-        let bound = scalar.map(|condition| self.row_condition(condition));
-        Ok(bound.transpose()?.unwrap_or_default())
-    }
-}
-
-/// The table of a step, and its condition on the rows.
-fn split<'f>(funnel: &'f FunnelStep, step: &'f Scalar) -> (&'f Name, Option<&'f Scalar>) {
-    match step {
-        Scalar::Exists(rows) => (&rows.table, rows.filter.as_ref()),
-        condition => (&funnel.table, Some(condition)),
     }
 }

@@ -3,18 +3,22 @@
 //! A plan depends on nothing but the tree, what the [`Scope`] answers, `as_of` and the zone.
 
 mod bound;
+mod branches;
 mod calendar;
 mod certain;
 mod choice;
+mod date_bounds;
 mod day_end;
 mod disjoint;
 mod error;
+mod events;
 mod family;
 mod fold;
 mod funnel_parts;
 mod growth;
 mod list;
 mod literal;
+mod metric;
 mod place;
 mod predicate;
 mod rows;
@@ -25,6 +29,7 @@ mod timeline;
 mod value;
 
 pub use self::bound::{Bound, RowScope, bind, bind_each, bind_many, bind_within};
+pub use self::branches::{BoundBranch, bind_branches};
 pub use self::disjoint::rows_are_disjoint;
 pub use self::error::BindError;
 pub use self::scope::{SavedSegment, Scope};

@@ -1,10 +1,12 @@
 //! Questions about rows: tables and columns found, conditions and aggregates typed.
 
-use std::{borrow::Cow, collections::BTreeMap};
+use std::{borrow::Cow, collections::BTreeMap, rc::Rc};
 
 use super::{
     certain::is_certain,
+    date_bounds::compare_dates,
     error::BindError,
+    events::EventBranch,
     family::{Family, family},
     set::Binder,
 };
@@ -30,6 +32,11 @@ pub(super) struct RowBinding {
     pub(super) plan: RowPlan,
     /// The source whose columns are being named.
     pub(super) open: Option<usize>,
+    /// The branch of a business event whose columns are being named.
+    pub(super) branch: Option<Rc<EventBranch>>,
+    /// The queries of each result over business events, with its number. Their text does not
+    /// identify them, because scopes can define an event differently.
+    over_events: Vec<(Vec<RowQuery>, usize)>,
     /// Questions by source, text and zone.
     known: BTreeMap<(usize, String, &'static str), usize>,
 }
@@ -38,6 +45,64 @@ impl RowBinding {
     /// Stops later subqueries from reusing earlier ones, as is needed when `now()` changes.
     pub(super) fn stop_sharing(&mut self) {
         self.known.clear();
+    }
+
+    /// Adds the queries of one result, and returns its number.
+    fn push(&mut self, parts: Vec<RowQuery>) -> usize {
+        let first = self.plan.queries.len();
+        for (position, mut query) in parts.into_iter().enumerate() {
+            match &mut query.figure {
+                RowFigure::FunnelPart(part) => part.first = first,
+                _ => query.into = (position > 0).then_some(first),
+            }
+            self.plan.queries.push(query);
+        }
+        first
+    }
+
+    /// The result of at least one query over business events. Equal results are computed once.
+    pub(super) fn event_result(&mut self, parts: Vec<RowQuery>) -> Node {
+        if let Some((_, number)) = self.over_events.iter().find(|(known, _)| *known == parts) {
+            return self.result(*number);
+        }
+        let number = self.push(parts.clone());
+        self.over_events.push((parts, number));
+        self.result(number)
+    }
+
+    fn result(&self, number: usize) -> Node {
+        Node {
+            value_type: self.plan.queries[number].value_type,
+            kind: NodeKind::Rows(number),
+        }
+    }
+
+    /// The position of a source, which is added unless the plan reads the same rows already.
+    pub(super) fn source_number(&mut self, source: RowSource) -> usize {
+        let sources = &mut self.plan.sources;
+        let known = sources.iter().position(|known| {
+            known.table == source.table
+                && known.join == source.join
+                && known.lookups == source.lookups
+                && known.time == source.time
+        });
+        known.unwrap_or_else(|| {
+            sources.push(source);
+            sources.len() - 1
+        })
+    }
+
+    /// The position of a column of a source's own table, which is added if needed.
+    pub(super) fn own_column(&mut self, source: usize, name: &Name) -> Result<usize, BindError> {
+        let source = &mut self.plan.sources[source];
+        let column = stored(&source.table, name).ok_or_else(|| unknown(name, &[&source.table]))?;
+        let read = RowColumn {
+            joined: false,
+            name: column.name.clone(),
+            column_type: column.column_type,
+            lookup: None,
+        };
+        Ok(place_of(source, read))
     }
 }
 
@@ -53,36 +118,36 @@ impl Binder<'_> {
             Scalar::PathStep(path) => Cow::Owned(path.rows()),
             _ => return Err(Self::misfit(scalar, "expected a subquery", "")),
         };
+        if let Some(node) = self.of_events(scalar, &rows)? {
+            return Ok(node);
+        }
         let source = self.source(&rows, scalar)?;
         let key = (source, scalar.to_string(), self.zone.name());
         let number = match self.rows.known.get(&key) {
             Some(number) => *number,
             None => {
-                let number = self.rows.plan.queries.len();
                 let queries = match scalar {
                     Scalar::FunnelStep(funnel) if funnel.spans_tables() => {
-                        self.funnel_parts(funnel, number, scalar)?
+                        self.funnel_parts(funnel, scalar)?
                     }
                     _ => vec![self.query(source, &rows, scalar)?],
                 };
-                self.rows.plan.queries.extend(queries);
+                let number = self.rows.push(queries);
                 self.rows.known.insert(key, number);
                 number
             }
         };
-        Ok(Node {
-            value_type: self.rows.plan.queries[number].value_type,
-            kind: NodeKind::Rows(number),
-        })
+        Ok(self.rows.result(number))
     }
 
-    fn query(&mut self, source: usize, rows: &Rows, part: &Scalar) -> Result<RowQuery, BindError> {
+    pub(super) fn query(
+        &mut self,
+        source: usize,
+        rows: &Rows,
+        part: &Scalar,
+    ) -> Result<RowQuery, BindError> {
         self.rows.open = Some(source);
-        let filter = rows.filter.as_ref();
-        let filter = filter
-            .map(|filter| self.row_condition(filter))
-            .transpose()?;
-        let RowCondition { tests, checks } = filter.unwrap_or_default();
+        let RowCondition { tests, checks } = self.optional_condition(rows.filter.as_ref())?;
         let (figure, value_type) = match part {
             Scalar::Subquery(query) => self.figure(query, source, part)?,
             Scalar::Sequence(sequence) => self.sequence(sequence, source, part)?,
@@ -98,13 +163,31 @@ impl Binder<'_> {
             checks,
             figure,
             value_type,
+            into: None,
+            occurrence: None,
         })
+    }
+
+    /// Without a condition, every row matches.
+    pub(super) fn optional_condition(
+        &mut self,
+        scalar: Option<&Scalar>,
+    ) -> Result<RowCondition, BindError> {
+        let bound = scalar.map(|condition| self.row_condition(condition));
+        Ok(bound.transpose()?.unwrap_or_default())
     }
 
     /// A condition on the rows of the open source.
     pub(super) fn row_condition(&mut self, condition: &Scalar) -> Result<RowCondition, BindError> {
         let mut parts = Vec::new();
         conjuncts(self.condition(condition)?, &mut parts);
+        if self.rows.branch.is_some() {
+            for part in &mut parts {
+                if let Some(kind) = compare_dates(&part.kind) {
+                    part.kind = kind;
+                }
+            }
+        }
         let open = self.rows.open;
         let source = open.and_then(|open| self.rows.plan.sources.get(open));
         let columns = source.map_or(&[][..], |source| source.columns.as_slice());
@@ -120,11 +203,11 @@ impl Binder<'_> {
         part: &Scalar,
     ) -> Result<(RowFigure, ValueType), BindError> {
         let aggregate = query.aggregate;
-        let table = &self.rows.plan.sources[source].table;
-        if aggregate.needs_time() && table.time.is_none() {
+        let source = &self.rows.plan.sources[source];
+        if aggregate.needs_time() && source.time_column().is_none() {
             let problem = format!(
                 "table `{}` has no time column, which {}() requires",
-                table.name,
+                source.table.name,
                 aggregate.name()
             );
             let hint = "declare `time:` for the table, or use min or max";
@@ -166,23 +249,19 @@ impl Binder<'_> {
         let join = join
             .map(|join| self.joined(&table, join, part))
             .transpose()?;
-        let sources = &mut self.rows.plan.sources;
-        let known = sources
-            .iter()
-            .position(|source| source.table == table && source.join == join);
-        Ok(known.unwrap_or_else(|| {
-            sources.push(RowSource {
-                table,
-                join,
-                columns: Vec::new(),
-            });
-            sources.len() - 1
+        Ok(self.rows.source_number(RowSource {
+            table,
+            join,
+            columns: Vec::new(),
+            lookups: Vec::new(),
+            time: None,
         }))
     }
 
-    fn table(&self, name: &Name) -> Result<TableSchema, BindError> {
+    pub(super) fn table(&self, name: &Name) -> Result<TableSchema, BindError> {
         let Some(mut table) = self.scope.table(name.as_str()) else {
-            let known = self.scope.table_names();
+            let mut known = self.scope.table_names();
+            known.extend(self.scope.business_event_names());
             let near = nearest(name.as_str(), known.iter().map(String::as_str));
             return Err(BindError::UnknownTable {
                 name: name.clone(),
@@ -194,7 +273,7 @@ impl Binder<'_> {
         Ok(table)
     }
 
-    fn joined(
+    pub(super) fn joined(
         &self,
         people: &TableSchema,
         join: &Join,
@@ -245,12 +324,21 @@ impl Binder<'_> {
     }
 
     fn column(&mut self, column: &ColumnRef, part: &Scalar) -> Result<Node, BindError> {
+        // The branch's expressions name stored columns.
+        if let Some(branch) = self.rows.branch.take() {
+            let node = self.event_column(&branch, column, part);
+            self.rows.branch = Some(branch);
+            return node;
+        }
         let open = self.rows.open;
         let Some(source) = open.and_then(|open| self.rows.plan.sources.get_mut(open)) else {
             let problem = "a column is used outside a subquery";
             return Err(Self::misfit(part, problem, ""));
         };
-        let joined = source.join.as_ref().map(|join| &join.table);
+        let is_named = |join: &JoinedTable| column.table.as_ref() == Some(&join.table.name);
+        let lookup = source.lookups.iter().position(is_named);
+        let joined = lookup.map(|number| &source.lookups[number]);
+        let joined = joined.or(source.join.as_ref()).map(|join| &join.table);
         let tables: Vec<&TableSchema> = [&source.table].into_iter().chain(joined).collect();
         let has_tag = || self.scope.tag(column.name.as_str()).is_some();
         let (table, known) = meant(&tables, column, part).map_err(|error| error.or_tag(has_tag))?;
@@ -258,15 +346,12 @@ impl Binder<'_> {
             joined: !table.kind.is_of_people(),
             name: known.name.clone(),
             column_type: known.column_type,
+            lookup,
         };
         let is_alias = known.name != column.name;
         let zone = table.timezone.clone().unwrap_or_default();
         let value_type = value_type(read.column_type);
-        let place = source.columns.iter().position(|column| *column == read);
-        let place = place.unwrap_or_else(|| {
-            source.columns.push(read);
-            source.columns.len() - 1
-        });
+        let place = place_of(source, read);
         let node = Node {
             value_type,
             kind: NodeKind::Column(place),
@@ -283,6 +368,14 @@ impl Binder<'_> {
             _ => node,
         })
     }
+}
+
+fn place_of(source: &mut RowSource, read: RowColumn) -> usize {
+    let place = source.columns.iter().position(|column| *column == read);
+    place.unwrap_or_else(|| {
+        source.columns.push(read);
+        source.columns.len() - 1
+    })
 }
 
 /// The one column that a name means, with its table.
@@ -356,7 +449,7 @@ fn unknown(name: &Name, tables: &[&TableSchema]) -> BindError {
     }
 }
 
-fn value_type(column_type: ColumnType) -> ValueType {
+pub(super) fn value_type(column_type: ColumnType) -> ValueType {
     match column_type {
         ColumnType::Bool => ValueType::Bool,
         ColumnType::Int => ValueType::Int,

@@ -1,6 +1,7 @@
 //! What the binder asks: which tags, segments, lists and tables exist at the index.
 
 use crate::{
+    business_event::{BusinessEvent, Metric},
     schema::TableSchema,
     segment::{
         plan::TagSlot,
@@ -41,4 +42,20 @@ pub trait Scope {
     fn table(&self, name: &str) -> Option<TableSchema>;
     /// All table names, for hints.
     fn table_names(&self) -> Vec<String>;
+    /// The business event of that name. It is not among the tables.
+    fn business_event(&self, _name: &str) -> Option<BusinessEvent> {
+        None
+    }
+    /// The names of all business events, for hints.
+    fn business_event_names(&self) -> Vec<String> {
+        Vec::new()
+    }
+    /// The stored metric of that name.
+    fn metric(&self, _name: &str) -> Option<Metric> {
+        None
+    }
+    /// The names of all stored metrics, for hints.
+    fn metric_names(&self) -> Vec<String> {
+        Vec::new()
+    }
 }

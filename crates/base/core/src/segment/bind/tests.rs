@@ -2,6 +2,7 @@
 
 mod date_parts;
 mod day_end;
+mod events;
 mod growth;
 mod history;
 mod overlap;

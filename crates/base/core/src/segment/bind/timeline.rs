@@ -55,7 +55,8 @@ impl Binder<'_> {
     ) -> Result<(RowFigure, ValueType), BindError> {
         self.refuse_without_time("path_step()", source, part)?;
         let table = &self.rows.plan.sources[source].table;
-        if path.label.is_none() && table.event.is_none() && table.column("event").is_none() {
+        let has_event = table.event.is_some() || table.column("event").is_some();
+        if path.label.is_none() && !has_event && self.rows.branch.is_none() {
             let problem = format!("table `{}` has no event column", table.name);
             return Err(Self::misfit(
                 part,
@@ -118,13 +119,13 @@ impl Binder<'_> {
         source: usize,
         part: &Scalar,
     ) -> Result<(), BindError> {
-        let table = &self.rows.plan.sources[source].table;
-        if table.time.is_some() {
+        let source = &self.rows.plan.sources[source];
+        if source.time_column().is_some() {
             return Ok(());
         }
         let problem = format!(
             "table `{}` has no time column, which {what} requires",
-            table.name
+            source.table.name
         );
         Err(Self::misfit(part, problem, "declare `time:` for the table"))
     }

@@ -16,3 +16,4 @@ mod version;
 
 pub(super) use self::call::unit_name;
 pub(super) use self::set::lower;
+pub(super) use self::subquery::of_row;

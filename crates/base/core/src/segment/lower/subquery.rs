@@ -41,7 +41,7 @@ fn rows(source: &Source) -> Parsed<Rows> {
 }
 
 /// A value of a row.
-pub(super) fn of_row(ast: &Ast) -> Parsed<Scalar> {
+pub(in crate::segment) fn of_row(ast: &Ast) -> Parsed<Scalar> {
     let mut value = scalar(ast)?;
     names_are_columns(&mut value);
     Ok(value)

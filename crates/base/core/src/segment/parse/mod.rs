@@ -21,4 +21,5 @@ pub use self::error::ParseError;
 pub(super) use self::error::{Parsed, Placed, Problem};
 pub(super) use self::interval::negate;
 pub use self::text::parse;
+pub(crate) use self::text::parse_row_value;
 pub(super) use self::token::tokens;

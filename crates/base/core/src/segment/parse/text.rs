@@ -7,7 +7,10 @@ use super::{
 };
 use crate::{
     limits::SEGMENT_TEXT_BYTES_MAX,
-    segment::{lower::lower, tree::Expr},
+    segment::{
+        lower::{lower, of_row},
+        tree::{Expr, Scalar},
+    },
 };
 
 /// Reads a segment expression. The tree is normalised and within the limits.
@@ -22,7 +25,16 @@ pub fn parse(text: &str) -> Result<Expr, ParseError> {
     Err(ParseError::new(text, placed.offset, placed.problem))
 }
 
-fn parse_placed(text: &str) -> Parsed<Expr> {
+/// Reads a value of one row, in which names are columns. Its size is checked when it is bound.
+pub(crate) fn parse_row_value(text: &str) -> Result<Scalar, ParseError> {
+    let value = grammar(text).and_then(|mut grammar| {
+        grammar.in_rows = true;
+        Ok(of_row(&grammar.whole()?)?.normalize())
+    });
+    value.map_err(|placed| ParseError::new(text, placed.offset, placed.problem))
+}
+
+fn grammar(text: &str) -> Parsed<Grammar> {
     if text.len() > SEGMENT_TEXT_BYTES_MAX {
         let problem = format!(
             "the expression text has {} bytes, the limit is {SEGMENT_TEXT_BYTES_MAX}",
@@ -32,7 +44,11 @@ fn parse_placed(text: &str) -> Parsed<Expr> {
             .hint("save parts of it as segments")
             .at(0));
     }
-    let ast = Grammar::new(tokens(text)?, text.len()).whole()?;
+    Ok(Grammar::new(tokens(text)?, text.len()))
+}
+
+fn parse_placed(text: &str) -> Parsed<Expr> {
+    let ast = grammar(text)?.whole()?;
     let expr = lower(&ast)?.normalize();
     match expr.check() {
         Ok(_) => Ok(expr),

@@ -72,6 +72,26 @@ impl FunnelStep {
         self.steps.iter().chain(&self.exclusion)
     }
 
+    /// The table or business event of a step, and its condition on the rows.
+    pub fn rows_of<'f>(&'f self, step: &'f Scalar) -> (&'f Name, Option<&'f Scalar>) {
+        match step {
+            Scalar::Exists(rows) => (&rows.table, rows.filter.as_ref()),
+            condition => (&self.table, Some(condition)),
+        }
+    }
+
+    /// Its tables and business events, in the order of their first steps.
+    pub(in crate::segment) fn tables(&self) -> Vec<&Name> {
+        let named = self.conditions().map(|step| self.rows_of(step).0);
+        let mut tables = Vec::new();
+        for table in named.chain([&self.table]) {
+            if !tables.contains(&table) {
+                tables.push(table);
+            }
+        }
+        tables
+    }
+
     /// Whether a step or the exclusion names its own table.
     pub(in crate::segment) fn spans_tables(&self) -> bool {
         self.conditions()

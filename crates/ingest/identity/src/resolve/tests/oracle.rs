@@ -67,9 +67,10 @@ impl Oracle {
             if kept.is_empty() {
                 return None;
             }
-            if let Some((loser, _)) = self.separated_among(&people) {
+            if let Some((loser, survivor)) = self.separated_among(&people) {
                 self.count("barred", 1);
-                kept.retain(|id| self.person(*id) != Some(self.root(loser)));
+                let weaker = self.weaker(&kept, self.root(loser), self.root(survivor));
+                kept.retain(|id| self.person(*id) != Some(weaker));
             } else if people.len() > 1 && self.members(&people).len() > self.guard {
                 self.count("guard", 1);
                 kept.pop();
@@ -223,6 +224,19 @@ impl Oracle {
     fn strongest_of(&self, kept: &[Id], person: usize) -> Option<Id> {
         let mut kept = kept.iter().copied();
         kept.find(|id| self.person(*id) == Some(person))
+    }
+
+    /// Which of two separated people loses a record, whose identifiers are strongest first.
+    fn weaker(&self, ids: &[Id], loser: usize, survivor: usize) -> usize {
+        let rank = |person| {
+            let id = ids.iter().find(|id| self.person(**id) == Some(person))?;
+            Some((self.rank(*id).0, id.0))
+        };
+        if rank(loser) < rank(survivor) {
+            survivor
+        } else {
+            loser
+        }
     }
 
     fn separated_among(&self, people: &BTreeSet<usize>) -> Option<(usize, usize)> {

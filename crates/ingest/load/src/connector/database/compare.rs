@@ -5,24 +5,43 @@
 //! comparison can simply start again.
 
 use tagma_client::Failure;
-use tagma_core::schema::TableKind;
+use tagma_core::{catalog::BUSINESS_EVENTS_LEVEL, schema::TableKind, time::MICROS_PER_DAY};
 
 use super::{
+    DatabaseSource,
     decide::Differences,
     deletions::{RowDeleter, StoredKeys},
     difference::RowComparer,
-    position::Comparison,
+    position::{Comparison, Position},
     run::DatabaseRun,
     settings::MissingRows,
 };
 use crate::{
-    connector::{document::comparison_of_events, monitor::now},
+    connector::{RunRequest, document::comparison_of_events, monitor::now},
     read::database::Selection,
 };
 
 /// Whether deleting `deletions` of `rows` rows needs a confirmation, as it does for `ReplaceTable`.
 fn is_unusual(deletions: u64, rows: u64) -> bool {
     deletions > 5 && deletions * 10 > rows || deletions > 0 && deletions == rows
+}
+
+/// Whether the comparison of a connector without `compare` is due.
+fn is_daily_due(source: &DatabaseSource, kind: TableKind, position: &Position, now: i64) -> bool {
+    let last = position
+        .comparison
+        .as_ref()
+        .map(|last| last.started)
+        .or(position.first_run);
+    source.compares_by_default()
+        && kind != TableKind::Events
+        && last.is_some_and(|time| time + MICROS_PER_DAY <= now)
+}
+
+/// Whether no setting asks for deletions. A source may archive its old rows, and a comparison
+/// cannot be undone.
+fn only_reports(source: &DatabaseSource) -> bool {
+    source.compares_by_default() && source.missing.is_none()
 }
 
 impl DatabaseRun<'_> {
@@ -35,11 +54,14 @@ impl DatabaseRun<'_> {
             let last = position.comparison.as_ref();
             last.is_none_or(|last| schedule.next_after(last.started).is_some_and(has_passed))
         });
-        Ok(is_due || position.is_comparing)
+        // Below this level, it could not be turned off.
+        let is_daily = self.job.host.catalog().level >= BUSINESS_EVENTS_LEVEL
+            && is_daily_due(self.source, self.table.kind, position, now());
+        Ok(is_due || is_daily || position.is_comparing)
     }
 
     /// Returns whether it has deleted rows.
-    pub(super) async fn compare(&mut self, allows_deletions: bool) -> Result<bool, Failure> {
+    pub(super) async fn compare(&mut self, request: &RunRequest) -> Result<bool, Failure> {
         if self.table.kind == TableKind::Events {
             return Err(comparison_of_events(&self.table.name));
         }
@@ -51,8 +73,10 @@ impl DatabaseRun<'_> {
         let keeps = self.source.missing == Some(MissingRows::Keep);
         let mut found = comparer.compare((!keeps).then_some(&mut keys)).await?;
         let mut result = self.result(&found, started);
-        if keeps || allows_deletions || !(result.is_shared || is_unusual(result.held, result.rows))
-        {
+        result.is_unrequested = only_reports(self.source) && !request.compares;
+        let is_held =
+            result.is_unrequested || result.is_shared || is_unusual(result.held, result.rows);
+        if keeps || request.allows_deletions || !is_held {
             result.held = 0;
         }
         let deletes = !keeps && result.held == 0 && !found.deletions.is_empty();
@@ -97,7 +121,7 @@ impl DatabaseRun<'_> {
             is_shared: has_other_writers && self.source.missing.is_none(),
             invalid: found.invalid,
             uncleared: found.uncleared,
-            undeletable: 0,
+            ..Comparison::default()
         }
     }
 }
@@ -105,6 +129,39 @@ impl DatabaseRun<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn by_default_rows_are_compared_daily_and_deletions_are_only_reported() {
+        let source = |json: &str| serde_json::from_str::<DatabaseSource>(json).expect("settings");
+        let day = MICROS_PER_DAY;
+        for (json, kind, compared, now, expected) in [
+            ("{}", TableKind::Keyed, None, day - 1, false),
+            ("{}", TableKind::Keyed, None, day, true),
+            ("{}", TableKind::Keyed, Some(day), day + 1, false),
+            ("{}", TableKind::Attributes, Some(day), 2 * day, true),
+            ("{}", TableKind::Events, None, day, false),
+            (r#"{"compare":"never"}"#, TableKind::Keyed, None, day, false),
+        ] {
+            let position = Position {
+                first_run: Some(0),
+                comparison: compared.map(|started| Comparison {
+                    started,
+                    ..Comparison::default()
+                }),
+                ..Position::default()
+            };
+            assert_eq!(is_daily_due(&source(json), kind, &position, now), expected);
+        }
+        let settings = [
+            "{}",
+            r#"{"missing":"delete"}"#,
+            r#"{"compare":"0 3 * * *"}"#,
+        ];
+        assert_eq!(
+            settings.map(|json| only_reports(&source(json))),
+            [true, false, false]
+        );
+    }
 
     #[test]
     fn all_of_a_small_table_and_a_tenth_of_a_large_one_are_unusual() {

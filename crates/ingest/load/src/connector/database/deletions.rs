@@ -3,14 +3,14 @@
 use std::{collections::HashMap, sync::Arc};
 
 use arrow::{
-    array::{ArrayRef, AsArray, BooleanArray, Int64Array, RecordBatch, StringArray},
-    compute::filter_record_batch,
+    array::{ArrayRef, AsArray, BooleanArray, Int64Array, RecordBatch, StringArray, UInt32Array},
+    compute::{filter_record_batch, take_record_batch},
     datatypes::Int64Type,
 };
 use tagma_client::Failure;
 use tagma_core::{
     LogIndex,
-    schema::{Column, DELETED_COLUMN, TableSchema},
+    schema::{Column, DELETED_COLUMN, TableKind, TableSchema},
 };
 use tagma_proto::pb::identity::v1::ResolveRequest;
 
@@ -67,7 +67,9 @@ impl RowDeleter<'_> {
         rows: &RowSet,
         writer: &mut RowWriter<'_>,
     ) -> Result<u64, Failure> {
-        let (mut first, mut deleted) = (0, 0);
+        let mut first = 0;
+        let mut deleted = 0;
+        let mut undeletable = 0;
         for (extent, count) in keys.batches {
             let flags = BooleanArray::from(rows.flags(first, count));
             first += count as u64;
@@ -76,7 +78,8 @@ impl RowDeleter<'_> {
             }
             let batch = tagma_cells::from_ipc(bytes::Bytes::from(keys.file.read(extent)?));
             let batch = batch.and_then(|batch| filter_record_batch(&batch, &flags));
-            let batch = self.deletions(&batch.map_err(arrow_failure)?).await?;
+            let (batch, skipped) = self.deletions(&batch.map_err(arrow_failure)?).await?;
+            undeletable += skipped;
             let read = Read {
                 first_row: deleted + 1,
                 rows: batch.num_rows(),
@@ -90,66 +93,73 @@ impl RowDeleter<'_> {
                 writer.write(Some(chunk)).await?;
             }
         }
-        Ok(rows.len() - deleted)
+        Ok(undeletable)
     }
 
-    /// They have no version, so each removes exactly what arrived before it.
-    async fn deletions(&self, keys: &RecordBatch) -> Result<RecordBatch, Failure> {
-        let rows = keys.num_rows();
-        let names = keys
-            .schema_ref()
-            .fields()
-            .iter()
-            .map(|own| own.name().as_str());
-        let mut columns = Vec::from_iter(names.zip(keys.columns().iter().cloned()).skip(1));
-        columns.push((
-            DELETED_COLUMN,
-            Arc::new(BooleanArray::from(vec![true; rows])),
-        ));
-        let mut is_deletable = vec![true; rows];
+    /// The deletions, and the number of keys that get none. They have no version, so each removes
+    /// exactly what arrived before it.
+    async fn deletions(&self, keys: &RecordBatch) -> Result<(RecordBatch, u64), Failure> {
         let identifiers = &self.table.identifiers;
         let key_has_person = identifiers
             .iter()
             .any(|(_, own)| self.table.key.contains(own));
-        if self.is_per_person && !key_has_person {
+        let needs_person = self.is_per_person && !key_has_person;
+        let mut keys = keys.clone();
+        let mut people: Vec<(usize, String)> = Vec::new();
+        let mut skipped = 0;
+        if needs_person {
             let oneids = keys.column(0).as_primitive::<Int64Type>().values();
             let mut found = HashMap::new();
-            for (oneid, is_deletable) in oneids.iter().zip(&mut is_deletable) {
+            let mut rows = Vec::new();
+            for (row, oneid) in (0_u32..).zip(oneids.iter()) {
                 if !found.contains_key(oneid) {
-                    found.insert(*oneid, self.identifier(*oneid).await?);
+                    found.insert(*oneid, self.identifiers(*oneid).await?);
                 }
-                *is_deletable = found[oneid].is_some();
+                skipped += u64::from(found[oneid].is_empty());
+                people.extend_from_slice(&found[oneid]);
+                rows.resize(people.len(), row);
             }
-            for (_, name) in identifiers {
-                let values = oneids.iter().map(|oneid| {
-                    let (number, value) = found[oneid].as_ref()?;
-                    (identifiers[*number].1 == *name).then_some(value.as_str())
-                });
-                if columns.iter().all(|(own, _)| *own != name.as_str()) {
-                    columns.push((name.as_str(), Arc::new(StringArray::from_iter(values))));
-                }
+            keys = take_record_batch(&keys, &UInt32Array::from(rows)).map_err(arrow_failure)?;
+        }
+        let fields = keys.schema_ref().fields().iter();
+        let names = fields.map(|own| own.name().as_str());
+        let mut columns = Vec::from_iter(names.zip(keys.columns().iter().cloned()).skip(1));
+        let flags = BooleanArray::from(vec![true; keys.num_rows()]);
+        columns.push((DELETED_COLUMN, Arc::new(flags)));
+        for (_, name) in identifiers {
+            let values = people
+                .iter()
+                .map(|(number, value)| (identifiers[*number].1 == *name).then_some(value.as_str()));
+            if needs_person && columns.iter().all(|(own, _)| *own != name.as_str()) {
+                columns.push((name.as_str(), Arc::new(StringArray::from_iter(values))));
             }
         }
         let batch = RecordBatch::try_from_iter(columns).map_err(arrow_failure)?;
-        filter_record_batch(&batch, &BooleanArray::from(is_deletable)).map_err(arrow_failure)
+        Ok((batch, skipped))
     }
 
-    /// An identifier that a row can use to find the person: its number in the table, and its value.
-    async fn identifier(&self, oneid: i64) -> Result<Option<(usize, String)>, Failure> {
+    /// The identifiers by which to delete a person's row, each with its number in the table. One
+    /// is enough for a key, but a deletion of attributes may remove only the account that it names.
+    async fn identifiers(&self, oneid: i64) -> Result<Vec<(usize, String)>, Failure> {
         let request = ResolveRequest {
             person: format!("oneid:{oneid}"),
             log_index: Some(self.index.0),
         };
         let known = self.job.connection.resolve(request).await?.identifiers;
+        let mut found = Vec::new();
         for (number, (kind, _)) in self.table.identifiers.iter().enumerate() {
             let values = known.iter().filter(|own| own.r#type == kind.as_str());
             let values = StringArray::from_iter(values.map(|own| Some(own.value.as_str())));
             let matches = self.job.host.look_up(kind, &values, self.index)?;
-            let person = IdentifierMatch::Person(oneid);
-            if let Some(place) = matches.iter().position(|own| *own == person) {
-                return Ok(Some((number, values.value(place).to_owned())));
+            for (place, own) in matches.iter().enumerate() {
+                if *own == IdentifierMatch::Person(oneid) {
+                    found.push((number, values.value(place).to_owned()));
+                }
             }
         }
-        Ok(None)
+        if self.table.kind != TableKind::Attributes {
+            found.truncate(1);
+        }
+        Ok(found)
     }
 }

@@ -33,6 +33,9 @@ pub(super) struct Position {
     pub(super) is_comparing: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) comparison: Option<Comparison>,
+    /// When the wait for the first default comparison began, in microseconds since the Unix epoch.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) first_run: Option<i64>,
 }
 
 /// The differences that the last complete comparison has left.
@@ -47,6 +50,8 @@ pub(super) struct Comparison {
     pub(super) held: u64,
     /// Whether they are held because the table has rows of other writers.
     pub(super) is_shared: bool,
+    /// Whether they are held because nothing has asked for deletions.
+    pub(super) is_unrequested: bool,
     /// Rows of the source that the table rejects.
     pub(super) invalid: u64,
     /// People who keep a value that is NULL in the source.
@@ -98,6 +103,12 @@ impl Position {
                 "held_shared_table",
                 "rows that the source lacks were not deleted, because the table also has rows of \
                  other writers: set `missing` to `keep` or `delete`"
+            )
+        } else if last.is_unrequested {
+            message!(
+                "held_by_default",
+                "rows that the source lacks still count: set `missing` to `delete` if they were \
+                 deleted, or to `keep` if the source only archives or filters them"
             )
         } else {
             message!(
@@ -186,7 +197,9 @@ mod tests {
             source_changed: true,
             has_unmatched: true,
             is_comparing: true,
+            first_run: Some(i64::MAX),
             comparison: Some(Comparison {
+                is_unrequested: false,
                 started: i64::MAX,
                 rows: many,
                 held: many,

@@ -22,6 +22,7 @@ use crate::{
     LoadOptions,
     connector::{
         ConnectorJob, ConnectorState, ResetRequest, RunRequest, environment::invalid_setting,
+        monitor::now,
     },
     read::{
         database::{Address, Cursor, Fetched, Query, Selection, Survey, fetch},
@@ -76,7 +77,7 @@ impl DatabaseSource {
         let reread = run.reread(seen).await?;
         let mut read = run.read_pages(reread).await?;
         let compares = request.compares || run.is_comparison_due()?;
-        if compares && run.compare(request.allows_deletions).await? {
+        if compares && run.compare(request).await? {
             read = None;
         }
         run.writer.wait_served().await?;
@@ -153,12 +154,16 @@ impl<'a> DatabaseRun<'a> {
     async fn follow_source(&mut self) -> Result<(), Failure> {
         let (position, digest) = (&mut self.writer.position, self.source.digest());
         let known = position.source.replace(digest.clone());
-        if position.after.is_none() || known.as_ref() == Some(&digest) {
+        let is_first_run = position.first_run.is_none();
+        position.first_run.get_or_insert_with(now);
+        let is_same = known.as_ref() == Some(&digest);
+        if position.after.is_none() || (is_same && !is_first_run) {
             return Ok(());
         }
-        if known.is_some() && self.table.kind == TableKind::Events {
+        let has_changed = known.is_some() && !is_same;
+        if has_changed && self.table.kind == TableKind::Events {
             (position.source_changed, position.floor) = (true, position.after.clone());
-        } else if known.is_some() {
+        } else if has_changed {
             (position.after, position.partial, position.floor) = (None, None, None);
         }
         self.writer.write(None).await

@@ -133,9 +133,20 @@ impl DatabaseSource {
         Ok(())
     }
 
-    /// The schedule of comparisons.
+    /// Whether comparisons run only on request.
+    pub(crate) fn never_compares(&self) -> bool {
+        self.compare.as_deref() == Some("never")
+    }
+
+    /// Whether comparisons are neither scheduled nor turned off.
+    pub(super) fn compares_by_default(&self) -> bool {
+        self.compare.is_none()
+    }
+
+    /// The schedule of comparisons, if the document has one.
     pub(crate) fn comparisons(&self, zone: Zone) -> Result<Option<Schedule>, Failure> {
-        let schedule = self.compare.as_ref().map(|text| Schedule::new(text, zone));
+        let text = self.compare.as_ref().filter(|_| !self.never_compares());
+        let schedule = text.map(|text| Schedule::new(text, zone));
         let schedule = schedule.transpose();
         schedule.map_err(|problem| invalid_setting("compare", problem))
     }

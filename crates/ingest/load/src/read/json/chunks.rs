@@ -11,6 +11,7 @@ use crate::{
     LoadError,
     read::{
         chunk::{Chunks, Read},
+        omitted_columns::only_columns,
         rows::RowsBuilder,
         source::{Source, open_bytes},
         text::{TextRules, row_text},
@@ -68,13 +69,14 @@ impl JsonChunks {
         match row_text(record, self.objects.encoding) {
             Ok(text) => {
                 if let Err((why, reason)) = fill(&mut self.rows, &self.columns, text) {
-                    self.rows.reject(why, reason, text.to_owned());
+                    self.rows.reject(why, reason, self.columns.original(text));
                 }
             }
             Err(wrong) => {
                 self.rows.append_nulls();
                 let reason = crate::read::text::wrong_text::row_reason(&wrong.reason);
-                self.rows.reject(wrong.why, reason, wrong.readable);
+                self.rows
+                    .reject(wrong.why, reason, self.columns.original(&wrong.readable));
             }
         }
         Ok(true)
@@ -102,6 +104,16 @@ fn fill(rows: &mut RowsBuilder, columns: &Columns, text: &str) -> Result<(), (Re
 }
 
 impl Columns {
+    /// What the dead letter of a row keeps.
+    fn original(&self, text: &str) -> String {
+        if self.numbers.values().all(Option::is_some) {
+            return text.to_owned();
+        }
+        only_columns(text, &|path| {
+            matches!(self.numbers.get(path), Some(Some(_)))
+        })
+    }
+
     /// One value per column.
     fn values<'t>(&self, text: &'t str) -> Result<Vec<Option<Cow<'t, str>>>, (Reason, Message)> {
         let mut found = Vec::new();

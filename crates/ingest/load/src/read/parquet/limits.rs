@@ -7,7 +7,7 @@ use std::{
 };
 
 use parquet::{
-    basic::{Encoding, Type},
+    basic::{Compression, Encoding, Type},
     column::page::{Page, PageReader},
     file::{
         metadata::{ColumnChunkMetaData, ParquetMetaData},
@@ -133,10 +133,15 @@ impl PageSizes {
         let (mut sizes, mut position) = (Self::default(), input.seek(SeekFrom::Start(start))?);
         while position < end {
             let (mut bytes, mut stored) = (0, 0);
+            let mut levels = [0; 2];
             read_struct(&mut input, &mut |path, number| {
                 match (path, number) {
                     ([2], Some(number)) => bytes = size(number)?,
                     ([3], Some(number)) => stored = size(number)?,
+                    // A data page of version 2 starts with its uncompressed levels.
+                    ([8, field @ (5 | 6)], Some(number)) => {
+                        levels[*field as usize - 5] = size(number)?
+                    }
                     // The number of values of a data page of either version.
                     ([5 | 8, 1], Some(number)) => sizes.values += size(number)?,
                     _ => {}
@@ -145,10 +150,34 @@ impl PageSizes {
             })?;
             sizes.bytes += bytes;
             sizes.largest = sizes.largest.max(bytes);
-            position = input.seek(SeekFrom::Current(stored.cast_signed()))?;
+            // The caller reports a declared size above the limits, which is not worth expanding.
+            if bytes > PAGE_BYTES_MAX || source.check_size(sizes.bytes).is_err() {
+                break;
+            }
+            let levels = stored.min(levels[0] + levels[1]);
+            position = input.seek(SeekFrom::Current(levels.cast_signed()))? + stored - levels;
+            let mut page = input.by_ref().take(stored - levels);
+            if expands_beyond(chunk.compression(), &mut page, bytes) {
+                return Err(io::Error::other(
+                    "a page is larger than its header declares",
+                ));
+            }
+            input.seek(SeekFrom::Start(position))?;
         }
         Ok(sizes)
     }
+}
+
+/// Whether a page decompresses to more than `limit` bytes. The `parquet` crate reads the streaming
+/// codecs to their end, and stops the others at the declared size. It also reports corrupt data.
+fn expands_beyond(compression: Compression, page: &mut dyn Read, limit: u64) -> bool {
+    let decoder: Box<dyn Read + '_> = match compression {
+        Compression::GZIP(_) => Box::new(flate2::read::MultiGzDecoder::new(page)),
+        Compression::BROTLI(_) => Box::new(brotli::Decompressor::new(page, 4_096)),
+        Compression::LZ4 => Box::new(lz4_flex::frame::FrameDecoder::new(page)),
+        _ => return false,
+    };
+    io::copy(&mut decoder.take(limit + 1), &mut io::sink()).is_ok_and(|bytes| bytes > limit)
 }
 
 /// The length of the longest value that a chunk can repeat without storing it again.
@@ -198,6 +227,26 @@ mod tests {
     fn problem(footer: &[u8]) -> Option<String> {
         let checked = check_schema(&mut &footer[..]);
         checked.err().map(|error| error.to_string())
+    }
+
+    #[test]
+    fn a_page_is_measured_by_expanding_it() {
+        let zeros = || io::repeat(0).take(100_000);
+        let mut gzip = Vec::new();
+        flate2::read::GzEncoder::new(zeros(), flate2::Compression::fast())
+            .read_to_end(&mut gzip)
+            .unwrap();
+        let mut lz4 = lz4_flex::frame::FrameEncoder::new(Vec::new());
+        io::copy(&mut zeros(), &mut lz4).unwrap();
+        for (codec, page) in [
+            (Compression::GZIP(Default::default()), gzip),
+            (Compression::LZ4, lz4.finish().unwrap()),
+        ] {
+            assert!(expands_beyond(codec, &mut &page[..], 99_999));
+            assert!(!expands_beyond(codec, &mut &page[..], 100_000));
+            // A page of version 2 can be stored without compression.
+            assert!(!expands_beyond(codec, &mut &b"plain values"[..], 12));
+        }
     }
 
     #[test]

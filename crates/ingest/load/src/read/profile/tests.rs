@@ -88,6 +88,7 @@ fn profiler_with(patterns: Vec<(Name, String)>) -> FileProfiler {
         decimal_mark: None,
         date_order: None,
         max_age: None,
+        widen: Default::default(),
         outcome_filter: None,
         key: Vec::new(),
         version: None,

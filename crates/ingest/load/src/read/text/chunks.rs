@@ -12,6 +12,7 @@ use crate::{
     read::{
         chunk::{Chunks, Read},
         merged_amounts::RepeatFilter,
+        omitted_columns::NOT_STORED,
         rows::RowsBuilder,
         scan::Scan,
         source::{Source, is_common_chinese, open_bytes},
@@ -80,7 +81,7 @@ impl TextChunks {
                 let fields = is_whole.then(|| self.splitter.split(&wrong.readable));
                 let whole = fields.and_then(Result::ok);
                 let whole = whole.map(|fields| object(&self.rows, &self.splitter, &fields));
-                let original = whole.unwrap_or(wrong.readable);
+                let original = whole.unwrap_or_else(|| unsplit(&self.splitter, &wrong.readable));
                 self.rows.reject(wrong.why, reason, original);
             }
         }
@@ -105,6 +106,16 @@ fn object(rows: &RowsBuilder, splitter: &RowSplitter, fields: &[Cow<'_, str>]) -
     Value::Object(members.collect()).to_string()
 }
 
+/// What the dead letter of a row that cannot be split keeps. A column without a header is omitted
+/// because it is empty, and hides nothing.
+fn unsplit(splitter: &RowSplitter, text: &str) -> String {
+    let mut excluded = splitter.excluded.iter();
+    if excluded.any(|header| splitter.headers.contains(header)) {
+        return NOT_STORED.to_owned();
+    }
+    text.to_owned()
+}
+
 fn fill(
     rows: &mut RowsBuilder,
     text: &str,
@@ -119,7 +130,7 @@ fn fill(
         }
         Err(reason) => {
             rows.append_nulls();
-            rows.reject(Reason::Fields, reason, text.to_owned());
+            rows.reject(Reason::Fields, reason, unsplit(splitter, text));
         }
     }
 }

@@ -162,6 +162,8 @@ struct Columns<'a> {
     looks_at_quoted: bool,
     /// Whether a later `1.200` would be ambiguous, because the sample shows no decimal point.
     looks_at_points: bool,
+    /// Whether the decimal places of every row matter.
+    widens: bool,
 }
 
 impl<'a> Columns<'a> {
@@ -179,6 +181,7 @@ impl<'a> Columns<'a> {
             is_looking: true,
             looks_at_quoted: rules.text.dialect.delimiter == Delimiter::default(),
             looks_at_points: rules.text.detects,
+            widens: rules.table.widens,
         }
     }
 
@@ -207,12 +210,14 @@ impl<'a> Columns<'a> {
         self.is_looking = false;
         let mut marks = self.looks.iter().map(|l| l.evidence().decimal_mark());
         self.looks_at_points &= !marks.any(|mark| mark == Some(DecimalMark::Point));
+        self.looks_at_points |= self.widens;
         for (rules, looks) in self.rules.iter_mut().zip(&self.looks) {
             let found = looks.guess().map(|guess| guess.column_type);
             let is_open = found.is_none() || looks.is_undecided();
             self.is_looking |= is_open;
-            *rules =
-                rules.filter(|_| is_open || matches!(found, Some(Int | Decimal { .. } | Float)));
+            let is_numeric = matches!(found, Some(Int | Decimal { .. } | Float))
+                || (self.widens && looks.is_mostly_numbers());
+            *rules = rules.filter(|_| is_open || is_numeric);
         }
     }
 

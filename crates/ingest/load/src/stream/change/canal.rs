@@ -4,7 +4,7 @@ use tagma_cells::elements;
 use tagma_core::schema::ColumnType;
 
 use super::{
-    encoding::{Encoding, Field, Fields, decimal_type},
+    encoding::{Caveat, Encoding, Field, Fields, decimal_type},
     event::{Action, Changes, Event, Object, RowChange, text},
 };
 
@@ -16,8 +16,10 @@ const SQL_STRINGS: [u128; 2] = [1, 12];
 /// # Errors
 /// The message is not in this envelope.
 pub(super) fn parse(message: Object<'_>) -> Result<Option<Event<'_>>, String> {
-    let (Some(kind), Some(is_ddl)) = (message.text("type"), message.get("isDdl")) else {
-        let reason = "the message is not a Canal envelope, which has `type` and `isDdl`: check the \
+    // Flink CDC omits `isDdl`.
+    let is_envelope = message.has("isDdl") || message.has("data");
+    let Some(kind) = message.text("type").filter(|_| is_envelope) else {
+        let reason = "the message is not a Canal envelope, which has `type` and `data`: check the \
                       envelope setting";
         return Err(reason.to_owned());
     };
@@ -25,7 +27,7 @@ pub(super) fn parse(message: Object<'_>) -> Result<Option<Event<'_>>, String> {
         "TRUNCATE" | "ERASE" => Ok(Action::Truncate),
         "ALTER" if removes_partition(&message) => Ok(Action::Truncate),
         "QUERY" | "TIDB_WATERMARK" => return Ok(None),
-        _ if is_ddl == "true" => return Ok(None),
+        _ if message.get("isDdl") == Some("true") => return Ok(None),
         kind => changes(kind, &message).map(Action::Change),
     };
     Ok(Some(Event {
@@ -77,6 +79,7 @@ fn changes<'a>(kind: &str, message: &Object<'a>) -> Result<Changes<'a>, String> 
         schema: message.get("mysqlType"),
         sql_types: message.get("sqlType"),
         has_fillers: false,
+        snapshot: None,
     })
 }
 
@@ -129,6 +132,9 @@ fn field(declared: &str, is_string: bool) -> Field {
     Field {
         encoding,
         column_type,
+        caveat: name
+            .eq_ignore_ascii_case("timestamp")
+            .then_some(Caveat::ProducerZone),
     }
 }
 

@@ -35,6 +35,16 @@ impl ChangeClock {
         *self != Self::default() && self.origin != origin
     }
 
+    /// Whether the last change came from the source's log, and not from a snapshot.
+    pub(super) fn follows_log(&self) -> bool {
+        !self.position.is_empty()
+    }
+
+    /// Whether it has seen changes, all of which precede this source time.
+    pub(super) fn precedes(&self, time_ms: u64) -> bool {
+        (1..time_ms).contains(&self.time_ms)
+    }
+
     /// Advances to a change, and returns its version.
     pub(super) fn advance(&mut self, origin: u32, time_ms: u64, position: &str) -> String {
         if origin == self.origin && time_ms <= self.time_ms && position < self.position.as_str() {

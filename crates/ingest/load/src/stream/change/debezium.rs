@@ -5,7 +5,7 @@ use tagma_cells::elements;
 use tagma_core::schema::ColumnType;
 
 use super::{
-    encoding::{Encoding, Field, Fields, TimeUnit, decimal_type},
+    encoding::{Caveat, Encoding, Field, Fields, TimeUnit, decimal_type},
     event::{Action, Changes, Event, Object, RowChange},
 };
 
@@ -33,7 +33,7 @@ pub(super) fn parse(message: Object<'_>) -> Result<Option<Event<'_>>, String> {
             return Ok(None);
         }
         let reason = "the message is not a Debezium envelope, which has `op` and `source`: remove \
-                      the transformation that unwraps it, or read the topic without an envelope";
+                      the transformation that unwraps it";
         return Err(reason.to_owned());
     };
     if op == "m" {
@@ -51,6 +51,7 @@ pub(super) fn parse(message: Object<'_>) -> Result<Option<Event<'_>>, String> {
             },
             schema,
             sql_types: None,
+            snapshot: (op == "r").then(|| source.text("snapshot").unwrap_or_default()),
             has_fillers: source
                 .text("connector")
                 .is_some_and(|name| name == "postgresql"),
@@ -89,11 +90,9 @@ fn position(source: &Object<'_>, payload: &Object<'_>) -> Vec<u128> {
     let tidb = || Some(vec![source.number("commit_ts")?]);
     let mysql = || {
         let file = source.text("file")?.rsplit('.').next()?.parse().ok()?;
-        Some(vec![
-            file,
-            source.number("pos")?,
-            source.number("row").unwrap_or(0),
-        ])
+        // A compressed transaction has one `pos`, and `row` starts again in each of its statements.
+        // Equal versions apply in the order of arrival.
+        Some(vec![file, source.number("pos")?])
     };
     // The LSN alone is not in commit order. `sequence` starts with that of the previous commit.
     let postgres = || {
@@ -142,7 +141,7 @@ fn field(schema: &Json) -> Field {
         ("Timestamp", _) => (Encoding::Timestamp(Millis), Timestamp),
         ("MicroTimestamp", _) => (Encoding::Timestamp(Micros), Timestamp),
         ("NanoTimestamp", _) => (Encoding::Timestamp(Nanos), Timestamp),
-        ("ZonedTimestamp", _) => (Encoding::Plain, Timestamp),
+        ("ZonedTimestamp", _) => (Encoding::Zoned, Timestamp),
         ("IsoDate", _) => (Encoding::LocalWithZ, Date),
         ("IsoTimestamp", _) => (Encoding::LocalWithZ, Timestamp),
         ("IsoTime", _) => (Encoding::LocalWithZ, Text),
@@ -150,15 +149,21 @@ fn field(schema: &Json) -> Field {
         ("MicroTime", _) => (Encoding::Time(Micros), Text),
         ("NanoTime", _) => (Encoding::Time(Nanos), Text),
         ("Bits", _) => (Encoding::Bits, Int),
+        (_, Some("array")) => (
+            Encoding::Array(Box::new(field(&schema["items"]).encoding)),
+            Text,
+        ),
         (_, Some("bytes")) => (Encoding::Bytes, Text),
         (_, Some("boolean")) => (Encoding::Plain, Bool),
         (_, Some("int8" | "int16" | "int32" | "int64")) => (Encoding::Plain, Int),
         (_, Some("float" | "double" | "float32" | "float64")) => (Encoding::Plain, Float),
         _ => (Encoding::Plain, Text),
     };
+    let hides_null = schema["optional"] == true && !schema["default"].is_null();
     Field {
         encoding,
         column_type,
+        caveat: hides_null.then_some(Caveat::DefaultForNull),
     }
 }
 

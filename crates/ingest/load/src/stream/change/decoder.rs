@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
     super::{Message, entry::Entry, position::Position},
-    ChangeClock, ChangeOptions, Envelope, canal,
+    ChangeClock, ChangeOptions, Envelope, SourceTables, canal,
     clock::sortable,
     debezium,
     encoding::Fields,
@@ -16,6 +16,7 @@ use super::{
     letter::stored_parts,
     rows::RowEncoder,
     schemaless::ColumnHistory,
+    warnings,
 };
 use crate::LETTER_BYTES_MAX;
 
@@ -47,6 +48,10 @@ pub(crate) struct ChangeDecoder {
     column_types: BTreeMap<String, ColumnType>,
     histories: BTreeMap<Name, ColumnHistory>,
     skipped_tables: BTreeSet<String>,
+    /// The number of columns in the last new row.
+    row_width: usize,
+    /// What may make the table differ from the source, until the caller takes it.
+    pub(crate) warnings: BTreeSet<String>,
 }
 
 impl ChangeDecoder {
@@ -59,6 +64,8 @@ impl ChangeDecoder {
             column_types: BTreeMap::new(),
             histories: BTreeMap::new(),
             skipped_tables: BTreeSet::new(),
+            row_width: 0,
+            warnings: BTreeSet::new(),
         }
     }
 
@@ -173,7 +180,20 @@ impl ChangeDecoder {
         origin: u32,
         changes: &Changes<'_>,
     ) -> Result<Vec<Vec<u8>>, String> {
-        self.read_schema(changes);
+        self.read_schema(table, changes);
+        let is_one_table = self
+            .options
+            .source_tables
+            .as_ref()
+            .is_none_or(SourceTables::is_one);
+        self.warnings.extend(warnings::repeated_snapshot(
+            table,
+            changes,
+            &self.clock,
+            is_one_table,
+        ));
+        self.warnings
+            .extend(warnings::omitted_columns(changes, &mut self.row_width));
         let position = sortable(&changes.position);
         let is_debezium = self.options.envelope == Envelope::Debezium;
         let is_insert = matches!(changes.rows.first(), Some(RowChange::Insert(_)));
@@ -186,6 +206,7 @@ impl ChangeDecoder {
             histories: is_debezium.then_some(&mut self.histories),
             primary_key: key.as_ref().map(columns).unwrap_or_default(),
             has_fillers: changes.has_fillers,
+            warnings: &mut self.warnings,
             version: if is_debezium {
                 self.clock.advance(origin, changes.time_ms, &position)
             } else {
@@ -199,7 +220,7 @@ impl ChangeDecoder {
         Ok(rows)
     }
 
-    fn read_schema(&mut self, changes: &Changes<'_>) {
+    fn read_schema(&mut self, table: &TableSchema, changes: &Changes<'_>) {
         let schema = changes.schema.unwrap_or_default();
         if schema == self.schema.0 {
             return;
@@ -208,6 +229,7 @@ impl ChangeDecoder {
             Envelope::Debezium => debezium::fields(schema, false),
             Envelope::Canal => canal::fields(schema, changes.sql_types),
         };
+        self.warnings.extend(warnings::of_columns(table, &fields));
         if self.column_types.len() < NAMES_MAX {
             let types = fields
                 .iter()
@@ -244,6 +266,7 @@ impl ChangeDecoder {
             histories: Some(&mut self.histories),
             primary_key: Vec::new(),
             has_fillers: false,
+            warnings: &mut self.warnings,
             version: self.clock.version(),
         };
         let mut rows = Vec::new();

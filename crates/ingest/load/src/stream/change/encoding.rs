@@ -3,8 +3,9 @@
 use std::{borrow::Cow, collections::BTreeMap};
 
 use base64::{Engine, engine::general_purpose::STANDARD};
+use tagma_cells::elements;
 use tagma_core::{
-    number::DIGITS_MAX,
+    number::{DIGITS_MAX, Decimal, power_of_ten},
     schema::ColumnType,
     time::{self, MICROS_PER_DAY, MICROS_PER_SECOND},
 };
@@ -13,6 +14,10 @@ use super::event::{Object, quoted, text};
 
 /// The scale of a new column for decimals whose source does not declare one.
 const DEFAULT_SCALE: i64 = 10;
+
+/// What `infinity` and `-infinity` become: days whose start is valid in every time zone.
+const LAST_DAY: &str = "9999-12-31";
+const FIRST_DAY: &str = "0001-01-02";
 
 /// The columns of a source table, by name.
 pub(super) type Fields = BTreeMap<String, Field>;
@@ -23,6 +28,16 @@ pub(super) struct Field {
     pub(super) encoding: Encoding,
     /// The type of a column that is added for it.
     pub(super) column_type: ColumnType,
+    pub(super) caveat: Option<Caveat>,
+}
+
+/// Why the values of a column may differ from the database's.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Caveat {
+    /// It is optional and has a default, which the JSON converter may write for NULL.
+    DefaultForNull,
+    /// It is an instant that is written in the producer's time zone, without an offset.
+    ProducerZone,
 }
 
 /// How a value is written.
@@ -38,6 +53,10 @@ pub(super) enum Encoding {
     Days,
     /// A local date and time, counted from 1970 as if it were UTC.
     Timestamp(TimeUnit),
+    /// An instant in ISO 8601.
+    Zoned,
+    /// An array of such values.
+    Array(Box<Encoding>),
     /// A time of day.
     Time(TimeUnit),
     /// A local date or time in ISO 8601, with a `Z` that does not mean UTC.
@@ -94,9 +113,23 @@ impl Encoding {
         json: &'a str,
         target: Option<ColumnType>,
     ) -> Result<Cow<'a, str>, &'static str> {
+        if let Some(day) = self.infinity(json) {
+            return Ok(Cow::Owned(quoted(day)));
+        }
         let is_text = target.is_none_or(|target| target == ColumnType::Text);
         let (string, number) = (text(json), json.parse::<i64>().ok());
         let decoded = match (self, string.as_deref(), number) {
+            (Self::Array(items), None, None) if json.starts_with('[') => {
+                let mut decoded = Vec::new();
+                for item in elements(json) {
+                    decoded.push(if item == "null" {
+                        Cow::Borrowed(item)
+                    } else {
+                        items.decode(item, None)?
+                    });
+                }
+                return Ok(Cow::Owned(format!("[{}]", decoded.join(","))));
+            }
             (Self::Decimal(None), Some(_), _) => return Err(UNKNOWN_SCALE),
             (Self::Decimal(Some(scale)), Some(bytes), _) => decimal(bytes, *scale)?,
             (Self::VariableDecimal, None, None) => {
@@ -133,6 +166,20 @@ impl Encoding {
             _ => return Ok(Cow::Borrowed(json)),
         };
         Ok(Cow::Owned(quoted(&decoded)))
+    }
+
+    /// The day that stands for a value, if that is one of PostgreSQL's infinite times.
+    pub(super) fn infinity(&self, json: &str) -> Option<&'static str> {
+        // Debezium's numbers for dates have overflowed, differently in a snapshot and in the log.
+        match (self, json.trim_matches('"')) {
+            (Self::Timestamp(_), "9223372036825200000" | "9223372036825200")
+            | (Self::Days, "-2147472692" | "-622191234")
+            | (Self::Zoned | Self::LocalWithZ, "infinity") => Some(LAST_DAY),
+            (Self::Timestamp(_), "-9223372036832400000" | "-9223372036832400")
+            | (Self::Days, "-2147472691" | "-625821272")
+            | (Self::Zoned | Self::LocalWithZ, "-infinity") => Some(FIRST_DAY),
+            _ => None,
+        }
     }
 
     fn labelled(&self, labels: &[String], number: u64) -> Option<String> {
@@ -183,6 +230,23 @@ pub(super) fn variable_decimal(json: &str) -> Option<Result<String, &'static str
     let object = Object::parse(json).filter(|object| object.0.len() == 2)?;
     let scale = object.get("scale")?.parse().ok()?;
     Some(decimal(&object.text("value")?, scale))
+}
+
+/// A number rounded half away from zero. `None`: it fits a column of this type as it is.
+pub(super) fn rounded(number: &str, column_type: ColumnType) -> Option<String> {
+    let ColumnType::Decimal { scale, .. } = column_type else {
+        return None;
+    };
+    let number: Decimal = number.parse().ok()?;
+    let divisor = power_of_ten(number.scale().checked_sub(scale)?.into())?;
+    let rest = number.unscaled() % divisor;
+    let carry = if rest.abs() >= divisor / 2 {
+        rest.signum()
+    } else {
+        0
+    };
+    let rounded = Decimal::new(number.unscaled() / divisor + carry, scale).ok()?;
+    (rest != 0).then(|| rounded.to_string())
 }
 
 /// Without an offset, so that the table's time zone applies.

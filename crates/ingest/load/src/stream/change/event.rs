@@ -35,6 +35,8 @@ pub(super) struct Changes<'a> {
     pub(super) sql_types: Option<&'a str>,
     /// Whether an old row can have `0` or an empty string for a value that was not logged.
     pub(super) has_fillers: bool,
+    /// For a row of a snapshot: Debezium's mark of its place, such as `first`, `true` or `last`.
+    pub(super) snapshot: Option<Cow<'a, str>>,
 }
 
 /// One row before and after a change.

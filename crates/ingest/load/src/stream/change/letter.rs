@@ -23,7 +23,7 @@ pub(crate) fn stored_parts(table: &TableSchema, message: &[u8]) -> String {
     let payload = message.object("payload").filter(|_| message.has("schema"));
     let message = payload.unwrap_or(message);
     let has = |keys: [&str; 2]| keys.iter().all(|key| message.has(key));
-    if !has(["op", "source"]) && !has(["type", "isDdl"]) {
+    if !has(["op", "source"]) && !has(["type", "isDdl"]) && !has(["type", "data"]) {
         return columns(table, &message);
     }
     kept(&message, &|key, json| match key {

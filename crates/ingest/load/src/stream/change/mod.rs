@@ -10,6 +10,8 @@
 //! | encoded values become plain ones | `encoding`, and `schemaless` without a schema |
 //! | a change gets a version | `clock` |
 //! | a change becomes a row, a deletion or both | `rows` |
+//! | large values that an update omits are filled in | `unchanged` |
+//! | signs that the table may differ from its source | `warnings` |
 //! | what an undecodable message leaves | `letter` |
 //! | the messages of one partition | `decoder` |
 
@@ -23,6 +25,8 @@ mod letter;
 mod options;
 mod rows;
 mod schemaless;
+mod unchanged;
+mod warnings;
 
 #[cfg(test)]
 mod tests;
@@ -31,3 +35,5 @@ pub(super) use self::clock::ChangeClock;
 pub(super) use self::decoder::ChangeDecoder;
 pub(super) use self::letter::stored_parts;
 pub use self::options::{ChangeOptions, Envelope, SourceTables};
+pub(super) use self::unchanged::{UnchangedState, UnchangedValues};
+pub(super) use self::warnings::{FLATTENED, FLATTENED_MARK, is_flattened};

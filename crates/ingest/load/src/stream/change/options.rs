@@ -31,7 +31,8 @@ impl Envelope {
         if has("op") && has("source.ts_ms") || has("payload.op") && has("payload.source.ts_ms") {
             return Some(Self::Debezium);
         }
-        (has("isDdl") && has("type")).then_some(Self::Canal)
+        let has_rows = has("data") && has("database") && has("table");
+        (has("type") && (has("isDdl") || has_rows)).then_some(Self::Canal)
     }
 }
 
@@ -50,6 +51,11 @@ impl FromStr for Envelope {
 pub struct SourceTables(Vec<Pattern>);
 
 impl SourceTables {
+    /// Whether it is a single name.
+    pub(super) fn is_one(&self) -> bool {
+        matches!(self.0.as_slice(), [only] if !only.as_str().contains(['*', '?', '[']))
+    }
+
     /// Whether a pattern matches a table, whose qualified name is `parts`.
     pub(super) fn contains(&self, parts: &[String]) -> bool {
         let options = MatchOptions {

@@ -1,16 +1,20 @@
 //! The plain rows that apply one row change to a table: a deletion, a new row, or both.
 
-use std::{borrow::Cow, collections::BTreeMap};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use tagma_cells::key_column;
 use tagma_core::schema::{ColumnType, DELETED_COLUMN, Name, TableKind, TableSchema};
 
 use super::{
     debezium::is_unavailable,
-    encoding::Fields,
+    encoding::{Fields, rounded, variable_decimal},
     event::{Object, RowChange, quoted},
     options::{VERSION_COLUMN, takes_source_versions},
     schemaless::ColumnHistory,
+    unchanged::UNCHANGED,
 };
 
 /// How to get old rows from the source.
@@ -30,6 +34,7 @@ pub(super) struct RowEncoder<'a> {
     pub(super) has_fillers: bool,
     /// The message's version, for a table that takes versions from the source.
     pub(super) version: String,
+    pub(super) warnings: &'a mut BTreeSet<String>,
 }
 
 /// A value of a source row.
@@ -229,6 +234,8 @@ impl<'a> RowEncoder<'a> {
                 self.decode(old)?
             } else if is_attributes || column.is_none() && self.ignores_unknown {
                 continue;
+            } else if self.can_keep(column) {
+                Cow::Borrowed(UNCHANGED)
             } else {
                 return Err(format!(
                     "column `{}` has a large value that the update did not change, and the source \
@@ -249,6 +256,12 @@ impl<'a> RowEncoder<'a> {
             ));
         }
         Ok(self.object(&members))
+    }
+
+    /// Whether the key finds the stored value of a column, which is `None` if it is not added yet.
+    fn can_keep(&self, column: Option<&Name>) -> bool {
+        let is_text = |name: &Name| self.table.queried_type(name) == Some(ColumnType::Text);
+        !self.needs_owner() && column.is_none_or(|name| is_text(name) && self.can_clear(name))
     }
 
     fn can_clear(&self, column: &Name) -> bool {
@@ -276,6 +289,18 @@ impl<'a> RowEncoder<'a> {
             (None, None) => Ok(Cow::Borrowed(value.json)),
         };
         let decoded = decoded.map_err(|problem| format!("column `{}` {problem}", value.key))?;
+        // No scale fits every value of a column that declares none.
+        if variable_decimal(value.json).is_some()
+            && let Some(column_type) =
+                target.or(self.fields.get(value.key).map(|one| one.column_type))
+            && let Some(number) = rounded(decoded.trim_matches('"'), column_type)
+        {
+            let key = value.key;
+            self.warnings.insert(format!(
+                "values of column `{key}` were rounded to {column_type}"
+            ));
+            return Ok(Cow::Owned(quoted(&number)));
+        }
         // MySQL's BOOLEAN is an integer.
         Ok(match (target, decoded.trim_matches('"')) {
             (Some(ColumnType::Bool), "0") => Cow::Borrowed("false"),

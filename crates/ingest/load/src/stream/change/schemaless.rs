@@ -44,6 +44,7 @@ impl ColumnHistory {
         if variable_decimal(json).is_some() {
             return Ok(Encoding::VariableDecimal);
         }
+        let local = Encoding::Timestamp(TimeUnit::Micros);
         match (target, text(json), json.parse::<i64>()) {
             (Some(Exact { .. } | Float | Int), Some(string), _) => {
                 let is_number = string.parse::<Decimal>().is_ok() || string.parse::<f64>().is_ok();
@@ -53,6 +54,8 @@ impl ColumnHistory {
                 }
                 Ok(Encoding::Plain)
             }
+            (Some(Timestamp), Some(_), _) => Ok(Encoding::Zoned),
+            (Some(Timestamp), ..) if local.infinity(json).is_some() => Ok(local),
             (Some(Date), Some(_), _) => Ok(Encoding::LocalWithZ),
             // Eight digits are too many for days, and are read as YYYYMMDD in a time column.
             (Some(Date), _, Ok(..10_000_000)) => Ok(Encoding::Days),

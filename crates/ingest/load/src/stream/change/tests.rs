@@ -8,7 +8,7 @@ use tagma_core::{
 
 use super::{
     super::{Message, position::Position},
-    ChangeDecoder, ChangeOptions, Envelope,
+    ChangeDecoder, ChangeOptions, Envelope, UnchangedState, UnchangedValues, is_flattened,
 };
 
 const BY_TABLE: &str = "kind: keyed\nkey: [id]\nkey_scope: table";
@@ -146,8 +146,11 @@ fn a_schema_gives_encoded_numbers_their_meaning() {
     ]);
     assert_decodes("amount", decimal("0"), pairs);
     assert_decodes("amount", decimal("-2"), json!([["DA==", "1200"]]));
-    let pairs = json!([[{"scale": 1, "value": "MDk="}, "1234.5"]]);
+    let pairs = json!([[{"scale": 1, "value": "MDk="}, "1234.5"],
+        [{"scale": 3, "value": "MDk="}, "12.35"]]);
     assert_decodes("amount", named("data.VariableScaleDecimal"), pairs);
+    let array = json!({"type": "array", "items": decimal("2")});
+    assert_decodes("note", array, json!([[["AJY=", null], ["1.50", null]]]));
     let plain = |name: &str| json!({"type": name});
     assert_decodes("amount", plain("string"), json!([["1234", "1234"]]));
     assert_decodes("n", named("data.Bits"), json!([["AQI=", "513"]]));
@@ -168,7 +171,7 @@ fn a_schema_gives_encoded_times_their_meaning() {
         (
             "at",
             "MicroTimestamp",
-            json!([[micros, time], [infinity, null]]),
+            json!([[micros, time], [infinity, "9999-12-31"]]),
         ),
         ("at", "NanoTimestamp", json!([[micros * 1_000 + 789, time]])),
         ("at", "ZonedTimestamp", json!([[zoned, zoned]])),
@@ -317,7 +320,7 @@ fn versions_come_from_the_source_or_from_the_new_row() {
     }
     assert_eq!(
         stream.read(&message)[0]["_version"],
-        "1767225600000-c100.a4.b12"
+        "1767225600000-c100.a4"
     );
 
     let mut own = Stream::new(Envelope::Debezium, &format!("{BY_TABLE}\nversion: n"));
@@ -344,7 +347,7 @@ fn an_unavailable_value_is_never_stored_and_null_clears_an_attribute() {
         json!(marker.as_bytes()),
     ] {
         let found = keyed.read(&debezium("u", Value::Null, row(missing.clone())));
-        assert_says(&found, "dead", "column `note` has a large value");
+        assert_eq!(found, json!([row(json!({"$unchanged": true}))]));
         let found = keyed.read(&debezium("u", row(json!("long")), row(missing)));
         assert_eq!(found, json!([row(json!("long"))]));
     }
@@ -353,6 +356,58 @@ fn an_unavailable_value_is_never_stored_and_null_clears_an_attribute() {
     let update = debezium("u", Value::Null, row(json!(marker)));
     let found = members.read_after(0, Some(&json!({"who": "a"})), Some(&update));
     assert_eq!(found, json!([{"id": 1, "who": "a", "n": {"$clear": true}}]));
+}
+
+#[test]
+fn an_unchanged_value_follows_its_row_to_a_new_key() {
+    let row = |id: i64, note: &str| json!({"id": id, "who": "a", "note": note});
+    let marker = "__debezium_unavailable_value";
+    let changes = [
+        debezium("c", Value::Null, row(1, "long")),
+        debezium("u", Value::Null, row(1, marker)),
+        debezium("d", json!({"id": 1}), Value::Null),
+        debezium("c", Value::Null, row(2, marker)),
+        debezium("u", Value::Null, row(3, marker)),
+    ];
+    let messages = changes.iter().zip(0..).map(|(change, offset)| Message {
+        offset,
+        key: None,
+        value: Some(change.to_string().into_bytes()),
+    });
+    let mut stream = Stream::new(Envelope::Debezium, BY_TABLE);
+    let (mut entries, _) =
+        stream
+            .decoder
+            .decode(&stream.table, &stream.position, messages.collect());
+    let mut state = UnchangedState::default();
+    // The first fetch ends between the delete and its insert.
+    for (fetch, warnings) in entries.chunks_mut(3).zip([0, 1]) {
+        let values = UnchangedValues::find(&stream.table, fetch, &state).expect("some are missing");
+        assert_eq!(values.fill(fetch, None, &mut state).len(), warnings);
+    }
+    let rows = entries
+        .iter()
+        .map(|one| serde_json::from_slice::<Value>(&one.rows[0]));
+    let notes = Value::from_iter(rows.map(|row| row.expect("JSON")["note"].take()));
+    assert_eq!(notes, json!(["long", "long", null, "long", null]));
+}
+
+#[test]
+fn flink_needs_no_ddl_flag_and_partial_rows_are_pointed_out() {
+    let mut stream = Stream::new(Envelope::Canal, BY_TABLE);
+    let data = json!([{"id": 1, "who": "a", "n": 5}]);
+    assert_eq!(stream.read(&json!({"type": "INSERT", "data": data})), data);
+    assert!(stream.decoder.warnings.is_empty());
+    stream.read(&json!({"type": "UPDATE", "data": [{"id": 1, "who": "b"}]}));
+    assert!(
+        stream
+            .decoder
+            .warnings
+            .iter()
+            .any(|one| one.contains("omits columns"))
+    );
+    assert!(is_flattened(br#"{"id": 1, "__deleted": "false"}"#));
+    assert!(!is_flattened(br#"{"note": "__deleted"}"#));
 }
 
 #[test]

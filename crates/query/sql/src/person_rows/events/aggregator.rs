@@ -1,12 +1,13 @@
 //! Adds the selected rows of a batch to their cells, wherever the batch was read from.
 
+use arrow::array::Array;
 use tagma_core::insight::{EventSpec, EventSplit, EventTally};
-use tagma_core::segment::{RowQuery, RowSource};
+use tagma_core::segment::{OccurrenceKey, RowQuery, RowSource};
 use tagma_engine::alive::AliveView;
 use tagma_engine::chunk::{ChunkSet, split};
 use tagma_engine::eval::Sections;
 
-use super::groups::{CodeCache, Groups, TagChunk};
+use super::groups::{CodeCache, Groups, NO_MATCH, TagChunk};
 use super::periods::{OUTSIDE, PeriodTable};
 use super::totals::Totals;
 use crate::person_rows::batch::RowBatch;
@@ -14,10 +15,16 @@ use crate::person_rows::conditions::uncertain;
 use crate::person_rows::error::Error;
 use crate::person_rows::reader::Range;
 
-pub(super) struct Aggregator<'p> {
+/// The rows of one table.
+pub(super) struct Branch<'p> {
     pub(super) spec: &'p EventSpec,
     pub(super) source: &'p RowSource,
     pub(super) query: &'p RowQuery,
+    periods: PeriodTable,
+}
+
+pub(super) struct Aggregator<'p> {
+    spec: &'p EventSpec,
     /// The rows of the next batch that pass the query's tests, in ascending order.
     pub(super) rows: Vec<u32>,
     /// The cell of each.
@@ -28,49 +35,81 @@ pub(super) struct Aggregator<'p> {
     people: u64,
     /// `None` also for a tag that has never been published.
     tag: Option<TagChunk>,
-    periods: PeriodTable,
     groups: Groups<'p>,
     totals: Totals,
 }
 
-impl<'p> Aggregator<'p> {
-    pub(super) fn new(spec: &'p EventSpec, sections: &Sections) -> Result<Self, Error> {
+impl<'p> Branch<'p> {
+    pub(super) fn new(spec: &'p EventSpec) -> Result<Self, Error> {
         let ([source], [query]) = (&*spec.rows.sources, &*spec.rows.queries) else {
-            return Err(Error::Shape("an event analysis has one source and query"));
+            return Err(Error::Shape("a branch has one source and query"));
         };
-        let mut places = Vec::from_iter(spec.value.into_iter().chain([spec.time]));
-        let mut tag = None;
-        match spec.split {
-            Some(EventSplit::Column(place)) => places.push(place),
-            Some(EventSplit::Tag(slot)) => {
-                let section = sections.get(slot);
-                let section = section.ok_or(Error::Shape("a tag was not provided"))?;
-                tag = section.clone().map(TagChunk::new);
-            }
-            None => {}
-        }
-        if places.iter().any(|place| *place >= source.columns.len()) {
-            return Err(Error::Shape("a column was not read"));
-        }
-        Ok(Self {
+        let branch = Self {
             spec,
             source,
             query,
+            periods: PeriodTable::new(&spec.ranges)?,
+        };
+        if branch
+            .places()
+            .chain([spec.time])
+            .any(|place| place >= source.columns.len())
+        {
+            return Err(Error::Shape("a column was not read"));
+        }
+        Ok(branch)
+    }
+
+    /// The columns that the request names by their places, except the time.
+    pub(super) fn places(&self) -> impl Iterator<Item = usize> {
+        let split = match self.spec.split {
+            Some(EventSplit::Column(place)) => Some(place),
+            _ => None,
+        };
+        [self.spec.value, self.spec.matched, split]
+            .into_iter()
+            .flatten()
+    }
+}
+
+impl<'p> Aggregator<'p> {
+    pub(super) fn new(spec: &'p EventSpec, sections: &Sections) -> Result<Self, Error> {
+        let shape = |own: &EventSpec| (own.periods(), own.figures.len());
+        if spec.others.iter().any(|other| shape(other) != shape(spec)) {
+            return Err(Error::Shape("branches have different periods or figures"));
+        }
+        let mut tag = None;
+        if let Some(EventSplit::Tag(slot)) = spec.split {
+            let section = sections.get(slot);
+            let section = section.ok_or(Error::Shape("a tag was not provided"))?;
+            tag = section.clone().map(TagChunk::new);
+        }
+        Ok(Self {
+            spec,
             rows: Vec::new(),
             cells: Vec::new(),
             members: ChunkSet::default(),
             has_all_people: false,
             people: 0,
             tag,
-            periods: PeriodTable::new(&spec.ranges)?,
-            groups: Groups::new(spec),
+            groups: Groups::new(spec.named.as_deref(), spec.values_max()),
             totals: Totals::new(spec),
         })
     }
 
     /// Whether all rows of a chunk must be added between one [`Self::start`] and its [`Self::end`].
     pub(super) fn needs_whole_chunks(&self) -> bool {
-        self.spec.counts_people || self.tag.is_some()
+        self.needs_visits() || self.tag.is_some()
+    }
+
+    fn needs_visits(&self) -> bool {
+        self.spec.counts_people || self.totals.visits.needs_keys
+    }
+
+    /// The key of a branch's occurrences, if a figure reads it.
+    pub(super) fn key<'b>(&self, branch: &Branch<'b>) -> Option<&'b OccurrenceKey> {
+        let is_read = self.totals.visits.needs_keys && !branch.spec.is_refund;
+        branch.query.occurrence.as_ref().filter(|_| is_read)
     }
 
     /// Prepares for rows of a chunk, and returns how many of its people are in the audience.
@@ -97,25 +136,19 @@ impl<'p> Aggregator<'p> {
     /// chunk, and the row's time.
     pub(super) fn add(
         &mut self,
+        branch: &Branch<'_>,
         batch: &RowBatch,
         codes: &mut CodeCache,
         position: impl Fn(usize) -> u16,
         time: impl Fn(usize) -> i64,
     ) -> Result<(), Error> {
         if !self.has_all_people {
-            // Without a branch, which an audience would make unpredictable.
-            let mut kept = 0;
-            for at in 0..self.rows.len() {
-                let row = self.rows[at];
-                self.rows[kept] = row;
-                kept += usize::from(self.members.contains(position(row as usize)));
-            }
-            self.rows.truncate(kept);
+            retain(&mut self.rows, |row| self.members.contains(position(row)));
         }
         let mut failed = None;
         uncertain(
             batch,
-            &self.query.checks,
+            &branch.query.checks,
             &mut self.rows,
             &mut |_, error| {
                 failed.get_or_insert(error);
@@ -124,35 +157,70 @@ impl<'p> Aggregator<'p> {
         if let Some(error) = failed {
             return Err(Error::Row(error));
         }
-        self.find_periods(time);
-        let (rows, cells, width) = (&self.rows, &mut self.cells, self.totals.width);
-        if let Some(EventSplit::Column(place)) = self.spec.split {
-            let column_type = self.source.columns[place].column_type;
-            let column = (&batch.columns[place], column_type);
-            self.groups.add_column(column, codes, rows, cells, width)?;
-        } else if let Some(tag) = &mut self.tag {
-            for (row, cell) in rows.iter().zip(cells.iter_mut()) {
+        self.find_periods(&branch.periods, time);
+        if let Some(tag) = &mut self.tag {
+            let width = self.totals.layout.width;
+            for (row, cell) in self.rows.iter().zip(&mut self.cells) {
                 *cell += self.groups.of_person(tag, position(*row as usize))? * width;
             }
         }
+        self.find_series(branch, batch, codes)?;
         self.totals.grow(self.groups.series());
-        match self.spec.value {
-            Some(place) => self
-                .totals
-                .add_numbers(&batch.columns[place], rows, cells)?,
-            None => self.totals.add_rows(cells),
+        self.totals
+            .add(branch.spec, batch, &self.rows, &self.cells)?;
+        if self.needs_visits() && !branch.spec.is_refund {
+            let positions = self.rows.iter().map(|row| position(*row as usize));
+            self.totals
+                .visits
+                .add(positions.zip(self.cells.iter().copied()));
         }
-        if self.spec.counts_people {
-            let positions = rows.iter().map(|row| position(*row as usize));
-            self.totals.add_visits(positions.zip(cells.iter().copied()));
+        if let Some(key) = self.key(branch) {
+            self.totals.visits.set_keys(batch, key, &self.rows)?;
+        }
+        Ok(())
+    }
+
+    /// Moves each row's cell into the series of its value, unless the split is by a tag.
+    fn find_series(
+        &mut self,
+        branch: &Branch<'_>,
+        batch: &RowBatch,
+        codes: &mut CodeCache,
+    ) -> Result<(), Error> {
+        let width = self.totals.layout.width;
+        let rows = &self.rows;
+        let cells = &mut self.cells;
+        match &branch.spec.split {
+            Some(EventSplit::Column(place)) => {
+                let column = (
+                    &batch.columns[*place],
+                    branch.source.columns[*place].column_type,
+                );
+                self.groups.add_column(column, codes, rows, cells, width)?;
+            }
+            Some(EventSplit::Computed(node)) => {
+                self.groups.add_computed(batch, node, rows, cells, width)?;
+            }
+            Some(EventSplit::Tag(_)) | None => {}
+        }
+        if let Some(matches) = branch
+            .spec
+            .matched
+            .and_then(|place| batch.columns[place].nulls())
+        {
+            for (row, cell) in rows.iter().zip(cells) {
+                if *cell < width && matches.is_null(*row as usize) {
+                    *cell += NO_MATCH * width;
+                }
+            }
         }
         Ok(())
     }
 
     /// Sets each row's cell to its period, and drops the rows between two ranges.
-    fn find_periods(&mut self, time: impl Fn(usize) -> i64) {
+    fn find_periods(&mut self, table: &PeriodTable, time: impl Fn(usize) -> i64) {
         self.cells.resize(self.rows.len(), 0);
-        if self.periods.fill(&self.rows, time, &mut self.cells) {
+        if table.fill(&self.rows, time, &mut self.cells) {
             let mut periods = self.cells.iter();
             self.rows.retain(|_| periods.next() != Some(&OUTSIDE));
             self.cells.retain(|period| *period != OUTSIDE);
@@ -160,13 +228,13 @@ impl<'p> Aggregator<'p> {
     }
 
     /// Ends the chunk that [`Self::start`] began.
-    pub(super) fn end(&mut self, range: Range) {
-        self.totals.count_people(range.first);
+    pub(super) fn end(&mut self) {
+        self.totals.visits.count(&self.totals.layout);
     }
 
-    /// Whether the split has too many values, so that further rows cannot change the result.
+    /// Whether there are too many values, so that further rows cannot change the result.
     pub(super) fn has_too_many(&self) -> bool {
-        self.groups.has_too_many
+        self.groups.has_too_many || self.totals.has_too_many()
     }
 
     pub(super) fn bytes(&self) -> usize {
@@ -176,7 +244,19 @@ impl<'p> Aggregator<'p> {
     pub(super) fn finish(self) -> EventTally {
         EventTally {
             people: self.people,
-            ..self.totals.finish(self.groups)
+            ..self.totals.finish(self.spec, self.groups)
         }
     }
+}
+
+/// Like `Vec::retain`, but without a jump that the data would make unpredictable.
+#[inline]
+pub(super) fn retain(rows: &mut Vec<u32>, keeps: impl Fn(usize) -> bool) {
+    let mut kept = 0;
+    for at in 0..rows.len() {
+        let row = rows[at];
+        rows[kept] = row;
+        kept += usize::from(keeps(row as usize));
+    }
+    rows.truncate(kept);
 }

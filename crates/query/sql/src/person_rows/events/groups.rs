@@ -6,13 +6,17 @@ use std::sync::Arc;
 use arrow::array::{Array, ArrayRef, AsArray, DictionaryArray, StringArray};
 use arrow::datatypes::Int32Type;
 use datafusion::common::HashMap;
-use tagma_core::insight::EventSpec;
+use tagma_core::insight::SeriesKind;
 use tagma_core::schema::ColumnType;
+use tagma_core::segment::{Node, NodeKind};
 use tagma_core::{Value, ValueType};
 use tagma_engine::chunk::{ChunkSet, join};
 use tagma_engine::eval;
 use tagma_engine::section::{DecodedChunk, TagSection};
 
+use super::dictionary_cache::{DictionaryCache, strings};
+use super::totals::evaluate;
+use crate::person_rows::batch::RowBatch;
 use crate::person_rows::cells::{Cell, Cells};
 use crate::person_rows::error::Error;
 
@@ -22,8 +26,10 @@ pub(super) const NO_VALUE: u32 = 0;
 pub(super) const OTHER: u32 = 1;
 /// The series of all rows. No row is assigned to it directly.
 pub(super) const ALL: u32 = 2;
+/// The series of rows without a match in the reference table.
+pub(super) const NO_MATCH: u32 = 3;
 /// The series of the first value.
-const FIRST_VALUE: u32 = 3;
+const FIRST_VALUE: u32 = 4;
 
 /// In a cache of series: not looked up yet.
 const UNKNOWN: u32 = u32::MAX;
@@ -40,16 +46,11 @@ pub(super) struct Groups<'p> {
     values_max: usize,
     by_text: HashMap<Box<str>, u32>,
     /// By the number of a column, or the raw value of a tag.
-    by_number: HashMap<i64, u32>,
+    by_number: HashMap<i128, u32>,
 }
 
 /// The series of the codes in the dictionary that a section has had last.
-#[derive(Default)]
-pub(super) struct CodeCache {
-    /// It is kept so that no other dictionary can have its address.
-    dictionary: Option<StringArray>,
-    series: Vec<u32>,
-}
+pub(super) type CodeCache = DictionaryCache<Vec<u32>>;
 
 /// The values of a tag for the people of one chunk.
 pub(super) struct TagChunk {
@@ -61,13 +62,13 @@ pub(super) struct TagChunk {
 }
 
 impl<'p> Groups<'p> {
-    pub(super) fn new(spec: &'p EventSpec) -> Self {
+    pub(super) fn new(named: Option<&'p [Value]>, values_max: usize) -> Self {
         Self {
             by_value: BTreeMap::new(),
             has_too_many: false,
             bytes: 0,
-            named: spec.named.as_deref(),
-            values_max: spec.values_max(),
+            named,
+            values_max,
             by_text: HashMap::default(),
             by_number: HashMap::default(),
         }
@@ -76,6 +77,18 @@ impl<'p> Groups<'p> {
     /// The number of series.
     pub(super) fn series(&self) -> usize {
         FIRST_VALUE as usize + self.by_value.len()
+    }
+
+    /// The rows of each series, by its number.
+    pub(super) fn kinds(&self) -> Vec<SeriesKind> {
+        let mut kinds = vec![SeriesKind::NoValue; self.series()];
+        kinds[OTHER as usize] = SeriesKind::Other;
+        kinds[ALL as usize] = SeriesKind::All;
+        kinds[NO_MATCH as usize] = SeriesKind::NoMatch;
+        for (value, series) in &self.by_value {
+            kinds[*series as usize] = SeriesKind::Value(value.clone());
+        }
+        kinds
     }
 
     fn of_value(&mut self, value: Value) -> u32 {
@@ -103,7 +116,7 @@ impl<'p> Groups<'p> {
 
     fn of_number(
         &mut self,
-        number: i64,
+        number: i128,
         value: impl FnOnce() -> Result<Value, Error>,
     ) -> Result<u32, Error> {
         if let Some(series) = self.by_number.get(&number) {
@@ -133,13 +146,47 @@ impl<'p> Groups<'p> {
             ColumnType::Text => ValueType::Text,
             _ => return Err(Error::Shape("rows cannot be split by this type")),
         };
-        let values = Cells::of(column)?;
+        self.add_values(&Cells::of(column)?, value_type, rows, cells, width)
+    }
+
+    /// [`Self::add_column`] for an expression.
+    pub(super) fn add_computed(
+        &mut self,
+        batch: &RowBatch,
+        node: &Node,
+        rows: &[u32],
+        cells: &mut [u32],
+        width: u32,
+    ) -> Result<(), Error> {
+        if let NodeKind::Literal(Value::Text(text)) = &node.kind {
+            cells
+                .iter_mut()
+                .for_each(|cell| *cell += self.of_text(text) * width);
+            return Ok(());
+        }
+        self.add_values(
+            &evaluate(batch, node, rows)?,
+            node.value_type,
+            rows,
+            cells,
+            width,
+        )
+    }
+
+    fn add_values(
+        &mut self,
+        values: &Cells<'_>,
+        value_type: ValueType,
+        rows: &[u32],
+        cells: &mut [u32],
+        width: u32,
+    ) -> Result<(), Error> {
         for (row, cell) in rows.iter().zip(cells) {
             let series = match values.cell(*row as usize).map_err(Error::Row)? {
                 Cell::Null => NO_VALUE,
                 Cell::Text(text) => self.of_text(text),
                 own @ Cell::Number(number) => {
-                    self.of_number(number as i64, || Ok(own.value(value_type)))?
+                    self.of_number(number, || Ok(own.value(value_type)))?
                 }
             };
             *cell += series * width;
@@ -155,9 +202,10 @@ impl<'p> Groups<'p> {
         cells: &mut [u32],
         width: u32,
     ) -> Result<(), Error> {
-        let dictionary = column.values().as_string_opt::<i32>();
-        let dictionary = dictionary.ok_or(Error::Shape("a dictionary has no strings"))?;
-        let by_code = cache.of(dictionary);
+        let dictionary = strings(column)?;
+        let by_code = cache
+            .get(column, &|| Ok(vec![UNKNOWN; dictionary.len()]))?
+            .as_mut_slice();
         let codes: &[i32] = column.keys().values();
         let mut series_of = |row: usize| {
             let code = codes[row] as usize;
@@ -192,28 +240,13 @@ impl<'p> Groups<'p> {
             tag.series[at] = if (tag.decoded.validity[at / 64] >> (at % 64)) & 1 == 0 {
                 NO_VALUE
             } else {
-                self.of_number(tag.decoded.raws[at], || {
+                self.of_number(tag.decoded.raws[at].into(), || {
                     let value = tag.section.value(join(tag.chunk, position));
                     Ok(value.map_err(eval::Error::from)?)
                 })?
             };
         }
         Ok(tag.series[at])
-    }
-}
-
-impl CodeCache {
-    fn of(&mut self, dictionary: &StringArray) -> &mut [u32] {
-        let is_same = |known: &StringArray| {
-            known.offsets().ptr_eq(dictionary.offsets())
-                && known.values().ptr_eq(dictionary.values())
-        };
-        if !self.dictionary.as_ref().is_some_and(is_same) {
-            self.dictionary = Some(dictionary.clone());
-            self.series.clear();
-            self.series.resize(dictionary.len(), UNKNOWN);
-        }
-        &mut self.series
     }
 }
 

@@ -5,15 +5,18 @@
 //! ```
 //!
 //! No step converts a time to a calendar: the request has the bounds of the periods. Indexed runs
-//! are grouped by the codes of their Parquet dictionaries, so each string is hashed once per row
-//! group.
+//! are filtered, looked up and grouped by the codes of their Parquet dictionaries, so each string
+//! is read once per row group. The branches of a business event add to the same cells.
 
 mod aggregator;
+mod dictionary_cache;
 mod groups;
 mod periods;
 mod scan;
+mod slices;
 #[cfg(test)]
 mod tests;
 mod totals;
+mod visits;
 
 pub use self::scan::tally_events;

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-use tagma_core::insight::{EventCell, EventSpec, EventSplit, EventTally};
+use tagma_core::insight::{EventCell, EventFigure, EventSpec, EventSplit, EventTally, SeriesKind};
 use tagma_core::number::from_f64;
-use tagma_core::schema::{TableKind, TagKind};
-use tagma_core::segment::RowColumn;
-use tagma_core::{LogIndex, Value};
+use tagma_core::schema::{ColumnType, TableKind, TagKind};
+use tagma_core::segment::{JoinedTable, Node, NodeKind, OccurrenceKey, RowColumn};
+use tagma_core::{LogIndex, Value, ValueType};
 use tagma_engine::alive::LiveBitmap;
 use tagma_engine::eval::Sections;
 use tagma_engine::section::{SectionBuilder, TagSection};
@@ -73,16 +73,13 @@ fn spec(world: &World, (condition, _, value, split): Case) -> EventSpec {
     let mut rows = plan(world, &text).rows;
     let mut place = |column: &str| {
         let source = &mut rows.sources[0];
-        let column = RowColumn {
+        let column_type = source.table.column(column).expect(column).column_type;
+        source.place(RowColumn {
             joined: false,
+            lookup: None,
             name: name(column),
-            column_type: source.table.column(column).expect(column).column_type,
-        };
-        if !source.columns.contains(&column) {
-            source.columns.push(column.clone());
-        }
-        let found = source.columns.iter().position(|known| *known == column);
-        found.expect("it was added")
+            column_type,
+        })
     };
     let bounds = |minutes: &[i64]| minutes.iter().map(|n| MARCH + n * MINUTE).collect();
     EventSpec {
@@ -93,10 +90,10 @@ fn spec(world: &World, (condition, _, value, split): Case) -> EventSpec {
             "tag" => Some(EventSplit::Tag(0)),
             column => Some(EventSplit::Column(place(column))),
         },
-        named: None,
         ranges: RANGES.map(bounds).into(),
         counts_people: true,
         rows,
+        ..EventSpec::default()
     }
 }
 
@@ -170,7 +167,8 @@ fn expected(rows: &[Row], (_, holds, value, split): Case, named: Option<&[Value]
         all: series(&rows, value),
         groups: BTreeMap::from_iter(groups.map(|(own, rows)| (own, series(&rows, value)))),
         other: series(&other, value),
-        has_too_many: false,
+        unmatched: series(&[], value),
+        ..EventTally::default()
     }
 }
 
@@ -194,6 +192,112 @@ fn cells_equal_a_direct_computation_at_any_index() {
             };
             let found = tally(&world, &spec).expect(case.0);
             assert_eq!(found, expected(&rows, case, named), "{} at {index}", case.0);
+        }
+    }
+}
+
+/// Orders by `key`, people with two, and distinct amounts, split by a lookup of the event.
+fn keyed_spec(world: &World, key: &[&str]) -> EventSpec {
+    let mut spec = spec(world, ("TRUE", |_| true, "amount", ""));
+    let source = &mut spec.rows.sources[0];
+    source.lookups.push(JoinedTable {
+        table: (*world.tables[1].schema).clone(),
+        on: vec![(name("kind"), name("label"))],
+    });
+    let mut place = |column: &str, lookup: Option<usize>| {
+        let column_type = source
+            .table
+            .column(column)
+            .map_or(ColumnType::Text, |own| own.column_type);
+        source.place(RowColumn {
+            joined: lookup.is_some(),
+            lookup,
+            name: name(column),
+            column_type,
+        })
+    };
+    spec.matched = Some(place("label", Some(0)));
+    spec.split = spec.matched.map(EventSplit::Column);
+    let columns = key.iter().map(|column| place(column, None)).collect();
+    let amount = Node {
+        value_type: ValueType::Decimal(2),
+        kind: NodeKind::Column(place("amount", None)),
+    };
+    spec.rows.queries[0].occurrence = Some(OccurrenceKey { source: 0, columns });
+    spec.figures = vec![
+        EventFigure::Occurrences,
+        EventFigure::Repeaters(2),
+        EventFigure::Distinct(amount),
+    ];
+    spec
+}
+
+/// The figures of [`keyed_spec`] for some lines.
+fn keyed_figures(lines: &[&Row], key: &[&str]) -> [usize; 3] {
+    let mut orders = BTreeMap::<u32, BTreeSet<_>>::new();
+    for line in lines {
+        let qty = if key.contains(&"qty") {
+            line.qty
+        } else {
+            Some(0)
+        };
+        let kind = if key.contains(&"kind") {
+            line.event
+        } else {
+            Some("")
+        };
+        orders
+            .entry(line.ordinal)
+            .or_default()
+            .insert(qty.zip(kind).ok_or(line.row));
+    }
+    [
+        orders.values().map(BTreeSet::len).sum(),
+        orders.values().filter(|own| own.len() >= 2).count(),
+        BTreeSet::from_iter(lines.iter().filter_map(|line| line.amount)).len(),
+    ]
+}
+
+#[test]
+fn an_occurrence_counts_once_per_cell_across_runs_and_unmatched_lines_stay() {
+    let mut world = world(6, 10_000);
+    let mut rows = random_rows(&mut StdRng::seed_from_u64(6), 10_000);
+    for row in &mut rows[4_000..6_000] {
+        row.qty = None;
+    }
+    rows.retain(|row| is_member(row.ordinal));
+    let mut labels = table("labels", TableKind::Reference);
+    labels.columns[0].name = name("label");
+    labels.key = vec![name("label")];
+    labels.time = None;
+    world.add(labels, 100, &[row(0, 1, "a"), row(0, 2, "c")], &[]);
+    let is_in = |kind: &SeriesKind, row: &Row| match kind {
+        SeriesKind::All => true,
+        SeriesKind::NoMatch => !matches!(row.event, Some("a" | "c")),
+        _ => row.event == Some("c"),
+    };
+    let kinds = [
+        SeriesKind::All,
+        SeriesKind::NoMatch,
+        SeriesKind::Value(Value::Text("c".into())),
+    ];
+    for key in [&["qty"][..], &["kind"], &["kind", "qty"]] {
+        let mut found = tally(&world, &keyed_spec(&world, key)).expect("a tally");
+        found.count_distinct();
+        for kind in &kinds {
+            for (cell, from, to) in [(0, 2, 9), (2, 18, 19), (5, 2, 15), (6, 18, 38)] {
+                let times = Some(MARCH + from * MINUTE)..Some(MARCH + to * MINUTE);
+                let lines = rows
+                    .iter()
+                    .filter(|row| is_in(kind, row) && times.contains(&row.at));
+                let figures =
+                    [7, 14, 21].map(|layer: usize| found.series(kind)[layer + cell].sum as usize);
+                assert_eq!(
+                    figures,
+                    keyed_figures(&Vec::from_iter(lines), key),
+                    "{key:?} {kind:?} {cell}"
+                );
+            }
         }
     }
 }

@@ -1,19 +1,22 @@
-//! The cells of an event analysis: rows, exact sums and distinct people.
-//!
-//! A cell's number is its series times [`Totals::width`], plus its period.
+//! The cells of an event analysis: rows, exact sums and distinct values, in one layer per figure.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use arrow::array::{Array, ArrayRef, AsArray};
 use arrow::datatypes::{Decimal64Type, Int64Type};
+use datafusion::common::HashSet;
 use tagma_core::Value;
-use tagma_core::insight::{EventCell, EventSpec, EventTally};
-use tagma_engine::chunk::CHUNK_ORDINALS;
+use tagma_core::insight::{EventCell, EventFigure, EventSpec, EventTally, SeriesKind, VALUES_MAX};
+use tagma_core::segment::{Node, NodeKind};
 
-use super::groups::{ALL, Groups, NO_VALUE, OTHER};
+use super::groups::{ALL, Groups, NO_MATCH, NO_VALUE, OTHER};
+use super::visits::Visits;
+use crate::person_rows::batch::RowBatch;
 use crate::person_rows::cells::{Cell, Cells};
 use crate::person_rows::error::Error;
 
-/// Visits of one chunk from which duplicates are removed early, to bound their memory.
-const VISITS_MIN: usize = 1 << 20;
+/// Approximate bytes of a distinct value in a cell, including its part of the result.
+const DISTINCT_BYTES: usize = 48;
 
 /// The part of a cell that most rows change. It is small, so that many stay in the CPU's cache.
 #[derive(Debug, Clone, Copy, Default)]
@@ -22,19 +25,47 @@ struct Running {
     sum: i64,
 }
 
-pub(super) struct Totals {
+/// How cells are numbered: the series times `width`, plus the period.
+pub(super) struct CellLayout {
     /// The cells of a series: its periods, and one total per range.
     pub(super) width: u32,
     /// For each period, where the total of its range is in a series.
     total_of: Vec<u32>,
+}
+
+#[derive(Clone, Default)]
+struct Layer {
     running: Vec<Running>,
     /// What `running` does not hold.
     cells: Vec<EventCell>,
-    /// The position of a person of the current chunk and a cell of theirs, in any order.
-    visits: Vec<(u16, u32)>,
-    visits_max: usize,
-    /// By cell, the last person who was counted in it, as their ordinal plus one.
-    counted: Vec<u32>,
+}
+
+/// The values of one [`EventFigure::Distinct`].
+struct DistinctValues {
+    /// Numbers the values.
+    numbers: Groups<'static>,
+    /// The number of a value, and a cell in which it occurs.
+    seen: HashSet<(u32, u32)>,
+}
+
+pub(super) struct Totals {
+    pub(super) layout: CellLayout,
+    pub(super) visits: Visits,
+    layers: Vec<Layer>,
+    /// By layer.
+    distinct: BTreeMap<usize, DistinctValues>,
+}
+
+impl CellLayout {
+    /// The cell of a period, its total, and the same two in the series of all rows.
+    #[inline]
+    pub(super) fn with_totals(&self, cell: u32) -> [usize; 4] {
+        let period = (cell % self.width) as usize;
+        let total = self.total_of[period] as usize;
+        let own = cell as usize - period;
+        let all = (ALL * self.width) as usize;
+        [own + period, own + total, all + period, all + total]
+    }
 }
 
 impl Totals {
@@ -43,33 +74,147 @@ impl Totals {
         let ranges = spec.ranges.iter().zip(periods as u32..);
         let total_of = ranges.flat_map(|(bounds, total)| bounds.iter().skip(1).map(move |_| total));
         Self {
-            width: (periods + spec.ranges.len()) as u32,
-            total_of: total_of.collect(),
-            running: Vec::new(),
-            cells: Vec::new(),
-            visits: Vec::new(),
-            visits_max: VISITS_MIN,
-            counted: Vec::new(),
+            layout: CellLayout {
+                width: (periods + spec.ranges.len()) as u32,
+                total_of: total_of.collect(),
+            },
+            visits: Visits::new(spec),
+            layers: vec![Layer::default(); 1 + spec.figures.len()],
+            distinct: BTreeMap::new(),
         }
     }
 
     /// Makes room for this number of series.
     pub(super) fn grow(&mut self, series: usize) {
-        let cells = series * self.width as usize;
-        self.running.resize(cells, Running::default());
-        self.cells.resize(cells, EventCell::default());
-        self.counted.resize(cells, 0);
+        let cells = series * self.layout.width as usize;
+        for layer in &mut self.layers {
+            layer.running.resize(cells, Running::default());
+            layer.cells.resize(cells, EventCell::default());
+        }
+        self.visits.grow(cells);
     }
 
-    /// Includes the memory with which [`Self::count_people`] sorts.
     pub(super) fn bytes(&self) -> usize {
-        let cell = size_of::<Running>() + size_of::<EventCell>() + size_of::<u32>();
-        let visit = size_of::<(u16, u32)>() + size_of::<u32>();
-        self.cells.capacity() * cell + self.visits.capacity() * visit
+        let cells = self.layers.len() * self.layers[0].cells.capacity();
+        let distinct = self.distinct.values();
+        let distinct = distinct.map(|own| own.numbers.bytes + own.seen.len() * DISTINCT_BYTES);
+        cells * (size_of::<Running>() + size_of::<EventCell>())
+            + distinct.sum::<usize>()
+            + self.visits.bytes()
     }
 
+    /// Whether a figure has too many distinct values.
+    pub(super) fn has_too_many(&self) -> bool {
+        self.distinct.values().any(|own| own.numbers.has_too_many)
+    }
+
+    /// Adds `rows` of a branch to their `cells`, except for what [`Visits`] counts.
+    pub(super) fn add(
+        &mut self,
+        branch: &EventSpec,
+        batch: &RowBatch,
+        rows: &[u32],
+        cells: &[u32],
+    ) -> Result<(), Error> {
+        match branch.value {
+            Some(place) => self.layers[0].add_numbers(&batch.columns[place], rows, cells)?,
+            None if branch.is_refund => {}
+            None => self.layers[0].add_rows(cells),
+        }
+        for (number, figure) in (1_usize..).zip(&branch.figures) {
+            match figure {
+                EventFigure::Sum(node) => self.layers[number].add_sum(batch, node, rows, cells)?,
+                EventFigure::Distinct(node) => {
+                    let own = self
+                        .distinct
+                        .entry(number)
+                        .or_insert_with(|| DistinctValues {
+                            numbers: Groups::new(None, VALUES_MAX),
+                            seen: HashSet::default(),
+                        });
+                    let mut values = vec![0; rows.len()];
+                    own.numbers
+                        .add_computed(batch, node, rows, &mut values, 1)?;
+                    own.seen
+                        .extend(values.into_iter().zip(cells.iter().copied()));
+                }
+                EventFigure::Occurrences | EventFigure::Repeaters(_) => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// The result, without the number of people in the audience.
+    pub(super) fn finish(mut self, spec: &EventSpec, groups: Groups<'_>) -> EventTally {
+        if groups.has_too_many || self.has_too_many() {
+            return EventTally {
+                has_too_many: true,
+                ..EventTally::default()
+            };
+        }
+        self.grow(groups.series());
+        for layer in &mut self.layers {
+            layer.add_totals(&self.layout);
+        }
+        self.copy_visit_counts(spec);
+        let width = self.layout.width as usize;
+        let series = |number: u32| -> Vec<EventCell> {
+            let layers = self.layers.iter();
+            let cells = layers.flat_map(|layer| &layer.cells[number as usize * width..][..width]);
+            cells.copied().collect()
+        };
+        let distinct = self.distinct_cells(&groups);
+        let values = groups.by_value.into_iter().chain([(Value::Null, NO_VALUE)]);
+        EventTally {
+            all: series(ALL),
+            other: series(OTHER),
+            unmatched: series(NO_MATCH),
+            groups: values.map(|(value, own)| (value, series(own))).collect(),
+            distinct,
+            ..EventTally::default()
+        }
+    }
+
+    fn copy_visit_counts(&mut self, spec: &EventSpec) {
+        for (cell, counts) in self.visits.counts.iter().enumerate() {
+            self.layers[0].cells[cell].people = counts.people.into();
+            let mut repeaters = self.visits.repeaters.iter().map(|(_, people)| people[cell]);
+            for (layer, figure) in self.layers[1..].iter_mut().zip(&spec.figures) {
+                layer.cells[cell].sum = match figure {
+                    EventFigure::Occurrences => counts.occurrences.into(),
+                    EventFigure::Repeaters(_) => repeaters.next().map_or(0, i128::from),
+                    EventFigure::Sum(_) | EventFigure::Distinct(_) => continue,
+                };
+            }
+        }
+    }
+
+    /// See [`EventTally::distinct`].
+    fn distinct_cells(&self, groups: &Groups<'_>) -> BTreeMap<(SeriesKind, Value), BTreeSet<u32>> {
+        let width = self.layout.width as usize;
+        let mut found = BTreeMap::<_, BTreeSet<u32>>::new();
+        for (layer, distinct) in &self.distinct {
+            let kinds = groups.kinds();
+            let values = distinct.numbers.kinds();
+            for (number, cell) in &distinct.seen {
+                let SeriesKind::Value(value) = &values[*number as usize] else {
+                    continue;
+                };
+                for cell in self.layout.with_totals(*cell) {
+                    let cells = found.entry((kinds[cell / width].clone(), value.clone()));
+                    cells
+                        .or_default()
+                        .insert((layer * width + cell % width) as u32);
+                }
+            }
+        }
+        found
+    }
+}
+
+impl Layer {
     /// Counts one row in each of `cells`.
-    pub(super) fn add_rows(&mut self, cells: &[u32]) {
+    fn add_rows(&mut self, cells: &[u32]) {
         let running = self.running.as_mut_slice();
         for cell in cells {
             running[*cell as usize].rows += 1;
@@ -77,29 +222,17 @@ impl Totals {
     }
 
     /// Counts `rows` in their `cells`, and adds their numbers.
-    pub(super) fn add_numbers(
-        &mut self,
-        column: &ArrayRef,
-        rows: &[u32],
-        cells: &[u32],
-    ) -> Result<(), Error> {
+    fn add_numbers(&mut self, column: &ArrayRef, rows: &[u32], cells: &[u32]) -> Result<(), Error> {
         let pairs = rows.iter().zip(cells);
         let pairs = pairs.map(|(row, cell)| (*row as usize, *cell as usize));
-        let (running, rest) = (self.running.as_mut_slice(), self.cells.as_mut_slice());
         let ints = column.as_primitive_opt::<Int64Type>();
         let decimals = column.as_primitive_opt::<Decimal64Type>();
         let narrow = ints.map(|array| array.values());
         let Some(numbers) = narrow.or(decimals.map(|array| array.values())) else {
-            let values = Cells::of(column)?;
-            for (row, cell) in pairs {
-                running[cell].rows += 1;
-                match values.cell(row).map_err(Error::Row)? {
-                    Cell::Number(number) => rest[cell].add_number(number),
-                    Cell::Null | Cell::Text(_) => rest[cell].nulls += 1,
-                }
-            }
-            return Ok(());
+            return self.add_values(&Cells::of(column)?, rows, cells);
         };
+        let running = self.running.as_mut_slice();
+        let rest = self.cells.as_mut_slice();
         let numbers: &[i64] = numbers;
         let Some(nulls) = column.nulls().filter(|nulls| nulls.null_count() > 0) else {
             pairs.for_each(|(row, cell)| add(running, rest, cell, numbers[row]));
@@ -113,82 +246,59 @@ impl Totals {
         Ok(())
     }
 
-    /// Notes that people, by their positions, have a row in cells.
-    pub(super) fn add_visits(&mut self, visits: impl Iterator<Item = (u16, u32)>) {
-        self.visits.extend(visits);
-        if self.visits.len() > self.visits_max {
-            self.visits.sort_unstable();
-            self.visits.dedup();
-            self.visits_max = VISITS_MIN.max(2 * self.visits.len());
+    fn add_sum(
+        &mut self,
+        batch: &RowBatch,
+        node: &Node,
+        rows: &[u32],
+        cells: &[u32],
+    ) -> Result<(), Error> {
+        match &node.kind {
+            NodeKind::Column(place) => self.add_numbers(&batch.columns[*place], rows, cells),
+            NodeKind::Literal(Value::Null) => Ok(()),
+            _ => self.add_values(&evaluate(batch, node, rows)?, rows, cells),
         }
     }
 
-    /// Counts each person of the chunk that starts at ordinal `first` once in every cell, and every
-    /// total, in which they have a row.
-    pub(super) fn count_people(&mut self, first: u32) {
-        if self.visits.is_empty() {
-            return;
-        }
-        // A counting sort by person. Afterwards, `ends` has the end of each person's cells.
-        let mut ends = vec![0_u32; CHUNK_ORDINALS as usize + 1];
-        for (position, _) in &self.visits {
-            ends[usize::from(*position) + 1] += 1;
-        }
-        for position in 1..ends.len() {
-            ends[position] += ends[position - 1];
-        }
-        let mut sorted = vec![0; self.visits.len()];
-        for (position, cell) in self.visits.drain(..) {
-            let next = &mut ends[usize::from(position)];
-            sorted[*next as usize] = cell;
-            *next += 1;
-        }
-        let (mut start, all) = (0, ALL * self.width);
-        for (position, end) in ends.into_iter().enumerate() {
-            for cell in &sorted[start..end as usize] {
-                let (person, period) = (first + position as u32 + 1, cell % self.width);
-                let total = self.total_of[period as usize];
-                for cell in [*cell, cell - period + total, all + period, all + total] {
-                    let last = std::mem::replace(&mut self.counted[cell as usize], person);
-                    self.cells[cell as usize].people += u64::from(last != person);
-                }
+    fn add_values(&mut self, values: &Cells<'_>, rows: &[u32], cells: &[u32]) -> Result<(), Error> {
+        for (row, cell) in rows.iter().zip(cells) {
+            let cell = *cell as usize;
+            self.running[cell].rows += 1;
+            match values.cell(*row as usize).map_err(Error::Row)? {
+                Cell::Number(number) => self.cells[cell].add_number(number),
+                Cell::Null | Cell::Text(_) => self.cells[cell].nulls += 1,
             }
-            start = end as usize;
         }
+        Ok(())
     }
 
-    /// The result, without the number of people in the audience.
-    pub(super) fn finish(mut self, groups: Groups<'_>) -> EventTally {
-        if groups.has_too_many {
-            return EventTally {
-                has_too_many: true,
-                ..EventTally::default()
-            };
-        }
-        self.grow(groups.series());
-        let (width, all) = (self.width as usize, (ALL * self.width) as usize);
-        for (cell, running) in self.running.iter().enumerate() {
-            if running.rows == 0 {
-                continue;
-            }
-            let own = &mut self.cells[cell];
-            own.rows = running.rows;
-            own.add_number(running.sum.into());
-            // The totals have counted their own people.
-            let (rows, period) = (EventCell { people: 0, ..*own }, cell % width);
-            let total = self.total_of[period] as usize;
-            for cell in [cell - period + total, all + period, all + total] {
-                self.cells[cell].add(rows);
+    /// Moves `running` into `cells`, and adds each period to its totals.
+    fn add_totals(&mut self, layout: &CellLayout) {
+        for (cell, running) in (0..).zip(&self.running).filter(|(_, own)| own.rows > 0) {
+            let [own, totals @ ..] = layout.with_totals(cell);
+            self.cells[own].rows = running.rows;
+            self.cells[own].add_number(running.sum.into());
+            let own = self.cells[own];
+            for total in totals {
+                self.cells[total].add(own);
             }
         }
-        let series = |number: u32| self.cells[number as usize * width..][..width].to_vec();
-        let values = groups.by_value.into_iter().chain([(Value::Null, NO_VALUE)]);
-        EventTally {
-            all: series(ALL),
-            other: series(OTHER),
-            groups: values.map(|(value, own)| (value, series(own))).collect(),
-            ..EventTally::default()
-        }
+    }
+}
+
+/// The values of an expression for `rows`. An error in any of them fails the analysis.
+pub(super) fn evaluate<'b>(
+    batch: &'b RowBatch,
+    node: &Node,
+    rows: &[u32],
+) -> Result<Cells<'b>, Error> {
+    let mut failed = None;
+    let values = batch.cells(node, rows, &mut |_, error| {
+        failed.get_or_insert(error);
+    })?;
+    match failed {
+        Some(error) => Err(Error::Row(error)),
+        None => Ok(values),
     }
 }
 

@@ -5,8 +5,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use arrow::array::{
-    Array, ArrayRef, AsArray, BooleanArray, Date32Array, Decimal128Array, Float64Array, Int64Array,
-    NullBufferBuilder, StringArray, StringBuilder, TimestampMicrosecondArray,
+    Array, ArrayRef, AsArray, BinaryArray, BooleanArray, Date32Array, Decimal128Array,
+    Float64Array, Int64Array, NullBufferBuilder, StringArray, StringBuilder,
+    TimestampMicrosecondArray,
 };
 use arrow::buffer::NullBuffer;
 use arrow::datatypes::{
@@ -81,7 +82,7 @@ pub(super) struct PackedColumn {
 }
 
 impl PackedColumn {
-    /// Packs a column of one of the types that tables declare.
+    /// Packs a column of one of the types that tables store.
     pub(super) fn new(array: &ArrayRef) -> Result<Self, ArrowError> {
         let (mut high, mut strings) = (None, None);
         let mut low: Vec<i64> = match array.data_type() {
@@ -111,6 +112,13 @@ impl PackedColumn {
                 let (codes, distinct) = dictionary(array.as_string::<i32>());
                 strings = Some(distinct);
                 codes
+            }
+            DataType::Binary => {
+                // Each byte becomes one character.
+                let text = |bytes: &[u8]| String::from_iter(bytes.iter().copied().map(char::from));
+                let texts = array.as_binary::<i32>().iter().map(|bytes| bytes.map(text));
+                let texts: ArrayRef = Arc::new(texts.collect::<StringArray>());
+                return Self::new(&texts);
             }
             other => return Err(unsupported(other)),
         };
@@ -253,6 +261,14 @@ pub(super) fn gather<'a>(
                 Some(distinct.value(code as usize))
             });
             Arc::new(StringArray::from_iter(Vec::from_iter(strings)))
+        }
+        DataType::Binary => {
+            let values = cells.map(|(column, row)| {
+                let (distinct, code) = column.strings.as_ref().zip(column.int(row))?;
+                let characters = distinct.value(code as usize).chars();
+                Some(Vec::from_iter(characters.map(|character| character as u8)))
+            });
+            Arc::new(BinaryArray::from_iter(Vec::from_iter(values)))
         }
         other => return Err(unsupported(other)),
     })

@@ -14,7 +14,7 @@ use tagma_core::{OneId, Ordinal, ShardId};
 
 use super::cache::{BlockColumns, RowCache, SectionReader};
 use super::packed::gather;
-use crate::arrow_types::{FROM, ONEID, ORIGIN, SEQ, tag_data_type};
+use crate::arrow_types::{FROM, IDS, ONEID, ORIGIN, SEQ, tag_data_type};
 use crate::columns::numbers;
 use crate::person_rows::Error;
 use crate::run::Bounds;
@@ -91,6 +91,7 @@ fn stored_columns<'a>(at: &'a TableAt, columns: &'a BTreeSet<String>) -> Vec<&'a
     names.extend(columns.iter().map(String::as_str));
     names.extend([SEQ, FROM, ORIGIN, CLEAR_COLUMN]);
     names.extend(at.expiry_column());
+    names.extend(at.needs_identifiers().then_some(IDS));
     if table.outcome_filter.is_some() {
         names.extend(FILTER_COLUMNS);
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, BooleanArray, Decimal128Array, Int64Array, RecordBatch};
+use arrow::array::{ArrayRef, BinaryArray, BooleanArray, Decimal128Array, Int64Array, RecordBatch};
 use arrow::compute::{concat, concat_batches, filter_record_batch};
 use tagma_core::LogIndex;
 use tagma_core::schema::TableKind;
@@ -19,7 +19,14 @@ use crate::test_world::{MARCH, Row, World, block_on, person, row, table};
 fn extreme_values_and_nulls_survive_packing() {
     let wide = 10_i128.pow(38) - 1;
     let decimals = Decimal128Array::from(vec![Some(-wide), None, Some(-1), Some(wide)]);
-    let arrays: [ArrayRef; 5] = [
+    let bytes = [
+        Some(vec![0_u8, 128, 255]),
+        None,
+        Some(Vec::new()),
+        Some(vec![7]),
+    ];
+    let arrays: [ArrayRef; 6] = [
+        Arc::new(BinaryArray::from_iter(bytes)),
         Arc::new(Int64Array::from(vec![i64::MAX, 0, i64::MIN, -1])),
         Arc::new(Int64Array::from(vec![
             None,

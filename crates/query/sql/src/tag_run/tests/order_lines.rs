@@ -26,7 +26,7 @@ const LINES: [(u32, Option<i64>, i64, i128); 11] = [
 ];
 
 /// The same lines with both conventions for refunds, each with its condition.
-fn worlds() -> [(World, &'static str); 2] {
+pub(super) fn worlds() -> [(World, &'static str); 2] {
     let world = |is_signed: bool| {
         let rows = (1..)
             .zip(LINES)
@@ -62,8 +62,11 @@ fn tag(keys: &str) -> TagDefinition {
 
 /// `person:value` for everyone who has a value.
 fn values(world: &World, keys: &str) -> String {
-    let tag = tag(keys);
-    let run = world.run(tag.kind, &tag.sql);
+    values_of(world, &tag(keys))
+}
+
+pub(super) fn values_of(world: &World, tag: &TagDefinition) -> String {
+    let run = world.run(tag.kind, tag.executed_sql());
     let (values, _) = run.unwrap_or_else(|error| panic!("{}: {}", tag.sql, chain(&error)));
     let values = values
         .iter()

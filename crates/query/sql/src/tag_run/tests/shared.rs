@@ -166,6 +166,10 @@ fn a_shared_scan_writes_the_sections_of_separate_runs() {
     let nested = "SELECT oneid, CAST(100 / n AS BIGINT) AS value FROM (SELECT oneid, count(*) AS n \
         FROM events WHERE kind = 'cart' GROUP BY oneid HAVING max(qty) > 2) t WHERE n < 4";
     aggregates.push(world.spec(TagKind::Int, nested));
+    let over_view = "SELECT oneid, max(qty) + count(gone) AS value FROM (SELECT oneid, qty + 1 AS \
+        qty, FALSE AS is_refund, CAST(NULL AS BIGINT) AS gone FROM events WHERE qty > 1) v \
+        WHERE qty < 6 AND NOT is_refund GROUP BY oneid";
+    aggregates.push(world.spec(TagKind::Int, over_view));
     for specs in [aggregates, COLUMNS.map(|tag| column(&world, tag)).to_vec()] {
         let keys = outlines(&world, &specs);
         assert!(
@@ -275,5 +279,40 @@ fn tags_that_are_validated_together_are_valid_alone() {
     ] {
         let specs = [valid.clone(), vec![aggregate(&world, invalid)]].concat();
         assert_eq!(check(&specs).last(), Some(&None), "{invalid:?}");
+    }
+}
+
+#[test]
+fn a_live_tag_omits_only_the_people_whose_value_does_not_fit() {
+    let world = World::events(&[
+        row(1, 1, "a"),
+        row(2, 2, "a"),
+        row(2, 3, "bb"),
+        row(2, 4, "c"),
+        row(3, 5, "a"),
+    ]);
+    for (kind, value, rest) in [
+        (
+            TagKind::Category,
+            "repeat(max_by(kind, length(kind)), 600)",
+            "GROUP BY oneid",
+        ),
+        (
+            TagKind::Int,
+            "9223372036854775806 + count(*)",
+            "GROUP BY oneid",
+        ),
+        (TagKind::Set, "repeat(kind, 600)", ""),
+    ] {
+        let mut spec = world.spec(
+            kind,
+            &format!("SELECT oneid, {value} AS value FROM events {rest}"),
+        );
+        let shard = world.shard_at();
+        assert!(block_on(tag_section(&world.runtime, &spec, &shard, TARGET)).is_err());
+        spec.omits_unfit = true;
+        let (section, _) =
+            block_on(tag_section(&world.runtime, &spec, &shard, TARGET)).expect(value);
+        assert_eq!((section.stats.rows, section.stats.unfit), (2, 1), "{value}");
     }
 }

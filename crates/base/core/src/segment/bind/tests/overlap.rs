@@ -1,4 +1,4 @@
-//! The warnings about funnel steps that one row can fill, or that have only dates.
+//! The warnings about funnel steps that one row can fill.
 
 use super::world::{NOW, World};
 use crate::segment::{RowScope, Scope, Warning, bind_many, bind_within, parse};
@@ -95,21 +95,4 @@ fn a_row_scope_causes_no_warning() {
     let exprs = [(&query, &world as &dyn Scope)];
     let bound = bind_within(&exprs, Some(&row_scope), NOW, "UTC").expect("valid");
     assert!(bound.warnings.is_empty());
-}
-
-#[test]
-fn a_step_with_dates_has_a_warning_only_after_one_with_timestamps() {
-    let warnings = |steps: &str| {
-        let steps = steps.replace("ORDER", "EXISTS (SELECT 1 FROM orders)");
-        let text = format!("funnel_step(60, events, {steps}, mode => 'once') >= 2");
-        let tree = parse(&text).expect("valid");
-        let bound = bind_many(&[&tree, &tree], &World::empty(), NOW, "UTC");
-        bound.expect("valid").warnings
-    };
-    assert!(warnings("ORDER, ORDER, paid, paid").is_empty());
-    let found = warnings("ORDER, paid, ORDER, ORDER");
-    let [Warning::StepHasOnlyDates { table, step }] = found.as_slice() else {
-        panic!("{found:?}");
-    };
-    assert_eq!((table.as_str(), *step), ("orders", 3));
 }

@@ -172,6 +172,7 @@ impl Scope for World {
             decimal_mark: None,
             date_order: None,
             max_age: None,
+            widen: Default::default(),
             outcome_filter: None,
             key,
             version: None,

@@ -15,6 +15,9 @@ const PEOPLE_MAX: usize = 100_000;
 const ITEMS_MAX: usize = 1_000;
 const TAG_VALUES_MAX: usize = 200;
 
+/// Rarer items and tag values can be personal data, such as an engraving, and stay out of a model.
+const FEATURE_PEOPLE_MIN: u32 = 5;
+
 /// The longest value that can be a feature: that of a category.
 const VALUE_BYTES_MAX: usize = tagma_core::limits::CATEGORY_BYTES_MAX;
 
@@ -98,7 +101,9 @@ impl Sample {
         for number in self.people.values().flatten() {
             counts[*number as usize] += 1;
         }
-        let mut all: Vec<usize> = (0..counts.len()).filter(|at| counts[*at] > 0).collect();
+        let mut all: Vec<usize> = (0..counts.len())
+            .filter(|at| counts[*at] >= FEATURE_PEOPLE_MIN)
+            .collect();
         all.sort_unstable_by_key(|at| (Reverse(counts[*at]), &self.features[*at]));
         let (mut items, mut values): (Vec<usize>, Vec<usize>) =
             all.into_iter().partition(|at| self.features[*at].0 == 0);
@@ -253,6 +258,13 @@ mod tests {
         assert_eq!(model.inputs[0].means, [0, 71_429, 125_000]);
         assert!(features["a"].related.contains(&2));
         assert!(features["all"].related.is_empty());
+    }
+
+    #[test]
+    fn a_value_of_fewer_than_five_people_is_not_in_the_model() {
+        let model = trained(0..9, |n| if n < 4 { "engraved" } else { "plain" });
+        assert_eq!(Vec::from_iter(model.inputs[0].features.keys()), ["plain"]);
+        assert_eq!(model.items.len(), 1);
     }
 
     #[test]

@@ -7,17 +7,19 @@ use tagma_core::{
     schema::Name,
     segment::parse,
 };
-use tagma_delivery::{
+
+use crate::{
     campaign::{CampaignSpec, RowRead, Start, Step},
     spec::{DeliverySpec, Goal},
 };
 
 /// Segment expressions that together read everything that a delivery or campaign reads, except for
 /// addresses.
-pub(in crate::service) struct DeliveryInputs(pub(in crate::service) Vec<String>);
+pub struct DeliveryInputs(pub Vec<String>);
 
 impl DeliveryInputs {
-    pub(in crate::service) fn of_delivery(spec: &DeliverySpec) -> Self {
+    /// Of a send or sync.
+    pub fn of_delivery(spec: &DeliverySpec) -> Self {
         Self::new(
             vec![spec.audience.as_str()],
             &spec.tags(),
@@ -25,7 +27,8 @@ impl DeliveryInputs {
         )
     }
 
-    pub(in crate::service) fn of_campaign(spec: &CampaignSpec) -> Self {
+    /// Of a campaign: its start, steps, messages and goal.
+    pub fn of_campaign(spec: &CampaignSpec) -> Self {
         let mut inputs = Self::new(spec.expressions(), &spec.tags(), spec.goal.as_ref());
         if let Start::Enters(segment) = &spec.start {
             inputs.0.push(format!("segment('{segment}')"));
@@ -37,18 +40,20 @@ impl DeliveryInputs {
     }
 
     /// The part of [`Self::of_campaign`] that one step reads.
-    pub(in crate::service) fn of_step(spec: &CampaignSpec, step: &Step) -> Self {
+    pub fn of_step(spec: &CampaignSpec, step: &Step) -> Self {
         let mut inputs = Self::new(step.expressions().collect(), &spec.tags_of(step), None);
         let reads = spec.row_reads_of(step);
         reads.iter().for_each(|rows| inputs.add_rows(rows));
         inputs
     }
 
-    pub(in crate::service) fn of_tag(name: &str) -> Self {
+    /// Of a single tag.
+    pub fn of_tag(name: &str) -> Self {
         Self(vec![has_value(name)])
     }
 
-    fn new(expressions: Vec<&str>, tags: &[String], goal: Option<&Goal>) -> Self {
+    /// Of these expressions, tags and goal, in that order.
+    pub fn new(expressions: Vec<&str>, tags: &[String], goal: Option<&Goal>) -> Self {
         let mut all: Vec<String> = expressions.into_iter().map(str::to_owned).collect();
         all.extend(tags.iter().map(|tag| has_value(tag)));
         let mut inputs = Self(all);
@@ -73,7 +78,7 @@ impl DeliveryInputs {
     }
 
     /// The tables, columns, tags, segments and lists that are read directly.
-    pub(in crate::service) fn objects(&self, lineage: &Lineage) -> BTreeSet<DataObject> {
+    pub fn objects(&self, lineage: &Lineage) -> BTreeSet<DataObject> {
         let exprs = self.0.iter().filter_map(|text| parse(text).ok());
         exprs.flat_map(|expr| lineage.inputs_of(&expr)).collect()
     }
@@ -88,7 +93,7 @@ fn has_value(name: &str) -> String {
 }
 
 /// What a channel's `address` or `staff` reads: a tag, or a table and its column.
-pub(in crate::service) fn address_objects(source: &str) -> Vec<DataObject> {
+pub fn address_objects(source: &str) -> Vec<DataObject> {
     let names = source.split('.').filter_map(|part| Name::new(part).ok());
     match names.collect::<Vec<_>>().as_slice() {
         [tag] => vec![DataObject::Tag(tag.clone())],

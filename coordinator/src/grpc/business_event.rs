@@ -1,0 +1,381 @@
+//! BusinessEventService.
+
+use std::collections::BTreeSet;
+
+use tagma_core::{
+    LogIndex, Message,
+    business_event::{EventSource, Refunds, StatusClass, UNCLASSIFIED},
+    catalog::{DefinitionKind, DefinitionRef, ProducerId},
+    document::ToDocument,
+    schema::Name,
+    segment::{Scalar, print_scalar},
+};
+use tagma_mapping::events::{PropertyRoles, ProposalRequest, Question, StatusChoice, TableRole};
+use tagma_proto::{
+    diagnostic_to_wire, messages_to_wire,
+    pb::{
+        catalog::v1::{
+            self as pb,
+            business_event_service_server::{BusinessEventService, BusinessEventServiceServer},
+        },
+        common::v1::Diagnostic,
+    },
+};
+use tonic::{Request, Response, Status, service::Routes};
+
+use super::{
+    catalog::parse_name,
+    convert::{invalid, non_empty, read_request, request_id, status},
+    forward::Forwarder,
+    guard::caller,
+};
+use crate::service::{
+    CatalogService, Context,
+    business_events::{
+        self, Conversion, DescribedEvent, DescribedMetric, EventChoice, EventEdits, EventPreview,
+    },
+};
+
+pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
+    routes.add_service(BusinessEventServiceServer::new(BusinessEvents {
+        context: context.clone(),
+        forwarder: Forwarder::new(context),
+    }))
+}
+
+struct BusinessEvents {
+    context: Context,
+    forwarder: Forwarder,
+}
+
+#[tagma_macros::async_impl]
+impl BusinessEventService for BusinessEvents {
+    async fn list_business_events(
+        &self,
+        request: Request<pb::ListBusinessEventsRequest>,
+    ) -> Result<Response<pb::ListBusinessEventsResponse>, Status> {
+        let context = self.context.acting_for(caller(&request)?);
+        let at_least = request.into_inner().at_least.map(LogIndex);
+        let (events, metrics) = business_events::list(&context, at_least)
+            .await
+            .map_err(status)?;
+        Ok(Response::new(pb::ListBusinessEventsResponse {
+            events: events.into_iter().map(event).collect(),
+            metrics: metrics.into_iter().map(metric).collect(),
+        }))
+    }
+
+    async fn propose_business_event(
+        &self,
+        request: Request<pb::ProposeBusinessEventRequest>,
+    ) -> Result<Response<pb::ProposeBusinessEventResponse>, Status> {
+        let context = self.context.acting_for(caller(&request)?);
+        let request = request.into_inner();
+        let tables = request.tables.iter().map(String::as_str).map(parse_name);
+        let wanted = ProposalRequest {
+            tables: tables.collect::<Result<_, Status>>()?,
+            name: non_empty(request.name)
+                .as_deref()
+                .map(parse_name)
+                .transpose()?,
+            answers: request.answers.into_iter().collect(),
+        };
+        let edits = edits(request.statuses, request.confirm)?;
+        let read = read_request(request.at);
+        let proposed = business_events::propose(&context, &wanted, &edits, &read).await;
+        let (found, questions) = proposed.map_err(status)?.unzip();
+        Ok(Response::new(pb::ProposeBusinessEventResponse {
+            preview: found.map(preview),
+            questions: questions.into_iter().flatten().map(question).collect(),
+        }))
+    }
+
+    async fn preview_business_event(
+        &self,
+        request: Request<pb::PreviewBusinessEventRequest>,
+    ) -> Result<Response<pb::PreviewBusinessEventResponse>, Status> {
+        let context = self.context.acting_for(caller(&request)?);
+        let request = request.into_inner();
+        let choice = match (non_empty(request.name), non_empty(request.json)) {
+            (Some(name), None) => EventChoice::Saved(parse_name(&name)?),
+            (None, Some(json)) => EventChoice::Draft(json),
+            _ => return Err(invalid("set exactly one of `name` and `json`")),
+        };
+        let edits = edits(request.statuses, request.confirm)?;
+        let read = read_request(request.at);
+        let found = business_events::preview(&context, &choice, &edits, &read).await;
+        Ok(Response::new(pb::PreviewBusinessEventResponse {
+            preview: Some(preview(found.map_err(status)?)),
+        }))
+    }
+
+    async fn propose_conversions(
+        &self,
+        request: Request<pb::ProposeConversionsRequest>,
+    ) -> Result<Response<pb::ProposeConversionsResponse>, Status> {
+        let context = self.context.acting_for(caller(&request)?);
+        let request = request.into_inner();
+        let name = parse_name(&request.name)?;
+        let found = business_events::conversions(&context, &name, request.at_least.map(LogIndex));
+        let found = found.await.map_err(status)?;
+        Ok(Response::new(pb::ProposeConversionsResponse {
+            conversions: found.into_iter().map(conversion).collect(),
+        }))
+    }
+
+    async fn review_load(
+        &self,
+        request: Request<pb::ReviewLoadRequest>,
+    ) -> Result<Response<pb::ReviewLoadResponse>, Status> {
+        let context = self.context.acting_for(caller(&request)?);
+        let request = request.into_inner();
+        let table = parse_name(&request.table)?;
+        let loads = Vec::from_iter(request.loads.into_iter().map(ProducerId));
+        let at_least = request.at_least.map(LogIndex);
+        let review = business_events::review_load(
+            &context,
+            &table,
+            &loads,
+            request.removes_values,
+            at_least,
+        )
+        .await;
+        let review = review.map_err(status)?;
+        let (warnings, warning_details) = messages_to_wire(&review.warnings);
+        Ok(Response::new(pb::ReviewLoadResponse {
+            warnings,
+            warning_details,
+            events: review.events.into_iter().map(String::from).collect(),
+            proposed_role: review.role.map_or("", TableRole::name).to_owned(),
+        }))
+    }
+
+    async fn delete_business_event(
+        &self,
+        request: Request<pb::DeleteBusinessEventRequest>,
+    ) -> Result<Response<pb::DeleteBusinessEventResponse>, Status> {
+        let context = self.context.acting_for(caller(&request)?);
+        let here = |request| delete_event_here(&context, request);
+        self.forwarder.led(request, here).await
+    }
+
+    async fn delete_metric(
+        &self,
+        request: Request<pb::DeleteMetricRequest>,
+    ) -> Result<Response<pb::DeleteMetricResponse>, Status> {
+        let context = self.context.acting_for(caller(&request)?);
+        let here = |request| delete_metric_here(&context, request);
+        self.forwarder.led(request, here).await
+    }
+}
+
+async fn delete_event_here(
+    context: &Context,
+    request: pb::DeleteBusinessEventRequest,
+) -> Result<pb::DeleteBusinessEventResponse, Status> {
+    let kind = DefinitionKind::BusinessEvent;
+    let log_index = delete(context, kind, &request.name, request.request_id).await?;
+    Ok(pb::DeleteBusinessEventResponse { log_index })
+}
+
+async fn delete_metric_here(
+    context: &Context,
+    request: pb::DeleteMetricRequest,
+) -> Result<pb::DeleteMetricResponse, Status> {
+    let kind = DefinitionKind::Metric;
+    let log_index = delete(context, kind, &request.name, request.request_id).await?;
+    Ok(pb::DeleteMetricResponse { log_index })
+}
+
+async fn delete(
+    context: &Context,
+    kind: DefinitionKind,
+    name: &str,
+    id: String,
+) -> Result<u64, Status> {
+    let definition = DefinitionRef::new(kind, &parse_name(name)?);
+    let service = CatalogService::new(context.clone());
+    let deleted = service.delete_event_or_metric(definition, request_id(id));
+    Ok(deleted.await.map_err(status)?.0)
+}
+
+fn edits(choices: Vec<pb::StatusChoice>, confirm: bool) -> Result<EventEdits, Status> {
+    let mut statuses = Vec::new();
+    for choice in choices {
+        let Some(class) = StatusClass::named(&choice.status_class) else {
+            return Err(invalid(
+                "`status_class` must be counted, pending, cancelled or refunded",
+            ));
+        };
+        statuses.push(StatusChoice {
+            source: non_empty(choice.source.to_lowercase()),
+            value: choice.value,
+            class,
+        });
+    }
+    Ok(EventEdits { statuses, confirm })
+}
+
+fn detail(message: &Message) -> Option<Diagnostic> {
+    (!message.diagnostic.is_empty()).then(|| diagnostic_to_wire(&message.diagnostic))
+}
+
+fn event(described: DescribedEvent) -> pb::BusinessEvent {
+    let DescribedEvent {
+        event,
+        view,
+        times,
+        inputs,
+        last_change,
+    } = described;
+    let columns = view.columns.iter().map(|column| {
+        let display = view.labels.columns.get(&column.name);
+        pb::Column {
+            name: column.name.to_string(),
+            r#type: column.column_type.to_string(),
+            display_name: view
+                .display_names
+                .get(&column.name)
+                .cloned()
+                .unwrap_or_default(),
+            display: display.cloned().into_iter().flatten().collect(),
+            ..pb::Column::default()
+        }
+    });
+    let input = |[name, table, column]: [String; 3]| pb::EventColumnInput {
+        name,
+        table,
+        column,
+    };
+    let roles = PropertyRoles::of(&view);
+    let document = event.to_document();
+    let sentence = event.describe();
+    pb::BusinessEvent {
+        name: event.name.to_string(),
+        kind: event.kind.name().to_owned(),
+        confirmed: event.confirmed,
+        sources: event.sources.iter().zip(times).map(source).collect(),
+        columns: columns.collect(),
+        properties: event
+            .properties()
+            .into_iter()
+            .map(Name::to_string)
+            .collect(),
+        display: event.display.into_iter().collect(),
+        description: event.description.unwrap_or_default(),
+        sentence_detail: detail(&sentence),
+        sentence: sentence.text,
+        edit: Some(pb::DocumentEdit {
+            json: document.to_json(),
+            revision: last_change.as_ref().map_or(0, |last| last.index.0),
+        }),
+        yaml: document.to_yaml(),
+        origin: last_change
+            .map_or("", |last| last.author.origin.name())
+            .to_owned(),
+        category_property: roles.category.map(String::from).unwrap_or_default(),
+        item_property: roles.item.map(String::from).unwrap_or_default(),
+        quantity_property: roles.quantity.map(String::from).unwrap_or_default(),
+        inputs: inputs.into_iter().map(input).collect(),
+    }
+}
+
+fn source((source, time): (&EventSource, Name)) -> pb::BusinessEventSource {
+    let text = |value: Option<&Scalar>| value.map(print_scalar).unwrap_or_default();
+    let (form, refunds) = match &source.refunds {
+        None => ("", String::new()),
+        Some(Refunds::Column(value)) => ("column", print_scalar(value)),
+        Some(Refunds::Where(condition)) => ("where", print_scalar(condition)),
+        Some(Refunds::Table(refunds)) => ("table", refunds.table.to_string()),
+    };
+    pb::BusinessEventSource {
+        name: source.name.to_string(),
+        table: source.table.to_string(),
+        filter: text(source.filter.as_ref()),
+        time: time.into(),
+        occurrence: source.occurrence.iter().map(Name::to_string).collect(),
+        amount: text(source.amount.as_ref()),
+        status: text(source.status.as_ref().map(|status| &status.value)),
+        refund_form: form.to_owned(),
+        refunds,
+        lookups: source
+            .lookups
+            .iter()
+            .map(|one| one.table.to_string())
+            .collect(),
+    }
+}
+
+fn metric(described: DescribedMetric) -> pb::BusinessMetric {
+    let metric = described.metric;
+    let sentence = metric.describe();
+    let events = BTreeSet::from_iter(metric.measures.iter().map(|one| one.event.to_string()));
+    pb::BusinessMetric {
+        name: metric.reference.to_string(),
+        description: described.description.unwrap_or_default(),
+        events: events.into_iter().collect(),
+        format: metric.format.name().to_owned(),
+        built_in: metric.reference.event.is_some(),
+        display: metric.display.into_iter().collect(),
+        sentence_detail: detail(&sentence),
+        sentence: sentence.text,
+    }
+}
+
+fn preview(preview: EventPreview) -> pb::BusinessEventPreview {
+    let figures = preview.figures;
+    let statuses = figures.statuses.into_iter().map(|one| pb::StatusTotal {
+        source: one.source.into(),
+        value: one.value,
+        status_class: one.class.map_or(UNCLASSIFIED, StatusClass::name).to_owned(),
+        rows: one.rows,
+        amount: one.amount.unwrap_or_default(),
+        suggested_class: one.suggested.map_or("", StatusClass::name).to_owned(),
+    });
+    let [amount, refunds, net_amount] = figures.amounts.unwrap_or_default();
+    let (warnings, warning_details) = messages_to_wire(&figures.warnings);
+    pb::BusinessEventPreview {
+        event: Some(event(preview.described)),
+        changed: preview.is_changed,
+        statuses: statuses.collect(),
+        lines: figures.lines,
+        occurrences: figures.occurrences,
+        people: figures.people,
+        amount,
+        refunds,
+        net_amount,
+        warnings,
+        warning_details,
+    }
+}
+
+fn question(question: Question) -> pb::ProposalQuestion {
+    let option = |(value, text): (String, Message)| pb::ProposalOption {
+        value,
+        text_detail: detail(&text),
+        text: text.text,
+    };
+    pb::ProposalQuestion {
+        key: question.key,
+        table: question.table.into(),
+        text_detail: detail(&question.text),
+        text: question.text.text,
+        options: question.options.into_iter().map(option).collect(),
+        answer: question.answer,
+        open: question.is_open,
+    }
+}
+
+fn conversion(conversion: Conversion) -> pb::DocumentConversion {
+    pb::DocumentConversion {
+        kind: conversion.definition.kind.document().to_owned(),
+        name: conversion.definition.name.into(),
+        display: conversion.display.into_iter().collect(),
+        origin: conversion.last_change.author.origin.name().to_owned(),
+        edit: Some(pb::DocumentEdit {
+            json: conversion.document.to_json(),
+            revision: conversion.last_change.index.0,
+        }),
+        yaml: conversion.document.to_yaml(),
+    }
+}

@@ -1,0 +1,42 @@
+//! The tables to which the `upload` permission may add rows.
+
+use tagma_core::{ErrorKind, Message, message, schema::Name};
+
+use crate::{
+    error::{Error, Result},
+    service::Context,
+};
+
+impl Context {
+    /// Checks that a table exists and that the caller sees all of it. A new row can replace an
+    /// earlier one, and would otherwise change values that are hidden from the caller.
+    ///
+    /// # Errors
+    /// Invalid for a bad name; NotFound for a missing or hidden table; PermissionDenied for one
+    /// with hidden columns.
+    pub(crate) async fn authorize_upload(&self, table: &str) -> Result<()> {
+        let name = Name::new(table).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        let view = self.view().await;
+        let visible = view.visible();
+        if visible.table_at(name.as_str(), visible.applied).is_none() {
+            return Err(Error::new(
+                ErrorKind::NotFound,
+                Message::unknown("table", &table),
+            ));
+        }
+        // Identifier columns are hidden without `reveal`, but every file has them.
+        let clearance = self.caller.label_limit().sensitivity;
+        let whole = view.whole().table_at(name.as_str(), visible.applied);
+        let mut levels = whole.into_iter().flat_map(|schema| &schema.sensitivity);
+        if levels.any(|(_, level)| *level > clearance) {
+            let message = message!(
+                "upload_above_clearance",
+                "table `{table}` has columns above your clearance, which an upload could \
+                 overwrite: ask an admin to raise your clearance or to load the file",
+                table
+            );
+            return Err(Error::new(ErrorKind::PermissionDenied, message));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,227 @@
+//! What a finished load means for business events and tags.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use tagma_core::{
+    LogIndex, Message, ToMessage,
+    access::Permission,
+    catalog::{Catalog, ProducerId},
+    message,
+    schema::{CLEAR_COLUMN, DELETED_COLUMN, Name, TableKind, TableSchema},
+    sql_text::{count_in, quoted},
+};
+use tagma_delivery::consent::Medium;
+use tagma_mapping::events::{
+    Host, SqlHost, TableRole, VALUES_MAX, table_role, value_changes, value_filters,
+};
+use tokio::time::timeout;
+
+use super::{listing::visible_catalog, proposals::SavedDefinitions};
+use crate::{
+    error::{Error, Result},
+    service::{
+        Context,
+        delivery::unbound_warnings,
+        host::NodeSnapshot,
+        read::{
+            event_notices::event_notices,
+            internal_sql::select,
+            point::{ReadPoint, ReadRequest},
+        },
+    },
+};
+
+/// The time that each check may add to a load.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(8);
+
+pub(crate) struct LoadReview {
+    pub(crate) warnings: Vec<Message>,
+    /// The events that read the table.
+    pub(crate) events: BTreeSet<Name>,
+    pub(crate) role: Option<TableRole>,
+}
+
+/// Reads rows only for the checks that apply to the table. A check that fails becomes a warning,
+/// because the load has succeeded.
+///
+/// # Errors
+/// NotFound for an unknown table; Unavailable without a leader.
+pub(crate) async fn review_load(
+    context: &Context,
+    name: &Name,
+    loads: &[ProducerId],
+    removes_values: bool,
+    at_least: Option<LogIndex>,
+) -> Result<LoadReview> {
+    let catalog = visible_catalog(context, at_least).await?;
+    let table = catalog.table_at(name.as_str(), catalog.applied);
+    let table = table.ok_or_else(|| Error::unknown("table", name.as_str(), None))?;
+    let mut events = catalog.business_events_at(catalog.applied);
+    events.retain(|event| event.tables().contains(name));
+    let events = BTreeSet::from_iter(events.iter().map(|event| event.name.clone()));
+    let read = ReadRequest {
+        at_least,
+        ..ReadRequest::default()
+    };
+    let statuses = timeout(
+        CHECK_TIMEOUT,
+        Box::pin(status_warnings(context, &events, &read)),
+    )
+    .await;
+    let values = Box::pin(value_warnings(context, &catalog, table, loads, &read));
+    let mut warnings = Vec::new();
+    let mut checks = vec![statuses, timeout(CHECK_TIMEOUT, values).await];
+    if !removes_values && table.kind == TableKind::Attributes && context.caller.sees_statistics() {
+        let kept = Box::pin(kept_value_warnings(context, &catalog, table, loads, &read));
+        checks.push(timeout(CHECK_TIMEOUT, kept).await);
+    }
+    for checked in checks {
+        match checked {
+            Ok(Ok(found)) => warnings.extend(found),
+            _ => warnings.push(message!(
+                "load_not_reviewed",
+                "table `{name}` could not be checked for new statuses and values",
+                name
+            )),
+        }
+    }
+    let is_own = |table: &Name, _: Medium| table == name;
+    warnings.extend(unbound_warnings(context, &is_own).await);
+    warnings.dedup();
+    let role = table_role(&SavedDefinitions::of(&catalog).scope(), table);
+    let role = role.filter(|_| context.caller.allows(Permission::Count));
+    Ok(LoadReview {
+        warnings,
+        events,
+        role,
+    })
+}
+
+async fn status_warnings(
+    context: &Context,
+    events: &BTreeSet<Name>,
+    read: &ReadRequest,
+) -> Result<Vec<Message>> {
+    let mut warnings = Vec::new();
+    if events.is_empty() {
+        return Ok(warnings);
+    }
+    let point = ReadPoint::resolve(context, read).await?;
+    for notice in event_notices(context, &point, events).await? {
+        if context.caller.allows(Permission::Count) {
+            warnings.extend(notice.warnings().iter().map(ToMessage::to_message));
+        } else if !notice.unclassified.is_empty() {
+            warnings.push(message!(
+                "load_has_unclassified",
+                "event `{event}` excludes rows with an unclassified status: ask an analyst to \
+                 classify it",
+                event = notice.event
+            ));
+        }
+    }
+    Ok(warnings)
+}
+
+async fn value_warnings(
+    context: &Context,
+    catalog: &Catalog,
+    table: &TableSchema,
+    loads: &[ProducerId],
+    read: &ReadRequest,
+) -> Result<Vec<Message>> {
+    let mut warnings = Vec::new();
+    let producers = Vec::from_iter(loads.iter().filter_map(|load| catalog.producers.get(load)));
+    let loaded: u64 = producers.iter().map(|producer| producer.rows).sum();
+    let earlier = producers
+        .iter()
+        .filter_map(|one| one.first_index.0.checked_sub(1))
+        .min();
+    let is_first = catalog.rows_of(&table.name).rows <= loaded;
+    if earlier.is_none() || is_first || !context.caller.allows(Permission::Count) {
+        return Ok(warnings);
+    }
+    let view = context.view().await;
+    let lineage = context.lineage_of(view.whole()).await;
+    let filters = value_filters(catalog, lineage.summaries(), table);
+    let mut columns = BTreeSet::from_iter(filters.iter().map(|filter| &filter.column));
+    // The file's profile rules out columns with many values without a scan.
+    if let Some(last) = catalog
+        .load_quality
+        .get(&table.name)
+        .and_then(|all| all.last())
+    {
+        columns.retain(|name| {
+            let profile = last.profile.column(name.as_str());
+            profile.is_none_or(|column| column.distinct <= VALUES_MAX as u64)
+        });
+    }
+    if columns.is_empty() {
+        return Ok(warnings);
+    }
+    let after = NodeSnapshot::open(context, read).await?;
+    let earlier = ReadRequest {
+        index: earlier.map(LogIndex),
+        ..ReadRequest::default()
+    };
+    let before = NodeSnapshot::open(context, &earlier).await?;
+    let old_table = before.point.named_table(table.name.as_str())?;
+    columns.retain(|name| old_table.column(name.as_str()).is_some());
+    for column in columns {
+        let old = SqlHost(&*before).values(&table.name, column).await?;
+        let new = SqlHost(&*after).values(&table.name, column).await?;
+        warnings.extend(value_changes(table, column, &filters, &old, &new));
+    }
+    Ok(warnings)
+}
+
+/// Reports the empty fields of the last file that may leave earlier attributes in place: those of
+/// columns that have more values in the table than in the file.
+async fn kept_value_warnings(
+    context: &Context,
+    catalog: &Catalog,
+    table: &TableSchema,
+    loads: &[ProducerId],
+    read: &ReadRequest,
+) -> Result<Vec<Message>> {
+    let last = catalog
+        .load_quality
+        .get(&table.name)
+        .and_then(|all| all.last());
+    let Some(last) = last.filter(|last| {
+        let removes = [CLEAR_COLUMN, DELETED_COLUMN]
+            .iter()
+            .any(|name| last.profile.column(name).is_some());
+        let may_update = last.created < last.rows && last.rows < catalog.rows_of(&table.name).rows;
+        loads.contains(&last.load) && may_update && !removes
+    }) else {
+        return Ok(Vec::new());
+    };
+    let mut sparse = Vec::from_iter(&last.profile.columns);
+    sparse.retain(|one| one.nulls > 0 && table.column(one.name.as_str()).is_some());
+    if sparse.is_empty() {
+        return Ok(Vec::new());
+    }
+    let counts = Vec::from_iter(
+        sparse
+            .iter()
+            .map(|one| format!("count({})", quoted(&one.name))),
+    );
+    let sql = format!("SELECT {} FROM {}", counts.join(", "), quoted(&table.name));
+    let point = ReadPoint::resolve(context, read).await?;
+    let row = select(context, &point, &sql)
+        .await?
+        .pop()
+        .unwrap_or_default();
+    let kept = sparse.into_iter().enumerate().filter(|(position, column)| {
+        let given = last.profile.rows.saturating_sub(column.nulls);
+        count_in(&row, *position) > given
+    });
+    let columns = Vec::from_iter(kept.map(|(_, column)| format!("`{}`", column.name))).join(", ");
+    let warning = message!(
+        "empty_fields_keep_values",
+        "empty fields in {columns} leave any earlier values in place: to remove those, declare a \
+         `_clear` column and load with --null-clears",
+        columns
+    );
+    Ok(Vec::from_iter((!columns.is_empty()).then_some(warning)))
+}

@@ -1,0 +1,45 @@
+//! Identifiers that documents add to existing tables.
+
+use tagma_core::{
+    Message,
+    catalog::{ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog},
+    message,
+};
+
+use crate::service::Context;
+
+/// Sets `keep_ids` where a stored column is an added identifier, and returns a warning for each
+/// such column that is new. The tables must have all their columns.
+pub(super) async fn stage_added_identifiers(
+    context: &Context,
+    catalog: &Catalog,
+    documents: &mut ApplyDocuments,
+) -> Vec<Message> {
+    let mut warnings = Vec::new();
+    for table in &mut documents.tables {
+        let Some(current) = catalog.table_at(table.name.as_str(), catalog.applied) else {
+            continue;
+        };
+        let mut added = current.identifiers_added_by(table);
+        if !added.is_empty() {
+            context.reaches(BUSINESS_EVENTS_LEVEL).await;
+        }
+        added.retain(|(_, column)| current.column(column.as_str()).is_some());
+        for (_, column) in &added {
+            warnings.push(message!(
+                "identifier_added",
+                "`{column}` of table `{table}` becomes an identifier, so reading it requires the \
+                 `reveal` permission; existing rows link people by it once you run `tagma identity \
+                 re-resolve`, which `tagma plan` previews",
+                column,
+                table = table.name
+            ));
+        }
+        added.extend(catalog.added_identifiers(&table.name));
+        let is_stored = added
+            .iter()
+            .any(|(_, column)| current.column(column.as_str()).is_some());
+        table.keep_ids |= is_stored;
+    }
+    warnings
+}

@@ -1,0 +1,191 @@
+//! Changes and deletions of business events and metrics, and of the tables that they read.
+
+use std::collections::BTreeSet;
+
+use tagma_core::{
+    ErrorKind, LogIndex, Message, ToMessage,
+    access::Permission,
+    business_event::resolve_metric,
+    catalog::{
+        ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog, DefinitionKind, DefinitionRef, Origin,
+        RequestId,
+    },
+    message,
+    schema::Name,
+    segment::Scope,
+};
+
+use super::{
+    definitions::{CatalogService, rejection},
+    drafts::Drafts,
+};
+use crate::{
+    error::{Error, Result},
+    service::{authz::View, staging::staged::StagedCatalog},
+};
+
+impl CatalogService {
+    /// Deletes a business event or a metric.
+    ///
+    /// # Errors
+    /// NotFound; PermissionDenied; Conflict or Invalid if it is in use.
+    pub(crate) async fn delete_event_or_metric(
+        &self,
+        definition: DefinitionRef,
+        request: Option<RequestId>,
+    ) -> Result<LogIndex> {
+        self.context.caller.require(Permission::Define)?;
+        let drafts = Drafts {
+            deleted: Some(definition),
+            ..Drafts::default()
+        };
+        Ok(self.apply(drafts, request).await?.0)
+    }
+
+    /// Adds a deletion to the documents, and checks that all events and metrics will be valid.
+    /// Returns warnings.
+    #[tagma_macros::boxed]
+    pub(super) async fn stage_events(
+        &self,
+        view: &View,
+        documents: &mut ApplyDocuments,
+        deleted: Option<DefinitionRef>,
+    ) -> Result<Vec<Message>> {
+        if let Some(deleted) = deleted {
+            self.check_unused(view, &deleted).await?;
+            documents.removed.push(deleted);
+        }
+        if documents.has_events_or_metrics() {
+            self.require_events_level().await?;
+            // A definition that is added meanwhile could read what these documents remove.
+            documents.planned = documents.planned.or(Some(view.whole().defined));
+        } else if documents.tables.is_empty() {
+            return Ok(Vec::new());
+        }
+        let zone = self.context.cluster()?.zone;
+        let problems = event_problems(view.visible(), documents, &zone);
+        if !problems.is_empty() {
+            return Err(rejection(&problems));
+        }
+        if view.hides_anything() && !event_problems(view.whole(), documents, &zone).is_empty() {
+            return Err(Error::new(
+                ErrorKind::Invalid,
+                super::table_changes::hidden(),
+            ));
+        }
+        Ok(edited_file_warnings(view.visible(), documents))
+    }
+
+    /// Also guards change requests, whose plans an older coordinator could not decode.
+    async fn require_events_level(&self) -> Result<()> {
+        self.context.reaches(BUSINESS_EVENTS_LEVEL).await;
+        let level = self.context.catalog().level;
+        if level >= BUSINESS_EVENTS_LEVEL {
+            return Ok(());
+        }
+        let message = message!(
+            "upgrade_required",
+            "business events and metrics require feature level {needed}, and the cluster is at \
+             level {level}: upgrade all nodes first",
+            needed = BUSINESS_EVENTS_LEVEL,
+            level
+        );
+        Err(Error::new(ErrorKind::Conflict, message))
+    }
+
+    /// Checks the readers that lineage knows. Saved views, deliveries and row scopes are checked
+    /// later, as for any change.
+    async fn check_unused(&self, view: &View, deleted: &DefinitionRef) -> Result<()> {
+        let kind = deleted.kind.document();
+        let name = &deleted.name;
+        if view.visible().last_change(deleted).is_none() {
+            return Err(Error::new(
+                ErrorKind::NotFound,
+                Message::unknown(kind, name),
+            ));
+        }
+        if deleted.kind == DefinitionKind::BusinessEvent {
+            view.require_whole_event(name)?;
+        }
+        let lineage = self.context.lineage_of(view.whole()).await;
+        let readers = lineage.readers(deleted);
+        let readers =
+            Vec::from_iter(readers.map(|one| format!("{} {}", one.kind.document(), one.name)));
+        if readers.is_empty() {
+            return Ok(());
+        }
+        let message = message!(
+            "in_use",
+            "{kind} `{name}` is used by {readers}: delete or change them first",
+            kind,
+            name,
+            readers = readers.join(", ")
+        );
+        Err(view.redacted(Error::new(ErrorKind::Conflict, message)))
+    }
+}
+
+/// What would be wrong with events, metrics and the saved views of metrics after the documents.
+fn event_problems(catalog: &Catalog, documents: &ApplyDocuments, zone: &str) -> Vec<Message> {
+    let rest = catalog.without(&documents.removed);
+    let after = StagedCatalog::new(&rest, documents, zone);
+    let submitted = BTreeSet::from_iter(documents.definitions());
+    let report = |kind: DefinitionKind, name: &Name, problem: Message| {
+        if submitted.contains(&DefinitionRef::new(kind, name)) {
+            return problem.about(kind.document(), name);
+        }
+        message!(
+            "breaks_definition",
+            "these documents would break {dependent}: {problem}",
+            dependent = format!("{} `{name}`", kind.document()),
+            problem
+        )
+    };
+    let mut problems = Vec::new();
+    let names = after.business_event_names();
+    for event in names.iter().filter_map(|name| after.business_event(name)) {
+        if let Err(error) = event.check(&after) {
+            problems.push(report(
+                DefinitionKind::BusinessEvent,
+                &event.name,
+                error.message,
+            ));
+        }
+    }
+    if !problems.is_empty() {
+        // Every metric of an invalid event would repeat its problem.
+        return problems;
+    }
+    let names = after.metric_names();
+    for metric in names.iter().filter_map(|name| after.metric(name)) {
+        if let Err(error) = metric.check(&after) {
+            problems.push(report(DefinitionKind::Metric, &metric.name, error.message));
+        }
+    }
+    for (name, saved) in &rest.views {
+        let mut metrics = saved.metrics().iter();
+        if !submitted.contains(&DefinitionRef::new(DefinitionKind::View, name))
+            && let Some(error) = metrics.find_map(|one| resolve_metric(one, &after).err())
+        {
+            problems.push(report(DefinitionKind::View, name, error.to_message()));
+        }
+    }
+    problems
+}
+
+fn edited_file_warnings(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<Message> {
+    let mut warnings = Vec::new();
+    for (edited, _) in &documents.revisions {
+        if edited.kind == DefinitionKind::BusinessEvent
+            && catalog.origin(edited) == Some(Origin::Repository)
+        {
+            warnings.push(message!(
+                "event_edited_outside_file",
+                "business event `{name}` was applied from a file: make the same change there, or \
+                 the next `tagma apply` reverts it",
+                name = edited.name
+            ));
+        }
+    }
+    warnings
+}

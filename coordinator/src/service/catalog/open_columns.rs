@@ -1,0 +1,112 @@
+//! Warnings about columns that more users can read than their owner probably intends.
+
+use std::collections::BTreeMap;
+
+use tagma_core::{
+    Message,
+    catalog::{ApplyDocuments, Catalog},
+    message,
+    schema::{Name, Sensitivity, TableSchema, TagDefinition},
+};
+use tagma_sql::analyse::summarize;
+
+/// Checks what `documents` add or change. `catalog` is the caller's.
+pub(super) fn open_column_warnings(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<Message> {
+    let tables = catalog.tables.values().filter_map(|table| table.current());
+    let mut tables = BTreeMap::from_iter(tables.map(|table| (&table.name, table)));
+    let mut warnings = Vec::new();
+    for table in &documents.tables {
+        let old = tables.insert(&table.name, table);
+        warnings.extend(unlabelled_columns(table, old));
+    }
+    for tag in &documents.tags {
+        let old = catalog.tags.get(&tag.name);
+        if old.and_then(|old| old.definitions.current()) != Some(tag) {
+            warnings.extend(open_inputs(tag, &tables));
+        }
+    }
+    warnings
+}
+
+/// The columns that look sensitive, and are new or lose their level.
+fn unlabelled_columns(table: &TableSchema, old: Option<&TableSchema>) -> Option<Message> {
+    let names = table.columns.iter().map(|column| &column.name);
+    let open = names.filter(|name| {
+        table.is_proposed_sensitive(name, "") && old.is_none_or(|old| !old.lacks_sensitivity(name))
+    });
+    let open = Vec::from_iter(open.map(Name::as_str));
+    (!open.is_empty()).then(|| {
+        message!(
+            "columns_look_sensitive",
+            "table `{table}` has columns that look sensitive, and that marketers and staff can \
+             read: {columns}; declare their `sensitivity`, as `internal` if that is intended",
+            table = table.name,
+            columns = open.join(", ")
+        )
+    })
+}
+
+/// The columns from which a caller without the tag's clearance can compute it. A tag that is only
+/// `sensitive` is often a total of ordinary rows, so it is reported only if it copies a column.
+fn open_inputs(tag: &TagDefinition, tables: &BTreeMap<&Name, &TableSchema>) -> Option<Message> {
+    let is_copy = tag.sensitivity == Sensitivity::Sensitive && tag.source.is_some();
+    if !is_copy && tag.sensitivity != Sensitivity::Restricted {
+        return None;
+    }
+    let summary = summarize(tag.computing_sql()?);
+    let mut open = Vec::new();
+    for table in summary.tables.iter().filter_map(|name| tables.get(name)) {
+        for name in table.columns.iter().map(|column| &column.name) {
+            let is_structural = table.structural_columns().any(|column| column == name);
+            let is_read = summary.columns.contains(name);
+            let is_closed = table.declared_sensitivity(name) >= Some(tag.sensitivity);
+            if is_closed && (is_read || is_structural) {
+                return None;
+            }
+            if is_read && !is_structural {
+                open.push(format!("{}.{name}", table.name));
+            }
+        }
+    }
+    (!open.is_empty()).then(|| {
+        message!(
+            "tag_over_open_columns",
+            "tag `{tag}` is {level}, but users with a lower clearance can read its columns: \
+             {columns}; declare the same `sensitivity` in their table",
+            tag = tag.name,
+            level = tag.sensitivity.name(),
+            columns = open.join(", ")
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::document::{Document, parse_documents};
+
+    use super::*;
+
+    #[test]
+    fn a_column_is_reported_until_it_is_as_closed_as_its_tag() {
+        for (levels, looks_open, is_below_tag) in [
+            ("city: public", true, true),
+            ("diagnosis: sensitive", false, true),
+            ("diagnosis: restricted", false, false),
+        ] {
+            let text = format!(
+                "table: health\nkind: attributes\nidentifiers: {{phone: mobile}}\n\
+                 columns: {{diagnosis: text, city: text}}\nsensitivity: {{{levels}}}\n---\n\
+                 {{tag: illness, source: health.diagnosis, sensitivity: restricted}}"
+            );
+            let documents = parse_documents(&text, "a.yaml").unwrap();
+            let [Document::Table(table), Document::Tag(tag)] = documents.as_slice() else {
+                panic!("{documents:?}");
+            };
+            assert_eq!(unlabelled_columns(table, None).is_some(), looks_open);
+            assert!(unlabelled_columns(table, Some(table)).is_none());
+            let warning = open_inputs(tag, &BTreeMap::from([(&table.name, table)]));
+            let named = warning.map(|one| one.to_string().contains(": health.diagnosis;"));
+            assert_eq!(named, is_below_tag.then_some(true), "{levels}");
+        }
+    }
+}

@@ -1,0 +1,195 @@
+//! Finds out what has become of the rows that started entries.
+//!
+//! Most are still with their person, whose rows shards find quickly. Only the others are searched
+//! for in the whole table.
+
+use std::collections::HashMap;
+
+use futures::TryStreamExt;
+use tagma_core::OneId;
+use tagma_delivery::{CurrentRow, EventQuery, RowState, TiedRow};
+
+use super::source::{CANCELLED, Key, LIST_MAX, Line, MATCHES, Source, Versions};
+use crate::{
+    clock::now_micros,
+    error::Result,
+    service::delivery::{goals::SEQ, people::PeopleReader, table_rows::ranges},
+};
+
+/// A row and its position in the request.
+type Wanted = (usize, TiedRow);
+/// By person and key.
+type Found = HashMap<(OneId, Vec<String>), Vec<Line>>;
+
+/// The search for the rows that one key of one source names.
+struct Search<'a> {
+    reader: &'a PeopleReader,
+    source: &'a Source,
+    key: &'a Key,
+}
+
+impl PeopleReader {
+    /// As [`tagma_delivery::Host::row_states`].
+    pub(in crate::service::delivery) async fn row_states(
+        &self,
+        query: &EventQuery,
+        rows: &[TiedRow],
+    ) -> Result<Vec<RowState>> {
+        let mut states = vec![RowState::Unknown; rows.len()];
+        for source in Source::all(self, query)? {
+            for key in &source.keys {
+                let search = Search {
+                    reader: self,
+                    source: &source,
+                    key,
+                };
+                let mut wanted = Vec::from_iter(rows.iter().cloned().enumerate());
+                wanted.retain(|one| one.1.key.source == key.name);
+                search.decide(&wanted, &mut states).await?;
+                wanted.retain(|one| {
+                    !matches!(states[one.0], RowState::Present(_) | RowState::Cancelled)
+                });
+                for missing in wanted.chunks_mut(LIST_MAX) {
+                    search.add_owners(missing).await?;
+                    search.decide(missing, &mut states).await?;
+                }
+            }
+        }
+        Ok(states)
+    }
+}
+
+fn lines_of<'f>(found: &'f Found, row: &TiedRow) -> Vec<&'f Line> {
+    let own = |&oneid: &OneId| found.get(&(oneid, row.key.values.clone()));
+    row.oneids.iter().filter_map(own).flatten().collect()
+}
+
+impl Search<'_> {
+    /// Sets the state of each row from what its `oneids` have.
+    async fn decide(&self, wanted: &[Wanted], states: &mut [RowState]) -> Result<()> {
+        let current = self.read(Versions::Current, wanted).await?;
+        let matches = |found: &Found, row: &TiedRow| {
+            lines_of(found, row).iter().any(|line| line.holds(MATCHES))
+        };
+        let mut changed = wanted.to_vec();
+        changed.retain(|one| self.source.is_keyed() && !matches(&current, &one.1));
+        let versions = self.read(Versions::All, &changed).await?;
+        let expired_before = self
+            .source
+            .table
+            .max_age
+            .map(|age| now_micros() - age.micros());
+        for (slot, row) in wanted {
+            let mut lines = lines_of(&current, row);
+            lines.retain(|line| self.source.is_keyed() || line.arrival >= row.arrival);
+            let has_matched =
+                lines.iter().any(|line| line.holds(MATCHES)) || matches(&versions, row);
+            states[*slot] = if lines.is_empty() && Some(row.time) <= expired_before {
+                RowState::Unknown
+            } else if has_matched {
+                self.state(row, lines)
+            } else {
+                RowState::Undone
+            };
+        }
+        Ok(())
+    }
+
+    /// The state of a row that has matched, from its current lines.
+    fn state(&self, row: &TiedRow, mut lines: Vec<&Line>) -> RowState {
+        let count = lines.len();
+        lines.retain(|line| !line.holds(CANCELLED));
+        // An occurrence stands while one of its lines does. In a log, a later row updates it.
+        let is_log = !self.source.is_business_event;
+        let rank = |line: &&Line| {
+            (
+                line.holds(MATCHES),
+                !is_log && line.arrival == row.arrival,
+                line.arrival,
+            )
+        };
+        match lines.iter().copied().max_by_key(rank) {
+            Some(line) if !is_log || lines.len() == count => RowState::Present(CurrentRow {
+                oneid: line.oneid,
+                arrival: line.arrival,
+                matches: line.holds(MATCHES),
+                properties: line.cells[self.source.properties.clone()].to_vec(),
+            }),
+            _ if count == 0 => RowState::Deleted,
+            _ => RowState::Cancelled,
+        }
+    }
+
+    async fn read(&self, versions: Versions, wanted: &[Wanted]) -> Result<Found> {
+        let mut found = Found::new();
+        let Some(first) = wanted.iter().map(|one| one.1.arrival).min() else {
+            return Ok(found);
+        };
+        for (_, row) in wanted {
+            for &oneid in &row.oneids {
+                found.insert((oneid, row.key.values.clone()), Vec::new());
+            }
+        }
+        let mut people = Vec::from_iter(found.keys().map(|key| key.0));
+        people.sort_unstable();
+        people.dedup();
+        let mut condition = format!("({})", ranges(&people));
+        if !self.source.is_keyed() {
+            condition += &format!(" AND {SEQ} >= {first}");
+        }
+        if wanted.len() <= LIST_MAX {
+            condition += &format!(" AND {}", self.among(wanted));
+        }
+        let sql = self.source.lines_sql(&condition);
+        let mut pages = self.source.lines(self.reader, versions, &sql).await?;
+        while let Some(page) = pages.try_next().await? {
+            for line in page {
+                if let Some(own) = found.get_mut(&(line.oneid, line.literals(&self.key.columns))) {
+                    own.push(line);
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    fn among(&self, wanted: &[Wanted]) -> String {
+        let keys = Vec::from_iter(wanted.iter().map(|one| &one.1.key.values));
+        self.source.among(&self.key.columns, &keys)
+    }
+
+    /// Adds the people who have a version of each row. Where people can share a key, only its
+    /// arrival identifies a row, which it keeps in an unmerge.
+    async fn add_owners(&self, wanted: &mut [Wanted]) -> Result<()> {
+        let is_wide = self.source.is_table_wide();
+        let condition = if is_wide {
+            self.among(wanted)
+        } else {
+            let arrivals = Vec::from_iter(wanted.iter().map(|one| one.1.arrival.to_string()));
+            format!("{SEQ} IN ({})", arrivals.join(", "))
+        };
+        let sql = self.source.lines_sql(&condition);
+        let mut pages = self.source.lines(self.reader, Versions::All, &sql).await?;
+        let key = |values: Vec<String>, arrival: i64| (values, (!is_wide).then_some(arrival));
+        let key_of = |row: &TiedRow| key(row.key.values.clone(), row.arrival);
+        let mut owners: HashMap<_, Vec<OneId>> = wanted
+            .iter()
+            .map(|one| (key_of(&one.1), Vec::new()))
+            .collect();
+        while let Some(page) = pages.try_next().await? {
+            for line in page {
+                if let Some(own) =
+                    owners.get_mut(&key(line.literals(&self.key.columns), line.arrival))
+                {
+                    own.push(line.oneid);
+                }
+            }
+        }
+        for (_, row) in wanted {
+            let own = &owners[&key_of(row)];
+            row.oneids.extend(own);
+            row.oneids.sort_unstable();
+            row.oneids.dedup();
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,270 @@
+//! Columns that record marketing consent: proposing, binding and reading them.
+
+use futures::future::try_join;
+use tagma_core::{
+    ErrorKind, Message, OneId, Value,
+    access::Permission,
+    catalog::Catalog,
+    message,
+    schema::Name,
+    sql_text::{count_in, quoted},
+};
+use tagma_delivery::{
+    consent::{ColumnValues, ConsentColumn, Medium, Proposal, unbound_columns},
+    spec::DeliverySpec,
+};
+
+use super::{
+    LeaderEngine,
+    addresses::{include_replaced_rows, newest_values},
+    people::PeopleReader,
+};
+use crate::{
+    error::{Error, Result},
+    service::{Context, read::internal_sql::select},
+};
+
+const VALUES_MAX: usize = 50;
+
+/// A decision or a proposal.
+pub(crate) struct ListedColumn {
+    pub(crate) column: ConsentColumn,
+    pub(crate) is_proposal: bool,
+    /// With their numbers of rows. A blank is empty.
+    pub(crate) values: Vec<(String, u64)>,
+}
+
+fn has_column(catalog: &Catalog, table: &Name, column: &Name) -> bool {
+    let table = catalog.table_at(table.as_str(), catalog.applied);
+    table.is_some_and(|one| one.kind.is_of_people() && one.column(column.as_str()).is_some())
+}
+
+fn unknown_column(table: &str, column: &str) -> Error {
+    Error::new(
+        ErrorKind::NotFound,
+        Message::unknown("column", &format!("{table}.{column}")),
+    )
+}
+
+/// The decided and proposed columns that the caller may see. `extra` is proposed in any case.
+///
+/// # Errors
+/// NotFound for `extra`; those of reading.
+pub(crate) async fn list_consent_columns(
+    context: &Context,
+    table: Option<Name>,
+    extra: Option<Name>,
+    unbound_only: bool,
+) -> Result<Vec<ListedColumn>> {
+    let point = PeopleReader::latest(context.clone()).await?.point;
+    let whole = context.catalog();
+    let mut proposed = unbound_columns(&whole)?;
+    if let Some((table, column)) = table.clone().zip(extra) {
+        if !has_column(&point.catalog, &table, &column) {
+            return Err(unknown_column(table.as_str(), column.as_str()));
+        }
+        proposed.push((
+            table,
+            column,
+            Proposal {
+                medium: Medium::All,
+                is_opt_out: false,
+            },
+        ));
+    }
+    let mut all = Vec::from_iter(
+        ConsentColumn::all(&whole)?
+            .into_iter()
+            .map(|one| (one, None)),
+    );
+    for (table, column, proposal) in proposed {
+        if all
+            .iter()
+            .all(|(one, _)| one.table != table || one.column != column)
+        {
+            let column = ConsentColumn {
+                table,
+                column,
+                is_ignored: false,
+                medium: proposal.medium,
+                agrees: [].into(),
+                blank_agrees: proposal.is_opt_out,
+                latest_row: false,
+            };
+            all.push((column, Some(proposal)));
+        }
+    }
+    all.retain(|(one, _)| table.as_ref().is_none_or(|table| *table == one.table));
+    all.retain(|(_, proposal)| proposal.is_some() || !unbound_only);
+    let mut listed = Vec::new();
+    for (mut column, proposal) in all {
+        let is_visible = has_column(&point.catalog, &column.table, &column.column);
+        // The binding of a deleted column is listed for those who can remove it.
+        let is_stale = !has_column(&whole, &column.table, &column.column)
+            && context.caller.allows(Permission::ManagePolicy);
+        let mut values: Vec<(String, u64)> = Vec::new();
+        if is_visible && !column.is_ignored && context.caller.allows(Permission::Count) {
+            let sql = format!(
+                "SELECT coalesce(lower(trim(CAST({} AS VARCHAR))), ''), count(*) FROM {} \
+                 GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT {VALUES_MAX}",
+                quoted(&column.column),
+                quoted(&column.table)
+            );
+            let rows = select(context, &point, &sql).await?;
+            values.extend(rows.iter().map(|row| (row[0].to_text(), count_in(row, 1))));
+        }
+        if let Some(proposal) = proposal {
+            let texts = values.iter().map(|(value, _)| value.clone());
+            column.agrees = texts.filter(|value| proposal.agrees(value)).collect();
+        }
+        if is_visible || is_stale {
+            listed.push(ListedColumn {
+                column,
+                is_proposal: proposal.is_some(),
+                values,
+            });
+        }
+    }
+    Ok(listed)
+}
+
+/// Stores a decision, or removes it if `unbinds`. A first binding only stops messages, and
+/// everything else needs `manage_policy`.
+///
+/// # Errors
+/// NotFound for the column; PermissionDenied; Invalid for its values.
+pub(crate) async fn set_consent_column(
+    context: &Context,
+    column: ConsentColumn,
+    unbinds: bool,
+) -> Result<()> {
+    let engine = LeaderEngine::get(context).await?;
+    let view = context.view().await;
+    let decided = ConsentColumn::all(view.whole())?;
+    let known = decided
+        .iter()
+        .find(|one| one.table == column.table && one.column == column.column);
+    let is_removal = unbinds && known.is_some();
+    if unbinds || column.is_ignored {
+        context.caller.require(Permission::ManagePolicy)?;
+    }
+    if !is_removal && !has_column(view.visible(), &column.table, &column.column) {
+        return Err(unknown_column(
+            column.table.as_str(),
+            column.column.as_str(),
+        ));
+    }
+    if unbinds {
+        return Ok(engine
+            .unbind_consent_column(&column.table, &column.column)
+            .await?);
+    }
+    match known {
+        Some(known) if *known == column => return Ok(()),
+        Some(_) => context.caller.require(Permission::ManagePolicy)?,
+        None => {}
+    }
+    Ok(engine.set_consent_column(&column, known.is_some()).await?)
+}
+
+/// The warnings about unbound columns that `is_concerned` selects by table and medium.
+pub(in crate::service) async fn unbound_warnings(
+    context: &Context,
+    is_concerned: &(dyn Fn(&Name, Medium) -> bool + Sync),
+) -> Vec<Message> {
+    let view = context.view().await;
+    let mut unbound = unbound_columns(view.whole()).unwrap_or_default();
+    unbound.retain(|(table, _, proposal)| is_concerned(table, proposal.medium));
+    let warnings = unbound.into_iter().map(|(table, column, _)| {
+        if !has_column(view.visible(), &table, &column) {
+            return message!(
+                "consent_unbound_hidden",
+                "a column above your clearance looks like marketing consent, but is not \
+                 enforced: ask an admin to bind it"
+            );
+        }
+        message!(
+            "consent_unbound",
+            "`{table}.{column}` looks like marketing consent, but people who refuse still get \
+             messages: see `tagma consent columns`, and bind it",
+            table,
+            column
+        )
+    });
+    warnings.collect()
+}
+
+/// The warnings about consent for messages that are about to be sent.
+pub(crate) async fn consent_warnings(context: &Context, specs: &[&DeliverySpec]) -> Vec<Message> {
+    let engine = LeaderEngine::get(context).await.ok();
+    let channels = engine
+        .and_then(|engine| engine.list_channels().ok())
+        .unwrap_or_default();
+    let mut media = Vec::new();
+    for spec in specs.iter().filter(|spec| !spec.service) {
+        let channel = channels
+            .iter()
+            .find(|one| one.document.name.as_str() == spec.channel);
+        match channel.and_then(|one| one.document.kind_info().ok()) {
+            Some(kind) if kind.addresses_staff() => {}
+            kind => media.push(kind.map_or(Medium::All, Medium::of)),
+        }
+    }
+    let applies = |own: Medium| media.iter().any(|medium| own.covers(*medium));
+    let is_concerned = |_: &Name, medium: Medium| applies(medium);
+    let mut warnings = unbound_warnings(context, &is_concerned).await;
+    let catalog = context.catalog();
+    for bound in ConsentColumn::all(&catalog).unwrap_or_default() {
+        if !bound.is_ignored
+            && applies(bound.medium)
+            && !has_column(&catalog, &bound.table, &bound.column)
+        {
+            warnings.push(bound.missing());
+        }
+    }
+    warnings
+}
+
+/// See `tagma_delivery::Host::column_values`.
+pub(super) async fn column_values(
+    context: &Context,
+    table: &str,
+    column: &str,
+    people: &[OneId],
+) -> Result<Vec<ColumnValues>> {
+    let reader = PeopleReader::latest(context.unrestricted()).await?;
+    let schema = reader.people_table(table)?;
+    let column = &schema
+        .column(column)
+        .ok_or_else(|| unknown_column(table, column))?
+        .name;
+    let (resolved, distinct) = reader.resolve(people).await?;
+    let mut columns = vec![column.clone()];
+    columns.extend(schema.version.clone().or(schema.time.clone()));
+    let mut all_rows = schema.clone();
+    include_replaced_rows(&mut all_rows);
+    let mut histories: Vec<Vec<(Value, Value)>> = vec![Vec::new(); distinct.len()];
+    let visit = |position: usize, row: &mut [Value]| {
+        let entry = (row.get(1).cloned().unwrap_or(Value::Null), row[0].clone());
+        // Nightly files repeat most rows.
+        if histories[position].last() != Some(&entry) {
+            histories[position].push(entry);
+        }
+    };
+    let (current, ()) = try_join(
+        newest_values(&reader, &schema, column, &distinct),
+        reader.visit_rows(&all_rows, &columns, &distinct, visit),
+    )
+    .await?;
+    for history in &mut histories {
+        history.sort_by(|left, right| left.0.cmp(&right.0));
+    }
+    let values = resolved.iter().map(|person| {
+        let position = distinct.partition_point(|other| other < person);
+        ColumnValues {
+            current: current[position].clone(),
+            history: histories[position].clone(),
+        }
+    });
+    Ok(values.collect())
+}

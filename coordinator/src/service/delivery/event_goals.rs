@@ -1,0 +1,246 @@
+//! Reads the conversions of a goal that is a business event.
+//!
+//! A refund belongs to its order, whenever it happens. Shards divide an order's refund lines among
+//! its lines in proportion to their amounts, so the engine sees only lines with a net amount.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use arrow::{
+    array::{AsArray, RecordBatch},
+    datatypes::{Float64Type, Int64Type, TimestampMicrosecondType},
+};
+use futures::{
+    StreamExt, TryStreamExt,
+    stream::{self, BoxStream},
+};
+use tagma_core::{
+    ToMessage,
+    business_event::{
+        Branch, BusinessEvent, EventRead, EventSource, EventView, Lines, Refunds,
+        columns::{AMOUNT, IS_REFUND, NET_AMOUNT, OCCURRENCE, REFUND, SOURCE, TS},
+        expand,
+    },
+    catalog::Catalog,
+    event_notice::EventNotice,
+    schema::{ColumnType, Name, TableKind},
+    segment::BindError,
+    time::{MICROS_PER_DAY, Zone, local_date, print_timestamp, zone},
+};
+use tagma_delivery::{GoalRow, spec::Goal};
+
+use super::{
+    changes::GoalTimes,
+    goals::{SEQ, add_arrival_column, dated_times, decode, invalid, time_error, value_sql},
+    people::PeopleReader,
+};
+use crate::{
+    error::Result,
+    service::{Context, read::event_notices::event_notices},
+};
+
+/// A dated line has the time of its midnight, and a day can have more than 24 hours.
+const DATE_MARGIN: i64 = 2 * MICROS_PER_DAY;
+
+/// A goal as parts of an SQL query over the event's columns.
+struct GoalSql {
+    filter: String,
+    filter_columns: BTreeSet<Name>,
+    value: String,
+    has_amount: bool,
+    from: String,
+    until: String,
+}
+
+/// The query of one source.
+struct SourceQuery {
+    sql: String,
+    /// The zone of its dates. `None`: it has timestamps.
+    date_zone: Option<Zone>,
+}
+
+/// The notices of a goal's business event; none for a table.
+pub(crate) async fn goal_notices(
+    context: &Context,
+    table: Option<&str>,
+) -> Result<Vec<EventNotice>> {
+    let Some(name) = table.and_then(|table| Name::new(table).ok()) else {
+        return Ok(Vec::new());
+    };
+    let reader = PeopleReader::latest(context.clone()).await?;
+    event_notices(context, &reader.point, &BTreeSet::from([name])).await
+}
+
+impl PeopleReader {
+    /// The business event of this name, as the caller sees it.
+    pub(super) fn business_event(&self, name: &str) -> Option<&BusinessEvent> {
+        let catalog = &self.point.catalog;
+        catalog.business_event_at(&name.to_lowercase(), self.point.index)
+    }
+
+    /// As [`Self::goal_rows`].
+    pub(super) async fn event_goal_rows(
+        &self,
+        event: &BusinessEvent,
+        goal: &Goal,
+        from: i64,
+        until: i64,
+    ) -> Result<BoxStream<'static, Result<Vec<GoalRow>>>> {
+        let changed = Arc::new(GoalTimes::read(self, goal, from..until).await?);
+        let queries = self.source_queries(event, goal, changed.span.start, changed.span.end)?;
+        let mut tables = Vec::new();
+        for name in event.tables() {
+            let mut table = self.point.named_table(name.as_str())?;
+            if table.kind != TableKind::Reference {
+                add_arrival_column(&mut table);
+            }
+            tables.push(table);
+        }
+        let mut sources = Vec::new();
+        for SourceQuery { sql, date_zone } in queries {
+            let batches = self.select_from(tables.clone(), &sql).await?;
+            let catalog = self.context.catalog();
+            let changed = Arc::clone(&changed);
+            sources.push(batches.map(move |batch| lines(&batch?, &changed, date_zone, &catalog)));
+        }
+        let pages = stream::select_all(sources).map_ok(move |mut rows| {
+            rows.retain(|row| row.time >= from && row.earliest < until);
+            rows
+        });
+        Ok(pages.boxed())
+    }
+
+    fn source_queries(
+        &self,
+        event: &BusinessEvent,
+        goal: &Goal,
+        from: i64,
+        until: i64,
+    ) -> Result<Vec<SourceQuery>> {
+        let scope = self.point.catalog.event_scope(self.point.index);
+        let unbound = |error: BindError| invalid(error.to_message());
+        let view = event
+            .view_schema(EventView::Lines, &scope)
+            .map_err(unbound)?;
+        let selection = self.goal_selection(&event.name, goal)?;
+        let condition = selection.filtered().map_err(invalid)?.filter;
+        let columns = condition.iter().flat_map(|one| one.columns());
+        let filter = selection.filter_sql().map_err(invalid)?;
+        let value_column = goal.value.as_deref().and_then(|name| Name::new(name).ok());
+        let value = value_sql(&view, goal)?;
+        let parts = GoalSql {
+            filter: filter.unwrap_or_else(|| "TRUE".to_owned()),
+            filter_columns: columns.map(|column| column.name.clone()).collect(),
+            value: match value_column.as_ref().map(Name::as_str) {
+                None | Some(NET_AMOUNT) => "_paid - _refunded".to_owned(),
+                Some(REFUND) => "_refunded".to_owned(),
+                Some(_) => format!("CASE WHEN NOT {IS_REFUND} THEN {value} END"),
+            },
+            has_amount: event.has_amount(),
+            from: print_timestamp(from - DATE_MARGIN),
+            until: print_timestamp(until),
+        };
+        let mut read = if parts.has_amount {
+            EventRead::new(
+                &[TS, IS_REFUND, OCCURRENCE, AMOUNT, REFUND],
+                Lines::WithRefunds,
+            )
+        } else {
+            EventRead::new(&[TS, IS_REFUND], Lines::Counted)
+        };
+        read.columns.extend(parts.filter_columns.iter().cloned());
+        read.columns.extend(value_column);
+        let expansion = expand(event, &scope, &read).map_err(unbound)?;
+        let mut queries = Vec::new();
+        for branch in expansion.branches.iter().filter(|one| !one.is_refund) {
+            let all = expansion.branches.iter();
+            let own = all.filter(|one| one.source_number == branch.source_number);
+            let selects = Vec::from_iter(own.map(|one| one.sql(&expansion.columns, &[SEQ])));
+            queries.push(SourceQuery {
+                sql: parts.query(&event.sources[branch.source_number], &selects),
+                date_zone: self.date_zone(branch)?,
+            });
+        }
+        Ok(queries)
+    }
+
+    fn date_zone(&self, branch: &Branch) -> Result<Option<Zone>> {
+        let table = &branch.table;
+        let is_dated = table.queried_type(&branch.time) == Some(ColumnType::Date);
+        let name = table.timezone.as_ref().unwrap_or(&self.point.cluster_zone);
+        is_dated.then(|| zone(name).map_err(time_error)).transpose()
+    }
+}
+
+impl GoalSql {
+    /// `selects` are the source's counted lines and, if it has any, its refund lines.
+    fn query(&self, source: &EventSource, selects: &[String]) -> String {
+        let Self {
+            filter,
+            value,
+            from,
+            until,
+            ..
+        } = self;
+        let [paid, mut refunded] = [AMOUNT, REFUND].map(|column| {
+            let column = if self.has_amount { column } else { "0" };
+            format!("CAST(coalesce({column}, 0) AS DOUBLE)")
+        });
+        let mut before = format!("{TS} >= TIMESTAMP '{from}'");
+        let mut after = format!("{TS} < TIMESTAMP '{until}' AND {filter}");
+        if selects.len() > 1 && !source.occurrence.is_empty() {
+            let order = format!("OVER (PARTITION BY oneid, {OCCURRENCE})");
+            refunded = format!(
+                "CASE WHEN {OCCURRENCE} IS NULL THEN {refunded} ELSE coalesce(sum({refunded}) \
+                 {order} * {paid} / nullif(sum({paid}) {order}, 0), 0) END"
+            );
+            after += &format!(" AND (NOT {IS_REFUND} OR {OCCURRENCE} IS NULL)");
+            if self.filters_refunds(source) {
+                before += &format!(" AND {filter}");
+            }
+        }
+        format!(
+            "SELECT oneid, {value} AS goal_value, CAST({TS} AS TIMESTAMP) AS goal_time, {SEQ} AS \
+             goal_arrival, _paid, _refunded, {IS_REFUND} FROM (SELECT *, {paid} AS _paid, \
+             {refunded} AS _refunded FROM ({}) goal_lines WHERE {before}) net_lines WHERE {after}",
+            selects.join(" UNION ALL ")
+        )
+    }
+
+    /// Whether refund lines have all that the condition reads, such as the returned category.
+    fn filters_refunds(&self, source: &EventSource) -> bool {
+        let properties = match &source.refunds {
+            Some(Refunds::Table(refunds)) => &refunds.properties,
+            _ => &source.properties,
+        };
+        let mut columns = self.filter_columns.iter();
+        columns.all(|name| name.as_str() == SOURCE || properties.iter().any(|own| own.0 == *name))
+    }
+}
+
+/// Decodes the result of [`GoalSql::query`].
+fn lines(
+    batch: &RecordBatch,
+    changed: &GoalTimes,
+    date_zone: Option<Zone>,
+    catalog: &Catalog,
+) -> Result<Vec<GoalRow>> {
+    let times = batch.column(2).as_primitive::<TimestampMicrosecondType>();
+    let arrivals = batch.column(3).as_primitive::<Int64Type>();
+    let paid = batch.column(4).as_primitive::<Float64Type>();
+    let refunded = batch.column(5).as_primitive::<Float64Type>();
+    let is_refund = batch.column(6).as_boolean();
+    let mut lines = decode(batch, changed, &|row| {
+        let time = times.value(row);
+        let Some(zone) = date_zone else {
+            return Ok((time, time));
+        };
+        let day = local_date(time, zone).map_err(time_error)?;
+        dated_times(day, arrivals.value(row), zone, catalog)
+    })?;
+    for (row, line) in lines.iter_mut().enumerate() {
+        line.paid = paid.value(row);
+        line.net = line.paid - refunded.value(row);
+        line.is_refund = is_refund.value(row);
+    }
+    Ok(lines)
+}

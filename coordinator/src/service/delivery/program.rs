@@ -1,0 +1,75 @@
+//! The goal that a request for a report names, and the report of all sends and campaigns.
+
+use serde_json::{Map, Value as Json};
+use tagma_core::{
+    ErrorKind,
+    business_event::EventKind,
+    message,
+    time::{last_days, zone},
+};
+use tagma_delivery::{report::ProgramReport, spec::Goal};
+
+use super::{
+    LeaderEngine,
+    goals::{invalid, time_error},
+};
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    service::Context,
+};
+
+const DEFAULT_DAYS: u32 = 30;
+const DAYS_MAX: u32 = 3_660;
+
+/// Reads a goal from JSON, which may be empty. Its table defaults to the purchase.
+///
+/// # Errors
+/// Invalid, also if it needs a purchase and the caller sees none.
+pub(crate) async fn requested_goal(context: &Context, json: &str) -> Result<Goal> {
+    let unreadable = |error: serde_json::Error| invalid(error.to_string());
+    let json = if json.is_empty() { "{}" } else { json };
+    let mut keys: Map<String, Json> = serde_json::from_str(json).map_err(unreadable)?;
+    if !keys.contains_key("table") {
+        let catalog = context.listed_catalog().await;
+        let events = catalog.business_events_at(catalog.applied).into_iter();
+        let purchases = events.filter(|event| event.kind == EventKind::Purchase);
+        let Some(purchase) =
+            purchases.min_by_key(|one| (!one.confirmed, one.name.as_str() != "purchase"))
+        else {
+            return Err(invalid(message!(
+                "goal_needs_purchase",
+                "no purchase is defined: define one, or name the goal's table"
+            )));
+        };
+        keys.insert("table".to_owned(), purchase.name.as_str().into());
+    }
+    serde_json::from_value(Json::Object(keys)).map_err(unreadable)
+}
+
+/// The report over the last `days` days of the deliveries that the caller sees.
+///
+/// # Errors
+/// Invalid for too many days; those of reading the goal.
+pub(crate) async fn report(context: &Context, goal: &Goal, days: u32) -> Result<ProgramReport> {
+    if days > DAYS_MAX {
+        let message = message!(
+            "program_days",
+            "`days` can be at most {max}",
+            max = DAYS_MAX
+        );
+        return Err(Error::new(ErrorKind::Invalid, message));
+    }
+    let catalog = context.catalog();
+    let days = if days == 0 { DEFAULT_DAYS } else { days };
+    let period =
+        zone(catalog.zone_at(catalog.applied)).and_then(|zone| last_days(days, now_micros(), zone));
+    let since = period.map_err(time_error)?.start;
+    let engine = LeaderEngine::get(context).await?;
+    let access = context.delivery_access().await;
+    let mut visible = engine.marketing_deliveries(since)?;
+    visible.retain(|id| access.delivery(&engine, id).is_ok());
+    Ok(engine
+        .program_report(&context.author(), &visible, goal, since)
+        .await?)
+}

@@ -1,0 +1,295 @@
+//! The checklist of a launch, and the policy that makes its warnings errors.
+
+use std::collections::BTreeSet;
+
+use tagma_core::{
+    ErrorKind, Message, ToMessage,
+    access::Permission,
+    message,
+    schema::Name,
+    segment::{Expr, ExpressionInput, Warning, parse, print},
+};
+use tagma_delivery::{
+    DELIVERY_POLICY_KEY, DeliveryPolicy, Engine,
+    campaign::{CampaignSpec, Start, Step, cancel_warning},
+    inputs::DeliveryInputs,
+    spec::{DeliverySpec, Goal},
+};
+
+use super::audience::{counted, late_sources, placeholder_date, recurring_dates};
+use crate::{
+    error::{Error, Result},
+    service::{
+        Context,
+        delivery::{LeaderEngine, consent_warnings, input_changes::Dependencies},
+        read::point::{ReadPoint, ReadRequest},
+    },
+};
+
+/// What is about to use an audience.
+#[derive(Clone, Copy)]
+pub(crate) enum Launch<'a> {
+    /// An export or a freeze of this expression.
+    Audience(&'a str),
+    Delivery(&'a DeliverySpec),
+    Campaign(&'a CampaignSpec),
+}
+
+/// The result of the check.
+pub(crate) struct Checklist {
+    /// Each topic that applies, with its warnings.
+    pub(crate) topics: Vec<(&'static str, Vec<Message>)>,
+    /// Whether the policy makes them errors.
+    pub(crate) is_strict: bool,
+}
+
+struct Checker<'a> {
+    context: &'a Context,
+    point: ReadPoint,
+    waits_for_tags: bool,
+    topics: Vec<(&'static str, Vec<Message>)>,
+}
+
+/// Checks a launch as the caller sees it. Only the leader can check a send or a campaign, or knows
+/// of failing connectors.
+///
+/// # Errors
+/// Those of counting its expressions; NotFound for a channel or a coupon pool.
+#[tagma_macros::boxed]
+pub(crate) async fn check_launch(context: &Context, launch: Launch<'_>) -> Result<Checklist> {
+    let read = ReadRequest {
+        at_least: Some(context.catalog().applied),
+        ..ReadRequest::default()
+    };
+    let mut checker = Checker {
+        context,
+        point: ReadPoint::resolve(context, &read).await?,
+        waits_for_tags: !matches!(launch, Launch::Audience(_)),
+        topics: vec![("audience", Vec::new()), ("tags", Vec::new())],
+    };
+    match launch {
+        Launch::Audience(expr) => {
+            checker
+                .inputs(DeliveryInputs(vec![expr.to_owned()]), BTreeSet::new())
+                .await?;
+        }
+        Launch::Delivery(spec) => {
+            let people = checker
+                .inputs(DeliveryInputs::of_delivery(spec), BTreeSet::new())
+                .await?;
+            checker.goal(spec.goal.as_ref(), spec.holdout).await?;
+            checker
+                .message(&*LeaderEngine::get(context).await?, spec, people)
+                .await?;
+        }
+        Launch::Campaign(spec) => checker.campaign(spec).await?,
+    }
+    Ok(Checklist {
+        topics: checker.topics,
+        is_strict: is_strict(context)?,
+    })
+}
+
+/// The warnings of a launch that is about to happen.
+///
+/// # Errors
+/// Only under a strict policy: Invalid if there are any, and those of [`check_launch`].
+pub(crate) async fn enforce_launch_check(
+    context: &Context,
+    launch: Launch<'_>,
+) -> Result<Vec<Message>> {
+    let is_strict = is_strict(context)?;
+    // The warnings say how many people have a value.
+    let may_count = context.caller.allows(Permission::Count);
+    let topics = match check_launch(context, launch).await {
+        Ok(checklist) => checklist.topics,
+        Err(error) if is_strict => return Err(error),
+        Err(error) => {
+            let warning = message!(
+                "launch_not_checked",
+                "the launch check failed: {error}",
+                error
+            );
+            return Ok(vec![warning]);
+        }
+    };
+    let mut warnings = Vec::from_iter(topics.into_iter().flat_map(|(_, found)| found));
+    if !may_count && !warnings.is_empty() {
+        warnings = vec![message!(
+            "launch_needs_count",
+            "the launch check has warnings, which need the permission `count`"
+        )];
+    }
+    if warnings.is_empty() || !is_strict {
+        return Ok(warnings);
+    }
+    let message = message!(
+        "launch_rejected",
+        "the delivery policy allows no launch with warnings: {warnings}",
+        warnings = Message::join(&warnings, "; ")
+    );
+    Err(Error::new(ErrorKind::Invalid, message))
+}
+
+/// Checks an export or a freeze, if the policy is strict.
+///
+/// # Errors
+/// As [`enforce_launch_check`].
+pub(crate) async fn enforce_audience_check(
+    context: &Context,
+    audience: &ExpressionInput,
+) -> Result<()> {
+    if is_strict(context)? {
+        let text = print(&audience.clone().read()?);
+        enforce_launch_check(context, Launch::Audience(&text)).await?;
+    }
+    Ok(())
+}
+
+fn is_strict(context: &Context) -> Result<bool> {
+    Ok(DeliveryPolicy::of(context.catalog().records.get(DELIVERY_POLICY_KEY))?.strict)
+}
+
+impl Checker<'_> {
+    /// Notes that a topic applies, with these findings.
+    fn add(&mut self, topic: &'static str, found: impl IntoIterator<Item = Message>) {
+        let position = self.topics.iter().position(|(own, _)| *own == topic);
+        let position = position.unwrap_or_else(|| {
+            self.topics.push((topic, Vec::new()));
+            self.topics.len() - 1
+        });
+        let known = &mut self.topics[position].1;
+        for warning in found {
+            if !known.contains(&warning) {
+                known.push(warning);
+            }
+        }
+    }
+
+    async fn campaign(&mut self, spec: &CampaignSpec) -> Result<()> {
+        let waits = spec
+            .steps
+            .iter()
+            .filter_map(|step| step.wait_until.as_ref());
+        let yearly = waits.filter(|wait| wait.yearly);
+        let yearly =
+            BTreeSet::from_iter(yearly.filter_map(|wait| Name::new(wait.tag.as_ref()?).ok()));
+        let mut people = self
+            .inputs(DeliveryInputs::of_campaign(spec), yearly)
+            .await?;
+        self.add("audience", cancel_warning(&self.point.catalog, spec));
+        if matches!(spec.start, Start::Enters(_) | Start::Event(_)) {
+            // How many will enter is unknown.
+            people = 1;
+        }
+        self.goal(spec.goal.as_ref(), spec.holdout).await?;
+        let engine = LeaderEngine::get(self.context).await?;
+        for message in Vec::from_iter(spec.steps.iter().flat_map(Step::messages)) {
+            let mut delivery = spec.delivery(message);
+            delivery.audience = spec.audience.clone().unwrap_or_else(|| "TRUE".to_owned());
+            self.message(&engine, &delivery, people).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the size of the first input, which is the audience. `dates` are read yearly.
+    async fn inputs(&mut self, inputs: DeliveryInputs, mut dates: BTreeSet<Name>) -> Result<u64> {
+        let mut exprs: Vec<Expr> = Vec::new();
+        let mut audience = None;
+        for text in inputs.0 {
+            let expr = ExpressionInput::Text(text).read()?;
+            let (people, warnings) = counted(self.context, &self.point, &expr).await?;
+            audience.get_or_insert(people);
+            for warning in warnings {
+                let topic = match warning {
+                    Warning::StaleTag {
+                        refreshing: true, ..
+                    } if self.waits_for_tags => continue,
+                    Warning::StaleTag { .. } | Warning::OutdatedTag(_) => "tags",
+                    _ => "audience",
+                };
+                self.add(topic, Some(warning.to_message()));
+            }
+            exprs.push(expr);
+        }
+        let catalog = self.point.catalog.clone();
+        let read = Dependencies::of(&catalog, &exprs);
+        for tag in read.failed_tags(&catalog) {
+            self.add(
+                "tags",
+                Some(message!(
+                    "launch_failed_tag",
+                    "the last run of tag `{tag}` failed",
+                    tag
+                )),
+            );
+        }
+        dates.extend(recurring_dates(&read.exprs));
+        for tag in &dates {
+            let found = placeholder_date(self.context, &self.point, tag).await?;
+            self.add("audience", found);
+        }
+        let late = late_sources(self.context, &self.point, &exprs).await?;
+        self.add("sources", late);
+        Ok(audience.unwrap_or(0))
+    }
+
+    async fn goal(&mut self, goal: Option<&Goal>, holdout: Option<f64>) -> Result<()> {
+        let Some(goal) = goal else {
+            if holdout.is_some_and(|percent| percent > 0.0) {
+                self.add(
+                    "goal",
+                    Some(message!(
+                        "launch_no_goal",
+                        "the hold-out group measures nothing without a goal"
+                    )),
+                );
+            }
+            return Ok(());
+        };
+        // The first input has the goal's condition, if there is one.
+        let DeliveryInputs(inputs) = DeliveryInputs::new(Vec::new(), &[], Some(goal));
+        if let Some(expr) = inputs.first().and_then(|text| parse(text).ok()) {
+            let (people, _) = counted(self.context, &self.point, &expr).await?;
+            let warning = message!(
+                "launch_goal_never_met",
+                "no row of `{table}` has ever matched the goal: check its condition",
+                table = goal.table
+            );
+            self.add("goal", (people == 0).then_some(warning));
+        }
+        Ok(())
+    }
+
+    async fn message(&mut self, engine: &Engine, spec: &DeliverySpec, people: u64) -> Result<()> {
+        let channel = engine.channel_view(&spec.channel)?.document;
+        let consent = consent_warnings(self.context, &[spec]).await;
+        self.add("consent", consent);
+        for pool in spec.inputs().coupons {
+            let codes = engine.coupon_pool(&pool)?.counts.available;
+            let warning = message!(
+                "launch_few_coupons",
+                "coupon pool `{pool}` has only {codes} codes, and sending pauses when they run out",
+                pool,
+                codes
+            );
+            self.add("coupons", (codes < people).then_some(warning));
+        }
+        if let Some(found) = engine.check_variables(&self.context.author(), spec).await? {
+            self.add("variables", found);
+        }
+        if let Some(hours) = &channel.quiet_hours {
+            let is_unchosen = hours.timezone.is_none()
+                && self.point.cluster_zone == "UTC"
+                && self.point.catalog.earlier_zones.is_empty();
+            let warning = message!(
+                "launch_quiet_hours_in_utc",
+                "the quiet hours of channel `{channel}` are in UTC, the cluster's default: set \
+                 their `timezone`",
+                channel = channel.name
+            );
+            self.add("quiet_hours", is_unchosen.then_some(warning));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,99 @@
+//! Searches reference tables and other people's rows for the identifiers of erased people.
+//!
+//! No failure here may prevent an erasure: the receipt lists what was not searched. Errors are not
+//! logged, because they can quote the identifiers.
+
+use std::time::Duration;
+
+use tagma_core::{catalog::BUSINESS_EVENTS_LEVEL, schema::TableSchema};
+use tagma_privacy::{CopyKind, MentionSearch, Person, RemainingCopy, mention_pattern, mention_sql};
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::lookup::identifier_values;
+use crate::{
+    error::Result,
+    service::{
+        Context,
+        read::{
+            internal_sql::select,
+            point::{ReadPoint, ReadRequest},
+        },
+    },
+};
+
+/// The identifiers of more people do not fit one query.
+const PEOPLE_MAX: usize = 200;
+
+/// How long reading the identifiers may delay an erasure.
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long the search may delay the response.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Prepares the search before the people are hidden. `context` must be unrestricted.
+pub(super) async fn mention_search(context: Context, people: &[&Person]) -> MentionSearch {
+    let catalog = context.catalog();
+    let mut tables = Vec::from_iter(
+        catalog
+            .tables
+            .values()
+            .filter_map(|table| table.current().cloned()),
+    );
+    // An older coordinator could not read the receipt.
+    let is_needed = catalog.level >= BUSINESS_EVENTS_LEVEL && !people.is_empty();
+    tables.retain(|table| is_needed && mention_sql(table, "").is_some());
+    tables.sort_by_key(|table| catalog.rows_of(&table.name).rows);
+    let mut pattern = None;
+    if !tables.is_empty()
+        && people.len() <= PEOPLE_MAX
+        && let Ok(Ok(named)) = timeout(READ_TIMEOUT, identifier_values(&context, people)).await
+    {
+        let named = named.iter().flatten().filter_map(|one| one.split_once(':'));
+        pattern = mention_pattern(&Vec::from_iter(named.map(|(_, value)| value)));
+        if pattern.is_none() {
+            tables.clear();
+        }
+    }
+    let unsearched = tables
+        .iter()
+        .map(|table| RemainingCopy::new(CopyKind::UnsearchedTable, table.name.to_string()));
+    let unsearched = unsearched.collect();
+    MentionSearch {
+        unsearched,
+        found: Box::pin(search(context, tables, pattern)),
+    }
+}
+
+async fn search(
+    context: Context,
+    tables: Vec<TableSchema>,
+    pattern: Option<String>,
+) -> Vec<RemainingCopy> {
+    let deadline = Instant::now() + SEARCH_TIMEOUT;
+    let mut copies = Vec::new();
+    for table in tables {
+        let sql = pattern
+            .as_ref()
+            .and_then(|pattern| mention_sql(&table, pattern));
+        let found = match sql {
+            Some(sql) => timeout_at(deadline, has_row(&context, &sql)).await.ok(),
+            None => None,
+        };
+        let kind = match found {
+            Some(Ok(false)) => continue,
+            Some(Ok(true)) => CopyKind::Mention,
+            _ => CopyKind::UnsearchedTable,
+        };
+        copies.push(RemainingCopy::new(kind, table.name.to_string()));
+    }
+    copies
+}
+
+async fn has_row(context: &Context, sql: &str) -> Result<bool> {
+    let read = ReadRequest {
+        linearizable: true,
+        ..ReadRequest::default()
+    };
+    let point = ReadPoint::resolve(context, &read).await?;
+    Ok(!select(context, &point, sql).await?.is_empty())
+}

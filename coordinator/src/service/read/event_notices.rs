@@ -1,0 +1,266 @@
+//! Finds the lines that business events exclude without the user having decided so.
+//!
+//! Each coordinator keeps the last result per event. While that is empty, only newer rows are
+//! read. Otherwise the lines are counted again after every change of the event's tables, and for
+//! every caller who has a row scope.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use tagma_cache::WeightedCache;
+use tagma_core::{
+    ErrorKind, LogIndex, RowSeq, ToMessage, Value,
+    business_event::{
+        BusinessEvent, EventRead, Expansion, Lines, NO_TIME, UNCLASSIFIED,
+        columns::{AMOUNT, CLASS, REFUND, SOURCE, STATUS},
+        expand,
+    },
+    event_notice::{EventNotice, EventWarning, ExcludedLines},
+    job::SqlRowScope,
+    schema::{Column, ColumnType, Name},
+    segment::{Literal, Scalar, Warning},
+    sql_text::count_in,
+};
+use tokio::sync::Mutex;
+
+use super::{
+    freshness::tag_graph,
+    global_sql::SqlSnapshot,
+    internal_sql::{Row, select_unscoped},
+    point::ReadPoint,
+    selections::sql_row_scope,
+};
+use crate::{
+    error::{Error, Result},
+    query::{CatalogScope, last_removal},
+    service::Context,
+};
+
+/// The groups of lines that one notice reports.
+const GROUPS_MAX: usize = 20;
+
+/// Results that a coordinator keeps.
+const CACHED_MAX: usize = 256;
+
+const SEQ: &str = "_seq";
+
+/// The last result of each search, by its SQL and the caller's clearance.
+struct LastSearches(WeightedCache<String, Arc<Mutex<Option<SearchResult>>>>);
+
+impl Default for LastSearches {
+    fn default() -> Self {
+        Self(WeightedCache::new(CACHED_MAX))
+    }
+}
+
+/// The excluded lines of all people at an index.
+struct SearchResult {
+    index: LogIndex,
+    /// The last erasure or expiry before the search. These also change earlier snapshots.
+    removal: LogIndex,
+    groups: Vec<Row>,
+}
+
+/// The notices of those `names` that are visible events with something to report. It takes no
+/// permit, so it can be called while one is held.
+///
+/// # Errors
+/// Those of the workers.
+#[tagma_macros::boxed]
+pub(in crate::service) async fn event_notices(
+    context: &Context,
+    point: &ReadPoint,
+    names: &BTreeSet<Name>,
+) -> Result<Vec<EventNotice>> {
+    let mut notices = Vec::new();
+    for name in names {
+        if let Some(event) = point.catalog.business_event_at(name.as_str(), point.index) {
+            let search = Search::new(context, point, event)?;
+            notices.push(search.notice().await?);
+        }
+    }
+    notices.retain(|notice| !notice.is_empty());
+    Ok(notices)
+}
+
+/// The warnings about `events`, and about the events that `tags` read, directly or not. A search
+/// that fails is a warning too, so that it does not cost the caller a valid result.
+#[tagma_macros::boxed]
+pub(in crate::service) async fn event_warnings(
+    context: &Context,
+    point: &ReadPoint,
+    events: &BTreeSet<Name>,
+    tags: &[Name],
+) -> Vec<Warning> {
+    let mut events = events.clone();
+    if !tags.is_empty() && !point.catalog.business_events.is_empty() {
+        let graph = tag_graph(context, &point.whole).await;
+        for tag in tags {
+            events.extend(graph.events_of(tag).cloned());
+        }
+    }
+    let mut warnings = Vec::new();
+    for event in events {
+        match event_notices(context, point, &BTreeSet::from([event.clone()])).await {
+            Ok(notices) => warnings.extend(notices.iter().flat_map(EventNotice::warnings)),
+            Err(error) => {
+                tracing::warn!(%event, %error, "cannot search for unclassified statuses");
+                warnings.push(Warning::Event(EventWarning::Unchecked(event)));
+            }
+        }
+    }
+    warnings
+}
+
+/// The search for the excluded lines of one event.
+struct Search<'a> {
+    context: &'a Context,
+    point: &'a ReadPoint,
+    event: &'a BusinessEvent,
+    lines: Expansion,
+}
+
+impl<'a> Search<'a> {
+    fn new(context: &'a Context, point: &'a ReadPoint, event: &'a BusinessEvent) -> Result<Self> {
+        let mut columns = vec![CLASS, SOURCE, STATUS];
+        if event.has_amount() {
+            columns.extend([AMOUNT, REFUND]);
+        }
+        let scope = CatalogScope::new(&point.catalog, point.index, &point.cluster_zone);
+        let lines = expand(event, &scope, &EventRead::new(&columns, Lines::All));
+        let mut lines =
+            lines.map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))?;
+        for branch in lines.branches.iter_mut().filter(|branch| branch.is_refund) {
+            // A refund table has statuses of its own, which are classified under its name.
+            if let Some(refunds) = event.sources[branch.source_number].refund_table()
+                && let Some(source) = branch.columns.get_mut(SOURCE)
+            {
+                *source = Scalar::Literal(Literal::Text(refunds.table.to_string()));
+            }
+        }
+        Ok(Self {
+            context,
+            point,
+            event,
+            lines,
+        })
+    }
+
+    async fn notice(&self) -> Result<EventNotice> {
+        let point = self.point;
+        let mut groups = self.of_all_people().await?;
+        if !groups.is_empty() && point.caller.row_scope().is_some() {
+            let within = sql_row_scope(self.context, point).await?;
+            groups = self.run(None, within).await?;
+        }
+        let name = &self.event.name;
+        let version = point
+            .catalog
+            .business_event_version(name.as_str(), point.index);
+        let of_class = |class| Vec::from_iter(groups.iter().filter_map(|row| excluded(row, class)));
+        Ok(EventNotice {
+            event: name.clone(),
+            version: version.unwrap_or_default(),
+            confirmed: self.event.confirmed,
+            unclassified: of_class(UNCLASSIFIED),
+            without_time: of_class(NO_TIME),
+        })
+    }
+
+    async fn of_all_people(&self) -> Result<Vec<Row>> {
+        let point = self.point;
+        // The clearance decides which rows of the outcomes table are visible.
+        let key = format!("{:?} {}", point.caller.label_limit(), self.sql(None));
+        let searches = self.context.state::<LastSearches>();
+        let entry = searches.0.get_or_insert_with(key, 1, Arc::default);
+        // Concurrent requests wait for one search.
+        let mut last = entry.lock().await;
+        let removal = last_removal(&point.whole);
+        let written = point.whole.input_changes.last_of_rows(self.event.tables());
+        let mut clean_at = None;
+        if let Some(known) = last.as_ref().filter(|known| known.removal == removal) {
+            let is_unchanged =
+                known.index <= point.whole.applied && written <= known.index.min(point.index);
+            if is_unchanged || known.index == point.index {
+                return Ok(known.groups.clone());
+            }
+            let only_appended = (self.last_rewrite()..point.index).contains(&known.index);
+            clean_at = (only_appended && known.groups.is_empty()).then_some(known.index);
+        }
+        let groups = self.run(clean_at, None).await?;
+        if last.as_ref().is_none_or(|known| known.index <= point.index) {
+            *last = Some(SearchResult {
+                index: point.index,
+                removal,
+                groups: groups.clone(),
+            });
+        }
+        Ok(groups)
+    }
+
+    /// The last entry that may have changed the class of earlier rows, or put them into effect.
+    fn last_rewrite(&self) -> LogIndex {
+        let lookups = self
+            .lines
+            .branches
+            .iter()
+            .flat_map(|branch| &branch.lookups);
+        let changes = &self.point.whole.input_changes;
+        changes.last_of_rows(lookups.map(|lookup| &lookup.table))
+    }
+
+    /// Searches all rows, or those that have arrived `after` an index.
+    async fn run(&self, after: Option<LogIndex>, within: Option<SqlRowScope>) -> Result<Vec<Row>> {
+        let point = self.point;
+        let at = (point.index, point.as_of);
+        let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+        snapshot.within = within;
+        snapshot.published.clear();
+        snapshot.manifests.clear();
+        for table in &mut snapshot.tables {
+            if after.is_some() && table.kind.is_of_people() {
+                table.columns.push(Column {
+                    name: Name::new(SEQ).expect("a valid name"),
+                    column_type: ColumnType::Int,
+                });
+            }
+        }
+        select_unscoped(self.context, point, &snapshot, &self.sql(after)).await
+    }
+
+    /// Selects the class, source, status, rows and amount of each group.
+    fn sql(&self, after: Option<LogIndex>) -> String {
+        let extra = after.map(|_| SEQ);
+        let branches = self.lines.branches.iter();
+        let branches = branches.map(|branch| branch.sql(&self.lines.columns, extra.as_slice()));
+        let lines = Vec::from_iter(branches).join(" UNION ALL ");
+        let amount = if self.event.has_amount() {
+            format!("sum(coalesce({AMOUNT}, {REFUND}))")
+        } else {
+            "CAST(NULL AS TEXT)".to_owned()
+        };
+        let arrived = after.map(|index| format!(" AND {SEQ} >= {}", RowSeq::end_of(index)));
+        format!(
+            "SELECT {CLASS}, {SOURCE}, CASE WHEN {CLASS} = '{UNCLASSIFIED}' THEN {STATUS} END AS \
+             unlisted, count(*) AS line_count, {amount} AS total FROM ({lines}) AS event_lines \
+             WHERE {CLASS} IN ('{UNCLASSIFIED}', '{NO_TIME}'){} \
+             GROUP BY 1, 2, 3 ORDER BY 1, 4 DESC, 2, 3 LIMIT {GROUPS_MAX}",
+            arrived.unwrap_or_default()
+        )
+    }
+}
+
+/// A row of [`Search::sql`], if it is of this class.
+fn excluded(row: &[Value], class: &str) -> Option<ExcludedLines> {
+    let text = |column: usize| {
+        let value = row
+            .get(column)
+            .filter(|value| !matches!(value, Value::Null));
+        value.map(Value::to_text)
+    };
+    (text(0)? == class).then_some(ExcludedLines {
+        source: Name::new(&text(1)?).ok()?,
+        status: text(2),
+        rows: count_in(row, 3),
+        amount: text(4),
+    })
+}

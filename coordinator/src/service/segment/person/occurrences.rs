@@ -1,0 +1,224 @@
+//! One person's lines of business events, grouped into the occurrences that a timeline shows.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tagma_core::{
+    ErrorKind, Value,
+    business_event::{
+        Branch, BusinessEvent, column,
+        columns::{AMOUNT, CLASS, IS_COUNTED, REFUND, STATUS, TS},
+    },
+    number::Decimal,
+    schema::{Column, ColumnType, Name},
+    sql_text::quoted,
+    time::print_date,
+};
+use tagma_sql::person_rows::RowPosition;
+
+use super::event_reader::{EventReader, text_in, time_in};
+use crate::error::{Error, Result};
+
+/// With more lines of one event, such as an account for all walk-in sales, they stay plain rows.
+const LINES_MAX: usize = 10_000;
+
+/// The hidden column with a row's arrival number.
+const SEQUENCE: &str = "_seq";
+
+/// The lines of a business event that share a source and a key, whether they count or not.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Occurrence {
+    pub(crate) event: Name,
+    pub(crate) table: Name,
+    /// Its parts; empty if a part is missing.
+    pub(crate) key: Vec<String>,
+    pub(crate) is_refund: bool,
+    /// Of the earliest line, if the source has only dates.
+    pub(crate) date: Option<String>,
+    /// Of the counted lines.
+    pub(crate) amount: Option<Decimal>,
+    /// Of the counted lines.
+    pub(crate) refund: Option<Decimal>,
+    /// Oldest first.
+    pub(crate) lines: Vec<OccurrenceLine>,
+}
+
+/// One line of an occurrence.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct OccurrenceLine {
+    pub(crate) status: Option<String>,
+    pub(crate) class: String,
+    pub(crate) is_counted: bool,
+    pub(crate) amount: Option<Decimal>,
+    pub(crate) refund: Option<Decimal>,
+    /// Names and values, without NULLs.
+    pub(crate) properties: Vec<(String, String)>,
+}
+
+/// All occurrences of a person, and the rows that they stand for.
+#[derive(Default)]
+pub(super) struct Occurrences {
+    /// By the position of their earliest line.
+    pub(super) by_position: BTreeMap<RowPosition, Occurrence>,
+    /// The arrival numbers of all lines.
+    pub(super) rows: BTreeSet<i64>,
+    /// The tables in which every row is a line.
+    pub(super) whole_tables: BTreeSet<Name>,
+}
+
+impl Occurrences {
+    /// Reads the events that have a key or an amount. A row of several belongs to the first.
+    pub(super) async fn read(mut reader: EventReader<'_>) -> Result<Self> {
+        // Shards read the columns of the schema in the query by name, including hidden ones.
+        for table in &mut reader.snapshot.tables {
+            if table.kind.is_of_people() {
+                table.columns.push(Column {
+                    name: name(SEQUENCE),
+                    column_type: ColumnType::Int,
+                });
+            }
+        }
+        let mut found = Self::default();
+        for event in reader.events() {
+            if !event.has_key() && !event.has_amount() {
+                continue;
+            }
+            let mut columns = vec![TS, STATUS, CLASS, IS_COUNTED];
+            if event.has_amount() {
+                columns.extend([AMOUNT, REFUND]);
+            }
+            columns.extend(event.properties().into_iter().map(Name::as_str));
+            let expansion = reader.all_lines(event, &columns)?;
+            let mut branches = Vec::new();
+            for branch in expansion.branches {
+                branches.push(read_lines(&reader, event, branch, expansion.columns.clone()).await?);
+            }
+            if branches.iter().map(Vec::len).sum::<usize>() > LINES_MAX {
+                continue;
+            }
+            reader.note_shown(event);
+            for lines in branches {
+                found.add(lines)?;
+            }
+            let unfiltered = event.parts().filter(|part| part.filter.is_none());
+            found
+                .whole_tables
+                .extend(unfiltered.map(|part| part.table.clone()));
+        }
+        Ok(found)
+    }
+
+    /// Groups the lines of one branch, each of which is given as an occurrence of its own.
+    fn add(&mut self, mut lines: Vec<(RowPosition, Occurrence)>) -> Result<()> {
+        lines.retain(|(position, _)| self.rows.insert(position.sequence));
+        lines.sort_by_key(|(position, _)| (position.at.is_none(), *position));
+        let mut starts = BTreeMap::new();
+        for (mut position, line) in lines {
+            if !line.key.is_empty() {
+                // An order can be refunded several times.
+                let refunded_at = position.at.filter(|_| line.is_refund);
+                position = *starts
+                    .entry((line.key.clone(), refunded_at))
+                    .or_insert(position);
+            }
+            let Some(known) = self.by_position.get_mut(&position) else {
+                self.by_position.insert(position, line);
+                continue;
+            };
+            known.amount = sum(known.amount, line.amount)?;
+            known.refund = sum(known.refund, line.refund)?;
+            known.lines.extend(line.lines);
+        }
+        Ok(())
+    }
+}
+
+async fn read_lines(
+    reader: &EventReader<'_>,
+    event: &BusinessEvent,
+    mut branch: Branch,
+    mut columns: Vec<Column>,
+) -> Result<Vec<(RowPosition, Occurrence)>> {
+    // The view converts the time and the key, so they are also read as they are stored.
+    let stored_time = columns.len();
+    for (number, stored) in std::iter::once(&branch.time)
+        .chain(&branch.occurrence)
+        .enumerate()
+    {
+        let alias = name(&format!("_stored_{number}"));
+        let declared = branch.table.column(stored.as_str());
+        let column_type = declared.map_or(ColumnType::Text, |declared| declared.column_type);
+        branch.columns.insert(alias.clone(), column(stored));
+        columns.push(Column {
+            name: alias,
+            column_type,
+        });
+    }
+    let results = Vec::from_iter(columns.iter().map(|column| quoted(&column.name)));
+    let results = format!("{}, {SEQUENCE}", results.join(", "));
+    let source = format!("({}) AS all_lines", branch.sql(&columns, &[SEQUENCE]));
+    let limit = format!("LIMIT {}", LINES_MAX + 1);
+    let rows = reader.select(&results, &source, &limit).await?;
+
+    let place = |name: &str| {
+        columns
+            .iter()
+            .position(|column| column.name.as_str() == name)
+    };
+    let properties = event.properties();
+    let mut lines = Vec::new();
+    for row in &rows {
+        let text = |name: &str| text_in(row, place(name)?);
+        let number = |name: &str| text(name)?.parse::<Decimal>().ok();
+        let values = properties
+            .iter()
+            .filter_map(|name| Some((name.to_string(), text(name.as_str())?)));
+        let line = OccurrenceLine {
+            status: text(STATUS),
+            class: text(CLASS).unwrap_or_default(),
+            is_counted: text(IS_COUNTED).as_deref() == Some("true"),
+            amount: number(AMOUNT),
+            refund: number(REFUND),
+            properties: values.collect(),
+        };
+        let Some(Value::Int(sequence)) = row.last() else {
+            return Err(Error::new(
+                ErrorKind::Internal,
+                "a row has no arrival number",
+            ));
+        };
+        let position = RowPosition {
+            at: place(TS).and_then(|place| time_in(row, place)),
+            sequence: *sequence as i64,
+        };
+        let key = (stored_time + 1..columns.len()).map(|place| text_in(row, place));
+        let occurrence = Occurrence {
+            event: event.name.clone(),
+            table: branch.table.name.clone(),
+            key: key.collect::<Option<Vec<String>>>().unwrap_or_default(),
+            is_refund: branch.is_refund,
+            date: match row.get(stored_time) {
+                Some(Value::Date(days)) => Some(print_date(*days)),
+                _ => None,
+            },
+            amount: line.amount.filter(|_| line.is_counted),
+            refund: line.refund.filter(|_| line.is_counted),
+            lines: vec![line],
+        };
+        lines.push((position, occurrence));
+    }
+    Ok(lines)
+}
+
+fn sum(left: Option<Decimal>, right: Option<Decimal>) -> Result<Option<Decimal>> {
+    match left.zip(right) {
+        Some((left, right)) => left
+            .add(right)
+            .map(Some)
+            .map_err(|error| Error::wrap(error.kind(), &error)),
+        None => Ok(left.or(right)),
+    }
+}
+
+fn name(text: &str) -> Name {
+    Name::new(text).expect("it is a valid name")
+}

@@ -1,0 +1,283 @@
+//! Entries follow their rows: they end, move, are suspended and resume, and wait for a new date.
+//!
+//! A row is read before each step of its entry. A periodic sweep reads those of waiting entries.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
+
+use tagma_core::{
+    OneId, Value,
+    time::{MICROS_PER_DAY, MICROS_PER_SECOND},
+};
+
+use super::tie::{MOVED, Tie, Verdict, verdicts};
+use crate::{
+    CurrentRow, EventRow, Result,
+    campaign::{
+        dates::due_time,
+        entry::Newcomer,
+        runner::{Changes, Runner},
+        state::{Member, Phase},
+        version::Journey,
+    },
+    reason,
+};
+
+/// How long an entry waits for its undone row to be loaded again.
+const SUSPENSION: i64 = 7 * MICROS_PER_DAY;
+/// Maximum number of members whose rows one turn of a sweep reads.
+const WINDOW: usize = 20_000;
+/// The time between sweeps is at least this, and `SWEEP_FACTOR` times as long as one takes.
+const SWEEP_INTERVAL: i64 = 15 * MICROS_PER_SECOND;
+const SWEEP_FACTOR: i64 = 50;
+
+/// The progress of a pass over the members who have a row.
+#[derive(Debug, Default)]
+pub(super) struct RowSweep {
+    next_member: usize,
+    /// The time that the pass has taken so far.
+    spent: i64,
+    due_at: i64,
+}
+
+fn is_followed(member: &Member) -> bool {
+    member.is_active() && member.tie.row.is_some()
+}
+
+impl Runner {
+    /// Follows the rows of one window of members, if a sweep is due.
+    pub(super) async fn sweep_rows(&mut self) -> Result<()> {
+        let started = self.now();
+        if started < self.events.row_sweep.due_at || self.run.spec.event_start().is_none() {
+            return Ok(());
+        }
+        let members = self.roster.members();
+        let first = self
+            .events
+            .row_sweep
+            .next_member
+            .max(self.events.first_unfinished);
+        let followed = (first..members.len()).filter(|&index| is_followed(&members[index]));
+        let window = Vec::from_iter(followed.take(WINDOW));
+        self.follow_rows(&window).await?;
+        let now = self.now();
+        let sweep = &mut self.events.row_sweep;
+        sweep.spent += now - started;
+        sweep.next_member = window.get(WINDOW - 1).map_or(0, |last| last + 1);
+        if sweep.next_member == 0 {
+            sweep.due_at = now + SWEEP_INTERVAL.max(SWEEP_FACTOR * sweep.spent);
+            sweep.spent = 0;
+        }
+        Ok(())
+    }
+
+    /// Commits what their rows mean for the members at `indexes`. Returns whether any changed.
+    pub(in crate::campaign) async fn follow_rows(&mut self, indexes: &[usize]) -> Result<bool> {
+        let all = self.roster.members();
+        let mut versions: BTreeMap<u16, Vec<usize>> = BTreeMap::new();
+        for &index in indexes.iter().filter(|&&index| is_followed(&all[index])) {
+            versions.entry(all[index].version).or_default().push(index);
+        }
+        let mut decided = Vec::new();
+        for (version, indexes) in versions {
+            let members = Vec::from_iter(indexes.iter().map(|&index| &all[index]));
+            let properties = self.run.properties_of(version);
+            let found = verdicts(&*self.engine.host, &self.run, &members, properties).await?;
+            decided.push((version, Vec::from_iter(indexes.into_iter().zip(found))));
+        }
+        let mut successors = Vec::new();
+        for (index, verdict) in decided.iter().flat_map(|version| &version.1) {
+            if let Verdict::Move(row) = verdict {
+                successors.push(successor(*index, &all[*index], row));
+            }
+        }
+        let mut changes = Changes::at(self.now());
+        if !successors.is_empty() {
+            let people = self.read_newcomers(successors, None, i64::MAX).await?;
+            changes = self.add_members(people).await?;
+            changes.continues_entries = true;
+        }
+        for (version, found) in decided {
+            let journey = self.run.journey(version)?;
+            for (index, verdict) in found {
+                self.apply_verdict(&journey, index, verdict, &mut changes)?;
+            }
+        }
+        if changes.members.is_empty() {
+            return Ok(false);
+        }
+        changes.members.sort_unstable_by_key(|member| member.0);
+        // What a moved or resumed entry waits for can have happened already.
+        let changed = Vec::from_iter(changes.members.iter().map(|member| member.0));
+        self.commit(self.run.clone(), changes).await?;
+        self.events.woken.extend(changed);
+        Ok(true)
+    }
+
+    fn apply_verdict(
+        &self,
+        journey: &Journey<'_>,
+        index: usize,
+        verdict: Verdict,
+        changes: &mut Changes,
+    ) -> Result<()> {
+        let old = &self.roster.members()[index];
+        let mut member = old.clone();
+        match verdict {
+            Verdict::End(reason) => changes.exit((index, member), reason),
+            Verdict::Move(_) => {
+                member.tie.hash = MOVED;
+                changes.exit((index, member), reason::ROW_MOVED);
+            }
+            Verdict::Suspend if old.tie.suspension().is_none() => {
+                member.tie.set_suspension(Some(old.phase));
+                member.phase = Phase::Waiting(changes.time + SUSPENSION);
+                changes.members.push((index, member));
+            }
+            Verdict::Suspend if old.phase <= Phase::Waiting(changes.time) => {
+                changes.exit((index, member), reason::ROW_UNDONE);
+            }
+            Verdict::Suspend | Verdict::Continue(None) => {}
+            Verdict::Continue(Some(row)) => {
+                self.refresh(journey, &mut member, row.properties)?;
+                if member.event != old.event || member.tie != old.tie {
+                    changes.members.push((index, member));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives a member the dates that it waits for, or resumes it with all values of its new row.
+    fn refresh(
+        &self,
+        journey: &Journey<'_>,
+        member: &mut Member,
+        mut values: Vec<Value>,
+    ) -> Result<()> {
+        let before = member.event.properties(journey.properties);
+        if let Some(phase) = member.tie.suspension() {
+            member.phase = phase;
+            member.tie.set_suspension(None);
+        } else {
+            let dates = Vec::from_iter(
+                journey
+                    .nodes
+                    .iter()
+                    .filter_map(|one| one.step.date_column()),
+            );
+            let named = journey.properties.iter().zip(&mut values);
+            for (name, value) in named.filter(|one| !dates.contains(one.0)) {
+                let stored = before.iter().find(|one| one.0 == *name);
+                *value = stored.map_or(Value::Null, |one| one.1.clone());
+            }
+        }
+        member.event.set_properties(&values);
+        let step = journey.node(member.step())?.step;
+        if let (Some(wait), Phase::Waiting(_)) = (&step.wait_until, member.phase) {
+            let date = wait.date_in(&member.event.properties(journey.properties));
+            if date != wait.date_in(&before) {
+                let now = self.now();
+                let due = date.and_then(|date| due_time(wait, &date, now, self.engine.host.zone()));
+                member.phase = Phase::Waiting(due.unwrap_or(now).max(now));
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes the rows that have had their entry, as those of an undone load that is repeated.
+    /// Their entries resume.
+    pub(super) async fn omit_known_rows(&mut self, rows: Vec<EventRow>) -> Result<Vec<EventRow>> {
+        let hashes = Vec::from_iter(rows.iter().map(|row| Tie::of(&*self.engine.host, row).hash));
+        let mut known = self.known_rows(&hashes).await?;
+        let mut changes = Changes::at(self.now());
+        let mut resumed = BTreeSet::new();
+        let mut new = Vec::new();
+        for (row, hash) in rows.into_iter().zip(hashes) {
+            let Some(index) = known.entry_of(&row, hash) else {
+                new.push(row);
+                continue;
+            };
+            let mut member = self.roster.members()[index].clone();
+            let is_change = row.origin.as_ref().is_some_and(|origin| origin.is_change);
+            let may_return = self
+                .run
+                .spec
+                .allows_reentry(changes.time - member.entered_at);
+            if is_change && may_return && row.earliest > member.event.time() {
+                new.push(row);
+            } else if is_followed(&member) && resumed.insert(index) {
+                // The undo may have gone unnoticed. Resuming reads the corrected values.
+                if let Some(own) = &mut member.tie.row {
+                    own.arrival = row.arrival;
+                    own.suspended.get_or_insert(member.phase);
+                }
+                member.phase = Phase::Waiting(changes.time + SUSPENSION);
+                changes.members.push((index, member));
+            }
+        }
+        if !resumed.is_empty() {
+            self.commit(self.run.clone(), changes).await?;
+        }
+        for window in Vec::from_iter(resumed).chunks(WINDOW) {
+            self.follow_rows(window).await?;
+        }
+        Ok(new)
+    }
+
+    async fn known_rows(&self, hashes: &[u64]) -> Result<KnownRows> {
+        let members = self.roster.members();
+        let distinct = HashSet::<u64>::from_iter(hashes.iter().copied()).into_iter();
+        let indexes = Vec::from_iter(distinct.flat_map(|hash| self.roster.members_of_row(hash)));
+        let mut known = KnownRows::default();
+        for window in indexes.chunks(WINDOW) {
+            let oneids = Vec::from_iter(window.iter().map(|&index| members[index].oneid));
+            for (&index, person) in window
+                .iter()
+                .zip(self.engine.host.survivors(&oneids).await?)
+            {
+                let hash = members[index].tie.hash;
+                known.last.insert(hash, index);
+                if let Some(person) = person {
+                    known.by_person.insert((hash, person), index);
+                } else {
+                    known.orphans.entry(hash).or_default().push_back(index);
+                }
+            }
+        }
+        Ok(known)
+    }
+}
+
+/// Members by the hash of their row.
+#[derive(Default)]
+struct KnownRows {
+    last: HashMap<u64, usize>,
+    by_person: HashMap<(u64, OneId), usize>,
+    /// Those whose person is gone. After an undo, the same load makes a person with a new OneID.
+    orphans: HashMap<u64, VecDeque<usize>>,
+}
+
+impl KnownRows {
+    fn entry_of(&mut self, row: &EventRow, hash: u64) -> Option<usize> {
+        if row.origin.as_ref()?.is_table_wide {
+            return self.last.get(&hash).copied();
+        }
+        let own = self.by_person.get(&(hash, row.oneid)).copied();
+        let index = own.or_else(|| self.orphans.get_mut(&hash)?.pop_front())?;
+        self.by_person.insert((hash, row.oneid), index);
+        Some(index)
+    }
+}
+
+/// The person who has a member's row now. The old values can describe the former person.
+fn successor(index: usize, member: &Member, row: &CurrentRow) -> Newcomer {
+    let mut event = member.event.clone();
+    event.set_messages(&[]);
+    event.set_properties(&row.properties);
+    Newcomer {
+        event,
+        tie: member.tie.clone(),
+        continues: Some(index),
+        ..Newcomer::of(row.oneid)
+    }
+}

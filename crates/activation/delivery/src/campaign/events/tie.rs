@@ -1,0 +1,219 @@
+//! `Tie`: what a member keeps of its row, and what the row's present state means for the entry.
+
+use std::collections::HashMap;
+
+use futures::TryStreamExt;
+use serde::{Deserialize, Serialize};
+use tagma_core::{catalog::BUSINESS_EVENTS_LEVEL, known_bug};
+
+use super::queries::{reads_start_table, start_query};
+use crate::{
+    CurrentRow, EventQuery, EventRow, Host, Result, RowKey, RowState, TiedRow,
+    campaign::state::{Member, Phase, Run},
+    reason,
+};
+
+/// The hash of a member whose row has gone to another person.
+pub(super) const MOVED: u64 = u64::MAX;
+
+/// The row of an entry. The default means that it has none.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::campaign) struct Tie {
+    /// Recognizes the row in a later load, under any person. 0: nothing does.
+    pub(in crate::campaign) hash: u64,
+    /// Dropped together with the event's properties.
+    pub(in crate::campaign) row: Option<Box<FollowedRow>>,
+}
+
+/// What finds the row of an unfinished entry.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::campaign) struct FollowedRow {
+    key: RowKey,
+    pub(super) arrival: i64,
+    /// The hash of [`crate::RowOrigin::line`].
+    line: u64,
+    /// While its load is undone: the phase in which the entry resumes.
+    pub(super) suspended: Option<Phase>,
+}
+
+/// What its row means for an entry now.
+#[derive(Debug, Clone)]
+pub(super) enum Verdict {
+    /// It continues, with the row if that is known.
+    Continue(Option<CurrentRow>),
+    /// It belongs to the person of this row.
+    Move(CurrentRow),
+    Suspend,
+    /// It ends for this reason.
+    End(&'static str),
+}
+
+fn hash(host: &dyn Host, text: &str) -> u64 {
+    let hash = host.keyed_hash("campaign entry row", text.as_bytes());
+    u64::from_le_bytes(std::array::from_fn(|index| hash[index]))
+}
+
+impl Tie {
+    pub(super) fn of(host: &dyn Host, row: &EventRow) -> Self {
+        let origin = row.origin.as_ref();
+        let Some(origin) = origin.filter(|_| host.feature_level() >= BUSINESS_EVENTS_LEVEL) else {
+            return Self::default();
+        };
+        let RowKey { source, values } = &origin.key;
+        let name = format!("{source},{},{}", values.join(","), row.key.to_text());
+        let followed = FollowedRow {
+            key: origin.key.clone(),
+            arrival: row.arrival,
+            line: hash(host, &origin.line),
+            suspended: None,
+        };
+        let hash = if origin.is_table_wide {
+            hash(host, &name)
+        } else if row.earliest == row.time || !origin.line.is_empty() {
+            // People can share this hash, so it identifies a row only together with its person,
+            // or if that person is gone.
+            hash(host, &format!("{name},{}", row.earliest))
+        } else {
+            0
+        };
+        Self {
+            hash,
+            row: Some(Box::new(followed)),
+        }
+    }
+
+    pub(in crate::campaign) fn has_moved(&self) -> bool {
+        self.hash == MOVED
+    }
+
+    /// The phase in which the entry resumes, if it is suspended.
+    pub(in crate::campaign) fn suspension(&self) -> Option<Phase> {
+        self.row.as_ref()?.suspended
+    }
+
+    pub(super) fn set_suspension(&mut self, phase: Option<Phase>) {
+        if let Some(row) = &mut self.row {
+            row.suspended = phase;
+        }
+    }
+}
+
+impl Member {
+    /// Takes the place in the journey of a member whose row this one has now.
+    pub(in crate::campaign) fn continue_from(&mut self, other: &Self) {
+        self.entered_at = other.entered_at;
+        self.version = other.version;
+        self.path = other.path;
+        self.step = other.step;
+        self.phase = other.tie.suspension().unwrap_or(other.phase);
+        self.tie.set_suspension(None);
+    }
+}
+
+impl Verdict {
+    /// The reason for which a queued message must not leave.
+    pub(super) fn veto(&self) -> Option<&'static str> {
+        match self {
+            Self::Continue(_) => None,
+            Self::Move(_) => Some(reason::ROW_MOVED),
+            Self::Suspend => Some(reason::ROW_UNDONE),
+            Self::End(reason) => Some(reason),
+        }
+    }
+}
+
+/// Reads the rows of `members`, with the columns `properties`.
+pub(super) async fn verdicts(
+    host: &dyn Host,
+    run: &Run,
+    members: &[&Member],
+    properties: &[String],
+) -> Result<Vec<Verdict>> {
+    let mut verdicts = vec![Verdict::Continue(None); members.len()];
+    let slots = Vec::from_iter((0..members.len()).filter(|&slot| members[slot].tie.row.is_some()));
+    let Some(mut query) = start_query(&run.spec).filter(|_| !slots.is_empty()) else {
+        return Ok(verdicts);
+    };
+    query.conditions.clear();
+    query.properties = properties.to_vec();
+    let people = Vec::from_iter(slots.iter().map(|&slot| members[slot].oneid));
+    let mut rows = Vec::new();
+    for (&slot, mut oneids) in slots.iter().zip(host.aliases(&people).await?) {
+        oneids.push(members[slot].oneid);
+        rows.extend(members[slot].tie.row.as_ref().map(|row| TiedRow {
+            key: row.key.clone(),
+            arrival: row.arrival,
+            time: members[slot].since(),
+            oneids,
+        }));
+    }
+    let states = host.row_states(&run.author, &query, &rows).await?;
+    // A merge during the query must not look like a move.
+    let aliases = host.aliases(&people).await?;
+    for ((slot, state), aliases) in slots.into_iter().zip(states).zip(aliases) {
+        let is_own = |oneid| oneid == members[slot].oneid || aliases.contains(&oneid);
+        verdicts[slot] = match state {
+            RowState::Present(row) if is_own(row.oneid) => Verdict::Continue(Some(row)),
+            RowState::Present(row) => Verdict::Move(row),
+            RowState::Undone => Verdict::Suspend,
+            RowState::Unknown if members[slot].tie.suspension().is_some() => Verdict::Suspend,
+            RowState::Unknown => continue,
+            _ if known_bug("bug.entries_ignore_their_rows") => continue,
+            RowState::Cancelled => Verdict::End(reason::ROW_CANCELLED),
+            RowState::Deleted => Verdict::End(reason::ROW_DELETED),
+        };
+    }
+    end_at_goal(host, run, members, &mut verdicts).await?;
+    Ok(verdicts)
+}
+
+/// Ends the entries whose own row has gone on to match the goal. That can precede the entry, as
+/// when an order is placed and paid within one batch.
+async fn end_at_goal(
+    host: &dyn Host,
+    run: &Run,
+    members: &[&Member],
+    verdicts: &mut [Verdict],
+) -> Result<()> {
+    let catalog = host.node().catalog();
+    let goal = run.spec.goal.as_ref();
+    let Some(goal) = goal.filter(|goal| reads_start_table(&catalog, &run.spec, &goal.table)) else {
+        return Ok(());
+    };
+    // By person and line: the slot, and the arrival and the time that a change must exceed.
+    let mut changed = HashMap::new();
+    for (slot, member) in members.iter().enumerate() {
+        if let (Verdict::Continue(Some(now)), Some(row)) = (&verdicts[slot], &member.tie.row)
+            && now.arrival != row.arrival
+        {
+            let time = member.since() - i64::from(!now.matches);
+            changed.insert((now.oneid, row.line), (slot, row.arrival, time));
+        }
+    }
+    let mut people = Vec::from_iter(changed.keys().map(|key| key.0));
+    people.sort_unstable();
+    people.dedup();
+    if people.is_empty() {
+        return Ok(());
+    }
+    let query = EventQuery {
+        table: goal.table.clone(),
+        filter: goal.filter.clone(),
+        since: changed.values().map(|one| one.2).min(),
+        ..EventQuery::default()
+    };
+    let mut pages = host.events(&run.author, &query, Some(&people)).await?;
+    while let Some(rows) = pages.try_next().await? {
+        for row in rows {
+            let origin = row.origin.filter(|origin| origin.is_change);
+            let own = origin.and_then(|origin| changed.get(&(row.oneid, hash(host, &origin.line))));
+            if let Some(&(slot, arrival, time)) = own
+                && row.arrival != arrival
+                && row.time > time
+            {
+                verdicts[slot] = Verdict::End(reason::GOAL);
+            }
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,65 @@
+//! Applies refusals and pauses to what has already left: synced sets, and tasks that await staff.
+
+use tagma_core::time::MICROS_PER_SECOND;
+
+use super::data_version;
+use crate::{Engine, Result, channel::CONSENT_PREFIX};
+
+/// The refusals of this period share one search.
+const BATCH_DELAY: i64 = 10 * MICROS_PER_SECOND;
+
+/// The delay after an error that a user must fix. Services ban callers that repeat a wrong secret.
+const PERMANENT_ERROR_DELAY: i64 = 600 * MICROS_PER_SECOND;
+
+/// Which refusals this term has applied.
+#[derive(Default)]
+pub(crate) struct RefusalWatch {
+    applied: Vec<u64>,
+    due: Option<i64>,
+    next_recall: i64,
+}
+
+impl RefusalWatch {
+    pub(crate) async fn advance(&mut self, engine: &Engine) -> Result<()> {
+        let host = &*engine.host;
+        if host.now() >= self.next_recall {
+            let result = engine.recall_paused_tasks().await;
+            self.next_recall = host.now()
+                + match &result {
+                    Err(error) if error.is_permanent() => PERMANENT_ERROR_DELAY,
+                    _ => BATCH_DELAY,
+                };
+            return self.apply_refusals(engine).await.and(result);
+        }
+        self.apply_refusals(engine).await
+    }
+
+    async fn apply_refusals(&mut self, engine: &Engine) -> Result<()> {
+        let host = &*engine.host;
+        let mut version = data_version(host);
+        version.extend(
+            host.records(CONSENT_PREFIX)
+                .iter()
+                .map(|(_, record)| record.revision.0),
+        );
+        version.extend(host.unpurged_erasure().map(|index| index.0));
+        if version != self.applied {
+            self.due.get_or_insert(host.now() + BATCH_DELAY);
+        }
+        if self.due.is_none_or(|due| host.now() < due) {
+            return Ok(());
+        }
+        // A failure in one place does not keep the others from being searched.
+        let mut result = engine.reissue_refused_tasks().await;
+        for set in engine.set_names() {
+            result = result.and(engine.find_refusing_members(&set).await);
+        }
+        self.applied = version;
+        self.due = match &result {
+            Ok(()) => None,
+            Err(error) if error.is_permanent() => Some(host.now() + PERMANENT_ERROR_DELAY),
+            Err(_) => Some(host.now() + BATCH_DELAY),
+        };
+        result
+    }
+}

@@ -1,0 +1,96 @@
+//! The global control group: a random share of all people, who get no marketing.
+//!
+//! A hash of the current OneID decides, so the group is not stored, and new people join it too.
+
+use serde::{Deserialize, Serialize};
+use tagma_core::{
+    OneId,
+    catalog::{BUSINESS_EVENTS_LEVEL, Expected},
+    message,
+};
+
+use crate::{
+    Engine, Error, Result,
+    campaign::{CampaignSpec, Step},
+    codec, is_held_out,
+    spec::DeliverySpec,
+};
+
+const KEY: &str = "control-group";
+
+/// One draw of the control group.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ControlGroup {
+    /// Its share of all people.
+    pub percent: f64,
+    /// When it was drawn.
+    pub started_at: i64,
+    salt: String,
+}
+
+impl ControlGroup {
+    pub(crate) fn contains(&self, person: OneId) -> bool {
+        is_held_out(&self.salt, person, self.percent)
+    }
+}
+
+impl Engine {
+    pub(crate) fn control_group(&self) -> Result<Option<ControlGroup>> {
+        self.host
+            .record(KEY)
+            .as_ref()
+            .map(codec::from_record)
+            .transpose()
+    }
+
+    /// The group that must not get a message: none for service messages and for alerts to staff.
+    pub(crate) fn control_group_for(
+        &self,
+        spec: &DeliverySpec,
+        is_alert: bool,
+    ) -> Result<Option<ControlGroup>> {
+        Ok(self.control_group()?.filter(|_| !is_alert && !spec.service))
+    }
+
+    /// The group for whom a step assigns no task. A campaign with an alert or a service message
+    /// looks after people, so its tasks are not marketing.
+    pub(crate) fn control_group_for_step(
+        &self,
+        spec: &CampaignSpec,
+        step: &Step,
+    ) -> Result<Option<ControlGroup>> {
+        let has_alert = spec.steps.iter().any(|one| one.alert.is_some());
+        if step.task.is_none() || has_alert || spec.has_service_messages() {
+            return Ok(None);
+        }
+        self.control_group()
+    }
+
+    /// Draws a new group unless the current one has this size. 0 ends it.
+    #[tagma_macros::boxed]
+    pub async fn set_control_group(&self, percent: f64) -> Result<()> {
+        if !(0.0..=50.0).contains(&percent) {
+            return Err(Error::invalid(message!(
+                "control_group_size",
+                "the control group must be from 0 to 50 percent of all people"
+            )));
+        }
+        self.require_level(BUSINESS_EVENTS_LEVEL, "a control group")?;
+        let _serial = self.changing.lock().await;
+        if self.control_group()?.map_or(0.0, |group| group.percent) == percent {
+            return Ok(());
+        }
+        let change = if percent > 0.0 {
+            let started_at = self.host.now();
+            let group = ControlGroup {
+                percent,
+                started_at,
+                salt: format!("{KEY}/{started_at}"),
+            };
+            codec::put_record(KEY.to_owned(), Expected::Any, &group, Vec::new())
+        } else {
+            codec::delete_record(KEY.to_owned(), Expected::Any)
+        };
+        self.host.commit(vec![change]).await.map(drop)
+    }
+}

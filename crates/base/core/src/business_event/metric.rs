@@ -1,0 +1,230 @@
+//! Metrics as the catalog stores them, and those that every event has built in.
+
+use std::{collections::BTreeMap, fmt};
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    columns::{AMOUNT, IS_REFUND, NET_AMOUNT, REFUND},
+    definition::{BusinessEvent, EventKind},
+    expansion::{EventRead, Lines},
+    expression::fixed_name,
+    view::bilingual,
+};
+use crate::{
+    schema::{InvalidName, Name},
+    segment::{ArithmeticOp, ColumnRef, Scalar},
+};
+
+/// The name of a metric: `cat_food_sales`, or `purchase.sales` for a built-in one.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct MetricRef {
+    /// The event of a built-in metric.
+    pub event: Option<Name>,
+    /// The metric.
+    pub name: Name,
+}
+
+impl MetricRef {
+    /// Parses `NAME` or `EVENT.NAME`.
+    ///
+    /// # Errors
+    /// If a part is not a name.
+    pub fn parse(text: &str) -> Result<Self, InvalidName> {
+        let parts = text.split_once('.');
+        Ok(Self {
+            event: parts.map(|(event, _)| Name::new(event)).transpose()?,
+            name: Name::new(parts.map_or(text, |(_, name)| name))?,
+        })
+    }
+}
+
+impl From<&ColumnRef> for MetricRef {
+    fn from(column: &ColumnRef) -> Self {
+        Self {
+            event: column.table.clone(),
+            name: column.name.clone(),
+        }
+    }
+}
+
+impl fmt::Display for MetricRef {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.event {
+            Some(event) => write!(f, "{event}.{}", self.name),
+            None => write!(f, "{}", self.name),
+        }
+    }
+}
+
+/// A named number over business events.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Metric {
+    /// Its name.
+    pub name: Name,
+    /// How it is computed.
+    pub definition: MetricDefinition,
+    /// `None`: money for a sum of amounts, and otherwise a number.
+    pub format: Option<MetricFormat>,
+    /// Display names by language code.
+    pub display: BTreeMap<String, String>,
+    /// What it means.
+    pub description: Option<String>,
+    /// Who is responsible for it.
+    pub owner: Option<String>,
+}
+
+/// How a metric is computed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum MetricDefinition {
+    /// From the lines of one event.
+    Measure(EventMeasure),
+    /// By arithmetic on other metrics, which appear as columns.
+    Formula(Scalar),
+}
+
+/// An aggregate of the lines of one event.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct EventMeasure {
+    /// The event.
+    pub event: Name,
+    /// What is counted or added.
+    pub aggregate: EventAggregate,
+    /// A condition on the columns of the event's view.
+    pub filter: Option<Scalar>,
+}
+
+/// What a measure counts or adds. Without any line, each is 0.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum EventAggregate {
+    /// The number of occurrences.
+    Occurrences,
+    /// The number of people.
+    People {
+        /// The occurrences that a person needs, from 1.
+        at_least: u32,
+    },
+    /// The sum of a column, including refund lines.
+    Sum(Name),
+    /// The number of distinct values of a column, NULL excepted.
+    Distinct(Name),
+}
+
+/// How the value of a metric is displayed.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum MetricFormat {
+    /// As it is.
+    #[default]
+    Number,
+    /// As an amount of money.
+    Money,
+    /// 0.25 as 25%.
+    Percent,
+}
+
+impl MetricFormat {
+    /// Every format.
+    pub const ALL: [Self; 3] = [Self::Number, Self::Money, Self::Percent];
+
+    /// The name in documents.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Number => "number",
+            Self::Money => "money",
+            Self::Percent => "percent",
+        }
+    }
+}
+
+impl EventMeasure {
+    /// The columns and lines that it needs. Refund lines are never occurrences, so only a sum, or a
+    /// distinct count that names `is_refund`, reads them.
+    pub fn read(&self) -> EventRead {
+        let mut read = EventRead::new(&[], Lines::Counted);
+        let tested = self.filter.iter().flat_map(Scalar::columns);
+        read.columns.extend(tested.map(|one| one.name.clone()));
+        if let EventAggregate::Sum(name) | EventAggregate::Distinct(name) = &self.aggregate {
+            read.columns.insert(name.clone());
+        }
+        let reads_refunds = match &self.aggregate {
+            // `amount` is NULL on refund lines.
+            EventAggregate::Sum(name) => name.as_str() != AMOUNT,
+            EventAggregate::Distinct(_) => read.columns.contains(IS_REFUND),
+            EventAggregate::Occurrences | EventAggregate::People { .. } => false,
+        };
+        if reads_refunds {
+            read.lines = Lines::WithRefunds;
+        }
+        read
+    }
+}
+
+impl BusinessEvent {
+    /// The names of its built-in metrics, in the order in which to offer them.
+    pub fn metrics(&self) -> Vec<MetricRef> {
+        let metrics = self.built_in_metrics().into_iter();
+        Vec::from_iter(metrics.map(|metric| MetricRef {
+            event: Some(self.name.clone()),
+            name: metric.name,
+        }))
+    }
+
+    pub(super) fn built_in_metrics(&self) -> Vec<Metric> {
+        use MetricFormat::{Money, Number, Percent};
+        let measure = |aggregate| {
+            MetricDefinition::Measure(EventMeasure {
+                event: self.name.clone(),
+                aggregate,
+                filter: None,
+            })
+        };
+        let sum = |column: &str| measure(EventAggregate::Sum(fixed_name(column)));
+        let people = |at_least| measure(EventAggregate::People { at_least });
+        let count = || measure(EventAggregate::Occurrences);
+        let operand = |name: &str| {
+            Box::new(Scalar::Column(ColumnRef {
+                table: Some(self.name.clone()),
+                name: fixed_name(name),
+            }))
+        };
+        let ratio = |left: &str, right: &str| {
+            MetricDefinition::Formula(Scalar::Arithmetic {
+                op: ArithmeticOp::Div,
+                left: operand(left),
+                right: operand(right),
+            })
+        };
+        let mut metrics = Vec::new();
+        let mut add = |name: &str, english: &str, chinese: &str, format, definition| {
+            if format != Money || self.has_amount() {
+                metrics.push(Metric {
+                    name: fixed_name(name),
+                    definition,
+                    format: Some(format),
+                    display: bilingual(english, chinese),
+                    description: None,
+                    owner: None,
+                });
+            }
+        };
+        if self.kind == EventKind::Purchase {
+            add("sales", "Sales", "销售额", Money, sum(AMOUNT));
+            add("net_sales", "Net sales", "净销售额", Money, sum(NET_AMOUNT));
+            add("refunds", "Refunds", "退款额", Money, sum(REFUND));
+            add("orders", "Orders", "订单数", Number, count());
+            add("buyers", "Buyers", "购买人数", Number, people(1));
+            let average = ratio("sales", "orders");
+            add("average_order", "Average order", "客单价", Money, average);
+            let repeat = people(2);
+            add("repeat_buyers", "Repeat buyers", "复购人数", Number, repeat);
+            let rate = ratio("repeat_buyers", "buyers");
+            add("repeat_rate", "Repeat rate", "复购率", Percent, rate);
+        }
+        add("count", "Count", "次数", Number, count());
+        add("people", "People", "人数", Number, people(1));
+        metrics
+    }
+}

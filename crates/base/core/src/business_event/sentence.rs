@@ -1,0 +1,181 @@
+//! The definition of an event or a metric as one translatable sentence.
+
+use super::{
+    columns::{AMOUNT, NET_AMOUNT, REFUND},
+    definition::{BusinessEvent, EventKind, EventSource, Refunds},
+    metric::{EventAggregate, EventMeasure},
+    resolved_metric::{Formula, ResolvedMetric},
+};
+use crate::{
+    Message, message,
+    schema::Name,
+    segment::{ArithmeticOp, Scalar},
+};
+
+impl BusinessEvent {
+    /// Which rows count, what an occurrence is, and where amounts and refunds come from.
+    pub fn describe(&self) -> Message {
+        message!(
+            "event_sentence",
+            "Counts {sources}.",
+            sources = self.source_phrases()
+        )
+    }
+
+    fn source_phrases(&self) -> Message {
+        Message::join(
+            &Vec::from_iter(self.sources.iter().map(source_phrase)),
+            "; ",
+        )
+    }
+}
+
+fn filtered(rows: Message, filter: Option<&Scalar>) -> Message {
+    match filter {
+        Some(condition) => message!(
+            "event_phrase_where",
+            "{rows} where {condition}",
+            rows,
+            condition
+        ),
+        None => rows,
+    }
+}
+
+fn source_phrase(source: &EventSource) -> Message {
+    let rows = message!(
+        "event_phrase_rows",
+        "rows of `{table}`",
+        table = source.table
+    );
+    let mut rows = filtered(rows, source.filter.as_ref());
+    if let Some(status) = &source.status {
+        let counted = status.of(source.counted_classes()).into_iter();
+        let mut counted = Vec::from_iter(counted.map(|one| one.unwrap_or("NULL")));
+        if counted.is_empty() {
+            counted.push("—");
+        }
+        rows = message!(
+            "event_phrase_status",
+            "{rows} with the status {statuses}",
+            rows,
+            statuses = counted.join(" / ")
+        );
+    }
+    if !source.occurrence.is_empty() {
+        let key = Vec::from_iter(source.occurrence.iter().map(Name::as_str)).join(" + ");
+        rows = message!("event_phrase_key", "{rows}, once per `{key}`", rows, key);
+    }
+    if let Some(amount) = &source.amount {
+        rows = message!(
+            "event_phrase_amount",
+            "{rows}, with the amount `{amount}`",
+            rows,
+            amount
+        );
+    }
+    match &source.refunds {
+        None => rows,
+        Some(Refunds::Column(refund)) => message!(
+            "event_phrase_refund_column",
+            "{rows} and the refund `{refund}`, dated at the purchase",
+            rows,
+            refund
+        ),
+        Some(Refunds::Where(condition)) => message!(
+            "event_phrase_refund_rows",
+            "{rows} and refunds where {condition}, at their own time",
+            rows,
+            condition
+        ),
+        Some(Refunds::Table(refunds)) => message!(
+            "event_phrase_refund_table",
+            "{rows} and refunds from `{table}`, at their own time",
+            rows,
+            table = refunds.table
+        ),
+    }
+}
+
+impl ResolvedMetric {
+    /// How it is computed, and from which rows.
+    pub fn describe(&self) -> Message {
+        let events = self.events.values();
+        let sources = events.map(|event| self.of_event(event.source_phrases(), &event.name));
+        message!(
+            "metric_sentence",
+            "Equals {value}, counting {sources}.",
+            value = self.formula_phrase(&self.formula),
+            sources = Message::join(&Vec::from_iter(sources), "; ")
+        )
+    }
+
+    /// Names the event if the metric has several.
+    fn of_event(&self, value: Message, event: &Name) -> Message {
+        if self.events.len() == 1 {
+            return value;
+        }
+        message!("metric_phrase_event", "{value} (`{event}`)", value, event)
+    }
+
+    fn formula_phrase(&self, formula: &Formula) -> Message {
+        let operand = |operand: &Formula| {
+            let value = self.formula_phrase(operand);
+            match operand {
+                Formula::Number(_) => value,
+                Formula::Measure(position) if self.measures[*position].filter.is_none() => value,
+                _ => message!("metric_phrase_group", "({value})", value),
+            }
+        };
+        match formula {
+            Formula::Measure(position) => self.measure_phrase(&self.measures[*position]),
+            Formula::Number(number) => Scalar::Literal(number.clone()).to_string().into(),
+            Formula::Arithmetic(op, left, right) => {
+                let sign = match op {
+                    ArithmeticOp::Add => "+",
+                    ArithmeticOp::Sub => "−",
+                    ArithmeticOp::Mul => "×",
+                    ArithmeticOp::Div => "÷",
+                };
+                message!(
+                    "metric_phrase_arithmetic",
+                    "{left} {sign} {right}",
+                    left = operand(left),
+                    sign,
+                    right = operand(right)
+                )
+            }
+        }
+    }
+
+    fn measure_phrase(&self, measure: &EventMeasure) -> Message {
+        let event = self.events.get(&measure.event);
+        let unit = match event.map(|event| event.kind) {
+            Some(EventKind::Purchase) => message!("metric_phrase_orders", "orders"),
+            _ => message!("metric_phrase_occurrences", "occurrences"),
+        };
+        let value = match &measure.aggregate {
+            EventAggregate::Occurrences => {
+                message!("metric_phrase_count", "the number of {unit}", unit)
+            }
+            EventAggregate::People { at_least } => message!(
+                "metric_phrase_people",
+                "the people with {count} or more {unit}",
+                count = at_least,
+                unit
+            ),
+            EventAggregate::Distinct(column) => message!(
+                "metric_phrase_distinct",
+                "the number of distinct values of `{column}`",
+                column
+            ),
+            EventAggregate::Sum(column) => match column.as_str() {
+                AMOUNT => message!("metric_phrase_paid", "the amount before refunds"),
+                REFUND => message!("metric_phrase_refunded", "the amount refunded"),
+                NET_AMOUNT => message!("metric_phrase_net", "the amount after refunds"),
+                _ => message!("metric_phrase_sum", "the sum of `{column}`", column),
+            },
+        };
+        self.of_event(filtered(value, measure.filter.as_ref()), &measure.event)
+    }
+}

@@ -1,0 +1,160 @@
+//! Business events and metrics in the catalog: reading them, and the rules for applying them.
+
+use super::{
+    command::ApplyDocuments,
+    history::History,
+    outcome::Refusal,
+    readers::{DefinitionKind, DefinitionRef},
+    state::Catalog,
+};
+use crate::{
+    ErrorKind, LogIndex,
+    business_event::{BusinessEvent, EventView, Metric},
+    message,
+    schema::{Name, TableSchema},
+};
+
+impl Catalog {
+    /// The business event at `index`.
+    pub fn business_event_at(&self, name: &str, index: LogIndex) -> Option<&BusinessEvent> {
+        self.business_events.get(name)?.at(index)
+    }
+
+    /// All business events at `index`, by name.
+    pub fn business_events_at(&self, index: LogIndex) -> Vec<&BusinessEvent> {
+        let events = self.business_events.values();
+        events.filter_map(|history| history.at(index)).collect()
+    }
+
+    /// The version of an event at `index`: the entry that last changed it.
+    pub fn business_event_version(&self, name: &str, index: LogIndex) -> Option<LogIndex> {
+        let mut versions = self.business_events.get(name)?.iter();
+        let (version, event) = versions.rfind(|(from, _)| *from <= index)?;
+        event.map(|_| version)
+    }
+
+    /// The stored metric at `index`.
+    pub fn metric_at(&self, name: &str, index: LogIndex) -> Option<&Metric> {
+        self.metrics.get(name)?.at(index)
+    }
+
+    /// All stored metrics at `index`, by name.
+    pub fn metrics_at(&self, index: LogIndex) -> Vec<&Metric> {
+        let metrics = self.metrics.values();
+        metrics.filter_map(|history| history.at(index)).collect()
+    }
+
+    /// The event that has a view of this name at `index`.
+    pub fn event_view_at(
+        &self,
+        name: &str,
+        index: LogIndex,
+    ) -> Option<(&BusinessEvent, EventView)> {
+        let (event, view) = EventView::split(name);
+        Some((self.business_event_at(event, index)?, view))
+    }
+
+    /// The schema of the table, or of the event's view, that has this name at `index`.
+    pub fn table_or_view_at(&self, name: &str, index: LogIndex) -> Option<TableSchema> {
+        match self.event_view_at(name, index) {
+            Some((event, view)) => event.view_schema(view, &self.event_scope(index)).ok(),
+            None => self.table_at(name, index).cloned(),
+        }
+    }
+
+    /// The schemas of both views of every event at `index`.
+    pub fn event_views_at(&self, index: LogIndex) -> Vec<TableSchema> {
+        let scope = self.event_scope(index);
+        let views = [EventView::Lines, EventView::Occurrences];
+        let events = self.business_events_at(index).into_iter();
+        let schemas = events.flat_map(|event| views.map(|view| event.view_schema(view, &scope)));
+        schemas.flatten().collect()
+    }
+
+    /// The current table or business event that a query means by a name.
+    pub fn relation(&self, name: &Name) -> DefinitionRef {
+        match self.event_view_at(name.as_str(), self.applied) {
+            Some((event, _)) => DefinitionRef::new(DefinitionKind::BusinessEvent, &event.name),
+            None => DefinitionRef::new(DefinitionKind::Table, name),
+        }
+    }
+
+    /// The events and metrics that exist here, and give other results in `after`.
+    pub(super) fn restated_in(&self, after: &Self) -> Vec<DefinitionRef> {
+        let is_changed = |table: &Name| {
+            let table = table.as_str();
+            self.table_at(table, self.applied) != after.table_at(table, after.applied)
+        };
+        let mut restated = Vec::new();
+        for old in self.business_events_at(self.applied) {
+            let new = after.business_event_at(old.name.as_str(), after.applied);
+            if new.is_none_or(|new| new.sources != old.sources)
+                || old.tables().into_iter().any(is_changed)
+            {
+                restated.push(DefinitionRef::new(DefinitionKind::BusinessEvent, &old.name));
+            }
+        }
+        for old in self.metrics_at(self.applied) {
+            let new = after.metric_at(old.name.as_str(), after.applied);
+            if new.is_none_or(|new| new.definition != old.definition) {
+                restated.push(DefinitionRef::new(DefinitionKind::Metric, &old.name));
+            }
+        }
+        restated
+    }
+
+    /// Rejects documents that were validated against an earlier event or metric.
+    pub(super) fn refuse_events_changed_since(
+        &self,
+        checked: Option<LogIndex>,
+    ) -> Result<(), Refusal> {
+        let events = self.business_events.values().filter_map(last_index);
+        let mut changes = events.chain(self.metrics.values().filter_map(last_index));
+        if checked.is_none_or(|checked| changes.all(|index| index <= checked)) {
+            return Ok(());
+        }
+        let message = message!(
+            "definitions_changed",
+            "a business event or metric changed while these documents were being validated: apply \
+             them again"
+        );
+        Err(Refusal::new(ErrorKind::Conflict, message))
+    }
+
+    /// Checks the events at `index` against the names and the owners of tables.
+    pub(super) fn check_event_tables(&self, index: LogIndex) -> Result<(), Refusal> {
+        // Access to these tables depends on more than the labels of their columns.
+        let is_built_in = |name: &&Name| {
+            let table = self.table_at(name.as_str(), index);
+            self.outcomes_table.as_ref() == Some(*name) || table.is_some_and(TableSchema::is_manual)
+        };
+        for event in self.business_events_at(index) {
+            let named = event.check_name(&self.event_scope(index));
+            named.map_err(|message| Refusal::new(ErrorKind::Invalid, message))?;
+            if let Some(table) = event.tables().into_iter().find(is_built_in) {
+                let message = message!(
+                    "event_reads_built_in",
+                    "a business event cannot read the built-in table `{table}`: query it directly",
+                    table
+                );
+                return Err(Refusal::new(ErrorKind::Invalid, message));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn last_index<T: Clone>(history: &History<T>) -> Option<LogIndex> {
+    history.iter().next_back().map(|(index, _)| index)
+}
+
+impl ApplyDocuments {
+    /// Whether they define or remove a business event or a metric.
+    pub fn has_events_or_metrics(&self) -> bool {
+        let kinds = [DefinitionKind::BusinessEvent, DefinitionKind::Metric];
+        let mut removed = self.removed.iter();
+        !self.business_events.is_empty()
+            || !self.metrics.is_empty()
+            || removed.any(|gone| kinds.contains(&gone.kind))
+    }
+}

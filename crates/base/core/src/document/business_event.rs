@@ -1,0 +1,272 @@
+//! `business_event:` documents, read and written.
+
+use std::collections::BTreeMap;
+
+use super::{
+    fields::Fields,
+    key_values::{Definition, Said, said_by_keys},
+    node::Node,
+    write::{Keys, ToDocument, list, map},
+};
+use crate::{
+    business_event::{
+        BusinessEvent, EventKind, EventSource, Refunds, StatusClass, Statuses, parse_expression,
+    },
+    message,
+    schema::Name,
+    segment::{Join, Scalar},
+};
+
+/// Each source is a scan in every query of the event.
+const SOURCES_MAX: usize = 16;
+const LOOKUPS_MAX: usize = 8;
+const STATUSES_MAX: usize = 1_000;
+
+const REFUNDS_HINT: &str =
+    "for example {column: returned}, {where: paid < 0} or {table: refunds, amount: total}";
+
+/// Reads the document. Faults are noted in `fields`.
+pub(super) fn business_event(fields: &mut Fields<'_>) -> Option<BusinessEvent> {
+    let name = fields.required_name("business_event");
+    let kind = fields.choice("kind", &EventKind::ALL.map(|kind| (kind.name(), kind)));
+    let confirmed = fields.flag("confirmed").is_none_or(|(flag, _)| flag);
+    let display = fields.display();
+    let owner = fields.words("owner");
+    let description = fields.words("description");
+    fields.require("sources");
+    let hint = "for example [{table: orders, amount: paid}]";
+    let sources = fields.records("sources", ("source", hint), source);
+    at_most(fields, "sources", sources.len(), SOURCES_MAX);
+    Some(BusinessEvent {
+        name: name?,
+        kind: kind.unwrap_or_default(),
+        confirmed,
+        sources,
+        display,
+        description,
+        owner,
+    })
+}
+
+fn at_most(fields: &mut Fields<'_>, key: &str, count: usize, limit: usize) {
+    if count > limit {
+        let problem = message!(
+            "event_list_too_long",
+            "`{key}` can list at most {limit} items",
+            key,
+            limit
+        );
+        fields.fault(fields.first_line(), problem, "");
+    }
+}
+
+fn source(fields: &mut Fields<'_>) -> Option<EventSource> {
+    let name = fields.optional_name("name");
+    if fields.has("refunds") {
+        fields.require("amount");
+    }
+    let refunds = fields.record("refunds", REFUNDS_HINT, refunds);
+    let mut source = table_lines(fields)?;
+    source.refunds = refunds;
+    if let Some((name, _)) = name {
+        source.name = name;
+    }
+    Some(source)
+}
+
+/// The keys that a source and a refund table share.
+fn table_lines(fields: &mut Fields<'_>) -> Option<EventSource> {
+    let table = fields.required_name("table");
+    let filter = expression(fields, "where");
+    let time = fields.optional_name("time").map(|(name, _)| name);
+    let key = fields.one_or_more("occurrence").into_iter();
+    let occurrence = Vec::from_iter(key.filter_map(|(text, line)| fields.name(&text, line)));
+    let amount = expression(fields, "amount");
+    let hint = "for example {value: state, counted: [paid], cancelled: [closed]}";
+    let status = fields.record("status", hint, statuses);
+    let hint = "for example [{table: products, on: {sku: product_code}}]";
+    let lookups = fields.records("lookups", ("lookup", hint), lookup);
+    at_most(fields, "lookups", lookups.len(), LOOKUPS_MAX);
+    let mut properties = Vec::new();
+    for (name, text, line) in fields.map("properties").unwrap_or_default() {
+        let value = parsed(fields, &name, &text, line);
+        properties.extend(fields.name(&name, line).zip(value));
+    }
+    // JSON does not keep the order of keys, and both formats must give the same definition.
+    properties.sort();
+    Some(EventSource {
+        filter,
+        time,
+        occurrence,
+        amount,
+        status,
+        lookups,
+        properties,
+        ..EventSource::new(table?)
+    })
+}
+
+fn refunds(fields: &mut Fields<'_>) -> Option<Refunds> {
+    if fields.has("table") {
+        fields.require("amount");
+        return table_lines(fields).map(Box::new).map(Refunds::Table);
+    }
+    if fields.has("column") == fields.has("where") {
+        exactly_one(fields, "column, where, table", REFUNDS_HINT);
+    }
+    let column = expression(fields, "column").map(Refunds::Column);
+    let condition = expression(fields, "where").map(Refunds::Where);
+    column.or(condition)
+}
+
+pub(super) fn exactly_one(fields: &mut Fields<'_>, keys: &str, hint: &str) {
+    let problem = message!(
+        "exactly_one_key",
+        "exactly one of these keys is required: {keys}",
+        keys
+    );
+    fields.fault(fields.first_line(), problem, hint);
+}
+
+fn statuses(fields: &mut Fields<'_>) -> Option<Statuses> {
+    fields.require("value");
+    let value = expression(fields, "value");
+    let mut classes = BTreeMap::new();
+    for class in StatusClass::ALL {
+        for (status, line) in fields.exact_values(class.name()) {
+            let earlier = classes.insert(status.clone(), class);
+            if let Some(earlier) = earlier.filter(|earlier| *earlier != class) {
+                let problem = message!(
+                    "status_in_two_classes",
+                    "the status `{status}` is both {first} and {second}",
+                    status = status.as_deref().unwrap_or("null"),
+                    first = earlier.name(),
+                    second = class.name()
+                );
+                fields.fault(line, problem, "keep it in one list");
+            }
+        }
+    }
+    at_most(fields, "status", classes.len(), STATUSES_MAX);
+    Some(Statuses {
+        value: value?,
+        classes,
+    })
+}
+
+fn lookup(fields: &mut Fields<'_>) -> Option<Join> {
+    let table = fields.required_name("table");
+    fields.require("on");
+    let mut on: Vec<(Name, Name)> = Vec::new();
+    for (own, key, line) in fields.map_like("on", "for example {sku: product_code}")? {
+        on.extend(fields.name(&own, line).zip(fields.name(&key, line)));
+    }
+    on.sort();
+    Some(Join { table: table?, on })
+}
+
+/// The row expression under a key that may be absent.
+pub(super) fn expression(fields: &mut Fields<'_>, key: &'static str) -> Option<Scalar> {
+    let (text, line) = fields.text(key)?;
+    parsed(fields, key, &text, line)
+}
+
+fn parsed(fields: &mut Fields<'_>, key: &str, text: &str, line: u32) -> Option<Scalar> {
+    match parse_expression(text) {
+        Ok(value) => Some(value),
+        Err(error) => {
+            fields.fault(line, format!("`{key}`: {error}"), "");
+            fields.diagnose(*error.diagnostic);
+            None
+        }
+    }
+}
+
+impl ToDocument for BusinessEvent {
+    fn to_document(&self) -> Node {
+        let Self {
+            name,
+            kind,
+            confirmed,
+            sources,
+            display,
+            description,
+            owner,
+        } = self;
+        let sources = sources.iter().map(|source| {
+            let name = (source.name != source.table).then_some(&source.name);
+            write_source(Keys::default().optional("name", name), source)
+        });
+        Keys::default()
+            .text("business_event", name)
+            .optional("kind", (*kind != EventKind::Other).then_some(kind.name()))
+            .unless_true("confirmed", *confirmed)
+            .described(display, owner.as_ref(), description.as_ref())
+            .with("sources", Node::List(sources.collect()))
+            .done()
+    }
+}
+
+fn write_source(keys: Keys, source: &EventSource) -> Node {
+    let EventSource {
+        name: _,
+        table,
+        filter,
+        time,
+        occurrence,
+        amount,
+        status,
+        refunds,
+        lookups,
+        properties,
+    } = source;
+    let occurrence = match occurrence.as_slice() {
+        [only] => Node::Text(only.to_string()),
+        several => list(several),
+    };
+    let refunds = refunds.as_ref().map(|refunds| match refunds {
+        Refunds::Column(value) => map([("column", value)]),
+        Refunds::Where(condition) => map([("where", condition)]),
+        Refunds::Table(table) => write_source(Keys::default(), table),
+    });
+    let lookups = lookups.iter().map(|Join { table, on }| {
+        let keys = Keys::default().text("table", table);
+        keys.with("on", map(on.clone())).done()
+    });
+    keys.text("table", table)
+        .optional("where", filter.as_ref())
+        .optional("time", time.as_ref())
+        .with("occurrence", occurrence)
+        .optional("amount", amount.as_ref())
+        .maybe("status", status.as_ref().map(write_statuses))
+        .maybe("refunds", refunds)
+        .with("lookups", Node::List(lookups.collect()))
+        .with("properties", map(properties.clone()))
+        .done()
+}
+
+fn write_statuses(statuses: &Statuses) -> Node {
+    let mut keys = Keys::default().text("value", &statuses.value);
+    for class in StatusClass::ALL {
+        let listed = statuses.of(&[class]).into_iter();
+        let listed = listed.map(|one| one.map_or(Node::Null, |text| Node::Text(text.to_owned())));
+        keys = keys.with(class.name(), Node::List(listed.collect()));
+    }
+    keys.done()
+}
+
+impl Definition for BusinessEvent {
+    fn said(&self) -> Said {
+        said_by_keys(
+            self,
+            &[
+                "kind",
+                "confirmed",
+                "display",
+                "owner",
+                "description",
+                "sources",
+            ],
+        )
+    }
+}

@@ -1,0 +1,95 @@
+//! Forms over a business event, whose definition says what an order and a refund are.
+
+use serde::{Deserialize, Serialize};
+
+use super::{definition::RowSelection, order_lines::LineSql, tag_form::TagForm};
+use crate::{
+    Message,
+    business_event::{
+        BusinessEvent,
+        columns::{IS_REFUND, OCCURRENCE, SOURCE},
+    },
+    message,
+    schema::TagDefinition,
+    segment::Scope,
+    sql_summary::SqlSummary,
+    sql_views::declare_views,
+};
+
+/// What the SQL of a form needs to know about its event.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EventShape {
+    has_key: bool,
+    has_several_sources: bool,
+    has_refund_lines: bool,
+}
+
+impl EventShape {
+    /// The shape of an event.
+    pub fn of(event: &BusinessEvent) -> Self {
+        Self {
+            has_key: event.has_key(),
+            has_several_sources: event.sources.len() > 1,
+            has_refund_lines: event.has_refund_lines(),
+        }
+    }
+
+    /// How the lines of `rows` make up occurrences. A filter that names `is_refund` decides
+    /// itself whether refund lines count.
+    pub(super) fn lines(self, rows: &RowSelection) -> Result<LineSql, String> {
+        let filter = rows.filtered()?.filter;
+        let mut named = filter.iter().flat_map(|filter| filter.columns());
+        let selects_refunds = named.any(|column| column.name.as_str() == IS_REFUND);
+        let key = if self.has_several_sources {
+            format!("({SOURCE} || ':' || CAST({OCCURRENCE} AS TEXT))")
+        } else {
+            OCCURRENCE.to_owned()
+        };
+        Ok(LineSql {
+            order: self.has_key.then_some(key),
+            refund: (self.has_refund_lines && !selects_refunds).then(|| IS_REFUND.to_owned()),
+            is_signed: true,
+        })
+    }
+}
+
+impl TagDefinition {
+    /// Derives the parts of the tag that depend on business events: the SQL of a form over one,
+    /// [`Self::expanded_sql`] and [`Self::events`].
+    ///
+    /// # Errors
+    /// The form has a key that the event decides, or as [`declare_views`].
+    pub fn expand_events(
+        &mut self,
+        events: &[BusinessEvent],
+        scope: &dyn Scope,
+        summarize: fn(&str) -> SqlSummary,
+    ) -> Result<(), Message> {
+        if let Some(TagForm::Rows(form)) = self.form.as_deref_mut() {
+            let Some(event) = events.iter().find(|event| event.name == form.rows.table) else {
+                return Ok(());
+            };
+            if form.order_lines().is_some() || !form.rows.events.is_empty() {
+                return Err(message!(
+                    "form_overrides_event",
+                    "`{event}` is a business event, which defines its own rows, orders and \
+                     refunds: remove `event`, `order` and `refunds`",
+                    event = event.name
+                ));
+            }
+            form.rows.business_event = Some(EventShape::of(event));
+            self.sql = form.sql(self.kind)?;
+        } else if !self.is_written_in_sql() {
+            return Ok(());
+        }
+        let summary = if events.is_empty() {
+            SqlSummary::default()
+        } else {
+            summarize(&self.sql)
+        };
+        let expanded = declare_views(&self.sql, &summary, events, scope)?;
+        self.expanded_sql = (!expanded.events.is_empty()).then_some(expanded.sql);
+        self.events = expanded.events;
+        Ok(())
+    }
+}

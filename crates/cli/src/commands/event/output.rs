@@ -1,0 +1,123 @@
+//! How `tagma event` prints definitions, figures and questions.
+
+use serde_json::{Value, json};
+use tagma_client::{Failure, thousands};
+use tagma_core::business_event::UNCLASSIFIED;
+use tagma_proto::pb::catalog::v1::{BusinessEvent, BusinessEventPreview, ProposalQuestion};
+
+use crate::{
+    console::Console,
+    output::{Grid, text},
+};
+
+pub(super) fn event_json(event: &BusinessEvent) -> Value {
+    let document = event.edit.as_ref().map_or("", |edit| edit.json.as_str());
+    json!({
+        "name": event.name,
+        "kind": event.kind,
+        "confirmed": event.confirmed,
+        "sentence": event.sentence,
+        "document": serde_json::from_str::<Value>(document).ok(),
+    })
+}
+
+fn question_json(question: &ProposalQuestion) -> Value {
+    let options = Vec::from_iter(question.options.iter().map(|option| &option.value));
+    json!({
+        "key": question.key,
+        "text": question.text,
+        "options": options,
+        "answer": question.answer,
+        "open": question.open,
+    })
+}
+
+/// Prints the document to standard output and the rest to standard error, so that the former can
+/// be saved as a file. `index` is that of the entry that saved the event.
+pub(super) fn print_preview(
+    preview: &BusinessEventPreview,
+    questions: &[ProposalQuestion],
+    index: Option<u64>,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let event = preview.event.clone().unwrap_or_default();
+    let mut grid = Grid::new(&["source", "status", "class", "rows", "amount"]);
+    let mut statuses = Vec::new();
+    for status in &preview.statuses {
+        statuses.push(json!({
+            "source": status.source,
+            "value": status.value,
+            "class": status.status_class,
+            "rows": status.rows,
+            "amount": text(&status.amount),
+        }));
+        grid.row([
+            status.source.clone(),
+            status.value.clone().unwrap_or_else(|| "NULL".to_owned()),
+            status.status_class.clone(),
+            thousands(status.rows),
+            status.amount.clone(),
+        ]);
+    }
+    let answer = json!({
+        "event": event_json(&event),
+        "statuses": statuses,
+        "lines": preview.lines,
+        "occurrences": preview.occurrences,
+        "people": preview.people,
+        "amount": text(&preview.amount),
+        "refunds": text(&preview.refunds),
+        "net_amount": text(&preview.net_amount),
+        "questions": Value::from_iter(questions.iter().map(question_json)),
+        "warnings": preview.warnings,
+        "index": index,
+    });
+    if console.json(&answer)? {
+        return Ok(());
+    }
+    console.line(event.yaml.trim_end())?;
+    console.note(&event.sentence);
+    if !statuses.is_empty() {
+        console.summary(&grid);
+    }
+    let counts = [preview.lines, preview.occurrences, preview.people];
+    let [lines, occurrences, people] = counts.map(thousands);
+    console.note(&format!(
+        "counted: {lines} lines, {occurrences} occurrences, {people} people"
+    ));
+    if !preview.amount.is_empty() {
+        console.note(&format!(
+            "amount: {} paid, {} refunded, {} net",
+            preview.amount, preview.refunds, preview.net_amount
+        ));
+    }
+    for warning in &preview.warnings {
+        console.note(&format!("warning: {warning}"));
+    }
+    if preview
+        .statuses
+        .iter()
+        .any(|one| one.status_class == UNCLASSIFIED)
+    {
+        console
+            .note("warning: unclassified statuses do not count: see `tagma event classify --help`");
+    }
+    for question in questions.iter().filter(|question| question.open) {
+        console.note(&format!("question: {}", question.text));
+        for option in &question.options {
+            let mark = if option.value == question.answer {
+                " (assumed)"
+            } else {
+                ""
+            };
+            console.note(&format!(
+                "  --answer '{}={}': {}{mark}",
+                question.key, option.value, option.text
+            ));
+        }
+    }
+    if let Some(index) = index {
+        console.note(&format!("saved event {} at index {index}", event.name));
+    }
+    Ok(())
+}

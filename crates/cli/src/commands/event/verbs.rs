@@ -1,0 +1,282 @@
+//! `tagma event`.
+
+use serde_json::{Value, json};
+use tagma_client::{Connection, Failure, request_id};
+use tagma_core::{ErrorKind, business_event::StatusClass, catalog::Origin};
+use tagma_proto::pb::catalog::v1::{
+    ApplyRequest, BusinessEventPreview, DeleteBusinessEventRequest, ListBusinessEventsRequest,
+    PreviewBusinessEventRequest, ProposeBusinessEventRequest, ProposeConversionsRequest,
+    SourceFile, StatusChoice,
+};
+
+use super::output::{event_json, print_preview};
+use crate::{
+    commands::deleted::Deleted,
+    console::Console,
+    output::{Grid, text},
+};
+
+/// Propose, confirm and inspect business events, such as a purchase
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum EventVerb {
+    /// List the business events with their definitions
+    List,
+    /// Print an event's document, its statuses and its totals
+    Show(NameArgs),
+    Propose(Box<ProposeArgs>),
+    /// Mark a saved proposal as confirmed
+    Confirm(NameArgs),
+    Classify(ClassifyArgs),
+    /// Print the tags and segments over an event's tables, rewritten to read the event
+    ///
+    /// Nothing is changed. Pass the output to `tagma plan` and `tagma apply`.
+    Convert(NameArgs),
+    /// Delete an event that no other definition uses
+    Delete(NameArgs),
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct NameArgs {
+    /// Event name
+    name: String,
+}
+
+/// Derive the definition of a purchase from tables of orders, refunds and products
+///
+///     tagma event propose                      # print it, with its figures and questions
+///     tagma event propose orders --answer orders.amount=paid --confirm
+///     tagma event propose products --save      # link a catalogue with the saved purchase
+#[derive(Debug, clap::Args)]
+#[command(verbatim_doc_comment)]
+pub(crate) struct ProposeArgs {
+    /// Tables to add [default: the saved purchase's, or the one most like orders]
+    tables: Vec<String>,
+    /// Event name [default: the saved purchase's, or purchase]
+    #[arg(long)]
+    name: Option<String>,
+    /// Answer to a question of the proposal; can be repeated
+    #[arg(long = "answer", value_name = "KEY=VALUE", value_parser = parse_answer)]
+    answers: Vec<(String, String)>,
+    /// Save the proposal; a new event stays unconfirmed
+    #[arg(long)]
+    save: bool,
+    /// Save the proposal as confirmed; rejected while it has open questions
+    #[arg(long)]
+    confirm: bool,
+    #[command(flatten)]
+    statuses: StatusArgs,
+}
+
+/// Assign statuses of a saved event to classes
+///
+///     tagma event classify purchase --counted Paid --cancelled 已取消
+#[derive(Debug, clap::Args)]
+#[command(verbatim_doc_comment)]
+pub(crate) struct ClassifyArgs {
+    /// Event name
+    name: String,
+    #[command(flatten)]
+    statuses: StatusArgs,
+}
+
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Statuses (each can be repeated; '' is a missing status)")]
+struct StatusArgs {
+    /// Status of lines that count
+    #[arg(long, value_name = "STATUS")]
+    counted: Vec<String>,
+    /// Status of lines that may count later
+    #[arg(long, value_name = "STATUS")]
+    pending: Vec<String>,
+    /// Status of lines that never count
+    #[arg(long, value_name = "STATUS")]
+    cancelled: Vec<String>,
+    /// Status of lines that were paid and fully refunded
+    #[arg(long, value_name = "STATUS")]
+    refunded: Vec<String>,
+    /// Source, or table of refunds, that has these statuses [default: all sources]
+    #[arg(long, value_name = "NAME")]
+    source: Option<String>,
+}
+
+fn parse_answer(text: &str) -> Result<(String, String), &'static str> {
+    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE")?;
+    Ok((key.to_owned(), value.to_owned()))
+}
+
+impl StatusArgs {
+    fn choices(&self) -> Result<Vec<StatusChoice>, Failure> {
+        let mut choices: Vec<StatusChoice> = Vec::new();
+        for (class, values) in [
+            (StatusClass::Counted, &self.counted),
+            (StatusClass::Pending, &self.pending),
+            (StatusClass::Cancelled, &self.cancelled),
+            (StatusClass::Refunded, &self.refunded),
+        ] {
+            for value in values {
+                if choices.iter().any(|choice| choice.value == text(value)) {
+                    return Err(Failure::Usage(format!("status `{value}` is given twice")));
+                }
+                choices.push(StatusChoice {
+                    source: self.source.clone().unwrap_or_default(),
+                    value: text(value),
+                    status_class: class.name().to_owned(),
+                });
+            }
+        }
+        Ok(choices)
+    }
+}
+
+pub(crate) async fn run(
+    verb: &EventVerb,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let (name, statuses) = match verb {
+        EventVerb::List => return list(connection, console).await,
+        EventVerb::Propose(args) => return propose(args, connection, console).await,
+        EventVerb::Convert(args) => return convert(&args.name, connection, console).await,
+        EventVerb::Delete(args) => return delete(&args.name, connection, console).await,
+        EventVerb::Show(args) | EventVerb::Confirm(args) => (&args.name, Vec::new()),
+        EventVerb::Classify(args) => (&args.name, args.statuses.choices()?),
+    };
+    if matches!(verb, EventVerb::Classify(_)) && statuses.is_empty() {
+        let message = "give a status with --counted, --pending, --cancelled or --refunded";
+        return Err(Failure::Usage(message.to_owned()));
+    }
+    let request = PreviewBusinessEventRequest {
+        name: name.clone(),
+        statuses,
+        confirm: matches!(verb, EventVerb::Confirm(_)),
+        ..PreviewBusinessEventRequest::default()
+    };
+    let response = connection.preview_business_event(request).await?;
+    let preview = response.preview.unwrap_or_default();
+    let index = save_changes(&preview, connection, console).await?;
+    print_preview(&preview, &[], index, console)
+}
+
+async fn list(connection: &Connection, console: &mut Console) -> Result<(), Failure> {
+    let request = ListBusinessEventsRequest::default();
+    let events = connection.list_business_events(request).await?.events;
+    if console.json(&json!({"events": Value::from_iter(events.iter().map(event_json))}))? {
+        return Ok(());
+    }
+    let mut grid = Grid::new(&["event", "kind", "confirmed", "definition"]);
+    for event in events {
+        let confirmed = if event.confirmed { "yes" } else { "no" };
+        grid.row([event.name, event.kind, confirmed.to_owned(), event.sentence]);
+    }
+    console.grid(&grid)
+}
+
+async fn propose(
+    args: &ProposeArgs,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let request = ProposeBusinessEventRequest {
+        tables: args.tables.clone(),
+        name: args.name.clone().unwrap_or_default(),
+        answers: args.answers.iter().cloned().collect(),
+        statuses: args.statuses.choices()?,
+        confirm: args.confirm,
+        at: None,
+    };
+    let response = connection.propose_business_event(request).await?;
+    let Some(preview) = response.preview else {
+        let message = "no table looks like orders: name one, as in `tagma event propose TABLE`";
+        return Err(Failure::local(ErrorKind::NotFound, message));
+    };
+    let mut index = None;
+    if args.save || args.confirm {
+        let open = response.questions.iter().filter(|one| one.open);
+        let open = Vec::from_iter(open.map(|one| format!("--answer '{}={}'", one.key, one.answer)));
+        if !open.is_empty() && preview.event.as_ref().is_some_and(|event| event.confirmed) {
+            return Err(Failure::invalid(format!(
+                "a confirmed event cannot have open questions: see them without --save and \
+                 --confirm, or accept the assumed answers with {}",
+                open.join(" ")
+            )));
+        }
+        index = save_changes(&preview, connection, console).await?;
+    }
+    print_preview(&preview, &response.questions, index, console)?;
+    if !preview.changed {
+        console.note("the proposal adds nothing to the saved event");
+    } else if index.is_none() {
+        console.note("nothing is saved: to accept the proposal, add --confirm");
+    }
+    Ok(())
+}
+
+/// Saves a changed event without changing its origin, and returns the index of the entry.
+async fn save_changes(
+    preview: &BusinessEventPreview,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<Option<u64>, Failure> {
+    let Some(event) = preview.event.clone().filter(|_| preview.changed) else {
+        return Ok(None);
+    };
+    let mut request = ApplyRequest {
+        request_id: request_id(),
+        ..ApplyRequest::default()
+    };
+    let is_from_file = event.origin == Origin::Repository.name();
+    if is_from_file {
+        request.files.push(SourceFile {
+            name: event.name,
+            text: event.yaml,
+        });
+    } else {
+        request.edits.extend(event.edit);
+    }
+    let applied = connection.apply(request).await?;
+    connection.wait_served(applied.log_index).await?;
+    for warning in applied.warnings {
+        console.note(&format!("warning: {warning}"));
+    }
+    if is_from_file {
+        console
+            .note("warning: update the event's file too, or `tagma apply` will undo this change");
+    }
+    Ok(Some(applied.log_index))
+}
+
+async fn convert(
+    name: &str,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let request = ProposeConversionsRequest {
+        name: name.to_owned(),
+        at_least: None,
+    };
+    let found = connection.propose_conversions(request).await?.conversions;
+    let listed = found
+        .iter()
+        .map(|one| json!({"kind": one.kind, "name": one.name, "yaml": one.yaml}));
+    if console.json(&json!({"conversions": Value::from_iter(listed)}))? {
+        return Ok(());
+    }
+    if found.is_empty() {
+        console.note("no tag or segment can be converted");
+        return Ok(());
+    }
+    console.line(&Vec::from_iter(found.iter().map(|one| one.yaml.trim_end())).join("\n---\n"))
+}
+
+async fn delete(name: &str, connection: &Connection, console: &mut Console) -> Result<(), Failure> {
+    let request = DeleteBusinessEventRequest {
+        name: name.to_owned(),
+        request_id: request_id(),
+    };
+    let deleted = Deleted {
+        kind: "event",
+        name: name.to_owned(),
+        index: connection.delete_business_event(request).await?.log_index,
+    };
+    deleted.tell(connection, console).await
+}

@@ -1,0 +1,82 @@
+//! Decimal places for the columns of a table's `widen`, when a message needs more.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use serde_json::Value;
+use tagma_cells::{exact_number, key_column};
+use tagma_client::{Connection, Failure};
+use tagma_core::schema::{Name, TableSchema};
+use tagma_proto::pb::catalog::v1::WidenColumnRequest;
+use tokio_util::sync::CancellationToken;
+
+use super::{StreamProgress, send::passes};
+use crate::table::target::from_wire;
+
+/// The delay before a retry.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// The decimal places for each column that has too few for a top-level key of `rows`.
+pub(super) fn find<'r>(
+    table: &TableSchema,
+    rows: impl Iterator<Item = &'r [u8]>,
+) -> BTreeMap<Name, u8> {
+    let mut scales = BTreeMap::new();
+    if table.widen.is_empty() {
+        return scales;
+    }
+    for row in rows.filter(|row| row.contains(&b'.')) {
+        let members: BTreeMap<String, Value> = serde_json::from_slice(row).unwrap_or_default();
+        for (name, scale) in members
+            .iter()
+            .filter_map(|(key, value)| needed(table, key, value))
+        {
+            let known = scales.entry(name).or_insert(scale);
+            *known = scale.max(*known);
+        }
+    }
+    scales
+}
+
+fn needed(table: &TableSchema, key: &str, value: &Value) -> Option<(Name, u8)> {
+    let number = match value {
+        Value::Number(number) => exact_number(&number.to_string())?,
+        Value::String(text) if table.decimal_mark.is_none() => exact_number(text)?,
+        _ => return None,
+    };
+    let digits = number.to_string();
+    let scale = u8::try_from(digits.split_once('.')?.1.trim_end_matches('0').len()).ok()?;
+    let name = key_column(key).filter(|name| table.widen.contains(name))?;
+    let own = table.column(name.as_str())?.column_type;
+    (own.with_scale(scale)? != own).then_some((name, scale))
+}
+
+/// Returns the wider table, or `None` with a warning if the cluster rejects the change.
+///
+/// # Errors
+/// [`Failure::Interrupted`]; a table that cannot be read.
+pub(super) async fn widen(
+    connection: &Connection,
+    request: WidenColumnRequest,
+    progress: &StreamProgress,
+    stop: &CancellationToken,
+) -> Result<Option<TableSchema>, Failure> {
+    loop {
+        match connection.widen_column(request.clone()).await {
+            Ok(response) => {
+                for warning in &response.warnings {
+                    progress.warn(warning);
+                }
+                return Ok(Some(from_wire(&response.table.unwrap_or_default())?));
+            }
+            Err(error) if !passes(&error) => {
+                progress.warn(&format!(
+                    "rows with more decimal places in `{}` are dead letters: {}",
+                    request.column, error.message
+                ));
+                return Ok(None);
+            }
+            Err(error) if stop.is_cancelled() => return Err(Failure::Interrupted(error.message)),
+            Err(_) => tokio::time::sleep(PAUSE).await,
+        }
+    }
+}

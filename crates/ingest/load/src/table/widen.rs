@@ -1,0 +1,113 @@
+//! Adds decimal places to inferred columns when a later file needs them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tagma_client::{Connection, Failure};
+use tagma_core::schema::{Name, TableSchema};
+use tagma_proto::pb::catalog::v1::WidenColumnRequest;
+
+use super::{
+    plan::column_types,
+    target::{self, Target},
+};
+use crate::{
+    LoadMode, LoadOptions,
+    read::{header_words::Meaning, scan::Scan},
+};
+
+/// The columns of a new table that hold quantities, and whose type the user has not given.
+pub(super) fn inferred_numbers(options: &LoadOptions, table: &TableSchema) -> BTreeSet<Name> {
+    let names = table.columns.iter().map(|column| &column.name);
+    let inferred = names.filter(|name| {
+        table.can_widen(name)
+            && !is_typed(options, name)
+            && Meaning::of(name.as_str()) != Meaning::Code
+    });
+    inferred.cloned().collect()
+}
+
+fn is_typed(options: &LoadOptions, name: &Name) -> bool {
+    options.types.iter().any(|typed| typed.column == *name)
+}
+
+/// The decimal places for each column of `widen` that has too few for the files.
+pub(crate) fn missing_scales(
+    options: &LoadOptions,
+    scans: &[&Scan],
+    table: &TableSchema,
+) -> BTreeMap<Name, u8> {
+    let types = column_types(table);
+    // A file with other columns will be rejected, so it must not change the table.
+    let loadable = scans.iter().filter(|scan| {
+        let mut names = scan.columns.iter().map(|column| &column.name);
+        options.mode != LoadMode::Delete
+            && names
+                .all(|name| types.contains_key(name) || scan.partition_values.contains_key(name))
+    });
+    let mut scales = BTreeMap::new();
+    for scan in loadable {
+        let knows_point = table
+            .decimal_mark
+            .or(scan.notation.decimal_mark())
+            .is_some();
+        for column in scan
+            .columns
+            .iter()
+            .filter(|one| table.widen.contains(&one.name))
+        {
+            let places = column.decimal_places(knows_point);
+            let own = types[&column.name];
+            let is_too_narrow = own
+                .with_scale(places.needed)
+                .is_some_and(|wider| wider != own);
+            if is_too_narrow && !is_typed(options, &column.name) {
+                let scale = scales.entry(column.name.clone()).or_insert(0);
+                *scale = places.needed.max(places.written).max(*scale);
+            }
+        }
+    }
+    scales
+}
+
+/// A warning for each column outside `widen` that has too few decimal places for the scanned rows.
+pub(crate) fn fixed_column_warnings(
+    options: &LoadOptions,
+    scans: &[&Scan],
+    table: &TableSchema,
+) -> Vec<String> {
+    let mut others = table.clone();
+    others.widen = &inferred_numbers(options, table) - &table.widen;
+    let warning = |(column, scale)| {
+        format!(
+            "rows with {scale} decimal places in `{column}` are dead letters: add `{column}` to \
+             `widen` in the document of table `{}`, undo this load and repeat it",
+            table.name
+        )
+    };
+    missing_scales(options, scans, &others)
+        .into_iter()
+        .map(warning)
+        .collect()
+}
+
+/// Widens a column of `target`, and returns the server's warnings.
+///
+/// # Errors
+/// As for every call; Invalid if the change would break a definition.
+pub(crate) async fn widen_column(
+    connection: &Connection,
+    target: &mut Target,
+    column: &Name,
+    scale: u8,
+) -> Result<Vec<String>, Failure> {
+    let request = WidenColumnRequest {
+        table: target.table.name.to_string(),
+        column: column.to_string(),
+        scale: scale.into(),
+    };
+    let response = connection.widen_column(request).await?;
+    let table = response.table.unwrap_or_default();
+    target.table = target::from_wire(&table)?;
+    target.first_types = target::first_types(&table);
+    Ok(response.warnings)
+}

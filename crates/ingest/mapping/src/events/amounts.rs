@@ -1,0 +1,295 @@
+//! Derives the amount and the refunds of a source.
+
+use tagma_core::{
+    Message,
+    business_event::{Refunds, StatusClass},
+    error::ServiceResult as Result,
+    message,
+    schema::{Name, TableSchema},
+    sql_text::quoted,
+};
+
+use super::{
+    questions::{none_option, plain_option},
+    sample::Spread,
+    source::{SourceDraft, expression},
+    words::{self, data_columns, is_number},
+};
+
+/// Amounts that differ by less are equal.
+const TOLERANCE: f64 = 0.005;
+
+/// What suggests an amount, from the best reason to the weakest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Basis {
+    /// Its name says that it was paid.
+    Paid,
+    /// It is named like some amount.
+    Named,
+    /// An order's total that is on every line, and is read from line 1.
+    FirstLine,
+    /// A price, times the quantity if there is one.
+    Price,
+    /// An order's total that is on every line, so its sum is too high.
+    Repeated,
+    /// There is no amount.
+    Absent,
+    /// Any other number.
+    Unnamed,
+}
+
+/// A possible amount: the product of some columns.
+struct Amount<'a> {
+    factors: Vec<&'a Name>,
+    basis: Basis,
+}
+
+/// A possible form of refunds, as an option of the question and as a definition.
+type RefundOption = ((String, Message), Option<Refunds>);
+
+/// The columns that are named like an amount or a price, the most likely first.
+pub(super) fn money_columns(table: &TableSchema) -> Vec<&Name> {
+    let roles = [words::PAID, words::AMOUNT, words::PRICE];
+    let columns = roles.iter().flat_map(|role| role.columns(table, is_number));
+    columns.collect()
+}
+
+/// The option for a column that has the whole order's value on each line.
+fn repeated_option(column: &str, has_line_number: bool) -> (String, Message) {
+    let text = if has_line_number {
+        message!(
+            "proposal_first_line",
+            "{column}, from the first line of each order",
+            column
+        )
+    } else {
+        message!(
+            "proposal_repeated",
+            "{column}, which is the same on all lines of an order and would count once per line",
+            column
+        )
+    };
+    (column.to_owned(), text)
+}
+
+impl Amount<'_> {
+    fn option(&self) -> (String, Message) {
+        let text = Vec::from_iter(self.factors.iter().map(|name| name.as_str())).join(" * ");
+        match self.basis {
+            Basis::Absent => none_option(),
+            Basis::FirstLine => repeated_option(&text, true),
+            Basis::Repeated => repeated_option(&text, false),
+            _ => plain_option(&text),
+        }
+    }
+}
+
+impl<'a> SourceDraft<'a, '_> {
+    pub(super) async fn choose_amounts(&mut self) -> Result<()> {
+        let amount = self.choose_amount()?;
+        if amount.factors.is_empty() || self.is_refund_table || self.source.refunds.is_some() {
+            return Ok(());
+        }
+        let mut signed = amount.factors.clone();
+        signed.extend(self.quantity());
+        let mut negative = None;
+        for name in signed {
+            if self.host.has_negative(&self.table.name, name).await? {
+                negative = Some(name);
+                break;
+            }
+        }
+        self.choose_refunds(&amount, negative)
+    }
+
+    fn quantity(&self) -> Option<&'a Name> {
+        words::QUANTITY
+            .columns(self.table, is_number)
+            .first()
+            .copied()
+    }
+
+    /// The condition that selects exactly one line of every order.
+    fn first_line(&self) -> Option<String> {
+        let mut candidates = words::LINE_NUMBER
+            .columns(self.table, is_number)
+            .into_iter();
+        let found = candidates.find(|name| {
+            let is_first = |row: &&usize| self.sample.text(name, **row) == Some("1");
+            let mut orders = self.sample.orders.iter();
+            orders.all(|lines| lines.iter().filter(is_first).count() == 1)
+        });
+        found.map(|name| format!("{} = 1", quoted(name)))
+    }
+
+    fn value(&self, amount: &Amount<'_>, row: usize) -> f64 {
+        let factors = amount.factors.iter();
+        factors.map(|name| self.sample.number(name, row)).product()
+    }
+
+    fn basis(&self, name: &Name) -> Basis {
+        let table = self.table;
+        let sample = &self.sample;
+        let is_refund = self.is_refund_table && words::REFUND.fits(table, name);
+        let is_paid = is_refund || words::PAID.fits(table, name);
+        if !sample.rows.is_empty() && !sample.any(&|row| sample.number(name, row) != 0.0) {
+            Basis::Unnamed
+        } else if !is_paid && !words::AMOUNT.fits(table, name) {
+            if words::PRICE.fits(table, name) {
+                Basis::Price
+            } else {
+                Basis::Unnamed
+            }
+        } else if sample.spread(name) == Spread::Repeated {
+            self.first_line()
+                .map_or(Basis::Repeated, |_| Basis::FirstLine)
+        } else if is_paid {
+            Basis::Paid
+        } else {
+            Basis::Named
+        }
+    }
+
+    /// All possible amounts, the most likely first.
+    fn amounts(&self) -> Vec<Amount<'a>> {
+        let mut names = Vec::new();
+        if self.is_refund_table {
+            names = words::REFUND.columns(self.table, is_number);
+        }
+        names.extend(money_columns(self.table));
+        let numbers = data_columns(self.table).filter(|one| is_number(one.column_type));
+        names.extend(numbers.map(|one| &one.name));
+        let mut amounts = vec![Amount {
+            factors: Vec::new(),
+            basis: Basis::Absent,
+        }];
+        for name in names {
+            if amounts.iter().any(|known| known.factors == [name]) {
+                continue;
+            }
+            let basis = self.basis(name);
+            if let Some(quantity) = self.quantity().filter(|_| basis == Basis::Price) {
+                let factors = vec![name, quantity];
+                amounts.push(Amount { factors, basis });
+            }
+            let factors = vec![name];
+            amounts.push(Amount { factors, basis });
+        }
+        amounts.sort_by_key(|amount| amount.basis);
+        if self.is_refund_table || self.source.refunds.is_some() {
+            amounts.retain(|amount| amount.basis != Basis::Absent);
+        }
+        amounts
+    }
+
+    fn choose_amount(&mut self) -> Result<Amount<'a>> {
+        let mut amounts = self.amounts();
+        let best = &amounts[0];
+        let is_rival = |other: &Amount<'_>| {
+            let differs = |row| (self.value(best, row) - self.value(other, row)).abs() > TOLERANCE;
+            let is_total = matches!(other.basis, Basis::FirstLine | Basis::Repeated);
+            let competes = other.basis == best.basis || (is_total && best.basis != Basis::Paid);
+            competes && self.sample.any(&differs)
+        };
+        let is_doubtful = best.basis > Basis::Named || amounts[1..].iter().any(is_rival);
+        let options = amounts.iter().map(Amount::option).collect();
+        let text = message!("proposal_amount", "Which amount was actually paid?");
+        let amount = amounts.swap_remove(self.decide("amount", text, options, is_doubtful)?);
+        if let [only] = amount.factors[..] {
+            self.used.push(only);
+            let is_once = |name: &Name| self.sample.spread(name) == Spread::Once;
+            let one_line = if amount.basis == Basis::FirstLine {
+                self.first_line()
+            } else {
+                // The other lines do not say whether their order counts.
+                let has_head = is_once(only) && self.status.is_some_and(is_once);
+                has_head.then(|| format!("{} IS NOT NULL", quoted(only)))
+            };
+            self.keeps_one_line = one_line.is_some();
+            self.conditions.extend(one_line);
+        }
+        if !amount.factors.is_empty() {
+            let factors = Vec::from_iter(amount.factors.iter().copied().map(quoted));
+            self.source.amount = Some(expression(&factors.join(" * "))?);
+        }
+        Ok(amount)
+    }
+
+    /// Whether the amount is what remains after the refund: the two add up to another column.
+    fn is_net_of(&self, amount: &Amount<'_>, refund: &Name) -> bool {
+        let refunded = |row| self.sample.number(refund, row).abs();
+        let is_gross = |other: &Name| {
+            !self.sample.any(&|row| {
+                let rest = self.sample.number(other, row) - self.value(amount, row);
+                refunded(row) > 0.0 && (rest - refunded(row)).abs() > TOLERANCE
+            })
+        };
+        self.sample.any(&|row| refunded(row) > 0.0)
+            && money_columns(self.table).into_iter().any(is_gross)
+    }
+
+    /// Whether negative rows may be something else than all refunds: a negative line within an
+    /// order may be a discount, and an order that is marked as refunded may have no such row.
+    fn doubts_negative_rows(&self, name: &Name) -> bool {
+        let is_negative = |row: &usize| self.sample.number(name, *row) < 0.0;
+        let mut orders = self.sample.orders.iter();
+        orders.any(|lines| lines.iter().any(is_negative) && !lines.iter().all(is_negative))
+            || self.status.is_some_and(|status| {
+                let is_refunded = |row| self.class(status, row) == Some(StatusClass::Refunded);
+                self.sample
+                    .any(&|row| !is_negative(&row) && is_refunded(row))
+            })
+    }
+
+    fn choose_refunds(&mut self, amount: &Amount<'_>, negative: Option<&Name>) -> Result<()> {
+        let mut likely: Vec<RefundOption> = Vec::new();
+        let mut unlikely = Vec::new();
+        let mut has_repeated = false;
+        for name in words::REFUND.columns(self.table, is_number) {
+            let mut option = plain_option(name.as_str());
+            let mut value = quoted(name);
+            let mut is_likely = !self.is_net_of(amount, name);
+            // A line's own refund never exceeds its amount.
+            let exceeds = |row| self.sample.number(name, row) > self.value(amount, row) + TOLERANCE;
+            let is_repeated = !self.keeps_one_line && self.sample.spread(name) == Spread::Repeated;
+            if is_repeated {
+                let first_line = self.first_line();
+                option = repeated_option(name.as_str(), first_line.is_some());
+                match first_line {
+                    Some(first) => value = format!("CASE WHEN {first} THEN {value} END"),
+                    None => is_likely &= !self.sample.any(&exceeds),
+                }
+            }
+            has_repeated |= is_repeated;
+            let list = if is_likely {
+                &mut likely
+            } else {
+                &mut unlikely
+            };
+            list.push((option, Some(Refunds::Column(expression(&value)?))));
+            self.used.push(name);
+        }
+        if let Some(column) = negative {
+            let text = message!(
+                "proposal_negative",
+                "rows in which {column} is negative",
+                column
+            );
+            let refunds = Refunds::Where(expression(&format!("{} < 0", quoted(column)))?);
+            likely.push((("negative".to_owned(), text), Some(refunds)));
+        }
+        let is_doubtful = has_repeated
+            || likely.len() > 1
+            || !unlikely.is_empty()
+            || negative.is_some_and(|name| self.doubts_negative_rows(name));
+        likely.push((none_option(), None));
+        let (options, mut forms): (Vec<_>, Vec<_>) = likely.into_iter().chain(unlikely).unzip();
+        let text = message!(
+            "proposal_refunds",
+            "Which refunds must be subtracted from the amount?"
+        );
+        let chosen = self.decide("refunds", text, options, is_doubtful)?;
+        self.source.refunds = forms.swap_remove(chosen);
+        Ok(())
+    }
+}

@@ -1,0 +1,29 @@
+//! Proposes the definition of a purchase from tables, and helps users to review and adopt it.
+//!
+//! Names nominate the columns for each role, and a sample of the rows tests them. What neither
+//! decides becomes a [`Question`], or an unclassified status. Nothing here saves a definition.
+
+mod amounts;
+mod conversion;
+mod host;
+mod preview;
+mod properties;
+mod propose;
+mod questions;
+mod sample;
+mod source;
+mod statuses;
+mod value_changes;
+mod words;
+
+pub use self::conversion::conversions;
+pub use self::host::{Host, Select, SqlHost, VALUES_MAX, ValueCounts};
+pub use self::preview::{Preview, StatusTotal, preview};
+pub use self::properties::{FileColumn, PropertyRoles, catalogue_key};
+pub use self::propose::{Proposal, ProposalRequest, TableRole, propose, table_role};
+pub use self::questions::Question;
+pub use self::statuses::{StatusChoice, classify};
+pub use self::value_changes::{ValueFilter, value_changes, value_filters};
+
+#[cfg(test)]
+mod tests;

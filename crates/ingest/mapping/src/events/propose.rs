@@ -1,0 +1,408 @@
+//! Combines tables of orders, refunds and products into the definition of a purchase.
+
+use std::collections::BTreeMap;
+
+use tagma_core::{
+    ErrorKind,
+    business_event::{BusinessEvent, Definitions, EventKind, EventSource, Refunds, column},
+    error::{ServiceError, ServiceResult as Result},
+    message,
+    schema::{Name, TableKind, TableSchema},
+    segment::nearest,
+};
+
+use super::{
+    amounts::money_columns,
+    host::Host,
+    properties::{
+        MATCH_PERCENT_MIN, add_properties, find_lookup, link_columns, share_with_refunds,
+    },
+    questions::{Question, Questionnaire, invalid, none_option, plain_option},
+    sample::Sample,
+    source::{DerivedSource, derive, order_columns, time_columns},
+    words::{self, data_columns, is_number},
+};
+
+/// What to propose.
+#[derive(Debug, Clone, Default)]
+pub struct ProposalRequest {
+    /// The tables to add. Empty: the saved event's, or else the one most like orders.
+    pub tables: Vec<Name>,
+    /// The event; `None`: the saved purchase, or else `purchase`.
+    pub name: Option<Name>,
+    /// The user's answers, by [`Question::key`].
+    pub answers: BTreeMap<String, String>,
+}
+
+/// A definition, and the decisions behind it.
+#[derive(Debug, Clone)]
+pub struct Proposal {
+    /// It is confirmed only if it extends a confirmed event.
+    pub event: BusinessEvent,
+    /// The decisions that have alternatives.
+    pub questions: Vec<Question>,
+}
+
+/// What a table contributes to a purchase.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TableRole {
+    /// A source.
+    Orders,
+    /// The refunds of a source.
+    Refunds,
+    /// Properties.
+    Products,
+}
+
+impl TableRole {
+    /// Its name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Orders => "orders",
+            Self::Refunds => "refunds",
+            Self::Products => "products",
+        }
+    }
+}
+
+/// The role that its names suggest for a table that no event reads yet.
+pub fn table_role(saved: &Definitions<'_>, table: &TableSchema) -> Option<TableRole> {
+    let mut events = saved.events.iter();
+    if events.any(|event| event.tables().contains(&&table.name)) {
+        return None;
+    }
+    let Some(purchase) = saved_purchase(saved) else {
+        return order_likeness(table).map(|_| TableRole::Orders);
+    };
+    if table.kind == TableKind::Reference {
+        let sources = purchase.sources.iter();
+        let mut tables = sources.filter_map(|source| named_table(saved, &source.table).ok());
+        let is_linked = tables.any(|own| !link_columns(own, table).is_empty());
+        is_linked.then_some(TableRole::Products)
+    } else if holds_refunds(table) {
+        Some(TableRole::Refunds)
+    } else {
+        // An amount alone does not make a second source: it could be a top-up.
+        let is_likely = order_likeness(table).is_some_and(|[is_named, ..]| is_named);
+        is_likely.then_some(TableRole::Orders)
+    }
+}
+
+fn saved_purchase<'s>(saved: &Definitions<'s>) -> Option<&'s BusinessEvent> {
+    let purchases = saved
+        .events
+        .iter()
+        .filter(|one| one.kind == EventKind::Purchase);
+    purchases.min_by_key(|one| (!one.confirmed, one.name.as_str() != "purchase"))
+}
+
+fn named_table<'s>(saved: &Definitions<'s>, name: &Name) -> Result<&'s TableSchema> {
+    let found = saved.tables.iter().find(|table| table.name == *name);
+    found.ok_or_else(|| {
+        let known = saved.tables.iter().map(|table| table.name.as_str());
+        ServiceError::unknown("table", name.as_str(), nearest(name.as_str(), known))
+    })
+}
+
+/// Built-in tables have no identifiers.
+fn can_be_source(table: &TableSchema) -> bool {
+    matches!(table.kind, TableKind::Events | TableKind::Keyed)
+        && !table.identifiers.is_empty()
+        && !time_columns(table).is_empty()
+}
+
+fn holds_refunds(table: &TableSchema) -> bool {
+    let mut amounts = words::REFUND.columns(table, is_number);
+    amounts.extend(money_columns(table));
+    can_be_source(table) && words::REFUND_TABLE.fits_table(table) && !amounts.is_empty()
+}
+
+/// The signs that a table holds orders, the strongest first; `None` if it probably does not.
+fn order_likeness(table: &TableSchema) -> Option<[bool; 4]> {
+    let has_order_name = words::ORDER_TABLE.fits_table(table);
+    let is_named = has_order_name || !order_columns(table).is_empty();
+    let amount = *money_columns(table).first()?;
+    let is_paid = words::PAID.fits(table, amount);
+    let is_likely = is_named || is_paid || words::AMOUNT.fits(table, amount);
+    let signs = [is_named, has_order_name, is_paid, table.event.is_none()];
+    (is_likely && can_be_source(table) && !holds_refunds(table)).then_some(signs)
+}
+
+/// The saved event that the request extends, or a new one without sources.
+fn starting_point(saved: &Definitions<'_>, name: Option<&Name>) -> Result<BusinessEvent> {
+    let event = |name: &Name| saved.events.iter().find(|one| one.name == *name);
+    if let Some(found) = name.map_or_else(|| saved_purchase(saved), event) {
+        return Ok(found.clone());
+    }
+    let is_free = |name: &Name| event(name).is_none() && named_table(saved, name).is_err();
+    let defaults = ["purchase", "purchase_event"].map(|name| Name::new(name).ok());
+    let names = name.map_or(defaults, |name| [Some(name.clone()), None]);
+    let Some(free) = names.into_iter().flatten().find(is_free) else {
+        let message = message!(
+            "proposal_name_in_use",
+            "a table has the event's name: choose another"
+        );
+        return Err(ServiceError::new(ErrorKind::AlreadyExists, message));
+    };
+    let mut event = BusinessEvent::new(free, EventKind::Purchase, Vec::new());
+    event.confirmed = false;
+    if name.is_none_or(|name| name.as_str() == "purchase") {
+        event.display.insert("en".to_owned(), "Purchase".to_owned());
+        event.display.insert("zh".to_owned(), "购买".to_owned());
+    }
+    Ok(event)
+}
+
+/// Proposes a purchase; `None` if no table looks like orders. The sources of a saved event are
+/// kept, except that the requested ones are derived again while it is unconfirmed.
+///
+/// # Errors
+/// NotFound for an unknown table; Invalid for an unsuitable table or answer; those of the host.
+pub async fn propose(
+    host: &dyn Host,
+    saved: &Definitions<'_>,
+    request: &ProposalRequest,
+) -> Result<Option<Proposal>> {
+    let event = starting_point(saved, request.name.as_ref())?;
+    let mut names = request.tables.clone();
+    if names.is_empty() {
+        names.extend(event.sources.iter().map(|source| source.table.clone()));
+    }
+    let mut orders = Vec::new();
+    let mut refunds = Vec::new();
+    for name in &names {
+        let table = named_table(saved, name)?;
+        if table.kind == TableKind::Reference || orders.contains(&table) {
+            continue;
+        }
+        if holds_refunds(table) {
+            refunds.push(table);
+        } else if can_be_source(table) {
+            orders.push(table);
+        } else {
+            return Err(invalid(message!(
+                "proposal_unsuitable_table",
+                "table `{name}` cannot hold purchases: choose an `events` or `keyed` table that \
+                 has a date or a time",
+                name
+            )));
+        }
+    }
+    if orders.is_empty() && event.sources.is_empty() {
+        let likely = saved
+            .tables
+            .iter()
+            .rev()
+            .filter(|one| order_likeness(one).is_some());
+        let Some(best) = likely.max_by_key(|one| order_likeness(one)) else {
+            return Ok(None);
+        };
+        orders.push(best);
+    }
+    if refunds.is_empty() && (request.tables.is_empty() || event.sources.is_empty()) {
+        refunds = saved
+            .tables
+            .iter()
+            .filter(|one| holds_refunds(one))
+            .collect();
+    }
+    let before = event.sources.clone();
+    let mut draft = EventDraft {
+        host,
+        saved,
+        event,
+        samples: BTreeMap::new(),
+        questionnaire: Questionnaire {
+            answers: &request.answers,
+            questions: Vec::new(),
+        },
+    };
+    for table in orders {
+        draft.add_orders(table).await?;
+    }
+    for table in refunds {
+        draft.add_refunds(table).await?;
+    }
+    for source in 0..draft.event.sources.len() {
+        draft.add_lookups(source, &request.tables).await?;
+        if !before.contains(&draft.event.sources[source]) {
+            share_with_refunds(&mut draft.event.sources[source], saved);
+        }
+    }
+    draft
+        .event
+        .check(saved)
+        .map_err(|error| invalid(error.message))?;
+    Ok(Some(Proposal {
+        event: draft.event,
+        questions: draft.questionnaire.finish()?,
+    }))
+}
+
+struct EventDraft<'a> {
+    host: &'a dyn Host,
+    saved: &'a Definitions<'a>,
+    event: BusinessEvent,
+    /// Of the sources that were derived, by position.
+    samples: BTreeMap<usize, Sample>,
+    questionnaire: Questionnaire<'a>,
+}
+
+impl EventDraft<'_> {
+    async fn add_orders(&mut self, table: &TableSchema) -> Result<()> {
+        let known = self
+            .event
+            .sources
+            .iter()
+            .position(|one| one.table == table.name);
+        if known.is_some() && self.event.confirmed {
+            return Ok(());
+        }
+        let mut derived = derive(self.host, table, false, &mut self.questionnaire).await?;
+        if let Some(known) = known {
+            keep_choices(self.event.sources.remove(known), &mut derived.source);
+        } else if let Some(other) = self.source_with_orders_of(&derived).await? {
+            let text = message!(
+                "proposal_overlap",
+                "`{other}` has the same order numbers. Are these different orders?",
+                other = self.event.sources[other].table
+            );
+            let options = vec![
+                (
+                    "no".to_owned(),
+                    message!("proposal_same_orders", "no, omit this table"),
+                ),
+                (
+                    "yes".to_owned(),
+                    message!("proposal_other_orders", "yes, count both tables"),
+                ),
+            ];
+            if self
+                .questionnaire
+                .decide(&table.name, "add", text, options, true)?
+                == 0
+            {
+                return Ok(());
+            }
+        }
+        let position = known.unwrap_or(self.event.sources.len());
+        self.event.sources.insert(position, derived.source);
+        add_properties(
+            &mut self.event,
+            position,
+            table,
+            derived.properties,
+            self.saved,
+        );
+        self.samples.insert(position, derived.sample);
+        Ok(())
+    }
+
+    /// The position of the source that has most of the order numbers of `derived`.
+    async fn source_with_orders_of(&self, derived: &DerivedSource) -> Result<Option<usize>> {
+        for (position, source) in self.event.sources.iter().enumerate() {
+            let keys = derived
+                .source
+                .occurrence
+                .first()
+                .zip(source.occurrence.first());
+            let Some((own, other)) = keys else {
+                continue;
+            };
+            let percent = derived
+                .sample
+                .match_percent(self.host, own, &source.table, other);
+            if percent.await? >= MATCH_PERCENT_MIN {
+                return Ok(Some(position));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn add_refunds(&mut self, table: &TableSchema) -> Result<()> {
+        if self.event.tables().contains(&&table.name) {
+            return Ok(());
+        }
+        let mut derived = derive(self.host, table, true, &mut self.questionnaire).await?;
+        let matched = self.source_with_orders_of(&derived).await?;
+        let sources = &mut self.event.sources;
+        // A source that has refunds may record the same ones.
+        let likely = matched.filter(|one| sources[*one].refunds.is_none());
+        let mut targets = vec![None];
+        targets.extend(
+            (0..sources.len())
+                .filter(|one| sources[*one].amount.is_some())
+                .map(Some),
+        );
+        targets.sort_by_key(|target| *target != likely);
+        let options = targets.iter().map(|target| {
+            target.map_or_else(none_option, |one| plain_option(sources[one].name.as_str()))
+        });
+        let text = message!(
+            "proposal_refunds_of",
+            "For which orders does this table hold all refunds?"
+        );
+        let chosen = self.questionnaire.decide(
+            &table.name,
+            "of",
+            text,
+            options.collect(),
+            likely.is_none(),
+        )?;
+        if let Some(target) = targets[chosen] {
+            if derived.source.occurrence.len() != sources[target].occurrence.len() {
+                derived.source.occurrence.clear();
+            }
+            sources[target].refunds = Some(Refunds::Table(Box::new(derived.source)));
+        }
+        Ok(())
+    }
+
+    /// Links a derived source with any reference table, and a saved one with the requested ones.
+    async fn add_lookups(&mut self, position: usize, requested: &[Name]) -> Result<()> {
+        let saved = self.saved;
+        let table = named_table(saved, &self.event.sources[position].table)?;
+        let mut cached = self.samples.remove(&position);
+        let links_all = cached.is_some() || requested.is_empty();
+        for reference in saved.tables {
+            let source = &self.event.sources[position];
+            let mut columns = link_columns(table, reference);
+            // A filter may keep one line per order, whose product says nothing about the others.
+            columns.retain(|name| {
+                let mut properties = source.properties.iter();
+                source.filter.is_none() || properties.any(|(_, value)| *value == column(name))
+            });
+            let is_wanted = reference.kind == TableKind::Reference
+                && (links_all || requested.contains(&reference.name))
+                && source.lookups.iter().all(|one| one.table != reference.name);
+            if !is_wanted || columns.is_empty() {
+                continue;
+            }
+            let sample = match cached.take() {
+                Some(sample) => sample,
+                None => Sample::read(self.host, table).await?,
+            };
+            if let Some(lookup) = find_lookup(self.host, &sample, &columns, reference).await? {
+                self.event.sources[position].lookups.push(lookup);
+                let names = data_columns(reference).map(|one| one.name.clone());
+                let names = names.filter(|name| !reference.key.contains(name)).collect();
+                add_properties(&mut self.event, position, reference, names, saved);
+            }
+            cached = Some(sample);
+        }
+        Ok(())
+    }
+}
+
+/// Carries over what cannot be derived from the source's own table.
+fn keep_choices(old: EventSource, new: &mut EventSource) {
+    new.name = old.name;
+    if let (Some(before), Some(status)) = (old.status, &mut new.status)
+        && before.value == status.value
+    {
+        status.classes.extend(before.classes);
+    }
+    if matches!(old.refunds, Some(Refunds::Table(_))) && new.amount.is_some() {
+        new.refunds = old.refunds;
+    }
+}

@@ -1,0 +1,101 @@
+//! The decisions of a proposal, which the user's answers override.
+
+use std::collections::BTreeMap;
+
+use tagma_core::{
+    ErrorKind, Message,
+    error::{ServiceError, ServiceResult as Result},
+    message,
+    schema::Name,
+};
+
+/// A decision that has alternatives.
+#[derive(Debug, Clone)]
+pub struct Question {
+    /// `TABLE.TOPIC`.
+    pub key: String,
+    /// The table that it concerns.
+    pub table: Name,
+    /// The question.
+    pub text: Message,
+    /// The possible answers with their descriptions. The empty answer means "none".
+    pub options: Vec<(String, Message)>,
+    /// The answer that the proposal uses.
+    pub answer: String,
+    /// Whether neither the data nor the user has decided it.
+    pub is_open: bool,
+}
+
+/// The answers of a request, and the questions so far.
+pub(super) struct Questionnaire<'a> {
+    pub(super) answers: &'a BTreeMap<String, String>,
+    pub(super) questions: Vec<Question>,
+}
+
+impl Questionnaire<'_> {
+    /// The position of the user's answer in `options`, or else 0.
+    pub(super) fn decide(
+        &mut self,
+        table: &Name,
+        topic: &str,
+        text: Message,
+        options: Vec<(String, Message)>,
+        is_doubtful: bool,
+    ) -> Result<usize> {
+        let key = format!("{table}.{topic}");
+        let answer = self.answers.get(&key);
+        let mut values = options.iter().map(|(value, _)| value);
+        let Some(chosen) = answer.map_or(Some(0), |one| values.position(|value| value == one))
+        else {
+            let options = Vec::from_iter(options.iter().map(|(value, _)| format!("'{value}'")));
+            return Err(invalid(message!(
+                "proposal_wrong_answer",
+                "the answer to `{key}` must be one of {options}",
+                key,
+                options = options.join(", ")
+            )));
+        };
+        if options.len() > 1 || answer.is_some() {
+            self.questions.push(Question {
+                key,
+                table: table.clone(),
+                text,
+                answer: options[chosen].0.clone(),
+                options,
+                is_open: is_doubtful && answer.is_none(),
+            });
+        }
+        Ok(chosen)
+    }
+
+    /// Rejects an answer to a question that was not asked.
+    pub(super) fn finish(self) -> Result<Vec<Question>> {
+        let is_asked = |key: &String| {
+            // Another answer can make these two questions unnecessary.
+            let table = key.strip_suffix(".refunds").or(key.strip_suffix(".paid"));
+            let mut asked = self.questions.iter();
+            asked.any(|one| one.key == *key || table == Some(one.table.as_str()))
+        };
+        if let Some(key) = self.answers.keys().find(|key| !is_asked(key)) {
+            return Err(invalid(message!(
+                "proposal_unknown_question",
+                "the proposal has no question `{key}`",
+                key
+            )));
+        }
+        Ok(self.questions)
+    }
+}
+
+/// An option that describes itself, such as a column.
+pub(super) fn plain_option(value: &str) -> (String, Message) {
+    (value.to_owned(), value.into())
+}
+
+pub(super) fn none_option() -> (String, Message) {
+    (String::new(), message!("proposal_none", "none"))
+}
+
+pub(super) fn invalid(message: Message) -> ServiceError {
+    ServiceError::new(ErrorKind::Invalid, message)
+}

@@ -1,0 +1,139 @@
+//! [`Sample`]: the rows of some people, and what they show about a table's columns.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tagma_core::{
+    error::ServiceResult as Result,
+    schema::{Name, TableSchema},
+};
+
+use super::{
+    host::{Host, text_in},
+    words::{PERSONAL, data_columns},
+};
+
+/// Columns beyond these count as empty, which bounds the memory for a very wide table.
+const COLUMNS_MAX: usize = 150;
+
+/// The number and the length of the values that are looked up in another table.
+const PROBES_MAX: usize = 100;
+const PROBE_BYTES_MAX: usize = 100;
+
+/// Rows as text. A row is addressed by its position.
+pub(super) struct Sample {
+    people: Vec<Option<String>>,
+    columns: BTreeMap<Name, Vec<Option<String>>>,
+    /// The rows that may be purchases.
+    pub(super) rows: Vec<usize>,
+    /// Those rows by order, once the order number is known.
+    pub(super) orders: Vec<Vec<usize>>,
+}
+
+/// How a column is filled in the orders that have several lines.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Spread {
+    /// Lines have their own values, or there is no such order.
+    PerLine,
+    /// One line has the value.
+    Once,
+    /// All lines have the same value.
+    Repeated,
+}
+
+impl Sample {
+    pub(super) async fn read(host: &dyn Host, table: &TableSchema) -> Result<Self> {
+        let mut names = Vec::from_iter(data_columns(table).map(|column| &column.name));
+        names.retain(|name| !PERSONAL.fits(table, name));
+        names.truncate(COLUMNS_MAX);
+        let rows = host.sample(&table.name, &names).await?;
+        let column = |position| Vec::from_iter(rows.iter().map(|row| text_in(row, position)));
+        Ok(Self {
+            people: column(0),
+            columns: names.into_iter().cloned().zip((1..).map(column)).collect(),
+            rows: (0..rows.len()).collect(),
+            orders: Vec::new(),
+        })
+    }
+
+    pub(super) fn text(&self, column: &Name, row: usize) -> Option<&str> {
+        self.columns.get(column)?[row].as_deref()
+    }
+
+    /// 0 for NULL.
+    pub(super) fn number(&self, column: &Name, row: usize) -> f64 {
+        let number = self.text(column, row).and_then(|text| text.parse().ok());
+        number.unwrap_or(0.0)
+    }
+
+    pub(super) fn any(&self, holds: &dyn Fn(usize) -> bool) -> bool {
+        self.rows.iter().any(|row| holds(*row))
+    }
+
+    /// The rows in which a column has this value.
+    pub(super) fn rows_with(&self, column: &Name, value: &str) -> Vec<usize> {
+        let mut rows = self.rows.clone();
+        rows.retain(|row| self.text(column, *row) == Some(value));
+        rows
+    }
+
+    /// The number of `rows` in which a column has a value.
+    pub(super) fn filled(&self, column: &Name, rows: &[usize]) -> usize {
+        let values = rows.iter().filter_map(|row| self.text(column, *row));
+        values.count()
+    }
+
+    pub(super) fn distinct(&self, column: &Name, rows: &[usize]) -> BTreeSet<&str> {
+        let values = rows.iter().filter_map(|row| self.text(column, *row));
+        values.collect()
+    }
+
+    /// The rows by person and key, without those that lack a part of the key.
+    pub(super) fn groups(&self, key: &[Name]) -> Vec<Vec<usize>> {
+        let mut groups: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        for &row in &self.rows {
+            let values: Option<Vec<&str>> = key.iter().map(|name| self.text(name, row)).collect();
+            if let Some(values) = values.filter(|values| !values.is_empty()) {
+                let group = groups.entry((&self.people[row], values));
+                group.or_default().push(row);
+            }
+        }
+        groups.into_values().collect()
+    }
+
+    /// Orders in which the column is empty throughout are no evidence.
+    pub(super) fn spread(&self, column: &Name) -> Spread {
+        let is_zero = |text: &&str| text.parse() == Ok(0.0_f64);
+        let mut found = None;
+        for lines in self.orders.iter().filter(|lines| lines.len() > 1) {
+            let values = self.distinct(column, lines);
+            let spread = match self.filled(column, lines) {
+                1 => Spread::Once,
+                _ if values.iter().all(is_zero) => continue,
+                filled if filled == lines.len() && values.len() == 1 => Spread::Repeated,
+                _ => return Spread::PerLine,
+            };
+            if *found.get_or_insert(spread) != spread {
+                return Spread::PerLine;
+            }
+        }
+        found.unwrap_or(Spread::PerLine)
+    }
+
+    /// The percentage of a column's values that a column of another table has too.
+    pub(super) async fn match_percent(
+        &self,
+        host: &dyn Host,
+        column: &Name,
+        table: &Name,
+        other: &Name,
+    ) -> Result<usize> {
+        let mut values = self.distinct(column, &self.rows);
+        values.retain(|value| value.len() <= PROBE_BYTES_MAX);
+        if values.is_empty() {
+            return Ok(0);
+        }
+        let step = values.len().div_ceil(PROBES_MAX);
+        let probes = Vec::from_iter(values.into_iter().step_by(step));
+        Ok(100 * host.count_contained(table, other, &probes).await? / probes.len())
+    }
+}

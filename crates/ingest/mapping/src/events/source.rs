@@ -1,0 +1,354 @@
+//! Derives a source from one table: its rows, time, order number and status.
+
+use std::slice::from_ref;
+
+use tagma_core::{
+    Message,
+    business_event::{EventSource, Refunds, StatusClass, Statuses, column, parse_expression},
+    error::ServiceResult as Result,
+    message,
+    schema::{ColumnType, Name, TableSchema},
+    segment::Scalar,
+    sql_text::{quoted, string_literal},
+};
+
+use super::{
+    amounts::money_columns,
+    host::{Host, VALUES_MAX, ValueCounts},
+    questions::{Questionnaire, invalid, none_option, plain_option},
+    sample::{Sample, Spread},
+    statuses::suggested_class,
+    words::{self, data_columns, is_code, is_number, is_text, is_time, position_in},
+};
+
+/// A source, with the evidence for its properties and links.
+pub(super) struct DerivedSource {
+    pub(super) source: EventSource,
+    pub(super) sample: Sample,
+    /// The columns that describe its lines.
+    pub(super) properties: Vec<Name>,
+}
+
+/// A source while its parts are decided, each in the light of the earlier ones.
+pub(super) struct SourceDraft<'a, 'q> {
+    pub(super) host: &'a dyn Host,
+    pub(super) table: &'a TableSchema,
+    pub(super) sample: Sample,
+    pub(super) source: EventSource,
+    pub(super) is_refund_table: bool,
+    /// The conjuncts of the filter.
+    pub(super) conditions: Vec<String>,
+    /// Whether the filter keeps only one line of each order.
+    pub(super) keeps_one_line: bool,
+    pub(super) status: Option<&'a Name>,
+    /// The columns that have a role, and so are not properties.
+    pub(super) used: Vec<&'a Name>,
+    questionnaire: &'a mut Questionnaire<'q>,
+}
+
+pub(super) async fn derive(
+    host: &dyn Host,
+    table: &TableSchema,
+    is_refund_table: bool,
+    questionnaire: &mut Questionnaire<'_>,
+) -> Result<DerivedSource> {
+    let mut draft = SourceDraft {
+        host,
+        table,
+        sample: Sample::read(host, table).await?,
+        source: EventSource::new(table.name.clone()),
+        is_refund_table,
+        conditions: Vec::new(),
+        keeps_one_line: false,
+        status: None,
+        used: Vec::new(),
+        questionnaire,
+    };
+    if !is_refund_table {
+        draft.choose_event().await?;
+    }
+    let time = draft.choose_time()?;
+    draft.choose_order(time)?;
+    draft.choose_status().await?;
+    draft.choose_payment_time()?;
+    draft.choose_amounts().await?;
+    draft.finish()
+}
+
+pub(super) fn expression(text: &str) -> Result<Scalar> {
+    parse_expression(text).map_err(invalid)
+}
+
+/// The columns that can date a row, the most likely first.
+pub(super) fn time_columns(table: &TableSchema) -> Vec<&Name> {
+    let times = data_columns(table).filter(|one| is_time(one.column_type));
+    let mut times = Vec::from_iter(times.map(|one| &one.name));
+    let named = words::TIME.columns(table, is_time);
+    times.sort_by_key(|name| {
+        let rank = named.iter().position(|one| one == name);
+        let is_declared = table.time.as_ref() == Some(*name);
+        (
+            words::UPDATE_TIME.fits(table, name),
+            !is_declared,
+            rank.unwrap_or(usize::MAX),
+        )
+    });
+    times
+}
+
+/// The columns that are named like an order number.
+pub(super) fn order_columns(table: &TableSchema) -> Vec<&Name> {
+    let mut found = Vec::new();
+    if !words::SHOPIFY_LINE.columns(table, is_number).is_empty() {
+        found.extend(table.column("name").map(|column| &column.name));
+    }
+    // Taobao's order numbers are too long for an integer.
+    found.extend(words::ORDER_NUMBER.columns(table, |found| {
+        is_code(found) || matches!(found, ColumnType::Decimal { scale: 0, .. })
+    }));
+    found
+}
+
+fn texts(values: &ValueCounts) -> impl Iterator<Item = &str> {
+    values.iter().filter_map(|(value, _)| value.as_deref())
+}
+
+fn is_one_of(column: &Name, values: &[&str]) -> String {
+    let list = Vec::from_iter(values.iter().copied().map(string_literal));
+    match list.as_slice() {
+        [only] => format!("{} = {only}", quoted(column)),
+        _ => format!("{} IN ({})", quoted(column), list.join(", ")),
+    }
+}
+
+impl<'a> SourceDraft<'a, '_> {
+    pub(super) fn decide(
+        &mut self,
+        topic: &str,
+        text: Message,
+        options: Vec<(String, Message)>,
+        is_doubtful: bool,
+    ) -> Result<usize> {
+        let table = &self.table.name;
+        self.questionnaire
+            .decide(table, topic, text, options, is_doubtful)
+    }
+
+    /// Finds the column that tells purchases from the other rows of a log.
+    async fn choose_event(&mut self) -> Result<()> {
+        let table = self.table;
+        let mut candidates = Vec::from_iter(&table.event);
+        candidates.extend(words::EVENT.columns(table, is_text));
+        candidates.retain(|name| !words::STATUS.fits(table, name));
+        candidates.retain(|name| !words::POSSIBLE_STATUS.fits(table, name));
+        for name in candidates {
+            let values = self.host.values(&table.name, name).await?;
+            let is_purchase = |value: &str| position_in(words::PURCHASE_EVENTS, value).is_some();
+            if table.event.as_ref() == Some(name) || texts(&values).any(is_purchase) {
+                return self.choose_event_value(name, &values);
+            }
+        }
+        Ok(())
+    }
+
+    fn choose_event_value(&mut self, name: &'a Name, values: &ValueCounts) -> Result<()> {
+        let money = money_columns(self.table);
+        let has_money = |value: &str| {
+            let is_paid = |row| money.iter().any(|one| self.sample.number(one, row) != 0.0);
+            self.sample.rows_with(name, value).into_iter().any(is_paid)
+        };
+        let rank = |value: &str| position_in(words::PURCHASE_EVENTS, value);
+        let (refunds, mut events): (Vec<&str>, Vec<&str>) =
+            texts(values).partition(|value| position_in(words::REFUNDED, value).is_some());
+        events.sort_by_cached_key(|value| (rank(value).is_none(), !has_money(value), rank(value)));
+        let is_known = events.first().is_some_and(|first| rank(first).is_some());
+        let mut others = events.iter().skip(1);
+        let has_rival = others.any(|value| rank(value).is_some() || has_money(value));
+        let mut options = Vec::new();
+        for &value in &events {
+            let found = values.iter().find(|(one, _)| one.as_deref() == Some(value));
+            let rows = found.map_or(0, |(_, rows)| *rows);
+            let text = message!("proposal_event_rows", "{value} ({rows} rows)", value, rows);
+            options.push((value.to_owned(), text));
+        }
+        // Unknown events that all have amounts are probably kinds of products.
+        let is_every_row = !is_known && events.iter().copied().all(has_money);
+        let place = if is_every_row { 0 } else { options.len() };
+        let every_row = message!("proposal_every_row", "every row");
+        options.insert(place, (String::new(), every_row));
+        events.insert(place, "");
+        let text = message!("proposal_event", "Which event is a purchase?");
+        let chosen = self.decide("event", text, options, has_rival || !is_known)?;
+        let mut kept = vec![events[chosen]];
+        if !refunds.is_empty() && !money.is_empty() {
+            self.source.refunds = Some(Refunds::Where(expression(&is_one_of(name, &refunds))?));
+            kept.extend(refunds);
+        }
+        if chosen != place {
+            self.conditions.push(is_one_of(name, &kept));
+            self.sample.rows = self.sample.rows_with(name, events[chosen]);
+            self.used.push(name);
+        }
+        Ok(())
+    }
+
+    fn choose_time(&mut self) -> Result<&'a Name> {
+        let times = time_columns(self.table);
+        let options = times.iter().map(|name| plain_option(name.as_str()));
+        let text = message!("proposal_time", "Which column says when it happened?");
+        let is_doubtful = self.table.time.as_ref() != times.first().copied();
+        let time = times[self.decide("time", text, options.collect(), is_doubtful)?];
+        if self.table.time.as_ref() != Some(time) {
+            self.source.time = Some(time.clone());
+        }
+        self.used.push(time);
+        Ok(time)
+    }
+
+    fn choose_order(&mut self, time: &Name) -> Result<()> {
+        let (mut keys, is_doubtful) = self.likely_keys(time);
+        keys.push(Vec::new());
+        for other in data_columns(self.table).filter(|one| is_code(one.column_type)) {
+            let key = vec![other.name.clone()];
+            if !keys.contains(&key) && !words::PERSONAL.fits(self.table, &other.name) {
+                keys.push(key);
+            }
+        }
+        let options = keys.iter().map(|key| {
+            if key.is_empty() {
+                return none_option();
+            }
+            plain_option(&Vec::from_iter(key.iter().map(Name::as_str)).join(", "))
+        });
+        let text = message!("proposal_order", "What identifies an order?");
+        let chosen = self.decide("order", text, options.collect(), is_doubtful)?;
+        self.source.occurrence = keys.swap_remove(chosen);
+        self.sample.orders = self.sample.groups(&self.source.occurrence);
+        Ok(())
+    }
+
+    /// The keys that may identify an order, and whether the first is only a guess.
+    fn likely_keys(&self, time: &Name) -> (Vec<Vec<Name>>, bool) {
+        let sample = &self.sample;
+        let is_filled = |name: &&Name| 2 * sample.filled(name, &sample.rows) >= sample.rows.len();
+        if let Some(number) = order_columns(self.table).into_iter().find(is_filled) {
+            let mut keys = vec![vec![number.clone()]];
+            // A till starts its numbers again, so different people get the same one.
+            let orders = sample.groups(from_ref(number)).len();
+            let is_reused = 20 * sample.distinct(number, &sample.rows).len() < 19 * orders;
+            if is_reused && !self.is_refund_table {
+                keys.insert(0, vec![number.clone(), time.clone()]);
+            }
+            return (keys, is_reused);
+        }
+        let is_shared = |name: &Name| {
+            let groups = sample.groups(from_ref(name));
+            groups.iter().any(|rows| rows.len() > 1)
+        };
+        let has_products = [words::ITEM, words::PRODUCT_KEY]
+            .iter()
+            .any(|role| !role.columns(self.table, is_code).is_empty());
+        let has_lines = has_products && is_shared(time);
+        match self.table.key.as_slice() {
+            _ if self.is_refund_table => (Vec::new(), true),
+            [only] => (vec![vec![only.clone()]], has_lines),
+            [first, ..] => (vec![vec![first.clone()]], true),
+            [] if has_lines => (vec![vec![time.clone()]], true),
+            [] => (Vec::new(), false),
+        }
+    }
+
+    /// The class that the wording of a row's status suggests.
+    pub(super) fn class(&self, status: &Name, row: usize) -> Option<StatusClass> {
+        suggested_class(self.sample.text(status, row)?, self.is_refund_table)
+    }
+
+    /// The rows whose status is known not to count.
+    fn void_rows(&self, status: &Name) -> Vec<usize> {
+        let mut void = self.sample.distinct(status, &self.sample.rows);
+        void.retain(|value| {
+            let class = suggested_class(value, self.is_refund_table);
+            class.is_some_and(|class| class != StatusClass::Counted)
+        });
+        let rows = void
+            .iter()
+            .flat_map(|one| self.sample.rows_with(status, one));
+        rows.collect()
+    }
+
+    async fn choose_status(&mut self) -> Result<()> {
+        let table = self.table;
+        let mut names = words::STATUS.columns(table, is_code);
+        names.extend(words::POSSIBLE_STATUS.columns(table, is_text));
+        let mut found: Vec<(&Name, Statuses)> = Vec::new();
+        for name in names {
+            let values = self.host.values(&table.name, name).await?;
+            let classes = texts(&values).filter_map(|value| {
+                let class = suggested_class(value, self.is_refund_table)?;
+                Some((Some(value.to_owned()), class))
+            });
+            let status = Statuses {
+                value: column(name),
+                classes: classes.collect(),
+            };
+            let is_status = words::STATUS.fits(table, name) || !status.classes.is_empty();
+            let rows = &self.sample.rows;
+            let is_filled = rows.is_empty() || self.sample.filled(name, rows) > 0;
+            if is_status && is_filled && values.len() <= VALUES_MAX {
+                found.push((name, status));
+            }
+        }
+        // Another column may cancel rows that the first one counts.
+        let is_doubtful = found.split_first().is_some_and(|((first, status), rest)| {
+            let mut void = rest.iter().flat_map(|(other, _)| self.void_rows(other));
+            status.classes.is_empty()
+                || void.any(|row| self.class(first, row) == Some(StatusClass::Counted))
+        });
+        let mut options = Vec::from_iter(found.iter().map(|(name, _)| plain_option(name.as_str())));
+        options.push(none_option());
+        let text = message!("proposal_status", "Which column says whether a row counts?");
+        let chosen = self.decide("status", text, options, is_doubtful)?;
+        (self.status, self.source.status) = found.into_iter().nth(chosen).unzip();
+        self.used.extend(self.status);
+        Ok(())
+    }
+
+    /// Without a status, an unpaid order shows only by its missing time of payment.
+    fn choose_payment_time(&mut self) -> Result<()> {
+        let mut times = words::PAYMENT_TIME.columns(self.table, is_time);
+        times.retain(|name| self.sample.filled(name, &self.sample.rows) > 0);
+        let Some(time) = times.first().filter(|_| self.status.is_none()) else {
+            return Ok(());
+        };
+        let is_doubtful = self
+            .sample
+            .any(&|row| self.sample.text(time, row).is_none());
+        let options = vec![plain_option(time.as_str()), none_option()];
+        let text = message!(
+            "proposal_paid",
+            "Which column is empty until an order is paid?"
+        );
+        if self.decide("paid", text, options, is_doubtful)? == 0 {
+            self.conditions
+                .push(format!("{} IS NOT NULL", quoted(time)));
+        }
+        Ok(())
+    }
+
+    fn finish(mut self) -> Result<DerivedSource> {
+        if !self.conditions.is_empty() {
+            self.source.filter = Some(expression(&self.conditions.join(" AND "))?);
+        }
+        let mut properties = Vec::from_iter(data_columns(self.table).map(|one| one.name.clone()));
+        properties.retain(|name| {
+            // The product of the first line would get the amount of the whole order.
+            let is_misleading = self.keeps_one_line && self.sample.spread(name) == Spread::PerLine;
+            !(is_misleading || self.used.contains(&name) || self.source.occurrence.contains(name))
+        });
+        Ok(DerivedSource {
+            source: self.source,
+            sample: self.sample,
+            properties,
+        })
+    }
+}

@@ -1,0 +1,101 @@
+//! Queries for which DataFusion alone returns wrong rows.
+
+use tagma_core::schema::TableKind;
+
+use super::cluster::{asked, texts};
+use crate::analyse::sql_warnings;
+use crate::test_world::{chain, table};
+
+const TABLES: &str = "WITH t(k, x) AS (VALUES (1, 1), (1, 1), (1, 1), (2, NULL), (3, 5)), \
+                      a(k, y) AS (VALUES (1, 1), (2, 7), (4, NULL)), b(k) AS (VALUES (3), (4))";
+
+/// The sorted first column, or the error.
+fn first_column(sql: &str) -> String {
+    match asked(&[], 1, (&format!("{TABLES} {sql}"), None)) {
+        Ok(batches) => {
+            let mut values = Vec::from_iter(texts(&batches).into_iter().map(|row| row[0].clone()));
+            values.sort();
+            values.join(" ")
+        }
+        Err(error) => chain(&error),
+    }
+}
+
+#[test]
+fn conditions_follow_the_rules_for_null_and_for_aggregates_of_no_rows() {
+    for (condition, expected) in [
+        ("k > 9 OR x NOT IN (SELECT y FROM a)", ""),
+        ("k > 9 OR x NOT IN (SELECT y FROM a WHERE k < 4)", "3"),
+        ("k > 9 OR x NOT IN (SELECT y FROM a WHERE k > 4)", "1 2 3"),
+        ("k IN (SELECT k FROM a JOIN a c USING (k))", "1 2"),
+        (
+            "EXISTS (SELECT 1 FROM a JOIN a c USING (k) WHERE k = t.k)",
+            "1 2",
+        ),
+        ("9 NOT IN (SELECT y FROM a)", ""),
+        ("(x IN (SELECT y FROM a)) IS NULL", "2 3"),
+        ("x NOT IN (SELECT y FROM a WHERE a.k = t.k)", "3"),
+        ("(x IN (SELECT y FROM a WHERE a.k = t.k)) IS NULL", "2"),
+        ("EXISTS (SELECT max(y) FROM a WHERE a.k = t.k)", "1 2 3"),
+        (
+            "EXISTS (SELECT 1 FROM a WHERE a.k = t.k HAVING count(*) < 1)",
+            "3",
+        ),
+        ("0 IN (SELECT count(*) FROM a WHERE a.k = t.k)", "3"),
+        ("x NOT IN (1, 2) OR x NOT IN (5, 6)", "1 3"),
+        ("NOT (x IN (1, 2) AND (x = 5 OR x = 6))", "1 3"),
+        ("x IN (k, 9) AND x IN (1, 2)", "1"),
+        (
+            "coalesce(x, 0) NOT IN (1, NULL) AND coalesce(x, 0) IN (0, 5)",
+            "",
+        ),
+        ("x NOT IN (1, NULL) AND x IN (1, 5)", ""),
+    ] {
+        let sql = format!("SELECT DISTINCT k FROM t WHERE {condition}");
+        assert_eq!(first_column(&sql), expected, "{sql}");
+    }
+    let offset = "SELECT k FROM t WHERE EXISTS (SELECT 1 FROM a WHERE a.k = t.k OFFSET 1)";
+    assert!(first_column(offset).contains("cannot apply OFFSET"));
+}
+
+#[test]
+fn duplicates_merged_columns_and_repeated_projections_are_kept() {
+    for (sql, expected) in [
+        ("SELECT x FROM t EXCEPT ALL SELECT y FROM a", "1 1 5"),
+        ("SELECT x FROM t INTERSECT ALL SELECT y FROM a", "1 NULL"),
+        ("SELECT * FROM b LEFT JOIN a USING (k)", "3 4"),
+        ("SELECT * EXCEPT (k) FROM b LEFT JOIN t USING (k)", "5 NULL"),
+        ("SELECT k FROM a NATURAL RIGHT JOIN b", "3 4"),
+        (
+            "SELECT k FROM t FULL JOIN a USING (k) JOIN b USING (k) GROUP BY k ORDER BY k",
+            "3 4",
+        ),
+        (
+            "SELECT k FROM a JOIN b USING (k) JOIN a c USING (k) JOIN b d USING (k)",
+            "4",
+        ),
+        (
+            "SELECT z * 2 AS z, b.k FROM (SELECT z * 2 AS z, b.k FROM (SELECT k AS z, k FROM b))",
+            "12 16",
+        ),
+    ] {
+        assert_eq!(first_column(sql), expected, "{sql}");
+    }
+}
+
+#[test]
+fn the_mysql_dialect_warns_where_case_matters() {
+    for (sql, expected) in [
+        ("SELECT kind FROM e GROUP BY kind", 1),
+        ("SELECT DISTINCT kind FROM e", 1),
+        ("SELECT 1 FROM e JOIN e f ON e.kind = f.kind", 1),
+        (
+            "SELECT DISTINCT lower(kind), qty FROM e WHERE kind = 'pay'",
+            0,
+        ),
+    ] {
+        let tables = vec![table("e", TableKind::Events)];
+        let warnings = sql_warnings(&format!("SET dialect = mysql; {sql}"), tables, Vec::new());
+        assert_eq!(warnings.len(), expected, "{sql}: {warnings:?}");
+    }
+}

@@ -1,0 +1,11 @@
+//! Corrects or rejects the plans for which DataFusion would return wrong rows.
+//!
+//! The `duckdb` suite finds such plans with generated queries.
+
+mod joins;
+mod optimizer_guards;
+mod subqueries;
+
+pub(super) use self::optimizer_guards::with_guards;
+pub(crate) use self::optimizer_guards::with_separate_lists;
+pub(super) use self::subqueries::corrected;

@@ -1,0 +1,214 @@
+//! Journeys on rows that change: which changes are events, and how an entry follows its row.
+
+use anyhow::Result;
+use tagma_core::time::{MICROS_PER_DAY, print_timestamp};
+use tagma_tests::harness::wait_until;
+
+use super::{
+    events::{expect_texts, now, undo_last_load},
+    shop::Shop,
+};
+
+const DOCUMENTS: &str = "
+table: sales
+kind: keyed
+key: [id, line]
+key_scope: table
+time: at
+identifiers: {member_no: member_no}
+columns: {id: text, line: int, at: timestamp, due: timestamp, status: text, phone: text}
+---
+business_event: purchase
+sources:
+  - table: sales
+    occurrence: id
+    status: {value: status, counted: [paid, shipped], pending: [new], cancelled: [void]}
+";
+
+/// Holds entries until their person has a row in `orders`.
+const GATE: &str = "{wait_for: {table: orders, timeout: 1d, then: '2'}}";
+
+fn with_shop(test: fn(&Shop) -> Result<()>) -> Result<()> {
+    let (mut server, shop) = Shop::on_server(10)?;
+    shop.channel("hook", "webhook", "")?;
+    shop.apply(DOCUMENTS)?;
+    test(&shop).map_err(|error| server.process().failure(&format!("{error:#}")))
+}
+
+fn send(column: &str) -> String {
+    "{send: {channel: hook, content: {text: '{{ event.X }} to {{ n }}'}}}".replace('X', column)
+}
+
+fn start(shop: &Shop, event: &str, rest: &str) -> Result<()> {
+    shop.apply(&format!(
+        "{{campaign: j, start: {{event: {{{event}}}}}, {rest}}}"
+    ))?;
+    shop.run("campaign start j", &[]).map(drop)
+}
+
+/// Loads rows of the form `member,id,line,status`, which spaces separate.
+fn load(shop: &Shop, at: i64, rows: &str) -> Result<()> {
+    let rows = rows
+        .split(' ')
+        .map(|row| format!("{row},{}\n", print_timestamp(at)));
+    shop.load(
+        "sales",
+        &format!("member_no,id,line,status,at\n{}", String::from_iter(rows)),
+    )
+    .map(drop)
+}
+
+fn open_gate(shop: &Shop) -> Result<()> {
+    let rows = String::from_iter((0..10).map(|n| format!("M{n},1,\n")));
+    shop.load("orders", &format!("member_no,amount,at\n{rows}"))
+        .map(drop)
+}
+
+fn expect_counts(shop: &Shop, entered: u64, active: u64) -> Result<()> {
+    wait_until("the campaign has its counts", || {
+        let shown = shop.run("campaign show j", &[])?;
+        let has_counts = shown["entered"] == entered && shown["active"] == active;
+        Ok(has_counts.then_some(()).ok_or(shown.to_string()))
+    })
+}
+
+#[test]
+fn a_purchase_happens_when_it_starts_to_count() -> Result<()> {
+    with_shop(|shop| {
+        let old = now()? - 30 * MICROS_PER_DAY;
+        let recent = now()?;
+        load(shop, old, "M0,late,1,new M1,touched,1,paid")?;
+        load(shop, recent, "M2,moved,1,paid")?;
+        start(
+            shop,
+            "table: purchase, key: occurrence",
+            &format!("steps: [{}]", send("occurrence")),
+        )?;
+        load(
+            shop,
+            old,
+            "M0,late,1,paid M3,imported,1,paid M8,past,1,new M8,past,1,paid",
+        )?;
+        load(
+            shop,
+            recent,
+            "M1,touched,1,shipped M4,moved,1,paid M5,open,1,new",
+        )?;
+        load(
+            shop,
+            recent,
+            "M6,lines,1,paid M6,lines,2,paid M7,brief,1,paid M7,brief,1,void",
+        )?;
+        expect_counts(shop, 3, 0)?;
+        assert_eq!(shop.run("campaign show j", &[])?["too_old"], 2);
+        expect_texts(shop, &["late to 0", "lines to 6"])
+    })
+}
+
+#[test]
+fn an_entry_follows_its_order() -> Result<()> {
+    with_shop(|shop| {
+        let at = now()?;
+        start(
+            shop,
+            "table: purchase, key: occurrence",
+            &format!("steps: [{GATE}, {}]", send("occurrence")),
+        )?;
+        load(
+            shop,
+            at,
+            "M0,shipped,1,paid M1,void,1,paid M2,deleted,1,paid M3,moved,1,paid",
+        )?;
+        load(shop, at, "M4,half,1,paid M4,half,2,paid")?;
+        load(shop, at, "M5,undone,1,paid")?;
+        expect_counts(shop, 6, 6)?;
+        undo_last_load(shop)?;
+        load(
+            shop,
+            at,
+            "M0,shipped,1,shipped M1,void,1,void M9,moved,1,paid M4,half,1,void",
+        )?;
+        shop.load("sales", "id,line,_deleted\ndeleted,1,true\n")?;
+        open_gate(shop)?;
+        expect_counts(shop, 6, 1)?;
+        expect_texts(shop, &["half to 4", "moved to 9", "shipped to 0"])?;
+        load(shop, at, "M5,undone,1,paid")?;
+        expect_counts(shop, 6, 0)?;
+        expect_texts(shop, &["undone to 5"])
+    })
+}
+
+#[test]
+fn a_payment_prevents_its_reminder() -> Result<()> {
+    with_shop(|shop| {
+        let at = now()?;
+        let event = "table: sales, where: status = 'new', cancel: status = 'void', key: id";
+        start(
+            shop,
+            event,
+            &format!("goal: {{table: purchase}}, steps: [{GATE}, {}]", send("id")),
+        )?;
+        load(
+            shop,
+            at,
+            "M0,a,1,new M1,b,1,new M2,c,1,new M3,d,1,new M3,d,1,paid",
+        )?;
+        expect_counts(shop, 4, 3)?;
+        load(shop, at, "M0,a,1,paid M0,a,1,shipped M1,b,1,void")?;
+        open_gate(shop)?;
+        expect_counts(shop, 4, 0)?;
+        expect_texts(shop, &["c to 2"])
+    })
+}
+
+#[test]
+fn a_wait_follows_the_date_of_its_row() -> Result<()> {
+    with_shop(|shop| {
+        let wait = "{wait_until: {event: due, missing: '2'}}";
+        start(
+            shop,
+            "table: sales, key: id",
+            &format!("steps: [{wait}, {}]", send("id")),
+        )?;
+        let book = |first: i64, second: i64| {
+            let [first, second] = [first, second].map(print_timestamp);
+            shop.load(
+                "sales",
+                &format!("member_no,id,line,due,at\nM0,a,1,{first},\nM1,b,1,{second},\n"),
+            )
+        };
+        let tomorrow = now()? + MICROS_PER_DAY;
+        book(tomorrow, tomorrow)?;
+        expect_counts(shop, 2, 2)?;
+        book(now()?, tomorrow + MICROS_PER_DAY)?;
+        expect_texts(shop, &["a to 0"])?;
+        expect_counts(shop, 2, 1)
+    })
+}
+
+#[test]
+fn a_person_whom_an_undo_removed_keeps_their_entry_and_their_cap() -> Result<()> {
+    with_shop(|shop| {
+        shop.apply("{channel: box, kind: sandbox, address: sales.phone}")?;
+        shop.run("delivery policy --caps 1/7d", &[])?;
+        start(
+            shop,
+            "table: sales, key: id",
+            "steps: [{send: {channel: box, content: {text: Hi}}}]",
+        )?;
+        let expect_row = |condition: &str| {
+            let people = format!("EXISTS (SELECT 1 FROM delivery_outcomes WHERE {condition})");
+            wait_until("the outcome is stored", || {
+                let found = shop.run("count", &[&people])?;
+                Ok((found["count"] == 1).then_some(()).ok_or(found.to_string()))
+            })
+        };
+        let rows = "member_no,id,line,phone,at\nnew,a,1,13900000000,\n";
+        shop.load("sales", rows)?;
+        expect_row("event IN ('accepted', 'delivered')")?;
+        undo_last_load(shop)?;
+        shop.load("sales", &format!("{rows}new,b,1,13900000000,\n"))?;
+        expect_row("reason = 'frequency_cap'")?;
+        expect_counts(shop, 2, 0)
+    })
+}

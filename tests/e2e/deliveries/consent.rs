@@ -1,0 +1,65 @@
+//! A bound column decides who gets marketing, and an opt-out holds in every spelling.
+
+use anyhow::Result;
+use serde_json::json;
+
+use super::shop::{Shop, people, phone};
+
+const PREFERENCES: &str = "
+table: preferences
+kind: attributes
+identifiers: {member_no: member_no}
+columns: {marketing_consent: text}
+";
+const SEND: &str = "deliver TRUE --wait --channel hook --content text=Hi";
+
+#[test]
+fn a_bound_column_stops_marketing_and_an_old_file_does_not_undo_a_withdrawal() -> Result<()> {
+    let (_server, shop) = Shop::on_server(4)?;
+    shop.channel("hook", "webhook", "")?;
+    shop.apply(PREFERENCES)?;
+    let load = |rows: &str| {
+        shop.load(
+            "preferences",
+            &format!("member_no,marketing_consent\n{rows}"),
+        )
+    };
+    let reached = |flags: &[&str]| shop.run(SEND, flags).map(|_| shop.take_addresses());
+    load("M0,Yes\nM1,yes\nM2,no\n")?;
+    let proposed = shop.run("consent columns", &[])?["columns"][0].take();
+    assert_eq!(proposed["state"], "unbound");
+    assert_eq!(proposed["agrees"], json!(["yes"]));
+
+    let bind = "consent bind preferences.marketing_consent --agrees YES --blank";
+    shop.run(bind, &["refuses"])?;
+    assert_eq!(people(&shop.run(SEND, &[])?["outcomes"], "no_consent"), 2);
+    assert_eq!(shop.take_addresses(), [0, 1].map(phone));
+
+    load("M1,no\n")?;
+    assert_eq!(reached(&[])?, [phone(0)]);
+    load("M1,yes\nM0,Yes\nM2,no\n")?;
+    assert_eq!(reached(&[])?, [phone(0)]);
+    assert_eq!(reached(&["--service"])?, [0, 1, 2, 3].map(phone));
+
+    shop.run(bind, &["agrees", "--latest-row"])?;
+    assert_eq!(reached(&[])?, [0, 1, 3].map(phone));
+    shop.run("consent unbind preferences.marketing_consent", &[])?;
+    assert_eq!(reached(&[])?.len(), 4);
+    shop.fails(
+        "consent bind preferences.other --blank agrees",
+        &[],
+        "preferences.other",
+    )
+}
+
+#[test]
+fn an_opt_out_in_international_form_stops_messages_to_the_national_form() -> Result<()> {
+    let (_server, shop) = Shop::on_server(2)?;
+    shop.apply("identifier: phone\nnormalize: phone\nregion: GB\npriority: 2")?;
+    shop.load("customers", "member_no,phone\nM0,07911 123456\n")?;
+    shop.channel("hook", "webhook", "")?;
+    shop.run("consent set hook opted_out +447911123456", &[])?;
+    shop.run(SEND, &[])?;
+    assert_eq!(shop.take_addresses(), [phone(1)]);
+    Ok(())
+}

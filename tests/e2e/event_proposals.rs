@@ -1,0 +1,162 @@
+//! Purchases that are proposed for common exports have the totals that their rows add up to.
+
+use std::fs;
+
+use anyhow::{Context, Result};
+use serde_json::{Value, json};
+use tagma_tests::harness::Server;
+
+const EXPORTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/shop-exports");
+
+fn run(server: &Server, command: &str) -> Result<Value> {
+    server.client().ask(&Vec::from_iter(command.split(' ')))
+}
+
+fn rejected(server: &Server, command: &str) -> Result<String> {
+    Ok(server
+        .client()
+        .refused(&Vec::from_iter(command.split(' ')))?
+        .message)
+}
+
+/// Runs a command whose last argument is a file with this name and text.
+fn run_on(server: &Server, command: &str, name: &str, text: &str) -> Result<Value> {
+    let path = server.folder().join(name).display().to_string();
+    fs::write(&path, text)?;
+    server
+        .client()
+        .ask(&Vec::from_iter(command.split(' ').chain([path.as_str()])))
+}
+
+fn create(server: &Server, table: &str, flags: &str) -> Result<Value> {
+    let csv = fs::read_to_string(format!("{EXPORTS}/{table}.csv"))?;
+    run_on(
+        server,
+        &format!("load --table {table} {flags} --create"),
+        "first.csv",
+        &csv,
+    )
+}
+
+fn totals(preview: &Value) -> Value {
+    let keys = ["occurrences", "people", "amount", "net_amount"];
+    Value::from_iter(keys.map(|key| preview[key].clone()))
+}
+
+#[test]
+fn common_exports_get_the_right_totals() -> Result<()> {
+    let server = Server::start()?;
+    for (table, id, time, expected) in [
+        (
+            "taobao",
+            "买家会员名",
+            "订单创建时间",
+            json!([2, 2, "176.00", "176.00"]),
+        ),
+        (
+            "shopify",
+            "email",
+            "created_at",
+            json!([2, 2, "100.00", "80.00"]),
+        ),
+        (
+            "woocommerce",
+            "email",
+            "order_date",
+            json!([2, 2, "88.00", "78.00"]),
+        ),
+        ("till", "card", "sold_at", json!([3, 2, "19.00", "16.00"])),
+        (
+            "log",
+            "uid",
+            "at --event event",
+            json!([1, 1, "100.00", "70.00"]),
+        ),
+    ] {
+        create(&server, table, &format!("--id {id} --time {time}"))?;
+        let proposed = run(&server, &format!("event propose {table}"))?;
+        assert_eq!(totals(&proposed), expected, "{proposed}");
+    }
+    let message = rejected(&server, "event propose log --confirm")?;
+    assert!(message.contains("log.event=pay"), "{message}");
+    assert_eq!(run(&server, "event list")?["events"], json!([]));
+    let saved = run(
+        &server,
+        "event propose log --confirm --answer log.event=order",
+    )?;
+    assert_eq!(totals(&saved), json!([2, 2, "170.00", "140.00"]));
+    Ok(())
+}
+
+#[test]
+fn a_purchase_is_confirmed_linked_classified_adopted_and_deleted() -> Result<()> {
+    let server = Server::start()?;
+    create(&server, "pet_shop", "--id 会员卡号 --time 下单时间")?;
+    let saved = run(&server, "event propose --save")?;
+    assert_eq!(totals(&saved), json!([3, 2, "335.00", "235.00"]));
+    assert_eq!(saved["event"]["confirmed"], false);
+    run(&server, "event confirm purchase")?;
+    assert_eq!(run(&server, "event list")?["events"][0]["confirmed"], true);
+
+    create(&server, "products", "--kind reference --key 商品编码")?;
+    let linked = run(&server, "event propose products --save")?;
+    assert_eq!(totals(&linked), totals(&saved));
+    assert!(linked["warnings"].to_string().contains("no match"));
+    let cat_food = "EXISTS (SELECT 1 FROM purchase WHERE 品类 = '猫粮')";
+    assert_eq!(server.client().count(cat_food)?, 1);
+
+    let tag = "{tag: spent, aggregate: {table: pet_shop, function: sum, column: 实付金额, \
+               where: \"订单状态 <> '已关闭'\"}}";
+    run_on(&server, "apply -f", "tag.yaml", tag)?;
+    let mut csv = "会员卡号,下单时间,订单号,订单状态,实付金额\n".to_owned();
+    for order in 0..10 {
+        csv += &format!("P4,2026-04-01 10:00:00,F{order},已自提,10.00\n");
+    }
+    let loaded = run_on(&server, "load --table pet_shop", "second.csv", &csv)?;
+    let warnings = loaded["warnings"].to_string();
+    for part in [
+        "unclassified status '已自提'",
+        "new value `已自提` in 10 rows",
+        "`spent`",
+    ] {
+        assert!(warnings.contains(part), "{warnings}");
+    }
+    assert_eq!(
+        totals(&run(&server, "event show purchase")?),
+        totals(&saved)
+    );
+    run(&server, "event classify purchase --counted 已自提")?;
+    assert_eq!(
+        totals(&run(&server, "event show purchase")?),
+        json!([13, 3, "435.00", "335.00"])
+    );
+
+    let converted = run(&server, "event convert purchase")?;
+    let yaml = converted["conversions"][0]["yaml"].as_str();
+    run_on(
+        &server,
+        "apply -f",
+        "tag.yaml",
+        yaml.context("no conversion")?,
+    )?;
+    run(&server, "tag run")?;
+    assert_eq!(
+        server.client().count("spent = 5")?,
+        1,
+        "without P2's refunded order"
+    );
+
+    run_on(
+        &server,
+        "apply -f",
+        "metric.yaml",
+        "{metric: units, of: purchase, sum: 数量}",
+    )?;
+    assert!(run(&server, "metric list")?.to_string().contains("units"));
+    run(&server, "metric delete units")?;
+    assert!(rejected(&server, "event delete purchase")?.contains("spent"));
+    run(&server, "tag delete spent")?;
+    run(&server, "event delete purchase")?;
+    assert_eq!(run(&server, "metric list")?["metrics"], json!([]));
+    Ok(())
+}
