@@ -160,7 +160,7 @@ test("a marketer builds, starts, pauses, ends and deletes a campaign", async () 
   await button(page, editor("save")).click();
   await page.getByText(editor("incomplete", { missing: "1. Message, 3. Filter" })).waitFor();
 
-  await canvas.choose(editor("channel"), "沙盒 Sandbox");
+  await canvas.choose(editor("channel"), /^(沙盒|Sandbox) ·/);
   await panel.getByRole("textbox", { name: useDeliveryT.in("en")("field.text") }).fill("Hello");
   await canvas.select("condition_1");
   await button(panel, form("editField", { label: editor("condition") })).click();

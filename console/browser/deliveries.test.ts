@@ -62,7 +62,7 @@ test.each(languages)(
       .getByRole("main")
       .getByRole("link", { name: useAppT.in(language)("deliver") })
       .click();
-    await page.getByRole("button", { name: "沙盒 Sandbox" }).click();
+    await page.getByRole("button", { name: /^(沙盒|Sandbox)/ }).click();
     await page.getByRole("textbox", { name: t("field.text") }).waitFor();
     await page.keyboard.insertText(HOSTILE);
     await page.getByTestId("preview").getByText(HOSTILE).waitFor();
@@ -111,7 +111,7 @@ test("variants, a tag and a goal survive a reload, and reach the webhook and the
   await page.getByLabel(form("insert.fallback")).press("Enter");
   await page
     .getByTestId("preview")
-    .getByText(/^Hello (沉睡|活跃)$/)
+    .getByText(/^Hello (Dormant|Active)$/)
     .waitFor();
 
   await page.getByLabel(form("test.address")).fill("tester");
@@ -138,7 +138,7 @@ test("variants, a tag and a goal survive a reload, and reach the webhook and the
   const { outcomes } = await finished(page);
   expect(receiver.accepted.length).toBe(Number(peopleWith(outcomes, "accepted")));
   expect(new Set(receiver.accepted.map(({ content }) => content.text))).toEqual(
-    new Set(["Hello 活跃", "Come back"]),
+    new Set(["Hello Active", "Come back"]),
   );
   await page
     .getByTestId("uplift")

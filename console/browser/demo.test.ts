@@ -19,7 +19,11 @@ test.each(languages)("the demo has history and a change to approve (%s)", async 
   expect(await tab.axe()).toEqual([]);
 
   await tab.visit(paths.changes());
-  await page.getByRole("link", { name: "Dormant after 150 days" }).click();
+  await page
+    .getByRole("link", {
+      name: language === "zh" ? "沉睡门槛改为 150 天" : "Dormant after 150 days",
+    })
+    .click();
   await page.getByRole("button", { name: changes("action.approve"), exact: true }).waitFor();
 });
 

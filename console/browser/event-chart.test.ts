@@ -20,7 +20,7 @@ const expected = (...flags: string[]) =>
   cli<{ all: Series; groups: Series[] }>("events", "--table=visits", ...flags);
 
 const total = async ({ page }: Tab) =>
-  (await page.getByTestId("event-total").textContent())?.replaceAll(",", "");
+  (await page.getByTestId("event-total").first().textContent())?.replaceAll(",", "");
 
 function pathOf(settings: Settings): string {
   const form: EventForm = { rows: emptyRows("visits"), settings, audience: emptyGroup() };
@@ -31,24 +31,23 @@ test.each(languages)("it opens on sales, and splits people exactly (%s)", async 
   const t = useT.in(language);
   const tab = await open({ language, user: "marketer", path: paths.events() });
   const { page } = tab;
-  const paid = "--where=event <> 'refund'";
-  expect(await total(tab)).toBe((await expected(paid, "--sum=amount")).all.current.total.value);
+  const ofPurchase = (metric: string, ...flags: string[]) =>
+    cli<{ all: Series; groups: Series[] }>("events", `--metric=purchase.${metric}`, ...flags);
+  for (const metric of ["sales", "orders"]) {
+    const shown = await page.locator(`[data-metric="purchase.${metric}"]`).textContent();
+    expect(shown?.replaceAll(",", "")).toBe((await ofPurchase(metric)).all.current.total.value);
+  }
   expect(await tab.axe()).toEqual([]);
 
   await page.getByText(t("unit.month"), { exact: true }).click();
+  await page.getByRole("button", { name: t("metrics.custom") }).click();
   await page
     .getByRole("radiogroup", { name: t("measure") })
     .getByText(t("measure.people"))
     .click();
   await page.getByPlaceholder(t("split.none")).click();
   await page.getByRole("option", { name: /^(项目|Treatment)$/ }).click();
-  const { all, groups } = await expected(
-    paid,
-    "--people",
-    "--by=month",
-    "--split=project",
-    "--groups=5",
-  );
+  const { all, groups } = await ofPurchase("buyers", "--by=month", "--split=project", "--groups=5");
   const rows = page.locator("tbody tr");
   const shown = async () =>
     await Promise.all((await rows.all()).map(async (row) => (await countsIn(row))[0]));

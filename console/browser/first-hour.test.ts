@@ -8,6 +8,7 @@ import type { Locator } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { useT as useAppT } from "@/app/texts";
+import { useT as useEventsT } from "@/features/business-events/texts";
 import { useT as useChannelT } from "@/features/channels/texts";
 import { useT as useDeliveryT } from "@/features/deliveries/texts";
 import { useT as useWizardT } from "@/features/delivery-wizard/texts";
@@ -105,6 +106,9 @@ test.each(languages)(
     );
     expect(await count("TRUE")).toBe(known.size);
 
+    const events = useEventsT.in(language);
+    await button(events("propose.confirm")).click();
+    await link(events("definition.open")).waitFor();
     await link(t("next.rfm")).click();
     await page.getByText(tags("rfm.table")).first().waitFor();
     await button(tags("publish")).click();
@@ -150,8 +154,8 @@ test.each(languages)(
     expect(
       added.filter((one) => !one.isRefunded && addresses.has(one.phone)).length,
     ).toBeGreaterThan(0);
-    await link(app("sources")).click();
-    await link(t("upload")).click();
+    await link(app("overview")).click();
+    await link(app("upload")).click();
     await user.upload(t("drop.choose"), nextOrders);
     expect(await user.actions()).toBeLessThanOrEqual(ACTIONS_MAX);
 

@@ -54,9 +54,20 @@ test("store staff start at their tasks, and are offered nothing else", async () 
   await tab.page.getByText(t("denied.title")).waitFor();
 });
 
-test("an admin's sidebar fits a window that is 900 px high", async () => {
-  const { page } = await open({ viewport: { width: 1440, height: 900 } });
-  const sidebar = page.getByRole("navigation", { name: useT.in("zh")("navigation") });
+test("an admin's sidebar has nine entries, and opens the group of the current screen", async () => {
+  const t = useT.in("zh");
+  const tab = await open({ viewport: { width: 1440, height: 720 } });
+  const { page } = tab;
+  const sidebar = page.getByRole("navigation", { name: t("navigation") });
+  await expect
+    .poll(() => sidebar.locator("a, [aria-expanded]:not([aria-haspopup])").count())
+    .toBe(9);
+  await sidebar.getByRole("button", { name: t("data"), exact: true }).click();
+  await sidebar.getByRole("link", { name: t("sql") }).click();
+  await page.waitForURL(paths.sql());
+  await tab.visit(paths.funnel());
+  expect(await sidebar.locator("[aria-current]").innerText()).toBe(t("funnel"));
+  expect(await sidebar.getByRole("link", { name: t("sql") }).count()).toBe(0);
   expect(await sidebar.evaluate((nav) => nav.scrollHeight - nav.clientHeight)).toBe(0);
 });
 
@@ -72,7 +83,7 @@ test("a draft survives a lost connection", async () => {
   const [builder, expected] = [builderOf(tab.page, "zh"), await count("city = '上海'")];
   await expect.poll(builder.total).toBe(expected);
   await tab.page.context().setOffline(true);
-  await tab.page.getByRole("button", { name: "数据截至" }).click();
+  await tab.page.getByRole("button", { name: "刷新于" }).click();
   await tab.page.getByText("无法连接服务器").first().waitFor();
   expect(await builder.cards.count()).toBeGreaterThan(0);
   await tab.page.context().setOffline(false);

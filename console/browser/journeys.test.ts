@@ -259,8 +259,8 @@ test.each(languages)(
 
     await page.getByRole("tab", { name: t("report") }).click();
     const treated = page.getByRole("row").filter({ hasText: words("report.treated") });
-    // People, sent, delivered and clicked.
-    await expect.poll(() => countsIn(treated)).toEqual([4, 2, 2, 1]);
+    // People, sent, delivered, clicked and converted: the goal is a purchase by default.
+    await expect.poll(() => countsIn(treated)).toEqual([4, 2, 2, 1, 0]);
     await check("report");
   },
 );

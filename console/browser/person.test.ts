@@ -111,6 +111,35 @@ test.each(languages)("staff find a person and read the CLI's values (%s)", async
   expect(await tab.axe()).toEqual([]);
 });
 
+test.each(languages)("a phone shows a customer's totals and orders (%s)", async (language) => {
+  const t = useT.in(language);
+  const { oneid } = await someone(
+    "EXISTS (SELECT 1 FROM purchase WHERE ts > now() - INTERVAL '20 days')",
+  );
+  const { rows } = await cli<{ rows: { net: string }[] }>(
+    "sql",
+    `SELECT sum(net_amount) AS net FROM purchase WHERE oneid = ${oneid}`,
+  );
+  const tab = await open({
+    language,
+    path: `/people/${oneid}`,
+    viewport: { width: 390, height: 844 },
+  });
+  const { page } = tab;
+  const spend = await page.locator("[data-figure=spend]").innerText();
+  expect(Number(spend.replaceAll(",", ""))).toBe(Number(rows[0]?.net));
+  await page.getByRole("heading", { name: t("summary.months") }).waitFor();
+  await tab.settled();
+  expect(await tab.axe()).toEqual([]);
+
+  await page.getByRole("link", { name: t("timeline.all") }).click();
+  await tab.settled();
+  const order = await page.locator("[data-occurrence]").first().boundingBox();
+  expect(order && order.x + order.width).toBeLessThanOrEqual(390);
+  expect(await page.getByRole("main").innerText()).not.toMatch(/delivery_outcomes|advanced/);
+  expect(await tab.axe()).toEqual([]);
+});
+
 test("a marketer of one store finds nobody else, by identifier or by URL", async () => {
   const [inside, outside] = [await someone(scope), await someone(`NOT ${scope}`)];
   const tab = await open({ language: "en", user: "scoped", path: "/people" });

@@ -11,18 +11,16 @@ import { countsIn, openedBy } from "./harness/people";
 
 type Language = (typeof languages)[number];
 
-const CHOICES = [
-  ["field.event", { zh: "订单", en: "Orders" }],
-  ["field.column", { zh: "商品", en: "Product" }],
-] as const;
+const PRODUCT = { zh: "商品", en: "Product" };
 
+/** Both forms open on the template's purchase. */
 async function chooseOrderedProducts({ page }: Tab, language: Language) {
-  for (const [field, option] of CHOICES) {
-    await page.getByRole("button", { name: `${useConditionsT.in(language)(field)}:` }).click();
-    await page.getByRole("dialog").getByRole("combobox").fill(option[language]);
-    await page.getByRole("option").first().click();
-    await page.getByRole("dialog").waitFor({ state: "hidden" });
-  }
+  await page
+    .getByRole("button", { name: `${useConditionsT.in(language)("field.column")}:` })
+    .click();
+  await page.getByRole("dialog").getByRole("combobox").fill(PRODUCT[language]);
+  await page.getByRole("option").first().click();
+  await page.getByRole("dialog").waitFor({ state: "hidden" });
 }
 
 test.each(languages)("a template leads to affinity and recommendations (%s)", async (language) => {

@@ -38,7 +38,9 @@ test.each(languages)(
       within.getByRole("textbox", { name: delivery("field.text") });
     await text(page).fill("券码 ");
     await button(page, form("insert.coupon")).click();
-    await page.getByRole("menuitem", { name: /Booking offer/ }).click();
+    await page
+      .getByRole("menuitem", { name: language === "zh" ? "预约立减" : "Booking offer" })
+      .click();
     await button(page, form("insert.link")).click();
     await page.getByLabel(form("insert.address")).fill("shop");
     await button(page, form("insert.submit")).click();

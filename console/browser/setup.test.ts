@@ -92,15 +92,17 @@ test.each(languages)("the zone, a mapped template and a trigger (%s)", async (la
   await page.getByText(t("cause.table", { name: online })).waitFor();
   const column = page.getByRole("combobox", { name: `${sales} · ${amount}` });
   expect(await column.inputValue()).toBe("实付金额");
-  const refunds = { table: "订单明细", column: "订单状态", values: "已退款" };
-  await page.getByText(t("status.found", refunds)).waitFor();
+  await page.getByText(t("purchase.note")).waitFor();
+  await page.getByText("已完成").first().waitFor();
   await check("template-mapping");
   await choose(`${sales} · ${amount}`, "原价");
   await tab.settled();
   await button(t("install")).click();
   await page.getByText(t("done")).waitFor();
   await check("template-installed");
-  expect(await cliOf(server, "count", "segment('high_value')")).toMatchObject({ count: 2 });
+  // The chosen amount counts, and the refunded order does not.
+  expect(await cliOf(server, "count", "total_spend = 3000")).toMatchObject({ count: 1 });
+  expect(await cliOf(server, "count", "segment('high_value')")).toMatchObject({ count: 1 });
 
   expect(await cliOf(server, "campaign", "show", "follow_up")).toMatchObject({ state: "draft" });
 

@@ -136,3 +136,25 @@ test("a marketer uploads a bare column of phone numbers as a list", async () => 
   const matched = String(await count(`list('${name}')`));
   await expect.poll(() => fact(tab, t("list.matched"))).toBe(matched);
 });
+
+test("an added column of addresses stays open until a user accepts the proposal", async () => {
+  const t = useT.in("en");
+  const table = unique("leads");
+  deleteTableAfterwards(table);
+  const catalog = api(CatalogService);
+  const text = `{table: ${table}, kind: events, time: at, identifiers: {phone: mobile}, add_columns: true}`;
+  await catalog.apply({ files: [{ text }] });
+  async function addAndReadLevel() {
+    const added = await catalog.addColumns({ table, columns: [{ name: "email", type: "text" }] });
+    return added.table?.columns.find(({ name }) => name === "email")?.sensitivity;
+  }
+  expect(await addAndReadLevel()).toBe("");
+  expect(await cli("table", "show", table)).toMatchObject({
+    warnings: [expect.stringContaining(`${table}.email`)],
+  });
+
+  const { page } = await open({ language: "en", path: `/sources#table=${table}` });
+  await page.getByRole("button", { name: t("proposed.sensitive") }).click();
+  await page.getByText(t("proposed.title")).waitFor({ state: "detached" });
+  expect(await addAndReadLevel()).toBe("sensitive");
+});

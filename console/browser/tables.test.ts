@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { paths } from "@/app/paths";
 import { useT } from "@/features/sources/texts";
 import { useCommon } from "@/i18n";
+import { useT as useEventsT } from "../src/features/business-events/texts";
 import { cliOf, open, startServer } from "./harness";
 import { builderOf } from "./harness/builder";
 import { chooseFile, fact } from "./harness/uploads";
@@ -55,6 +56,8 @@ test("a table is proposed, tagged, renamed, converted and deleted", async () => 
   await page.getByText(t("key.repeated", { count: 1 })).waitFor();
   await click(t("load.start"));
   expect(await fact(tab, t("report.total"))).toBe("2");
+  await page.getByText(useEventsT.in("zh")("propose.title")).waitFor();
+  await tab.settled();
 
   await act("订单", t("convert"));
   await dialog.getByRole("combobox", { name: t("key.label") }).press("ArrowDown");
@@ -73,7 +76,7 @@ test("a table is proposed, tagged, renamed, converted and deleted", async () => 
   const builder = builderOf(page, "zh");
   await builder.add("会员等级", "会员等级");
   await builder.add("商品名称", "商品名称");
-  await builder.card("门店订单").waitFor();
+  await builder.card("购买").waitFor();
 
   await act("会员", t("tags.title"));
   expect(await dialog.getByRole("checkbox").count()).toBe(1);
@@ -94,4 +97,9 @@ test("a table is proposed, tagged, renamed, converted and deleted", async () => 
   await page.getByText(t("delete.done", { table: "会员", count: 2 })).waitFor();
   expect(await cliOf(server, "tag", "list")).toMatchObject({ tags: [] });
   expect(await count("TRUE")).toBe(2);
+
+  await act("订单", t("delete"));
+  await dialog.getByText(t("delete.draft", { event: "购买" })).waitFor();
+  await click(common("delete"));
+  await page.getByText(t("delete.done", { table: "门店订单", count: 2 })).waitFor();
 });

@@ -64,6 +64,7 @@ test.each(languages)(
     await page.getByRole("link", { name: useAppT.in(language)("newTag") }).click();
     await page.getByRole("radio", { name: t("method.preference") }).click();
     await token(tab, c("field.event")).click();
+    await button(tab, c("picker.tables")).click();
     await option(tab, TREATMENT[language]).click();
     await token(tab, c("field.column")).click();
     await option(tab, PROJECT[language]).click();
@@ -210,12 +211,11 @@ test("an incomplete template says what is missing, and its tiers equal the CLI's
   await button(tab, t("publish")).click();
   const missing = page.getByRole("alert").filter({ hasText: t("missing") });
   expect(await missing.getByRole("listitem").allTextContents()).toEqual([
-    t("gap.event"),
-    t("gap.column"),
     t("gap.binBoundary", { position: 1 }),
     t("gap.binBoundary", { position: 2 }),
   ]);
   await token(tab, c("field.event")).click();
+  await button(tab, c("picker.tables")).click();
   await option(tab, TREATMENT.en).click();
   await token(tab, c("field.column")).click();
   await page.getByRole("combobox", { name: c("field.column") }).fill("list_price");

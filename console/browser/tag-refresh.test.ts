@@ -39,6 +39,12 @@ async function shop() {
 
 test.each(languages)("an RFM audience needs no entry and follows a load (%s)", async (language) => {
   const { server, sell, apply } = await shop();
+  const status = { value: "status", counted: ["paid"], refunded: ["refunded"] };
+  await apply({
+    business_event: "purchase",
+    kind: "purchase",
+    sources: [{ table: "orders", amount: "amount", status }],
+  });
   const t = useT.in(language);
   const path = withFragment(paths.tagBuilder(), { template: "rfm" });
   const tab = await open({ server, language, path });

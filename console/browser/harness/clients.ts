@@ -33,3 +33,20 @@ export function clientOf<S extends DescService>(server: Server, service: S) {
   });
   return createClient(service, transport);
 }
+
+/** Calls a tool as an AI assistant does, on a server without authentication. */
+export async function mcpOf<T>(server: Server, name: string, input: object): Promise<T> {
+  const response = await fetch(`${server.url}/mcp`, {
+    method: "POST",
+    headers: { "content-type": "application/json", accept: "application/json, text/event-stream" },
+    body: JSON.stringify({
+      jsonrpc: "2.0",
+      id: 1,
+      method: "tools/call",
+      params: { name, arguments: input },
+    }),
+  });
+  const { isError, structuredContent } = (await response.json()).result;
+  if (isError) throw new Error(structuredContent.error.message);
+  return structuredContent;
+}

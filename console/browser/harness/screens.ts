@@ -28,6 +28,8 @@ export function screens(oneid: string): Record<string, string> {
     policy: paths.policy(),
     changes: paths.changes(),
     events: paths.events(),
+    "business-events": paths.businessEvents(),
+    "business-event": paths.businessEvent("purchase"),
     funnel: paths.funnel(),
     retention: paths.retention(),
     affinity: paths.affinity(),

@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import type { TestProject } from "vitest/node";
 import { AccessService } from "../../src/api/gen/tagma/access/v1/access_service_pb";
+import { DeliveryPolicyService } from "../../src/api/gen/tagma/delivery/v1/delivery_policy_service_pb";
 import { SqlService } from "../../src/api/gen/tagma/sql/v1/sql_service_pb";
 import { clientOf } from "./clients";
 import { PASSWORD, type Server, startServer } from "./server";
@@ -63,6 +64,9 @@ export default async function setup(project: TestProject) {
   const flags = ["--demo", "--demo-people", DEMO_PEOPLE, "--channel-hosts", "127.0.0.1"];
   const { stop, ...server } = runningServer() ?? (await startServer({ auth: true, flags }));
   try {
+    // Most tests expect a send to reach its whole audience.
+    const column = { table: "crm_members", column: "marketing_consent", state: "ignored" };
+    await clientOf(server, DeliveryPolicyService).setConsentColumn({ column });
     project.provide("scope", server.token ? await createUsers(server) : "");
   } catch (error) {
     await stop();

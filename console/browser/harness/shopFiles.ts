@@ -50,7 +50,7 @@ const FIRST_EXPORT_AGE = 8;
 const OVERLAP_DAYS = 14;
 
 /** The same numbers in [0, 1) on every run. */
-function randomNumbers(): () => number {
+export function randomNumbers(): () => number {
   let state = 44;
   return () => {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
@@ -59,7 +59,7 @@ function randomNumbers(): () => number {
 }
 
 /** What Excel and many Chinese systems write. Node can only decode it. */
-function gb18030(text: string): Buffer {
+export function gb18030(text: string): Buffer {
   const [decoder, codes] = [new TextDecoder("gb18030"), new Map<string, number[]>()];
   for (let first = 0x81; first <= 0xfe; first += 1) {
     for (let second = 0x40; second <= 0xfe; second += 1) {
@@ -100,7 +100,7 @@ function zip(entries: Record<string, string>): Buffer {
 type Cell = string | number | Date;
 
 /** A workbook with one sheet. No text may contain a character that XML reserves. */
-function workbook(sheet: string, rows: Cell[][]): Buffer {
+export function workbook(sheet: string, rows: Cell[][]): Buffer {
   const schemas = "http://schemas.openxmlformats.org";
   const main = `xmlns="${schemas}/spreadsheetml/2006/main"`;
   const related = `${schemas}/officeDocument/2006/relationships`;

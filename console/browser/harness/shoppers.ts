@@ -25,6 +25,11 @@ identifiers: {member: member}
 columns: {paid_at: timestamp, category: text, amount: 'decimal(10,2)'}
 column_display: {category: {zh: 品类, en: Category}, amount: {zh: 金额, en: Amount}}
 ---
+business_event: purchase
+kind: purchase
+display: {zh: 订单, en: Orders}
+sources: [{table: orders, amount: amount, properties: {category: category}}]
+---
 table: members
 kind: attributes
 display: {zh: 会员, en: Members}

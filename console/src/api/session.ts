@@ -19,6 +19,7 @@ export type Permission =
   | "define_tags"
   | "define"
   | "load"
+  | "upload"
   | "edit_identity"
   | "operate"
   | "backup"
@@ -26,6 +27,7 @@ export type Permission =
   | "audit"
   | "deliver"
   | "manage_channels"
+  | "send_service"
   | "manage_policy"
   | "approve"
   | "set_tags"
@@ -63,7 +65,9 @@ async function fetchTimezone(): Promise<Pick<Session, "timezone" | "timezoneChan
 
 export async function fetchSession(): Promise<Session> {
   const [whoAmI, timezone] = await Promise.all([fetchCaller(), fetchTimezone()]);
-  const can = (permission: Permission) => whoAmI?.permissions.includes(permission) ?? true;
+  const has = (permission: Permission) => whoAmI?.permissions.includes(permission) ?? true;
+  const can = (permission: Permission) =>
+    has(permission) || (permission === "upload" && has("load"));
   setMayCount(can("count"));
   const scope = whoAmI?.grant?.scope ?? "";
   return {

@@ -1,4 +1,4 @@
-// Ctrl+K: finds screens, audiences, lists, tags and tables, and starts a search for a person.
+// Ctrl+K: finds screens, audiences, lists, tags, events and tables, and searches for a person.
 import { createSpotlight, Spotlight } from "@mantine/spotlight";
 import {
   ContactRound,
@@ -6,11 +6,13 @@ import {
   type LucideIcon,
   Plus,
   Search as SearchIcon,
+  Sigma,
   Table2,
   Tag,
   UsersRound,
 } from "lucide-react";
 import { useEffect, useState } from "react";
+import { useBusinessEvents } from "@/api/businessEvents";
 import { useLists, useSegments, useTables, useTags } from "@/api/catalog";
 import { useSession } from "@/api/session";
 import { useCommon } from "@/i18n";
@@ -58,13 +60,14 @@ function useGroups(query: string): [string, Hit[]][] {
       to: paths.tagBuilder(),
       allowed: can("define") || can("define_tags"),
     },
-    { label: t("upload"), icon: Plus, to: paths.upload(), allowed: can("load") },
+    { label: t("upload"), icon: Plus, to: paths.upload(), allowed: can("upload") },
   ];
   const [segments, lists] = [useSegments().data?.segments, useLists().data?.lists];
   const groups: [string, Hit[]][] = [
     [t("audiences"), can("count") ? named(segments, UsersRound, paths.audience) : []],
     [t("tags"), named(useTags().data?.tags, Tag, paths.tag)],
     [t("search.lists"), can("count") ? named(lists, List, paths.list) : []],
+    [t("businessEvents"), named(useBusinessEvents().data?.events, Sigma, paths.businessEvent)],
     [t("search.tables"), named(useTables().data?.tables, Table2, paths.table)],
     [t("search.actions"), actions.filter((action) => action.allowed)],
     [

@@ -1,6 +1,16 @@
 // The main navigation, with search and the user's menu.
 import { Menu, Text, UnstyledButton } from "@mantine/core";
-import { CircleUserRound, LogOut, Search } from "lucide-react";
+import {
+  ChartLine,
+  ChevronRight,
+  CircleUserRound,
+  Database,
+  LogOut,
+  Megaphone,
+  Search,
+  SlidersHorizontal,
+} from "lucide-react";
+import { useState } from "react";
 import { useSession } from "@/api/session";
 import { signOut } from "@/features/sign-in";
 import { useCommon } from "@/i18n";
@@ -13,24 +23,60 @@ import { PreferenceButtons } from "./Preferences";
 import { paths } from "./paths";
 import { useT } from "./texts";
 
-function Entries({ group }: { group?: Destination["group"] }) {
+const GROUPS = [
+  { group: "analysis", Icon: ChartLine },
+  { group: "engagement", Icon: Megaphone },
+  { group: "data", Icon: Database },
+  { group: "system", Icon: SlidersHorizontal },
+] as const;
+
+function Entry({ entry, nested }: { entry: Destination; nested?: boolean }) {
   const [t, pathname] = [useT(), usePathname()];
-  const entries = useDestinations().filter((entry) => entry.group === group);
-  if (entries.length === 0) return null;
+  return (
+    <Link
+      to={paths[entry.id]()}
+      className={classes.item}
+      data-nested={nested}
+      aria-current={isCurrent(entry, pathname) ? "page" : undefined}
+    >
+      {!nested && <entry.icon size={16} />}
+      {t(entry.id)}
+    </Link>
+  );
+}
+
+/** One group is open: that of the current screen, until the user opens another. */
+function Entries() {
+  const [t, pathname, destinations] = [useT(), usePathname(), useDestinations()];
+  const current = destinations.find((entry) => isCurrent(entry, pathname))?.group;
+  const [opened, setOpened] = useState({ pathname, group: current });
+  if (opened.pathname !== pathname) setOpened({ pathname, group: current });
+  const entriesOf = (group: Destination["group"]) =>
+    destinations.filter((entry) => entry.group === group);
   return (
     <>
-      {group && group !== "system" && <div className={classes.heading}>{t(group)}</div>}
-      {entries.map((entry) => (
-        <Link
-          key={entry.id}
-          to={paths[entry.id]()}
-          className={classes.item}
-          aria-current={isCurrent(entry, pathname) ? "page" : undefined}
-        >
-          <entry.icon size={16} />
-          {t(entry.id)}
-        </Link>
+      {entriesOf(undefined).map((entry) => (
+        <Entry key={entry.id} entry={entry} />
       ))}
+      {GROUPS.map(({ group, Icon }) => {
+        const entries = entriesOf(group);
+        if (entries.length < 2) return entries[0] && <Entry key={group} entry={entries[0]} />;
+        const isOpen = opened.group === group;
+        return (
+          <div key={group}>
+            <UnstyledButton
+              className={classes.item}
+              aria-expanded={isOpen}
+              onClick={() => setOpened({ pathname, group: isOpen ? undefined : group })}
+            >
+              <Icon size={16} />
+              {t(group)}
+              <ChevronRight size={14} className={classes.chevron} />
+            </UnstyledButton>
+            {isOpen && entries.map((entry) => <Entry key={entry.id} entry={entry} nested />)}
+          </div>
+        );
+      })}
     </>
   );
 }
@@ -72,11 +118,7 @@ export function Sidebar({ onSearch }: { onSearch(): void }) {
         <kbd>{/Mac|iPad/.test(navigator.userAgent) ? "⌘K" : "Ctrl K"}</kbd>
       </UnstyledButton>
       <Entries />
-      <Entries group="analysis" />
-      <Entries group="engagement" />
-      <Entries group="data" />
       <div className={classes.spacer} />
-      <Entries group="system" />
       <div className={classes.footer}>
         {authenticated && (
           <div className={classes.account}>

@@ -20,6 +20,7 @@ import {
   Server,
   Settings,
   ShieldCheck,
+  Sigma,
   Split,
   SquareTerminal,
   Stamp,
@@ -49,6 +50,7 @@ export interface Destination {
     | "tasks"
     | "channels"
     | "sources"
+    | "businessEvents"
     | "sql"
     | "changes"
     | "policy"
@@ -97,11 +99,18 @@ const destinations: Destination[] = [
     permission: "deliver",
     covers: /^\/(channels|messages|coupons|sending)/,
   },
-  { id: "sources", group: "data", icon: Database, permission: "load", covers: /^\/sources/ },
+  { id: "sources", group: "data", icon: Database, permission: "upload", covers: /^\/sources/ },
+  {
+    id: "businessEvents",
+    group: "data",
+    icon: Sigma,
+    permission: "count",
+    covers: /^\/business-events/,
+  },
   { id: "sql", group: "data", icon: SquareTerminal, permission: "sql" },
   { id: "templates", group: "data", icon: LayoutTemplate, permission: "define" },
-  { id: "changes", group: "data", icon: Stamp, permission: "count", covers: /^\/changes/ },
-  { id: "policy", group: "data", icon: ShieldCheck, permission: "count" },
+  { id: "changes", group: "system", icon: Stamp, permission: "count", covers: /^\/changes/ },
+  { id: "policy", group: "system", icon: ShieldCheck, permission: "count" },
   { id: "privacy", group: "system", icon: LockKeyhole, permission: "privacy" },
   { id: "cluster", group: "system", icon: Server, permission: "operate" },
   { id: "settings", group: "system", icon: Settings },

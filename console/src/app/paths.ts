@@ -25,6 +25,8 @@ export const paths = {
   list: (name: string) => `/lists/${part(name)}`,
   draftAudience: (people: People) => withFragment("/audience", peopleFragment(people)),
   events: () => "/events",
+  businessEvents: () => "/business-events",
+  businessEvent: (name: string) => `/business-events/${part(name)}`,
   funnel: () => "/funnel",
   retention: () => "/retention",
   affinity: () => "/affinity",
@@ -60,6 +62,8 @@ export const paths = {
 /** The screen of a definition, by the API's name for its kind. */
 export function definitionPath(document: string, name: string): string | undefined {
   if (document === "delivery" || document === "campaign") return paths[document](name);
+  if (document === "business_event") return paths.businessEvent(name);
+  if (document === "metric") return paths.businessEvents();
   if (document === "segment") return paths.audience(name);
   return document === "tag" || document === "table" || document === "list"
     ? paths[document](name)

@@ -26,6 +26,11 @@ const screens: [paths: string[], permission: Permission | undefined, load: Load]
     () => import("@/features/audience-detail/Screen"),
   ],
   [["/events"], "count", () => import("@/features/event-chart/Screen")],
+  [
+    ["/business-events", "/business-events/$name"],
+    "browse",
+    () => import("@/features/business-events/Screen"),
+  ],
   [["/funnel"], "count", () => import("@/features/funnel/Screen")],
   [["/retention"], "count", () => import("@/features/retention/Screen")],
   [["/affinity"], "count", () => import("@/features/affinity/Screen")],

@@ -292,4 +292,12 @@ export const en = {
   "gap.seed": "Enter a whole number from 0 to 4294967295 as the seed.",
   "gap.formula": "Enter a valid formula.",
   "gap.emptyGroup": "This group is empty. Add a condition, drag one here, or remove the group.",
+  had: "Had",
+  hadNot: "Had no",
+  "measure.lines.count": "number of lines",
+  "measure.lines.avg": "average per line",
+  "measure.lines.max": "maximum per line",
+  "measure.lines.min": "minimum per line",
+  "picker.business": "Business events",
+  "picker.tables": "Tables (advanced)",
 };

@@ -8,6 +8,7 @@ export { emptyGroup, fromExpression } from "./model/fromTree";
 export { hasConditions, isComplete } from "./model/gaps";
 export { readGroup, readRows, readWindow } from "./model/read";
 export { emptyRows, rowsComplete, rowsFromScalar, rowsToScalar } from "./model/rows";
+export { windowFor } from "./model/source";
 export { toExpression } from "./model/toTree";
 export type { Group, RowFilter, RowSelection, TimeWindow } from "./model/types";
 export { lastDays, windowComplete, windowToScalar } from "./model/window";

@@ -25,6 +25,7 @@ import type { T } from "./texts";
 import {
   columnName,
   eventName,
+  metricName,
   segmentName,
   tableName,
   tagName,
@@ -159,7 +160,7 @@ export function eventsWords(
     v,
     events.map((name) => eventName(v, table, name)),
   );
-  if (!withTable) return event || v.t("anyRow");
+  if (!withTable && !v.events.has(table)) return event || v.t("anyRow");
   return event ? v.t("tableEvent", { table: tableName(v, table), event }) : tableName(v, table);
 }
 
@@ -174,15 +175,29 @@ export function rowsWords(v: Vocabulary, rows: RowSelection, withTable = true): 
     : events;
 }
 
+/** A measure without its column. A business event has lines, of which an order can have several. */
+export function aggregateWords(
+  v: Vocabulary,
+  table: string,
+  { aggregate, column }: Measure,
+): string {
+  if (aggregate === "metric")
+    return column === `${table}.count` ? v.t("measure.count") : metricName(v, column);
+  if (aggregate === "sum" || aggregate === "distinct" || !v.events.has(table))
+    return v.t(`measure.${aggregate}`);
+  return v.t(`measure.lines.${aggregate}`);
+}
+
 function measureWords(v: Vocabulary, table: string, measure: Measure): string {
-  const aggregate = v.t(`measure.${measure.aggregate}`);
-  if (measure.aggregate === "count") return aggregate;
+  const aggregate = aggregateWords(v, table, measure);
+  if (measure.aggregate === "count" || measure.aggregate === "metric") return aggregate;
   return v.t("measure.of", { aggregate, column: columnName(v, table, measure.column) || BLANK });
 }
 
 /** People do events, but they have rows of other tables. */
 export function verbWords(v: Vocabulary, table: string, did: boolean): string {
   if (v.tables.get(table)?.kind === "attributes") return v.t(did ? "has" : "hasNot");
+  if (v.events.has(table)) return v.t(did ? "had" : "hadNot");
   return v.t(did ? "did" : "didNot");
 }
 

@@ -1,7 +1,14 @@
-// The tags, tables, audiences and lists that conditions can name, with their display names.
+// The tags, events, tables, audiences and lists that conditions can name, with their display names.
 import { useMemo } from "react";
 import { call, useLoad } from "@/api";
-import { useLists, useSegments, useTables, useTags } from "@/api/catalog";
+import {
+  type BusinessEvent,
+  type Metric,
+  useBusinessEvents,
+  useMetrics,
+  useRowSources,
+} from "@/api/businessEvents";
+import { useLists, useSegments, useTags } from "@/api/catalog";
 import {
   CatalogService,
   type Segment,
@@ -22,7 +29,9 @@ export interface Vocabulary {
   loading: boolean;
   error: unknown;
   tags: Map<string, Tag>;
-  /** Only tables whose rows belong to people. */
+  events: Map<string, BusinessEvent>;
+  metrics: Map<string, Metric>;
+  /** The business events, and then the tables whose rows belong to people. */
   tables: Map<string, Table>;
   segments: Map<string, Segment>;
   lists: Map<string, KeptList>;
@@ -43,8 +52,10 @@ function byName<V extends { name: string }>(
 
 export function useVocabulary(): Vocabulary {
   const [t, f, language] = [useT(), useFormat(), useLanguage()];
-  const [tags, tables, segments, lists] = [useTags(), useTables(), useSegments(), useLists()];
+  const [tags, tables, segments, lists] = [useTags(), useRowSources(), useSegments(), useLists()];
   const values = useTagValues();
+  const events = useBusinessEvents().data?.events;
+  const metrics = useMetrics();
   const loading = tags.isPending || tables.isPending;
   const error = tags.error ?? tables.error;
   return useMemo(
@@ -55,17 +66,34 @@ export function useVocabulary(): Vocabulary {
       loading,
       error,
       tags: byName(tags.data?.tags),
+      events: byName(events),
+      metrics: byName(metrics),
       tables: byName(tables.data?.tables, (table) => table.kind !== "reference"),
       segments: byName(segments.data?.segments),
       lists: byName(lists.data?.lists),
       values,
     }),
-    [t, f, language, loading, error, tags.data, tables.data, segments.data, lists.data, values],
+    [
+      t,
+      f,
+      language,
+      loading,
+      error,
+      tags.data,
+      tables.data,
+      segments.data,
+      lists.data,
+      values,
+      events,
+      metrics,
+    ],
   );
 }
 
 export const tagName = (v: Vocabulary, name: string) => v.f.name(v.tags.get(name) ?? { name });
 export const tableName = (v: Vocabulary, name: string) => v.f.name(v.tables.get(name) ?? { name });
+export const metricName = (v: Vocabulary, name: string) =>
+  v.f.name(v.metrics.get(name) ?? { name });
 export const segmentName = (v: Vocabulary, name: string) =>
   v.f.name(v.segments.get(name) ?? { name });
 

@@ -286,4 +286,12 @@ export const zh: Translation<typeof en> = {
   "gap.seed": "种子须为 0 至 4294967295 的整数。",
   "gap.formula": "请输入有效的公式。",
   "gap.emptyGroup": "条件组为空。请添加或拖入条件，或删除此组。",
+  had: "有过",
+  hadNot: "没有",
+  "measure.lines.count": "明细行数",
+  "measure.lines.avg": "单行平均值",
+  "measure.lines.max": "单行最大值",
+  "measure.lines.min": "单行最小值",
+  "picker.business": "业务事件",
+  "picker.tables": "数据表（高级）",
 };

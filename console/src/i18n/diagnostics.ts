@@ -55,6 +55,7 @@ export const FORMATS: Record<string, (value: string) => string> = {
   key: term(KEYS),
   // A decimal type keeps its digits, as in `小数(18,2)`.
   type: (type) => type.replace(/^\w+/, term(TYPES)),
+  types: (types) => types.split(", ").map(term(TYPES)).join("或"),
   permission: term(PERMISSIONS),
   sensitivity: term(SENSITIVITIES),
   notation: term(NOTATIONS),

@@ -8,6 +8,7 @@ import { errorText, loadMessages } from "./errors";
 import { formats } from "./format";
 
 import { defineTexts } from "./texts";
+import { inOneLanguage } from "./title";
 
 await loadMessages();
 
@@ -117,4 +118,13 @@ test("an English note has no command-line flag", () => {
 test("a problem in a response that has no ID is introduced by its kind", () => {
   const detail = create(ErrorDetailSchema, { kind: "expired" });
   expect(errorText("zh", "English", detail)).toBe("该数据快照已过期，请刷新：English");
+});
+
+test.each([
+  ["会员 | Member", "会员", "Member"],
+  ["订单金额之和。The sum of order amounts.", "订单金额之和。", "The sum of order amounts."],
+  ["促销 Nike", "促销 Nike", "促销 Nike"],
+  ["双十一 | VIP 专场", "双十一 | VIP 专场", "双十一 | VIP 专场"],
+])("%s is shown in one language only if it has two", (text, chinese, english) => {
+  expect([inOneLanguage(text, "zh"), inOneLanguage(text, "en")]).toEqual([chinese, english]);
 });

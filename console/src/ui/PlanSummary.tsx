@@ -1,16 +1,20 @@
 // A plan in words: what changes, who enters and leaves, and what else reads it.
 
 import { Badge, Box, Group, Stack, Text } from "@mantine/core";
+import type { ReactNode } from "react";
+import { useBusinessEvents } from "@/api/businessEvents";
 import { useSegments, useTags } from "@/api/catalog";
 import type {
+  MetricEffect,
   PlannedChange,
   PlanResponse,
   SegmentEffect,
 } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { Link } from "@/app/navigation";
 import { definitionPath, paths } from "@/app/paths";
+import { metricValue } from "@/features/business-events/metrics";
 import { useMessageText } from "@/i18n/errors";
-import { useFormat } from "@/i18n/format";
+import { type Named, useFormat } from "@/i18n/format";
 import { CodeBlock } from "./CodeBlock";
 import { DataTable } from "./DataTable";
 import { usePersonName } from "./PersonLink";
@@ -20,10 +24,29 @@ import { Warnings } from "./Warnings";
 
 function useDisplayName(): (document: string, name: string) => string {
   const [f, tags, segments] = [useFormat(), useTags().data?.tags, useSegments().data?.segments];
+  const { events, metrics } = useBusinessEvents().data ?? {};
+  const lists: Record<string, Named[] | undefined> = {
+    tag: tags,
+    segment: segments,
+    business_event: events,
+    metric: metrics,
+  };
   return (document, name) => {
-    const known = document === "tag" ? tags : document === "segment" ? segments : [];
+    const known = lists[document];
     return f.name(known?.find((item) => item.name === name) ?? { name });
   };
+}
+
+/** An event's sources are long, and its totals say more to most readers. */
+function Keys({ folded, children }: { folded: boolean; children: ReactNode }) {
+  const t = useT();
+  if (!folded) return children;
+  return (
+    <details>
+      <summary style={{ cursor: "pointer" }}>{t("plan.keys")}</summary>
+      {children}
+    </details>
+  );
 }
 
 function Change({ change }: { change: PlannedChange }) {
@@ -37,28 +60,34 @@ function Change({ change }: { change: PlannedChange }) {
         </Badge>
         <Text fw={600}>{displayName(change.document, change.name)}</Text>
       </Group>
-      {kind === "added" && change.keys.length > 0 && (
-        <CodeBlock>
-          {change.keys
-            .map(({ key, after }) => `${key}: ${after?.replaceAll("\n", "\n  ")}`)
-            .join("\n")}
-        </CodeBlock>
-      )}
-      {kind !== "added" &&
-        change.keys.map(({ key, before, after }) => (
-          <Box key={key} display="grid" style={{ gridTemplateColumns: "1fr 1fr", gap: "2px 8px" }}>
-            <Text size="xs" c="dimmed">
-              {t("plan.keyBefore", { key })}
-            </Text>
-            <Text size="xs" c="dimmed">
-              {t("plan.keyAfter", { key })}
-            </Text>
-            <CodeBlock>{before ?? "—"}</CodeBlock>
-            <CodeBlock>{after ?? "—"}</CodeBlock>
-          </Box>
-        ))}
+      <Keys folded={change.document === "business_event"}>
+        {kind === "added" && change.keys.length > 0 && (
+          <CodeBlock>
+            {change.keys
+              .map(({ key, after }) => `${key}: ${after?.replaceAll("\n", "\n  ")}`)
+              .join("\n")}
+          </CodeBlock>
+        )}
+        {kind !== "added" &&
+          change.keys.map(({ key, before, after }) => (
+            <Box
+              key={key}
+              display="grid"
+              style={{ gridTemplateColumns: "1fr 1fr", gap: "2px 8px" }}
+            >
+              <Text size="xs" c="dimmed">
+                {t("plan.keyBefore", { key })}
+              </Text>
+              <Text size="xs" c="dimmed">
+                {t("plan.keyAfter", { key })}
+              </Text>
+              <CodeBlock>{before ?? "—"}</CodeBlock>
+              <CodeBlock>{after ?? "—"}</CodeBlock>
+            </Box>
+          ))}
+      </Keys>
       {change.readers.length > 0 && (
-        <Group gap="0 12px">
+        <Group gap="4px 12px">
           <Text c="dimmed">{t("plan.readers")}</Text>
           {change.readers.map(({ document, name }) => {
             const to = definitionPath(document, name);
@@ -166,6 +195,34 @@ function Effects({ effects }: { effects: SegmentEffect[] }) {
   );
 }
 
+function Totals({ effects }: { effects: MetricEffect[] }) {
+  const t = useT();
+  const f = useFormat();
+  function after(effect: MetricEffect) {
+    const text = metricValue(f, effect.format, effect.after);
+    return effect.after === effect.before ? text : <b>{text}</b>;
+  }
+  return (
+    <Section flush>
+      <DataTable
+        label={t("plan.totals")}
+        rows={effects}
+        rowKey={({ name }) => name}
+        columns={[
+          { key: "name", header: t("plan.totals"), cell: f.name },
+          {
+            key: "before",
+            header: t("plan.before"),
+            align: "right",
+            cell: ({ format, before }) => metricValue(f, format, before),
+          },
+          { key: "after", header: t("plan.after"), align: "right", cell: after },
+        ]}
+      />
+    </Section>
+  );
+}
+
 /** `withoutEffects`: the server has omitted the audiences, which this user may not count. */
 export function PlanSummary({
   plan,
@@ -182,6 +239,7 @@ export function PlanSummary({
       {changes.map((change) => (
         <Change key={`${change.document} ${change.name}`} change={change} />
       ))}
+      {plan.metrics.length > 0 && <Totals effects={plan.metrics} />}
       {plan.segments.length > 0 ? (
         <Effects effects={plan.segments} />
       ) : (

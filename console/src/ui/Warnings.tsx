@@ -1,15 +1,48 @@
-// The warnings of a response.
+// The warnings of a response. Some come with what resolves them.
 import { TriangleAlert } from "lucide-react";
+import { lazy, Suspense } from "react";
+import type { Diagnostic } from "@/api/gen/tagma/common/v1/error_pb";
 import { useWarningTexts, type WithWarnings } from "@/i18n/errors";
 import classes from "./ui.module.css";
 
+const EventNotice = lazy(() => import("@/features/business-events/EventNotice"));
+const UnboundColumn = lazy(() => import("@/features/consent-columns/UnboundColumn"));
+
+export const hasActions = (detail: Diagnostic | undefined) =>
+  detail?.id === "unclassified_status" || detail?.id === "event_unconfirmed";
+
+/** A warning that can be resolved here has display names and buttons instead of the server's text. */
+export function Warning({ text, detail }: { text: string; detail: Diagnostic | undefined }) {
+  if (detail?.id === "consent_unbound") {
+    const { table = "", column = "" } = detail.arguments;
+    return (
+      <Suspense fallback={text}>
+        <UnboundColumn table={table} column={column} />
+      </Suspense>
+    );
+  }
+  if (!detail || !hasActions(detail)) return text;
+  return (
+    <Suspense fallback={text}>
+      <EventNotice detail={detail} />
+    </Suspense>
+  );
+}
+
 export function Warnings({ of }: { of: WithWarnings | undefined }) {
   const texts = useWarningTexts()(of);
+  const details = new Map(texts.map((text, index) => [text, of?.warningDetails?.[index]]));
   if (texts.length === 0) return null;
   return (
     <div role="status" className={classes.notice} data-warning>
       <TriangleAlert size={16} />
-      <span className={classes.noticeText}>{[...new Set(texts)].join("\n")}</span>
+      <div className={classes.noticeText}>
+        {[...details].map(([text, detail]) => (
+          <div key={text}>
+            <Warning text={text} detail={detail} />
+          </div>
+        ))}
+      </div>
     </div>
   );
 }

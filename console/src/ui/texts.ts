@@ -2,7 +2,7 @@
 import { defineTexts } from "@/i18n";
 
 const en = {
-  readPoint: "Data as of {{time}}",
+  readPoint: "Refreshed {{time}}",
   "readPoint.hint": "Refresh · {{zone}} · log index {{index}}",
   openPeople: "Show these people: {{title}}",
   person: "Person {{oneid}}",
@@ -19,6 +19,8 @@ const en = {
   "plan.effects": "Affected audiences",
   "plan.noEffects": "No audience is affected.",
   "plan.audience": "Audience",
+  "plan.totals": "Totals of all time",
+  "plan.keys": "Changes in YAML",
   "plan.before": "Now",
   "plan.entered": "Enter",
   "plan.left": "Leave",
@@ -31,7 +33,7 @@ const en = {
 };
 
 export const useT = defineTexts("ui", en, {
-  readPoint: "数据截至 {{time}}",
+  readPoint: "刷新于 {{time}}",
   "readPoint.hint": "刷新 · {{zone}} · 日志序号 {{index}}",
   openPeople: "查看这些客户：{{title}}",
   person: "客户 {{oneid}}",
@@ -48,6 +50,8 @@ export const useT = defineTexts("ui", en, {
   "plan.effects": "受影响的人群",
   "plan.noEffects": "不影响任何人群。",
   "plan.audience": "人群",
+  "plan.totals": "全部时间合计",
+  "plan.keys": "查看 YAML 改动",
   "plan.before": "当前",
   "plan.entered": "进入",
   "plan.left": "离开",

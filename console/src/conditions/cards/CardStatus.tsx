@@ -4,6 +4,7 @@ import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
 import type { SegmentCount } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { useErrorText, useWarningTexts } from "@/i18n/errors";
 import { PeopleCount } from "@/ui/PeopleCount";
+import { Warning } from "@/ui/Warnings";
 import { useResults } from "../context";
 import { cardGap } from "../model/gaps";
 import { ownTree } from "../model/toTree";
@@ -76,9 +77,9 @@ export function CardNotes({ status: { state, gap, result, ownWarnings } }: { sta
     ...(ownWarnings ? warningTexts(result) : []),
     ...(state === "emptied" ? [t("emptied")] : []),
   ];
-  return warnings.map((warning) => (
+  return warnings.map((warning, index) => (
     <Note key={warning} tone="warning">
-      {warning}
+      <Warning text={warning} detail={ownWarnings ? result?.warningDetails[index] : undefined} />
     </Note>
   ));
 }

@@ -1,5 +1,6 @@
 // Conditions on a person's rows: "did" or "did not do", and the change between two periods.
 import { Checkbox } from "@mantine/core";
+import { readsOnly } from "@/api/businessEvents";
 import type { Edit } from "../context";
 import { reveal } from "../focus";
 import { ColumnSelect } from "../inputs/ColumnSelect";
@@ -8,20 +9,41 @@ import { CLOCK_UNITS, LengthInput } from "../inputs/LengthInput";
 import { AddFilter, FilterLines } from "../inputs/RowFilters";
 import { TestInput } from "../inputs/TestInput";
 import { TimeWindowInput } from "../inputs/TimeWindowInput";
-import { Phrase, Sentence, TokenInput, TokenSelect } from "../inputs/Token";
+import { Phrase, Sentence, TokenInput, TokenMenu, TokenSelect } from "../inputs/Token";
 import { changeGap } from "../model/gaps";
 import { passes } from "../model/histogram";
-import { AGGREGATES, CHANGES } from "../model/toTree";
+import { measureFor, periodFor, windowFor } from "../model/source";
+import { CHANGES } from "../model/toTree";
 import type { Aggregate, EventCard, GrowthCard, Measure, RowSelection, Test } from "../model/types";
-import { verbWords } from "../sentences";
-import { useT } from "../texts";
-import { useVocabulary } from "../vocabulary";
+import { aggregateWords, verbWords } from "../sentences";
+import { useVocabulary, type Vocabulary } from "../vocabulary";
 import { Note } from "./CardStatus";
 import type { BodyProps } from "./TagBody";
 
-const ALL_AGGREGATES = Object.keys(AGGREGATES) as Aggregate[];
-/** Aggregates that are 0, and not null, for a person without rows. */
-const ZERO_WHEN_EMPTY: Aggregate[] = ["count", "sum", "distinct"];
+const OF_TABLES: Aggregate[] = ["count", "sum", "avg", "max", "min", "distinct"];
+const OF_LINES: Aggregate[] = ["sum", "distinct", "max", "min"];
+/** Built-in metrics that count people, which says nothing about one person, or repeat `count`. */
+const NOT_PER_PERSON = /\.(people|buyers|repeat_buyers|repeat_rate|orders)$/;
+
+const isCount = ({ aggregate, column }: Measure) =>
+  aggregate === "count" ||
+  aggregate === "distinct" ||
+  (aggregate === "metric" && column.endsWith(".count"));
+
+/** Whether a measure is 0, and not null, for a person without rows. */
+const isZeroWhenEmpty = (measure: Measure) =>
+  isCount(measure) ||
+  measure.aggregate === "sum" ||
+  /\.(sales|net_sales|refunds)$/.test(measure.column);
+
+function measuresOf(v: Vocabulary, table: string): Measure[] {
+  const plain = (aggregate: Aggregate) => ({ aggregate, column: "" });
+  if (!v.events.has(table)) return OF_TABLES.map(plain);
+  const metrics = [...v.metrics.values()]
+    .filter((metric) => readsOnly(metric, table) && !NOT_PER_PERSON.test(metric.name))
+    .map(({ name }): Measure => ({ aggregate: "metric", column: name }));
+  return [...metrics, ...OF_LINES.map(plain)];
+}
 
 interface MeasureProps {
   card: string;
@@ -33,24 +55,36 @@ interface MeasureProps {
 }
 
 function MeasureInput({ card, rows, value, optional, onChange }: MeasureProps) {
-  const t = useT();
-  function choose(aggregate: Aggregate | "once") {
+  const v = useVocabulary();
+  const { t } = v;
+  function choose(next: Measure | undefined) {
     // Only a distinct count accepts columns that are not numbers.
-    const column =
-      value?.aggregate === "distinct" && aggregate !== "distinct" ? "" : (value?.column ?? "");
-    onChange(aggregate === "once" ? undefined : { aggregate, column });
+    const keepsColumn =
+      value &&
+      next &&
+      next.aggregate !== "metric" &&
+      value.aggregate !== "metric" &&
+      (value.aggregate !== "distinct" || next.aggregate === "distinct");
+    onChange(keepsColumn ? { ...next, column: value.column } : next);
     reveal(card, "input");
   }
+  const words = (each?: Measure) =>
+    each ? aggregateWords(v, rows.table, each) : t("measure.once");
+  const choices = () =>
+    [...(optional ? [undefined] : []), ...measuresOf(v, rows.table)].map((each) => ({
+      value: each,
+      text: words(each),
+    }));
   const aggregate = (
-    <TokenSelect<Aggregate | "once">
+    <TokenMenu<Measure | undefined>
       label={t("field.measure")}
-      value={value?.aggregate ?? "once"}
-      values={optional ? ["once", ...ALL_AGGREGATES] : ALL_AGGREGATES}
-      words={(each) => t(`measure.${each}`)}
+      text={words(value)}
+      choices={choices}
+      isChosen={(each) => words(each) === words(value)}
       onChange={choose}
     />
   );
-  if (!value || value.aggregate === "count") return aggregate;
+  if (!value || value.aggregate === "count" || value.aggregate === "metric") return aggregate;
   const column = (
     <ColumnSelect
       table={rows.table}
@@ -69,15 +103,16 @@ export function EventBody({ card, onChange }: BodyProps<EventCard>) {
   const { did, rows, window, having } = card;
   const timeless = (table: string) => v.tables.get(table)?.time === "";
   const setRows: Edit<RowSelection> = (next, change) => {
+    const source = v.tables.get(next.table);
     const moved = next.table !== rows.table && {
-      having: having && { ...having, column: "" },
-      window: timeless(next.table) ? { kind: "all" as const } : window,
+      having: having && { ...having, ...measureFor(source, having) },
+      window: timeless(next.table) ? { kind: "all" as const } : windowFor(source, window),
     };
     onChange({ ...card, ...moved, rows: next }, change);
   };
   function setMeasure(measure: Measure | undefined) {
-    const isCount = measure?.aggregate === "count" || measure?.aggregate === "distinct";
-    const test: Test = having?.test ?? { op: "ge", type: "number", values: isCount ? ["2"] : [] };
+    const values = measure && isCount(measure) ? ["2"] : [];
+    const test: Test = having?.test ?? { op: "ge", type: "number", values };
     onChange({ ...card, having: measure && { ...measure, test } });
   }
   const parts = {
@@ -106,7 +141,9 @@ export function EventBody({ card, onChange }: BodyProps<EventCard>) {
     window: !(timeless(rows.table) && window.kind === "all") && (
       <TimeWindowInput
         value={window}
-        onChange={(next, change) => onChange({ ...card, window: next }, change)}
+        onChange={(next, change) =>
+          onChange({ ...card, window: windowFor(v.tables.get(rows.table), next) }, change)
+        }
       />
     ),
   };
@@ -117,7 +154,7 @@ export function EventBody({ card, onChange }: BodyProps<EventCard>) {
         <AddFilter value={rows} onChange={setRows} />
       </Sentence>
       <FilterLines value={rows} onChange={setRows} />
-      {did && having && ZERO_WHEN_EMPTY.includes(having.aggregate) && passes(having.test, 0) && (
+      {did && having && isZeroWhenEmpty(having) && passes(having.test, 0) && (
         <Note>{t("event.includesNever")}</Note>
       )}
     </>
@@ -125,17 +162,16 @@ export function EventBody({ card, onChange }: BodyProps<EventCard>) {
 }
 
 export function GrowthBody({ card, onChange }: BodyProps<GrowthCard>) {
-  const t = useT();
+  const { t, tables } = useVocabulary();
   const { rows, measure } = card;
-  const setRows: Edit<RowSelection> = (next, change) =>
-    onChange(
-      {
-        ...card,
-        rows: next,
-        measure: next.table === rows.table ? measure : { ...measure, column: "" },
-      },
-      change,
-    );
+  const setRows: Edit<RowSelection> = (next, change) => {
+    const source = tables.get(next.table);
+    const moved = next.table !== rows.table && {
+      measure: measureFor(source, measure),
+      period: periodFor(source, card.period),
+    };
+    onChange({ ...card, ...moved, rows: next }, change);
+  };
   const parts = {
     rows: <EventPicker value={rows} onChange={setRows} timed />,
     measure: (
@@ -150,7 +186,9 @@ export function GrowthBody({ card, onChange }: BodyProps<GrowthCard>) {
       <LengthInput
         value={card.period}
         units={CLOCK_UNITS}
-        onChange={(period, change) => onChange({ ...card, period }, change)}
+        onChange={(period, change) =>
+          onChange({ ...card, period: periodFor(tables.get(rows.table), period) }, change)
+        }
       />
     ),
     against: (

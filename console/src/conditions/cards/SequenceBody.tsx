@@ -11,9 +11,11 @@ import { Sentence, Token, TokenMenu } from "../inputs/Token";
 import { nodeId } from "../model/ids";
 import { emptyRows } from "../model/rows";
 import { STEPS_MAX, toggleMode, withStepRows, withSteps } from "../model/sequence";
+import { windowFor } from "../model/source";
 import type { RowSelection, SequenceCard, SequenceStep, Span } from "../model/types";
 import { MODES, reachedWords } from "../sentences";
 import { useT } from "../texts";
+import { useVocabulary } from "../vocabulary";
 import classes from "./Cards.module.css";
 import type { BodyProps } from "./TagBody";
 
@@ -22,7 +24,8 @@ const SPAN_UNITS = ["second", "minute", "hour", "day"] as const;
 type Props = BodyProps<SequenceCard>;
 
 export function SequenceBody({ card, onChange }: Props) {
-  const t = useT();
+  const { t, tables } = useVocabulary();
+  const source = tables.get(card.steps[0]?.rows.table ?? "");
   function addStep() {
     const step = { id: nodeId(), rows: emptyRows() };
     onChange(withSteps(card, [...card.steps, step]));
@@ -31,7 +34,7 @@ export function SequenceBody({ card, onChange }: Props) {
   const window = (
     <TimeWindowInput
       value={card.window}
-      onChange={(next, change) => onChange({ ...card, window: next }, change)}
+      onChange={(next, change) => onChange({ ...card, window: windowFor(source, next) }, change)}
     />
   );
   return (
@@ -52,9 +55,12 @@ export function SequenceBody({ card, onChange }: Props) {
 }
 
 function Step({ card, onChange, step, index }: Props & { step: SequenceStep; index: number }) {
-  const t = useT();
-  const setRows: Edit<RowSelection> = (rows, change) =>
-    onChange(withStepRows(card, step.id, rows), change);
+  const { t, tables } = useVocabulary();
+  const setRows: Edit<RowSelection> = (rows, change) => {
+    const window =
+      rows.table === step.rows.table ? card.window : windowFor(tables.get(rows.table), card.window);
+    onChange({ ...withStepRows(card, step.id, rows), window }, change);
+  };
   const others = card.steps.filter((each) => each !== step);
   const button = { variant: "subtle", color: "gray", size: 24 };
   return (

@@ -1,11 +1,15 @@
-// Chooses a table and its events.
+// Chooses a business event or, as the advanced choice, a table and its events.
 import { Button } from "@mantine/core";
+import { Table2 } from "lucide-react";
 import { useState } from "react";
+import { isBusinessEvent } from "@/api/businessEvents";
+import { Definition } from "@/features/business-events/Definition";
 import type { Edit } from "../context";
 import { emptyRows } from "../model/rows";
 import type { RowSelection } from "../model/types";
 import { eventOptions } from "../picker/entries";
 import { eventsWords } from "../sentences";
+import { useT } from "../texts";
 import { useDescriptions, useVocabulary } from "../vocabulary";
 import classes from "./Inputs.module.css";
 import { SearchableList } from "./SearchableList";
@@ -27,14 +31,33 @@ export function EventPicker(props: Props) {
   const v = useVocabulary();
   const { value, table } = props;
   return (
-    <TokenPanel
-      label={v.t("field.event")}
-      tone="subject"
-      text={value.table ? eventsWords(v, value, !table) : v.t("choose.event")}
-      unfilled={!value.table}
-    >
-      {(close) => <EventList {...props} onDone={close} />}
-    </TokenPanel>
+    <>
+      <TokenPanel
+        label={v.t("field.event")}
+        tone="subject"
+        text={value.table ? eventsWords(v, value, !table) : v.t("choose.event")}
+        unfilled={!value.table}
+      >
+        {(close) => <EventList {...props} onDone={close} />}
+      </TokenPanel>
+      {!table && <Definition event={value.table} />}
+    </>
+  );
+}
+
+export function ShowTables({ onClick }: { onClick(): void }) {
+  const t = useT();
+  return (
+    <div className={classes.footer}>
+      <Button
+        variant="subtle"
+        size="compact-sm"
+        leftSection={<Table2 size={14} />}
+        onClick={onClick}
+      >
+        {t("picker.tables")}
+      </Button>
+    </div>
   );
 }
 
@@ -44,6 +67,10 @@ function EventList({ value, onChange, table, timed, kinds, onDone }: Props & { o
   const tables = [...v.tables.values()].filter((each) =>
     table ? each.name === table : (!timed || each.time) && (!kinds || kinds.includes(each.kind)),
   );
+  const [showsTables, setShowsTables] = useState(
+    Boolean(value.table) && !v.events.has(value.table),
+  );
+  const hidesTables = !showsTables && tables.some(isBusinessEvent);
   const described = useDescriptions(tables.filter((each) => each.event).map((each) => each.name));
   const options = eventOptions(v, tables, described.data).map((option) => {
     const chosen =
@@ -67,19 +94,24 @@ function EventList({ value, onChange, table, timed, kinds, onDone }: Props & { o
       <SearchableList
         label={v.t("field.event")}
         options={options}
+        listed={hidesTables ? options.filter((option) => v.events.has(option.table)) : options}
         onPick={pick}
         loading={v.loading}
         error={v.error ?? described.error}
       />
-      <div className={classes.footer}>
-        <Button
-          variant="subtle"
-          size="compact-sm"
-          onClick={several ? onDone : () => setSeveral(true)}
-        >
-          {v.t(several ? "values.done" : "values.several")}
-        </Button>
-      </div>
+      {hidesTables ? (
+        !table && <ShowTables onClick={() => setShowsTables(true)} />
+      ) : (
+        <div className={classes.footer}>
+          <Button
+            variant="subtle"
+            size="compact-sm"
+            onClick={several ? onDone : () => setSeveral(true)}
+          >
+            {v.t(several ? "values.done" : "values.several")}
+          </Button>
+        </div>
+      )}
     </>
   );
 }

@@ -23,19 +23,25 @@ export function searchOptions<O extends Searchable>(options: O[], search: string
 interface Props<O> {
   label: string;
   options: O[];
+  /** What is listed until the user searches. Default: all options. */
+  listed?: O[];
   onPick(option: O): void;
   loading?: boolean;
   error?: unknown;
 }
 
-export function SearchableList<O extends Searchable>({ options, ...list }: Props<O>) {
+export function SearchableList<O extends Searchable>({
+  options,
+  listed = options,
+  ...list
+}: Props<O>) {
   const [search, setSearch] = useState("");
   return (
     <OptionList
       {...list}
       search={search}
       onSearch={setSearch}
-      options={searchOptions(options, search)}
+      options={search.trim() ? searchOptions(options, search) : listed}
     />
   );
 }

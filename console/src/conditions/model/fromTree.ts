@@ -59,9 +59,10 @@ function measuredRows(query: Scalar | undefined) {
     aggregate === "count" ? [undefined, ...query.operands] : query.operands;
   const selected = rowsInWindow(rows?.table ?? "", filter);
   if (!aggregate || !selected) return undefined;
+  const { table = "", name = "" } = argument?.kind.case === "column" ? argument.kind.value : {};
   const measure: Measure = {
     aggregate,
-    column: argument?.kind.case === "column" ? argument.kind.value.name : "",
+    column: aggregate === "metric" && table ? `${table}.${name}` : name,
   };
   return { ...selected, measure };
 }
@@ -118,13 +119,14 @@ function growthCards(condition: Scalar): Card[] {
   const change = keyOf(CHANGES, (op) => op === condition.kind.value);
   const ratio = readScaled(numberOf(threshold), PERCENT_SCALE + 2);
   if (current?.window.kind !== "last" || !change || ratio === undefined) return [];
+  const { kind: _, ...period } = current.window;
   const difference = ratio - HUNDRED_PERCENT;
   const card = {
     id: nodeId(),
     kind: "growth" as const,
     rows: current.rows,
     measure: current.measure,
-    period: { amount: current.window.amount, unit: current.window.unit },
+    period,
     change,
     percent: printScaled(difference < 0n ? -difference : difference, PERCENT_SCALE),
     fromZero: call.kind.value.infinite,

@@ -49,7 +49,7 @@ const test = shape({
 });
 const window = byKind({
   all: {},
-  last: { amount: string, unit: timeUnit },
+  last: { amount: string, unit: timeUnit, calendar: flag },
   ago: { from: string, to: string, unit: timeUnit },
   this: { unit: oneOf(CALENDAR_UNITS) },
   previous: { unit: oneOf(CALENDAR_UNITS) },
@@ -89,7 +89,7 @@ const card = byKind({
   growth: {
     rows,
     measure: shape(measure),
-    period: shape({ amount: string, unit: timeUnit }),
+    period: shape({ amount: string, unit: timeUnit, calendar: flag }),
     against: oneOf(["previous", "lastYear"]),
     change: oneOf(Object.keys(CHANGES)),
     percent: string,

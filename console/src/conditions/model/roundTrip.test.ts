@@ -170,3 +170,33 @@ test("sequences, growth and rankings reopen unchanged", () => {
     within,
   });
 });
+
+test.each(["1", "2", "90"])("a metric over %s calendar days reopens as its card", (amount) => {
+  const rows = emptyRows("purchase");
+  const period = { amount, unit: "day", calendar: true } as const;
+  const measure = { aggregate: "metric", column: "purchase.count" } as const;
+  const twice: Test = { op: "ge", type: "number", values: ["2"] };
+  const cards: Card[] = [
+    {
+      id: "a",
+      kind: "event",
+      did: true,
+      rows,
+      window: { kind: "last", ...period },
+      having: { ...measure, test: twice },
+    },
+    {
+      id: "b",
+      kind: "growth",
+      rows,
+      measure,
+      period,
+      against: "lastYear",
+      change: "upAtLeast",
+      percent: "20",
+      fromZero: false,
+    },
+  ];
+  const reopened = readGroup(fromExpression(toExpression(emptyGroup("and", cards))));
+  expect(reopened?.items).toEqual(cards.map((card) => ({ ...card, id: expect.any(String) })));
+});

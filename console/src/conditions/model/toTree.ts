@@ -41,7 +41,14 @@ import type {
 } from "./types";
 import { printScaled, readScaled, readWhole } from "./values";
 import { testToScalar } from "./valueTest";
-import { beforeTime, fromTime, windowToScalar } from "./window";
+import {
+  beforeTime,
+  fromTime,
+  inCalendarDays,
+  midnight,
+  windowBounds,
+  windowToScalar,
+} from "./window";
 
 export const AGGREGATES: Record<Aggregate, AggregateFunction> = {
   count: AggregateFunction.COUNT_ROWS,
@@ -50,6 +57,7 @@ export const AGGREGATES: Record<Aggregate, AggregateFunction> = {
   max: AggregateFunction.MAX,
   min: AggregateFunction.MIN,
   distinct: AggregateFunction.COUNT_DISTINCT,
+  metric: AggregateFunction.METRIC,
 };
 
 export const CHANGES: Record<GrowthCard["change"], CompareOperator> = {
@@ -93,8 +101,16 @@ function tagTree({ test, includeMissing, ...card }: TagCard): Expression {
   return positive ? complement(condition) : condition;
 }
 
+/** A built-in metric is written like a column of its event. */
+function argumentOf(measure: Measure): Scalar {
+  const [table, name] = measure.column.split(".");
+  return measure.aggregate === "metric" && name
+    ? scalar({ case: "column", value: { table, name } })
+    : column(measure.column);
+}
+
 function subquery(table: string, measure: Measure, filter: Scalar | undefined): Scalar {
-  const argument = measure.aggregate === "count" ? [] : [column(measure.column)];
+  const argument = measure.aggregate === "count" ? [] : [argumentOf(measure)];
   const value = { aggregate: AGGREGATES[measure.aggregate], rows: { table } };
   return scalar({ case: "subquery", value }, ...argument, ...present(filter));
 }
@@ -138,16 +154,19 @@ function growthTree(card: GrowthCard): Expression {
   const length = readWhole(card.period.amount) ?? 0;
   const over = (...bounds: Scalar[]) =>
     subquery(card.rows.table, card.measure, scalarAnd([...rowConjuncts(card.rows), ...bounds]));
-  const start = shift(now(), -length, unit);
+  const isCalendar = inCalendarDays(card.period);
+  const ago = (units: number) => (isCalendar ? midnight(1 - units) : shift(now(), -units, unit));
+  const start = ago(length);
+  const end = isCalendar ? midnight(1) : now();
   const base =
     card.against === "previous"
-      ? over(fromTime(shift(now(), -2 * length, unit)), beforeTime(start))
-      : over(fromTime(shift(start, -1, "year")), beforeTime(shift(now(), -1, "year")));
+      ? over(fromTime(ago(2 * length)), beforeTime(start))
+      : over(fromTime(shift(start, -1, "year")), beforeTime(shift(end, -1, "year")));
   const change = readScaled(card.percent, PERCENT_SCALE) ?? 0n;
   const ratio = HUNDRED_PERCENT + (card.change.startsWith("up") ? change : -change);
   const growth = scalar(
     { case: "growth", value: { infinite: card.fromZero } },
-    over(fromTime(start)),
+    over(...windowBounds({ kind: "last", ...card.period })),
     base,
   );
   return leaf(compare(CHANGES[card.change], growth, number(printScaled(ratio, PERCENT_SCALE + 2))));

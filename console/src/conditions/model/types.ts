@@ -55,10 +55,17 @@ export interface Test {
   longForm?: boolean;
 }
 
+/** A period that ends now. With `calendar`, N days are today and the N − 1 days before it. */
+export interface RecentPeriod {
+  amount: string;
+  unit: TimeUnit;
+  calendar?: boolean;
+}
+
 /** The period that rows must be in. Dates are `YYYY-MM-DD` and inclusive. */
 export type TimeWindow =
   | { kind: "all" }
-  | { kind: "last"; amount: string; unit: TimeUnit }
+  | ({ kind: "last" } & RecentPeriod)
   | { kind: "ago"; from: string; to: string; unit: TimeUnit }
   | { kind: "this" | "previous"; unit: CalendarUnit }
   | { kind: "dates"; from: string; to: string };
@@ -77,9 +84,9 @@ export interface RowSelection {
   filters: RowFilter[];
 }
 
-export type Aggregate = "count" | "sum" | "avg" | "max" | "min" | "distinct";
+export type Aggregate = "count" | "sum" | "avg" | "max" | "min" | "distinct" | "metric";
 
-/** An aggregate over rows. `count` has no column. */
+/** An aggregate over rows. `count` has no column, and that of `metric` is the metric's name. */
 export interface Measure {
   aggregate: Aggregate;
   column: string;
@@ -150,7 +157,7 @@ export interface GrowthCard extends NodeBase {
   kind: "growth";
   rows: RowSelection;
   measure: Measure;
-  period: { amount: string; unit: TimeUnit };
+  period: RecentPeriod;
   against: "previous" | "lastYear";
   change: "upAtLeast" | "upMoreThan" | "downAtLeast" | "downMoreThan";
   percent: string;

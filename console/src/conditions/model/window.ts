@@ -11,8 +11,9 @@ import {
   scalarAnd,
   shift,
   shiftAmounts,
+  today,
 } from "./tree";
-import type { CalendarUnit, Gap, TimeUnit, TimeWindow } from "./types";
+import type { CalendarUnit, Gap, RecentPeriod, TimeUnit, TimeWindow } from "./types";
 import { printDate, readDate, readWhole } from "./values";
 import { TIME_UNITS } from "./valueTest";
 
@@ -34,6 +35,14 @@ export const lastDays = (days: number): TimeWindow => ({
 
 export const fromTime = (time: Scalar) => compare(CompareOperator.GT_EQ, column("ts"), time);
 export const beforeTime = (time: Scalar) => compare(CompareOperator.LT, column("ts"), time);
+
+/** The start of the day that is `offset` days after today. */
+export function midnight(offset: number): Scalar {
+  return offset === 0 ? today() : shift(today(), offset, "day");
+}
+
+export const inCalendarDays = ({ calendar, unit }: RecentPeriod) =>
+  Boolean(calendar) && unit === "day";
 
 export function windowGap(window: TimeWindow): Gap | undefined {
   if (window.kind === "last")
@@ -61,7 +70,9 @@ export function windowBounds(window: TimeWindow): Scalar[] {
     case "all":
       return [];
     case "last":
-      return [fromTime(ago(window.amount, window.unit))];
+      return inCalendarDays(window)
+        ? [fromTime(midnight(1 - (readWhole(window.amount) ?? 1))), beforeTime(midnight(1))]
+        : [fromTime(ago(window.amount, window.unit))];
     case "ago":
       return [fromTime(ago(window.from, window.unit)), beforeTime(ago(window.to, window.unit))];
     case "dates":
@@ -86,12 +97,15 @@ function candidates(bounds: Scalar): TimeWindow[] {
   const [from = NaN, end = NaN] = descendants(bounds).flatMap(({ kind }) =>
     kind.case === "literal" && kind.value.value.case === "dateDays" ? [kind.value.value.value] : [],
   );
+  const shifts = shiftAmounts(bounds, "day");
+  const days = shifts.length > 1 ? String(Number(shifts[0]) + 1) : "1";
   return [
     { kind: "dates", from: printDate(from), to: printDate(end - 1) },
     ...CALENDAR_UNITS.flatMap((unit): TimeWindow[] => [
       { kind: "this", unit },
       { kind: "previous", unit },
     ]),
+    { kind: "last", amount: days, unit: "day", calendar: true },
     ...TIME_UNITS.flatMap((unit): TimeWindow[] => {
       const [first = "", second = ""] = shiftAmounts(bounds, unit);
       return [

@@ -8,6 +8,7 @@ import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { labeledValues } from "@/features/tags/values";
 import { TYPING_PAUSE_MS, useActions } from "../context";
 import type { Dragged } from "../DragScope";
+import { ShowTables } from "../inputs/EventPicker";
 import { OptionList, type RowProps } from "../inputs/OptionList";
 import { isExact, searchOptions } from "../inputs/SearchableList";
 import { useDescriptions, useVocabulary } from "../vocabulary";
@@ -16,12 +17,14 @@ import {
   type Entry,
   eventEntries,
   kindEntries,
+  propertyEntries,
   referenceEntries,
   tagEntries,
   valueEntries,
 } from "./entries";
+import { usePropertyValues } from "./propertyValues";
 
-const TABS = ["tags", "events", "audiences", "more"] as const;
+const TABS = ["events", "tags", "audiences", "more"] as const;
 const VALUES_SHOWN = 8;
 
 interface Props {
@@ -34,7 +37,9 @@ interface Props {
 
 export const Picker = memo(function Picker({ group, onPicked, palette }: Props) {
   const [v, actions] = [useVocabulary(), useActions()];
-  const [tab, setTab] = useState<(typeof TABS)[number]>("tags");
+  const [chosenTab, setTab] = useState<(typeof TABS)[number]>();
+  const tab = chosenTab ?? (v.events.size > 0 ? "events" : "tags");
+  const [showsTables, setShowsTables] = useState(false);
   const [search, setSearch] = useState("");
   const typed = search.trim();
   const [settled] = useDebouncedValue(typed, TYPING_PAUSE_MS);
@@ -48,6 +53,7 @@ export const Picker = memo(function Picker({ group, onPicked, palette }: Props) 
   // Describing a table scans it, so that waits until events can be seen.
   const [wantsEvents, setWantsEvents] = useState(false);
   const described = useDescriptions(eventTables, wantsEvents);
+  const properties = usePropertyValues(wantsEvents).data;
 
   const entries = useMemo(
     () => ({
@@ -58,6 +64,12 @@ export const Picker = memo(function Picker({ group, onPicked, palette }: Props) 
     }),
     [v, described.data, actions.ranking],
   );
+
+  const hidesTables = !typed && tab === "events" && v.events.size > 0 && !showsTables;
+  function listed(): Entry[] {
+    if (!hidesTables) return entries[tab];
+    return [...entries.events, ...columnEntries(v)].filter(({ table }) => v.events.has(table));
+  }
 
   function found(): Entry[] {
     const lower = typed.toLowerCase();
@@ -77,10 +89,12 @@ export const Picker = memo(function Picker({ group, onPicked, palette }: Props) 
     const exact = (entry: Entry) => isExact(entry, typed);
     const tags = under(v.t("picker.tags"), entries.tags);
     const events = searchOptions(entries.events, typed);
+    const bought = searchOptions(propertyEntries(v, properties), typed).slice(0, VALUES_SHOWN);
     const sections = [
       { exact: tags.some(exact), list: tags },
       { exact: suggested.some(isTyped), list: valueEntries(v, suggested) },
       { exact: events.some(exact), list: events },
+      { exact: bought.some(exact), list: bought },
       { exact: false, list: searchOptions(entries.audiences, typed) },
       { exact: false, list: under(v.t("picker.more"), entries.more) },
       { exact: false, list: searchOptions(columnEntries(v), typed) },
@@ -90,48 +104,58 @@ export const Picker = memo(function Picker({ group, onPicked, palette }: Props) 
   }
 
   return (
-    <OptionList<Entry>
-      label={v.t("picker.results")}
-      placeholder={v.t("picker.search")}
-      autoFocus={palette}
-      search={search}
-      onSearch={(text) => {
-        setSearch(text);
-        setWantsEvents(true);
-      }}
-      // The card that an entry creates depends on the tags and their kinds.
-      options={v.loading ? [] : typed ? found() : entries[tab]}
-      loading={v.loading || values.isFetching || settled !== typed}
-      error={v.error ?? values.error}
-      onPick={(entry) => {
-        setSearch("");
-        onPicked?.();
-        actions.add(entry.create(), group);
-      }}
-      renderRow={
-        palette
-          ? (entry, props) => <DraggableRow key={entry.key} entry={entry} {...props} />
-          : undefined
-      }
-      header={
-        !typed && (
-          <SegmentedControl
-            aria-label={v.t("picker.kinds")}
-            size="xs"
-            mx="xs"
-            mb={4}
-            flex="none"
-            withItemsBorders={false}
-            value={tab}
-            data={TABS.map((value) => ({ value, label: v.t(`picker.${value}`) }))}
-            onChange={(value) => {
-              setTab(value);
-              setWantsEvents(wantsEvents || value === "events");
-            }}
-          />
-        )
-      }
-    />
+    <>
+      <OptionList<Entry>
+        label={v.t("picker.results")}
+        placeholder={v.t("picker.search")}
+        autoFocus={palette}
+        search={search}
+        onSearch={(text) => {
+          setSearch(text);
+          setWantsEvents(true);
+        }}
+        // The card that an entry creates depends on the tags and their kinds.
+        options={v.loading ? [] : typed ? found() : listed()}
+        loading={v.loading || values.isFetching || settled !== typed}
+        error={v.error ?? values.error}
+        onPick={(entry) => {
+          setSearch("");
+          onPicked?.();
+          actions.add(entry.create(), group);
+        }}
+        renderRow={
+          palette
+            ? (entry, props) => <DraggableRow key={entry.key} entry={entry} {...props} />
+            : undefined
+        }
+        header={
+          !typed && (
+            <SegmentedControl
+              aria-label={v.t("picker.kinds")}
+              size="xs"
+              mx="xs"
+              mb={4}
+              flex="none"
+              withItemsBorders={false}
+              value={tab}
+              data={TABS.map((value) => ({ value, label: v.t(`picker.${value}`) }))}
+              onChange={(value) => {
+                setTab(value);
+                setWantsEvents(wantsEvents || (value === "events" && v.events.size === 0));
+              }}
+            />
+          )
+        }
+      />
+      {hidesTables && (
+        <ShowTables
+          onClick={() => {
+            setShowsTables(true);
+            setWantsEvents(true);
+          }}
+        />
+      )}
+    </>
   );
 });
 

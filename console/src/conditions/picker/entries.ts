@@ -9,6 +9,7 @@ import {
   Layers,
   ListOrdered,
   type LucideIcon,
+  ShoppingBag,
   Sigma,
   Table2,
   Tag as TagIcon,
@@ -19,6 +20,7 @@ import {
   Users,
   Zap,
 } from "lucide-react";
+import { isBusinessEvent } from "@/api/businessEvents";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { FunnelMode } from "@/api/gen/tagma/segment/v1/expression_pb";
 import type { Searchable } from "../inputs/SearchableList";
@@ -26,10 +28,12 @@ import { emptyGroup } from "../model/fromTree";
 import { nodeId } from "../model/ids";
 import { type FieldKind, fieldKind, isTime, valueType } from "../model/operators";
 import { emptyRows } from "../model/rows";
+import { windowFor } from "../model/source";
 import type { Card, Test } from "../model/types";
 import { defaultTest } from "../model/valueTest";
 import { lastDays } from "../model/window";
 import { type Descriptions, eventName, tagKind, tagName, type Vocabulary } from "../vocabulary";
+import type { PropertyValue } from "./propertyValues";
 
 export interface Entry extends Searchable {
   create(): Card;
@@ -107,54 +111,79 @@ export interface EventOption extends Searchable {
   event?: string;
 }
 
-/** Each table's events, commonest first. Until a table is described, those that have display names. */
+/**
+ * The business events, and then each table's events, commonest first.
+ * Until a table is described, those that have display names.
+ */
 export function eventOptions(
   v: Vocabulary,
   tables: Table[],
   described: Descriptions | undefined,
 ): EventOption[] {
-  const eventsFirst = tables.toSorted((a, b) => Number(!a.event) - Number(!b.event));
-  return eventsFirst.flatMap((definition) => {
-    const table = definition.name;
-    const section = v.f.name(definition);
-    const aliases = [section, table, ...Object.values(definition.display)];
-    const description = described?.get(table);
-    const seen = description?.events ?? [];
-    // A journey can wait for an event that has not happened yet.
-    const declared = definition.eventDisplay
-      .filter(({ event }) => !seen.some(({ name }) => name === event))
-      .map(({ event, display }) => ({ name: event, display, summary: undefined }));
-    const events = [...seen, ...declared];
-    const anyRow = description?.summary && v.f.compact(description.summary.people);
-    return [
-      {
-        key: `table ${table}`,
-        label: v.t("anyRow"),
-        section,
-        aliases,
-        icon: Table2,
-        note: anyRow,
-        table,
-      },
-      ...events.map(({ name: event, display, summary }) => ({
-        key: `event ${table} ${event}`,
-        label: eventName(v, table, event),
-        section,
-        aliases: [event, ...Object.values(display), ...aliases],
-        icon: Zap,
-        note: summary && v.f.compact(summary.people),
-        table,
-        event,
-      })),
-    ];
-  });
+  const rank = (table: Table) => (isBusinessEvent(table) ? 0 : table.event ? 1 : 2);
+  return tables
+    .toSorted((a, b) => rank(a) - rank(b))
+    .flatMap((definition): EventOption[] => {
+      const table = definition.name;
+      const section = v.f.name(definition);
+      const aliases = [section, table, ...Object.values(definition.display)];
+      const business = v.events.get(table);
+      if (business) {
+        const icon = business.kind === "purchase" ? ShoppingBag : Zap;
+        return [
+          {
+            key: `table ${table}`,
+            label: section,
+            section: v.t("picker.business"),
+            aliases,
+            icon,
+            table,
+          },
+        ];
+      }
+      const description = described?.get(table);
+      const seen = description?.events ?? [];
+      // A journey can wait for an event that has not happened yet.
+      const declared = definition.eventDisplay
+        .filter(({ event }) => !seen.some(({ name }) => name === event))
+        .map(({ event, display }) => ({ name: event, display, summary: undefined }));
+      const events = [...seen, ...declared];
+      const anyRow = description?.summary && v.f.compact(description.summary.people);
+      return [
+        {
+          key: `table ${table}`,
+          label: v.t("anyRow"),
+          section,
+          aliases,
+          icon: Table2,
+          note: anyRow,
+          table,
+        },
+        ...events.map(({ name: event, display, summary }) => ({
+          key: `event ${table} ${event}`,
+          label: eventName(v, table, event),
+          section,
+          aliases: [event, ...Object.values(display), ...aliases],
+          icon: Zap,
+          note: summary && v.f.compact(summary.people),
+          table,
+          event,
+        })),
+      ];
+    });
 }
 
-export function eventEntries(v: Vocabulary, described: Descriptions | undefined): Entry[] {
+/** `table` is the source of the card that an entry creates. */
+export function eventEntries(
+  v: Vocabulary,
+  described: Descriptions | undefined,
+): (Entry & { table: string })[] {
   return eventOptions(v, [...v.tables.values()], described).map((option) => {
     const table = v.tables.get(option.table);
     const window =
-      table?.time && table.kind !== "attributes" ? lastDays(30) : { kind: "all" as const };
+      table?.time && table.kind !== "attributes"
+        ? windowFor(table, lastDays(30))
+        : { kind: "all" as const };
     const create = (): Card => ({
       id: nodeId(),
       kind: "event",
@@ -166,32 +195,48 @@ export function eventEntries(v: Vocabulary, described: Descriptions | undefined)
   });
 }
 
+function filteredCard(table: Table, column: string, test: Test): Card {
+  return {
+    id: nodeId(),
+    kind: "event",
+    did: true,
+    rows: { ...emptyRows(table.name), filters: [{ id: nodeId(), column, test }] },
+    window: table.time ? windowFor(table, lastDays(30)) : { kind: "all" },
+  };
+}
+
 /** The columns of orders and events. Each starts a card with a filter on that column. */
-export function columnEntries(v: Vocabulary): Entry[] {
-  const tables = [...v.tables.values()].filter(({ kind }) => kind === "events" || kind === "keyed");
+export function columnEntries(v: Vocabulary): (Entry & { table: string })[] {
+  const tables = [...v.tables.values()].filter(({ kind }) => kind !== "attributes");
   return tables.flatMap((table) =>
     table.columns
       .filter(({ name }) => name !== table.time && name !== table.event)
       .map((column) => {
         const kind = fieldKind(column.type);
-        const filter = () => ({ id: nodeId(), column: column.name, test: defaultTest(kind) });
-        const create = (): Card => ({
-          id: nodeId(),
-          kind: "event",
-          did: true,
-          rows: { ...emptyRows(table.name), filters: [filter()] },
-          window: table.time ? lastDays(30) : { kind: "all" },
-        });
         return {
           key: `column ${table.name} ${column.name}`,
           label: v.f.name(column),
           section: v.f.name(table),
           aliases: [column.name, ...Object.values(column.display)],
           icon: KIND_ICONS[kind],
-          create,
+          table: table.name,
+          create: () => filteredCard(table, column.name, defaultTest(kind)),
         };
       }),
   );
+}
+
+/** Values of an event's properties, so that a search for a category finds those who bought it. */
+export function propertyEntries(v: Vocabulary, values: PropertyValue[] = []): Entry[] {
+  return values.map(({ table, column, value, people }) => ({
+    key: `property ${table.name} ${column.name} ${value}`,
+    label: `${v.f.name(column)} = ${value}`,
+    section: v.f.name(table),
+    aliases: [value],
+    icon: ShoppingBag,
+    note: v.f.compact(people),
+    create: () => filteredCard(table, column.name, { op: "in", type: "text", values: [value] }),
+  }));
 }
 
 export function referenceEntries({

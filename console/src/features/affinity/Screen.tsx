@@ -1,17 +1,27 @@
 // The affinity page and its settings.
 import { Group, SegmentedControl, Select } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
+import { useMemo } from "react";
+import { usePurchase } from "@/api/businessEvents";
 import { useTags } from "@/api/catalog";
 import { useFragmentJson } from "@/app/navigation";
-import { ColumnSelect, TimeWindowInput } from "@/conditions";
+import { ColumnSelect, TimeWindowInput, windowFor } from "@/conditions";
 import { Sentence } from "@/conditions/inputs/Token";
+import { useVocabulary } from "@/conditions/vocabulary";
 import classes from "@/features/analysis/Analysis.module.css";
 import { FormPart, type FormProps } from "@/features/analysis/AnalysisPage";
 import { AudiencePart } from "@/features/analysis/AudiencePart";
 import { RowsInput } from "@/features/analysis/RowsInput";
 import { useFormat } from "@/i18n/format";
 import { Page } from "@/ui/Page";
-import { type AffinityForm, ITEM_LIMITS, initial, isForm, PEOPLE_MINIMUMS } from "./form";
+import {
+  type AffinityForm,
+  ITEM_LIMITS,
+  initial,
+  isForm,
+  onPurchase,
+  PEOPLE_MINIMUMS,
+} from "./form";
 import { Result } from "./Result";
 import { useT } from "./texts";
 
@@ -19,7 +29,12 @@ const TYPING_PAUSE_MS = 120;
 
 export default function Screen() {
   const t = useT();
-  const [form, setForm] = useFragmentJson("form", initial, isForm);
+  const { tables } = useVocabulary();
+  const { purchase } = usePurchase();
+  const start = useMemo(() => (purchase ? onPurchase(purchase) : initial), [purchase]);
+  const [form, store] = useFragmentJson("form", start, isForm);
+  const setForm: typeof store = (next, options) =>
+    store({ ...next, window: windowFor(tables.get(next.rows.table), next.window) }, options);
   const [settled] = useDebouncedValue(form, TYPING_PAUSE_MS);
   return (
     <Page fill title={t("title")}>

@@ -1,4 +1,5 @@
 // The affinity form, which is plain JSON so that it fits in the URL, and its request.
+import type { BusinessEvent } from "@/api/businessEvents";
 import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { expressionOf } from "@/api/people";
 import {
@@ -46,6 +47,11 @@ export const initial: AffinityForm = {
   minimum: "10",
   audience: emptyGroup(),
 };
+
+/** The form that opens on the categories of a purchase. */
+export function onPurchase({ name, categoryProperty }: BusinessEvent): AffinityForm {
+  return { ...initial, rows: emptyRows(name), column: categoryProperty };
+}
 
 export function isForm(value: unknown): boolean {
   const form = Object(value) as AffinityForm;

@@ -9,6 +9,7 @@ import { useSession } from "@/api/session";
 import { PinButton } from "@/features/dashboards/PinButton";
 import { PinnedNote } from "@/features/dashboards/PinnedNote";
 import { useCommon } from "@/i18n";
+import { inOneLanguage } from "@/i18n/title";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { Empty } from "@/ui/Empty";
 import { ErrorNotice } from "@/ui/ErrorNotice";
@@ -43,7 +44,7 @@ export function AnalysisPage<Form>({ analysis, title, editor, result }: Props<Fo
     <Page
       fill
       title={view?.title ?? title}
-      description={view?.keys.description}
+      description={inOneLanguage(view?.keys.description)}
       parent={view && { label: title, to: `/${analysis.kind}` }}
       badges={view && draft.isEdited && <Badge color="yellow">{t("edited")}</Badge>}
       actions={<Actions analysis={analysis} draft={draft} />}

@@ -1,7 +1,8 @@
-// The empty state of an analysis: the most common events, as a start.
+// The empty state of an analysis: business events and the most common events of tables, as a start.
 import { Button, Stack, Text, UnstyledButton } from "@mantine/core";
 import type { LucideIcon } from "lucide-react";
 import { useLoad, useRpc } from "@/api";
+import { useBusinessEvents } from "@/api/businessEvents";
 import { useTables } from "@/api/catalog";
 import type { DescribeTableResponse } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
@@ -26,6 +27,8 @@ const STARTERS_MAX = 4;
 /** Events to start from. */
 export interface Starter {
   events: EventRows[];
+  /** The kind of a business event; absent for a table. */
+  kind?: string;
   /** The time of the table's latest row. */
   lastUnixUs?: bigint;
 }
@@ -60,30 +63,45 @@ function eventsOf({ table, events }: DescribeTableResponse): EventRows[] {
 export function Starters({ icon, title, choose, suggest, kind, onStart }: Props) {
   const [t, f, nameOf, { can }] = [useT(), useFormat(), useRowsName(), useSession()];
   const tables = useTables();
+  const listed = useBusinessEvents();
+  const business = (listed.data?.events ?? [])
+    .toSorted((a, b) => Number(b.kind === "purchase") - Number(a.kind === "purchase"))
+    .slice(0, STARTERS_MAX);
+  const sources = business.flatMap((event) => event.sources.map(({ table }) => table));
   const timed = (tables.data?.tables ?? [])
     .filter(({ kind, time }) => time && (kind === "events" || kind === "keyed"))
     // Tagma's own tables have no identifiers.
     .filter(({ identifiers }) => identifiers.length > 0)
+    // A business event replaces its table, unless that also logs other events.
+    .filter(({ name, event }) => event || !sources.includes(name))
     .toSorted((a, b) => Number(b.rows - a.rows))
     .slice(0, STARTERS_MAX);
-  const described = useDescriptions(
-    timed.map(({ name }) => name),
-    timed.length > 0,
-  );
-  const ofTables = [...(described.data?.values() ?? [])].map((description) => ({
-    events: choose?.(eventsOf(description)) ?? eventsOf(description),
-    lastUnixUs: description.summary?.lastUnixUs,
+  const names = [...new Set([...timed.map(({ name }) => name), ...sources])];
+  const described = useDescriptions(names, names.length > 0 && !listed.isPending);
+  const ofEvents = business.map((event) => ({
+    kind: event.kind,
+    events: [emptyRows(event.name)],
+    lastUnixUs: event.sources
+      .flatMap(({ table }) => described.data?.get(table)?.summary?.lastUnixUs ?? [])
+      .sort((a, b) => Number(b - a))[0],
   }));
+  const ofTables = timed
+    .flatMap(({ name }) => described.data?.get(name) ?? [])
+    .map((description) => ({
+      events: choose?.(eventsOf(description)) ?? eventsOf(description),
+      lastUnixUs: description.summary?.lastUnixUs,
+    }));
+  const all: Starter[] = [...ofEvents, ...ofTables];
   const suggested = useLoad(
-    ["starters", title, ofTables],
-    async (context) => (await suggest?.(ofTables, context)) ?? ofTables,
+    ["starters", title, all],
+    async (context) => (await suggest?.(all, context)) ?? all,
     { enabled: described.data !== undefined },
   );
-  const tableNames = (events: EventRows[]) =>
-    [...new Set(events.map(({ table }) => table))].map((name) =>
-      f.name(timed.find((table) => table.name === name) ?? { name }),
-    );
-  if (timed.length === 0) {
+  function caption([first]: EventRows[]): string {
+    const table = timed.find(({ name }) => name === first?.table);
+    return table ? f.name(table) : t("starters.business");
+  }
+  if (names.length === 0) {
     const upload = can("load") && (
       <Button variant="default" component={Link} to={paths.upload()}>
         {t("noEvents.action")}
@@ -116,7 +134,7 @@ export function Starters({ icon, title, choose, suggest, kind, onStart }: Props)
                   onClick={() => onStart(events, lastUnixUs)}
                 >
                   <Text span size="xs" c="dimmed">
-                    {tableNames(events).join(" · ")}
+                    {caption(events)}
                   </Text>{" "}
                   <span>{events.map(nameOf).join(" → ")}</span>
                 </UnstyledButton>

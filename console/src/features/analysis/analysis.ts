@@ -16,6 +16,7 @@ export interface ViewKeys {
   breakdown?: string[];
   events?: EventKeys;
   funnel?: string;
+  options?: Record<string, string>;
   paths?: { path: string; branches?: number };
   retention?: { first: string; again?: string; period: string; periods: number };
 }

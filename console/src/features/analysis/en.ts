@@ -9,6 +9,7 @@ export const en = {
     "Unfinished steps and conditions are not part of this result. Finish or remove them to save it.",
   formula: "Custom condition",
   "formula.replace": "Replace",
+  "starters.business": "Business event",
   "starters.saved": "Saved",
   starters: "Choose events, or start from the most common ones.",
   "noEvents.title": "No events yet",

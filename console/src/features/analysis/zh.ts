@@ -11,6 +11,7 @@ export const zh: Translation<typeof en> = {
   incomplete: "未填完的步骤和条件没有参与计算，补全或删除后才能保存。",
   formula: "自定义条件",
   "formula.replace": "重新选择",
+  "starters.business": "业务事件",
   "starters.saved": "已保存",
   starters: "在左侧选择事件，或从最常见的事件开始。",
   "noEvents.title": "还没有事件数据",

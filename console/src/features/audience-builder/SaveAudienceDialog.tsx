@@ -24,6 +24,7 @@ import { go } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { ExpressionWords } from "@/conditions";
 import { useCounts } from "@/conditions/counts";
+import { AudienceWarnings } from "@/features/people-panel/AudienceWarnings";
 import { useCommon, useLanguage } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { ChangeError } from "@/ui/ChangeError";
@@ -245,6 +246,7 @@ function SaveForm({ people, suggestedName = "", base, revision, note, onClose }:
         proposal={json ? { edits: editsOf(json) } : undefined}
         error={expr.error ?? (overtaken && conflict ? undefined : save.error)}
       />
+      {form.frozen && <AudienceWarnings expression={expressionOf(people)} />}
       <Group gap="xs" justify="flex-end">
         <Button variant="default" onClick={onClose}>
           {common("cancel")}

@@ -55,7 +55,7 @@ export const zh: Translation<typeof en> = {
   "save.dynamic.hint": "成员随数据变化自动进出。",
   "save.frozen": "冻结人群",
   "save.frozen.hint": "把当前成员存为名单，此后不再变化。",
-  "save.summary_other": "共 {{count}} 人，数据截至 {{time}}",
+  "save.summary_other": "共 {{count}} 人，统计于 {{time}}",
   "save.dormant_other": "{{count}} 个已停用的条件不会保存。",
   "save.done": "已保存“{{name}}”",
   "conflict.title": "在你编辑期间，此人群已被修改",

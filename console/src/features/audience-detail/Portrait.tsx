@@ -18,10 +18,8 @@ import { Loaded } from "@/ui/Loaded";
 import { PeopleCount } from "@/ui/PeopleCount";
 import { Section } from "@/ui/Section";
 import classes from "./Portrait.module.css";
-import { portraitTags, roundEdges } from "./portraitTags";
+import { portraitTags, ROWS_MAX, roundEdges } from "./portraitTags";
 import { useT } from "./texts";
-
-const ROWS_MAX = 8;
 
 interface Props {
   audience: Audience;

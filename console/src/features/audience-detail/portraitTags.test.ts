@@ -39,3 +39,16 @@ test("bins have round edges that cover every value", () => {
   expect(edgesOf("age", [21, 30, 52])).toEqual([21, 25, 30, 35, 40, 50, 52]);
   expect(edgesOf("age", [])).toEqual([]);
 });
+
+test("ages are in bands even if the server counted each value", () => {
+  function edgesOf(name: string, numbers: number[]) {
+    const values = numbers.map((value) => ({
+      tag: name,
+      group: { values: { case: "value", value: `${value}` } } as const,
+    }));
+    const response = create(TgiResponseSchema, { tags: [{ name, kind: "int" }], values });
+    return response.tags.flatMap((tag) => roundEdges(tag, traitsOf(response)) ?? []).map(Number);
+  }
+  expect(edgesOf("年龄", [48, 22, 26, 34])).toEqual([22, 25, 30, 35, 40, 48]);
+  expect(edgesOf("level", [1, 2, 3])).toEqual([]);
+});

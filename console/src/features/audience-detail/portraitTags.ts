@@ -7,6 +7,8 @@ const CHARTS = 6;
 const AGE = /(^|[\s_])age([\s_]|$)|年龄/i;
 const AGE_EDGES = [18, 25, 30, 35, 40, 50, 60];
 const BINS = 5;
+/** The bars of one chart. */
+export const ROWS_MAX = 8;
 
 /** Gender, age, city, level, spend and lifecycle. Within a topic, earlier patterns fit better. */
 const TOPICS: RegExp[][] = [
@@ -45,17 +47,23 @@ function rounded(value: number, round: (value: number) => number): number {
   return Number((round(value / unit) * unit).toPrecision(1));
 }
 
-/** Round edges near the quintiles that cover every value; none for a tag that is not binned. */
+/** Round edges that cover every value; none for a tag whose values each fit a bar of their own. */
 export function roundEdges(tag: TagInfo, traits: Trait[]): string[] | undefined {
-  const bins = traits
-    .flatMap(({ tag: own, value: { group } }) =>
-      own.name === tag.name && group?.values.case === "bin" ? [group.values.value] : [],
-    )
+  const groups = traits
+    .filter((trait) => trait.tag.name === tag.name)
+    .map(({ value }) => value.group?.values);
+  const isAge = AGE.test(wordsOf(tag));
+  // The server bins only numbers with many more values than a chart has bars.
+  const binsValues = isNumeric(tag.kind) && (isAge || groups.length > ROWS_MAX);
+  const bins = groups
+    .flatMap((group): { low: string; high: string }[] => {
+      if (group?.case === "bin") return [group.value];
+      return group?.case === "value" && binsValues ? [{ low: group.value, high: group.value }] : [];
+    })
     .toSorted((a, b) => Number(a.low) - Number(b.low));
   const [first, last] = [bins[0], bins.at(-1)];
   if (!first || !last) return undefined;
   const [min, max] = [Number(first.low), Number(last.high)];
-  const isAge = AGE.test(wordsOf(tag));
   const [low, high] = isAge
     ? [Math.floor(min), Math.ceil(max)]
     : [min >= 0 ? 0 : rounded(min, Math.floor), rounded(max, Math.ceil)];

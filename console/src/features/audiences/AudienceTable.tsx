@@ -8,6 +8,7 @@ import { useCounts } from "@/conditions/counts";
 import { useCommon } from "@/i18n";
 import { useErrorText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { PeopleCount } from "@/ui/PeopleCount";
@@ -75,7 +76,7 @@ export function AudienceTable({ rows, all }: { rows: AudienceRow[]; all: Audienc
       </Group>
       {row.description && (
         <Text size="xs" c="dimmed" truncate title={row.description}>
-          {row.description}
+          {inOneLanguage(row.description)}
         </Text>
       )}
     </div>

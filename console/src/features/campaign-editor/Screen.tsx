@@ -4,6 +4,7 @@ import { useHotkeys } from "@mantine/hooks";
 import { Redo2, Target, Undo2 } from "lucide-react";
 import { useState } from "react";
 import { useRpc } from "@/api";
+import { usePurchase } from "@/api/businessEvents";
 import { type Campaign, CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { Link, useFragmentValue } from "@/app/navigation";
 import { paths } from "@/app/paths";
@@ -16,14 +17,12 @@ import {
   type Journey,
   type LinkedStep,
 } from "@/features/campaigns/graph";
-import { isTriggered } from "@/features/campaigns/spec";
 import { useStepNames } from "@/features/campaigns/stepNames";
 import { TrialButton, TrialPanel, useTrial } from "@/features/campaigns/Trial";
 import { useT as useCampaignT } from "@/features/campaigns/texts";
 import { StateBadge } from "@/features/campaigns/Words";
+import { ConsentNotice } from "@/features/consent-columns/ConsentNotice";
 import { useChannelOptions } from "@/features/deliveries/queries";
-import { ConsentNotice } from "@/features/delivery-form/ConsentNotice";
-import { mediumOf } from "@/features/delivery-form/consent";
 import { nameFromTitle } from "@/features/tag-builder/names";
 import { useCommon } from "@/i18n";
 import { useMessageText } from "@/i18n/errors";
@@ -65,19 +64,6 @@ function UndoButtons({ undo, redo }: { undo?(): void; redo?(): void }) {
       <Icon size={16} />
     </ActionIcon>
   ));
-}
-
-function Consent({ journey, onChange }: { journey: Journey; onChange(audience: string): void }) {
-  const [channels, { audience, start, steps }] = [useChannelOptions(), journey];
-  // An alert goes to staff. For a task, staff choose the medium.
-  const media = steps.flatMap(({ send, task }) => {
-    if (task) return [undefined];
-    return [send, send?.fallback].flatMap((message) =>
-      message ? [mediumOf(channels.find(({ value }) => value === message.channel)?.kind)] : [],
-    );
-  });
-  if (!audience && !isTriggered(start)) return null;
-  return <ConsentNotice {...{ audience, media, onChange }} />;
 }
 
 /** A change that cuts off other steps, and waits for the user's confirmation. */
@@ -216,7 +202,7 @@ function Editor({ saved }: { saved?: Campaign }) {
         notices={
           <>
             <ErrorNotice error={errorOf()} />
-            <Consent journey={journey} onChange={(audience) => set({ audience })} />
+            <ConsentNotice />
           </>
         }
       >
@@ -269,6 +255,9 @@ export default function Screen() {
     gcTime: 0,
   });
   const saved = query.data?.campaign;
+  // A new journey starts with the purchase as its goal.
+  const { isPending } = usePurchase();
+  if (!name && isPending) return null;
   if (!name || saved) return <Editor key={saved?.name} saved={saved} />;
   return (
     <Page title={name}>

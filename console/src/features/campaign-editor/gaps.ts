@@ -74,8 +74,12 @@ function stepGap(step: LinkedStep, journey: Journey, fieldsOf: FieldsOf): Gap | 
   if (wait !== undefined) return firstOf(["span", isSpan(wait)]);
   if (wait_for) return waitGap(wait_for, step.id, journey);
   if (wait_until) {
-    const { tag, time, before, after } = wait_until;
-    return firstOf(["time", tag ?? time], ["span", isSpan(before ?? after ?? "1d")]);
+    const { tag, event, time, before, after } = wait_until;
+    return firstOf(
+      ["time", tag ?? event ?? time],
+      ["startEvent", !event || journey.start.event],
+      ["span", isSpan(before ?? after ?? "1d")],
+    );
   }
   const paths = [...branch, ...split];
   if (paths.length === 0) return firstOf(["condition", step.condition]);

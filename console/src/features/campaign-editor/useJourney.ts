@@ -1,11 +1,12 @@
 // The journey that is being edited, with its undo history. It survives a reload.
 import { useEffect, useState } from "react";
+import { usePurchase } from "@/api/businessEvents";
 import type { Campaign } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { useFragment } from "@/app/navigation";
 import { record, redo, startHistory, undo } from "@/features/audience-builder/draft";
 import { isGraph, type Journey, linked } from "@/features/campaigns/graph";
 import { type CampaignSpec, isCampaign } from "@/features/campaigns/spec";
-import { DEFAULT_HOLDOUT } from "@/features/deliveries/spec";
+import { DEFAULT_HOLDOUT, DEFAULT_WINDOW } from "@/features/deliveries/spec";
 import { useDraft } from "@/features/delivery-form/useDraft";
 
 const NEW_CAMPAIGN: CampaignSpec = {
@@ -27,8 +28,10 @@ function typedField(): string | undefined {
 }
 
 export function useJourney(saved: Campaign | undefined) {
+  const { purchase } = usePurchase();
+  const goal = purchase && { table: purchase.name, within: DEFAULT_WINDOW };
   const [first, store] = useDraft<CampaignSpec>(
-    saved ? JSON.parse(saved.json) : NEW_CAMPAIGN,
+    saved ? JSON.parse(saved.json) : { ...NEW_CAMPAIGN, ...(goal && { goal }) },
     isDraft,
   );
   const [history, setHistory] = useState(() => startHistory(linked(first)));

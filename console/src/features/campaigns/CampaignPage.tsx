@@ -5,15 +5,18 @@ import { useMemo, useState } from "react";
 import { useRead, useRpc, useWrite, write } from "@/api";
 import { type Campaign, CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
+import { useSession } from "@/api/session";
 import { go, Link, useFragment } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import { PinButton } from "@/features/dashboards/PinButton";
 import { CampaignApproval } from "@/features/deliveries/Approval";
 import { Simulated } from "@/features/deliveries/Badges";
+import { LaunchChecklist, useLaunchCheck } from "@/features/deliveries/LaunchChecklist";
 import { POLL_MS } from "@/features/deliveries/queries";
 import { Report } from "@/features/deliveries/Report";
 import { ReportedProblem } from "@/features/deliveries/ReportedProblem";
 import { useCommon } from "@/i18n";
+import { inOneLanguage } from "@/i18n/title";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { Empty } from "@/ui/Empty";
 import { Facts } from "@/ui/Facts";
@@ -27,6 +30,7 @@ import { JourneyView } from "./JourneyView";
 import { type CampaignSpec, isTriggered } from "./spec";
 import { useStepNames } from "./stepNames";
 import { useT } from "./texts";
+import { Why } from "./Why";
 import { StartWords, StateBadge } from "./Words";
 
 const isEditable = ({ state, origin }: Campaign) => state !== "ended" && origin !== "repository";
@@ -52,9 +56,15 @@ function Controls({ campaign, spec }: { campaign: Campaign; spec: CampaignSpec }
   const { name, state, origin } = campaign;
   const control = useWrite(CampaignService.method.controlCampaign);
   const [asked, setAsked] = useState<"start" | "end" | "delete">();
+  const subject = { case: "campaign", value: name } as const;
+  const check = useLaunchCheck(asked === "start" ? subject : undefined);
   const live = state === "running" || state === "paused";
   const toggle = state === "running" ? "pause" : "resume";
-  const copy = { ...spec, campaign: "", title: t("copyOf", { title: spec.title || name }) };
+  const copy = {
+    ...spec,
+    campaign: "",
+    title: t("copyOf", { title: inOneLanguage(spec.title) || name }),
+  };
   async function confirm(action: NonNullable<typeof asked>) {
     if (action !== "delete")
       return await write(CampaignService.method.controlCampaign, { name, action });
@@ -104,13 +114,15 @@ function Controls({ campaign, spec }: { campaign: Campaign; spec: CampaignSpec }
         <ConfirmDialog
           opened
           danger={asked !== "start"}
-          title={`${t(`action.${asked}`)} · ${spec.title || name}`}
+          disabled={check.isFetching}
+          title={`${t(`action.${asked}`)} · ${inOneLanguage(spec.title) || name}`}
           confirmLabel={t(`action.${asked}`)}
           onClose={() => setAsked(undefined)}
           onConfirm={() => confirm(asked)}
         >
           <Stack gap="sm">
             {asked === "start" && <StartFacts spec={spec} />}
+            {asked === "start" && <LaunchChecklist subject={subject} />}
             {t(`ask.${asked}`)}
           </Stack>
         </ConfirmDialog>
@@ -142,7 +154,7 @@ function ReportView({ campaign, spec }: { campaign: Campaign; spec: CampaignSpec
       {entered > 0n ? (
         <Report
           of={{ campaign: name }}
-          title={title || name}
+          title={inOneLanguage(title) || name}
           version={`${state} ${Boolean(steps[0]?.waiting)}`}
           stepName={names.full}
         />
@@ -169,8 +181,9 @@ export function CampaignPage({ name }: { name: string }) {
   const spec = useMemo(() => json && (JSON.parse(json) as CampaignSpec), [json]);
   const shown = campaign && spec ? { campaign, spec } : undefined;
   const [chosen, setTab] = useFragment("tab");
-  const tab = chosen === "report" ? "report" : "journey";
-  const title = campaign?.title || name;
+  const mayLookUp = useSession().can("lookup");
+  const tab = chosen === "report" || (chosen === "why" && mayLookUp) ? chosen : "journey";
+  const title = inOneLanguage(campaign?.title) || name;
   return (
     <Page
       title={title}
@@ -184,6 +197,7 @@ export function CampaignPage({ name }: { name: string }) {
             tabs={[
               { value: "journey", label: t("journey") },
               { value: "report", label: t("report") },
+              ...(mayLookUp ? [{ value: "why", label: t("why") }] : []),
             ]}
           />
         )
@@ -208,7 +222,9 @@ export function CampaignPage({ name }: { name: string }) {
       <Loaded query={query} height={320} empty={<Empty icon={SearchX} title={t("missing")} />}>
         {() =>
           shown &&
-          (tab === "report" ? (
+          (tab === "why" ? (
+            <Why name={name} />
+          ) : tab === "report" ? (
             <ReportView {...shown} />
           ) : (
             <JourneyView

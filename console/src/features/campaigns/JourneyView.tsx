@@ -6,6 +6,7 @@ import { useFragment } from "@/app/navigation";
 import { LedgerCount } from "@/features/deliveries/Outcomes";
 import { useProblemText } from "@/features/deliveries/ReportedProblem";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { Canvas, focusCard } from "./canvas/Canvas";
 import classes from "./canvas/Canvas.module.css";
 import { focusPanel, Panel, Workspace } from "./canvas/Workspace";
@@ -98,7 +99,7 @@ export function JourneyView({ campaign, editable, notices }: Props) {
   const hasCounts = campaign.state !== "draft" && isRunning && !trial.isOpen;
   const progressOf = (id: string) =>
     hasCounts ? shown.steps.find((each) => each.id === id) : undefined;
-  const titled = (name: string) => `${campaign.title || campaign.name} · ${name}`;
+  const titled = (name: string) => `${inOneLanguage(campaign.title) || campaign.name} · ${name}`;
 
   function footer(id: string) {
     const progress = progressOf(id);

@@ -2,7 +2,7 @@
 import type { Campaign } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { ExpressionWords } from "@/conditions";
 import { tagName, useVocabulary } from "@/conditions/vocabulary";
-import { GoalWords } from "@/features/deliveries/MessageView";
+import { GoalRows, GoalWords } from "@/features/deliveries/MessageView";
 import { useWords } from "@/features/deliveries/words";
 import { Facts } from "@/ui/Facts";
 import { type CampaignSpec, DEFAULT_MAX_AGE } from "./spec";
@@ -22,6 +22,11 @@ export function Rules({ campaign, spec }: { campaign: Campaign; spec: CampaignSp
         started && { label: t("version"), value: f.number(campaign.version) },
         { label: t("start"), value: <StartWords start={spec.start} /> },
         event && { label: t("maxAge"), value: words.span(event.max_age ?? DEFAULT_MAX_AGE) },
+        campaign.tooOld > 0n && { label: t("tooOld"), value: f.number(campaign.tooOld) },
+        event?.cancel !== undefined && {
+          label: t("cancelledBy"),
+          value: <GoalRows goal={{ table: event.table, where: event.cancel }} />,
+        },
         campaign.nextStartUnixUs !== undefined && {
           label: t("next"),
           value: f.time(campaign.nextStartUnixUs),

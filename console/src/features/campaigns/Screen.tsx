@@ -6,9 +6,11 @@ import { type Campaign, CampaignService } from "@/api/gen/tagma/delivery/v1/camp
 import { go, Link, useParam } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { Simulated } from "@/features/deliveries/Badges";
+import { Program } from "@/features/deliveries/Program";
 import { POLL_MS } from "@/features/deliveries/queries";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
@@ -32,11 +34,11 @@ function CampaignList() {
     {
       key: "name",
       header: common("name"),
-      sortBy: ({ name, title }) => title || name,
+      sortBy: ({ name, title }) => inOneLanguage(title) || name,
       cell: ({ name, title, simulated }) => (
         <Group gap="xs" wrap="nowrap">
           <Link plain to={paths.campaign(name)}>
-            {title || name}
+            {inOneLanguage(title) || name}
           </Link>
           <Simulated if={simulated} />
         </Group>
@@ -95,6 +97,7 @@ function CampaignList() {
           )}
         </Loaded>
       </Section>
+      <Program />
     </Page>
   );
 }

@@ -36,10 +36,13 @@ function WaitForWords({ wait, journey }: { wait: WaitFor; journey: Journey }) {
   });
 }
 
-function WaitUntilWords({ wait: { time, tag, before, after, yearly } }: { wait: WaitUntil }) {
+function WaitUntilWords({ wait, table = "" }: { wait: WaitUntil; table?: string }) {
+  const { time, tag, event, before, after, yearly } = wait;
   const [t, v, words] = [useT(), useVocabulary(), useWords()];
-  if (!tag) return tag === undefined && time ? t("summary.time", { time }) : t("notSet");
-  const values = { tag: tagName(v, tag), span: words.span(before ?? after ?? "") };
+  const date = event ? columnName(v, table, event) : tag && tagName(v, tag);
+  if (!date)
+    return (tag ?? event) === undefined && time ? t("summary.time", { time }) : t("notSet");
+  const values = { tag: date, span: words.span(before ?? after ?? "") };
   const day = t(`summary.${before ? "before" : after ? "after" : "onDate"}`, values);
   return [day, time, yearly && t("summary.yearly")].filter(Boolean).join(" · ");
 }
@@ -67,7 +70,8 @@ export function StepSummary({ step, journey }: { step: Step; journey: Journey })
   const message = step.send ?? step.alert;
   if (message) return <MessageWords message={message} />;
   if (step.wait_for) return <WaitForWords wait={step.wait_for} journey={journey} />;
-  if (step.wait_until) return <WaitUntilWords wait={step.wait_until} />;
+  if (step.wait_until)
+    return <WaitUntilWords wait={step.wait_until} table={journey.start.event?.table} />;
   if (step.set_tag) return <SetTagWords change={step.set_tag} />;
   if (task?.assignee) {
     const assigned = t("assignedTo", { tag: tagName(v, task.assignee) });

@@ -1,5 +1,8 @@
 // English texts of campaigns.
 export const en = {
+  why: "Why or why not",
+  "why.note": "Find a customer to see why they got this campaign’s messages, or why not.",
+  "why.now": "Now",
   title: "Campaigns",
   "new": "New campaign",
   missing: "This campaign does not exist",
@@ -80,6 +83,8 @@ export const en = {
   fit: "Show the whole journey",
   "start.event": "On “{{rows}}”",
   "start.eventWithKey": "On “{{rows}}”, once per {{key}}",
+  tooOld: "Events ignored as too old",
+  cancelledBy: "Cancelled when",
   maxAge: "Event age limit",
   "step.numbered": "{{number}}. {{title}}",
   "step.set_tag": "Set a tag",

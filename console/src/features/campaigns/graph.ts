@@ -1,5 +1,5 @@
 // The steps of a campaign as a graph: its edges, its order, and the document's defaults.
-import type { CampaignSpec, Step } from "./spec";
+import { type CampaignSpec, hasDate, type Step } from "./spec";
 
 /** The target of an edge that leaves the campaign. */
 export const END = "end";
@@ -31,7 +31,7 @@ export function edgesOf({ id, next = END, ...step }: LinkedStep): Edge[] {
     ...named,
     step.wait_for && { name: "then", to: step.wait_for.then ?? END },
     !step.split && { name: "next", to: next },
-    step.wait_until?.tag !== undefined && { name: "missing", to: step.wait_until.missing ?? END },
+    hasDate(step.wait_until) && { name: "missing", to: step.wait_until?.missing ?? END },
   ];
   return edges.flatMap((edge) => edge || []).map((edge, index) => ({ ...edge, from: id, index }));
 }
@@ -51,7 +51,7 @@ export function withTargets(step: LinkedStep, target: (edge: Edge) => string): L
   if (split) return { ...step, split: aimed(split) };
   if (branch) return { ...step, branch: aimed(branch), next: at(-1) };
   if (wait_for) return { ...step, wait_for: { ...wait_for, then: at(0) }, next: at(1) };
-  if (wait_until?.tag === undefined) return { ...step, next: at(0) };
+  if (!hasDate(wait_until)) return { ...step, next: at(0) };
   return { ...step, wait_until: { ...wait_until, missing: at(1) }, next: at(0) };
 }
 

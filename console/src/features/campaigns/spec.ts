@@ -32,17 +32,22 @@ export interface WaitFor extends Partial<Rows> {
   key?: string;
   click?: string;
   timeout: string;
+  catch_up?: string;
   then?: string;
 }
 
 export interface WaitUntil {
   time?: string;
   tag?: string;
+  /** A column of the starting event. */
+  event?: string;
   before?: string;
   after?: string;
   yearly?: boolean;
   missing?: string;
 }
+
+export const hasDate = (wait: WaitUntil | undefined) => (wait?.tag ?? wait?.event) !== undefined;
 
 export interface Branch {
   name: string;
@@ -102,6 +107,7 @@ export const DEFAULT_MAX_AGE = "1d";
 export interface StartEvent extends Rows {
   key?: string;
   max_age?: string;
+  cancel?: string;
 }
 
 /** Exactly one key is set. */
@@ -144,13 +150,13 @@ const step = shape(
     alert: message,
     task: shape(texts("assignee", "reason"), texts("text", "due")),
     set_tag: shape(texts("tag")),
-    wait_for: shape(texts("timeout"), texts("table", "where", "key", "click", "then")),
-    wait_until: shape({}, texts("time", "tag", "before", "after", "missing")),
+    wait_for: shape(texts("timeout"), texts("table", "where", "key", "click", "then", "catch_up")),
+    wait_until: shape({}, texts("time", "tag", "event", "before", "after", "missing")),
     branch: listOf(shape(texts("name", "then"), texts("if", "event"))),
     split: listOf(shape(texts("name", "then"), { weight: count })),
   },
 );
-const event = shape(texts("table"), texts("where", "key", "max_age"));
+const event = shape(texts("table"), texts("where", "key", "max_age", "cancel"));
 
 export const isCampaign = shape(
   {

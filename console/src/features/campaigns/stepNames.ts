@@ -3,8 +3,9 @@
 import { useWords } from "@/features/deliveries/words";
 import { shareOf } from "@/features/delivery-form/edits";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { type Edge, END, ENTRY, type Journey } from "./graph";
-import { type Step, type StepKind, stepKind } from "./spec";
+import { hasDate, type Step, type StepKind, stepKind } from "./spec";
 import { useT } from "./texts";
 
 /** The kinds of step that users choose from. Waiting for a click is one of its own. */
@@ -19,7 +20,7 @@ export function useStepNames({ steps }: Journey) {
   const number = (id: string) => steps.findIndex((step) => step.id === id) + 1;
   function title(id: string): string {
     const step = find(id);
-    if (step) return step.title || t(`step.${lookOf(step)}`);
+    if (step) return inOneLanguage(step.title) || t(`step.${lookOf(step)}`);
     return id === END ? t("end") : id === ENTRY ? t("start") : id;
   }
   /** Tells two steps with the same title apart. */
@@ -31,7 +32,7 @@ export function useStepNames({ steps }: Journey) {
     const arm = split[index];
     if (arm) return `${name} · ${f.percent(shareOf(arm, split))}`;
     if (branch) return index < branch.length ? name || "…" : t("edge.otherwise");
-    if (wait_until?.tag !== undefined) return t(name === "next" ? "edge.date" : "edge.missing");
+    if (hasDate(wait_until)) return t(name === "next" ? "edge.date" : "edge.missing");
     if (!wait_for) return "";
     const what = wait_for.click === undefined ? "event" : "click";
     const span = words.span(wait_for.timeout);

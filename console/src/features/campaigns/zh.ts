@@ -3,6 +3,9 @@ import type { Translation } from "@/i18n";
 import type { en } from "./en";
 
 export const zh: Translation<typeof en> = {
+  why: "触达原因",
+  "why.note": "查找一位客户，了解其为什么收到或没有收到此活动的消息。",
+  "why.now": "当前",
   title: "活动",
   "new": "新建活动",
   missing: "该活动不存在",
@@ -79,6 +82,8 @@ export const zh: Translation<typeof en> = {
   fit: "显示完整旅程",
   "start.event": "发生“{{rows}}”时",
   "start.eventWithKey": "发生“{{rows}}”时，每个{{key}}进入一次",
+  tooOld: "因过期而忽略的事件",
+  cancelledBy: "取消条件",
   maxAge: "事件有效期",
   "step.numbered": "{{number}}. {{title}}",
   "step.set_tag": "打标签",

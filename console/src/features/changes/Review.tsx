@@ -10,6 +10,7 @@ import { go } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { notify, notifyError } from "@/ui/notify";
 import { Page } from "@/ui/Page";
@@ -121,7 +122,7 @@ export function Review({ change }: { change: ChangeRequest }) {
   }
   return (
     <Page
-      title={`#${change.id} ${change.title}`}
+      title={`#${change.id} ${inOneLanguage(change.title)}`}
       parent={{ label: t("title"), to: paths.changes() }}
       badges={<StageBadge stage={change.state} />}
       description={approvalRules.length > 0 && t("rules", { rules: f.list(approvalRules) })}

@@ -7,6 +7,7 @@ import { go, Link, useFragment, useParam } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { PendingApprovals, usePendingApprovals } from "@/features/deliveries/PendingApprovals";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
@@ -58,7 +59,7 @@ function List() {
                       key: "title",
                       header: t("request"),
                       cell: ({ id, title }) => (
-                        <Link to={paths.change(id)}>{`#${id} ${title}`}</Link>
+                        <Link to={paths.change(id)}>{`#${id} ${inOneLanguage(title)}`}</Link>
                       ),
                     },
                     {

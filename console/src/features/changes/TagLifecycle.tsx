@@ -9,6 +9,7 @@ import { go, Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useErrorText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { PlanDialog } from "@/ui/PlanDialog";
 import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
@@ -92,7 +93,7 @@ export function TagLifecycle({ saved, mayManage }: { saved: Document; mayManage:
         {requests.map(({ id, title, state }) => (
           <Group key={id} gap="xs">
             <StageBadge stage={state} />
-            <Link to={paths.change(id)}>{`#${id} ${title}`}</Link>
+            <Link to={paths.change(id)}>{`#${id} ${inOneLanguage(title)}`}</Link>
           </Group>
         ))}
         <Warnings of={{ warnings }} />

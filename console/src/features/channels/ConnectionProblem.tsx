@@ -8,6 +8,7 @@ import { type Channel, ChannelService } from "@/api/gen/tagma/delivery/v1/channe
 import { useSession } from "@/api/session";
 import { useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { copyText } from "@/ui/browser";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { notify, notifyError } from "@/ui/notify";
@@ -64,7 +65,10 @@ export function FailedTestNotice({ channel }: { channel: Channel | undefined }) 
   const { testedUnixUs, problem, problemDetail } = channel.failedTest;
   return (
     <ConnectionProblem
-      title={t("test.last", { title: channel.title || channel.name, time: f.ago(testedUnixUs) })}
+      title={t("test.last", {
+        title: inOneLanguage(channel.title) || channel.name,
+        time: f.ago(testedUnixUs),
+      })}
       problem={problem || t("test.askAdmin")}
       detail={problemDetail}
     >

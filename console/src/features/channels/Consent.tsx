@@ -19,6 +19,7 @@ import { type Channel, ChannelService } from "@/api/gen/tagma/delivery/v1/channe
 import { useSession } from "@/api/session";
 import { Problem } from "@/features/deliveries/Badges";
 import { useChannels, useKinds } from "@/features/deliveries/queries";
+import { inOneLanguage } from "@/i18n/title";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";
@@ -156,7 +157,7 @@ export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose()
     <SidePanel
       opened
       onClose={onClose}
-      title={t("consent.title", { title: channel.title || channel.name })}
+      title={t("consent.title", { title: inOneLanguage(channel.title) || channel.name })}
     >
       <Stack>
         <AddressLookup key={result?.recorded} channel={channel} />
@@ -241,7 +242,7 @@ function PersonStatus({ channel, oneid }: { channel: Channel; oneid: bigint }) {
           {asked && (
             <ConfirmDialog
               opened
-              title={`${t(`record.${asked}`)} · ${channel.title || channel.name}`}
+              title={`${t(`record.${asked}`)} · ${inOneLanguage(channel.title) || channel.name}`}
               onClose={() => setAsked(undefined)}
               onConfirm={() => record(asked)}
             >
@@ -273,7 +274,7 @@ export default function PersonConsent({ oneid }: { oneid: bigint }) {
                   key: "channel",
                   header: t("channel"),
                   width: "35%",
-                  cell: ({ name, title }) => title || name,
+                  cell: ({ name, title }) => inOneLanguage(title) || name,
                 },
                 {
                   key: "status",

@@ -6,6 +6,7 @@ import {
   Group,
   Input,
   NumberInput,
+  Select,
   Stack,
   TextInput,
 } from "@mantine/core";
@@ -140,6 +141,16 @@ export function RuleFields({ document, set, sends }: Props) {
               onChange={({ target }) => set({ quiet_hours: { ...quiet, [end]: target.value } })}
             />
           ))}
+          <Select
+            label={t("quiet.zone")}
+            placeholder={t("quiet.clusterZone")}
+            searchable
+            data={[
+              ...new Set([quiet.timezone ?? "UTC", "UTC", ...Intl.supportedValuesOf("timeZone")]),
+            ]}
+            value={quiet.timezone ?? null}
+            onChange={(zone) => set({ quiet_hours: { ...quiet, timezone: zone ?? undefined } })}
+          />
         </Group>
       )}
       {sends && (

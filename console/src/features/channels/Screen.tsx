@@ -15,6 +15,7 @@ import { STORED } from "@/features/delivery-form/secrets";
 import { useT as useFormT } from "@/features/delivery-form/texts";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";
@@ -60,7 +61,8 @@ function Rules({ channel }: { channel: Channel }) {
   const rules = [
     require_opt_in && t("optIn"),
     isThirdParty(document) && t("thirdParty"),
-    quiet_hours && t("quiet.words", { ...quiet_hours, zone: zoneOffset(f.zone) }),
+    quiet_hours &&
+      t("quiet.words", { ...quiet_hours, zone: zoneOffset(quiet_hours.timezone ?? f.zone) }),
     ...caps.map(({ messages, per }) => t("caps.words", { count: messages, span: words.span(per) })),
     ...rate.map(({ people, per }) =>
       t("rate.words", { amount: f.number(people), span: words.span(per) }),
@@ -81,7 +83,7 @@ function Actions({ channel, tests, onEdit }: ActionProps) {
   const [form, stored] = [useFormT(), useStoredSettings(channel)];
   const [entering, setEntering] = useState(false);
   const [deleting, setDeleting] = useState(false);
-  const title = channel.title || name;
+  const title = inOneLanguage(channel.title) || name;
   const small = { variant: "subtle", size: "compact-sm" };
   const state = tests.states.get(name);
   return (
@@ -172,7 +174,7 @@ export default function Screen() {
       header: common("name"),
       cell: ({ name, title, simulated }) => (
         <Group gap="xs" wrap="nowrap">
-          {title || name}
+          {inOneLanguage(title) || name}
           <Simulated if={simulated} />
         </Group>
       ),

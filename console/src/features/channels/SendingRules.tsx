@@ -7,6 +7,7 @@ import {
   DeliveryPolicyService,
 } from "@/api/gen/tagma/delivery/v1/delivery_policy_service_pb";
 import { useSession } from "@/api/session";
+import { ConsentColumns } from "@/features/consent-columns/ConsentColumns";
 import { useChannelOptions } from "@/features/deliveries/queries";
 import { isSpan } from "@/features/deliveries/spec";
 import { useCommon } from "@/i18n";
@@ -24,6 +25,7 @@ interface Policy {
   exempt_channels: string[];
   /** A string while the field is empty. */
   approve_above?: number | string;
+  strict?: boolean;
 }
 
 const FIRST_APPROVAL_LIMIT = 10_000;
@@ -116,6 +118,11 @@ function Form({ stored: { json, revision } }: { stored: DeliveryPolicy }) {
       <Stack>
         <Caps {...{ policy, set }} />
         <Approval {...{ policy, set }} />
+        <Checkbox
+          label={t("policy.strict")}
+          checked={policy.strict ?? false}
+          onChange={({ target }) => set({ strict: target.checked || undefined })}
+        />
         <ErrorNotice error={save.error} />
         {can("manage_policy") ? (
           <Button
@@ -142,6 +149,9 @@ export default function SendingRules() {
       <Loaded query={query}>
         {({ policy }) => policy && <Form key={policy.revision} stored={policy} />}
       </Loaded>
+      <Stack maw={800}>
+        <ConsentColumns />
+      </Stack>
     </Page>
   );
 }

@@ -15,7 +15,7 @@ export interface ChannelDocument {
   staff?: string;
   require_opt_in?: boolean;
   third_party?: boolean;
-  quiet_hours?: { from: string; to: string };
+  quiet_hours?: { from: string; to: string; timezone?: string };
   caps?: { messages: number; per: string }[];
   rate?: { people: number; per: string }[];
   cost?: number;

@@ -1,5 +1,8 @@
 // English texts of channels and consent.
 export const en = {
+  "policy.strict": "Block sends and campaigns whose launch check has warnings",
+  "quiet.clusterZone": "That of the cluster",
+  "quiet.zone": "Time zone",
   title: "Channels",
   "tab.channels": "Channels",
   "tab.messages": "Saved messages",

@@ -3,6 +3,9 @@ import type { Translation } from "@/i18n";
 import type { en } from "./en";
 
 export const zh: Translation<typeof en> = {
+  "policy.strict": "发送前检查有警告时，禁止发送和启动活动",
+  "quiet.clusterZone": "跟随系统时区",
+  "quiet.zone": "时区",
   title: "渠道",
   "tab.channels": "渠道",
   "tab.messages": "文案库",

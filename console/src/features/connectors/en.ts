@@ -45,7 +45,7 @@ export const en = {
   "key.cursor": "Cursor column, which increases with each new or changed row",
   "key.delay": "Time to wait for late commits",
   "key.overlap": "Time or number of rows to check again for late commits",
-  "key.compare": "When to compare all rows and find deletions (cron)",
+  "key.compare": "When to compare all rows and find deletions (cron or “never”; default: daily)",
   "key.missing": "Rows that only the table has",
   "key.replace": "The newest object replaces the table",
   "key.timeout": "Query timeout",

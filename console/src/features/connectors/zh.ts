@@ -48,7 +48,7 @@ export const zh: Translation<typeof en> = {
   "key.cursor": "增量字段（随新增或修改递增）",
   "key.delay": "等待事务提交的时间",
   "key.overlap": "回溯的时长或行数（补读延迟提交的数据）",
-  "key.compare": "全量比对计划（cron），可发现已删除的行",
+  "key.compare": "全量比对计划（cron 或 never，默认每天），可发现已删除的行",
   "key.missing": "数据源中不存在的行",
   "key.replace": "用最新的对象替换整张表",
   "key.timeout": "查询超时",

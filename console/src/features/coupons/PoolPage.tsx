@@ -13,6 +13,7 @@ import { go } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";
@@ -23,6 +24,7 @@ import { AddDialog } from "./AddDialog";
 import { useCountColumns } from "./counts";
 import { Holders } from "./Holders";
 import { useT } from "./texts";
+import { ValueDialog } from "./ValueDialog";
 
 interface ExpiryProps {
   pool: string;
@@ -100,9 +102,9 @@ function Uploads({ pool }: { pool: CouponPool }) {
 
 export function PoolPage({ pool }: { pool: CouponPool }) {
   const [t, common, { can, scope }] = [useT(), useCommon(), useSession()];
-  const [dialog, setDialog] = useState<"add" | "release" | "delete">();
+  const [dialog, setDialog] = useState<"add" | "release" | "delete" | "value">();
   const { name, counts } = pool;
-  const [title, close] = [pool.title || name, () => setDialog(undefined)];
+  const [title, close] = [inOneLanguage(pool.title) || name, () => setDialog(undefined)];
   const facts = useCountColumns([pool]).map(({ key, cell }) => ({
     label: t(key),
     value: cell(pool),
@@ -118,6 +120,9 @@ export function PoolPage({ pool }: { pool: CouponPool }) {
           {t("release")}
         </Button>
       )}
+      <Button variant="default" onClick={() => setDialog("value")}>
+        {t("value.set")}
+      </Button>
       <Button variant="default" onClick={() => setDialog("delete")}>
         {common("delete")}
       </Button>
@@ -147,12 +152,14 @@ export function PoolPage({ pool }: { pool: CouponPool }) {
             items={[
               { label: t("usage"), value: <Code>{`{{ coupon('${name}') }}`}</Code> },
               ...facts,
+              { label: t("value"), value: pool.value?.amount ?? "—" },
             ]}
           />
         </Section>
         <Uploads pool={pool} />
         {can("lookup") && <Holders pool={name} />}
       </Stack>
+      {dialog === "value" && <ValueDialog pool={pool} onClose={close} />}
       {dialog === "add" && <AddDialog pool={name} onClose={close} />}
       <ConfirmDialog
         danger

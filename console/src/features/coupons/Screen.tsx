@@ -14,6 +14,7 @@ import { useT as useChannelT } from "@/features/channels/texts";
 import { POLL_MS } from "@/features/deliveries/queries";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";
@@ -70,7 +71,7 @@ function PoolTable({ pools }: { pools: CouponPool[] }) {
       cell: ({ name, title, counts }) => (
         <Group gap="xs" wrap="nowrap">
           <Link plain to={paths.couponPool(name)}>
-            {title || name}
+            {inOneLanguage(title) || name}
           </Link>
           {!counts?.available && (
             <Badge color="yellow">{t(counts?.total ? "none" : "uploads.none")}</Badge>

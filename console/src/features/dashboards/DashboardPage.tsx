@@ -11,6 +11,7 @@ import { go, Link, setFragment, useFragmentJson, useFragmentValue } from "@/app/
 import { paths, withFragment } from "@/app/paths";
 import { StaleTags } from "@/features/tags/StaleTags";
 import { useCommon } from "@/i18n";
+import { inOneLanguage } from "@/i18n/title";
 import { copyText, saveFile } from "@/ui/browser";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { Empty } from "@/ui/Empty";
@@ -94,7 +95,7 @@ export function DashboardPage({ name }: { name: string }) {
   return (
     <Page
       title={dashboard?.title ?? name}
-      description={dashboard?.keys.description}
+      description={inOneLanguage(dashboard?.keys.description)}
       parent={{ label: t("title"), to: paths.dashboards() }}
       badges={
         (draft && <Badge color="yellow">{t("editing")}</Badge>) ||

@@ -8,6 +8,7 @@ import { useSession } from "@/api/session";
 import { paths, withFragment } from "@/app/paths";
 import type { ViewKeys } from "@/features/analysis/analysis";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { type ANALYSES, analysisOf, useViews } from "./store";
 import type { Kind, Subject } from "./tiles";
 
@@ -53,12 +54,12 @@ export function useTargets(withDeliveries: boolean) {
   for (const { name, title, state } of campaigns.data?.campaigns ?? []) {
     const [subject, isDraft] = [{ campaign: name }, state === "draft"];
     const to = withFragment(paths.campaign(name), { tab: "report" });
-    targets.push({ subject, type: "campaign", title: title || name, to, isDraft });
+    targets.push({ subject, type: "campaign", title: inOneLanguage(title) || name, to, isDraft });
   }
   for (const { id, title, mode } of deliveries.data?.deliveries ?? []) {
     if (mode === "sync") continue;
     const [subject, to] = [{ delivery: id }, paths.delivery(id)];
-    targets.push({ subject, type: "delivery", title: title || id, to });
+    targets.push({ subject, type: "delivery", title: inOneLanguage(title) || id, to });
   }
   const queries = {
     view: query,

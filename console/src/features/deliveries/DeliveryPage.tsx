@@ -14,6 +14,7 @@ import { ExpressionWords } from "@/conditions";
 import { PinButton } from "@/features/dashboards/PinButton";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { Empty } from "@/ui/Empty";
 import { Facts } from "@/ui/Facts";
@@ -126,7 +127,7 @@ function Progress({ delivery }: { delivery: Delivery }) {
       <Box px="md" pb="sm">
         <OutcomeBar outcomes={outcomes} />
       </Box>
-      <OutcomeTable outcomes={outcomes} title={title || id} />
+      <OutcomeTable outcomes={outcomes} title={inOneLanguage(title) || id} />
     </Section>
   );
 }
@@ -172,7 +173,11 @@ function Details({ delivery }: { delivery: Delivery }) {
         </Section>
       </div>
       {measured && state !== "preparing" && !isWaiting(delivery) && (
-        <Report of={{ delivery: id }} title={title || id} version={`${state} ${finishedUnixUs}`} />
+        <Report
+          of={{ delivery: id }}
+          title={inOneLanguage(title) || id}
+          version={`${state} ${finishedUnixUs}`}
+        />
       )}
       {!sync && (
         <Section title={t("content")}>
@@ -197,7 +202,7 @@ export function DeliveryPage({ id }: { id: string }) {
   const delivery = query.data?.delivery;
   return (
     <Page
-      title={delivery?.title || id}
+      title={inOneLanguage(delivery?.title) || id}
       parent={{ label: t("title"), to: paths.deliveries() }}
       badges={
         delivery && (

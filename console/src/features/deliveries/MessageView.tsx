@@ -6,6 +6,7 @@ import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { rowsFromScalar } from "@/conditions";
 import { rowsWords } from "@/conditions/sentences";
 import { tableName, tagName, useVocabulary } from "@/conditions/vocabulary";
+import { Definition } from "@/features/business-events/Definition";
 import { EventPropertiesContext } from "@/features/delivery-form/eventProperties";
 import classes from "./Deliveries.module.css";
 import {
@@ -131,7 +132,12 @@ export function GoalWords({ goal }: { goal: Goal | undefined }) {
   const [t, words] = [useT(), useWords()];
   if (!goal) return t("goal.none");
   return t.rich("goal.words", {
-    rows: <GoalRows goal={goal} />,
+    rows: (
+      <>
+        <GoalRows goal={goal} />
+        <Definition event={goal.table} />
+      </>
+    ),
     span: words.span(goal.within ?? DEFAULT_WINDOW),
   });
 }

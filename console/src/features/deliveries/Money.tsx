@@ -51,6 +51,25 @@ function Figure({ label, value, note }: { label: string; value: string; note: st
   );
 }
 
+/** What the treated people paid within the goal's window, before and after refunds. */
+export function RevenueFigures({ report: { total, hasAmounts } }: { report: GetReportResponse }) {
+  const t = useT();
+  const f = useFormat();
+  if (!hasAmounts || !total?.converted?.count) return null;
+  return (
+    <Group gap="8px 48px" align="flex-start" data-testid="goal-revenue">
+      {(["paid", "net"] as const).map((kind) => (
+        <Figure
+          key={kind}
+          label={t(`money.${kind}`)}
+          value={f.number(total[`${kind}Revenue`].toFixed(2))}
+          note={t(`money.${kind}.note`)}
+        />
+      ))}
+    </Group>
+  );
+}
+
 export function MoneyFigures({ report: { total, channels } }: { report: GetReportResponse }) {
   const [t, f, words] = [useT(), useFormat(), useWords()];
   const { incrementalRevenue: revenue, returnOnCost, cost = 0 } = total ?? {};

@@ -8,6 +8,7 @@ import { go, Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { DataTable } from "@/ui/DataTable";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Section } from "@/ui/Section";
@@ -30,11 +31,23 @@ export function usePendingApprovals() {
   const requests: Request[] = [];
   for (const { id, title, sendUnixUs: time, approval } of sends.data?.deliveries ?? [])
     if (approval?.state === "pending")
-      requests.push({ name: title || id, to: paths.delivery(id), kind: "send", time, approval });
+      requests.push({
+        name: inOneLanguage(title) || id,
+        to: paths.delivery(id),
+        kind: "send",
+        time,
+        approval,
+      });
   for (const { name, title, nextStartUnixUs: time, approval } of campaigns.data?.campaigns ?? [])
     if (approval?.state === "pending") {
       const kind = approval.cause === "edit" ? "edit" : "campaign";
-      requests.push({ name: title || name, to: paths.campaign(name), kind, time, approval });
+      requests.push({
+        name: inOneLanguage(title) || name,
+        to: paths.campaign(name),
+        kind,
+        time,
+        approval,
+      });
     }
   return { requests, error: sends.error ?? campaigns.error };
 }

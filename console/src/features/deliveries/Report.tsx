@@ -1,6 +1,6 @@
 // The report of a delivery or campaign: results by group, and what they gained over the hold-out.
 import { Box, Group, Stack, Text } from "@mantine/core";
-import { call, useLoad } from "@/api";
+import { call, useLoad, write } from "@/api";
 import {
   DeliveryService,
   type GetReportResponse,
@@ -12,10 +12,12 @@ import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
+import { Warnings } from "@/ui/Warnings";
 import { Simulated } from "./Badges";
+import { Breakdowns, MetricButton } from "./Breakdowns";
 import { Comparisons } from "./Comparisons";
 import classes from "./Deliveries.module.css";
-import { Channels, MoneyByLayer, MoneyFigures } from "./Money";
+import { Channels, MoneyByLayer, MoneyFigures, RevenueFigures } from "./Money";
 import { LedgerCount } from "./Outcomes";
 import { POLL_MS } from "./queries";
 import { peopleWith, verdictOf } from "./status";
@@ -184,9 +186,11 @@ interface Props {
 
 export function Report({ of, title, version, stepName = String }: Props) {
   const [t, f] = [useT(), useFormat()];
+  const setGoal = (goal = "") => write(DeliveryService.method.setReportGoal, { ...of, goal });
   const query = useLoad(
     ["report", of, version],
-    ({ signal }) => call(DeliveryService.method.getReport, of, { signal }),
+    ({ signal }) =>
+      call(DeliveryService.method.getReport, { ...of, withBranches: true }, { signal }),
     {
       staleTime: 10_000,
       refetchInterval: ({ state }) =>
@@ -197,11 +201,13 @@ export function Report({ of, title, version, stepName = String }: Props) {
     total,
     simulated = false,
     hasGoal,
+    goal = "",
     isFinal,
     mergedPeople,
     removedFromHoldout,
   } = query.data ?? {};
   const notes = [
+    goal && t("measure.other"),
     simulated && t("simulated.note"),
     hasGoal && t(isFinal ? "report.final" : "report.open"),
     Boolean(total?.sent?.count) && !total?.delivered?.count && t("report.noReceipts"),
@@ -211,18 +217,31 @@ export function Report({ of, title, version, stepName = String }: Props) {
   // The variants of a campaign are named `STEP/VARIANT`, or `STEP.2/VARIANT` after an edit.
   const rename = (name: string) =>
     "campaign" in of ? name.replace("/", " · ").replace(/^[^. ]+/, (id) => stepName(id)) : name;
+  const branchName = (name: string) => {
+    const edge = (["next", "then", "missing"] as const).find((one) => name.endsWith(`/${one}`));
+    return rename(edge ? name.slice(0, -edge.length) + t(`branch.${edge}`) : name);
+  };
   const results = (
     <Section
       flush
       title={t("report")}
       description={notes.filter(Boolean).join(" ")}
-      actions={<Simulated if={simulated} />}
+      actions={
+        <Group gap="xs">
+          <Simulated if={simulated} />
+          <MetricButton value={goal} onChange={setGoal} />
+        </Group>
+      }
     >
       <Loaded query={query} height={200}>
         {(report) => (
           <Stack>
             <Stack px="md">
+              {report.eventNotices.map((notice) => (
+                <Warnings key={notice.event} of={notice} />
+              ))}
               <Headline report={report} />
+              <RevenueFigures report={report} />
               <MoneyFigures report={report} />
             </Stack>
             <Groups
@@ -237,7 +256,14 @@ export function Report({ of, title, version, stepName = String }: Props) {
               rows={report.variants}
               {...{ report, title, rename }}
             />
+            <Groups
+              heading={t("column.branch")}
+              rows={report.branches}
+              rename={branchName}
+              {...{ report, title }}
+            />
             <Channels {...{ report, title }} />
+            <Breakdowns report={report} />
           </Stack>
         )}
       </Loaded>

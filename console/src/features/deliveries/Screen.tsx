@@ -7,6 +7,7 @@ import { go, Link, useParam } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
@@ -34,7 +35,7 @@ function useColumns(): Column<Delivery>[] {
         <LedgerCount
           count={key === "people" ? audience : peopleWith(outcomes, ...names)}
           expr={peopleOf(outcomes, ...names)}
-          title={`${title || id} · ${t(`column.${key}`)}`}
+          title={`${inOneLanguage(title) || id} · ${t(`column.${key}`)}`}
         />
       ),
   });
@@ -45,7 +46,7 @@ function useColumns(): Column<Delivery>[] {
       cell: ({ id, title, simulated }) => (
         <Group gap="xs" wrap="nowrap">
           <Link plain to={paths.delivery(id)}>
-            {title || id}
+            {inOneLanguage(title) || id}
           </Link>
           <Simulated if={simulated} />
         </Group>
@@ -54,7 +55,8 @@ function useColumns(): Column<Delivery>[] {
     {
       key: "channel",
       header: t("channel"),
-      cell: ({ channel }) => channels?.find(({ name }) => name === channel)?.title || channel,
+      cell: ({ channel }) =>
+        inOneLanguage(channels?.find(({ name }) => name === channel)?.title) || channel,
     },
     { key: "state", header: t("column.state"), cell: (row) => <StatusBadge delivery={row} /> },
     {

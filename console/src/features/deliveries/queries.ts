@@ -1,6 +1,7 @@
 // The channels and their kinds, which several screens need.
 import { useRpc } from "@/api";
 import { ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
+import { inOneLanguage } from "@/i18n/title";
 import { useWords } from "./words";
 
 /** The time between requests for the progress of running work, and of work that is at rest. */
@@ -14,7 +15,7 @@ export function useChannel(name: string) {
   const [channels, kinds] = [useChannels().data?.channels, useKinds().data?.kinds];
   const channel = channels?.find((each) => each.name === name);
   const kind = kinds?.find((each) => each.name === channel?.kind);
-  return { channel, kind, title: channel?.title || name };
+  return { channel, kind, title: inOneLanguage(channel?.title) || name };
 }
 
 /** The channels with their kinds, as the options of a select. */
@@ -26,7 +27,7 @@ export function useChannelOptions() {
   ];
   return (channels ?? []).map(({ name, title, kind, mode }) => ({
     value: name,
-    label: `${title || name} · ${words.name("kind", kind)}`,
+    label: `${inOneLanguage(title) || name} · ${words.name("kind", kind)}`,
     mode,
     kind: kinds?.find((each) => each.name === kind),
   }));

@@ -19,7 +19,10 @@ export interface Goal {
 }
 
 export interface Message {
+  expires?: string;
   channel: string;
+  /** Consent columns do not block it. */
+  service?: boolean;
   content?: Content;
   variants?: Variant[];
 }
@@ -34,6 +37,7 @@ export interface DeliverySpec extends Message, Measurement {
   audience?: string;
   layer?: string;
   send_at?: string;
+  skip_converted?: boolean;
   set?: string;
   every?: string;
 }
@@ -91,7 +95,7 @@ const INPUT =
   /\{\{\s*(?:(coupon|link)\(\s*(["'])([^"'\\]+)\2|event\.([\p{Alphabetic}\p{N}_]+))[^{}]*\}\}/gu;
 
 const PLACEHOLDER =
-  /\{\{\s*([\p{Alphabetic}\p{N}_]+)\s*(?:\|\s*default\((?:"([^"\\]*)"|'([^'\\]*)')\)\s*)?\}\}/gu;
+  /\{\{\s*([\p{Alphabetic}\p{N}_]+)\s*(?:\|\s*label\(["'\w]*\)\s*)?(?:\|\s*default\((?:"([^"\\]*)"|'([^'\\]*)')\)\s*)?\}\}/gu;
 
 /** Finds the plain placeholders of a template. Any other syntax stays text. */
 export function templateParts(template: string): TemplatePart[] {
@@ -117,6 +121,8 @@ function tagParts(template: string): TemplatePart[] {
   return [...parts, { text: template.slice(end) }];
 }
 
-export function placeholder(tag: string, fallback: string): string {
-  return fallback ? `{{ ${tag} | default(${JSON.stringify(fallback)}) }}` : `{{ ${tag} }}`;
+/** With a `language`, it shows the label of the tag's value. */
+export function placeholder(tag: string, fallback: string, language?: string): string {
+  const value = language ? `${tag} | label("${language}")` : tag;
+  return fallback ? `{{ ${value} | default(${JSON.stringify(fallback)}) }}` : `{{ ${value} }}`;
 }

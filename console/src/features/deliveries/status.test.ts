@@ -34,8 +34,9 @@ test("only failed messages can be retried", () => {
   expect(actionsOf(send("cancelled", { failed: 1 }))).toEqual([]);
 });
 
-test("a completed send can be cancelled while messages await staff", () => {
-  expect(actionsOf(send("completed", { delivered: 5, awaiting_staff: 1 }))).toEqual(["cancel"]);
+test("a completed send can be cancelled or paused while messages await staff", () => {
+  const waiting = send("completed", { delivered: 5, awaiting_staff: 1 });
+  expect(actionsOf(waiting)).toEqual(["cancel", "pause"]);
 });
 
 test("a sum of outcomes opens its people only if every part can", () => {

@@ -81,11 +81,12 @@ export type Action =
 export function actionsOf(delivery: Delivery): Action[] {
   const { state, mode, outcomes, campaign } = delivery;
   if (state === "cancelled") return [];
+  const awaitsStaff = state === "completed" && peopleWith(outcomes, "awaiting_staff") > 0n;
   const offered: [Action, boolean][] = [
     // A campaign's step ends with the campaign, and has its fallback in place of a retry.
     // Once it is complete, cancelling withdraws the messages that await staff.
-    ["cancel", state === "completed" ? peopleWith(outcomes, "awaiting_staff") > 0n : !campaign],
-    ["pause", isActive(delivery) || state === "scheduled"],
+    ["cancel", state === "completed" ? awaitsStaff : !campaign],
+    ["pause", isActive(delivery) || state === "scheduled" || awaitsStaff],
     ["retry_failed", !campaign && peopleWith(outcomes, "failed") > 0n],
     ["run_sync", mode === "sync" && (state === "running" || state === "completed")],
     ["resume", state === "paused"],

@@ -4,6 +4,7 @@ import { Link2, Ticket, Zap } from "lucide-react";
 import { createContext, use, useState } from "react";
 import { useCouponPools } from "@/features/coupons/queries";
 import { useCommon } from "@/i18n";
+import { inOneLanguage } from "@/i18n/title";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { EventPropertiesContext } from "./eventProperties";
 import { linkTarget, linkTemplate } from "./links";
@@ -35,7 +36,7 @@ function PoolItems({ onInsert }: Props) {
         </Text>
       }
     >
-      {title || name}
+      {inOneLanguage(title) || name}
     </Menu.Item>
   ));
 }

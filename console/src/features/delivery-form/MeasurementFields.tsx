@@ -1,7 +1,14 @@
 // The hold-out group and the goal of a delivery or campaign.
 import { Button, Group, Input, NumberInput, Select, Stack, Textarea } from "@mantine/core";
 import { useState } from "react";
-import { useTables } from "@/api/catalog";
+import {
+  hasAmounts,
+  isBusinessEvent,
+  NET_AMOUNT,
+  readsTable,
+  useBusinessEvents,
+  useRowSources,
+} from "@/api/businessEvents";
 import {
   EventPicker,
   RowFilters,
@@ -9,12 +16,14 @@ import {
   rowsComplete,
   rowsToScalar,
 } from "@/conditions";
+import { Definition } from "@/features/business-events/Definition";
 import { GoalRows, useGoalRows } from "@/features/deliveries/MessageView";
 import { DEFAULT_WINDOW, type Goal, type Measurement } from "@/features/deliveries/spec";
 import { serverSyntax } from "@/features/tag-builder/syntax";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { Loaded } from "@/ui/Loaded";
+import { Warnings } from "@/ui/Warnings";
 import { ConditionDialog } from "./ExpressionInput";
 import { SpanInput } from "./SpanInput";
 import { useT } from "./texts";
@@ -64,14 +73,17 @@ function RowsDialog({ goal, onChange, onClose }: GoalProps & { onClose(): void }
 function GoalFields({ goal, onChange }: GoalProps) {
   const [t, common, f] = [useT(), useCommon(), useFormat()];
   const [editing, setEditing] = useState(false);
-  const table = useTables().data?.tables.find(({ name }) => name === goal.table);
-  const numbers = table?.columns.filter(({ type }) => /^(int|float|decimal)/.test(type)) ?? [];
+  const table = useRowSources().data?.tables.find(({ name }) => name === goal.table);
+  const isMoney = hasAmounts(table);
+  const numbers = (table?.columns ?? []).filter(({ name, type }) =>
+    isMoney ? [NET_AMOUNT, "amount", goal.value].includes(name) : /^(int|float|decimal)/.test(type),
+  );
   return (
     <>
       <Input.Wrapper label={t("goal.rows")} labelElement="div">
         <Group gap="xs" wrap="nowrap" align="baseline">
           <span>
-            <GoalRows goal={goal} />
+            <GoalRows goal={goal} /> <Definition event={goal.table} />
           </span>
           <Button
             variant="subtle"
@@ -94,10 +106,10 @@ function GoalFields({ goal, onChange }: GoalProps) {
           <Select
             label={t("goal.value")}
             placeholder={common("none")}
-            clearable
+            clearable={!isMoney}
             clearButtonProps={{ "aria-label": common("none") }}
             data={numbers.map((column) => ({ value: column.name, label: f.name(column) }))}
-            value={goal.value ?? null}
+            value={goal.value ?? (isMoney ? NET_AMOUNT : null)}
             onChange={(value) => onChange({ value: value ?? undefined })}
           />
         )}
@@ -111,31 +123,50 @@ interface Props {
   value: Measurement;
   onChange(part: Measurement): void;
   autoFocus?: boolean;
+  goalOnly?: boolean;
 }
 
-export function MeasurementFields({ value: { holdout, goal }, onChange, autoFocus }: Props) {
+export function MeasurementFields({
+  value: { holdout, goal },
+  onChange,
+  autoFocus,
+  goalOnly,
+}: Props) {
   const [t, f] = [useT(), useFormat()];
   const tables =
-    useTables().data?.tables.filter(({ time, kind }) => time && kind !== "reference") ?? [];
+    useRowSources().data?.tables.filter(({ time, kind }) => time && kind !== "reference") ?? [];
+  const options = (events: boolean) =>
+    tables
+      .filter((table) => isBusinessEvent(table) === events)
+      .map((table) => ({ value: table.name, label: f.name(table) }));
+  const groups = [
+    { group: t("goal.events"), items: options(true) },
+    { group: t("goal.tables"), items: options(false) },
+  ];
+  const better = useBusinessEvents().data?.events.find(
+    (event) => goal && !goal.where && readsTable(event, goal.table),
+  );
   return (
     <Stack>
-      <NumberInput
-        label={t("holdout")}
-        description={t("holdout.note")}
-        styles={{ wrapper: { width: 96 } }}
-        autoFocus={autoFocus}
-        rightSection="%"
-        min={0}
-        max={99}
-        clampBehavior="strict"
-        decimalScale={1}
-        allowNegative={false}
-        placeholder="0"
-        value={holdout ?? ""}
-        onChange={(percent) =>
-          onChange({ holdout: percent === "" ? undefined : Number(percent) || 0 })
-        }
-      />
+      {!goalOnly && (
+        <NumberInput
+          label={t("holdout")}
+          description={t("holdout.note")}
+          styles={{ wrapper: { width: 96 } }}
+          autoFocus={autoFocus}
+          rightSection="%"
+          min={0}
+          max={99}
+          clampBehavior="strict"
+          decimalScale={1}
+          allowNegative={false}
+          placeholder="0"
+          value={holdout ?? ""}
+          onChange={(percent) =>
+            onChange({ holdout: percent === "" ? undefined : Number(percent) || 0 })
+          }
+        />
+      )}
       <Select
         label={t("goal")}
         description={t("goal.note")}
@@ -143,12 +174,13 @@ export function MeasurementFields({ value: { holdout, goal }, onChange, autoFocu
         placeholder={t("goal.none")}
         clearable
         clearButtonProps={{ "aria-label": t("goal.none") }}
-        data={tables.map((table) => ({ value: table.name, label: f.name(table) }))}
+        data={tables.some(isBusinessEvent) ? groups : options(false)}
         value={goal?.table ?? null}
         onChange={(table) =>
           onChange({ goal: table ? { table, within: goal?.within ?? DEFAULT_WINDOW } : undefined })
         }
       />
+      {better && <Warnings of={{ warnings: [t("goal.everyRow", { event: f.name(better) })] }} />}
       {goal && (
         <GoalFields goal={goal} onChange={(part) => onChange({ goal: { ...goal, ...part } })} />
       )}

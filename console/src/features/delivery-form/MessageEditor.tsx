@@ -2,6 +2,7 @@
 import {
   ActionIcon,
   Button,
+  Checkbox,
   Group,
   NumberInput,
   Paper,
@@ -13,6 +14,7 @@ import {
 import { Plus, Trash2 } from "lucide-react";
 import { useRead } from "@/api";
 import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
+import { useSession } from "@/api/session";
 import { useChannel } from "@/features/deliveries/queries";
 import { DEFAULT_WEIGHT, type Message, type Variant } from "@/features/deliveries/spec";
 import { LibraryButtons } from "@/features/saved-messages/LibraryButtons";
@@ -120,11 +122,22 @@ interface Props<M extends Message> {
 }
 
 export function MessageEditor<M extends Message>(props: Props<M>) {
-  const { kind } = useChannel(props.value.channel);
+  const [t, { can }] = [useT(), useSession()];
+  const { value, onChange } = props;
+  const { kind } = useChannel(value.channel);
   const toStaff = props.isAlert || kind?.addressType === "staff";
   return (
     <MessageKindContext value={toStaff ? undefined : kind?.name}>
       <Contents {...props} />
+      {kind && !toStaff && (can("send_service") || value.service) && (
+        <Checkbox
+          mt="sm"
+          label={t("service")}
+          description={t("service.note")}
+          checked={Boolean(value.service)}
+          onChange={({ target }) => onChange({ ...value, service: target.checked || undefined })}
+        />
+      )}
     </MessageKindContext>
   );
 }

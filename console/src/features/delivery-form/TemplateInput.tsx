@@ -10,7 +10,9 @@ import {
 } from "@mantine/core";
 import { Tags } from "lucide-react";
 import { useRef, useState } from "react";
+import { useTags } from "@/api/catalog";
 import { placeholder } from "@/features/deliveries/spec";
+import { useLanguage } from "@/i18n";
 import { InsertButtons } from "./InsertButtons";
 import { TagInput } from "./TagInput";
 import { useT } from "./texts";
@@ -19,6 +21,9 @@ function TagForm({ onInsert }: { onInsert(text: string): void }) {
   const t = useT();
   const [tag, setTag] = useState<string>();
   const [fallback, setFallback] = useState("");
+  const language = useLanguage();
+  const values = useTags().data?.tags.find(({ name }) => name === tag)?.values;
+  const labelled = values?.some(({ display }) => display[language]) ? language : undefined;
   return (
     <Stack gap="xs">
       <TagInput
@@ -35,10 +40,10 @@ function TagForm({ onInsert }: { onInsert(text: string): void }) {
         onKeyDown={(event) => {
           if (event.key !== "Enter" || event.nativeEvent.isComposing) return;
           event.preventDefault();
-          if (tag) onInsert(placeholder(tag, fallback));
+          if (tag) onInsert(placeholder(tag, fallback, labelled));
         }}
       />
-      <Button disabled={!tag} onClick={() => tag && onInsert(placeholder(tag, fallback))}>
+      <Button disabled={!tag} onClick={() => tag && onInsert(placeholder(tag, fallback, labelled))}>
         {t("insert")}
       </Button>
     </Stack>

@@ -2,16 +2,9 @@
 export const en = {
   required: "Required",
   editField: "Edit: {{label}}",
-  "consent.refused_one":
-    "{{count}} person has not agreed to marketing ({{reasons}}), and will be included unless you leave them out.",
-  "consent.refused_other":
-    "{{count}} people have not agreed to marketing ({{reasons}}), and will be included unless you leave them out.",
-  "consent.reason": "“{{tag}}” is “{{value}}”",
-  "consent.or": ", or ",
-  "consent.leaveOut_one": "Leave out {{count}} person",
-  "consent.leaveOut_other": "Leave out {{count}} people",
-  "consent.unchecked":
-    "Marketing consent could not be checked ({{tags}}). Make sure that the audience leaves out people who have not agreed.",
+  service: "This is a service message, not marketing",
+  "service.note":
+    "For example, an appointment reminder. It also reaches people who have not agreed to marketing, and is audited.",
   moreFields: "More fields",
   unit: "Unit: {{label}}",
   "unit.d": "days",
@@ -59,11 +52,11 @@ export const en = {
   "holdout.note":
     "A random share gets no message. Comparing with it shows what the message achieved.",
   goal: "Goal",
-  "goal.note": "A person converts when they get a row in this table.",
+  "goal.note": "A person converts when they do this within the window.",
   "goal.none": "No goal",
   "goal.rows": "Rows that count",
   "goal.within": "Within",
-  "goal.value": "Revenue column",
+  "goal.value": "Revenue",
   preview: "Preview",
   "preview.incomplete": "Write the message to see it as a real person would.",
   "preview.nobody": "No one is in the audience.",
@@ -79,4 +72,8 @@ export const en = {
   "test.address": "Test address",
   "test.staff": "WeCom user ID of the sender",
   "test.result": "Test message: {{result}}",
+  "goal.events": "Business events",
+  "goal.tables": "Tables (advanced)",
+  "goal.everyRow":
+    "Every row of this table counts, whatever its status. Choose “{{event}}” to agree with your other figures.",
 };

@@ -5,12 +5,8 @@ import type { en } from "./en";
 export const zh: Translation<typeof en> = {
   required: "必填",
   editField: "编辑{{label}}",
-  "consent.refused_other":
-    "有 {{count}} 人未同意接收营销信息（{{reasons}}）。如不排除，他们也会被触达。",
-  "consent.reason": "“{{tag}}”为“{{value}}”",
-  "consent.or": "，或",
-  "consent.leaveOut_other": "排除这 {{count}} 人",
-  "consent.unchecked": "无法检查营销授权（{{tags}}）。请确认人群已排除未同意的客户。",
+  service: "这是服务通知，不是营销信息",
+  "service.note": "例如预约提醒。未同意营销的客户也会收到，此操作会记入审计日志。",
   moreFields: "更多字段",
   unit: "{{label}}的单位",
   "unit.d": "天",
@@ -55,11 +51,11 @@ export const zh: Translation<typeof en> = {
   holdout: "对照组比例",
   "holdout.note": "随机留出一部分客户不发送，与之对比即可得出触达带来的增量。",
   goal: "转化目标",
-  "goal.note": "客户在该数据表中产生记录即视为转化。",
+  "goal.note": "客户在转化窗口内发生该行为即视为转化。",
   "goal.none": "不设目标",
   "goal.rows": "计为转化的记录",
   "goal.within": "转化窗口",
-  "goal.value": "金额字段",
+  "goal.value": "收入口径",
   preview: "预览",
   "preview.incomplete": "填写内容后，可查看真实客户收到的效果。",
   "preview.nobody": "人群中没有客户。",
@@ -75,4 +71,8 @@ export const zh: Translation<typeof en> = {
   "test.address": "测试接收地址",
   "test.staff": "发送员工的企业微信账号",
   "test.result": "测试消息：{{result}}",
+  "goal.events": "业务事件",
+  "goal.tables": "数据表（高级）",
+  "goal.everyRow":
+    "该数据表的每一行都会计为转化，不区分状态。选择“{{event}}”可与其他报表口径一致。",
 };

@@ -5,6 +5,7 @@ import type { Channel } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { useSession } from "@/api/session";
 import { Simulated } from "@/features/deliveries/Badges";
 import { useWords } from "@/features/deliveries/words";
+import { inOneLanguage } from "@/i18n/title";
 import { Empty } from "@/ui/Empty";
 import { useT } from "./texts";
 import classes from "./Wizard.module.css";
@@ -58,7 +59,7 @@ function ChannelCards({ channels, chosen, onChoose }: Props) {
               onClick={() => onChoose(channel)}
             >
               <Group component="span" gap="xs" fw={600}>
-                {channel.title || channel.name}
+                {inOneLanguage(channel.title) || channel.name}
                 <Simulated if={channel.simulated} />
                 {channel.failedTest && <Badge color="red">{t("channel.failed")}</Badge>}
               </Group>

@@ -3,6 +3,7 @@ import { Stack, Text } from "@mantine/core";
 import type { PlanDeliveryResponse } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
 import { ExpressionWords } from "@/conditions";
 import { CouponNeeds } from "@/features/coupons/CouponNeeds";
+import { LaunchChecklist, useLaunchCheck } from "@/features/deliveries/LaunchChecklist";
 import { useChannel } from "@/features/deliveries/queries";
 import type { DeliverySpec } from "@/features/deliveries/spec";
 import { withHeadroom } from "@/features/deliveries/status";
@@ -24,8 +25,11 @@ export function Confirmation({ spec, plan, onConfirm, onClose }: Props) {
   const [t, f, words, channel] = [useT(), useFormat(), useWords(), useChannel(spec.channel)];
   const { sendUnixUs, cost, needsApproval } = plan;
   const [maximum, isLater] = [withHeadroom(plan.audience), sendUnixUs !== undefined];
+  const subject = { case: "deliveryJson", value: JSON.stringify(spec) } as const;
+  const check = useLaunchCheck(subject);
   return (
     <ConfirmDialog
+      disabled={check.isFetching}
       opened
       title={t("confirm")}
       confirmLabel={t(`confirm.${needsApproval ? "request" : isLater ? "schedule" : "now"}`)}
@@ -47,6 +51,7 @@ export function Confirmation({ spec, plan, onConfirm, onClose }: Props) {
             cost !== undefined && { label: t("cost"), value: words.cost(cost) },
           ]}
         />
+        <LaunchChecklist subject={subject} />
         <CouponNeeds needs={plan.coupons} />
         <Text size="xs" c="dimmed">
           {t(plan.simulated ? "confirm.simulated" : "confirm.final")}{" "}

@@ -11,6 +11,7 @@ import { go } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { CouponNeeds } from "@/features/coupons/CouponNeeds";
 import { Problem } from "@/features/deliveries/Badges";
+import { LaunchChecklist } from "@/features/deliveries/LaunchChecklist";
 import { GoalWords } from "@/features/deliveries/MessageView";
 import type { DeliverySpec } from "@/features/deliveries/spec";
 import { useWords } from "@/features/deliveries/words";
@@ -66,6 +67,11 @@ export function Review({ spec, mode, set, back }: Props) {
       <Loaded query={plan} height={200}>
         {(response) => <DryRun plan={response} audience={spec.audience ?? ""} mode={mode} />}
       </Loaded>
+      {mode === "sync" && (
+        <LaunchChecklist
+          subject={{ case: "deliveryJson", value: JSON.stringify({ ...spec, title: undefined }) }}
+        />
+      )}
       <CouponNeeds needs={plan.data?.coupons ?? []} />
       {(spec.goal || cost !== undefined) && (
         <Facts

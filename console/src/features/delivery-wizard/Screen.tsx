@@ -2,15 +2,15 @@
 import { Box, Button, Checkbox, Group, Stack, Stepper, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { call, useLoad, useRead } from "@/api";
-import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { listBusinessEvents, purchaseOf } from "@/api/businessEvents";
 import type { Channel, ChannelKind } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { textOf } from "@/api/people";
-import type { At } from "@/api/readPoint";
 import { useFragment, useFragmentValue, usePeopleInUrl } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { ChannelPanel } from "@/features/channels/ChannelPanel";
 import { FailedTestNotice } from "@/features/channels/ConnectionProblem";
+import { ConsentNotice } from "@/features/consent-columns/ConsentNotice";
 import { Simulated } from "@/features/deliveries/Badges";
 import classes from "@/features/deliveries/Deliveries.module.css";
 import { useChannel, useChannels, useKinds } from "@/features/deliveries/queries";
@@ -22,8 +22,6 @@ import {
   isDelivery,
   isSpan,
 } from "@/features/deliveries/spec";
-import { ConsentNotice } from "@/features/delivery-form/ConsentNotice";
-import { mediumOf } from "@/features/delivery-form/consent";
 import { ExpressionInput } from "@/features/delivery-form/ExpressionInput";
 import {
   isMeasurementComplete,
@@ -36,7 +34,6 @@ import { LayerInput, MessageEditor } from "@/features/delivery-form/MessageEdito
 import { Preview } from "@/features/delivery-form/Preview";
 import { SpanInput } from "@/features/delivery-form/SpanInput";
 import { useDraft } from "@/features/delivery-form/useDraft";
-import { findSales, loadRevenue } from "@/features/overview/sales";
 import { StaleTags } from "@/features/tags/StaleTags";
 import { useCommon } from "@/i18n";
 import { Loaded } from "@/ui/Loaded";
@@ -206,13 +203,7 @@ function Wizard({ initial, channels: listed, kinds }: Props) {
               <StaleTags people={{ expr: spec.audience }} sending={mode === "send"} />
             )}
             {step !== "channel" && <FailedTestNotice channel={chosen} />}
-            {step !== "channel" && spec.audience && (
-              <ConsentNotice
-                audience={spec.audience}
-                media={[mediumOf(kind)]}
-                onChange={(audience) => set({ audience })}
-              />
-            )}
+            {step !== "channel" && step !== "review" && !spec.service && <ConsentNotice />}
             {step === "content" && (
               <>
                 <LayerInput
@@ -229,7 +220,22 @@ function Wizard({ initial, channels: listed, kinds }: Props) {
               </>
             )}
             {step === "set" && <SetStep {...{ spec, set, checked }} />}
-            {step === "measure" && <MeasurementFields value={spec} onChange={set} autoFocus />}
+            {step === "measure" && (
+              <MeasurementFields
+                value={spec}
+                onChange={(part) =>
+                  set("goal" in part && !part.goal ? { ...part, skip_converted: undefined } : part)
+                }
+                autoFocus
+              />
+            )}
+            {step === "measure" && spec.goal && (
+              <Checkbox
+                label={t("skipConverted")}
+                checked={spec.skip_converted ?? false}
+                onChange={({ target }) => set({ skip_converted: target.checked || undefined })}
+              />
+            )}
             {step === "review" && <Review {...{ spec, mode, set, back }} />}
             {step !== "channel" && step !== "review" && (
               <Group gap="xs" justify="flex-end">
@@ -261,12 +267,10 @@ function Wizard({ initial, channels: listed, kinds }: Props) {
   );
 }
 
-/** A purchase, as the overview counts revenue. A hold-out measures nothing without a goal. */
-async function purchaseGoal(options: { at: At; signal: AbortSignal }): Promise<Goal | undefined> {
-  const sales = findSales((await call(CatalogService.method.listTables, {}, options)).tables);
-  if (!sales) return undefined;
-  const { where } = await loadRevenue(sales, options);
-  return { table: sales.table.name, where, value: sales.amount.name, within: DEFAULT_WINDOW };
+/** A hold-out measures nothing without a goal, so the purchase is proposed. */
+async function purchaseGoal(signal: AbortSignal): Promise<Goal | undefined> {
+  const purchase = purchaseOf((await call(listBusinessEvents, {}, { signal })).events);
+  return purchase && { table: purchase.name, within: DEFAULT_WINDOW };
 }
 
 export default function Screen() {
@@ -274,11 +278,11 @@ export default function Screen() {
   const [people, title] = [usePeopleInUrl(), useFragmentValue("title")];
   const initial = useLoad(
     ["new delivery", people, title],
-    async ({ at, signal }): Promise<DeliverySpec> => {
+    async ({ signal }): Promise<DeliverySpec> => {
       const [audience, goal] = await Promise.all([
         people && textOf(people, { signal }),
         // Only a proposal: the last step warns if there is no goal.
-        purchaseGoal({ at, signal }).catch(() => undefined),
+        purchaseGoal(signal).catch(() => undefined),
       ]);
       return { title, audience, goal, channel: "" };
     },

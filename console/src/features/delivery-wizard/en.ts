@@ -63,4 +63,5 @@ export const en = {
   "start.about_one": "Send to about {{count}} person",
   "start.about_other": "Send to about {{count}} people",
   "start.sync": "Start the sync",
+  skipConverted: "Skip people who reach the goal while their message waits",
 };

@@ -60,4 +60,5 @@ export const zh: Translation<typeof en> = {
   "start.count_other": "发送给 {{count}} 人",
   "start.about_other": "发送给约 {{count}} 人",
   "start.sync": "开始同步",
+  skipConverted: "等待发送期间已转化的客户不再发送",
 };

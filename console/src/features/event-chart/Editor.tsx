@@ -1,6 +1,7 @@
 // The settings of an event analysis.
-import { Checkbox, Group, SegmentedControl, Select, TextInput } from "@mantine/core";
+import { Anchor, Checkbox, Group, SegmentedControl, Select, TextInput } from "@mantine/core";
 import { readAt } from "@/api";
+import { isBusinessEvent, useMetrics } from "@/api/businessEvents";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { EventPicker } from "@/conditions";
 import { AddFilter, FilterLines } from "@/conditions/inputs/RowFilters";
@@ -10,11 +11,11 @@ import { FormPart, type FormProps } from "@/features/analysis/AnalysisPage";
 import { AudiencePart } from "@/features/analysis/AudiencePart";
 import { RowsInput } from "@/features/analysis/RowsInput";
 import type { EventRows } from "@/features/analysis/rows";
+import { MetricPicker } from "@/features/business-events/MetricPicker";
 import { useTagValues } from "@/features/tags/values";
 import { useFormat } from "@/i18n/format";
-import { type EventForm, LENGTHS, onTable, timeColumns } from "./form";
+import { defaultMetrics, type EventForm, LENGTHS, onTable, timeColumns } from "./form";
 import {
-  amountOf,
   isNumeric,
   MEASURES,
   type Measure,
@@ -49,12 +50,14 @@ function including(options: Option[], value: string | undefined, label = value):
 
 export function Editor({ form, onChange }: FormProps<EventForm>) {
   const [t, { tables }] = [useT(), useVocabulary()];
+  const metrics = useMetrics();
   const { rows, settings } = form;
   const setRows = (next: EventRows) =>
     onChange({
       ...form,
       rows: next,
-      settings: next.table === rows.table ? settings : onTable(settings, tables.get(next.table)),
+      settings:
+        next.table === rows.table ? settings : onTable(settings, tables.get(next.table), metrics),
     });
   const part: PartProps = {
     table: tables.get(rows.table),
@@ -76,7 +79,7 @@ export function Editor({ form, onChange }: FormProps<EventForm>) {
           </div>
         )}
       </FormPart>
-      <MeasurePart {...part} />
+      {settings.metrics ? <MetricsPart {...part} /> : <MeasurePart {...part} />}
       <TimePart {...part} />
       <SplitPart {...part} />
       <AudiencePart
@@ -87,17 +90,43 @@ export function Editor({ form, onChange }: FormProps<EventForm>) {
   );
 }
 
+function MetricsPart({ table, settings, onChange }: PartProps) {
+  const t = useT();
+  return (
+    <FormPart title={t("metrics")}>
+      <MetricPicker
+        event={table?.name}
+        value={settings.metrics ?? []}
+        onChange={(metrics) => onChange({ ...settings, metrics })}
+      />
+      <Anchor
+        component="button"
+        size="xs"
+        ta="left"
+        onClick={() => onChange({ ...settings, metrics: undefined })}
+      >
+        {t("metrics.custom")}
+      </Anchor>
+    </FormPart>
+  );
+}
+
 function MeasurePart({ table, settings, onChange }: PartProps) {
   const [t, f] = [useT(), useFormat()];
   const { measure = "count", column } = settings;
+  const known = useMetrics();
+  const event = isBusinessEvent(table) ? table?.name : undefined;
   const numbers = table?.columns.filter(isNumeric) ?? [];
   function choose(next: Measure) {
-    const proposed = column ?? (table && amountOf(table)) ?? numbers[0]?.name;
+    const proposed = column ?? (numbers.length === 1 ? numbers[0]?.name : undefined);
     onChange({ ...settings, measure: next, column: needsColumn(next) ? proposed : undefined });
   }
   const options = numbers.map((one) => ({ value: one.name, label: f.name(one) }));
   return (
-    <FormPart title={t("measure")} hint={t(`measure.${measure}.hint`)}>
+    <FormPart
+      title={t("measure")}
+      hint={event ? t("measure.event.hint") : t(`measure.${measure}.hint`)}
+    >
       <SegmentedControl
         aria-label={t("measure")}
         value={measure}
@@ -116,6 +145,23 @@ function MeasurePart({ table, settings, onChange }: PartProps) {
           data={including(options, column)}
           onChange={(next) => next && onChange({ ...settings, column: next })}
         />
+      )}
+      {event && (
+        <Anchor
+          component="button"
+          size="xs"
+          ta="left"
+          onClick={() =>
+            onChange({
+              ...settings,
+              metrics: defaultMetrics(event, known),
+              measure: undefined,
+              column: undefined,
+            })
+          }
+        >
+          {t("metrics.defined")}
+        </Anchor>
       )}
     </FormPart>
   );
@@ -158,7 +204,7 @@ function TimePart({ table, settings, onChange }: PartProps) {
           {date("to")}
         </Group>
       )}
-      {(times.length > 1 || time) && (
+      {!isBusinessEvent(table) && (times.length > 1 || time) && (
         <Select
           label={t("time.column")}
           value={time ?? table?.time}
@@ -215,6 +261,7 @@ function SplitPart({ table, settings, onChange }: PartProps) {
   const { split_column: column, split_tag: tag, groups = GROUPS_DEFAULT } = settings;
   const unique = [...tags.values()].filter(({ text }) => text).map(({ source }) => source);
   const isIdentifying = (name: string) =>
+    (isBusinessEvent(table) && name === "occurrence") ||
     table?.key.join() === name ||
     table?.identifiers.some((one) => one.column === name) ||
     unique.includes(`${table?.name}.${name}`);

@@ -9,7 +9,7 @@ import { Chart, type ChartColors, type ChartItem } from "@/charts/Chart";
 import { useFormat } from "@/i18n/format";
 import { type FigureProps, Value } from "./Figures";
 import { useT } from "./texts";
-import { cellOf, type Events, peopleOf } from "./useEvents";
+import { addsUp, cellOf, type Events, peopleOf } from "./useEvents";
 import { changeOf, numberOf } from "./values";
 
 const PARTIAL_OPACITY = 0.45;
@@ -24,21 +24,17 @@ interface Drawn {
   name: string;
 }
 
-/** People and averages of groups do not add up to those of all rows, so they are not stacked. */
-export function hasBars({ settings: { measure }, groups }: Events): boolean {
-  return measure !== "average" && (measure !== "people" || groups.length === 0);
-}
-
 function colorOf({ series, which }: Drawn, index: number, colors: ChartColors) {
   if (which === "previous") return colors.dimmed;
   if (series.kind === EventSeriesKind.OTHER) return colors.series[HUES];
   if (series.kind === EventSeriesKind.NO_VALUE) return `${colors.series[HUES]}${ALPHAS[2]}`;
+  if (series.kind === EventSeriesKind.NO_MATCH) return `${colors.series[HUES]}${ALPHAS[1]}`;
   return `${colors.series[index % HUES]}${ALPHAS[Math.floor(index / HUES) % ALPHAS.length]}`;
 }
 
 function seriesOption(events: Events, drawn: Drawn, color: string | undefined, surface: string) {
   const { series, which, name } = drawn;
-  const isBar = hasBars(events) && which === "current";
+  const isBar = addsUp(events) && which === "current";
   const data = events.range.periods.map((_, index) => {
     const { point, period } = cellOf(events, series, which, index);
     const partial = isBar
@@ -70,7 +66,7 @@ export function EventPlot({ height, ...props }: FigureProps & { height: number }
     (series): Drawn => ({ series, which: "current", name: names.series(series) }),
   );
   if (groups.length === 0) drawn.push({ series: all, which: "current", name: t("current") });
-  if (events.previousRange && (groups.length === 0 || hasBars(events))) {
+  if (events.previousRange && (groups.length === 0 || addsUp(events))) {
     drawn.push({ series: all, which: "previous", name: t("previous") });
   }
   const cellAt = ({ seriesIndex, dataIndex }: ChartItem) => {
@@ -78,6 +74,12 @@ export function EventPlot({ height, ...props }: FigureProps & { height: number }
     return found && cellOf(events, found.series, found.which, dataIndex);
   };
 
+  const [metric] = events.metrics;
+  const hasFractions = drawn.some(({ series, which }) =>
+    series[which]?.points.some(({ value }) => value.includes(".")),
+  );
+  const tick = (value: number) =>
+    metric?.format === "percent" ? f.percent(value) : (value < 1000 ? f.number : f.compact)(value);
   const option = (colors: ChartColors): EChartsOption => ({
     // Half of the last label can be right of the axis.
     grid: { top: drawn.length > 1 ? 36 : 16, right: 24 },
@@ -91,8 +93,8 @@ export function EventPlot({ height, ...props }: FigureProps & { height: number }
     yAxis: {
       type: "value",
       splitNumber: height < 200 ? 2 : 4,
-      minInterval: settings.column ? undefined : 1,
-      axisLabel: { formatter: (value: number) => (value < 1000 ? f.number : f.compact)(value) },
+      minInterval: hasFractions ? undefined : 1,
+      axisLabel: { formatter: tick },
     },
     series: drawn.map((one, index) =>
       seriesOption(events, one, colorOf(one, index, colors), colors.surface),
@@ -105,7 +107,7 @@ export function EventPlot({ height, ...props }: FigureProps & { height: number }
     const name = cell.series === all ? names.measure : names.series(cell.series);
     const rows = [[name, cell.point?.rows ? names.value(cell.point) : t("noRows")]];
     const before = cellOf(events, cell.series, "previous", item.dataIndex);
-    if (before.period && before.period !== cell.period) {
+    if (before.period && before.point?.value && before.period !== cell.period) {
       rows.push([`${t("previous")} ${names.days(before.period)}`, names.value(before.point)]);
       rows.push([t("change"), names.change(changeOf(cell.point, before.point))]);
     }

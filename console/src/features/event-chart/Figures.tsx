@@ -6,7 +6,7 @@ import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { PeopleCount } from "@/ui/PeopleCount";
 import { useT } from "./texts";
-import { type Cell, cellOf, type Events, type Names, peopleOf } from "./useEvents";
+import { addsUp, type Cell, cellOf, type Events, type Names, peopleOf } from "./useEvents";
 import { changeOf, numberOf } from "./values";
 
 export interface FigureProps {
@@ -18,8 +18,10 @@ export function Value({ events, names, cell }: FigureProps & { cell: Cell }) {
   const { point } = cell;
   const unit = events.settings.measure === "people" ? "people" : "rows";
   const count = unit === "people" ? numberOf(point) : point?.rows;
+  const people = peopleOf(cell);
+  if (!people) return names.value(point);
   return (
-    <PeopleCount count={count} unit={unit} people={peopleOf(cell)} title={names.people(cell)}>
+    <PeopleCount count={count} unit={unit} people={people} title={names.people(cell)}>
       {names.value(point)}
     </PeopleCount>
   );
@@ -29,11 +31,19 @@ export function Total(props: FigureProps) {
   const [t, { events, names }] = [useT(), props];
   const current = cellOf(events, events.all, "current");
   const previous = cellOf(events, events.all, "previous");
-  const change = changeOf(current.point, previous.point);
+  const { coverage } = events;
+  const change = coverage?.comparable ? changeOf(current.point, previous.point) : undefined;
   const Arrow = change && change < 0 ? TrendingDown : TrendingUp;
   return (
     <Group gap="0 12px" align="baseline">
-      <Text component="div" fz={24} fw={600} lh="32px" data-testid="event-total">
+      <Text
+        component="div"
+        fz={24}
+        fw={600}
+        lh="32px"
+        data-testid="event-total"
+        data-metric={events.metrics[0]?.name}
+      >
         <Value {...props} cell={current} />
       </Text>
       {change !== undefined && (
@@ -44,7 +54,7 @@ export function Total(props: FigureProps) {
       )}
       <Text component="div" size="xs" c="dimmed" title={names.days(previous.period)}>
         {previous.period
-          ? t.rich("total.compared", {
+          ? t.rich(coverage?.shortened ? "total.sameSpan" : "total.compared", {
               days: names.days(current.period),
               value: <Value {...props} cell={previous} />,
             })
@@ -54,13 +64,27 @@ export function Total(props: FigureProps) {
   );
 }
 
+/** Says where the data ends or begins, if that affects the comparison. */
+export function useCoverageNote({ coverage }: Events): string | undefined {
+  const t = useT();
+  const f = useFormat();
+  if (!coverage) return undefined;
+  const { from, to, lastUnixUs } = coverage;
+  if (!coverage.comparable) return t("note.incomparable", { from, to });
+  const time = lastUnixUs === undefined ? to : f.time(lastUnixUs);
+  return coverage.shortened ? t("note.shortened", { time }) : undefined;
+}
+
 /** The columns for the value of a row, and for its previous value if there is one. */
 function useValueColumns<Row>(
   props: FigureProps,
   cell: (row: Row, which: "current" | "previous") => Cell,
 ): Column<Row>[] {
   const [t, { events, names }] = [useT(), props];
-  const change = (row: Row) => changeOf(cell(row, "current").point, cell(row, "previous").point);
+  const change = (row: Row) =>
+    events.coverage?.comparable
+      ? changeOf(cell(row, "current").point, cell(row, "previous").point)
+      : undefined;
   const value = (which: "current" | "previous", header: string): Column<Row> => ({
     key: which,
     header,
@@ -122,7 +146,7 @@ export function GroupTable(props: FigureProps) {
     align: "right",
     cell: (series) => f.share(total(series), total(events.all)),
   };
-  if (events.settings.measure !== "average") values.splice(1, 0, share);
+  if (addsUp(events) || events.settings.measure === "people") values.splice(1, 0, share);
   return (
     <DataTable
       label={t("groups", { name: names.split })}

@@ -1,6 +1,8 @@
 // The result on the event analysis page: total, chart and table, or what is missing.
-import { Button, Stack, Text } from "@mantine/core";
+import { Button, Select, SimpleGrid, Stack, Text } from "@mantine/core";
 import { ChartColumn, SearchX } from "lucide-react";
+import { useState } from "react";
+import { isBusinessEvent } from "@/api/businessEvents";
 import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
@@ -9,8 +11,8 @@ import { useDescriptions, useVocabulary } from "@/conditions/vocabulary";
 import { type FormProps, IncompleteNote } from "@/features/analysis/AnalysisPage";
 import { audienceTree } from "@/features/analysis/analysis";
 import { useRowsName } from "@/features/analysis/RowsInput";
-import { existsOf } from "@/features/analysis/rows";
 import { useT as useSharedT } from "@/features/analysis/texts";
+import { calculationOf, Definition, Sentence } from "@/features/business-events/Definition";
 import { StaleTags } from "@/features/tags/StaleTags";
 import { useFormat } from "@/i18n/format";
 import { Empty } from "@/ui/Empty";
@@ -19,14 +21,11 @@ import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
 import { useZoneLabel } from "@/ui/zoneLabel";
 import { hasRows, TotalAndPlot } from "./EventChart";
-import { hasBars } from "./EventPlot";
-import { GroupTable, PeriodTable } from "./Figures";
-import { type EventForm, gapOf } from "./form";
+import { GroupTable, PeriodTable, useCoverageNote } from "./Figures";
+import { type EventForm, gapOf, selectionOf } from "./form";
 import { withRange } from "./query";
 import { useT } from "./texts";
-import { type Events, useEvents, useNames } from "./useEvents";
-
-const DAY_US = 86_400_000_000n;
+import { addsUp, byMetric, type Events, useEvents, useNames } from "./useEvents";
 
 export function Result(props: FormProps<EventForm>) {
   const [t, v, { form }] = [useT(), useVocabulary(), props];
@@ -36,7 +35,7 @@ export function Result(props: FormProps<EventForm>) {
   const gap = gapOf(form) ?? (table && !table.time && !settings.time ? "time" : undefined);
   const analyzed = {
     table: rows.table,
-    rows: { tree: existsOf(rows) },
+    rows: selectionOf(form),
     settings,
     audience: audience && { tree: audience },
   };
@@ -50,7 +49,7 @@ export function Result(props: FormProps<EventForm>) {
       {audience && <StaleTags tree={audience} />}
       <Loaded query={query} height={400}>
         {(events) =>
-          hasRows(events) ? (
+          byMetric(events).some(hasRows) ? (
             <Found events={events} form={form} />
           ) : (
             <NoRows {...props} events={events} />
@@ -61,13 +60,21 @@ export function Result(props: FormProps<EventForm>) {
   );
 }
 
-function Found({ events, form }: { events: Events; form: EventForm }) {
-  const [t, names, rowsName, zone] = [useT(), useNames(events), useRowsName(), useZoneLabel()];
+function Found({ events: whole, form }: { events: Events; form: EventForm }) {
+  const t = useT();
+  const f = useFormat();
+  const zone = useZoneLabel();
+  const [chosen, setChosen] = useState<string | null>(null);
+  // The warnings are shown once, above all charts.
+  const each = byMetric({ ...whole, warnings: [], warningDetails: [] });
+  const events = each.find(({ metrics }) => metrics[0]?.name === chosen) ?? whole;
+  const names = useNames(events);
   const isSplit = events.groups.length > 0;
   const notes = [
+    useCoverageNote(whole),
     t("note.click"),
     events.range.periods.some(({ partial }) => partial) &&
-      t(hasBars(events) ? "note.partialBars" : "note.partialPoints"),
+      t(addsUp(events) ? "note.partialBars" : "note.partialPoints"),
     zone,
   ];
   const previous = events.previousRange?.whole;
@@ -77,16 +84,35 @@ function Found({ events, form }: { events: Events; form: EventForm }) {
   ].filter(Boolean);
   return (
     <Stack gap="md">
-      <Section title={names.measure} description={rowsName(form.rows)}>
-        <TotalAndPlot events={events} height={340} />
-        <Text size="xs" c="dimmed" mt={8}>
-          {notes.filter(Boolean).join(" · ")}
-        </Text>
-      </Section>
+      <Warnings of={whole} />
+      <SimpleGrid type="container" cols={{ base: 1, "720px": Math.min(each.length, 2) }}>
+        {each.map((one) => (
+          <MetricChart
+            key={one.metrics[0]?.name ?? ""}
+            events={one}
+            form={form}
+            height={each.length > 1 ? 250 : 340}
+          />
+        ))}
+      </SimpleGrid>
+      <Text size="xs" c="dimmed">
+        {notes.filter(Boolean).join(" · ")}
+      </Text>
       <Section
         flush
         title={isSplit ? t("groups", { name: names.split }) : t("details")}
         description={description.join(" · ")}
+        actions={
+          each.length > 1 && (
+            <Select
+              w={160}
+              aria-label={t("details.metric")}
+              value={events.metrics[0]?.name}
+              onChange={setChosen}
+              data={whole.metrics.map((one) => ({ value: one.name, label: f.name(one) }))}
+            />
+          )
+        }
       >
         {isSplit ? (
           <GroupTable events={events} names={names} />
@@ -95,6 +121,28 @@ function Found({ events, form }: { events: Events; form: EventForm }) {
         )}
       </Section>
     </Stack>
+  );
+}
+
+function MetricChart({ form, ...chart }: { events: Events; form: EventForm; height: number }) {
+  const names = useNames(chart.events);
+  const rowsName = useRowsName();
+  const [metric] = chart.events.metrics;
+  const description = metric ? (
+    <Text span inherit lineClamp={1}>
+      <Sentence of={calculationOf(metric)} />
+    </Text>
+  ) : (
+    rowsName(form.rows)
+  );
+  return (
+    <Section
+      title={names.measure}
+      description={description}
+      actions={<Definition of={metric} event={names.table} />}
+    >
+      <TotalAndPlot {...chart} />
+    </Section>
   );
 }
 
@@ -121,16 +169,17 @@ function NoTable() {
 /** Offers the table's latest rows if they are outside the range, as in an old export. */
 function NoRows({ form, onChange, events }: FormProps<EventForm> & { events: Events }) {
   const [t, f, names] = [useT(), useFormat(), useNames(events)];
-  const described = useDescriptions([events.table], !events.settings.time);
+  const isEvent = isBusinessEvent(useVocabulary().tables.get(events.table));
+  const described = useDescriptions([events.table], !isEvent && !events.settings.time);
   const lastUs = described.data?.get(events.table)?.summary?.lastUnixUs;
   const { from = "", to = "" } = { ...events.range.whole };
-  const last = lastUs === undefined ? to : f.date(lastUs);
-  const days = BigInt((Date.parse(to) - Date.parse(from)) * 1000) / DAY_US;
-  const latest = lastUs !== undefined && (last < from || last > to) && (
+  const last = events.coverage?.to ?? (lastUs === undefined || isEvent ? to : f.date(lastUs));
+  const firstMs = Date.parse(last) - (Date.parse(to) - Date.parse(from));
+  const latest = (last < from || last > to) && (
     <Button
       variant="default"
       onClick={() => {
-        const range = { from: f.date(lastUs - days * DAY_US), to: last };
+        const range = { from: new Date(firstMs).toISOString().slice(0, 10), to: last };
         onChange({ ...form, settings: withRange(form.settings, range) });
       }}
     >

@@ -1,4 +1,5 @@
 // The form of an event analysis, and its saved view. It is plain JSON, so that it fits in the URL.
+import { isBusinessEvent, type Metric } from "@/api/businessEvents";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { textOf, treeOf } from "@/api/people";
 import { emptyGroup } from "@/conditions/model/fromTree";
@@ -8,15 +9,7 @@ import { emptyRows, rowsComplete } from "@/conditions/model/rows";
 import type { Group } from "@/conditions/model/types";
 import { type Analysis, audienceOfText, audienceText } from "@/features/analysis/analysis";
 import { type EventRows, existsOf, isEventRows, rowsOfExists } from "@/features/analysis/rows";
-import {
-  amountOf,
-  eventTables,
-  MEASURES,
-  needsColumn,
-  type Settings,
-  UNITS,
-  type Unit,
-} from "./query";
+import { firstSource, MEASURES, needsColumn, type Settings, UNITS, type Unit } from "./query";
 
 export interface EventForm {
   rows: EventRows;
@@ -32,6 +25,7 @@ export const LENGTHS: Record<Unit, [number, number, ...number[]]> = {
 };
 
 const TYPES: Record<keyof Settings, string> = {
+  metrics: "object",
   measure: "string",
   column: "string",
   time: "string",
@@ -49,13 +43,33 @@ const TYPES: Record<keyof Settings, string> = {
 export const timeColumns = (table?: Table) =>
   table?.columns.filter(({ type }) => type === "date" || type === "timestamp") ?? [];
 
-/** The settings for another table, whose columns differ. Its amount is summed if it has one. */
-export function onTable(settings: Settings, table: Table | undefined): Settings {
-  const column = table && needsColumn(settings.measure) ? amountOf(table) : undefined;
+/** The metrics with which an analysis of a business event starts. */
+export function defaultMetrics(event: string, metrics: readonly Metric[]): string[] {
+  const named = (...names: string[]) =>
+    names.map((own) => `${event}.${own}`).filter((own) => metrics.some(({ name }) => name === own));
+  const ofPurchase = named("sales", "orders", "buyers", "average_order");
+  return ofPurchase.length > 0 ? ofPurchase : named("count", "people");
+}
+
+/** The selected rows; undefined for all lines of the metrics, which may be of several events. */
+export function selectionOf({ rows, settings }: EventForm) {
+  const isFiltered = rows.formula || rows.filters.length > 0 || rows.events.length > 0;
+  return settings.metrics && !isFiltered ? undefined : { tree: existsOf(rows) };
+}
+
+/** The settings for another table or business event, whose columns and metrics differ. */
+export function onTable(
+  settings: Settings,
+  table: Table | undefined,
+  known: readonly Metric[],
+): Settings {
+  const metrics = table && isBusinessEvent(table) ? defaultMetrics(table.name, known) : undefined;
+  const measure = settings.measure === "people" ? "people" : "count";
   return {
     ...settings,
-    measure: needsColumn(settings.measure) && !column ? "count" : settings.measure,
-    column,
+    metrics,
+    measure: metrics ? undefined : measure,
+    column: undefined,
     time: table?.time ? undefined : timeColumns(table)[0]?.name,
     split_column: undefined,
   };
@@ -65,27 +79,33 @@ export function onTable(settings: Settings, table: Table | undefined): Settings 
 export function gapOf({ rows, settings }: EventForm) {
   const { measure, column, from, to } = settings;
   if (!rows.table) return "table";
+  if (settings.metrics?.length === 0) return "metrics";
   if (needsColumn(measure) && !column) return "column";
   return from === "" || to === "" || (from && to && from > to) ? "dates" : undefined;
 }
 
 function isSettings(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return false;
-  const { measure = "count", period = "day" } = value as Settings;
+  const { measure = "count", period = "day", metrics = [] } = value as Settings;
   const fits = ([key, own]: [string, unknown]) =>
     typeof own === TYPES[key as keyof Settings] &&
     (typeof own !== "number" || (Number.isInteger(own) && own > 0 && own < 2 ** 31));
   return (
     Object.entries(value).every(fits) &&
+    Array.isArray(metrics) &&
+    metrics.every((name) => typeof name === "string") &&
     Object.hasOwn(MEASURES, measure) &&
     Object.hasOwn(UNITS, period)
   );
 }
 
-/** The analysis, which starts with the sales in these tables. */
-export function eventAnalysis(tables: readonly Table[]): Analysis<EventForm> {
-  const [table] = eventTables(tables);
-  const settings = onTable({ measure: "sum", period: "day", compare: true }, table);
+/** The analysis, which starts with the first of these business events and tables. */
+export function eventAnalysis(
+  sources: readonly Table[],
+  metrics: readonly Metric[],
+): Analysis<EventForm> {
+  const table = firstSource(sources);
+  const settings = onTable({ period: "day", compare: true }, table, metrics);
   return {
     kind: "events",
     initial: { rows: emptyRows(table?.name), settings, audience: emptyGroup() },
@@ -95,17 +115,19 @@ export function eventAnalysis(tables: readonly Table[]): Analysis<EventForm> {
     },
     isComplete: (form) => !gapOf(form) && rowsComplete(form.rows) && isComplete(form.audience),
     async fromView({ events, audience }) {
-      const { rows = "", ...settings } = { ...events };
+      const { rows, ...settings } = { ...events };
+      const first = metrics.find(({ name }) => settings.metrics?.includes(name));
       return {
-        rows: rowsOfExists(await treeOf({ expr: rows })),
+        rows: rows ? rowsOfExists(await treeOf({ expr: rows })) : emptyRows(first?.events[0]),
         settings,
         audience: await audienceOfText(audience),
       };
     },
-    async toView({ rows, settings, audience }) {
+    async toView(form) {
+      const rows = selectionOf(form);
       return {
-        events: { rows: await textOf({ tree: existsOf(rows) }), ...settings },
-        audience: await audienceText(audience),
+        events: { rows: rows && (await textOf(rows)), ...form.settings },
+        audience: await audienceText(form.audience),
       };
     },
   };

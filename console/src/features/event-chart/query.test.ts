@@ -1,9 +1,10 @@
 // The defaults, ranges and displayed values of an event analysis.
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
+import { BusinessMetricSchema } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
 import { TableSchema } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { EventPointSchema } from "@/api/gen/tagma/insight/v1/event_analysis_service_pb";
-import { eventAnalysis, gapOf, onTable } from "./form";
+import { eventAnalysis, gapOf, onTable, selectionOf } from "./form";
 import { analyzedOf, withRange } from "./query";
 import { changeOf, shortened } from "./values";
 
@@ -19,28 +20,29 @@ const table = (name: string, rows: bigint, columns: Record<string, string>, more
   });
 
 const MONEY = "decimal(12,2)";
-const orders = table("订单明细", 10n, {
-  数量: "int",
-  优惠金额: MONEY,
-  单价: MONEY,
-  实付金额: MONEY,
-});
+const orders = table("订单明细", 10n, { 实付金额: MONEY });
+const purchase = table("purchase", 0n, {}, { kind: "business_event", identifiers: [] });
+const metrics = ["count", "orders", "sales"].map((name) =>
+  create(BusinessMetricSchema, { name: `purchase.${name}`, events: ["purchase"] }),
+);
 const clicks = table("clicks", 900n, { amount: MONEY });
 const outcomes = table("delivery_outcomes", 9000n, { amount: "float" }, { identifiers: [] });
 const members = table("members", 5n, { joined: "date" }, { kind: "attributes", time: "" });
 
-test("the page opens on the amount paid of the orders", () => {
-  const { rows, settings } = eventAnalysis([outcomes, clicks, members, orders]).initial;
-  expect([rows.table, settings.measure, settings.column]).toEqual(["订单明细", "sum", "实付金额"]);
+test("the page opens on the metrics of the purchase, and guesses no amount without one", () => {
+  const { initial } = eventAnalysis([purchase, clicks, orders], metrics);
+  expect(initial.settings.metrics).toEqual(["purchase.sales", "purchase.orders"]);
+  expect(selectionOf(initial)).toBeUndefined();
+  expect(gapOf({ ...initial, settings: { metrics: [] } })).toBe("metrics");
+  const { rows, settings } = eventAnalysis([outcomes, members, orders, clicks], []).initial;
+  expect([rows.table, settings.measure]).toEqual(["clicks", "count"]);
   expect(analyzedOf({ rows: 'exists (select 1 from "订单明细")' }).table).toBe("订单明细");
-  const { initial } = eventAnalysis([table("visits", 1n, { guests: "int" })]);
-  expect([initial.rows.table, initial.settings.measure]).toEqual(["visits", "count"]);
-  expect(gapOf(eventAnalysis([outcomes, members]).initial)).toBe("table");
+  expect(gapOf(eventAnalysis([outcomes, members], []).initial)).toBe("table");
 });
 
 test("another table keeps no column of the previous one", () => {
   const settings = { measure: "sum", column: "x", split_column: "y", split_tag: "city" } as const;
-  expect(onTable(settings, members)).toEqual({
+  expect(onTable(settings, members, [])).toEqual({
     measure: "count",
     time: "joined",
     split_tag: "city",
@@ -48,10 +50,16 @@ test("another table keeps no column of the previous one", () => {
 });
 
 test("a form in a URL is checked", () => {
-  const { initial, isForm } = eventAnalysis([orders]);
+  const { initial, isForm } = eventAnalysis([purchase], metrics);
   const sent = (settings: object) => JSON.parse(JSON.stringify({ ...initial, settings }));
   expect(isForm(sent(initial.settings))).toBe(true);
-  for (const wrong of [{ periods: -1 }, { periods: "3" }, { measure: "max" }, { other: 1 }]) {
+  for (const wrong of [
+    { periods: -1 },
+    { periods: "3" },
+    { measure: "max" },
+    { other: 1 },
+    { metrics: [1] },
+  ]) {
     expect(isForm(sent(wrong))).toBe(false);
   }
 });

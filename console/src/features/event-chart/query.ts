@@ -1,9 +1,9 @@
 // An event analysis as a view stores it, and the request for it.
+import { isBusinessEvent } from "@/api/businessEvents";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { EventMeasure } from "@/api/gen/tagma/insight/v1/event_analysis_service_pb";
 import { DateUnit } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { expressionOf, type People } from "@/api/people";
-import { bestAmount, isOrderTable } from "@/features/overview/orders";
 
 export const MEASURES = {
   count: EventMeasure.COUNT,
@@ -18,6 +18,8 @@ export type Unit = keyof typeof UNITS;
 
 /** The keys of `events`, except for the rows. */
 export interface Settings {
+  /** Instead of `measure`, `column` and `time`. */
+  metrics?: string[];
   measure?: Measure;
   column?: string;
   time?: string;
@@ -34,12 +36,13 @@ export interface Settings {
 
 /** The `events` record of a view. */
 export interface EventKeys extends Settings {
-  rows: string;
+  /** Absent: all lines of the events of `metrics`. */
+  rows?: string;
 }
 
 export interface Analyzed {
   table: string;
-  rows: People;
+  rows?: People;
   settings: Settings;
   audience?: People;
 }
@@ -52,10 +55,10 @@ const UNIT_DAYS: Record<Unit, number> = { day: 1, week: 7, month: 28 };
 export const needsColumn = (measure?: Measure) => measure === "sum" || measure === "average";
 
 export function analyzedOf({ rows, ...settings }: EventKeys, audience?: string): Analyzed {
-  const table = /\bFROM\s+"?([\p{L}\p{N}_]+)/iu.exec(rows)?.[1]?.toLowerCase() ?? "";
+  const table = /\bFROM\s+"?([\p{L}\p{N}_]+)/iu.exec(rows ?? "")?.[1]?.toLowerCase() ?? "";
   return {
     table,
-    rows: { expr: rows },
+    rows: rows ? { expr: rows } : undefined,
     settings,
     audience: audience ? { expr: audience } : undefined,
   };
@@ -63,11 +66,11 @@ export function analyzedOf({ rows, ...settings }: EventKeys, audience?: string):
 
 export function requestOf({ rows, settings, audience }: Analyzed) {
   const { measure = "count", period = "day", split_column, split_tag } = settings;
-  const { column, time, periods, days, from, to, groups, compare } = settings;
+  const { metrics, column, time, periods, days, from, to, groups, compare } = settings;
   return {
     query: {
-      ...{ column, time, periods, days, from, to, groups, compare },
-      rows: { expression: expressionOf(rows) },
+      ...{ metrics, column, time, periods, days, from, to, groups, compare },
+      rows: rows && { expression: expressionOf(rows) },
       measure: MEASURES[measure],
       period: UNITS[period],
       splitColumn: split_column,
@@ -99,17 +102,10 @@ export function withRange<S extends Settings>(
 
 export const isNumeric = ({ type }: { type: string }) => /^(int|float|decimal)/.test(type);
 
-/** The column that most likely holds the money of a row. */
-export const amountOf = (table: Table): string | undefined => bestAmount(table)?.column;
-
-/** The user's tables of dated rows, the most likely table of sales first. */
-export function eventTables(tables: readonly Table[]): Table[] {
-  const rank = (table: Table) =>
-    4 * Number(table.rows > 0n) +
-    2 * Number(amountOf(table) !== undefined) +
-    Number(isOrderTable(table));
-  return tables
+/** What the page opens on: the first business event, or else the largest table of dated rows. */
+export function firstSource(sources: readonly Table[]): Table | undefined {
+  const tables = sources
     .filter(({ kind, time }) => time && (kind === "events" || kind === "keyed"))
-    .filter(({ identifiers }) => identifiers.length > 0)
-    .toSorted((a, b) => rank(b) - rank(a) || Number(b.rows - a.rows));
+    .filter(({ identifiers }) => identifiers.length > 0);
+  return sources.find(isBusinessEvent) ?? tables.sort((a, b) => Number(b.rows - a.rows))[0];
 }

@@ -1,5 +1,7 @@
 // Loads an event analysis, and names its measure, series and periods.
+
 import { call, useLoad } from "@/api";
+import { useMetrics } from "@/api/businessEvents";
 import {
   EventAnalysisService,
   type EventPeriod,
@@ -15,10 +17,11 @@ import {
   tagName,
   useVocabulary,
 } from "@/conditions/vocabulary";
+import { metricValue } from "@/features/business-events/metrics";
 import { useTagValues } from "@/features/tags/values";
 import { type Analyzed, requestOf } from "./query";
 import { useT } from "./texts";
-import { shortened } from "./values";
+import { numberOf, shortened } from "./values";
 
 /** The result describes itself, because it stays visible while the next one loads. */
 export function useEvents(analyzed: Analyzed, enabled = true) {
@@ -37,6 +40,25 @@ export function useEvents(analyzed: Analyzed, enabled = true) {
 }
 
 export type Events = NonNullable<ReturnType<typeof useEvents>["data"]>;
+
+/** The result of each metric on its own, or the result itself if it has no metrics. */
+export function byMetric(events: Events): Events[] {
+  const each = events.metrics.map((metric) => ({
+    ...events,
+    metrics: [metric],
+    all: metric.all ?? events.all,
+    groups: metric.groups,
+  }));
+  return each.length > 0 ? each : [events];
+}
+
+/** Whether the groups are parts of the total. People, orders and ratios usually are not. */
+export function addsUp({ settings: { measure }, metrics: [metric], all, groups }: Events): boolean {
+  if (measure === "average" || metric?.format === "percent") return false;
+  const total = (series: EventSeries) => numberOf(series.current?.total) ?? 0;
+  const rest = groups.reduce((left, group) => left - total(group), total(all));
+  return groups.length === 0 || (measure !== "people" && Math.abs(rest) < 0.005);
+}
 
 /** A series in a period of the requested or the previous range. */
 export interface Cell {
@@ -59,9 +81,12 @@ export function cellOf(
 }
 
 export const peopleOf = ({ series, period }: Cell) =>
-  period && { expr: series.segmentStart + period.segmentEnd };
+  period && series.segmentStart ? { expr: series.segmentStart + period.segmentEnd } : undefined;
 
-export function useNames({ table, settings, groups }: Events) {
+export function useNames(events: Events) {
+  const { settings, groups } = events;
+  const [metric] = events.metrics;
+  const table = useMetrics().find(({ name }) => name === metric?.name)?.events[0] ?? events.table;
   const [t, v, values] = [useT(), useVocabulary(), useTagValues()];
   const { measure = "count", split_column: column, split_tag: tag } = settings;
   /** A column can be written as `table.name`. */
@@ -83,6 +108,7 @@ export function useNames({ table, settings, groups }: Events) {
   function series({ kind, value }: EventSeries): string {
     if (kind === EventSeriesKind.VALUE) return valueName(value);
     if (kind === EventSeriesKind.OTHER) return t("series.other");
+    if (kind === EventSeriesKind.NO_MATCH) return t("series.unmatched");
     return t(kind === EventSeriesKind.NO_VALUE ? "series.none" : "series.all");
   }
   function days({ from, to }: Pick<EventPeriod, "from" | "to">): string {
@@ -90,7 +116,8 @@ export function useNames({ table, settings, groups }: Events) {
     return t("days", { from, to: from.slice(0, 4) === to.slice(0, 4) ? to.slice(5) : to });
   }
   return {
-    measure: t(`name.${measure}`, { column: nameOf(settings.column) }),
+    table,
+    measure: metric ? v.f.name(metric) : t(`name.${measure}`, { column: nameOf(settings.column) }),
     split: tag ? tagName(v, tag) : nameOf(column),
     /** The groups, in the order that a tag declares for its values. */
     groups: tag ? [...values.sorted(tag, named, ({ value }) => value), ...rest] : groups,
@@ -99,7 +126,9 @@ export function useNames({ table, settings, groups }: Events) {
     period: (period: EventPeriod) =>
       period.partial ? t("partial", { days: days(period) }) : days(period),
     value: (point?: EventPoint) =>
-      v.f.number(point?.value ? shortened(measure, point.value) : undefined),
+      metric
+        ? metricValue(v.f, metric.format, point?.value)
+        : v.f.number(point?.value ? shortened(measure, point.value) : undefined),
     change: (share?: number) =>
       share === undefined
         ? v.f.number(undefined)

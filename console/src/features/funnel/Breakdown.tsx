@@ -1,9 +1,9 @@
-// A funnel by the values of one tag: people and conversion at every step.
+// A funnel by the values of a tag or of a step's property: people and conversion at every step.
 import { Text } from "@mantine/core";
 import type { TagDistribution } from "@/api/gen/tagma/insight/v1/insight_service_pb";
-import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
-import { allOf, hasValue, not } from "@/api/people";
+import { allOf, hasValue, not, type People } from "@/api/people";
 import { Bar } from "@/charts/Bar";
+import { useVocabulary } from "@/conditions/vocabulary";
 import { useRowsName } from "@/features/analysis/RowsInput";
 import { groupExpression, groupStart, isOrdered } from "@/features/people-panel/groups";
 import { useTagValues } from "@/features/tags/values";
@@ -18,7 +18,7 @@ import type { Counted, CountedStep } from "./useFunnel";
 
 interface Row {
   label: string;
-  people: Expression;
+  peopleAt(step: CountedStep, index: number): People;
   /** One count per step. */
   counts: bigint[];
 }
@@ -37,13 +37,9 @@ export function Breakdown({
   counted: Counted;
   distribution: TagDistribution;
 }) {
-  const [t, common, f, nameOf, titleOf] = [
-    useT(),
-    useCommon(),
-    useFormat(),
-    useRowsName(),
-    useStepTitle(),
-  ];
+  const t = useT();
+  const common = useCommon();
+  const f = useFormat();
   const shown = useTagValues();
   const { tag, groups, withValue } = distribution;
   if (!tag) return null;
@@ -51,16 +47,65 @@ export function Breakdown({
   const rows = groups.map(({ group, counts }) => ({
     value: groupStart(group),
     label: shown.group(tag.name, group),
-    people: groupExpression(tag, group),
+    peopleAt: ({ reached }: CountedStep) => ({ tree: allOf(reached, groupExpression(tag, group)) }),
     counts: counts.slice(1),
   }));
   if (!isOrdered(tag.kind)) rows.sort((a, b) => Number(b.counts[0]) - Number(a.counts[0]));
   const values = shown.sorted(tag.name, rows, ({ value }) => value).map(({ value, ...row }) => row);
   const without = {
     label: common("noValue"),
-    people: not(hasValue(tag.name)),
+    peopleAt: ({ reached }: CountedStep) => ({ tree: allOf(reached, not(hasValue(tag.name))) }),
     counts: steps.map(({ count }, index) => count - (withValue[index + 1] ?? 0n)),
   };
+  return (
+    <ConversionTable
+      name={f.name(tag)}
+      note={t(tag.severalValues ? "by.several" : "by.note")}
+      steps={steps}
+      rows={[...values, without]}
+    />
+  );
+}
+
+export function PropertyBreakdown({ counted: { response, steps, split } }: { counted: Counted }) {
+  const t = useT();
+  const common = useCommon();
+  const { tables, f } = useVocabulary();
+  const step = split && steps[split.step - 1];
+  if (!split || !step || response.groups.length === 0) return null;
+  const column = tables.get(step.rows.table)?.columns.find(({ name }) => name === split.column);
+  const rows = response.groups.map(
+    ({ value, isOther, bars }): Row => ({
+      label: value ?? (isOther ? t("split.other") : common("noValue")),
+      peopleAt: (_, index) => ({ expr: bars[index]?.segment ?? "" }),
+      counts: bars.map(({ count }) => count),
+    }),
+  );
+  return (
+    <ConversionTable
+      name={f.name(column ?? { name: split.column })}
+      note={t("split.note", { step: step.number })}
+      steps={steps}
+      rows={rows}
+    />
+  );
+}
+
+function ConversionTable({
+  name,
+  note,
+  steps,
+  rows,
+}: {
+  name: string;
+  note: string;
+  steps: CountedStep[];
+  rows: Row[];
+}) {
+  const t = useT();
+  const f = useFormat();
+  const nameOf = useRowsName();
+  const titleOf = useStepTitle();
   const stepColumn = (step: CountedStep, index: number): Column<Row> => ({
     key: String(step.number),
     align: "right",
@@ -70,12 +115,12 @@ export function Breakdown({
       </span>
     ),
     sortBy: ({ counts }) => counts[index],
-    cell: ({ label, people, counts }) => (
+    cell: ({ label, peopleAt, counts }) => (
       <>
         <PeopleCount
           count={counts[index]}
-          people={{ tree: allOf(step.reached, people) }}
-          title={t("title.value", { step: titleOf(step), tag: f.name(tag), value: label })}
+          people={peopleAt(step, index)}
+          title={t("title.value", { step: titleOf(step), tag: name, value: label })}
         />
         {index > 0 && (
           <span className={classes.rate}>{f.share(counts[index], counts[index - 1])}</span>
@@ -83,18 +128,18 @@ export function Breakdown({
       </>
     ),
   });
-  const title = t("by", { tag: f.name(tag) });
+  const title = t("by", { tag: name });
   return (
-    <Section flush title={title} description={t(tag.severalValues ? "by.several" : "by.note")}>
+    <Section flush title={title} description={note}>
       <DataTable<Row>
         label={title}
         maxHeight={480}
-        rows={[...values, without].filter(({ counts }) => counts[0])}
+        rows={rows.filter(({ counts }) => counts[0])}
         rowKey={(_, index) => index}
         columns={[
           {
             key: "value",
-            header: f.name(tag),
+            header: name,
             cell: ({ label }) => (
               <span className={classes.label} title={label}>
                 {label}

@@ -1,11 +1,13 @@
 // The funnel's settings: steps, times, order, audience and breakdown.
 import { Checkbox, MultiSelect, Stack } from "@mantine/core";
 import type { ReactNode } from "react";
+import { isBusinessEvent } from "@/api/businessEvents";
 import { useTags } from "@/api/catalog";
 import { FunnelMode } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { emptyRows, TimeWindowInput } from "@/conditions";
 import { LengthInput } from "@/conditions/inputs/LengthInput";
 import { toggleMode } from "@/conditions/model/sequence";
+import { useVocabulary } from "@/conditions/vocabulary";
 import { FormPart, type FormProps } from "@/features/analysis/AnalysisPage";
 import { AudiencePart } from "@/features/analysis/AudiencePart";
 import { RowsInput } from "@/features/analysis/RowsInput";
@@ -13,8 +15,10 @@ import { filterOptions } from "@/features/people-panel/options";
 import { useFormat } from "@/i18n/format";
 import classes from "./Funnel.module.css";
 import { changed, type FunnelForm, tableOf, tablesOf } from "./form";
+import { SplitSelect } from "./SplitSelect";
 import { Steps } from "./Steps";
 import { useT } from "./texts";
+import { useFitPeriod } from "./useFitPeriod";
 
 const SPAN_UNITS = ["second", "minute", "hour", "day"] as const;
 const BREAKDOWNS_MAX = 3;
@@ -28,18 +32,27 @@ const MODES = [
 export function Editor({ form, onChange }: FormProps<FunnelForm>) {
   const t = useT();
   const f = useFormat();
+  const fit = useFitPeriod();
   const tags = (useTags().data?.tags ?? []).filter((tag) => tag.newest && tag.kind !== "text");
   const set = (changes: Partial<FunnelForm>) => onChange({ ...form, ...changes });
   return (
     <>
       <FormPart title={t("steps")}>
-        <Steps form={form} onChange={onChange} />
+        <Steps
+          form={form}
+          onChange={(next) =>
+            onChange(tablesOf(next).join() === tablesOf(form).join() ? next : fit(next))
+          }
+        />
       </FormPart>
       <FormPart title={t("time")} hint={t("time.hint")}>
         <div className={classes.times}>
           <span>{t("period")}</span>
           <div>
-            <TimeWindowInput value={form.period} onChange={(period) => set({ period })} />
+            <TimeWindowInput
+              value={form.period}
+              onChange={(period) => onChange(fit({ ...form, period }))}
+            />
           </div>
           <span>{t("window")}</span>
           <LengthInput
@@ -64,6 +77,9 @@ export function Editor({ form, onChange }: FormProps<FunnelForm>) {
           onChange={(breakdown) => set({ breakdown })}
         />
       </FormPart>
+      <FormPart title={t("split")}>
+        <SplitSelect form={form} onChange={onChange} />
+      </FormPart>
       <FormPart title={t("order")}>
         <Order form={form} onChange={onChange} />
       </FormPart>
@@ -75,6 +91,10 @@ function Order({ form, onChange }: FormProps<FunnelForm>) {
   const t = useT();
   const set = (changes: Partial<FunnelForm>) => onChange(changed(form, changes));
   const { modes, gap } = form;
+  const { tables } = useVocabulary();
+  // An occurrence of a business event always fills only one step.
+  const isForced = (mode: FunnelMode) =>
+    mode === FunnelMode.ONCE && tablesOf(form).some((name) => isBusinessEvent(tables.get(name)));
   return (
     <Stack gap="xs">
       {MODES.filter(
@@ -84,7 +104,8 @@ function Order({ form, onChange }: FormProps<FunnelForm>) {
           key={key}
           ml={mode === FunnelMode.REENTRY ? 28 : undefined}
           label={t(key)}
-          checked={modes.includes(mode)}
+          checked={modes.includes(mode) || isForced(mode)}
+          disabled={isForced(mode)}
           onChange={() => onChange(toggleMode(form, mode))}
         />
       ))}

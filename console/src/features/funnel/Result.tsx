@@ -14,28 +14,32 @@ import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
 import { PeopleCount } from "@/ui/PeopleCount";
 import { Warnings } from "@/ui/Warnings";
-import { Breakdown, useStepTitle } from "./Breakdown";
+import { Breakdown, PropertyBreakdown, useStepTitle } from "./Breakdown";
 import classes from "./Funnel.module.css";
 import { type FunnelForm, funnel, funnelCall, newStep, tableOf } from "./form";
 import { periodOf, suggestFunnels } from "./suggestions";
 import { useT } from "./texts";
+import { useFitPeriod } from "./useFitPeriod";
 import { type Counted, type CountedStep, useFunnel } from "./useFunnel";
 
 export function Result({ form, onChange }: FormProps<FunnelForm>) {
   const t = useT();
   const now = useReadPoint()?.asOfUnixUs ?? 0n;
+  const fit = useFitPeriod();
   const query = useFunnel(form);
   // A deleted tag or table is `not_found` too, and must be reported as an error.
   const nobody = problemOf(query.error).detail?.diagnostic?.id === "empty_audience";
 
   function start(events: EventRows[], lastUnixUs?: bigint) {
-    onChange({
-      ...form,
-      steps: events.map((rows) => newStep(rows)),
-      period: periodOf(now, lastUnixUs),
-      exclude: undefined,
-      only: undefined,
-    });
+    onChange(
+      fit({
+        ...form,
+        steps: events.map((rows) => newStep(rows)),
+        period: periodOf(now, lastUnixUs),
+        exclude: undefined,
+        only: undefined,
+      }),
+    );
   }
   if (!tableOf(form)) {
     return (
@@ -95,6 +99,7 @@ function Outcome({ counted }: { counted: Counted }) {
               <StepColumn key={step.number} step={step} first={first.count} />
             ))}
           </ol>
+          <PropertyBreakdown counted={counted} />
           {response.tags.map((distribution) => (
             <Breakdown key={distribution.tag?.name} counted={counted} distribution={distribution} />
           ))}

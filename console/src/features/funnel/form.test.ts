@@ -4,7 +4,7 @@ import { CompareOperator, FunnelMode } from "@/api/gen/tagma/segment/v1/expressi
 import { emptyRows } from "@/conditions/model/rows";
 import { boolean, column, compare, leaf, scalar, scalarAnd, text } from "@/conditions/model/tree";
 import { lastDays, windowBounds } from "@/conditions/model/window";
-import { formOfCall, funnel, funnelCall, newStep, withStep } from "./form";
+import { formOfCall, funnel, funnelCall, newStep, splitOf, withSplit, withStep } from "./form";
 
 const steps = ["view", "pay"].map((event) => newStep(emptyRows("events", event)));
 const form = { ...funnel.initial, steps };
@@ -74,4 +74,13 @@ test("a damaged URL is not a form", () => {
     { ...form, gap: null },
   ];
   expect(damaged.filter(funnel.isForm)).toEqual([]);
+});
+
+test("a split moves with its step, and ends when the step reads something else", () => {
+  const id = steps[1]?.id ?? "";
+  const split = withSplit(form, id, "os");
+  expect(splitOf(split)).toEqual({ step: 2, column: "os" });
+  expect(splitOf({ ...split, steps: [newStep(), ...split.steps.toReversed()] })?.step).toBe(1);
+  expect(splitOf(withStep(split, id, emptyRows("events", "cart")))?.column).toBe("os");
+  expect(splitOf(withStep(split, id, emptyRows("purchase")))).toBeUndefined();
 });

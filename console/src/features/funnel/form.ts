@@ -30,6 +30,8 @@ import {
 export interface Step {
   id: string;
   rows: EventRows;
+  /** The column by which the funnel is split. At most one step has it. */
+  split?: string;
 }
 
 export interface FunnelForm {
@@ -47,6 +49,8 @@ export interface FunnelForm {
   only?: EventRows;
   audience: Group;
   breakdown: string[];
+  /** The options of the saved view that the form does not edit. */
+  options?: Record<string, string>;
 }
 
 export const newStep = (rows: EventRows = emptyRows()): Step => ({ id: nodeId(), rows });
@@ -82,9 +86,24 @@ export function changed(form: FunnelForm, changes: Partial<FunnelForm>): FunnelF
 }
 
 export function withStep(form: FunnelForm, id: string, rows: EventRows): FunnelForm {
-  return changed(form, {
-    steps: form.steps.map((step) => (step.id === id ? { ...step, rows } : step)),
-  });
+  const edited = (step: Step): Step =>
+    step.rows.table === rows.table ? { ...step, rows } : { id, rows };
+  return changed(form, { steps: form.steps.map((step) => (step.id === id ? edited(step) : step)) });
+}
+
+/** Splits by a column of one step; without a step, by nothing. */
+export function withSplit(form: FunnelForm, stepId?: string, split?: string): FunnelForm {
+  return {
+    ...form,
+    steps: form.steps.map(({ id, rows }) => (id === stepId ? { id, rows, split } : { id, rows })),
+  };
+}
+
+/** The split of the request, which numbers only the chosen steps. */
+export function splitOf(form: FunnelForm): { step: number; column: string } | undefined {
+  return chosenSteps(form).flatMap(({ split }, index) =>
+    split ? [{ step: index + 1, column: split }] : [],
+  )[0];
 }
 
 /** A step in the funnel's own table is a row condition, and one in another table an `EXISTS`. */
@@ -171,6 +190,7 @@ function isForm(value: unknown): boolean {
   return (
     [steps, modes, breakdown].every(Array.isArray) &&
     steps.every((step) => typeof step?.id === "string" && isEventRows(step.rows)) &&
+    steps.every(({ split = "" }) => typeof split === "string") &&
     modes.every(Number.isInteger) &&
     breakdown.every((tag) => typeof tag === "string") &&
     isSpan(window) &&
@@ -190,17 +210,27 @@ export const funnel: Analysis<FunnelForm> = {
       (rows) => !rows || rowsComplete(rows),
     ) &&
     isComplete(form.audience),
-  fromView: async (keys) => ({
-    ...formOfCall(await treeOf({ expr: keys.funnel ?? "" })),
-    audience: await audienceOfText(keys.audience),
-    breakdown: keys.breakdown ?? [],
-  }),
+  async fromView(keys) {
+    const form = formOfCall(await treeOf({ expr: keys.funnel ?? "" }));
+    const { split_step: step, split_column: column, ...options } = keys.options ?? {};
+    return {
+      ...withSplit(form, form.steps[Number(step) - 1]?.id, column),
+      audience: await audienceOfText(keys.audience),
+      breakdown: keys.breakdown ?? [],
+      options,
+    };
+  },
   async toView(form) {
     const call = funnelCall(form);
+    const split = splitOf(form);
+    const options = split
+      ? { ...form.options, split_step: String(split.step), split_column: split.column }
+      : form.options;
     return {
       funnel: call && (await textOf({ tree: leaf(call) })),
       audience: await audienceText(form.audience),
       breakdown: form.breakdown.length ? form.breakdown : undefined,
+      options: Object.keys(options ?? {}).length ? options : undefined,
     };
   },
 };

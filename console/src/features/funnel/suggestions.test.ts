@@ -3,20 +3,24 @@ import { expect, test } from "vitest";
 import { emptyRows } from "@/conditions/model/rows";
 import { candidates, permutations } from "./suggestions";
 
-test("refunds are no steps, and several tables also make one funnel", () => {
+test("funnels lead to a purchase, skip refunds, and never repeat a plain table", () => {
   const table = (name: string, ...events: string[]) => ({
     events: events.map((event) => emptyRows(name, event)),
   });
   const found = candidates([
+    { kind: "purchase", events: [emptyRows("purchase")] },
+    { kind: "other", events: [emptyRows("visit")] },
     table("web", "view", "退款", "cart", "pay", "share"),
-    table("refunds", "full"),
-    table("visits", "arrive"),
+    table("refunds", "full", "part"),
+    { events: [emptyRows("order_lines")] },
   ]);
-  expect(found.map(({ events }) => events.map((rows) => rows.events[0] ?? rows.table))).toEqual([
-    ["web", "visits"],
-    ["view", "cart", "pay"],
-    ["arrive"],
-  ]);
+  expect(found.map(({ orders }) => orders[0]?.map((rows) => rows.events[0] ?? rows.table))).toEqual(
+    [
+      ["view", "cart", "pay"],
+      ["visit", "purchase"],
+      ["purchase", "purchase"],
+    ],
+  );
 });
 
 test("every order occurs once", () => {

@@ -4,7 +4,7 @@ import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { expressionOf } from "@/api/people";
 import { leaf } from "@/conditions/model/tree";
 import { audienceTree } from "@/features/analysis/analysis";
-import { chosenSteps, type FunnelForm, funnelCall, peopleAt } from "./form";
+import { chosenSteps, type FunnelForm, funnelCall, peopleAt, splitOf } from "./form";
 
 /** The result describes its own steps, because it stays visible while the next one loads. */
 export function useFunnel(form: FunnelForm) {
@@ -14,8 +14,9 @@ export function useFunnel(form: FunnelForm) {
     chosenSteps(form),
   ];
   const numbers = chosen.map((step) => form.steps.indexOf(step) + 1);
+  const split = splitOf(form);
   return useLoad(
-    ["funnel", funnel, audience, form.breakdown, numbers],
+    ["funnel", funnel, audience, form.breakdown, numbers, split],
     async ({ at, signal }) => {
       if (!funnel) return undefined;
       const response = await call(
@@ -24,6 +25,7 @@ export function useFunnel(form: FunnelForm) {
           expression: expressionOf({ tree: leaf(funnel) }),
           audience: audience && { expression: expressionOf({ tree: audience }) },
           tags: form.breakdown.map((tag) => ({ tag })),
+          split,
           at,
         },
         { signal },
@@ -37,7 +39,7 @@ export function useFunnel(form: FunnelForm) {
         reached: peopleAt(funnel, audience, index + 1),
         lost: peopleAt(funnel, audience, index, true),
       }));
-      return { response, steps };
+      return { response, steps, split };
     },
     { enabled: funnel !== undefined },
   );

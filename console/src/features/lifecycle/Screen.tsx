@@ -12,6 +12,7 @@ import { paths } from "@/app/paths";
 import { EmptyAudience } from "@/features/analysis/AudiencePart";
 import { filterOptions } from "@/features/people-panel/options";
 import { Distribution } from "@/features/tag-detail/Distribution";
+import { stageTag } from "@/features/tags/values";
 import { Trend } from "@/features/trend/Trend";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
@@ -28,10 +29,7 @@ export default function Screen() {
   const tags = (query.data?.tags ?? []).filter(
     ({ kind, newest, text }) => newest && !text && (kind === "category" || kind === "bool"),
   );
-  const tag =
-    tags.find(({ name }) => name === chosen) ??
-    tags.find(({ name }) => /lifecycle|生命周期/.test(name)) ??
-    tags[0];
+  const tag = tags.find(({ name }) => name === chosen) ?? stageTag(tags) ?? tags[0];
   const shown = useRpc(TagService.method.show, tag && { name: tag.name });
   const index = useReadPoint()?.logIndex ?? 0n;
   const select = (

@@ -29,4 +29,6 @@ export const en = {
   "kind.channel": "Channel",
   "kind.campaign": "Campaign",
   "kind.delivery": "Delivery",
+  "kind.business_event": "Event",
+  "kind.metric": "Metric",
 };

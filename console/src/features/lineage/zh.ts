@@ -29,4 +29,6 @@ export const zh = {
   "kind.channel": "渠道",
   "kind.campaign": "活动",
   "kind.delivery": "触达",
+  "kind.business_event": "业务事件",
+  "kind.metric": "指标",
 };

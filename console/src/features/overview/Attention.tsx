@@ -3,7 +3,11 @@ import { Badge, Group, Text } from "@mantine/core";
 import { CircleCheck } from "lucide-react";
 import { useRpc } from "@/api";
 import { useTables } from "@/api/catalog";
-import { type LoadQuality, QualityService } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
+import {
+  type ListQualityResponse,
+  type LoadQuality,
+  QualityService,
+} from "@/api/gen/tagma/ingest/v1/quality_service_pb";
 import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
@@ -15,9 +19,16 @@ import classes from "./Overview.module.css";
 import { useT } from "./texts";
 
 const SHOWN = 6;
-const COLORS = { failing: "red", drift: "yellow", rejected: "yellow", neverRun: "gray" };
+const COLORS = {
+  failing: "red",
+  drift: "yellow",
+  rejected: "yellow",
+  sensitive: "yellow",
+  neverRun: "gray",
+};
 
-function Issues({ tags, loads }: { tags: Tag[]; loads: LoadQuality[] }) {
+function Issues({ tags, quality }: { tags: Tag[]; quality: ListQualityResponse }) {
+  const { loads, proposedSensitive } = quality;
   const [t, f, tables] = [useT(), useFormat(), useTables().data?.tables];
   const { can } = useSession();
   const ofTag = (kind: keyof typeof COLORS, tag: Tag, detail: string) => ({
@@ -26,7 +37,11 @@ function Issues({ tags, loads }: { tags: Tag[]; loads: LoadQuality[] }) {
     to: paths.tag(tag.name),
     detail,
   });
-  const ofLoad = (kind: "drift" | "rejected", { table }: LoadQuality, count: number | bigint) => ({
+  const ofLoad = (
+    kind: "drift" | "rejected" | "sensitive",
+    { table }: Pick<LoadQuality, "table">,
+    count: number | bigint,
+  ) => ({
     kind,
     name: f.name(tables?.find(({ name }) => name === table) ?? { name: table }),
     to:
@@ -45,6 +60,10 @@ function Issues({ tags, loads }: { tags: Tag[]; loads: LoadQuality[] }) {
     ...loads
       .filter((load) => load.rejected > 0n)
       .map((load) => ofLoad("rejected", load, load.rejected)),
+    ...(tables ?? []).flatMap(({ name: table }) => {
+      const { length } = proposedSensitive.filter((column) => column.startsWith(`${table}.`));
+      return length > 0 && can("define") ? ofLoad("sensitive", { table }, length) : [];
+    }),
     ...tags
       .filter((tag) => !tag.newest && !tag.failing)
       .map((tag) => ofTag("neverRun", tag, t("neverRun.detail"))),
@@ -83,13 +102,13 @@ function Issues({ tags, loads }: { tags: Tag[]; loads: LoadQuality[] }) {
   );
 }
 
-export function Attention({ tags }: { tags: Tag[] }) {
+export default function Attention({ tags }: { tags: Tag[] }) {
   const t = useT();
   const quality = useRpc(QualityService.method.listQuality, {});
   return (
     <Section flush title={t("attention")}>
       <Loaded query={quality} height={72}>
-        {({ loads }) => <Issues tags={tags} loads={loads} />}
+        {(data) => <Issues tags={tags} quality={data} />}
       </Loaded>
     </Section>
   );

@@ -96,7 +96,7 @@ function Sizes({ segments }: { segments: Segment[] }) {
   );
 }
 
-export function Audiences() {
+export default function Audiences() {
   const [t, { actor }, segments] = [useT(), useSession(), useSegments()];
   const documents = useRpc(DocumentService.method.getDocuments, {
     kind: "segment",

@@ -2,6 +2,7 @@
 import { Button, Text } from "@mantine/core";
 import { useLocalStorage } from "@mantine/hooks";
 import { Check } from "lucide-react";
+import { usePurchase } from "@/api/businessEvents";
 import { useSegments } from "@/api/catalog";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
@@ -14,16 +15,15 @@ import { TimezoneNotice } from "@/features/timezone/TimezoneNotice";
 import { useFormat } from "@/i18n/format";
 import { Section } from "@/ui/Section";
 import classes from "./Overview.module.css";
-import { findSales } from "./sales";
 import { useSent } from "./sent";
 import { useT } from "./texts";
 
 export default function FirstSteps({ tables, tags }: { tables: Table[]; tags: Tag[] }) {
-  const [t, f, session, sales, { sent }] = [
+  const [t, f, session, { purchase }, { sent }] = [
     useT(),
     useFormat(),
     useSession(),
-    findSales(tables),
+    usePurchase(),
     useSent(),
   ];
   const segments = useSegments().data?.segments;
@@ -36,7 +36,7 @@ export default function FirstSteps({ tables, tags }: { tables: Table[]; tags: Ta
 
   const hasRows = tables.some(({ rows }) => rows > 0n);
   const [only] = segments.length === 1 ? segments : [];
-  const rfm = sales ? { template: "rfm", table: sales.table.name } : {};
+  const rfm = purchase ? { template: "rfm" } : {};
   const steps = [
     { id: "load", to: paths.upload(), done: hasRows, permitted: session.can("load") },
     {

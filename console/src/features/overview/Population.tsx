@@ -13,7 +13,7 @@ import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { allOf, everybody, hasValue, not, tagIs } from "@/api/people";
 import { useSession } from "@/api/session";
 import { useFragment } from "@/app/navigation";
-import { isUnique, useTagValues } from "@/features/tags/values";
+import { isUnique, stageTag, useTagValues } from "@/features/tags/values";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { Loaded } from "@/ui/Loaded";
@@ -106,8 +106,7 @@ export function Population({ tags }: { tags: Tag[] }) {
   const categories = tags.filter((tag) => tag.kind === "category" && tag.newest && !isUnique(tag));
   const tag =
     categories.find(({ name }) => name === chosen) ??
-    categories.find(({ name }) => /lifecycle|生命周期/.test(name)) ??
-    categories.find(({ method }) => method === "rfm") ??
+    stageTag(tags) ??
     categories.find(({ level }) => level === "business") ??
     categories[0];
   const distribution = useRead(

@@ -1,76 +1,120 @@
-// The revenue of the last 30 days, or of an old export's last 30 days, as an event analysis.
-import { Button } from "@mantine/core";
+// The purchase's metrics for the last 30 days, or for an old export's last 30 days.
+import { Button, Group, Text } from "@mantine/core";
 import { ChartColumn } from "lucide-react";
-import { useLoad } from "@/api";
-import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { usePurchase } from "@/api/businessEvents";
+import type { BusinessEvent } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
 import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
-import { useDescriptions } from "@/conditions/vocabulary";
-import { EventChart } from "@/features/event-chart/EventChart";
+import { Definition, Unconfirmed } from "@/features/business-events/Definition";
+import { useMetricWords } from "@/features/business-events/metrics";
+import { TotalAndPlot } from "@/features/event-chart/EventChart";
 import { analyzedOf, type EventKeys, withRange } from "@/features/event-chart/query";
-import { useEvents } from "@/features/event-chart/useEvents";
+import { byMetric, type Events, useEvents, useNames } from "@/features/event-chart/useEvents";
+import { changeOf } from "@/features/event-chart/values";
 import { useFormat } from "@/i18n/format";
 import { Empty } from "@/ui/Empty";
-import { Loaded } from "@/ui/Loaded";
+import { Loaded, Loading } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
-import { findSales, loadRevenue, type Sales } from "./sales";
+import classes from "./Overview.module.css";
 import { useT } from "./texts";
 
-const HEIGHT = 240;
+const HEIGHT = 220;
+const DAYS = 30;
+const DAY_MS = 86_400_000;
+/** The first metric is drawn. */
+const WITH_AMOUNT = ["sales", "net_sales", "orders", "buyers", "average_order", "repeat_rate"];
+const WITHOUT_AMOUNT = ["orders", "buyers", "repeat_rate"];
 
-/** The same number of days up to the table's newest row, if that is older than all of `keys`. */
-function useLatestDays(table: string, keys: EventKeys | undefined) {
-  const f = useFormat();
-  const recent = useEvents(analyzedOf(keys ?? { rows: "" }), Boolean(keys)).data;
-  const isEmpty = recent !== undefined && !recent.all.current?.total?.rows;
-  const lastUs = useDescriptions([table], isEmpty).data?.get(table)?.summary?.lastUnixUs;
-  const whole = recent?.range.whole;
-  if (!isEmpty || !whole || lastUs === undefined || f.date(lastUs) >= whole.from) return undefined;
-  const to = f.date(lastUs);
-  const from = Date.parse(to) - (Date.parse(whole.to) - Date.parse(whole.from));
-  return { from: new Date(from).toISOString().slice(0, 10), to };
+function Figures({ events }: { events: Events }) {
+  const words = useMetricWords();
+  const names = useNames(events);
+  const [drawn = events] = byMetric(events);
+  return (
+    <>
+      <TotalAndPlot events={drawn} height={HEIGHT} />
+      <dl className={classes.metrics}>
+        {events.metrics.slice(1).map((metric) => {
+          const { current, previous } = metric.all ?? {};
+          const change = changeOf(current?.total, previous?.total);
+          return (
+            <div key={metric.name}>
+              <dt>
+                {words.name(metric.name)}
+                <Definition of={metric} />
+              </dt>
+              <dd>
+                <Text fz={16} fw={600} data-metric={metric.name}>
+                  {words.value(metric.name, current?.total?.value || undefined)}
+                </Text>
+                {events.coverage?.comparable && change !== undefined && (
+                  <Text size="xs" c="dimmed">
+                    {names.change(change)}
+                  </Text>
+                )}
+              </dd>
+            </div>
+          );
+        })}
+      </dl>
+    </>
+  );
 }
 
-function Chart({ sales }: { sales: Sales }) {
-  const [t, f, { table, amount, status }] = [useT(), useFormat(), sales];
-  const query = useLoad(["revenue", table.name, amount.name, status?.name], (options) =>
-    loadRevenue(sales, options),
+function Purchases({ purchase }: { purchase: BusinessEvent }) {
+  const [t, f, words] = [useT(), useFormat(), useMetricWords()];
+  const hasAmount = purchase.columns.some(({ name }) => name === "amount");
+  const metrics = (hasAmount ? WITH_AMOUNT : WITHOUT_AMOUNT).map(
+    (one) => `${purchase.name}.${one}`,
   );
-  const { rule = "only", values = [] } = query.data ?? {};
-  const latest = useLatestDays(table.name, query.data?.events);
-  const labels = values.map((name) =>
-    f.name({ name, display: table.eventDisplay.find(({ event }) => event === name)?.display }),
-  );
-  const description = [
-    t(latest ? "revenue.latest" : "revenue.description", {
-      table: f.name(table),
-      column: f.name(amount),
-    }),
-    values.length > 0 && t(`revenue.${rule}`, { values: f.list(labels) }),
+  const keys: EventKeys = { metrics, period: "day", days: DAYS, compare: true };
+  const recent = useEvents(analyzedOf(keys));
+  const { coverage, range } = recent.data ?? {};
+  const to = coverage && range?.whole && coverage.to < range.whole.from ? coverage.to : undefined;
+  const from = to && new Date(Date.parse(to) - (DAYS - 1) * DAY_MS).toISOString().slice(0, 10);
+  const query = useEvents(analyzedOf(from && to ? withRange(keys, { from, to }) : keys));
+  const time = coverage?.lastUnixUs === undefined ? coverage?.to : f.time(coverage.lastUnixUs);
+  const notes = [
+    t(to ? "revenue.latest" : "revenue.description"),
+    time && t("revenue.end", { time }),
   ];
+  const [drawn = ""] = metrics;
   return (
     <Section
-      title={t("revenue")}
-      description={description.filter(Boolean).join(" · ")}
+      title={words.name(drawn)}
+      description={
+        <Group gap={4}>
+          {notes.filter(Boolean).join(" · ")}
+          <Definition metric={drawn} />
+          <Unconfirmed event={purchase.name} />
+        </Group>
+      }
       actions={<Link to={paths.events()}>{t("revenue.analyze")}</Link>}
     >
       <Loaded query={query} height={HEIGHT}>
-        {({ events }) => (
-          <EventChart keys={latest ? withRange(events, latest) : events} height={HEIGHT} />
-        )}
+        {(events) => <Figures events={events} />}
       </Loaded>
     </Section>
   );
 }
 
-export default function Revenue({ tables }: { tables: Table[] }) {
-  const [t, { can }, sales] = [useT(), useSession(), findSales(tables)];
-  if (sales) return <Chart sales={sales} />;
-  const upload = can("load") && (
-    <Button variant="default" component={Link} to={paths.upload()}>
-      {t("revenue.upload")}
-    </Button>
+export default function Revenue() {
+  const [t, { can }, { purchase, isPending }] = [useT(), useSession(), usePurchase()];
+  if (purchase) return <Purchases purchase={purchase} />;
+  if (isPending) return <Loading height={HEIGHT} />;
+  const actions = (
+    <Group gap="xs" justify="center">
+      {can("load") && (
+        <Button variant="default" component={Link} to={paths.upload()}>
+          {t("revenue.upload")}
+        </Button>
+      )}
+      {can("define") && (
+        <Button variant="default" component={Link} to={paths.businessEvents()}>
+          {t("revenue.define")}
+        </Button>
+      )}
+    </Group>
   );
   return (
     <Section title={t("revenue")}>
@@ -78,7 +122,7 @@ export default function Revenue({ tables }: { tables: Table[] }) {
         icon={ChartColumn}
         title={t("revenue.none")}
         description={t("revenue.none.description")}
-        action={upload}
+        action={actions}
       />
     </Section>
   );

@@ -10,16 +10,16 @@ import { useT as useAppT } from "@/app/texts";
 import { mayCreateTags } from "@/features/tags/access";
 import { Loaded, Loading } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
-import { Attention } from "./Attention";
-import { Audiences } from "./Audiences";
 import classes from "./Overview.module.css";
 import { Population } from "./Population";
-import { Sources } from "./Sources";
 
 // On demand, because they would exceed the start page's size budget.
 const FirstSteps = lazy(() => import("./FirstSteps"));
 const Revenue = lazy(() => import("./Revenue"));
 const Results = lazy(() => import("./Results"));
+const Audiences = lazy(() => import("./Audiences"));
+const Attention = lazy(() => import("./Attention"));
+const Sources = lazy(() => import("./Sources"));
 
 function Panels() {
   const [tables, tags] = [useTables(), useTags()];
@@ -37,17 +37,19 @@ function Panels() {
               <Population tags={all} />
               <div className={classes.business}>
                 <Suspense fallback={<Loading height={340} />}>
-                  {tables.data && <Revenue tables={tables.data.tables} />}
+                  <Revenue />
                   {can("deliver") && <Results />}
                 </Suspense>
               </div>
-              <div className={classes.column}>
-                <Audiences />
-              </div>
-              <div className={classes.column}>
-                <Attention tags={all} />
-                <Sources />
-              </div>
+              <Suspense fallback={<Loading />}>
+                <div className={classes.column}>
+                  <Audiences />
+                </div>
+                <div className={classes.column}>
+                  <Attention tags={all} />
+                  <Sources />
+                </div>
+              </Suspense>
             </>
           )}
         </div>
@@ -68,7 +70,7 @@ export default function Screen() {
   if (elsewhere) return null;
   const actions = (
     <>
-      {can("load") && (
+      {can("upload") && (
         <Button component={Link} to={paths.upload()} variant="default">
           {app("upload")}
         </Button>

@@ -1,6 +1,6 @@
 // How fresh each of the user's tables is.
 import { useRpc } from "@/api";
-import { useTables } from "@/api/catalog";
+import { useRowCounts, useTables } from "@/api/catalog";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { QualityService } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
@@ -13,8 +13,9 @@ import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
 import { useT } from "./texts";
 
-export function Sources() {
+export default function Sources() {
   const [t, f, tables, { scope }] = [useT(), useFormat(), useTables(), useSession()];
+  const counts = useRowCounts();
   const loads = useRpc(QualityService.method.listQuality, {}).data?.loads;
   // The tables that Tagma writes itself have no document.
   const documents = useRpc(DocumentService.method.getDocuments, {
@@ -53,7 +54,7 @@ export function Sources() {
                 key: "rows",
                 header: t("sources.rows"),
                 align: "right",
-                cell: (table) => f.number(table.rows),
+                cell: (table) => f.number(counts[table.name]),
               },
               { key: "loaded", header: t("sources.loaded"), align: "right", cell: loaded },
             ]}

@@ -4,6 +4,7 @@ import { CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb
 import { DeliveryService } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
 import { useSession } from "@/api/session";
 import { paths, withFragment } from "@/app/paths";
+import { inOneLanguage } from "@/i18n/title";
 
 const DELIVERIES_READ = 50;
 
@@ -27,12 +28,24 @@ export function useSent() {
   for (const { name, title, simulated, startedUnixUs } of campaigns.data?.campaigns ?? []) {
     if (startedUnixUs === undefined) continue;
     const to = withFragment(paths.campaign(name), { tab: "report" });
-    sent.push({ of: { campaign: name }, title: title || name, to, simulated, startedUnixUs });
+    sent.push({
+      of: { campaign: name },
+      title: inOneLanguage(title) || name,
+      to,
+      simulated,
+      startedUnixUs,
+    });
   }
   for (const { id, title, simulated, mode, createdUnixUs } of deliveries.data?.deliveries ?? []) {
     if (mode === "sync") continue;
     const [to, startedUnixUs] = [paths.delivery(id), createdUnixUs];
-    sent.push({ of: { delivery: id }, title: title || id, to, simulated, startedUnixUs });
+    sent.push({
+      of: { delivery: id },
+      title: inOneLanguage(title) || id,
+      to,
+      simulated,
+      startedUnixUs,
+    });
   }
   sent.sort((a, b) => Number(b.startedUnixUs - a.startedUnixUs));
   const isLoaded = !mayDeliver || (campaigns.data && deliveries.data);

@@ -1,7 +1,8 @@
 // The paths page and its settings.
 import { Checkbox, SegmentedControl, Select, SimpleGrid } from "@mantine/core";
 import { Split } from "lucide-react";
-import { TimeWindowInput } from "@/conditions";
+import { useBusinessEvents } from "@/api/businessEvents";
+import { TimeWindowInput, windowFor } from "@/conditions";
 import { useVocabulary } from "@/conditions/vocabulary";
 import { AnalysisPage, FormPart, type FormProps } from "@/features/analysis/AnalysisPage";
 import { AudiencePart } from "@/features/analysis/AudiencePart";
@@ -23,6 +24,24 @@ function useLabel({ start, label }: PathsForm) {
   return { table, options, label: labelOf(table, label) };
 }
 
+/** Changes the start. The steps of a business event are named by its category, if it has one. */
+function useWithStart() {
+  const { tables } = useVocabulary();
+  const events = useBusinessEvents().data?.events ?? [];
+  return (form: PathsForm, start: PathsForm["start"]): PathsForm => {
+    if (start.table === form.start.table) return { ...form, start };
+    const event = events.find(({ name }) => name === start.table);
+    return {
+      ...form,
+      start,
+      period: windowFor(tables.get(start.table), form.period),
+      label: event?.categoryProperty || event?.itemProperty || event?.properties[0] || form.label,
+      only: undefined,
+      labelFormula: undefined,
+    };
+  };
+}
+
 export default function Screen() {
   return (
     <AnalysisPage
@@ -36,13 +55,14 @@ export default function Screen() {
 
 function Outcome({ form, onChange }: FormProps<PathsForm>) {
   const [t, { table, label }] = [useT(), useLabel(form)];
+  const withStart = useWithStart();
   if (!form.start.table) {
     return (
       <Starters
         icon={Split}
         title={t("begin")}
         choose={(events) => events.slice(0, 1)}
-        onStart={([start = form.start]) => onChange({ ...form, start })}
+        onStart={([start = form.start]) => onChange(withStart(form, start))}
       />
     );
   }
@@ -51,17 +71,14 @@ function Outcome({ form, onChange }: FormProps<PathsForm>) {
 }
 
 function Editor({ form, onChange }: FormProps<PathsForm>) {
-  const [t, f, { options, label }] = [useT(), useFormat(), useLabel(form)];
+  const [t, f, { table, options, label }] = [useT(), useFormat(), useLabel(form)];
   const set = (changes: Partial<PathsForm>) => onChange({ ...form, ...changes });
   const numbers = (key: (typeof NUMBERS)[number]) => [...new Set([...CHOICES[key], form[key]])];
   function gapName(seconds: string): string {
     const offered = CHOICES.gap.find((each) => each === seconds);
     return offered ? t(`gap.${offered}`) : f.duration(1000 * Number(seconds));
   }
-  function setStart(start: PathsForm["start"]) {
-    const isSameTable = start.table === form.start.table;
-    set(isSameTable ? { start } : { start, only: undefined, labelFormula: undefined });
-  }
+  const withStart = useWithStart();
   const choice = (key: keyof typeof CHOICES) => ({
     value: form[key],
     onChange: (value: string | null) => value && set({ [key]: value }),
@@ -69,7 +86,7 @@ function Editor({ form, onChange }: FormProps<PathsForm>) {
   return (
     <>
       <FormPart title={t("event")} hint={t("event.hint")}>
-        <RowsInput value={form.start} onChange={setStart} />
+        <RowsInput value={form.start} onChange={(start) => onChange(withStart(form, start))} />
         {(["direction", "occurrence"] as const).map((key) => (
           <SegmentedControl
             key={key}
@@ -81,7 +98,10 @@ function Editor({ form, onChange }: FormProps<PathsForm>) {
       </FormPart>
       <FormPart title={t("period")}>
         <div>
-          <TimeWindowInput value={form.period} onChange={(period) => set({ period })} />
+          <TimeWindowInput
+            value={form.period}
+            onChange={(period) => set({ period: windowFor(table, period) })}
+          />
         </div>
       </FormPart>
       {form.only && (

@@ -1,5 +1,6 @@
 // The paths form, to and from `path_step(…)`. It is plain JSON, so that it fits in the URL.
 import { call } from "@/api";
+import { BusinessEventService } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
 import { CatalogService, type Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { textOf, treeOf } from "@/api/people";
@@ -108,7 +109,10 @@ export function pathCall(form: PathsForm, label: string): Expression | undefined
 }
 
 /** The text column that names the steps: the chosen one, else the event column, else the first. */
-export function labelOf(table: Table | undefined, chosen: string): string | undefined {
+export function labelOf(
+  table: { columns: Table["columns"]; event?: string } | undefined,
+  chosen: string,
+): string | undefined {
   const texts = table?.columns.filter(({ type }) => type === "text").map(({ name }) => name) ?? [];
   return [chosen, table?.event ?? "", ...texts].find((name) => texts.includes(name));
 }
@@ -116,6 +120,11 @@ export function labelOf(table: Table | undefined, chosen: string): string | unde
 async function findTable(name: string): Promise<Table | undefined> {
   const { tables } = await call(CatalogService.method.listTables, {});
   return tables.find((table) => table.name === name);
+}
+
+async function findEvent(name: string) {
+  const { events } = await call(BusinessEventService.method.listBusinessEvents, {});
+  return events.find((event) => event.name === name);
 }
 
 /** The inverse of `pathCall`. Without a label, `label` is the alias of the event column. */
@@ -160,7 +169,9 @@ export const pathsAnalysis: Analysis<PathsForm> = {
     };
   },
   async toView(form) {
-    const tree = pathCall(form, labelOf(await findTable(form.start.table), form.label) ?? "event");
+    const table = await findTable(form.start.table);
+    const source = table ?? (await findEvent(form.start.table));
+    const tree = pathCall(form, labelOf(source, form.label) ?? "event");
     return {
       paths: tree && { path: await textOf({ tree }), branches: Number(form.branches) },
       audience: await audienceText(form.audience),

@@ -13,6 +13,7 @@ import { useFormat } from "@/i18n/format";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { notify } from "@/ui/notify";
 import { useFocusRestore } from "@/ui/useFocusRestore";
+import { AudienceWarnings } from "./AudienceWarnings";
 import { ColumnPicker, useColumnChoice } from "./ColumnPicker";
 import { headersOf } from "./columns";
 import type { Audience } from "./queries";
@@ -105,6 +106,7 @@ function ExportDialog({ audience, onClose }: { audience: Audience; onClose(): vo
             <Text c="dimmed">{t("export.tooManyForExcel", { count: EXCEL_ROWS_MAX })}</Text>
           )}
         </Input.Wrapper>
+        <AudienceWarnings expression={expressionOf({ tree: audience.tree })} />
         <ColumnPicker choice={choice} />
         {!can("reveal") && choice.columns.identifiers.length > 0 && (
           <Text size="xs" c="dimmed">

@@ -8,6 +8,7 @@ import { paths, withFragment } from "@/app/paths";
 import { points } from "@/features/predictions/quality";
 import { useTagValues } from "@/features/tags/values";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { Section } from "@/ui/Section";
 import { AudienceLinks } from "./AudienceLinks";
 import classes from "./person.module.css";
@@ -96,7 +97,7 @@ function NewestRows({ name, rows }: Pick<PersonTable, "name" | "rows">) {
 export function ProfileSectionCard({ section }: { section: ProfileSection }) {
   const t = useT();
   return (
-    <Section title={section.heading}>
+    <Section title={inOneLanguage(section.heading)}>
       <Stack>
         {section.tags.length > 0 && <TagValues tags={section.tags} />}
         {section.tables.map(({ name, rows }) => (

@@ -1,8 +1,9 @@
-// A person's tags under the headings of a template, beside their identifiers and audiences.
+// A person's summary, tags and recent activity, beside their identifiers and audiences.
 import { Checkbox, Group, Select, Stack } from "@mantine/core";
 import { Tags } from "lucide-react";
 import { useState } from "react";
 import { useRead, useRpc } from "@/api";
+import { useBusinessEvents } from "@/api/businessEvents";
 import type { ExplainResponse } from "@/api/gen/tagma/identity/v1/identity_service_pb";
 import {
   type ProfileResponse,
@@ -18,7 +19,9 @@ import { Warnings } from "@/ui/Warnings";
 import { ProfileAside } from "./ProfileAside";
 import { ProfileSectionCard } from "./ProfileSectionCard";
 import classes from "./person.module.css";
+import { Summary } from "./Summary";
 import { categorySections, templateSections } from "./sections";
+import { RecentActivity } from "./TimelineTab";
 import { useT } from "./texts";
 
 /** Choices beside the templates. Neither can be the name of one. */
@@ -39,8 +42,15 @@ function Sections({ profile, search, showEmpty }: { profile: ProfileResponse } &
       (showEmpty || tag.value !== undefined) &&
       matches(search, tag.name, tag.value ?? "", ...Object.values(tag.display)),
   );
+  // The rows of purchases appear as orders in the recent activity.
+  const purchases =
+    useBusinessEvents().data?.events.filter(({ kind }) => kind === "purchase") ?? [];
+  const orderTables = purchases.flatMap(({ sources }) => sources.map(({ table }) => table));
+  const tables = profile.tables.filter(({ name }) => !orderTables.includes(name));
   const sections = profile.template
-    ? templateSections(profile.template, profile)
+    ? templateSections(profile.template, { ...profile, tables }).filter(
+        (section) => section.tags.length + section.tables.length > 0 || section.segments,
+      )
     : categorySections(tags, t("profile.uncategorized"));
   return (
     <Stack>
@@ -79,6 +89,7 @@ export function ProfileTab({ identity }: { identity: ExplainResponse }) {
   return (
     <div className={classes.profile}>
       <Stack miw={0}>
+        <Summary key={identity.oneid} oneid={identity.oneid} />
         <Group gap="sm">
           {(templates.length > 0 || choice !== AUTOMATIC) && (
             <Select
@@ -108,6 +119,7 @@ export function ProfileTab({ identity }: { identity: ExplainResponse }) {
         <Loaded query={profile} height={320}>
           {(data) => <Sections profile={data} search={search} showEmpty={showEmpty} />}
         </Loaded>
+        <RecentActivity oneid={identity.oneid} />
       </Stack>
       <ProfileAside identity={identity} />
     </div>

@@ -10,6 +10,7 @@ import { go } from "@/app/navigation";
 import { ExpressionWords } from "@/conditions";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { Empty } from "@/ui/Empty";
 import { Facts } from "@/ui/Facts";
@@ -60,7 +61,7 @@ function Card(props: CardProps) {
   return (
     <Section
       title={f.name(template)}
-      description={template.description}
+      description={inOneLanguage(template.description)}
       actions={
         <Group gap="xs">
           {origin === "repository" && <Badge color="gray">{t("templates.repository")}</Badge>}

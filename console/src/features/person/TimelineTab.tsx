@@ -1,28 +1,42 @@
-// All rows of a person, newest first, with no time window.
+// What a person did and received, newest first. Choosing tables shows their rows as they are.
 import { Button, MultiSelect, Stack, Text, Title } from "@mantine/core";
 import { History } from "lucide-react";
 import { useState } from "react";
 import { call, queryClient, useLoad } from "@/api";
 import { useTables } from "@/api/catalog";
 import { ProfileService, type TimelineEntry } from "@/api/gen/tagma/profile/v1/profile_service_pb";
-import { useFragment } from "@/app/navigation";
+import { Link, useFragment } from "@/app/navigation";
+import { paths, withFragment } from "@/app/paths";
 import { useFormat } from "@/i18n/format";
 import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
+import { Section } from "@/ui/Section";
+import { OccurrenceSummary } from "./OccurrenceSummary";
+import { OutcomeSummary } from "./OutcomeSummary";
+import { OUTCOMES_TABLE, withoutBookkeeping } from "./outcomes";
 import classes from "./person.module.css";
 import { RowSummary } from "./RowSummary";
 import { byDay } from "./rows";
 import { useT } from "./texts";
 
 const PAGE_SIZE = 50;
+const RECENT_ENTRIES = 4;
 
 /** The first `pages` pages at the read point. Pages that were loaded before come from the cache. */
 function useTimeline(oneid: bigint, tables: string[], pages: number) {
   return useLoad(["timeline", oneid, tables, pages], async ({ at }) => {
     const entries: TimelineEntry[] = [];
+    const occurrences = tables.length === 0;
     let after = "";
     for (let page = 0; page === 0 || (page < pages && after); page += 1) {
-      const request = { person: `oneid:${oneid}`, tables, pageSize: PAGE_SIZE, after, at };
+      const request = {
+        person: `oneid:${oneid}`,
+        tables,
+        occurrences,
+        pageSize: PAGE_SIZE,
+        after,
+        at,
+      };
       const response = await queryClient.fetchQuery({
         queryKey: ["timeline page", request],
         queryFn: () => call(ProfileService.method.timeline, request),
@@ -31,11 +45,12 @@ function useTimeline(oneid: bigint, tables: string[], pages: number) {
       entries.push(...response.entries);
       after = response.next;
     }
-    return { entries, hasMore: after !== "" };
+    const shown = occurrences ? withoutBookkeeping(entries) : entries;
+    return { entries: shown, isRaw: !occurrences, hasMore: after !== "" };
   });
 }
 
-function Days({ entries }: { entries: TimelineEntry[] }) {
+function Days({ entries, isRaw }: { entries: TimelineEntry[]; isRaw?: boolean }) {
   const [t, f] = [useT(), useFormat()];
   const tables = useTables().data?.tables ?? [];
   return byDay(entries, tables, f).map((rows) => (
@@ -44,15 +59,40 @@ function Days({ entries }: { entries: TimelineEntry[] }) {
         {rows[0]?.day || t("timeline.noTime")}
       </Title>
       <ol className={classes.entries}>
-        {rows.map(({ position, clock, row, table, tableName }) => (
+        {rows.map(({ position, clock, row, table, tableName, occurrence }) => (
           <li key={position} data-table={tableName}>
             <span className={classes.time}>{clock}</span>
-            <RowSummary row={row} table={table} tableLabel={f.name(table ?? { name: tableName })} />
+            {occurrence ? (
+              <OccurrenceSummary occurrence={occurrence} />
+            ) : tableName === OUTCOMES_TABLE && !isRaw ? (
+              <OutcomeSummary row={row} />
+            ) : (
+              <RowSummary
+                row={row}
+                table={table}
+                tableLabel={f.name(table ?? { name: tableName })}
+              />
+            )}
           </li>
         ))}
       </ol>
     </div>
   ));
+}
+
+/** The start of the timeline, for the profile. */
+export function RecentActivity({ oneid }: { oneid: bigint }) {
+  const t = useT();
+  const timeline = useTimeline(oneid, [], 1);
+  if (timeline.data?.entries.length === 0) return null;
+  const all = withFragment(paths.person(oneid), { tab: "timeline" });
+  return (
+    <Section title={t("timeline.recent")} actions={<Link to={all}>{t("timeline.all")}</Link>}>
+      <Loaded query={timeline}>
+        {({ entries }) => <Days entries={entries.slice(0, RECENT_ENTRIES)} />}
+      </Loaded>
+    </Section>
+  );
 }
 
 export function TimelineTab({ oneid }: { oneid: bigint }) {
@@ -70,7 +110,7 @@ export function TimelineTab({ oneid }: { oneid: bigint }) {
     setFilter(tables.join(","));
   }
   return (
-    <Stack maw={1040}>
+    <Stack maw={840}>
       <MultiSelect
         aria-label={t("timeline.tables")}
         placeholder={filter ? undefined : t("timeline.allTables")}
@@ -80,8 +120,8 @@ export function TimelineTab({ oneid }: { oneid: bigint }) {
         onChange={choose}
       />
       <Loaded query={timeline} height={320}>
-        {({ entries, hasMore }) =>
-          entries.length === 0 ? (
+        {({ entries, isRaw, hasMore }) =>
+          entries.length === 0 && !hasMore ? (
             <Empty
               icon={History}
               title={
@@ -90,7 +130,7 @@ export function TimelineTab({ oneid }: { oneid: bigint }) {
             />
           ) : (
             <div>
-              <Days entries={entries} />
+              <Days entries={entries} isRaw={isRaw} />
               <div className={classes.timelineEnd}>
                 {hasMore ? (
                   <Button

@@ -1,8 +1,16 @@
 // A person's rows as the user reads them, and a timeline's rows by day.
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
-import type { PersonRow, TimelineEntry } from "@/api/gen/tagma/profile/v1/profile_service_pb";
+import type {
+  PersonOccurrence,
+  PersonRow,
+  RowValue,
+  TimelineEntry,
+} from "@/api/gen/tagma/profile/v1/profile_service_pb";
 import { isCodeColumn } from "@/features/tags/codes";
 import type { Formats } from "@/i18n/format";
+
+export const valueIn = (values: RowValue[], name: string | undefined) =>
+  values.find(({ column }) => column === name)?.value;
 
 export interface RowTime {
   /** Empty for a row without a time. */
@@ -47,15 +55,17 @@ export interface TimelineRow extends RowTime {
   tableName: string;
   table: Table | undefined;
   row: PersonRow;
+  occurrence?: PersonOccurrence;
 }
 
 /** Consecutive entries of the same day. */
 export function byDay(entries: TimelineEntry[], tables: Table[], f: Formats): TimelineRow[][] {
   const days: TimelineRow[][] = [];
-  for (const [position, { table: tableName, row }] of entries.entries()) {
+  for (const [position, { table: tableName, row, occurrence }] of entries.entries()) {
     if (!row) continue;
     const table = tables.find(({ name }) => name === tableName);
-    const shown = { position, tableName, table, row, ...rowTime(row, table, f) };
+    const time = occurrence?.date ? { day: occurrence.date, clock: "" } : rowTime(row, table, f);
+    const shown = { position, tableName, table, row, occurrence, ...time };
     const last = days.at(-1);
     if (last?.[0]?.day === shown.day) last.push(shown);
     else days.push([shown]);

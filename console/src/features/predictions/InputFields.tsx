@@ -11,7 +11,7 @@ import { type ModelFields, modelGaps } from "./fields";
 import { inputName } from "./names";
 import { useT } from "./texts";
 
-export const ACTIVITY_KINDS = ["events", "keyed"];
+export const ACTIVITY_KINDS = ["business_event", "events", "keyed"];
 const BUILT_IN_TABLE = /^(delivery_outcomes$|manual_)/;
 
 export interface FieldsProps {

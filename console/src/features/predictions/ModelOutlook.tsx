@@ -16,8 +16,12 @@ interface Props {
 }
 
 function HistoryNote({ method, form: { events, model } }: Props) {
-  const [t, { f }, { table }] = [useT(), useVocabulary(), events.rows];
-  const described = useDescriptions([table]).data?.get(table);
+  const t = useT();
+  const { f, events: known } = useVocabulary();
+  // A business event has at most the history of its table. Of several tables, only a run decides.
+  const sources = known.get(events.rows.table)?.sources ?? [events.rows];
+  const table = sources[0]?.table ?? "";
+  const described = useDescriptions([table], sources.length === 1).data?.get(table);
   const history = described && historyOf(described, events.rows.events, f.date);
   if (!history) return null;
   const horizon = method === "predict" ? horizonOf(method, model) : undefined;

@@ -35,7 +35,10 @@ export function useRowsWords(all: RowKeys[]) {
   return (keys: RowKeys): string => {
     const plain = { rows: { ...emptyRows(keys.table), events: keys.event ?? [] } };
     const { rows, formula } = parsed?.get(idOf(keys)) ?? { ...plain, formula: keys.where };
-    const words = rowsWords(v, rows);
+    // A template names its source, which says nothing if the event has no other.
+    const hasOneSource = v.events.get(keys.table)?.sources.length === 1;
+    const filters = rows.filters.filter(({ column }) => !hasOneSource || column !== "source");
+    const words = rowsWords(v, { ...rows, filters });
     return formula ? v.t("filtered", { rows: words, filters: formula }) : words;
   };
 }

@@ -6,6 +6,7 @@ import { useFragment } from "@/app/navigation";
 import { Loading } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
 import { PageTabs } from "@/ui/PageTabs";
+import { DeletionRequests } from "./DeletionRequests";
 import { EraseDialog } from "./EraseDialog";
 import { Erasures } from "./Erasures";
 import { ExportDialog, UnblockDialog } from "./PersonDialogs";
@@ -52,6 +53,7 @@ export default function Screen() {
         />
       }
     >
+      {tab === "erasures" && <DeletionRequests />}
       {tab === "erasures" && <Erasures />}
       <Suspense fallback={<Loading />}>
         {tab === "purposes" && <PurposeSettings />}

@@ -15,7 +15,7 @@ import { useMappedInstall } from "./install";
 import classes from "./Mapping.module.css";
 import { MappingFields } from "./MappingFields";
 import { DocumentList, LeftOut } from "./Outcome";
-import { StatusWarnings } from "./StatusWarnings";
+import { Purchase } from "./Purchase";
 import { useT } from "./texts";
 
 export function Mapping({ template }: { template: string }) {
@@ -32,7 +32,8 @@ export function Mapping({ template }: { template: string }) {
   }
   return (
     <Loaded query={query} height={320}>
-      {({ tables, documents }) => {
+      {(project) => {
+        const { tables, documents } = project;
         const inState = (state: string) => documents.filter((one) => one.state === state);
         // Each step of an installation reloads the outcome, in which its documents then exist.
         const added = install.isPending || install.isSuccess ? install.variables : inState("new");
@@ -61,6 +62,7 @@ export function Mapping({ template }: { template: string }) {
               ))}
             </Section>
             <Stack gap="md">
+              <Purchase project={project} />
               <Section
                 title={t(install.isSuccess ? "added.done" : "added")}
                 description={added.length > 0 && t("added.note")}
@@ -81,7 +83,6 @@ export function Mapping({ template }: { template: string }) {
                     </Group>
                   )}
                   <Warnings of={{ warnings: install.data ?? [] }} />
-                  {added.length > 0 && <StatusWarnings mapped={tables} />}
                   {added.length > 0 ? (
                     <DocumentList documents={added} />
                   ) : (

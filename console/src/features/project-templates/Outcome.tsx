@@ -8,8 +8,25 @@ import classes from "./Mapping.module.css";
 import { fieldName } from "./MappingFields";
 import { useT } from "./texts";
 
-const KINDS = ["tag", "segment", "view", "template", "campaign", "channel"] as const;
-const CAUSES = ["table", "column", "event", "name", "type", "permission"] as const;
+const KINDS = [
+  "business_event",
+  "tag",
+  "segment",
+  "view",
+  "template",
+  "campaign",
+  "channel",
+] as const;
+const CAUSES = [
+  "table",
+  "column",
+  "event",
+  "name",
+  "type",
+  "permission",
+  "source",
+  "property",
+] as const;
 
 export function DocumentList({ documents }: { documents: readonly MappedDocument[] }) {
   const [t, f] = [useT(), useFormat()];

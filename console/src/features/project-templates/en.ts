@@ -32,10 +32,9 @@ export const en = {
   "map.unsuitable": "Nothing suitable",
   "map.event": "Event: {{name}}",
   "map.everyRow": "Every row",
-  "status.found":
-    "The template counts every row of “{{table}}”, including those whose “{{column}}” is {{values}}. Sales and purchase counts will be too high until you exclude these rows in the added tags and analyses.",
-  "status.possible":
-    "The template counts every row of “{{table}}”, whatever its “{{column}}”. If rows can be refunded or cancelled, exclude them in the added tags and analyses.",
+  purchase: "What counts as a purchase",
+  "purchase.note": "The template’s tags, dashboard and campaign goals all use this definition.",
+  "purchase.open": "Review the definition",
   added: "Will be added",
   "added.done": "Added",
   "added.note":
@@ -53,6 +52,9 @@ export const en = {
   "cause.name": "One of your tags has the ID of “{{name}}”, but another type",
   "cause.type": "The chosen columns do not suit “{{name}}”",
   "cause.permission": "You may not define channels and campaigns",
+  "cause.source": "Your purchase event does not read “{{name}}”",
+  "cause.property": "Your purchase event has no “{{name}}”",
+  "kind.business_event": "Events",
   "kind.tag": "Tags",
   "kind.segment": "Audiences",
   "kind.view": "Analyses",

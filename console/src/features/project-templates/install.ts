@@ -87,7 +87,7 @@ export function useMappedInstall() {
       const edits = of(...kinds).map(({ json }) => ({ json }));
       if (edits.length > 0) await write(CatalogService.method.apply, { edits });
     }
-    await apply("tag", "segment", "template");
+    await apply("business_event", "tag", "segment", "template");
     const names = of("tag").map(({ name }) => name);
     const failures = names.length ? (await write(TagService.method.run, { names })).failures : [];
     for (const { json } of of("channel")) await write(ChannelService.method.saveChannel, { json });

@@ -29,10 +29,9 @@ export const zh: Translation<typeof en> = {
   "map.unsuitable": "没有合适的可选项",
   "map.event": "事件：{{name}}",
   "map.everyRow": "每一行都是",
-  "status.found":
-    "模板会统计“{{table}}”的每一行，包括“{{column}}”为“{{values}}”的记录，销售额和消费次数会因此偏高。安装后，请在添加的标签和分析中排除这些记录。",
-  "status.possible":
-    "模板会统计“{{table}}”的每一行，不区分“{{column}}”。如果会有退款或取消的记录，安装后请在添加的标签和分析中排除。",
+  purchase: "购买口径",
+  "purchase.note": "模板的标签、看板和活动目标都使用这一口径。",
+  "purchase.open": "核对口径",
   added: "将添加",
   "added.done": "已添加",
   "added.note": "其中的阈值和文案只是示例，安装后都可以修改。活动保持草稿状态。",
@@ -49,6 +48,9 @@ export const zh: Translation<typeof en> = {
   "cause.name": "“{{name}}”的标识已被另一种类型的标签占用",
   "cause.type": "所选字段不适用于“{{name}}”",
   "cause.permission": "你没有定义渠道和活动的权限",
+  "cause.source": "购买事件的数据来源中没有“{{name}}”",
+  "cause.property": "购买事件中没有“{{name}}”",
+  "kind.business_event": "业务事件",
   "kind.tag": "标签",
   "kind.segment": "人群",
   "kind.view": "分析与看板",

@@ -14,6 +14,7 @@ import { Fields } from "@/features/delivery-form/Fields";
 import { MessageKindContext } from "@/features/delivery-form/InsertButtons";
 import { Preview } from "@/features/delivery-form/Preview";
 import { useCommon } from "@/i18n";
+import { inOneLanguage } from "@/i18n/title";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { SidePanel } from "@/ui/SidePanel";
 import { fits } from "./library";
@@ -34,7 +35,10 @@ function KindPreview({ kind, content }: { kind: string; content: Content }) {
         <Select
           label={t("preview.channel")}
           allowDeselect={false}
-          data={channels.map(({ name, title }) => ({ value: name, label: title || name }))}
+          data={channels.map(({ name, title }) => ({
+            value: name,
+            label: inOneLanguage(title) || name,
+          }))}
           value={channel}
           onChange={setChosen}
         />

@@ -1,13 +1,14 @@
 // Reads and writes the library.
 import { useRpc, write } from "@/api";
 import { MessageService, type SavedMessage } from "@/api/gen/tagma/delivery/v1/message_service_pb";
+import { inOneLanguage } from "@/i18n/title";
 import { freeName, type MessageDocument } from "./library";
 
 export const useSavedMessages = () => useRpc(MessageService.method.listSavedMessages, {});
 
 export const documentOf = ({ json }: SavedMessage): MessageDocument => JSON.parse(json);
 
-export const titleOf = ({ title, name }: SavedMessage) => title || name;
+export const titleOf = ({ title, name }: SavedMessage) => inOneLanguage(title) || name;
 
 /** Returns a function that replaces `old`, or creates a message that is named after its title. */
 export function useSaveMessage() {

@@ -12,7 +12,7 @@ const ANALYST = [
   "define_segments",
 ] as const;
 /** A row scope leaves only these permissions in effect. */
-const WITH_SCOPE = [...ANALYST, "deliver", "tasks", "set_tags"] as const;
+const WITH_SCOPE = [...ANALYST, "deliver", "send_service", "tasks", "set_tags"] as const;
 const ENGINEER = [
   ...ANALYST,
   "define_tags",
@@ -27,7 +27,9 @@ const READER = ["browse", "count", "lookup", "list_members", "export"] as const;
 
 export const PERMISSIONS = [
   ...ENGINEER,
+  "upload",
   "deliver",
+  "send_service",
   "manage_channels",
   "tasks",
   "manage_policy",
@@ -94,12 +96,14 @@ export function isImplied(rights: Rights, permission: Permission): boolean {
 /** Denying a permission on the right also takes the one on the left from the role. */
 const DENIED_WITH: Partial<Record<Permission, Permission[]>> = {
   deliver: ["export"],
+  send_service: ["deliver", "export", "define"],
   manage_channels: ["export"],
   tasks: ["lookup"],
   manage_policy: ["define"],
   approve: ["define"],
   set_tags: ["lookup", "tasks", "define_tags", "define", "load"],
   collect: ["load"],
+  upload: ["load"],
   manage_connectors: ["load", "define"],
   privacy: ["lookup", "edit_identity", "load", "export"],
 };

@@ -1,5 +1,6 @@
 // The table that a file is loaded into: an existing one, or a new one with a name and a kind.
 import { Checkbox, Group, Select, Stack, TextInput } from "@mantine/core";
+import { useSession } from "@/api/session";
 import { useFormat } from "@/i18n/format";
 import { Section } from "@/ui/Section";
 import {
@@ -32,6 +33,7 @@ interface Props {
 
 export function Destination({ mapping, catalog, choices, onChange }: Props) {
   const [t, f] = [useT(), useFormat()];
+  const { can } = useSession();
   const tables = catalog.tables.map((table) => ({ value: table.name, label: f.name(table) }));
   const problem = nameProblem(mapping, catalog);
   const { existing, kind, columns } = mapping;
@@ -79,7 +81,7 @@ export function Destination({ mapping, catalog, choices, onChange }: Props) {
             onChange={(chosen) => onChange({ uses: withKey(mapping, chosen) })}
           />
         )}
-        {canReplace(mapping) && (
+        {canReplace(mapping) && can("load") && (
           <Checkbox
             label={t("target.replace")}
             description={t("target.replaceHelp")}

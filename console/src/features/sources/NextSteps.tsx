@@ -1,7 +1,7 @@
 // What to do after an upload: load the missing half of the data, and then use it.
 import { Button, FileButton, Group } from "@mantine/core";
+import { usePurchase } from "@/api/businessEvents";
 import { useTables, useTags } from "@/api/catalog";
-import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
@@ -10,36 +10,34 @@ import { mayCreateTags } from "../tags/access";
 import { isLoadable } from "./mapping";
 import { useT } from "./texts";
 
-const hasAmounts = ({ kind, time, columns, key }: Table) =>
-  (kind === "events" || kind === "keyed") &&
-  time !== "" &&
-  columns.some(({ name, type }) => /^(int|decimal|float)/.test(type) && !key.includes(name));
-
 export function NextSteps({ table, onFile }: { table: string; onFile(file: File): void }) {
   const [t, session] = [useT(), useSession()];
   const [tables, tags] = [useTables(), useTags()];
+  const { purchase } = usePurchase();
   const isCurrent = !tables.isPlaceholderData && !tags.isPlaceholderData;
   const loaded = tables.data?.tables.find(({ name }) => name === table);
   if (!tables.data || !tags.data || !loaded || !isCurrent) return null;
-  const orders = [loaded, ...tables.data.tables.filter(isLoadable)].find(hasAmounts);
+  const orders = tables.data.tables.some(
+    (one) => isLoadable(one) && one.time && one.kind !== "attributes",
+  );
   const hasCustomers = tables.data.tables.some(({ kind }) => kind === "attributes");
   const wanted = {
     orders: !orders && session.can("define"),
-    rfm: orders && mayCreateTags(session) && !tags.data.tags.some((tag) => tag.method === "rfm"),
+    rfm: purchase && mayCreateTags(session) && !tags.data.tags.some((tag) => tag.method === "rfm"),
     customers: !hasCustomers && session.can("define"),
     audience: session.can("count"),
   };
   const steps = (["orders", "rfm", "customers", "audience"] as const).filter((one) => wanted[one]);
   if (!steps[0]) return null;
   const links = {
-    rfm: withFragment(paths.tagBuilder(), { template: "rfm", table: orders?.name }),
+    rfm: withFragment(paths.tagBuilder(), { template: "rfm" }),
     audience: paths.audienceBuilder(),
   };
   return (
     <Section title={t("next")} description={t(`nextHelp.${steps[0]}`)}>
       <Group gap="xs">
         {steps.map((step, index) => {
-          const variant = index === 0 ? "filled" : "default";
+          const variant = index === 0 && purchase?.confirmed !== false ? "filled" : "default";
           return step === "orders" || step === "customers" ? (
             <FileButton key={step} onChange={(file) => file && onFile(file)}>
               {(props) => (

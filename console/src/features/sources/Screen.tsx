@@ -32,7 +32,7 @@ export default function Screen() {
     useFragmentValue("upload"),
     useFragmentValue("tab"),
   ];
-  if (upload && can("load")) return <UploadPage />;
+  if (upload && can("upload")) return <UploadPage />;
   if (table) return <TablePage name={table} />;
   const allowed = TABS.filter(({ needs }) => needs.every((one: Permission) => can(one)));
   const { value, Tab } = allowed.find(({ value }) => value === tab) ?? TABS[0];
@@ -40,7 +40,7 @@ export default function Screen() {
     <Page
       title={t("title")}
       actions={
-        can("load") && (
+        can("upload") && (
           <Button component={Link} to={paths.upload()} leftSection={<Upload size={16} />}>
             {t("upload")}
           </Button>

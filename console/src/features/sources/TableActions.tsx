@@ -3,6 +3,8 @@ import { ActionIcon, Menu, Stack, Text, TextInput } from "@mantine/core";
 import { Ellipsis, Hourglass, Pencil, Repeat, Tags, Trash2 } from "lucide-react";
 import { useState } from "react";
 import { call, refresh, write } from "@/api";
+import { isDraftOf, useBusinessEvents } from "@/api/businessEvents";
+import { BusinessEventService } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
 import { CatalogService, type Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { useSession } from "@/api/session";
 import { go } from "@/app/navigation";
@@ -59,9 +61,18 @@ function DeleteDialog({ table, onClose }: DialogProps) {
   const [t, common, f] = [useT(), useCommon(), useFormat()];
   const lineage = useLineage();
   const documents = lineage.data?.documents ?? [];
-  const own = documents.find(({ kind, name }) => kind === "table" && name === table.name);
-  const lost = dependents(documents, own?.readers ?? []);
+  const readersOf = (kind: string, name: string) =>
+    documents.find((one) => one.kind === kind && one.name === name)?.readers ?? [];
+  // What an upload has proposed, and nothing uses, must not keep the table from being deleted.
+  const draft = useBusinessEvents().data?.events.find(
+    (event) => isDraftOf(event, table.name) && readersOf("business_event", event.name).length === 0,
+  );
+  const readers = readersOf("table", table.name).filter(
+    ({ kind, name }) => kind !== "business_event" || name !== draft?.name,
+  );
+  const lost = dependents(documents, readers);
   async function remove() {
+    if (draft) await write(BusinessEventService.method.deleteBusinessEvent, { name: draft.name });
     const [method, { name }] = [CatalogService.method.deleteTable, table];
     let progress = await call(method, { name, deleteTags: lost.tags.map((tag) => tag.name) });
     // Each call waits a few seconds for the people to be repaired.
@@ -86,6 +97,9 @@ function DeleteDialog({ table, onClose }: DialogProps) {
         {() => (
           <Stack gap="sm">
             {lost.others.length === 0 && <Text>{t("delete.help")}</Text>}
+            {draft && lost.others.length === 0 && (
+              <Text>{t("delete.draft", { event: f.name(draft) })}</Text>
+            )}
             <Dependents {...lost} />
           </Stack>
         )}

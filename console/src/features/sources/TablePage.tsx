@@ -25,6 +25,7 @@ import { Section } from "@/ui/Section";
 import { DriftBadge, DriftWarnings } from "./DriftWarnings";
 import { isLoadable } from "./mapping";
 import { RejectedLink } from "./RejectedLink";
+import { SensitivityProposal } from "./SensitivityProposal";
 import { TableActions } from "./TableActions";
 import { TableColumns } from "./TableColumns";
 import { kindName, useT } from "./texts";
@@ -146,6 +147,9 @@ function TableDetails({ table }: { table: Table }) {
     <Stack>
       <ErrorNotice error={described.error} onRetry={described.refetch} />
       <Overview table={table} described={described.data} />
+      {can("define") && (
+        <SensitivityProposal table={table} proposed={reports.data?.proposedSensitive ?? []} />
+      )}
       <DriftWarnings of={shown} />
       <TableColumns table={table} quality={shown} />
       <Section title={t("table.recent")} flush>
@@ -177,7 +181,7 @@ export function TablePage({ name }: { name: string }) {
         isLoadable(table) && (
           <>
             <TableActions table={table} />
-            {can("load") && (
+            {can("upload") && (
               <Button component={Link} to={upload}>
                 {t("table.uploadHere")}
               </Button>

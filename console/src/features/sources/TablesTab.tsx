@@ -2,7 +2,7 @@
 import { Group, Text } from "@mantine/core";
 import { Database } from "lucide-react";
 import { useRpc } from "@/api";
-import { useTables } from "@/api/catalog";
+import { useRowCounts, useTables } from "@/api/catalog";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { QualityService } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
 import { go, Link } from "@/app/navigation";
@@ -18,6 +18,7 @@ import { identifierName, kindName, useT } from "./texts";
 export function TablesTab() {
   const [t, f] = [useT(), useFormat()];
   const query = useTables();
+  const counts = useRowCounts();
   const reports = useRpc(QualityService.method.listQuality, {}).data?.loads;
   const lastLoad = (table: Table) => reports?.find((report) => report.table === table.name);
   const columns: Column<Table>[] = [
@@ -44,10 +45,10 @@ export function TablesTab() {
     },
     {
       key: "rows",
-      header: t("rowsWritten"),
+      header: t("rows"),
       align: "right",
-      sortBy: (table) => table.rows,
-      cell: (table) => f.number(table.rows),
+      sortBy: (table) => counts[table.name],
+      cell: (table) => f.number(counts[table.name]),
     },
     {
       key: "loaded",

@@ -62,9 +62,10 @@ function useUploadForm({ id, file }: Upload) {
   const [settledReading] = useDebouncedValue(reading, PAUSE_MS);
   const options = useMemo(() => fileOptions(settledReading), [settledReading]);
   const preview = useRpc(UploadService.method.previewUpload, { id, options });
-  const tables = useRpc(CatalogService.method.listTables, { forWriting: true });
+  const { can } = useSession();
+  const tables = useRpc(CatalogService.method.listTables, { forWriting: can("load") });
   const types = useIdentifierTypes();
-  const mayCreate = useSession().can("define");
+  const mayCreate = can("define") && can("load");
 
   const plan = useMemo(() => {
     if (!preview.data || !tables.data || !types.data) return undefined;

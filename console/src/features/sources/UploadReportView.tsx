@@ -17,6 +17,7 @@ import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
 import { ReaderLinks } from "../audiences/RowActions";
+import { LoadReview } from "../business-events/LoadReview";
 import { ConvertDialog } from "./ConvertDialog";
 import { DriftWarnings } from "./DriftWarnings";
 import { LetterTable, useLetters } from "./LetterTable";
@@ -131,6 +132,7 @@ export function UploadReportView({ file, report, onNext }: Props) {
               label: t("report.deleted"),
               value: f.number(replacement.deleted),
             },
+            !!replacement?.kept && { label: t("report.kept"), value: f.number(replacement.kept) },
             { label: t("rejected"), value: f.number(rejected) },
             report.suppressed > 0n && {
               label: t("suppressed"),
@@ -145,6 +147,7 @@ export function UploadReportView({ file, report, onNext }: Props) {
       <ErrorNotice error={tagsError} />
       <ReportWarnings report={report} />
       <Warnings of={listed} />
+      {rows > 0n && <LoadReview report={report} />}
       {rows > 0n && <NextSteps table={table} onFile={onNext} />}
       {!alreadyLoaded && <DriftWarnings of={quality} />}
       {rejected > 0n && (

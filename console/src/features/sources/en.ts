@@ -225,6 +225,7 @@ export const en = {
   "report.known": "{{file}} was already loaded: nothing changed",
   "report.none": "Every row of {{file}} was rejected",
   "report.quarantined": "Quarantined identifiers",
+  "report.kept": "Newer than the file, and kept",
   "report.deleted": "Rows deleted",
   "report.why": "Why rows were rejected",
   "report.another": "Upload another file",
@@ -299,6 +300,12 @@ export const en = {
   "dependents.tags_other": "These {{count}} tags are deleted too:",
   "dependents.blocked": "These still use the table or its tags. Change or delete them first:",
   delete: "Delete the table",
+  "proposed.title": "These columns look sensitive",
+  "proposed.help":
+    "Marketers and staff can read them. Once a column is sensitive, deleting or replacing rows needs that clearance, also for a stream.",
+  "proposed.sensitive": "Mark as sensitive",
+  "proposed.internal": "Keep it visible",
+  "delete.draft": "The unconfirmed definition of “{{event}}” is deleted too.",
   "delete.title": "Delete {{table}}?",
   "delete.help":
     "All its rows are deleted, and so are the customers who appear only in this table. This cannot be undone.",

@@ -10,6 +10,10 @@ export interface FileColumn {
   distinct: number;
   /** Alone or with another column, it identifies the rows of the file. */
   isKey?: boolean;
+  /** The server proposes it as sensitive. */
+  looksSensitive?: boolean;
+  /** The file is a product catalogue, and this column identifies a product. */
+  isCatalogueKey?: boolean;
 }
 
 const RECORD =
@@ -22,8 +26,6 @@ const CUSTOMER_DATE =
   /注册|入会|开卡|办卡|建档|加入|关注|纪念|最近|最后|上次|首次|到期|有效期|更新|修改|regist|sign_?up|signed|join|since|anniversary|last|first|expir|updated|modified/;
 const CREATED = /创建|created/;
 const PURCHASE_DATE = /下单|支付|付款|成交|交易|消费|购买|订单|到店|order|paid|purchase|visit/;
-const SENSITIVE =
-  /身份证|证件号|护照|银行卡|地址|住址|电话|手机号|邮箱|微信号|收入|病史|诊断|过敏|id_?card|passport|(^|_)ssn$|iban|bank|address|street|phone$|phone_?n|mobile$|e_?mail$|income|salary|diagnos|allerg/;
 
 /** Customer lists have a few duplicates, so a customer repeats only below this share. */
 const UNIQUE_SHARE = 0.9;
@@ -31,10 +33,6 @@ const UNIQUE_SHARE = 0.9;
 export const isDate = ({ type }: { type: string }) => type === "date" || type === "timestamp";
 export const isBirthday = (column: { name: string; type: string }) =>
   isDate(column) && BIRTHDAY.test(column.name);
-
-/** Whether a column holds contact details, document numbers, income or health data. */
-export const looksSensitive = ({ name, type }: FileColumn) =>
-  type !== "bool" && !isDate({ type }) && SENSITIVE.test(name);
 
 /** Whether a column is part of a key that later exports share. Each may count its rows from 1. */
 export const isLastingKey = ({ isKey, name, samples }: FileColumn) =>

@@ -139,7 +139,10 @@ test.each([
 });
 
 test("an order number is text, an address is sensitive, and a phone gets the user's country", () => {
-  const target = targetOf(mappingOf("a.csv", sales, {}, empty), empty);
+  const proposed = sales.map((one) => ({ ...one, looksSensitive: one.name === "地址" }));
+  const opened = mappingOf("a.csv", proposed, { sensitive: { 地址: false } }, empty);
+  expect(targetOf(opened, empty).sensitivity).toEqual({ 地址: "internal" });
+  const target = targetOf(mappingOf("a.csv", proposed, {}, empty), empty);
   expect([target.types, target.sensitivity]).toEqual([{ 订单号: "text" }, { 地址: "sensitive" }]);
   const american = { ...empty, region: "US" };
   const normalize = (columns: FileColumn[]) =>
@@ -214,4 +217,34 @@ test("a column of digests is the hashed form of the type that its header names",
     guessIdentifier(column(name, "text", value), catalog);
   expect([guess("手机号", digest), guess("tel", digest)]).toEqual(["mobile_md5", "mobile_md5"]);
   expect([guess("tel", "13700000001"), guess("checksum", digest)]).toEqual(["mobile", undefined]);
+});
+
+test("a product catalogue becomes a reference table, unless the user disagrees", () => {
+  const code = { ...column("商品编码", "text", "S1", "S2"), isCatalogueKey: true };
+  const products = [code, column("商品名称", "text", "甲", "乙")];
+  expect(targetOf(mappingOf("目录.xlsx", products, {}, empty), empty)).toMatchObject({
+    kind: "reference",
+    key: ["商品编码"],
+  });
+  expect(mappingOf("目录.xlsx", products, { kind: "attributes" }, empty).kind).toBe("attributes");
+});
+
+test.each(["text", "int"])("a catalogue's numeric code is %s if that of the orders is", (type) => {
+  const code = { ...column("商品编码", "int", "11", "12"), isCatalogueKey: true };
+  const orders = create(TableSchema, {
+    name: "orders",
+    kind: "keyed",
+    columns: [{ name: code.name, type }],
+  });
+  const catalog = { ...empty, tables: [orders] };
+  const { types } = targetOf(
+    mappingOf(
+      "目录.xlsx",
+      [code, column("品类", "text", "甲"), column("品牌", "text", "乙")],
+      {},
+      catalog,
+    ),
+    catalog,
+  );
+  expect(types?.[code.name] ?? "int").toBe(type);
 });

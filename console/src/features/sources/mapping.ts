@@ -12,7 +12,6 @@ import {
   guessTime,
   isLastingKey,
   isPerCustomer,
-  looksSensitive,
   withoutExportDate,
 } from "./guesses";
 import { KINDS, type Kind } from "./texts";
@@ -82,11 +81,35 @@ function own<V>(record: Record<string, V> | undefined, key: string): V | undefin
   return record && Object.hasOwn(record, key) ? record[key] : undefined;
 }
 
-export function fileColumns({ columns, rows, proposedKey }: PreviewUploadResponse): FileColumn[] {
-  return columns.map(({ name, header, type, valueCount, distinctCount }, index) => {
+/** A product's code must have one type in the catalogue and the orders, whichever comes first. */
+function linksByNumber({ name, isCatalogueKey }: FileColumn, { tables }: Catalog): boolean {
+  const counterpart = tables
+    .filter(({ kind, key }) => isCatalogueKey || (kind === "reference" && key.includes(name)))
+    .flatMap(({ columns }) => columns)
+    .find((column) => column.name === name);
+  return counterpart ? counterpart.type !== "text" : Boolean(isCatalogueKey);
+}
+
+export function fileColumns({
+  columns,
+  rows,
+  proposedKey,
+  catalogueKey,
+}: PreviewUploadResponse): FileColumn[] {
+  return columns.map(({ name, header, type, valueCount, distinctCount, looksSensitive }, index) => {
     const samples = rows.map((row) => row.values[index] ?? "").filter(Boolean);
     const [values, distinct] = [Number(valueCount), Number(distinctCount)];
-    return { name, header, type, samples, values, distinct, isKey: proposedKey.includes(name) };
+    return {
+      name,
+      header,
+      type,
+      samples,
+      values,
+      distinct,
+      looksSensitive,
+      isKey: proposedKey.includes(name),
+      isCatalogueKey: name === catalogueKey,
+    };
   });
 }
 
@@ -196,6 +219,12 @@ function guessNew(columns: FileColumn[], chosen: Kind | undefined, catalog: Cata
   const types = columns.map((column) => guessIdentifier(column, catalog));
   const identifiers = columns.filter((_, index) => types[index]);
   const others = columns.filter((_, index) => !types[index]);
+  const key =
+    (chosen ?? "reference") === "reference" && columns.find((column) => column.isCatalogueKey);
+  if (key) {
+    const uses = columns.map((column): Use => (column === key ? "key" : "data"));
+    return { kind: "reference" as const, uses };
+  }
   const kind = chosen ?? (isPerCustomer(others, identifiers) ? "attributes" : "events");
   // A customer's time only decides between several rows: a later file must always win otherwise.
   const needsTime = kind !== "attributes" || (chosen && customersRepeat(identifiers));
@@ -250,9 +279,12 @@ export function mappingOf(
     const wanted = [own(choices.uses, column.name), guessed.uses[index]];
     const use = wanted.find((use) => use && possible.includes(use)) ?? (existing ? "skip" : "data");
     // Later order numbers may have letters, leading zeros or more digits.
-    const isNumber = use === "key" && /^int$|^decimal.*,0\)$/.test(column.type);
+    const isNumber =
+      use === "key" && /^int$|^decimal.*,0\)$/.test(column.type) && !linksByNumber(column, catalog);
     const chosenType = own(choices.types, column.name) ?? (isNumber ? "text" : undefined);
-    const sensitive = own(choices.sensitive, column.name) ?? looksSensitive(column);
+    const sensitive =
+      own(choices.sensitive, column.name) ??
+      (Boolean(column.looksSensitive) && guessed.kind !== "reference");
     return { ...column, use, chosenType, sensitive: !existing && use === "data" && sensitive };
   });
   const byKey = mapped.some(({ use }) => use === "key") ? "keyed" : "events";
@@ -386,7 +418,10 @@ export function targetOf(
     key: used("key").map((column) => column.name),
     types: Object.fromEntries(typed),
     sensitivity: Object.fromEntries(
-      columns.filter(({ sensitive }) => sensitive).map(({ name }) => [name, "sensitive"]),
+      // Without a level, the server would repeat its proposal.
+      used("data")
+        .filter(({ sensitive, looksSensitive }) => sensitive || looksSensitive)
+        .map(({ name, sensitive }) => [name, sensitive ? "sensitive" : "internal"]),
     ),
   };
 }

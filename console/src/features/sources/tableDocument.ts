@@ -12,6 +12,7 @@ export interface TableDocument {
   time?: string;
   display?: Record<string, string>;
   max_age?: string;
+  sensitivity?: Record<string, string>;
 }
 
 /** The request that applies `edit` to the newest definition, unless definitions change meanwhile. */

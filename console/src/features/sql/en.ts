@@ -13,6 +13,7 @@ export const en = {
   history: "History",
   panel: "Tables, saved queries and history",
   findColumn: "Find a table or column",
+  occurrences: "{{event}}, one row each",
   people: "People and tags",
   nothingMatches: "Nothing matches “{{query}}”",
   moreColumns: "{{count}} more: search to find them",

@@ -1,6 +1,7 @@
 // The tables and columns that a query can read, for the side panel and for completion.
 import { useMemo } from "react";
-import { useTables, useTags } from "@/api/catalog";
+import { isBusinessEvent, useRowSources } from "@/api/businessEvents";
+import { useTags } from "@/api/catalog";
 import { useFormat } from "@/i18n/format";
 import { useT } from "./texts";
 
@@ -11,12 +12,13 @@ export interface Relation {
 }
 
 const ONEID = { name: "oneid", label: "OneID", type: "int" };
+const OF_OCCURRENCES = /^(oneid|ts|source|occurrence|amount|refund|net_amount)$/;
 
 export function useRelations(): Relation[] {
   const [t, f, tables, tags] = [
     useT(),
     useFormat(),
-    useTables().data?.tables,
+    useRowSources().data?.tables,
     useTags().data?.tags,
   ];
   return useMemo(() => {
@@ -37,7 +39,18 @@ export function useRelations(): Relation[] {
         })),
       ],
     }));
-    return [{ name: "people", label: t("people"), columns: [ONEID, ...ofTags] }, ...declared];
+    const occurrences = declared
+      .filter((_, index) => isBusinessEvent(tables?.[index]))
+      .map(({ name, label, columns }) => ({
+        name: `${name}_occurrences`,
+        label: t("occurrences", { event: label }),
+        columns: columns.filter((column) => OF_OCCURRENCES.test(column.name)),
+      }));
+    return [
+      { name: "people", label: t("people"), columns: [ONEID, ...ofTags] },
+      ...occurrences,
+      ...declared,
+    ];
   }, [t, f, tables, tags]);
 }
 

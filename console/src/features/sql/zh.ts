@@ -16,6 +16,7 @@ export const zh: Translation<typeof en> = {
   history: "历史",
   panel: "数据表、已保存的查询和历史",
   findColumn: "搜索数据表或字段",
+  occurrences: "{{event}}（每次一行）",
   people: "客户与标签",
   nothingMatches: "没有与“{{query}}”匹配的结果",
   moreColumns: "另有 {{count}} 个，请搜索",

@@ -2,8 +2,9 @@
 import { TextInput } from "@mantine/core";
 import { useState } from "react";
 import { ColumnSelect, EventPicker, RowFilters, TimeWindowInput } from "@/conditions";
+import { useVocabulary } from "@/conditions/vocabulary";
 import { Field, type FormProps } from "./Field";
-import { withRows } from "./form";
+import { withSource } from "./form";
 import { useT } from "./texts";
 
 interface RowProps extends FormProps {
@@ -14,12 +15,14 @@ interface RowProps extends FormProps {
 
 export function EventRowFields({ form, onChange, label, kinds }: RowProps) {
   const t = useT();
+  const { tables } = useVocabulary();
   const { events } = form;
   // The field stays while the user clears it.
   const [hadFormula] = useState(events.formula !== "");
   const rows = {
     value: events.rows,
-    onChange: (next: typeof events.rows) => onChange(withRows(form, next)),
+    onChange: (next: typeof events.rows) =>
+      onChange(withSource(form, tables.get(next.table), next)),
   };
   const timed = Boolean(kinds) || ["firstLast", "rfm", "recommend"].includes(form.method);
   return (

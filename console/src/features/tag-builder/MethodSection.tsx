@@ -14,7 +14,8 @@ import {
   Target,
   TrendingUp,
 } from "lucide-react";
-import { lazy, Suspense, useRef } from "react";
+import { lazy, Suspense } from "react";
+import { asTable, usePurchase } from "@/api/businessEvents";
 import { useTables } from "@/api/catalog";
 import { useSession } from "@/api/session";
 import { ColumnSelect } from "@/conditions";
@@ -28,10 +29,9 @@ import { kindName } from "../tags/words";
 import classes from "./Builder.module.css";
 import { AggregateForm, FirstLastForm, PreferenceForm } from "./EventMethods";
 import { Field, type FormProps } from "./Field";
-import { METHODS, type Method, withMethod } from "./form";
+import { METHODS, type Method, withMethod, withSource } from "./form";
 import { Layers } from "./Layers";
 import type { Preview } from "./preview";
-import { proposePurchases, readsPurchases, withPurchases } from "./purchases";
 import { RfmForm } from "./RfmForm";
 import { useT } from "./texts";
 
@@ -135,19 +135,10 @@ function KindField({ form, onChange }: FormProps) {
 export function MethodSection({ form, onChange, preview }: FormProps & { preview?: Preview }) {
   const [t, session] = [useT(), useSession()];
   const Form = FORMS[form.method];
-  const tables = useTables().data?.tables ?? [];
-  // The proposal reads values from the server, so it applies only to a form that is still the same.
-  const latest = useRef(form);
-  latest.current = form;
-  async function choose(method: Method) {
+  const { purchase } = usePurchase();
+  function choose(method: Method) {
     const next = withMethod(form, method);
-    onChange(next);
-    if (!readsPurchases(method) || next.events.rows.table) return;
-    const purchases = await proposePurchases(tables);
-    // Without a request to the server, this runs before the form has been rendered again.
-    const now = latest.current === form ? next : latest.current;
-    if (purchases && readsPurchases(now.method) && !now.events.rows.table)
-      onChange(withPurchases(now, purchases));
+    onChange(purchase && !next.events.rows.table ? withSource(next, asTable(purchase)) : next);
   }
   return (
     <Section title={t("method")}>

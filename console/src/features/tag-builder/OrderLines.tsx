@@ -1,5 +1,6 @@
 // How the rows of a table make up purchases: the order number and the condition for refunds.
 import { Button, Checkbox, TextInput } from "@mantine/core";
+import { useVocabulary } from "@/conditions/vocabulary";
 import { EventColumn } from "./EventFields";
 import { Field } from "./Field";
 import type { OrderLines as Lines, TagForm } from "./form";
@@ -17,6 +18,8 @@ interface Props {
 
 export function OrderLines({ form, lines, hasOrders, amount, onChange }: Props) {
   const t = useT();
+  // A business event defines both itself.
+  if (useVocabulary().events.has(form.events.rows.table)) return null;
   return (
     <>
       {hasOrders && (

@@ -3,7 +3,8 @@ import { Alert, Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Lock, SearchX } from "lucide-react";
 import { type ReactNode, useMemo, useState } from "react";
-import { useTables, useTags } from "@/api/catalog";
+import { asTable, usePurchase } from "@/api/businessEvents";
+import { useTags } from "@/api/catalog";
 import type { Document } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { useSession } from "@/api/session";
 import { Link, useFragment, useFragmentValue } from "@/app/navigation";
@@ -18,9 +19,8 @@ import { parseDocument, useTagDocument } from "../tags/document";
 import { useT as useTagsT } from "../tags/texts";
 import { Builder } from "./Builder";
 import { readDraft } from "./draft";
-import type { TagForm } from "./form";
+import { type TagForm, withSource } from "./form";
 import { asCopy, fromDocument } from "./fromDocument";
-import { proposePurchases, withPurchases } from "./purchases";
 import { serverSyntax } from "./syntax";
 import { newForm, withFreeName } from "./templates";
 import { useT } from "./texts";
@@ -62,20 +62,19 @@ function Draft({ initial, saved }: { initial: TagForm; saved?: Document }) {
 }
 
 function NewTag({ template, sql }: { template?: string; sql?: string }) {
-  const [table, tables, tags] = [useFragmentValue("table"), useTables(), useTags()];
-  // Loaded once: the proposal must not change under the user, or when the tag is published.
+  const tags = useTags();
+  const { purchase, isPending } = usePurchase();
+  // Loaded once: the form must not change under the user, or when the tag is published.
   const initial = useQuery({
-    queryKey: ["new tag", template, sql, table],
-    enabled: !template || !(tables.isPending || tags.isPending),
+    queryKey: ["new tag", template, sql],
+    enabled: !template || !(isPending || tags.isPending),
     gcTime: 0,
     async queryFn(): Promise<TagForm> {
       const language = currentLanguage();
       const taken = tags.data?.tags.map(({ name }) => name) ?? [];
       const form = withFreeName(newForm(language, template), language, taken);
       if (sql !== undefined) return { ...form, method: "sql", sql };
-      const purchases =
-        form.method === "rfm" && (await proposePurchases(tables.data?.tables ?? [], table));
-      return purchases ? withPurchases(form, purchases) : form;
+      return purchase ? withSource(form, asTable(purchase)) : form;
     },
   });
   if (initial.data) return <Draft initial={initial.data} />;

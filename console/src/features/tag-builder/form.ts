@@ -1,4 +1,7 @@
 // The builder's form. It is plain JSON with inputs kept as typed, so a draft survives in the URL.
+
+import { hasAmounts, NET_AMOUNT } from "@/api/businessEvents";
+import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { emptyGroup } from "@/conditions/model/fromTree";
 import { nodeId } from "@/conditions/model/ids";
 import { emptyRows } from "@/conditions/model/rows";
@@ -204,6 +207,24 @@ export function withRows(form: TagForm, rows: RowSelection): TagForm {
     recommend: { ...form.recommend, column: "" },
     model: { ...form.model, amount: "" },
     rfm: { ...form.rfm, ...lines, amount: "" },
+  };
+}
+
+/** Chooses rows of `source`. A newly chosen business event brings its net amount. */
+export function withSource(
+  form: TagForm,
+  source: Table | undefined,
+  rows = emptyRows(source?.name),
+): TagForm {
+  const next = withRows(form, rows);
+  if (rows.table === form.events.rows.table || !hasAmounts(source)) return next;
+  const amount = NET_AMOUNT;
+  return {
+    ...next,
+    aggregate: { ...next.aggregate, column: amount },
+    preference: { ...next.preference, amount },
+    model: { ...next.model, amount },
+    rfm: { ...next.rfm, amount },
   };
 }
 

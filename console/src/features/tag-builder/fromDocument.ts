@@ -1,4 +1,6 @@
 // The form of a stored document.
+
+import { NET_AMOUNT } from "@/api/businessEvents";
 import { fromExpression } from "@/conditions/model/fromTree";
 import { nodeId } from "@/conditions/model/ids";
 import { emptyRows, rowConjuncts, rowsFromConjuncts } from "@/conditions/model/rows";
@@ -140,7 +142,7 @@ async function readMethod(document: TagDocument, syntax: Syntax): Promise<Partia
       method: "rfm",
       events: await readEvents(rfm, syntax),
       rfm: {
-        amount: rfm.amount,
+        amount: rfm.amount ?? NET_AMOUNT,
         order: rfm.order,
         refunds: rfm.refunds,
         countDays: rfm.count === "days",

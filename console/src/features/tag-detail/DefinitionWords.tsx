@@ -2,11 +2,13 @@
 import { Stack, Text } from "@mantine/core";
 import { Fragment, type ReactNode } from "react";
 import { useLoad } from "@/api";
+import { NET_AMOUNT } from "@/api/businessEvents";
 import { ExpressionWords } from "@/conditions";
 import { rowsWords, windowKindWords, windowWords } from "@/conditions/sentences";
 import { columnName, tableName, useVocabulary } from "@/conditions/vocabulary";
 import { localeOf, useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { CodeBlock } from "@/ui/CodeBlock";
 import { Facts } from "@/ui/Facts";
 import { useLookalikeFacts } from "../lookalike/ScoreTag";
@@ -151,7 +153,7 @@ function useMethodFacts({
       : threshold;
   }
   if (rfm) {
-    add(t("amount"), column(rfm.amount));
+    add(t("amount"), column(rfm.amount ?? NET_AMOUNT));
     for (const measure of RFM_MEASURES) add(words(`rfm.${measure}`), thresholdWords(measure));
     add(t("classes"), v.f.list(rfm.classes ?? DEFAULT_RFM_CLASSES));
     add(t("nonBuyers"), rfm.non_buyers);
@@ -164,7 +166,10 @@ function SettingFacts({ document }: { document: TagDocument }) {
   const { display = {}, tests = [], level = "derived", sensitivity = "internal" } = document;
   const items = [
     { label: common("name"), value: f.list(Object.values(display)) },
-    { label: common("description"), value: document.description },
+    {
+      label: common("description"),
+      value: document.description && inOneLanguage(document.description),
+    },
     { label: words("folder"), value: document.category },
     { label: words("owner"), value: document.owner },
     { label: words("level"), value: levelName(words, level) },

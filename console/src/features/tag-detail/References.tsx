@@ -2,15 +2,32 @@
 import type { DocumentRef } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { Link } from "@/app/navigation";
 import { definitionPath } from "@/app/paths";
-import { segmentName, tableName, tagName, useVocabulary } from "@/conditions/vocabulary";
+import {
+  metricName,
+  segmentName,
+  tableName,
+  tagName,
+  useVocabulary,
+} from "@/conditions/vocabulary";
 import classes from "./Detail.module.css";
 import { useT } from "./texts";
 
-const KINDS = ["tag", "segment", "template", "table", "list", "view"] as const;
+const KINDS = [
+  "tag",
+  "segment",
+  "template",
+  "table",
+  "list",
+  "view",
+  "business_event",
+  "metric",
+] as const;
 const NAMES = {
   tag: tagName,
   segment: segmentName,
   table: tableName,
+  business_event: tableName,
+  metric: metricName,
   template: undefined,
   list: undefined,
   view: undefined,

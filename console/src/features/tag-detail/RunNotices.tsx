@@ -80,6 +80,18 @@ export function StaleNotice({ tag, mayEdit }: { tag: Tag; mayEdit: boolean }) {
   );
 }
 
+/** The people of a live tag whose value does not fit its kind. */
+export function UnfitNotice({ tag }: { tag: Tag }) {
+  const t = useT();
+  const people = Number(tag.newest?.unfitValues ?? 0);
+  if (!people) return null;
+  return (
+    <Alert role="status" color="yellow">
+      {t("unfit", { people })}
+    </Alert>
+  );
+}
+
 interface Defined {
   tag: Tag;
   document?: TagDocument;

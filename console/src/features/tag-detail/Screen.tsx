@@ -28,7 +28,7 @@ import { Actions, RunButton } from "./Actions";
 import { DefinitionWords } from "./DefinitionWords";
 import classes from "./Detail.module.css";
 import { Distribution } from "./Distribution";
-import { FailureReason, LastRun, Running, StaleNotice } from "./RunNotices";
+import { FailureReason, LastRun, Running, StaleNotice, UnfitNotice } from "./RunNotices";
 import { useRuns } from "./runs";
 import { Sidebar } from "./Sidebar";
 import { useT } from "./texts";
@@ -101,6 +101,7 @@ function Detail({ tag: loaded, shown }: { tag: Tag; shown: ShowResponse }) {
               <StaleNotice tag={tag} mayEdit={mayManage && saved?.origin === "console"} />
             </>
           )}
+          <UnfitNotice tag={tag} />
           {tag.newest && isModelMethod(tag.method) && session.can("count") && (
             <Suspense fallback={<Loading height={320} />}>
               <ModelPage tag={tag} document={document} versions={versions} />

@@ -15,6 +15,7 @@ export const en = {
   noValues: "This tag has no values yet",
   "noValues.next": "Its next run is scheduled for {{time}}.",
   failing: "The last run failed",
+  unfit: "People whose value was too long for this tag in the last run, and is empty: {{people}}.",
   "failing.live": "Version {{version}} stays live.",
   "failing.none": "No version has been published.",
   "failing.test": "Failed test: {{test}}",
@@ -139,4 +140,6 @@ export const en = {
   "delete.about": "Its values, versions and schedule are deleted. This cannot be undone.",
   "delete.refused": "It cannot be deleted while these read it:",
   "delete.done": "{{name}} is deleted",
+  "ref.business_event": "Event",
+  "ref.metric": "Metric",
 };

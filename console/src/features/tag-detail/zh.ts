@@ -17,6 +17,7 @@ export const zh: Translation<typeof en> = {
   noValues: "这个标签还没有标签值",
   "noValues.next": "下次计算安排在 {{time}}。",
   failing: "最近一次计算失败",
+  unfit: "上次计算时，有 {{people}} 人的值过长或位数过多，已留空。",
   "failing.live": "版本 {{version}} 继续生效。",
   "failing.none": "目前还没有已发布的版本。",
   "failing.test": "未通过校验：{{test}}",
@@ -134,4 +135,6 @@ export const zh: Translation<typeof en> = {
   "delete.about": "标签值、历史版本和定时计算都会被删除，且无法恢复。",
   "delete.refused": "以下对象仍在引用它，暂时不能删除：",
   "delete.done": "已删除“{{name}}”",
+  "ref.business_event": "业务事件",
+  "ref.metric": "指标",
 };

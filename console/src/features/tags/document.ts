@@ -53,7 +53,8 @@ export const RFM_MEASURES = ["recency", "frequency", "monetary"] as const;
 export type RfmMeasureName = (typeof RFM_MEASURES)[number];
 
 export interface RfmKeys extends RowKeys, OrderLineKeys, Partial<Record<RfmMeasureName, string>> {
-  amount: string;
+  /** Absent: the net amount of a business event. */
+  amount?: string;
   count?: "rows" | "days";
   classes?: string[];
   non_buyers?: string;

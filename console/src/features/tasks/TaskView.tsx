@@ -30,7 +30,7 @@ const NOTE_LENGTH_MAX = 300;
 
 export function TaskBadge({ task: { outcome, dueUnixUs } }: { task: Task }) {
   const [t, f] = [useT(), useFormat()];
-  const known = OUTCOMES.find((each) => each === outcome);
+  const known = outcome === "goal" ? outcome : OUTCOMES.find((each) => each === outcome);
   if (outcome) return <Badge color="gray">{known ? t(`outcome.${known}`) : outcome}</Badge>;
   if (dueUnixUs === undefined) return <span />;
   const late = Number(dueUnixUs) / 1000 < Date.now();

@@ -30,6 +30,7 @@ export const en = {
   "note.optional": "Note (optional)",
   completedBy: "Completed by",
   completedAt: "Completed",
+  "outcome.goal": "Reached the goal",
   "outcome.reached": "Reached",
   "outcome.booked": "Booked",
   "outcome.no_answer": "No answer",

@@ -32,6 +32,7 @@ export const zh: Translation<typeof en> = {
   "note.optional": "备注（选填）",
   completedBy: "跟进人",
   completedAt: "完成时间",
+  "outcome.goal": "已达成目标",
   "outcome.reached": "已联系",
   "outcome.booked": "已预约",
   "outcome.no_answer": "未接通",

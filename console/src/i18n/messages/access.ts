@@ -1,5 +1,9 @@
 // Chinese texts for the message IDs of access.
 export default {
+  columns_look_sensitive:
+    "数据表“{table}”的这些字段可能含有敏感信息，但营销人员和店员都能查看：{columns:list}。请为它们设置敏感级别",
+  tag_over_open_columns:
+    "标签“{tag}”的级别为“{level:sensitivity}”，但权限更低的用户仍能查看它的来源字段：{columns:list}。请为这些字段设置相同的级别",
   no_authentication:
     "此服务器未开启登录认证，因此没有用户、令牌和审计日志。请运维人员使用 --auth 启动",
   grant_admin_role: "管理员角色",

@@ -43,8 +43,8 @@ export default {
   overlapping_steps: "同一条记录可能同时满足第 {steps:list} 步及其下一步，会被重复计入{table:omit}",
   date_is_midnight:
     "条件“{condition}”中的 {date} 指当天 0 点，不含当天其余时间；如需包含，请改为早于次日",
-  step_has_only_dates:
-    "数据表“{table}”只有日期，按当天 0 点计算，因此漏斗第 {step} 步不含与上一步同一天的记录；如需计入，请导入具体时间",
+  counts_lines: "count(*) 统计的是“{event}”的明细行数；如需统计次数，请改用 metric({event}.count)",
+  funnel_split_step: "用于分组的步骤须在 1 到 {steps} 之间，不能是 {step}",
   missing_rows: "日志条目 {entry} 已损坏，{shards} 个分片缺少其数据，结果可能不完整",
   invalid_name: "名称只能包含文字、数字和下划线，不能以数字开头，最长 {limit} 字节",
   invalid_value: "{key:key}“{value}”无效[，应为{type:type}类型]",

@@ -17,6 +17,12 @@ export default {
   events_split_type: "无法按“{name}”分组：只支持单个文本、整数、是/否或日期",
   events_split_unique: "“{name}”的值对应单个客户或单条记录，不能用来分组，请改选门店、品类等分类",
   events_too_many_values: "分组的取值超过 {limit:number} 种，请换一个分组，或添加筛选条件",
+  events_metric_name: "“{text}”不是指标名：请写成“名称”或“事件.名称”",
+  events_too_many_metrics: "一次分析最多包含 {limit} 个指标",
+  events_metrics_and_measure: "metrics 和 measure 只能设置其中一个",
+  events_metric_event: "指标“{metric}”统计的是“{event}”，但筛选条件针对的是“{table}”",
+  events_event_time: "业务事件已定义发生时间，请去掉 time",
+  events_too_many_distinct: "去重指标的取值过多，请添加筛选条件、取消分组或改用 SQL",
   events_overflow: "结果超过 38 位数字，无法精确计算",
   events_old_worker: "有计算节点的版本还不支持事件分析，请在升级完成后重试",
 };

@@ -32,6 +32,12 @@ export default {
     "此前按“{names}”删除的哈希值，如有客户持有其明文，该客户不会被删除，但其新数据会被拦截；请用明文删除该客户",
   hashed_form_misses_refusals:
     "此前登记的拒绝记录，如其客户标识目前不属于任何客户，则不覆盖“{names}”；请用明文重新登记",
+  hashed_form_misses_lists:
+    "静态名单“{lists}”匹配不到只有“{names}”的客户，请重新导入，尤其是排除名单",
+  identifier_added:
+    "数据表“{table}”的“{column}”将成为客户标识，查看它需要明文权限。已有数据在运行 tagma identity re-resolve 后才会按它合并，可先用 tagma plan 预览",
+  identifier_added_during_reresolution: "正在重新解析身份，请完成后再为数据表“{table}”添加客户标识",
+  lookup_too_large: "查询结果超过 {limit:number} MiB，请减少客户数或标签数",
   address_is_digest: "“{name}”是“{identifier}”的哈希值，不能作为发送地址，请改用明文字段",
   unmerge_too_large:
     "客户 {loser} 由 {count:number} 位客户合并而成，一次最多拆分 {limit:number} 位，请先拆分并入它的客户",

@@ -25,6 +25,10 @@ export default {
     "模型的 AUC 为 {auc}，高得不可信；去掉可能在事后更新的字段（主要是“{column}”）后只有 {without}。请将该字段加入 exclude；如果它的值从不更新，则加入 include",
   model_churn_of_visitors:
     "从未发生过该行为的人也在预测对象中，会抬高比例和 AUC。如需预测流失，请将预测对象限定为发生过该行为的客户",
+  model_ignores_recent_rows:
+    "最近 {days} 天没有记录被算作购买，预测值因此未包含近期的购买。请把已付款的订单也算作购买，而不只是已完成的",
+  model_total_is_off:
+    "回测中，预测总量是实际总量的 {percent}%。预测值可用于给客户排序，不宜用于编制预算",
   model_counts_all_rows:
     "数据表“{table}”的每条记录都算作购买。如果其中有退款或已取消的订单，请用筛选条件排除",
   model_reads_current_rows:

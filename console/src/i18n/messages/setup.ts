@@ -18,5 +18,8 @@ export default {
   mapping_unknown_key: "模板中没有用到数据表、字段或事件“{key}”",
   mapping_no_candidates: "“{key}”不能对应到“{choice}”：没有类型合适的可选项",
   mapping_unsuitable: "“{key}”不能对应到“{choice}”，可选：{candidates}",
+  template_purchase_unconfirmed:
+    "这是根据数据建议的口径。核对并确认之前，相关数字会标为“待确认”{event:omit}",
+  template_amount_defined: "金额已由业务事件“{event}”定义，对“{key}”的选择不生效，请修改该事件",
   mapping_same_event: "“{first}”和“{second}”对应到了同样的记录，请只保留其中一个",
 };

@@ -1,5 +1,7 @@
-// Chinese texts for the message IDs of table conversions.
+// Chinese texts for the message IDs of uploads and table conversions.
 export default {
+  upload_above_clearance:
+    "数据表“{table}”中有超出你的密级的列，上传可能会覆盖它们。请联系管理员提高密级或代为导入",
   conversion_after_deletions:
     "数据表“{table}”曾删除过数据或被整表替换，转换后这些数据会重新生效，因此不能转换。请把数据导入一张新表",
   conversion_with_connector:

@@ -70,6 +70,20 @@ function MessageForm<M extends Message>({
         checked={checked}
         isAlert={toStaff}
       />
+      <Checkbox
+        label={t("expires")}
+        checked={value.expires !== undefined}
+        onChange={({ target }) =>
+          onChange({ ...value, expires: target.checked ? "1d" : undefined })
+        }
+      />
+      {value.expires !== undefined && (
+        <SpanInput
+          label={t("expires.after")}
+          value={value.expires}
+          onChange={(expires) => onChange({ ...value, expires })}
+        />
+      )}
       {previewing && (
         <Modal opened onClose={() => setPreviewing(false)} title={t("preview")}>
           <Preview spec={{ ...value, audience, layer: journey.layer }} />

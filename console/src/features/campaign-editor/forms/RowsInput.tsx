@@ -20,7 +20,7 @@ import { Loaded } from "@/ui/Loaded";
 import { useT } from "../texts";
 
 /** The kinds of table whose rows are events. */
-const KINDS = ["events", "keyed"];
+const KINDS = ["business_event", "events", "keyed"];
 
 interface Props {
   label: string;
@@ -114,14 +114,22 @@ interface ColumnProps {
   /** Says what it means to have no column. */
   placeholder: string;
   table: string;
+  /** The types to offer. Default: those of keys. */
+  types?: RegExp;
   value: string | undefined;
   onChange(column: string | undefined): void;
 }
 
-export function ColumnInput({ table, value, onChange, ...texts }: ColumnProps) {
+export function ColumnInput({
+  table,
+  types = /^(text|int)/,
+  value,
+  onChange,
+  ...texts
+}: ColumnProps) {
   const { f, tables } = useVocabulary();
   const columns = tables.get(table)?.columns ?? [];
-  const keys = columns.filter(({ name, type }) => name === value || /^(text|int)/.test(type));
+  const keys = columns.filter(({ name, type }) => name === value || types.test(type));
   return (
     <Select
       {...texts}

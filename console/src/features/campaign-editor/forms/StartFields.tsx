@@ -1,7 +1,8 @@
 // When people enter a campaign.
 import { Chip, Group, Input, Select, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
-import { useSegments, useTables } from "@/api/catalog";
+import { isBusinessEvent, useRowSources } from "@/api/businessEvents";
+import { useSegments } from "@/api/catalog";
 import {
   DEFAULT_MAX_AGE,
   START_KINDS,
@@ -46,12 +47,15 @@ function ScheduleInput({ cron, onChange }: { cron: string; onChange(cron: string
 type Props<V> = Omit<FormProps<V>, "journey">;
 
 function EventFields({ value, onChange, checked }: Props<StartEvent>) {
-  const [t, tables] = [useT(), useTables().data?.tables];
+  const [t, tables] = [useT(), useRowSources().data?.tables];
   /** The key of a table of appointments or carts is what users want one entry for. */
   function keyOf(table: string) {
-    const key = tables?.find(({ name }) => name === table)?.key;
-    return key?.length === 1 ? key[0] : undefined;
+    const found = tables?.find(({ name }) => name === table);
+    if (found && isBusinessEvent(found))
+      return found.columns.find(({ name }) => name === "occurrence")?.name;
+    return found?.key.length === 1 ? found.key[0] : undefined;
   }
+  const hasStatuses = tables?.some((each) => each.name === value.table && isBusinessEvent(each));
   return (
     <>
       <RowsInput
@@ -64,6 +68,7 @@ function EventFields({ value, onChange, checked }: Props<StartEvent>) {
             table,
             where,
             key: table === value.table ? value.key : keyOf(table),
+            cancel: table === value.table ? value.cancel : undefined,
           })
         }
       />
@@ -76,6 +81,12 @@ function EventFields({ value, onChange, checked }: Props<StartEvent>) {
             table={value.table}
             value={value.key}
             onChange={(key) => onChange({ ...value, key })}
+          />
+          <RowsInput
+            label={t("start.cancel")}
+            anyRow={t(hasStatuses ? "start.cancelByStatus" : "start.cancelByDeletion")}
+            value={{ table: value.table, where: value.cancel }}
+            onChange={({ where }) => onChange({ ...value, cancel: where })}
           />
           <div>
             <SpanInput

@@ -1,7 +1,7 @@
 // The forms of the steps that wait for an event, a click, a time or a date.
 import { Checkbox, Group, SegmentedControl, Select, Text, TextInput } from "@mantine/core";
 import { columnName, useVocabulary } from "@/conditions/vocabulary";
-import type { WaitFor, WaitUntil } from "@/features/campaigns/spec";
+import { hasDate, type WaitFor, type WaitUntil } from "@/features/campaigns/spec";
 import { useStepNames } from "@/features/campaigns/stepNames";
 import { Problem } from "@/features/deliveries/Badges";
 import { SpanInput } from "@/features/delivery-form/SpanInput";
@@ -81,6 +81,22 @@ export function WaitForForm(props: WaitProps) {
         value={value.timeout}
         onChange={(timeout) => onChange({ ...value, timeout })}
       />
+      {!isClick && (
+        <Checkbox
+          label={t("waitFor.catchUp")}
+          checked={value.catch_up !== undefined}
+          onChange={(event) =>
+            onChange({ ...value, catch_up: event.currentTarget.checked ? "2d" : undefined })
+          }
+        />
+      )}
+      {value.catch_up !== undefined && (
+        <SpanInput
+          label={t("waitFor.catchUpLimit")}
+          value={value.catch_up}
+          onChange={(limit) => onChange({ ...value, catch_up: limit })}
+        />
+      )}
       <Text size="xs" c="dimmed">
         {t(isClick ? "waitFor.clickNote" : "waitFor.note")}
       </Text>
@@ -88,7 +104,7 @@ export function WaitForForm(props: WaitProps) {
   );
 }
 
-function DateFields({ value, onChange, checked }: FormProps<WaitUntil>) {
+function DateFields({ value, onChange, journey, checked }: FormProps<WaitUntil>) {
   const t = useT();
   const span = value.before ?? value.after;
   const side = span === undefined ? "on" : value.before === undefined ? "after" : "before";
@@ -100,14 +116,26 @@ function DateFields({ value, onChange, checked }: FormProps<WaitUntil>) {
     });
   return (
     <>
-      <TagInput
-        label={t("until.tag")}
-        withAsterisk
-        kinds={["date", "timestamp"]}
-        error={checked && !value.tag && t("required")}
-        value={value.tag}
-        onChange={(tag = "") => onChange({ ...value, tag })}
-      />
+      {value.event !== undefined ? (
+        <ColumnInput
+          label={t("until.column")}
+          description={t("until.columnNote")}
+          placeholder={t("required")}
+          table={journey.start.event?.table ?? ""}
+          types={/^(date|timestamp)/}
+          value={value.event || undefined}
+          onChange={(event = "") => onChange({ ...value, event })}
+        />
+      ) : (
+        <TagInput
+          label={t("until.tag")}
+          withAsterisk
+          kinds={["date", "timestamp"]}
+          error={checked && !value.tag && t("required")}
+          value={value.tag}
+          onChange={(tag = "") => onChange({ ...value, tag })}
+        />
+      )}
       <Group gap="xs" align="flex-end">
         <Select
           w={152}
@@ -135,17 +163,25 @@ function DateFields({ value, onChange, checked }: FormProps<WaitUntil>) {
 
 export function WaitUntilForm(props: FormProps<WaitUntil>) {
   const [t, zone, { value, onChange, checked }] = [useT(), useZoneLabel(), props];
-  const isDate = value.tag !== undefined;
+  const isDate = hasDate(value);
+  const isEvent = value.event !== undefined;
+  const ofEvent = isEvent || props.journey.start.event ? (["event"] as const) : [];
   return (
     <>
       <SegmentedControl
         aria-label={t("until")}
-        data={(["time", "date"] as const).map((each) => ({
+        data={(["time", "date", ...ofEvent] as const).map((each) => ({
           value: each,
           label: t(`until.${each}`),
         }))}
-        value={isDate ? "date" : "time"}
-        onChange={(kind) => onChange({ time: value.time, tag: kind === "date" ? "" : undefined })}
+        value={isEvent ? "event" : isDate ? "date" : "time"}
+        onChange={(kind) =>
+          onChange({
+            time: value.time,
+            tag: kind === "date" ? "" : undefined,
+            event: kind === "event" ? "" : undefined,
+          })
+        }
       />
       {isDate && <DateFields {...props} />}
       <TextInput

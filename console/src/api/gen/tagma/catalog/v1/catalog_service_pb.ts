@@ -23,7 +23,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/catalog/v1/catalog_service.proto.
  */
 export const file_tagma_catalog_v1_catalog_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9jYXRhbG9nL3YxL2NhdGFsb2dfc2VydmljZS5wcm90bxIQdGFnbWEuY2F0YWxvZy52MSKBAgoLUGxhblJlcXVlc3QSKwoFZmlsZXMYASADKAsyHC50YWdtYS5jYXRhbG9nLnYxLlNvdXJjZUZpbGUSHQoVa2VlcF9pZGVudGlmaWVyX3R5cGVzGAIgASgIEjMKCHNlZ21lbnRzGAMgAygLMiEudGFnbWEuY2F0YWxvZy52MS5TZWdtZW50RG9jdW1lbnQSDgoGc2FtcGxlGAQgASgNEg4KBnZhbHVlcxgFIAEoDRINCgVwcnVuZRgGIAEoCBItCgVlZGl0cxgHIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuRG9jdW1lbnRFZGl0EhMKC2RlbGV0ZV90YWdzGAggAygJIvwCCgxQbGFuUmVzcG9uc2USGQoRZGVmaW5pdGlvbnNfaW5kZXgYASABKAQSMAoHY2hhbmdlcxgCIAMoCzIfLnRhZ21hLmNhdGFsb2cudjEuUGxhbm5lZENoYW5nZRIxCghzZWdtZW50cxgDIAMoCzIfLnRhZ21hLmNhdGFsb2cudjEuU2VnbWVudEVmZmVjdBIRCglsb2dfaW5kZXgYBCABKAQSFQoNYXNfb2ZfdW5peF91cxgFIAEoAxISCgpwb3B1bGF0aW9uGAYgASgEEi4KBnBlb3BsZRgHIAEoCzIeLnRhZ21hLmNhdGFsb2cudjEuUGVvcGxlRWZmZWN0EhAKCHdhcm5pbmdzGAggAygJEjYKCmRlbGl2ZXJpZXMYCSADKAsyIi50YWdtYS5jYXRhbG9nLnYxLkFmZmVjdGVkRGVsaXZlcnkSNAoPd2FybmluZ19kZXRhaWxzGAogAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiTAoQQWZmZWN0ZWREZWxpdmVyeRIMCgRraW5kGAEgASgJEgwKBG5hbWUYAiABKAkSDQoFdGl0bGUYAyABKAkSDQoFcmVhZHMYBCADKAkiyQEKDFBlb3BsZUVmZmVjdBIOCgZtZXJnZWQYASABKAQSDQoFc3BsaXQYAiABKAQSDwoHY3JlYXRlZBgDIAEoBBIPCgdjaGFuZ2VkGAQgASgEEgwKBGtlcHQYBSABKAQSNQoNbWVyZ2VkX3NhbXBsZRgGIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuTWVyZ2VkUGVyc29uEjMKDHNwbGl0X3NhbXBsZRgHIAMoCzIdLnRhZ21hLmNhdGFsb2cudjEuU3BsaXRQZXJzb24iNQoMTWVyZ2VkUGVyc29uEg0KBW9uZWlkGAEgASgDEhYKDnN1cnZpdm9yX29uZWlkGAIgASgDIiwKC1NwbGl0UGVyc29uEg0KBW9uZWlkGAEgASgDEg4KBnBlb3BsZRgCIAEoBCKmAQoNUGxhbm5lZENoYW5nZRIQCghkb2N1bWVudBgBIAEoCRIMCgRuYW1lGAIgASgJEg4KBmNoYW5nZRgDIAEoCRIpCgRrZXlzGAQgAygLMhsudGFnbWEuY2F0YWxvZy52MS5LZXlDaGFuZ2USDwoHdXNlZF9ieRgFIAMoCRIpCgdyZWFkZXJzGAYgAygLMhgudGFnbWEuY2F0YWxvZy52MS5SZWFkZXIiKAoGUmVhZGVyEhAKCGRvY3VtZW50GAEgASgJEgwKBG5hbWUYAiABKAkiVgoJS2V5Q2hhbmdlEgsKA2tleRgBIAEoCRITCgZiZWZvcmUYAiABKAlIAIgBARISCgVhZnRlchgDIAEoCUgBiAEBQgkKB19iZWZvcmVCCAoGX2FmdGVyIu8CCg1TZWdtZW50RWZmZWN0EgwKBG5hbWUYASABKAkSEwoGYmVmb3JlGAIgASgESACIAQESDQoFYWZ0ZXIYAyABKAQSDwoHZW50ZXJlZBgEIAEoBBIMCgRsZWZ0GAUgASgEEhYKDmVudGVyZWRfc2FtcGxlGAYgAygDEhMKC2xlZnRfc2FtcGxlGAcgAygDEg8KB3Byb2JsZW0YCCABKAkSFAoMYXdhaXRlZF90YWdzGAkgAygJEhQKDHVua25vd25fdGFncxgKIAMoCRIyCg5lbnRlcmVkX3ZhbHVlcxgLIAMoCzIaLnRhZ21hLmluc2lnaHQudjEuVmFsdWVUZ2kSLwoLbGVmdF92YWx1ZXMYDCADKAsyGi50YWdtYS5pbnNpZ2h0LnYxLlZhbHVlVGdpEjMKDnByb2JsZW1fZGV0YWlsGA0gASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWNCCQoHX2JlZm9yZSK8AgoMQXBwbHlSZXF1ZXN0EisKBWZpbGVzGAEgAygLMhwudGFnbWEuY2F0YWxvZy52MS5Tb3VyY2VGaWxlEhIKCnJlcXVlc3RfaWQYAiABKAkSHQoVa2VlcF9pZGVudGlmaWVyX3R5cGVzGAMgASgIEjMKCHNlZ21lbnRzGAQgAygLMiEudGFnbWEuY2F0YWxvZy52MS5TZWdtZW50RG9jdW1lbnQSJgoZcGxhbm5lZF9kZWZpbml0aW9uc19pbmRleBgFIAEoBEgAiAEBEg0KBXBydW5lGAYgASgIEi0KBWVkaXRzGAcgAygLMh4udGFnbWEuY2F0YWxvZy52MS5Eb2N1bWVudEVkaXQSEwoLZGVsZXRlX3RhZ3MYCCADKAlCHAoaX3BsYW5uZWRfZGVmaW5pdGlvbnNfaW5kZXgipAIKD1NlZ21lbnREb2N1bWVudBIMCgRuYW1lGAEgASgJEg4KBGV4cHIYAiABKAlIABIsCgR0cmVlGAMgASgLMhwudGFnbWEuc2VnbWVudC52MS5FeHByZXNzaW9uSAASPwoHZGlzcGxheRgEIAMoCzIuLnRhZ21hLmNhdGFsb2cudjEuU2VnbWVudERvY3VtZW50LkRpc3BsYXlFbnRyeRINCgVvd25lchgFIAEoCRITCgtkZXNjcmlwdGlvbhgGIAEoCRIQCgh0aW1lem9uZRgHIAEoCRIQCghzdGFuZGluZxgIIAEoCBouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUIMCgpleHByZXNzaW9uIigKClNvdXJjZUZpbGUSDAoEbmFtZRgBIAEoCRIMCgR0ZXh0GAIgASgJIrMBCg1BcHBseVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIpCgdjaGFuZ2VzGAIgAygLMhgudGFnbWEuY2F0YWxvZy52MS5DaGFuZ2USEAoId2FybmluZ3MYAyADKAkSNAoPd2FybmluZ19kZXRhaWxzGAQgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSHAoUc3RhcnRlZF9yZXJlc29sdXRpb24YBSABKAgiOAoGQ2hhbmdlEhAKCGRvY3VtZW50GAEgASgJEgwKBG5hbWUYAiABKAkSDgoGY2hhbmdlGAMgASgJIigKEUxpc3RUYWJsZXNSZXF1ZXN0EhMKC2Zvcl93cml0aW5nGAEgASgIIm4KEkxpc3RUYWJsZXNSZXNwb25zZRInCgZ0YWJsZXMYASADKAsyFy50YWdtYS5jYXRhbG9nLnYxLlRhYmxlEi8KDmRlbGV0ZWRfdGFibGVzGAIgAygLMhcudGFnbWEuY2F0YWxvZy52MS5UYWJsZSJLChREZXNjcmliZVRhYmxlUmVxdWVzdBINCgV0YWJsZRgBIAEoCRIkCgJhdBgCIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0It8BChVEZXNjcmliZVRhYmxlUmVzcG9uc2USJgoFdGFibGUYASABKAsyFy50YWdtYS5jYXRhbG9nLnYxLlRhYmxlEi0KB3N1bW1hcnkYAiABKAsyHC50YWdtYS5jYXRhbG9nLnYxLlJvd1N1bW1hcnkSLAoGZXZlbnRzGAMgAygLMhwudGFnbWEuY2F0YWxvZy52MS5UYWJsZUV2ZW50EhcKD2hhc19tb3JlX2V2ZW50cxgEIAEoCBIRCglsb2dfaW5kZXgYBSABKAQSFQoNYXNfb2ZfdW5peF91cxgGIAEoAyK1AQoKVGFibGVFdmVudBIMCgRuYW1lGAEgASgJEjoKB2Rpc3BsYXkYAiADKAsyKS50YWdtYS5jYXRhbG9nLnYxLlRhYmxlRXZlbnQuRGlzcGxheUVudHJ5Ei0KB3N1bW1hcnkYAyABKAsyHC50YWdtYS5jYXRhbG9nLnYxLlJvd1N1bW1hcnkaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEinAEKClJvd1N1bW1hcnkSDAoEcm93cxgBIAEoBBIOCgZwZW9wbGUYAiABKAQSGgoNZmlyc3RfdW5peF91cxgDIAEoA0gAiAEBEhkKDGxhc3RfdW5peF91cxgEIAEoA0gBiAEBEhYKDmZpbGxlZF9jb2x1bW5zGAUgAygJQhAKDl9maXJzdF91bml4X3VzQg8KDV9sYXN0X3VuaXhfdXMiTQoRQWRkQ29sdW1uc1JlcXVlc3QSDQoFdGFibGUYASABKAkSKQoHY29sdW1ucxgCIAMoCzIYLnRhZ21hLmNhdGFsb2cudjEuQ29sdW1uIk8KEkFkZENvbHVtbnNSZXNwb25zZRImCgV0YWJsZRgBIAEoCzIXLnRhZ21hLmNhdGFsb2cudjEuVGFibGUSEQoJbG9nX2luZGV4GAIgASgEIl4KEkRlbGV0ZVRhYmxlUmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAkSEQoJbG9nX2luZGV4GAMgASgEEhMKC2RlbGV0ZV90YWdzGAQgAygJIvYBChNEZWxldGVUYWJsZVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIaChJmaW5pc2hlZF9sb2dfaW5kZXgYAiABKAQSEwoLd2FzX2RlbGV0ZWQYAyABKAgSDAoEcm93cxgEIAEoBBITCgtwZW9wbGVfbGVmdBgFIAEoBBIWCg5wZW9wbGVfcmVtb3ZlZBgGIAEoBBIUCgxwZW9wbGVfc3BsaXQYByABKAQSGwoTaWRlbnRpZmllcnNfcmVtb3ZlZBgIIAEoBBITCgtwZW9wbGVfa2VwdBgJIAEoBBIYChBpZGVudGlmaWVyX3R5cGVzGAogAygJIrAECgVUYWJsZRIMCgRuYW1lGAEgASgJEgwKBGtpbmQYAiABKAkSKQoHY29sdW1ucxgDIAMoCzIYLnRhZ21hLmNhdGFsb2cudjEuQ29sdW1uEgwKBHRpbWUYBCABKAkSDQoFZXZlbnQYBSABKAkSNwoLaWRlbnRpZmllcnMYBiADKAsyIi50YWdtYS5jYXRhbG9nLnYxLklkZW50aWZpZXJDb2x1bW4SEAoIdGltZXpvbmUYByABKAkSCwoDa2V5GAggAygJEg8KB3ZlcnNpb24YCSABKAkSDAoEcm93cxgKIAEoBBITCgthZGRfY29sdW1ucxgLIAEoCBISCgpnZW5lcmF0aW9uGAwgASgEEjUKB2Rpc3BsYXkYDSADKAsyJC50YWdtYS5jYXRhbG9nLnYxLlRhYmxlLkRpc3BsYXlFbnRyeRI1Cg1ldmVudF9kaXNwbGF5GA4gAygLMh4udGFnbWEuY2F0YWxvZy52MS5FdmVudERpc3BsYXkSEQoJa2V5X3Njb3BlGA8gASgJEhQKDGRlY2ltYWxfbWFyaxgQIAEoCRI3CgtyZXBsYWNlbWVudBgRIAEoCzIiLnRhZ21hLmNhdGFsb2cudjEuVGFibGVSZXBsYWNlbWVudBISCgpkYXRlX29yZGVyGBIgASgJEg8KB21heF9hZ2UYEyABKAkaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiNAoQVGFibGVSZXBsYWNlbWVudBIRCglsb2dfaW5kZXgYASABKAQSDQoFbG9hZHMYAiADKAQiiwEKDEV2ZW50RGlzcGxheRINCgVldmVudBgBIAEoCRI8CgdkaXNwbGF5GAIgAygLMisudGFnbWEuY2F0YWxvZy52MS5FdmVudERpc3BsYXkuRGlzcGxheUVudHJ5Gi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBItwBCgZDb2x1bW4SDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEhIKCmZpcnN0X3R5cGUYAyABKAkSDwoHcGF0dGVybhgEIAEoCRITCgtzZW5zaXRpdml0eRgFIAEoCRIUCgxkaXNwbGF5X25hbWUYBiABKAkSNgoHZGlzcGxheRgHIAMoCzIlLnRhZ21hLmNhdGFsb2cudjEuQ29sdW1uLkRpc3BsYXlFbnRyeRouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJGChBJZGVudGlmaWVyQ29sdW1uEgwKBHR5cGUYASABKAkSDgoGY29sdW1uGAIgASgJEhQKDGRpc3BsYXlfbmFtZRgDIAEoCSIcChpMaXN0SWRlbnRpZmllclR5cGVzUmVxdWVzdCJOChtMaXN0SWRlbnRpZmllclR5cGVzUmVzcG9uc2USLwoFdHlwZXMYASADKAsyIC50YWdtYS5jYXRhbG9nLnYxLklkZW50aWZpZXJUeXBlIuEBCg5JZGVudGlmaWVyVHlwZRIMCgRuYW1lGAEgASgJEhEKCW5vcm1hbGl6ZRgCIAEoCRIOCgZyZWdpb24YAyABKAkSEAoIcHJpb3JpdHkYBCABKA0SDwoHYmxvY2tlZBgFIAMoCRIZChFub3JtYWxpemVfdmVyc2lvbhgGIAEoDRIaCg1zaGFyaW5nX2xpbWl0GAcgASgNSACIAQESDwoHYWxsb3dlZBgIIAMoCRIPCgdoYXNoX29mGAkgASgJEhAKCHNwZWxsaW5nGAogASgJQhAKDl9zaGFyaW5nX2xpbWl0IjsKE0xpc3RTZWdtZW50c1JlcXVlc3QSFgoJbG9nX2luZGV4GAEgASgESACIAQFCDAoKX2xvZ19pbmRleCJ5ChRMaXN0U2VnbWVudHNSZXNwb25zZRIrCghzZWdtZW50cxgBIAMoCzIZLnRhZ21hLmNhdGFsb2cudjEuU2VnbWVudBIeChFkZWZpbml0aW9uc19pbmRleBgCIAEoBEgAiAEBQhQKEl9kZWZpbml0aW9uc19pbmRleCKTAgoHU2VnbWVudBIMCgRuYW1lGAEgASgJEgwKBGV4cHIYAiABKAkSNwoHZGlzcGxheRgDIAMoCzImLnRhZ21hLmNhdGFsb2cudjEuU2VnbWVudC5EaXNwbGF5RW50cnkSDQoFb3duZXIYBCABKAkSEwoLZGVzY3JpcHRpb24YBSABKAkSKgoEdHJlZRgGIAEoCzIcLnRhZ21hLnNlZ21lbnQudjEuRXhwcmVzc2lvbhIQCgh0aW1lem9uZRgHIAEoCRIQCghzdGFuZGluZxgIIAEoCBIPCgdjcmVhdG9yGAkgASgJGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjgKFERlbGV0ZVNlZ21lbnRSZXF1ZXN0EgwKBG5hbWUYASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoCSIqChVEZWxldGVTZWdtZW50UmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEMsYGCg5DYXRhbG9nU2VydmljZRJFCgRQbGFuEh0udGFnbWEuY2F0YWxvZy52MS5QbGFuUmVxdWVzdBoeLnRhZ21hLmNhdGFsb2cudjEuUGxhblJlc3BvbnNlEkgKBUFwcGx5Eh4udGFnbWEuY2F0YWxvZy52MS5BcHBseVJlcXVlc3QaHy50YWdtYS5jYXRhbG9nLnYxLkFwcGx5UmVzcG9uc2USVwoKTGlzdFRhYmxlcxIjLnRhZ21hLmNhdGFsb2cudjEuTGlzdFRhYmxlc1JlcXVlc3QaJC50YWdtYS5jYXRhbG9nLnYxLkxpc3RUYWJsZXNSZXNwb25zZRJgCg1EZXNjcmliZVRhYmxlEiYudGFnbWEuY2F0YWxvZy52MS5EZXNjcmliZVRhYmxlUmVxdWVzdBonLnRhZ21hLmNhdGFsb2cudjEuRGVzY3JpYmVUYWJsZVJlc3BvbnNlElcKCkFkZENvbHVtbnMSIy50YWdtYS5jYXRhbG9nLnYxLkFkZENvbHVtbnNSZXF1ZXN0GiQudGFnbWEuY2F0YWxvZy52MS5BZGRDb2x1bW5zUmVzcG9uc2USWgoLRGVsZXRlVGFibGUSJC50YWdtYS5jYXRhbG9nLnYxLkRlbGV0ZVRhYmxlUmVxdWVzdBolLnRhZ21hLmNhdGFsb2cudjEuRGVsZXRlVGFibGVSZXNwb25zZRJyChNMaXN0SWRlbnRpZmllclR5cGVzEiwudGFnbWEuY2F0YWxvZy52MS5MaXN0SWRlbnRpZmllclR5cGVzUmVxdWVzdBotLnRhZ21hLmNhdGFsb2cudjEuTGlzdElkZW50aWZpZXJUeXBlc1Jlc3BvbnNlEl0KDExpc3RTZWdtZW50cxIlLnRhZ21hLmNhdGFsb2cudjEuTGlzdFNlZ21lbnRzUmVxdWVzdBomLnRhZ21hLmNhdGFsb2cudjEuTGlzdFNlZ21lbnRzUmVzcG9uc2USYAoNRGVsZXRlU2VnbWVudBImLnRhZ21hLmNhdGFsb2cudjEuRGVsZXRlU2VnbWVudFJlcXVlc3QaJy50YWdtYS5jYXRhbG9nLnYxLkRlbGV0ZVNlZ21lbnRSZXNwb25zZUJEChRkZXYudGFnbWEuY2F0YWxvZy52MVABWip0YWdtYS5kZXYvcHJvdG8vdGFnbWEvY2F0YWxvZy92MTtjYXRhbG9ndjFiBnByb3RvMw", [file_tagma_catalog_v1_document_service, file_tagma_common_v1_error, file_tagma_insight_v1_insight_service, file_tagma_segment_v1_expression, file_tagma_segment_v1_segment_service]);
+  fileDesc("CiZ0YWdtYS9jYXRhbG9nL3YxL2NhdGFsb2dfc2VydmljZS5wcm90bxIQdGFnbWEuY2F0YWxvZy52MSKBAgoLUGxhblJlcXVlc3QSKwoFZmlsZXMYASADKAsyHC50YWdtYS5jYXRhbG9nLnYxLlNvdXJjZUZpbGUSHQoVa2VlcF9pZGVudGlmaWVyX3R5cGVzGAIgASgIEjMKCHNlZ21lbnRzGAMgAygLMiEudGFnbWEuY2F0YWxvZy52MS5TZWdtZW50RG9jdW1lbnQSDgoGc2FtcGxlGAQgASgNEg4KBnZhbHVlcxgFIAEoDRINCgVwcnVuZRgGIAEoCBItCgVlZGl0cxgHIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuRG9jdW1lbnRFZGl0EhMKC2RlbGV0ZV90YWdzGAggAygJIq0DCgxQbGFuUmVzcG9uc2USGQoRZGVmaW5pdGlvbnNfaW5kZXgYASABKAQSMAoHY2hhbmdlcxgCIAMoCzIfLnRhZ21hLmNhdGFsb2cudjEuUGxhbm5lZENoYW5nZRIxCghzZWdtZW50cxgDIAMoCzIfLnRhZ21hLmNhdGFsb2cudjEuU2VnbWVudEVmZmVjdBIRCglsb2dfaW5kZXgYBCABKAQSFQoNYXNfb2ZfdW5peF91cxgFIAEoAxISCgpwb3B1bGF0aW9uGAYgASgEEi4KBnBlb3BsZRgHIAEoCzIeLnRhZ21hLmNhdGFsb2cudjEuUGVvcGxlRWZmZWN0EhAKCHdhcm5pbmdzGAggAygJEjYKCmRlbGl2ZXJpZXMYCSADKAsyIi50YWdtYS5jYXRhbG9nLnYxLkFmZmVjdGVkRGVsaXZlcnkSNAoPd2FybmluZ19kZXRhaWxzGAogAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSLwoHbWV0cmljcxgLIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuTWV0cmljRWZmZWN0ItgBCgxNZXRyaWNFZmZlY3QSDAoEbmFtZRgBIAEoCRI8CgdkaXNwbGF5GAIgAygLMisudGFnbWEuY2F0YWxvZy52MS5NZXRyaWNFZmZlY3QuRGlzcGxheUVudHJ5Eg4KBmZvcm1hdBgDIAEoCRITCgZiZWZvcmUYBCABKAlIAIgBARISCgVhZnRlchgFIAEoCUgBiAEBGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBQgkKB19iZWZvcmVCCAoGX2FmdGVyIkwKEEFmZmVjdGVkRGVsaXZlcnkSDAoEa2luZBgBIAEoCRIMCgRuYW1lGAIgASgJEg0KBXRpdGxlGAMgASgJEg0KBXJlYWRzGAQgAygJIskBCgxQZW9wbGVFZmZlY3QSDgoGbWVyZ2VkGAEgASgEEg0KBXNwbGl0GAIgASgEEg8KB2NyZWF0ZWQYAyABKAQSDwoHY2hhbmdlZBgEIAEoBBIMCgRrZXB0GAUgASgEEjUKDW1lcmdlZF9zYW1wbGUYBiADKAsyHi50YWdtYS5jYXRhbG9nLnYxLk1lcmdlZFBlcnNvbhIzCgxzcGxpdF9zYW1wbGUYByADKAsyHS50YWdtYS5jYXRhbG9nLnYxLlNwbGl0UGVyc29uIjUKDE1lcmdlZFBlcnNvbhINCgVvbmVpZBgBIAEoAxIWCg5zdXJ2aXZvcl9vbmVpZBgCIAEoAyIsCgtTcGxpdFBlcnNvbhINCgVvbmVpZBgBIAEoAxIOCgZwZW9wbGUYAiABKAQipgEKDVBsYW5uZWRDaGFuZ2USEAoIZG9jdW1lbnQYASABKAkSDAoEbmFtZRgCIAEoCRIOCgZjaGFuZ2UYAyABKAkSKQoEa2V5cxgEIAMoCzIbLnRhZ21hLmNhdGFsb2cudjEuS2V5Q2hhbmdlEg8KB3VzZWRfYnkYBSADKAkSKQoHcmVhZGVycxgGIAMoCzIYLnRhZ21hLmNhdGFsb2cudjEuUmVhZGVyIigKBlJlYWRlchIQCghkb2N1bWVudBgBIAEoCRIMCgRuYW1lGAIgASgJIlYKCUtleUNoYW5nZRILCgNrZXkYASABKAkSEwoGYmVmb3JlGAIgASgJSACIAQESEgoFYWZ0ZXIYAyABKAlIAYgBAUIJCgdfYmVmb3JlQggKBl9hZnRlciLvAgoNU2VnbWVudEVmZmVjdBIMCgRuYW1lGAEgASgJEhMKBmJlZm9yZRgCIAEoBEgAiAEBEg0KBWFmdGVyGAMgASgEEg8KB2VudGVyZWQYBCABKAQSDAoEbGVmdBgFIAEoBBIWCg5lbnRlcmVkX3NhbXBsZRgGIAMoAxITCgtsZWZ0X3NhbXBsZRgHIAMoAxIPCgdwcm9ibGVtGAggASgJEhQKDGF3YWl0ZWRfdGFncxgJIAMoCRIUCgx1bmtub3duX3RhZ3MYCiADKAkSMgoOZW50ZXJlZF92YWx1ZXMYCyADKAsyGi50YWdtYS5pbnNpZ2h0LnYxLlZhbHVlVGdpEi8KC2xlZnRfdmFsdWVzGAwgAygLMhoudGFnbWEuaW5zaWdodC52MS5WYWx1ZVRnaRIzCg5wcm9ibGVtX2RldGFpbBgNIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljQgkKB19iZWZvcmUivAIKDEFwcGx5UmVxdWVzdBIrCgVmaWxlcxgBIAMoCzIcLnRhZ21hLmNhdGFsb2cudjEuU291cmNlRmlsZRISCgpyZXF1ZXN0X2lkGAIgASgJEh0KFWtlZXBfaWRlbnRpZmllcl90eXBlcxgDIAEoCBIzCghzZWdtZW50cxgEIAMoCzIhLnRhZ21hLmNhdGFsb2cudjEuU2VnbWVudERvY3VtZW50EiYKGXBsYW5uZWRfZGVmaW5pdGlvbnNfaW5kZXgYBSABKARIAIgBARINCgVwcnVuZRgGIAEoCBItCgVlZGl0cxgHIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuRG9jdW1lbnRFZGl0EhMKC2RlbGV0ZV90YWdzGAggAygJQhwKGl9wbGFubmVkX2RlZmluaXRpb25zX2luZGV4IqQCCg9TZWdtZW50RG9jdW1lbnQSDAoEbmFtZRgBIAEoCRIOCgRleHByGAIgASgJSAASLAoEdHJlZRgDIAEoCzIcLnRhZ21hLnNlZ21lbnQudjEuRXhwcmVzc2lvbkgAEj8KB2Rpc3BsYXkYBCADKAsyLi50YWdtYS5jYXRhbG9nLnYxLlNlZ21lbnREb2N1bWVudC5EaXNwbGF5RW50cnkSDQoFb3duZXIYBSABKAkSEwoLZGVzY3JpcHRpb24YBiABKAkSEAoIdGltZXpvbmUYByABKAkSEAoIc3RhbmRpbmcYCCABKAgaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCDAoKZXhwcmVzc2lvbiIoCgpTb3VyY2VGaWxlEgwKBG5hbWUYASABKAkSDAoEdGV4dBgCIAEoCSKzAQoNQXBwbHlSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSKQoHY2hhbmdlcxgCIAMoCzIYLnRhZ21hLmNhdGFsb2cudjEuQ2hhbmdlEhAKCHdhcm5pbmdzGAMgAygJEjQKD3dhcm5pbmdfZGV0YWlscxgEIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEhwKFHN0YXJ0ZWRfcmVyZXNvbHV0aW9uGAUgASgIIjgKBkNoYW5nZRIQCghkb2N1bWVudBgBIAEoCRIMCgRuYW1lGAIgASgJEg4KBmNoYW5nZRgDIAEoCSIoChFMaXN0VGFibGVzUmVxdWVzdBITCgtmb3Jfd3JpdGluZxgBIAEoCCJuChJMaXN0VGFibGVzUmVzcG9uc2USJwoGdGFibGVzGAEgAygLMhcudGFnbWEuY2F0YWxvZy52MS5UYWJsZRIvCg5kZWxldGVkX3RhYmxlcxgCIAMoCzIXLnRhZ21hLmNhdGFsb2cudjEuVGFibGUiOAoQQ291bnRSb3dzUmVxdWVzdBIkCgJhdBgBIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0IpABChFDb3VudFJvd3NSZXNwb25zZRI7CgRyb3dzGAEgAygLMi0udGFnbWEuY2F0YWxvZy52MS5Db3VudFJvd3NSZXNwb25zZS5Sb3dzRW50cnkSEQoJbG9nX2luZGV4GAIgASgEGisKCVJvd3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAQ6AjgBIksKFERlc2NyaWJlVGFibGVSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEiQKAmF0GAIgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQi3wEKFURlc2NyaWJlVGFibGVSZXNwb25zZRImCgV0YWJsZRgBIAEoCzIXLnRhZ21hLmNhdGFsb2cudjEuVGFibGUSLQoHc3VtbWFyeRgCIAEoCzIcLnRhZ21hLmNhdGFsb2cudjEuUm93U3VtbWFyeRIsCgZldmVudHMYAyADKAsyHC50YWdtYS5jYXRhbG9nLnYxLlRhYmxlRXZlbnQSFwoPaGFzX21vcmVfZXZlbnRzGAQgASgIEhEKCWxvZ19pbmRleBgFIAEoBBIVCg1hc19vZl91bml4X3VzGAYgASgDIrUBCgpUYWJsZUV2ZW50EgwKBG5hbWUYASABKAkSOgoHZGlzcGxheRgCIAMoCzIpLnRhZ21hLmNhdGFsb2cudjEuVGFibGVFdmVudC5EaXNwbGF5RW50cnkSLQoHc3VtbWFyeRgDIAEoCzIcLnRhZ21hLmNhdGFsb2cudjEuUm93U3VtbWFyeRouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKcAQoKUm93U3VtbWFyeRIMCgRyb3dzGAEgASgEEg4KBnBlb3BsZRgCIAEoBBIaCg1maXJzdF91bml4X3VzGAMgASgDSACIAQESGQoMbGFzdF91bml4X3VzGAQgASgDSAGIAQESFgoOZmlsbGVkX2NvbHVtbnMYBSADKAlCEAoOX2ZpcnN0X3VuaXhfdXNCDwoNX2xhc3RfdW5peF91cyJNChFBZGRDb2x1bW5zUmVxdWVzdBINCgV0YWJsZRgBIAEoCRIpCgdjb2x1bW5zGAIgAygLMhgudGFnbWEuY2F0YWxvZy52MS5Db2x1bW4iTwoSQWRkQ29sdW1uc1Jlc3BvbnNlEiYKBXRhYmxlGAEgASgLMhcudGFnbWEuY2F0YWxvZy52MS5UYWJsZRIRCglsb2dfaW5kZXgYAiABKAQiQgoSV2lkZW5Db2x1bW5SZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEg4KBmNvbHVtbhgCIAEoCRINCgVzY2FsZRgDIAEoDSJPChNXaWRlbkNvbHVtblJlc3BvbnNlEiYKBXRhYmxlGAEgASgLMhcudGFnbWEuY2F0YWxvZy52MS5UYWJsZRIQCgh3YXJuaW5ncxgCIAMoCSJeChJEZWxldGVUYWJsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRISCgpyZXF1ZXN0X2lkGAIgASgJEhEKCWxvZ19pbmRleBgDIAEoBBITCgtkZWxldGVfdGFncxgEIAMoCSL2AQoTRGVsZXRlVGFibGVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSGgoSZmluaXNoZWRfbG9nX2luZGV4GAIgASgEEhMKC3dhc19kZWxldGVkGAMgASgIEgwKBHJvd3MYBCABKAQSEwoLcGVvcGxlX2xlZnQYBSABKAQSFgoOcGVvcGxlX3JlbW92ZWQYBiABKAQSFAoMcGVvcGxlX3NwbGl0GAcgASgEEhsKE2lkZW50aWZpZXJzX3JlbW92ZWQYCCABKAQSEwoLcGVvcGxlX2tlcHQYCSABKAQSGAoQaWRlbnRpZmllcl90eXBlcxgKIAMoCSK/BAoFVGFibGUSDAoEbmFtZRgBIAEoCRIMCgRraW5kGAIgASgJEikKB2NvbHVtbnMYAyADKAsyGC50YWdtYS5jYXRhbG9nLnYxLkNvbHVtbhIMCgR0aW1lGAQgASgJEg0KBWV2ZW50GAUgASgJEjcKC2lkZW50aWZpZXJzGAYgAygLMiIudGFnbWEuY2F0YWxvZy52MS5JZGVudGlmaWVyQ29sdW1uEhAKCHRpbWV6b25lGAcgASgJEgsKA2tleRgIIAMoCRIPCgd2ZXJzaW9uGAkgASgJEgwKBHJvd3MYCiABKAQSEwoLYWRkX2NvbHVtbnMYCyABKAgSEgoKZ2VuZXJhdGlvbhgMIAEoBBI1CgdkaXNwbGF5GA0gAygLMiQudGFnbWEuY2F0YWxvZy52MS5UYWJsZS5EaXNwbGF5RW50cnkSNQoNZXZlbnRfZGlzcGxheRgOIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuRXZlbnREaXNwbGF5EhEKCWtleV9zY29wZRgPIAEoCRIUCgxkZWNpbWFsX21hcmsYECABKAkSNwoLcmVwbGFjZW1lbnQYESABKAsyIi50YWdtYS5jYXRhbG9nLnYxLlRhYmxlUmVwbGFjZW1lbnQSEgoKZGF0ZV9vcmRlchgSIAEoCRIPCgdtYXhfYWdlGBMgASgJEg0KBXdpZGVuGBQgAygJGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjQKEFRhYmxlUmVwbGFjZW1lbnQSEQoJbG9nX2luZGV4GAEgASgEEg0KBWxvYWRzGAIgAygEIosBCgxFdmVudERpc3BsYXkSDQoFZXZlbnQYASABKAkSPAoHZGlzcGxheRgCIAMoCzIrLnRhZ21hLmNhdGFsb2cudjEuRXZlbnREaXNwbGF5LkRpc3BsYXlFbnRyeRouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLcAQoGQ29sdW1uEgwKBG5hbWUYASABKAkSDAoEdHlwZRgCIAEoCRISCgpmaXJzdF90eXBlGAMgASgJEg8KB3BhdHRlcm4YBCABKAkSEwoLc2Vuc2l0aXZpdHkYBSABKAkSFAoMZGlzcGxheV9uYW1lGAYgASgJEjYKB2Rpc3BsYXkYByADKAsyJS50YWdtYS5jYXRhbG9nLnYxLkNvbHVtbi5EaXNwbGF5RW50cnkaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiVQoQSWRlbnRpZmllckNvbHVtbhIMCgR0eXBlGAEgASgJEg4KBmNvbHVtbhgCIAEoCRIUCgxkaXNwbGF5X25hbWUYAyABKAkSDQoFYWRkZWQYBCABKAgiHAoaTGlzdElkZW50aWZpZXJUeXBlc1JlcXVlc3QiTgobTGlzdElkZW50aWZpZXJUeXBlc1Jlc3BvbnNlEi8KBXR5cGVzGAEgAygLMiAudGFnbWEuY2F0YWxvZy52MS5JZGVudGlmaWVyVHlwZSLhAQoOSWRlbnRpZmllclR5cGUSDAoEbmFtZRgBIAEoCRIRCglub3JtYWxpemUYAiABKAkSDgoGcmVnaW9uGAMgASgJEhAKCHByaW9yaXR5GAQgASgNEg8KB2Jsb2NrZWQYBSADKAkSGQoRbm9ybWFsaXplX3ZlcnNpb24YBiABKA0SGgoNc2hhcmluZ19saW1pdBgHIAEoDUgAiAEBEg8KB2FsbG93ZWQYCCADKAkSDwoHaGFzaF9vZhgJIAEoCRIQCghzcGVsbGluZxgKIAEoCUIQCg5fc2hhcmluZ19saW1pdCI7ChNMaXN0U2VnbWVudHNSZXF1ZXN0EhYKCWxvZ19pbmRleBgBIAEoBEgAiAEBQgwKCl9sb2dfaW5kZXgieQoUTGlzdFNlZ21lbnRzUmVzcG9uc2USKwoIc2VnbWVudHMYASADKAsyGS50YWdtYS5jYXRhbG9nLnYxLlNlZ21lbnQSHgoRZGVmaW5pdGlvbnNfaW5kZXgYAiABKARIAIgBAUIUChJfZGVmaW5pdGlvbnNfaW5kZXgikwIKB1NlZ21lbnQSDAoEbmFtZRgBIAEoCRIMCgRleHByGAIgASgJEjcKB2Rpc3BsYXkYAyADKAsyJi50YWdtYS5jYXRhbG9nLnYxLlNlZ21lbnQuRGlzcGxheUVudHJ5Eg0KBW93bmVyGAQgASgJEhMKC2Rlc2NyaXB0aW9uGAUgASgJEioKBHRyZWUYBiABKAsyHC50YWdtYS5zZWdtZW50LnYxLkV4cHJlc3Npb24SEAoIdGltZXpvbmUYByABKAkSEAoIc3RhbmRpbmcYCCABKAgSDwoHY3JlYXRvchgJIAEoCRouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASI4ChREZWxldGVTZWdtZW50UmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAkiKgoVRGVsZXRlU2VnbWVudFJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBDL4BwoOQ2F0YWxvZ1NlcnZpY2USRQoEUGxhbhIdLnRhZ21hLmNhdGFsb2cudjEuUGxhblJlcXVlc3QaHi50YWdtYS5jYXRhbG9nLnYxLlBsYW5SZXNwb25zZRJICgVBcHBseRIeLnRhZ21hLmNhdGFsb2cudjEuQXBwbHlSZXF1ZXN0Gh8udGFnbWEuY2F0YWxvZy52MS5BcHBseVJlc3BvbnNlElcKCkxpc3RUYWJsZXMSIy50YWdtYS5jYXRhbG9nLnYxLkxpc3RUYWJsZXNSZXF1ZXN0GiQudGFnbWEuY2F0YWxvZy52MS5MaXN0VGFibGVzUmVzcG9uc2USYAoNRGVzY3JpYmVUYWJsZRImLnRhZ21hLmNhdGFsb2cudjEuRGVzY3JpYmVUYWJsZVJlcXVlc3QaJy50YWdtYS5jYXRhbG9nLnYxLkRlc2NyaWJlVGFibGVSZXNwb25zZRJUCglDb3VudFJvd3MSIi50YWdtYS5jYXRhbG9nLnYxLkNvdW50Um93c1JlcXVlc3QaIy50YWdtYS5jYXRhbG9nLnYxLkNvdW50Um93c1Jlc3BvbnNlElcKCkFkZENvbHVtbnMSIy50YWdtYS5jYXRhbG9nLnYxLkFkZENvbHVtbnNSZXF1ZXN0GiQudGFnbWEuY2F0YWxvZy52MS5BZGRDb2x1bW5zUmVzcG9uc2USWgoLV2lkZW5Db2x1bW4SJC50YWdtYS5jYXRhbG9nLnYxLldpZGVuQ29sdW1uUmVxdWVzdBolLnRhZ21hLmNhdGFsb2cudjEuV2lkZW5Db2x1bW5SZXNwb25zZRJaCgtEZWxldGVUYWJsZRIkLnRhZ21hLmNhdGFsb2cudjEuRGVsZXRlVGFibGVSZXF1ZXN0GiUudGFnbWEuY2F0YWxvZy52MS5EZWxldGVUYWJsZVJlc3BvbnNlEnIKE0xpc3RJZGVudGlmaWVyVHlwZXMSLC50YWdtYS5jYXRhbG9nLnYxLkxpc3RJZGVudGlmaWVyVHlwZXNSZXF1ZXN0Gi0udGFnbWEuY2F0YWxvZy52MS5MaXN0SWRlbnRpZmllclR5cGVzUmVzcG9uc2USXQoMTGlzdFNlZ21lbnRzEiUudGFnbWEuY2F0YWxvZy52MS5MaXN0U2VnbWVudHNSZXF1ZXN0GiYudGFnbWEuY2F0YWxvZy52MS5MaXN0U2VnbWVudHNSZXNwb25zZRJgCg1EZWxldGVTZWdtZW50EiYudGFnbWEuY2F0YWxvZy52MS5EZWxldGVTZWdtZW50UmVxdWVzdBonLnRhZ21hLmNhdGFsb2cudjEuRGVsZXRlU2VnbWVudFJlc3BvbnNlQkQKFGRldi50YWdtYS5jYXRhbG9nLnYxUAFaKnRhZ21hLmRldi9wcm90by90YWdtYS9jYXRhbG9nL3YxO2NhdGFsb2d2MWIGcHJvdG8z", [file_tagma_catalog_v1_document_service, file_tagma_common_v1_error, file_tagma_insight_v1_insight_service, file_tagma_segment_v1_expression, file_tagma_segment_v1_segment_service]);
 
 /**
  * @generated from message tagma.catalog.v1.PlanRequest
@@ -180,6 +180,14 @@ export type PlanResponse = Message<"tagma.catalog.v1.PlanResponse"> & {
    * @generated from field: repeated tagma.common.v1.Diagnostic warning_details = 10;
    */
   warningDetails: Diagnostic[];
+
+  /**
+   * The metrics that a new or changed business event or metric affects. Empty: none, or the caller
+   * lacks the `count` permission.
+   *
+   * @generated from field: repeated tagma.catalog.v1.MetricEffect metrics = 11;
+   */
+  metrics: MetricEffect[];
 };
 
 /**
@@ -188,6 +196,55 @@ export type PlanResponse = Message<"tagma.catalog.v1.PlanResponse"> & {
  */
 export const PlanResponseSchema: GenMessage<PlanResponse> = /*@__PURE__*/
   messageDesc(file_tagma_catalog_v1_catalog_service, 1);
+
+/**
+ * The value of a metric over all time, before and after a change of definitions.
+ *
+ * @generated from message tagma.catalog.v1.MetricEffect
+ */
+export type MetricEffect = Message<"tagma.catalog.v1.MetricEffect"> & {
+  /**
+   * Name of the metric, such as `purchase.sales`.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Display names by language code. Empty: not set.
+   *
+   * @generated from field: map<string, string> display = 2;
+   */
+  display: { [key: string]: string };
+
+  /**
+   * `number`, `money` or `percent`. A percentage is a fraction.
+   *
+   * @generated from field: string format = 3;
+   */
+  format: string;
+
+  /**
+   * The current value, as a decimal number. Absent: the metric is new, or has no value.
+   *
+   * @generated from field: optional string before = 4;
+   */
+  before?: string | undefined;
+
+  /**
+   * The value after the change. Absent: it has none, or reads a table or column that is new too.
+   *
+   * @generated from field: optional string after = 5;
+   */
+  after?: string | undefined;
+};
+
+/**
+ * Describes the message tagma.catalog.v1.MetricEffect.
+ * Use `create(MetricEffectSchema)` to create a new message.
+ */
+export const MetricEffectSchema: GenMessage<MetricEffect> = /*@__PURE__*/
+  messageDesc(file_tagma_catalog_v1_catalog_service, 2);
 
 /**
  * An active delivery or campaign that a plan affects.
@@ -229,7 +286,7 @@ export type AffectedDelivery = Message<"tagma.catalog.v1.AffectedDelivery"> & {
  * Use `create(AffectedDeliverySchema)` to create a new message.
  */
 export const AffectedDeliverySchema: GenMessage<AffectedDelivery> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 2);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 3);
 
 /**
  * The effect that re-resolving identities under changed identifier rules would have on existing
@@ -296,7 +353,7 @@ export type PeopleEffect = Message<"tagma.catalog.v1.PeopleEffect"> & {
  * Use `create(PeopleEffectSchema)` to create a new message.
  */
 export const PeopleEffectSchema: GenMessage<PeopleEffect> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 3);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 4);
 
 /**
  * A person who would be merged into another person.
@@ -324,7 +381,7 @@ export type MergedPerson = Message<"tagma.catalog.v1.MergedPerson"> & {
  * Use `create(MergedPersonSchema)` to create a new message.
  */
 export const MergedPersonSchema: GenMessage<MergedPerson> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 4);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 5);
 
 /**
  * A person who would be split into several people.
@@ -352,7 +409,7 @@ export type SplitPerson = Message<"tagma.catalog.v1.SplitPerson"> & {
  * Use `create(SplitPersonSchema)` to create a new message.
  */
 export const SplitPersonSchema: GenMessage<SplitPerson> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 5);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 6);
 
 /**
  * The planned change to one definition.
@@ -361,8 +418,8 @@ export const SplitPersonSchema: GenMessage<SplitPerson> = /*@__PURE__*/
  */
 export type PlannedChange = Message<"tagma.catalog.v1.PlannedChange"> & {
   /**
-   * Kind of definition: `identifier`, `table`, `tag`, `segment`, `template`, `view`, `channel` or
-   * `campaign`.
+   * Kind of definition: `identifier`, `table`, `tag`, `segment`, `template`, `view`,
+   * `business_event`, `metric`, `channel` or `campaign`.
    *
    * @generated from field: string document = 1;
    */
@@ -411,7 +468,7 @@ export type PlannedChange = Message<"tagma.catalog.v1.PlannedChange"> & {
  * Use `create(PlannedChangeSchema)` to create a new message.
  */
 export const PlannedChangeSchema: GenMessage<PlannedChange> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 6);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 7);
 
 /**
  * A definition that depends on another definition.
@@ -420,7 +477,7 @@ export const PlannedChangeSchema: GenMessage<PlannedChange> = /*@__PURE__*/
  */
 export type Reader = Message<"tagma.catalog.v1.Reader"> & {
   /**
-   * Kind of the dependent definition: `tag`, `segment` or `template`.
+   * Kind of the dependent definition: `tag`, `segment`, `template`, `business_event` or `metric`.
    *
    * @generated from field: string document = 1;
    */
@@ -439,7 +496,7 @@ export type Reader = Message<"tagma.catalog.v1.Reader"> & {
  * Use `create(ReaderSchema)` to create a new message.
  */
 export const ReaderSchema: GenMessage<Reader> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 7);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 8);
 
 /**
  * A document key whose value would change.
@@ -474,7 +531,7 @@ export type KeyChange = Message<"tagma.catalog.v1.KeyChange"> & {
  * Use `create(KeyChangeSchema)` to create a new message.
  */
 export const KeyChangeSchema: GenMessage<KeyChange> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 8);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 9);
 
 /**
  * How the membership of one segment would change.
@@ -585,7 +642,7 @@ export type SegmentEffect = Message<"tagma.catalog.v1.SegmentEffect"> & {
  * Use `create(SegmentEffectSchema)` to create a new message.
  */
 export const SegmentEffectSchema: GenMessage<SegmentEffect> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 9);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 10);
 
 /**
  * @generated from message tagma.catalog.v1.ApplyRequest
@@ -661,7 +718,7 @@ export type ApplyRequest = Message<"tagma.catalog.v1.ApplyRequest"> & {
  * Use `create(ApplyRequestSchema)` to create a new message.
  */
 export const ApplyRequestSchema: GenMessage<ApplyRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 10);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 11);
 
 /**
  * The definition of a segment to save.
@@ -740,7 +797,7 @@ export type SegmentDocument = Message<"tagma.catalog.v1.SegmentDocument"> & {
  * Use `create(SegmentDocumentSchema)` to create a new message.
  */
 export const SegmentDocumentSchema: GenMessage<SegmentDocument> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 11);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 12);
 
 /**
  * A file of YAML documents.
@@ -768,7 +825,7 @@ export type SourceFile = Message<"tagma.catalog.v1.SourceFile"> & {
  * Use `create(SourceFileSchema)` to create a new message.
  */
 export const SourceFileSchema: GenMessage<SourceFile> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 12);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 13);
 
 /**
  * @generated from message tagma.catalog.v1.ApplyResponse
@@ -818,7 +875,7 @@ export type ApplyResponse = Message<"tagma.catalog.v1.ApplyResponse"> & {
  * Use `create(ApplyResponseSchema)` to create a new message.
  */
 export const ApplyResponseSchema: GenMessage<ApplyResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 13);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 14);
 
 /**
  * The result of `Apply` for one definition.
@@ -827,8 +884,8 @@ export const ApplyResponseSchema: GenMessage<ApplyResponse> = /*@__PURE__*/
  */
 export type Change = Message<"tagma.catalog.v1.Change"> & {
   /**
-   * Kind of definition: `identifier`, `table`, `tag`, `segment`, `template`, `view`, `channel` or
-   * `campaign`.
+   * Kind of definition: `identifier`, `table`, `tag`, `segment`, `template`, `view`,
+   * `business_event`, `metric`, `channel` or `campaign`.
    *
    * @generated from field: string document = 1;
    */
@@ -854,7 +911,7 @@ export type Change = Message<"tagma.catalog.v1.Change"> & {
  * Use `create(ChangeSchema)` to create a new message.
  */
 export const ChangeSchema: GenMessage<Change> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 14);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 15);
 
 /**
  * @generated from message tagma.catalog.v1.ListTablesRequest
@@ -873,7 +930,7 @@ export type ListTablesRequest = Message<"tagma.catalog.v1.ListTablesRequest"> & 
  * Use `create(ListTablesRequestSchema)` to create a new message.
  */
 export const ListTablesRequestSchema: GenMessage<ListTablesRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 15);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 16);
 
 /**
  * @generated from message tagma.catalog.v1.ListTablesResponse
@@ -900,7 +957,52 @@ export type ListTablesResponse = Message<"tagma.catalog.v1.ListTablesResponse"> 
  * Use `create(ListTablesResponseSchema)` to create a new message.
  */
 export const ListTablesResponseSchema: GenMessage<ListTablesResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 16);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 17);
+
+/**
+ * @generated from message tagma.catalog.v1.CountRowsRequest
+ */
+export type CountRowsRequest = Message<"tagma.catalog.v1.CountRowsRequest"> & {
+  /**
+   * Log index to read at. Absent: the served index.
+   *
+   * @generated from field: tagma.segment.v1.ReadAt at = 1;
+   */
+  at?: ReadAt | undefined;
+};
+
+/**
+ * Describes the message tagma.catalog.v1.CountRowsRequest.
+ * Use `create(CountRowsRequestSchema)` to create a new message.
+ */
+export const CountRowsRequestSchema: GenMessage<CountRowsRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_catalog_v1_catalog_service, 18);
+
+/**
+ * @generated from message tagma.catalog.v1.CountRowsResponse
+ */
+export type CountRowsResponse = Message<"tagma.catalog.v1.CountRowsResponse"> & {
+  /**
+   * Numbers of rows by table name. An `attributes` table has one row per person.
+   *
+   * @generated from field: map<string, uint64> rows = 1;
+   */
+  rows: { [key: string]: bigint };
+
+  /**
+   * Log index at which the data was read.
+   *
+   * @generated from field: uint64 log_index = 2;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message tagma.catalog.v1.CountRowsResponse.
+ * Use `create(CountRowsResponseSchema)` to create a new message.
+ */
+export const CountRowsResponseSchema: GenMessage<CountRowsResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_catalog_v1_catalog_service, 19);
 
 /**
  * @generated from message tagma.catalog.v1.DescribeTableRequest
@@ -927,7 +1029,7 @@ export type DescribeTableRequest = Message<"tagma.catalog.v1.DescribeTableReques
  * Use `create(DescribeTableRequestSchema)` to create a new message.
  */
 export const DescribeTableRequestSchema: GenMessage<DescribeTableRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 17);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 20);
 
 /**
  * @generated from message tagma.catalog.v1.DescribeTableResponse
@@ -982,7 +1084,7 @@ export type DescribeTableResponse = Message<"tagma.catalog.v1.DescribeTableRespo
  * Use `create(DescribeTableResponseSchema)` to create a new message.
  */
 export const DescribeTableResponseSchema: GenMessage<DescribeTableResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 18);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 21);
 
 /**
  * One value of a table's event column.
@@ -1017,7 +1119,7 @@ export type TableEvent = Message<"tagma.catalog.v1.TableEvent"> & {
  * Use `create(TableEventSchema)` to create a new message.
  */
 export const TableEventSchema: GenMessage<TableEvent> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 19);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 22);
 
 /**
  * Counts and the time range of some rows of a table.
@@ -1067,7 +1169,7 @@ export type RowSummary = Message<"tagma.catalog.v1.RowSummary"> & {
  * Use `create(RowSummarySchema)` to create a new message.
  */
 export const RowSummarySchema: GenMessage<RowSummary> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 20);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 23);
 
 /**
  * @generated from message tagma.catalog.v1.AddColumnsRequest
@@ -1093,7 +1195,7 @@ export type AddColumnsRequest = Message<"tagma.catalog.v1.AddColumnsRequest"> & 
  * Use `create(AddColumnsRequestSchema)` to create a new message.
  */
 export const AddColumnsRequestSchema: GenMessage<AddColumnsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 21);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 24);
 
 /**
  * @generated from message tagma.catalog.v1.AddColumnsResponse
@@ -1119,7 +1221,66 @@ export type AddColumnsResponse = Message<"tagma.catalog.v1.AddColumnsResponse"> 
  * Use `create(AddColumnsResponseSchema)` to create a new message.
  */
 export const AddColumnsResponseSchema: GenMessage<AddColumnsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 22);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 25);
+
+/**
+ * @generated from message tagma.catalog.v1.WidenColumnRequest
+ */
+export type WidenColumnRequest = Message<"tagma.catalog.v1.WidenColumnRequest"> & {
+  /**
+   * Name of the table. Required.
+   *
+   * @generated from field: string table = 1;
+   */
+  table: string;
+
+  /**
+   * Name of the column. Required.
+   *
+   * @generated from field: string column = 2;
+   */
+  column: string;
+
+  /**
+   * Minimum number of decimal places, at most 6.
+   *
+   * @generated from field: uint32 scale = 3;
+   */
+  scale: number;
+};
+
+/**
+ * Describes the message tagma.catalog.v1.WidenColumnRequest.
+ * Use `create(WidenColumnRequestSchema)` to create a new message.
+ */
+export const WidenColumnRequestSchema: GenMessage<WidenColumnRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_catalog_v1_catalog_service, 26);
+
+/**
+ * @generated from message tagma.catalog.v1.WidenColumnResponse
+ */
+export type WidenColumnResponse = Message<"tagma.catalog.v1.WidenColumnResponse"> & {
+  /**
+   * The table with the wider column. Always set.
+   *
+   * @generated from field: tagma.catalog.v1.Table table = 1;
+   */
+  table?: Table | undefined;
+
+  /**
+   * Warnings about tags that read the column and have fewer decimal places. Empty: none.
+   *
+   * @generated from field: repeated string warnings = 2;
+   */
+  warnings: string[];
+};
+
+/**
+ * Describes the message tagma.catalog.v1.WidenColumnResponse.
+ * Use `create(WidenColumnResponseSchema)` to create a new message.
+ */
+export const WidenColumnResponseSchema: GenMessage<WidenColumnResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_catalog_v1_catalog_service, 27);
 
 /**
  * @generated from message tagma.catalog.v1.DeleteTableRequest
@@ -1161,7 +1322,7 @@ export type DeleteTableRequest = Message<"tagma.catalog.v1.DeleteTableRequest"> 
  * Use `create(DeleteTableRequestSchema)` to create a new message.
  */
 export const DeleteTableRequestSchema: GenMessage<DeleteTableRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 23);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 28);
 
 /**
  * @generated from message tagma.catalog.v1.DeleteTableResponse
@@ -1246,7 +1407,7 @@ export type DeleteTableResponse = Message<"tagma.catalog.v1.DeleteTableResponse"
  * Use `create(DeleteTableResponseSchema)` to create a new message.
  */
 export const DeleteTableResponseSchema: GenMessage<DeleteTableResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 24);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 29);
 
 /**
  * A declared table.
@@ -1390,6 +1551,13 @@ export type Table = Message<"tagma.catalog.v1.Table"> & {
    * @generated from field: string max_age = 19;
    */
   maxAge: string;
+
+  /**
+   * Names of the columns that `WidenColumn` accepts. Empty: none.
+   *
+   * @generated from field: repeated string widen = 20;
+   */
+  widen: string[];
 };
 
 /**
@@ -1397,7 +1565,7 @@ export type Table = Message<"tagma.catalog.v1.Table"> & {
  * Use `create(TableSchema)` to create a new message.
  */
 export const TableSchema: GenMessage<Table> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 25);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 30);
 
 /**
  * A replacement of a table's contents by `IngestService.ReplaceTable`.
@@ -1425,7 +1593,7 @@ export type TableReplacement = Message<"tagma.catalog.v1.TableReplacement"> & {
  * Use `create(TableReplacementSchema)` to create a new message.
  */
 export const TableReplacementSchema: GenMessage<TableReplacement> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 26);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 31);
 
 /**
  * The display names of one value of a table's event column.
@@ -1453,7 +1621,7 @@ export type EventDisplay = Message<"tagma.catalog.v1.EventDisplay"> & {
  * Use `create(EventDisplaySchema)` to create a new message.
  */
 export const EventDisplaySchema: GenMessage<EventDisplay> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 27);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 32);
 
 /**
  * A stored column of a table.
@@ -1520,7 +1688,7 @@ export type Column = Message<"tagma.catalog.v1.Column"> & {
  * Use `create(ColumnSchema)` to create a new message.
  */
 export const ColumnSchema: GenMessage<Column> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 28);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 33);
 
 /**
  * A source column that holds identifiers.
@@ -1548,6 +1716,13 @@ export type IdentifierColumn = Message<"tagma.catalog.v1.IdentifierColumn"> & {
    * @generated from field: string display_name = 3;
    */
   displayName: string;
+
+  /**
+   * True if it was added after the table was created.
+   *
+   * @generated from field: bool added = 4;
+   */
+  added: boolean;
 };
 
 /**
@@ -1555,7 +1730,7 @@ export type IdentifierColumn = Message<"tagma.catalog.v1.IdentifierColumn"> & {
  * Use `create(IdentifierColumnSchema)` to create a new message.
  */
 export const IdentifierColumnSchema: GenMessage<IdentifierColumn> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 29);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 34);
 
 /**
  * @generated from message tagma.catalog.v1.ListIdentifierTypesRequest
@@ -1568,7 +1743,7 @@ export type ListIdentifierTypesRequest = Message<"tagma.catalog.v1.ListIdentifie
  * Use `create(ListIdentifierTypesRequestSchema)` to create a new message.
  */
 export const ListIdentifierTypesRequestSchema: GenMessage<ListIdentifierTypesRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 30);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 35);
 
 /**
  * @generated from message tagma.catalog.v1.ListIdentifierTypesResponse
@@ -1587,7 +1762,7 @@ export type ListIdentifierTypesResponse = Message<"tagma.catalog.v1.ListIdentifi
  * Use `create(ListIdentifierTypesResponseSchema)` to create a new message.
  */
 export const ListIdentifierTypesResponseSchema: GenMessage<ListIdentifierTypesResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 31);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 36);
 
 /**
  * A declared identifier type, such as a phone number or an email address.
@@ -1676,7 +1851,7 @@ export type IdentifierType = Message<"tagma.catalog.v1.IdentifierType"> & {
  * Use `create(IdentifierTypeSchema)` to create a new message.
  */
 export const IdentifierTypeSchema: GenMessage<IdentifierType> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 32);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 37);
 
 /**
  * @generated from message tagma.catalog.v1.ListSegmentsRequest
@@ -1696,7 +1871,7 @@ export type ListSegmentsRequest = Message<"tagma.catalog.v1.ListSegmentsRequest"
  * Use `create(ListSegmentsRequestSchema)` to create a new message.
  */
 export const ListSegmentsRequestSchema: GenMessage<ListSegmentsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 33);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 38);
 
 /**
  * @generated from message tagma.catalog.v1.ListSegmentsResponse
@@ -1724,7 +1899,7 @@ export type ListSegmentsResponse = Message<"tagma.catalog.v1.ListSegmentsRespons
  * Use `create(ListSegmentsResponseSchema)` to create a new message.
  */
 export const ListSegmentsResponseSchema: GenMessage<ListSegmentsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 34);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 39);
 
 /**
  * A saved segment.
@@ -1802,7 +1977,7 @@ export type Segment = Message<"tagma.catalog.v1.Segment"> & {
  * Use `create(SegmentSchema)` to create a new message.
  */
 export const SegmentSchema: GenMessage<Segment> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 35);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 40);
 
 /**
  * @generated from message tagma.catalog.v1.DeleteSegmentRequest
@@ -1829,7 +2004,7 @@ export type DeleteSegmentRequest = Message<"tagma.catalog.v1.DeleteSegmentReques
  * Use `create(DeleteSegmentRequestSchema)` to create a new message.
  */
 export const DeleteSegmentRequestSchema: GenMessage<DeleteSegmentRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 36);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 41);
 
 /**
  * @generated from message tagma.catalog.v1.DeleteSegmentResponse
@@ -1848,7 +2023,7 @@ export type DeleteSegmentResponse = Message<"tagma.catalog.v1.DeleteSegmentRespo
  * Use `create(DeleteSegmentResponseSchema)` to create a new message.
  */
 export const DeleteSegmentResponseSchema: GenMessage<DeleteSegmentResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 37);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 42);
 
 /**
  * Reads and changes the catalog: the definitions of identifier types, tables, tags, segments and
@@ -1900,6 +2075,17 @@ export const CatalogService: GenService<{
     output: typeof DescribeTableResponseSchema;
   },
   /**
+   * Returns the number of rows in effect in each table, within the caller's row scope. Rows that
+   * were replaced, deleted, undone, erased or have expired are not counted.
+   *
+   * @generated from rpc tagma.catalog.v1.CatalogService.CountRows
+   */
+  countRows: {
+    methodKind: "unary";
+    input: typeof CountRowsRequestSchema;
+    output: typeof CountRowsResponseSchema;
+  },
+  /**
    * Adds columns to a table whose definition has `add_columns: true`. Columns that the table
    * already has stay unchanged, so the call is safe to retry and to make concurrently.
    *
@@ -1909,6 +2095,17 @@ export const CatalogService: GenService<{
     methodKind: "unary";
     input: typeof AddColumnsRequestSchema;
     output: typeof AddColumnsResponseSchema;
+  },
+  /**
+   * Adds decimal places to a column that its table lists under `widen`. Stored values stay the
+   * same, and a column that has enough places is not changed.
+   *
+   * @generated from rpc tagma.catalog.v1.CatalogService.WidenColumn
+   */
+  widenColumn: {
+    methodKind: "unary";
+    input: typeof WidenColumnRequestSchema;
+    output: typeof WidenColumnResponseSchema;
   },
   /**
    * Deletes a table with its rows and dead letters, and repairs identities as `UndoLoad` does.

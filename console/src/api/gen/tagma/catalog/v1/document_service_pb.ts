@@ -59,7 +59,8 @@ export const DocumentEditSchema: GenMessage<DocumentEdit> = /*@__PURE__*/
  */
 export type GetDocumentsRequest = Message<"tagma.catalog.v1.GetDocumentsRequest"> & {
   /**
-   * Kind of documents to return: `tag`, `segment`, `template`, `view` or `table`. Empty: all kinds.
+   * Kind of documents to return: `tag`, `segment`, `template`, `view`, `business_event`, `metric`
+   * or `table`. Empty: all kinds.
    *
    * @generated from field: string kind = 1;
    */
@@ -129,7 +130,7 @@ export const GetDocumentsResponseSchema: GenMessage<GetDocumentsResponse> = /*@_
  */
 export type Document = Message<"tagma.catalog.v1.Document"> & {
   /**
-   * Kind of document: `tag`, `segment`, `template`, `view` or `table`.
+   * Kind of document: `tag`, `segment`, `template`, `view`, `business_event`, `metric` or `table`.
    *
    * @generated from field: string kind = 1;
    */
@@ -234,7 +235,8 @@ export const DocumentSchema: GenMessage<Document> = /*@__PURE__*/
  */
 export type DocumentRef = Message<"tagma.catalog.v1.DocumentRef"> & {
   /**
-   * Kind of definition: `table`, `tag`, `segment`, `template` or `list`.
+   * Kind of definition: `table`, `tag`, `segment`, `template`, `list`, `business_event` or
+   * `metric`.
    *
    * @generated from field: string kind = 1;
    */

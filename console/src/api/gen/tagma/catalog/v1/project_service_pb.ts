@@ -14,13 +14,15 @@ import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegen
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { SourceFile } from "./catalog_service_pb";
 import { file_tagma_catalog_v1_catalog_service } from "./catalog_service_pb";
+import type { Diagnostic } from "../../common/v1/error_pb";
+import { file_tagma_common_v1_error } from "../../common/v1/error_pb";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file tagma/catalog/v1/project_service.proto.
  */
 export const file_tagma_catalog_v1_project_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9jYXRhbG9nL3YxL3Byb2plY3Rfc2VydmljZS5wcm90bxIQdGFnbWEuY2F0YWxvZy52MSJuChFHZXRQcm9qZWN0UmVxdWVzdBIQCgh0ZW1wbGF0ZRgBIAEoCRIUCgx3aXRoX3NhbXBsZXMYAiABKAgSMQoHbWFwcGluZxgDIAEoCzIgLnRhZ21hLmNhdGFsb2cudjEuUHJvamVjdE1hcHBpbmcigAEKDlByb2plY3RNYXBwaW5nEj4KB2Nob2ljZXMYASADKAsyLS50YWdtYS5jYXRhbG9nLnYxLlByb2plY3RNYXBwaW5nLkNob2ljZXNFbnRyeRouCgxDaG9pY2VzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKeAgoSR2V0UHJvamVjdFJlc3BvbnNlEjEKC2RlZmluaXRpb25zGAEgAygLMhwudGFnbWEuY2F0YWxvZy52MS5Tb3VyY2VGaWxlEi8KCWNhbXBhaWducxgCIAMoCzIcLnRhZ21hLmNhdGFsb2cudjEuU291cmNlRmlsZRItCgdzYW1wbGVzGAMgAygLMhwudGFnbWEuY2F0YWxvZy52MS5TYW1wbGVGaWxlEhEKCWNvbmZsaWN0cxgEIAMoCRItCgZ0YWJsZXMYBSADKAsyHS50YWdtYS5jYXRhbG9nLnYxLk1hcHBlZFRhYmxlEjMKCWRvY3VtZW50cxgGIAMoCzIgLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRG9jdW1lbnQimgEKC01hcHBlZFRhYmxlEiwKBXRhYmxlGAEgASgLMh0udGFnbWEuY2F0YWxvZy52MS5NYXBwZWRGaWVsZBIuCgdjb2x1bW5zGAIgAygLMh0udGFnbWEuY2F0YWxvZy52MS5NYXBwZWRGaWVsZBItCgZldmVudHMYAyADKAsyHS50YWdtYS5jYXRhbG9nLnYxLk1hcHBlZEZpZWxkIqsBCgtNYXBwZWRGaWVsZBILCgNrZXkYASABKAkSOwoHZGlzcGxheRgCIAMoCzIqLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRmllbGQuRGlzcGxheUVudHJ5Eg4KBnRhcmdldBgDIAEoCRISCgpjYW5kaWRhdGVzGAQgAygJGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIvgBCg5NYXBwZWREb2N1bWVudBIMCgRraW5kGAEgASgJEgwKBG5hbWUYAiABKAkSPgoHZGlzcGxheRgDIAMoCzItLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRG9jdW1lbnQuRGlzcGxheUVudHJ5Eg0KBXN0YXRlGAQgASgJEgwKBGpzb24YBSABKAkSDAoEeWFtbBgGIAEoCRIvCgdtaXNzaW5nGAcgAygLMh4udGFnbWEuY2F0YWxvZy52MS5NaXNzaW5nSW5wdXQaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEilwEKDE1pc3NpbmdJbnB1dBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRI8CgdkaXNwbGF5GAMgAygLMisudGFnbWEuY2F0YWxvZy52MS5NaXNzaW5nSW5wdXQuRGlzcGxheUVudHJ5Gi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIigKClNhbXBsZUZpbGUSDQoFdGFibGUYASABKAkSCwoDY3N2GAIgASgJMmkKDlByb2plY3RTZXJ2aWNlElcKCkdldFByb2plY3QSIy50YWdtYS5jYXRhbG9nLnYxLkdldFByb2plY3RSZXF1ZXN0GiQudGFnbWEuY2F0YWxvZy52MS5HZXRQcm9qZWN0UmVzcG9uc2VCRAoUZGV2LnRhZ21hLmNhdGFsb2cudjFQAVoqdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2NhdGFsb2cvdjE7Y2F0YWxvZ3YxYgZwcm90bzM", [file_tagma_catalog_v1_catalog_service]);
+  fileDesc("CiZ0YWdtYS9jYXRhbG9nL3YxL3Byb2plY3Rfc2VydmljZS5wcm90bxIQdGFnbWEuY2F0YWxvZy52MSJuChFHZXRQcm9qZWN0UmVxdWVzdBIQCgh0ZW1wbGF0ZRgBIAEoCRIUCgx3aXRoX3NhbXBsZXMYAiABKAgSMQoHbWFwcGluZxgDIAEoCzIgLnRhZ21hLmNhdGFsb2cudjEuUHJvamVjdE1hcHBpbmcigAEKDlByb2plY3RNYXBwaW5nEj4KB2Nob2ljZXMYASADKAsyLS50YWdtYS5jYXRhbG9nLnYxLlByb2plY3RNYXBwaW5nLkNob2ljZXNFbnRyeRouCgxDaG9pY2VzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLgAgoSR2V0UHJvamVjdFJlc3BvbnNlEjEKC2RlZmluaXRpb25zGAEgAygLMhwudGFnbWEuY2F0YWxvZy52MS5Tb3VyY2VGaWxlEi8KCWNhbXBhaWducxgCIAMoCzIcLnRhZ21hLmNhdGFsb2cudjEuU291cmNlRmlsZRItCgdzYW1wbGVzGAMgAygLMhwudGFnbWEuY2F0YWxvZy52MS5TYW1wbGVGaWxlEhEKCWNvbmZsaWN0cxgEIAMoCRItCgZ0YWJsZXMYBSADKAsyHS50YWdtYS5jYXRhbG9nLnYxLk1hcHBlZFRhYmxlEjMKCWRvY3VtZW50cxgGIAMoCzIgLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRG9jdW1lbnQSDQoFbm90ZXMYByADKAkSMQoMbm90ZV9kZXRhaWxzGAggAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMimgEKC01hcHBlZFRhYmxlEiwKBXRhYmxlGAEgASgLMh0udGFnbWEuY2F0YWxvZy52MS5NYXBwZWRGaWVsZBIuCgdjb2x1bW5zGAIgAygLMh0udGFnbWEuY2F0YWxvZy52MS5NYXBwZWRGaWVsZBItCgZldmVudHMYAyADKAsyHS50YWdtYS5jYXRhbG9nLnYxLk1hcHBlZEZpZWxkIqsBCgtNYXBwZWRGaWVsZBILCgNrZXkYASABKAkSOwoHZGlzcGxheRgCIAMoCzIqLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRmllbGQuRGlzcGxheUVudHJ5Eg4KBnRhcmdldBgDIAEoCRISCgpjYW5kaWRhdGVzGAQgAygJGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIvgBCg5NYXBwZWREb2N1bWVudBIMCgRraW5kGAEgASgJEgwKBG5hbWUYAiABKAkSPgoHZGlzcGxheRgDIAMoCzItLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRG9jdW1lbnQuRGlzcGxheUVudHJ5Eg0KBXN0YXRlGAQgASgJEgwKBGpzb24YBSABKAkSDAoEeWFtbBgGIAEoCRIvCgdtaXNzaW5nGAcgAygLMh4udGFnbWEuY2F0YWxvZy52MS5NaXNzaW5nSW5wdXQaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEilwEKDE1pc3NpbmdJbnB1dBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRI8CgdkaXNwbGF5GAMgAygLMisudGFnbWEuY2F0YWxvZy52MS5NaXNzaW5nSW5wdXQuRGlzcGxheUVudHJ5Gi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIigKClNhbXBsZUZpbGUSDQoFdGFibGUYASABKAkSCwoDY3N2GAIgASgJMmkKDlByb2plY3RTZXJ2aWNlElcKCkdldFByb2plY3QSIy50YWdtYS5jYXRhbG9nLnYxLkdldFByb2plY3RSZXF1ZXN0GiQudGFnbWEuY2F0YWxvZy52MS5HZXRQcm9qZWN0UmVzcG9uc2VCRAoUZGV2LnRhZ21hLmNhdGFsb2cudjFQAVoqdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2NhdGFsb2cvdjE7Y2F0YWxvZ3YxYgZwcm90bzM", [file_tagma_catalog_v1_catalog_service, file_tagma_common_v1_error]);
 
 /**
  * @generated from message tagma.catalog.v1.GetProjectRequest
@@ -83,7 +85,7 @@ export const ProjectMappingSchema: GenMessage<ProjectMapping> = /*@__PURE__*/
  */
 export type GetProjectResponse = Message<"tagma.catalog.v1.GetProjectResponse"> & {
   /**
-   * YAML files with identifier types, tables, tags, segments and profile templates.
+   * YAML files with identifier types, tables, a purchase, tags, segments and profile templates.
    *
    * @generated from field: repeated tagma.catalog.v1.SourceFile definitions = 1;
    */
@@ -119,11 +121,26 @@ export type GetProjectResponse = Message<"tagma.catalog.v1.GetProjectResponse"> 
   tables: MappedTable[];
 
   /**
-   * What becomes of each tag, segment, profile template, view, channel and campaign.
+   * What becomes of each business event, tag, segment, profile template, view, channel and campaign.
    *
    * @generated from field: repeated tagma.catalog.v1.MappedDocument documents = 6;
    */
   documents: MappedDocument[];
+
+  /**
+   * What the mapped documents count as a purchase, and what to check about that. Empty: nothing
+   * is mapped to the template's purchase.
+   *
+   * @generated from field: repeated string notes = 7;
+   */
+  notes: string[];
+
+  /**
+   * Translatable form of each of `notes`, in the same order.
+   *
+   * @generated from field: repeated tagma.common.v1.Diagnostic note_details = 8;
+   */
+  noteDetails: Diagnostic[];
 };
 
 /**
@@ -218,7 +235,7 @@ export const MappedFieldSchema: GenMessage<MappedField> = /*@__PURE__*/
  */
 export type MappedDocument = Message<"tagma.catalog.v1.MappedDocument"> & {
   /**
-   * `tag`, `segment`, `template`, `view`, `channel` or `campaign`.
+   * `business_event`, `tag`, `segment`, `template`, `view`, `channel` or `campaign`.
    *
    * @generated from field: string kind = 1;
    */
@@ -285,14 +302,15 @@ export type MissingInput = Message<"tagma.catalog.v1.MissingInput"> & {
   /**
    * `table`, `column` or `event` if it has no counterpart; `name` if an existing tag of another
    * kind has the name; `type` if the mapped columns do not suit a tag; `permission` if the
-   * caller may not define channels and campaigns.
+   * caller may not define channels and campaigns; `source` or `property` if the existing purchase
+   * lacks a table or a column.
    *
    * @generated from field: string kind = 1;
    */
   kind: string;
 
   /**
-   * The `MappedField.key`, or the tag's name. Empty for `permission`.
+   * The `MappedField.key`, or the name of the tag, table or column. Empty for `permission`.
    *
    * @generated from field: string key = 2;
    */

@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/delivery/v1/channel_service.proto.
  */
 export const file_tagma_delivery_v1_channel_service: GenFile = /*@__PURE__*/
-  fileDesc("Cid0YWdtYS9kZWxpdmVyeS92MS9jaGFubmVsX3NlcnZpY2UucHJvdG8SEXRhZ21hLmRlbGl2ZXJ5LnYxIhkKF0xpc3RDaGFubmVsS2luZHNSZXF1ZXN0IkkKGExpc3RDaGFubmVsS2luZHNSZXNwb25zZRItCgVraW5kcxgBIAMoCzIeLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxLaW5kItEBCgtDaGFubmVsS2luZBIMCgRuYW1lGAEgASgJEgwKBG1vZGUYAiABKAkSMQoIc2V0dGluZ3MYAyADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsRmllbGQSMAoHY29udGVudBgEIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxGaWVsZBIYChByZXF1aXJlc19hZGRyZXNzGAUgASgIEhEKCXNpbXVsYXRlZBgGIAEoCBIUCgxhZGRyZXNzX3R5cGUYByABKAkihQEKDENoYW5uZWxGaWVsZBIMCgRuYW1lGAEgASgJEhAKCHJlcXVpcmVkGAIgASgIEg4KBnNlY3JldBgDIAEoCBIRCgltYXhfYnl0ZXMYBCABKA0SEwoLZGVzY3JpcHRpb24YBSABKAkSDAoEdHlwZRgGIAEoCRIPCgdjaG9pY2VzGAcgAygJIhUKE0xpc3RDaGFubmVsc1JlcXVlc3QiRAoUTGlzdENoYW5uZWxzUmVzcG9uc2USLAoIY2hhbm5lbHMYASADKAsyGi50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsIrkBCgdDaGFubmVsEgwKBG5hbWUYASABKAkSDQoFdGl0bGUYAiABKAkSDAoEa2luZBgDIAEoCRIMCgRtb2RlGAQgASgJEgwKBGpzb24YBSABKAkSEAoIcmV2aXNpb24YBiABKAQSDgoGb3JpZ2luGAcgASgJEhEKCXNpbXVsYXRlZBgIIAEoCBIyCgtmYWlsZWRfdGVzdBgJIAEoCzIdLnRhZ21hLmRlbGl2ZXJ5LnYxLkZhaWxlZFRlc3QiagoKRmFpbGVkVGVzdBIWCg50ZXN0ZWRfdW5peF91cxgBIAEoAxIPCgdwcm9ibGVtGAIgASgJEjMKDnByb2JsZW1fZGV0YWlsGAMgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiqQEKElNhdmVDaGFubmVsUmVxdWVzdBIMCgRqc29uGAEgASgJEhAKCHJldmlzaW9uGAIgASgEEkMKB3NlY3JldHMYAyADKAsyMi50YWdtYS5kZWxpdmVyeS52MS5TYXZlQ2hhbm5lbFJlcXVlc3QuU2VjcmV0c0VudHJ5Gi4KDFNlY3JldHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkIKE1NhdmVDaGFubmVsUmVzcG9uc2USKwoHY2hhbm5lbBgBIAEoCzIaLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWwiJAoURGVsZXRlQ2hhbm5lbFJlcXVlc3QSDAoEbmFtZRgBIAEoCSIXChVEZWxldGVDaGFubmVsUmVzcG9uc2UiIgoSVGVzdENoYW5uZWxSZXF1ZXN0EgwKBG5hbWUYASABKAkiWwoTVGVzdENoYW5uZWxSZXNwb25zZRIPCgdwcm9ibGVtGAEgASgJEjMKDnByb2JsZW1fZGV0YWlsGAIgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiVwoRU2V0Q29uc2VudFJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIOCgZzdGF0dXMYAiABKAkSEQoJYWRkcmVzc2VzGAMgAygJEg4KBm9uZWlkcxgEIAMoAyI4ChJTZXRDb25zZW50UmVzcG9uc2USEAoIcmVjb3JkZWQYASABKAQSEAoIdW51c2FibGUYAiABKAQiRAoRR2V0Q29uc2VudFJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEg0KBW9uZWlkGAMgASgDInEKEkdldENvbnNlbnRSZXNwb25zZRIOCgZzdGF0dXMYASABKAkSEwoLc3VwcHJlc3Npb24YAiABKAkSHwoSc3VwcHJlc3NlZF91bml4X3VzGAMgASgDSACIAQFCFQoTX3N1cHByZXNzZWRfdW5peF91cyIyChBMaXN0SW5ib3hSZXF1ZXN0Eg8KB2NoYW5uZWwYASABKAkSDQoFbGltaXQYAiABKA0iRgoRTGlzdEluYm94UmVzcG9uc2USMQoIbWVzc2FnZXMYASADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5JbmJveE1lc3NhZ2UijwIKDEluYm94TWVzc2FnZRIQCghkZWxpdmVyeRgBIAEoCRINCgVvbmVpZBgCIAEoAxIPCgd2YXJpYW50GAMgASgJEj0KB2NvbnRlbnQYBCADKAsyLC50YWdtYS5kZWxpdmVyeS52MS5JbmJveE1lc3NhZ2UuQ29udGVudEVudHJ5EhQKDHNlbnRfdW5peF91cxgFIAEoAxIjCgNzbXMYBiABKAsyFi50YWdtYS5kZWxpdmVyeS52MS5TbXMSEgoKbGlua190b2tlbhgHIAEoCRIPCgdjbGlja2VkGAggASgIGi4KDENvbnRlbnRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjYKE0xpc3RDb250YWN0c1JlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIOCgZjdXJzb3IYAiABKAkiWQoUTGlzdENvbnRhY3RzUmVzcG9uc2USLAoIY29udGFjdHMYASADKAsyGi50YWdtYS5kZWxpdmVyeS52MS5Db250YWN0EhMKC25leHRfY3Vyc29yGAIgASgJInAKB0NvbnRhY3QSDQoFc3RhZmYYASABKAkSFwoPZXh0ZXJuYWxfdXNlcmlkGAIgASgJEg8KB3VuaW9uaWQYAyABKAkSGgoNYWRkZWRfdW5peF91cxgEIAEoA0gAiAEBQhAKDl9hZGRlZF91bml4X3VzMu0GCg5DaGFubmVsU2VydmljZRJrChBMaXN0Q2hhbm5lbEtpbmRzEioudGFnbWEuZGVsaXZlcnkudjEuTGlzdENoYW5uZWxLaW5kc1JlcXVlc3QaKy50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q2hhbm5lbEtpbmRzUmVzcG9uc2USXwoMTGlzdENoYW5uZWxzEiYudGFnbWEuZGVsaXZlcnkudjEuTGlzdENoYW5uZWxzUmVxdWVzdBonLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDaGFubmVsc1Jlc3BvbnNlElwKC1NhdmVDaGFubmVsEiUudGFnbWEuZGVsaXZlcnkudjEuU2F2ZUNoYW5uZWxSZXF1ZXN0GiYudGFnbWEuZGVsaXZlcnkudjEuU2F2ZUNoYW5uZWxSZXNwb25zZRJiCg1EZWxldGVDaGFubmVsEicudGFnbWEuZGVsaXZlcnkudjEuRGVsZXRlQ2hhbm5lbFJlcXVlc3QaKC50YWdtYS5kZWxpdmVyeS52MS5EZWxldGVDaGFubmVsUmVzcG9uc2USXAoLVGVzdENoYW5uZWwSJS50YWdtYS5kZWxpdmVyeS52MS5UZXN0Q2hhbm5lbFJlcXVlc3QaJi50YWdtYS5kZWxpdmVyeS52MS5UZXN0Q2hhbm5lbFJlc3BvbnNlElkKClNldENvbnNlbnQSJC50YWdtYS5kZWxpdmVyeS52MS5TZXRDb25zZW50UmVxdWVzdBolLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldENvbnNlbnRSZXNwb25zZRJZCgpHZXRDb25zZW50EiQudGFnbWEuZGVsaXZlcnkudjEuR2V0Q29uc2VudFJlcXVlc3QaJS50YWdtYS5kZWxpdmVyeS52MS5HZXRDb25zZW50UmVzcG9uc2USVgoJTGlzdEluYm94EiMudGFnbWEuZGVsaXZlcnkudjEuTGlzdEluYm94UmVxdWVzdBokLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RJbmJveFJlc3BvbnNlEl8KDExpc3RDb250YWN0cxImLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDb250YWN0c1JlcXVlc3QaJy50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q29udGFjdHNSZXNwb25zZUJHChVkZXYudGFnbWEuZGVsaXZlcnkudjFQAVosdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2RlbGl2ZXJ5L3YxO2RlbGl2ZXJ5djFiBnByb3RvMw", [file_tagma_common_v1_error, file_tagma_delivery_v1_sms]);
+  fileDesc("Cid0YWdtYS9kZWxpdmVyeS92MS9jaGFubmVsX3NlcnZpY2UucHJvdG8SEXRhZ21hLmRlbGl2ZXJ5LnYxIhkKF0xpc3RDaGFubmVsS2luZHNSZXF1ZXN0IkkKGExpc3RDaGFubmVsS2luZHNSZXNwb25zZRItCgVraW5kcxgBIAMoCzIeLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxLaW5kItEBCgtDaGFubmVsS2luZBIMCgRuYW1lGAEgASgJEgwKBG1vZGUYAiABKAkSMQoIc2V0dGluZ3MYAyADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsRmllbGQSMAoHY29udGVudBgEIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxGaWVsZBIYChByZXF1aXJlc19hZGRyZXNzGAUgASgIEhEKCXNpbXVsYXRlZBgGIAEoCBIUCgxhZGRyZXNzX3R5cGUYByABKAkihQEKDENoYW5uZWxGaWVsZBIMCgRuYW1lGAEgASgJEhAKCHJlcXVpcmVkGAIgASgIEg4KBnNlY3JldBgDIAEoCBIRCgltYXhfYnl0ZXMYBCABKA0SEwoLZGVzY3JpcHRpb24YBSABKAkSDAoEdHlwZRgGIAEoCRIPCgdjaG9pY2VzGAcgAygJIhUKE0xpc3RDaGFubmVsc1JlcXVlc3QiRAoUTGlzdENoYW5uZWxzUmVzcG9uc2USLAoIY2hhbm5lbHMYASADKAsyGi50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsIrkBCgdDaGFubmVsEgwKBG5hbWUYASABKAkSDQoFdGl0bGUYAiABKAkSDAoEa2luZBgDIAEoCRIMCgRtb2RlGAQgASgJEgwKBGpzb24YBSABKAkSEAoIcmV2aXNpb24YBiABKAQSDgoGb3JpZ2luGAcgASgJEhEKCXNpbXVsYXRlZBgIIAEoCBIyCgtmYWlsZWRfdGVzdBgJIAEoCzIdLnRhZ21hLmRlbGl2ZXJ5LnYxLkZhaWxlZFRlc3QiagoKRmFpbGVkVGVzdBIWCg50ZXN0ZWRfdW5peF91cxgBIAEoAxIPCgdwcm9ibGVtGAIgASgJEjMKDnByb2JsZW1fZGV0YWlsGAMgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiqQEKElNhdmVDaGFubmVsUmVxdWVzdBIMCgRqc29uGAEgASgJEhAKCHJldmlzaW9uGAIgASgEEkMKB3NlY3JldHMYAyADKAsyMi50YWdtYS5kZWxpdmVyeS52MS5TYXZlQ2hhbm5lbFJlcXVlc3QuU2VjcmV0c0VudHJ5Gi4KDFNlY3JldHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkIKE1NhdmVDaGFubmVsUmVzcG9uc2USKwoHY2hhbm5lbBgBIAEoCzIaLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWwiJAoURGVsZXRlQ2hhbm5lbFJlcXVlc3QSDAoEbmFtZRgBIAEoCSIXChVEZWxldGVDaGFubmVsUmVzcG9uc2UiIgoSVGVzdENoYW5uZWxSZXF1ZXN0EgwKBG5hbWUYASABKAkiWwoTVGVzdENoYW5uZWxSZXNwb25zZRIPCgdwcm9ibGVtGAEgASgJEjMKDnByb2JsZW1fZGV0YWlsGAIgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiVwoRU2V0Q29uc2VudFJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIOCgZzdGF0dXMYAiABKAkSEQoJYWRkcmVzc2VzGAMgAygJEg4KBm9uZWlkcxgEIAMoAyI4ChJTZXRDb25zZW50UmVzcG9uc2USEAoIcmVjb3JkZWQYASABKAQSEAoIdW51c2FibGUYAiABKAQiKQoYTGlzdFBlcnNvbkNvbnNlbnRSZXF1ZXN0Eg0KBW9uZWlkGAEgASgDIogBChlMaXN0UGVyc29uQ29uc2VudFJlc3BvbnNlEjMKCGNoYW5uZWxzGAEgAygLMiEudGFnbWEuZGVsaXZlcnkudjEuQ2hhbm5lbENvbnNlbnQSNgoJbWFya2V0aW5nGAIgAygLMiMudGFnbWEuZGVsaXZlcnkudjEuTWFya2V0aW5nQ29uc2VudCIyChBNYXJrZXRpbmdDb25zZW50Eg4KBm1lZGl1bRgBIAEoCRIOCgZzdGF0dXMYAiABKAkiQAoOQ2hhbm5lbENvbnNlbnQSDwoHY2hhbm5lbBgBIAEoCRINCgV0aXRsZRgCIAEoCRIOCgZzdGF0dXMYAyABKAkiRAoRR2V0Q29uc2VudFJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEg0KBW9uZWlkGAMgASgDInEKEkdldENvbnNlbnRSZXNwb25zZRIOCgZzdGF0dXMYASABKAkSEwoLc3VwcHJlc3Npb24YAiABKAkSHwoSc3VwcHJlc3NlZF91bml4X3VzGAMgASgDSACIAQFCFQoTX3N1cHByZXNzZWRfdW5peF91cyIyChBMaXN0SW5ib3hSZXF1ZXN0Eg8KB2NoYW5uZWwYASABKAkSDQoFbGltaXQYAiABKA0iRgoRTGlzdEluYm94UmVzcG9uc2USMQoIbWVzc2FnZXMYASADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5JbmJveE1lc3NhZ2UijwIKDEluYm94TWVzc2FnZRIQCghkZWxpdmVyeRgBIAEoCRINCgVvbmVpZBgCIAEoAxIPCgd2YXJpYW50GAMgASgJEj0KB2NvbnRlbnQYBCADKAsyLC50YWdtYS5kZWxpdmVyeS52MS5JbmJveE1lc3NhZ2UuQ29udGVudEVudHJ5EhQKDHNlbnRfdW5peF91cxgFIAEoAxIjCgNzbXMYBiABKAsyFi50YWdtYS5kZWxpdmVyeS52MS5TbXMSEgoKbGlua190b2tlbhgHIAEoCRIPCgdjbGlja2VkGAggASgIGi4KDENvbnRlbnRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjYKE0xpc3RDb250YWN0c1JlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIOCgZjdXJzb3IYAiABKAkiWQoUTGlzdENvbnRhY3RzUmVzcG9uc2USLAoIY29udGFjdHMYASADKAsyGi50YWdtYS5kZWxpdmVyeS52MS5Db250YWN0EhMKC25leHRfY3Vyc29yGAIgASgJInAKB0NvbnRhY3QSDQoFc3RhZmYYASABKAkSFwoPZXh0ZXJuYWxfdXNlcmlkGAIgASgJEg8KB3VuaW9uaWQYAyABKAkSGgoNYWRkZWRfdW5peF91cxgEIAEoA0gAiAEBQhAKDl9hZGRlZF91bml4X3VzMt0HCg5DaGFubmVsU2VydmljZRJrChBMaXN0Q2hhbm5lbEtpbmRzEioudGFnbWEuZGVsaXZlcnkudjEuTGlzdENoYW5uZWxLaW5kc1JlcXVlc3QaKy50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q2hhbm5lbEtpbmRzUmVzcG9uc2USXwoMTGlzdENoYW5uZWxzEiYudGFnbWEuZGVsaXZlcnkudjEuTGlzdENoYW5uZWxzUmVxdWVzdBonLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDaGFubmVsc1Jlc3BvbnNlElwKC1NhdmVDaGFubmVsEiUudGFnbWEuZGVsaXZlcnkudjEuU2F2ZUNoYW5uZWxSZXF1ZXN0GiYudGFnbWEuZGVsaXZlcnkudjEuU2F2ZUNoYW5uZWxSZXNwb25zZRJiCg1EZWxldGVDaGFubmVsEicudGFnbWEuZGVsaXZlcnkudjEuRGVsZXRlQ2hhbm5lbFJlcXVlc3QaKC50YWdtYS5kZWxpdmVyeS52MS5EZWxldGVDaGFubmVsUmVzcG9uc2USXAoLVGVzdENoYW5uZWwSJS50YWdtYS5kZWxpdmVyeS52MS5UZXN0Q2hhbm5lbFJlcXVlc3QaJi50YWdtYS5kZWxpdmVyeS52MS5UZXN0Q2hhbm5lbFJlc3BvbnNlElkKClNldENvbnNlbnQSJC50YWdtYS5kZWxpdmVyeS52MS5TZXRDb25zZW50UmVxdWVzdBolLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldENvbnNlbnRSZXNwb25zZRJuChFMaXN0UGVyc29uQ29uc2VudBIrLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RQZXJzb25Db25zZW50UmVxdWVzdBosLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RQZXJzb25Db25zZW50UmVzcG9uc2USWQoKR2V0Q29uc2VudBIkLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldENvbnNlbnRSZXF1ZXN0GiUudGFnbWEuZGVsaXZlcnkudjEuR2V0Q29uc2VudFJlc3BvbnNlElYKCUxpc3RJbmJveBIjLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RJbmJveFJlcXVlc3QaJC50YWdtYS5kZWxpdmVyeS52MS5MaXN0SW5ib3hSZXNwb25zZRJfCgxMaXN0Q29udGFjdHMSJi50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q29udGFjdHNSZXF1ZXN0GicudGFnbWEuZGVsaXZlcnkudjEuTGlzdENvbnRhY3RzUmVzcG9uc2VCRwoVZGV2LnRhZ21hLmRlbGl2ZXJ5LnYxUAFaLHRhZ21hLmRldi9wcm90by90YWdtYS9kZWxpdmVyeS92MTtkZWxpdmVyeXYxYgZwcm90bzM", [file_tagma_common_v1_error, file_tagma_delivery_v1_sms]);
 
 /**
  * @generated from message tagma.delivery.v1.ListChannelKindsRequest
@@ -524,6 +524,114 @@ export const SetConsentResponseSchema: GenMessage<SetConsentResponse> = /*@__PUR
   messageDesc(file_tagma_delivery_v1_channel_service, 15);
 
 /**
+ * @generated from message tagma.delivery.v1.ListPersonConsentRequest
+ */
+export type ListPersonConsentRequest = Message<"tagma.delivery.v1.ListPersonConsentRequest"> & {
+  /**
+   * OneID of the person. Required.
+   *
+   * @generated from field: int64 oneid = 1;
+   */
+  oneid: bigint;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.ListPersonConsentRequest.
+ * Use `create(ListPersonConsentRequestSchema)` to create a new message.
+ */
+export const ListPersonConsentRequestSchema: GenMessage<ListPersonConsentRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_channel_service, 16);
+
+/**
+ * @generated from message tagma.delivery.v1.ListPersonConsentResponse
+ */
+export type ListPersonConsentResponse = Message<"tagma.delivery.v1.ListPersonConsentResponse"> & {
+  /**
+   * The channels, sorted by name. Those with no record for the person are omitted.
+   *
+   * @generated from field: repeated tagma.delivery.v1.ChannelConsent channels = 1;
+   */
+  channels: ChannelConsent[];
+
+  /**
+   * One result for each column that is bound as consent.
+   *
+   * @generated from field: repeated tagma.delivery.v1.MarketingConsent marketing = 2;
+   */
+  marketing: MarketingConsent[];
+};
+
+/**
+ * Describes the message tagma.delivery.v1.ListPersonConsentResponse.
+ * Use `create(ListPersonConsentResponseSchema)` to create a new message.
+ */
+export const ListPersonConsentResponseSchema: GenMessage<ListPersonConsentResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_channel_service, 17);
+
+/**
+ * What a consent column says about a person.
+ *
+ * @generated from message tagma.delivery.v1.MarketingConsent
+ */
+export type MarketingConsent = Message<"tagma.delivery.v1.MarketingConsent"> & {
+  /**
+   * As `ConsentColumn.medium`.
+   *
+   * @generated from field: string medium = 1;
+   */
+  medium: string;
+
+  /**
+   * `opted_in` if marketing may be sent, `opted_out`, or `unknown` if the column cannot be read.
+   *
+   * @generated from field: string status = 2;
+   */
+  status: string;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.MarketingConsent.
+ * Use `create(MarketingConsentSchema)` to create a new message.
+ */
+export const MarketingConsentSchema: GenMessage<MarketingConsent> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_channel_service, 18);
+
+/**
+ * A person's consent on one channel.
+ *
+ * @generated from message tagma.delivery.v1.ChannelConsent
+ */
+export type ChannelConsent = Message<"tagma.delivery.v1.ChannelConsent"> & {
+  /**
+   * Name of the channel.
+   *
+   * @generated from field: string channel = 1;
+   */
+  channel: string;
+
+  /**
+   * Title of the channel. Empty: it has none.
+   *
+   * @generated from field: string title = 2;
+   */
+  title: string;
+
+  /**
+   * `opted_in`, `opted_out`, or `unknown` if the channel's records cannot be read.
+   *
+   * @generated from field: string status = 3;
+   */
+  status: string;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.ChannelConsent.
+ * Use `create(ChannelConsentSchema)` to create a new message.
+ */
+export const ChannelConsentSchema: GenMessage<ChannelConsent> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_channel_service, 19);
+
+/**
  * @generated from message tagma.delivery.v1.GetConsentRequest
  */
 export type GetConsentRequest = Message<"tagma.delivery.v1.GetConsentRequest"> & {
@@ -554,7 +662,7 @@ export type GetConsentRequest = Message<"tagma.delivery.v1.GetConsentRequest"> &
  * Use `create(GetConsentRequestSchema)` to create a new message.
  */
 export const GetConsentRequestSchema: GenMessage<GetConsentRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 16);
+  messageDesc(file_tagma_delivery_v1_channel_service, 20);
 
 /**
  * @generated from message tagma.delivery.v1.GetConsentResponse
@@ -589,7 +697,7 @@ export type GetConsentResponse = Message<"tagma.delivery.v1.GetConsentResponse">
  * Use `create(GetConsentResponseSchema)` to create a new message.
  */
 export const GetConsentResponseSchema: GenMessage<GetConsentResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 17);
+  messageDesc(file_tagma_delivery_v1_channel_service, 21);
 
 /**
  * @generated from message tagma.delivery.v1.ListInboxRequest
@@ -615,7 +723,7 @@ export type ListInboxRequest = Message<"tagma.delivery.v1.ListInboxRequest"> & {
  * Use `create(ListInboxRequestSchema)` to create a new message.
  */
 export const ListInboxRequestSchema: GenMessage<ListInboxRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 18);
+  messageDesc(file_tagma_delivery_v1_channel_service, 22);
 
 /**
  * @generated from message tagma.delivery.v1.ListInboxResponse
@@ -634,7 +742,7 @@ export type ListInboxResponse = Message<"tagma.delivery.v1.ListInboxResponse"> &
  * Use `create(ListInboxResponseSchema)` to create a new message.
  */
 export const ListInboxResponseSchema: GenMessage<ListInboxResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 19);
+  messageDesc(file_tagma_delivery_v1_channel_service, 23);
 
 /**
  * A message in a `sandbox` channel, rendered with the person's current tags.
@@ -705,7 +813,7 @@ export type InboxMessage = Message<"tagma.delivery.v1.InboxMessage"> & {
  * Use `create(InboxMessageSchema)` to create a new message.
  */
 export const InboxMessageSchema: GenMessage<InboxMessage> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 20);
+  messageDesc(file_tagma_delivery_v1_channel_service, 24);
 
 /**
  * @generated from message tagma.delivery.v1.ListContactsRequest
@@ -731,7 +839,7 @@ export type ListContactsRequest = Message<"tagma.delivery.v1.ListContactsRequest
  * Use `create(ListContactsRequestSchema)` to create a new message.
  */
 export const ListContactsRequestSchema: GenMessage<ListContactsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 21);
+  messageDesc(file_tagma_delivery_v1_channel_service, 25);
 
 /**
  * @generated from message tagma.delivery.v1.ListContactsResponse
@@ -757,7 +865,7 @@ export type ListContactsResponse = Message<"tagma.delivery.v1.ListContactsRespon
  * Use `create(ListContactsResponseSchema)` to create a new message.
  */
 export const ListContactsResponseSchema: GenMessage<ListContactsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 22);
+  messageDesc(file_tagma_delivery_v1_channel_service, 26);
 
 /**
  * A customer who is a contact of a staff member on WeCom.
@@ -799,7 +907,7 @@ export type Contact = Message<"tagma.delivery.v1.Contact"> & {
  * Use `create(ContactSchema)` to create a new message.
  */
 export const ContactSchema: GenMessage<Contact> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 23);
+  messageDesc(file_tagma_delivery_v1_channel_service, 27);
 
 /**
  * Manages channels and consent.
@@ -867,6 +975,16 @@ export const ChannelService: GenService<{
     methodKind: "unary";
     input: typeof SetConsentRequestSchema;
     output: typeof SetConsentResponseSchema;
+  },
+  /**
+   * Returns the channels on which a person has opted in or out.
+   *
+   * @generated from rpc tagma.delivery.v1.ChannelService.ListPersonConsent
+   */
+  listPersonConsent: {
+    methodKind: "unary";
+    input: typeof ListPersonConsentRequestSchema;
+    output: typeof ListPersonConsentResponseSchema;
   },
   /**
    * Returns the consent of an address or a person.

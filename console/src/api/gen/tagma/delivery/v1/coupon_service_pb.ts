@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/delivery/v1/coupon_service.proto.
  */
 export const file_tagma_delivery_v1_coupon_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9kZWxpdmVyeS92MS9jb3Vwb25fc2VydmljZS5wcm90bxIRdGFnbWEuZGVsaXZlcnkudjEiYwoMQ291cG9uQ291bnRzEg0KBXRvdGFsGAEgASgEEhEKCWF2YWlsYWJsZRgCIAEoBBIOCgZpc3N1ZWQYAyABKAQSDwoHZXhwaXJlZBgEIAEoBBIQCgh3aXRoaGVsZBgFIAEoBCJ3CgxDb3Vwb25VcGxvYWQSDgoGbnVtYmVyGAEgASgNEhUKDWFkZGVkX3VuaXhfdXMYAiABKAMSDwoHZXhwaXJlcxgDIAEoCRIvCgZjb3VudHMYBCABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5Db3Vwb25Db3VudHMitgEKCkNvdXBvblBvb2wSDAoEbmFtZRgBIAEoCRINCgV0aXRsZRgCIAEoCRIPCgdjcmVhdG9yGAMgASgJEhcKD2NyZWF0ZWRfdW5peF91cxgEIAEoAxIvCgZjb3VudHMYBSABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5Db3Vwb25Db3VudHMSMAoHdXBsb2FkcxgGIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvdXBvblVwbG9hZCJ2CgxDb3Vwb25Ib2xkZXISDAoEY29kZRgBIAEoCRINCgVvbmVpZBgCIAEoAxIQCghkZWxpdmVyeRgDIAEoCRIQCghjYW1wYWlnbhgEIAEoCRIPCgdvdXRjb21lGAUgASgJEhQKDHNlbnRfdW5peF91cxgGIAEoAyIYChZMaXN0Q291cG9uUG9vbHNSZXF1ZXN0IkcKF0xpc3RDb3Vwb25Qb29sc1Jlc3BvbnNlEiwKBXBvb2xzGAEgAygLMh0udGFnbWEuZGVsaXZlcnkudjEuQ291cG9uUG9vbCI2ChdDcmVhdGVDb3Vwb25Qb29sUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRpdGxlGAIgASgJIkcKGENyZWF0ZUNvdXBvblBvb2xSZXNwb25zZRIrCgRwb29sGAEgASgLMh0udGFnbWEuZGVsaXZlcnkudjEuQ291cG9uUG9vbCJBChFBZGRDb3Vwb25zUmVxdWVzdBIMCgRwb29sGAEgASgJEg0KBWNvZGVzGAIgAygJEg8KB2V4cGlyZXMYAyABKAkiZAoSQWRkQ291cG9uc1Jlc3BvbnNlEg0KBWFkZGVkGAEgASgEEhIKCmR1cGxpY2F0ZXMYAiABKAQSKwoEcG9vbBgDIAEoCzIdLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvdXBvblBvb2wiVwoWU2V0Q291cG9uRXhwaXJ5UmVxdWVzdBIMCgRwb29sGAEgASgJEhMKBnVwbG9hZBgCIAEoDUgAiAEBEg8KB2V4cGlyZXMYAyABKAlCCQoHX3VwbG9hZCJGChdTZXRDb3Vwb25FeHBpcnlSZXNwb25zZRIrCgRwb29sGAEgASgLMh0udGFnbWEuZGVsaXZlcnkudjEuQ291cG9uUG9vbCIlChVSZWxlYXNlQ291cG9uc1JlcXVlc3QSDAoEcG9vbBgBIAEoCSJFChZSZWxlYXNlQ291cG9uc1Jlc3BvbnNlEisKBHBvb2wYASABKAsyHS50YWdtYS5kZWxpdmVyeS52MS5Db3Vwb25Qb29sIicKF0RlbGV0ZUNvdXBvblBvb2xSZXF1ZXN0EgwKBHBvb2wYASABKAkiGgoYRGVsZXRlQ291cG9uUG9vbFJlc3BvbnNlImQKGExpc3RDb3Vwb25Ib2xkZXJzUmVxdWVzdBIMCgRwb29sGAEgASgJEgwKBGNvZGUYAiABKAkSDQoFb25laWQYAyABKAMSDgoGY3Vyc29yGAQgASgJEg0KBWxpbWl0GAUgASgNImIKGUxpc3RDb3Vwb25Ib2xkZXJzUmVzcG9uc2USMAoHaG9sZGVycxgBIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvdXBvbkhvbGRlchITCgtuZXh0X2N1cnNvchgCIAEoCTLvBQoNQ291cG9uU2VydmljZRJoCg9MaXN0Q291cG9uUG9vbHMSKS50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q291cG9uUG9vbHNSZXF1ZXN0GioudGFnbWEuZGVsaXZlcnkudjEuTGlzdENvdXBvblBvb2xzUmVzcG9uc2USawoQQ3JlYXRlQ291cG9uUG9vbBIqLnRhZ21hLmRlbGl2ZXJ5LnYxLkNyZWF0ZUNvdXBvblBvb2xSZXF1ZXN0GisudGFnbWEuZGVsaXZlcnkudjEuQ3JlYXRlQ291cG9uUG9vbFJlc3BvbnNlElkKCkFkZENvdXBvbnMSJC50YWdtYS5kZWxpdmVyeS52MS5BZGRDb3Vwb25zUmVxdWVzdBolLnRhZ21hLmRlbGl2ZXJ5LnYxLkFkZENvdXBvbnNSZXNwb25zZRJoCg9TZXRDb3Vwb25FeHBpcnkSKS50YWdtYS5kZWxpdmVyeS52MS5TZXRDb3Vwb25FeHBpcnlSZXF1ZXN0GioudGFnbWEuZGVsaXZlcnkudjEuU2V0Q291cG9uRXhwaXJ5UmVzcG9uc2USZQoOUmVsZWFzZUNvdXBvbnMSKC50YWdtYS5kZWxpdmVyeS52MS5SZWxlYXNlQ291cG9uc1JlcXVlc3QaKS50YWdtYS5kZWxpdmVyeS52MS5SZWxlYXNlQ291cG9uc1Jlc3BvbnNlEmsKEERlbGV0ZUNvdXBvblBvb2wSKi50YWdtYS5kZWxpdmVyeS52MS5EZWxldGVDb3Vwb25Qb29sUmVxdWVzdBorLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGV0ZUNvdXBvblBvb2xSZXNwb25zZRJuChFMaXN0Q291cG9uSG9sZGVycxIrLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDb3Vwb25Ib2xkZXJzUmVxdWVzdBosLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDb3Vwb25Ib2xkZXJzUmVzcG9uc2VCRwoVZGV2LnRhZ21hLmRlbGl2ZXJ5LnYxUAFaLHRhZ21hLmRldi9wcm90by90YWdtYS9kZWxpdmVyeS92MTtkZWxpdmVyeXYxYgZwcm90bzM");
+  fileDesc("CiZ0YWdtYS9kZWxpdmVyeS92MS9jb3Vwb25fc2VydmljZS5wcm90bxIRdGFnbWEuZGVsaXZlcnkudjEiYwoMQ291cG9uQ291bnRzEg0KBXRvdGFsGAEgASgEEhEKCWF2YWlsYWJsZRgCIAEoBBIOCgZpc3N1ZWQYAyABKAQSDwoHZXhwaXJlZBgEIAEoBBIQCgh3aXRoaGVsZBgFIAEoBCJ3CgxDb3Vwb25VcGxvYWQSDgoGbnVtYmVyGAEgASgNEhUKDWFkZGVkX3VuaXhfdXMYAiABKAMSDwoHZXhwaXJlcxgDIAEoCRIvCgZjb3VudHMYBCABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5Db3Vwb25Db3VudHMi5QEKCkNvdXBvblBvb2wSDAoEbmFtZRgBIAEoCRINCgV0aXRsZRgCIAEoCRIPCgdjcmVhdG9yGAMgASgJEhcKD2NyZWF0ZWRfdW5peF91cxgEIAEoAxIvCgZjb3VudHMYBSABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5Db3Vwb25Db3VudHMSMAoHdXBsb2FkcxgGIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvdXBvblVwbG9hZBItCgV2YWx1ZRgHIAEoCzIeLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvdXBvblZhbHVlIjwKC0NvdXBvblZhbHVlEg4KBmFtb3VudBgBIAEoARINCgV0YWJsZRgCIAEoCRIOCgZjb2x1bW4YAyABKAkiVAoVU2V0Q291cG9uVmFsdWVSZXF1ZXN0EgwKBHBvb2wYASABKAkSLQoFdmFsdWUYAiABKAsyHi50YWdtYS5kZWxpdmVyeS52MS5Db3Vwb25WYWx1ZSJFChZTZXRDb3Vwb25WYWx1ZVJlc3BvbnNlEisKBHBvb2wYASABKAsyHS50YWdtYS5kZWxpdmVyeS52MS5Db3Vwb25Qb29sInYKDENvdXBvbkhvbGRlchIMCgRjb2RlGAEgASgJEg0KBW9uZWlkGAIgASgDEhAKCGRlbGl2ZXJ5GAMgASgJEhAKCGNhbXBhaWduGAQgASgJEg8KB291dGNvbWUYBSABKAkSFAoMc2VudF91bml4X3VzGAYgASgDIhgKFkxpc3RDb3Vwb25Qb29sc1JlcXVlc3QiRwoXTGlzdENvdXBvblBvb2xzUmVzcG9uc2USLAoFcG9vbHMYASADKAsyHS50YWdtYS5kZWxpdmVyeS52MS5Db3Vwb25Qb29sIjYKF0NyZWF0ZUNvdXBvblBvb2xSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdGl0bGUYAiABKAkiRwoYQ3JlYXRlQ291cG9uUG9vbFJlc3BvbnNlEisKBHBvb2wYASABKAsyHS50YWdtYS5kZWxpdmVyeS52MS5Db3Vwb25Qb29sIkEKEUFkZENvdXBvbnNSZXF1ZXN0EgwKBHBvb2wYASABKAkSDQoFY29kZXMYAiADKAkSDwoHZXhwaXJlcxgDIAEoCSJkChJBZGRDb3Vwb25zUmVzcG9uc2USDQoFYWRkZWQYASABKAQSEgoKZHVwbGljYXRlcxgCIAEoBBIrCgRwb29sGAMgASgLMh0udGFnbWEuZGVsaXZlcnkudjEuQ291cG9uUG9vbCJXChZTZXRDb3Vwb25FeHBpcnlSZXF1ZXN0EgwKBHBvb2wYASABKAkSEwoGdXBsb2FkGAIgASgNSACIAQESDwoHZXhwaXJlcxgDIAEoCUIJCgdfdXBsb2FkIkYKF1NldENvdXBvbkV4cGlyeVJlc3BvbnNlEisKBHBvb2wYASABKAsyHS50YWdtYS5kZWxpdmVyeS52MS5Db3Vwb25Qb29sIiUKFVJlbGVhc2VDb3Vwb25zUmVxdWVzdBIMCgRwb29sGAEgASgJIkUKFlJlbGVhc2VDb3Vwb25zUmVzcG9uc2USKwoEcG9vbBgBIAEoCzIdLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvdXBvblBvb2wiJwoXRGVsZXRlQ291cG9uUG9vbFJlcXVlc3QSDAoEcG9vbBgBIAEoCSIaChhEZWxldGVDb3Vwb25Qb29sUmVzcG9uc2UiZAoYTGlzdENvdXBvbkhvbGRlcnNSZXF1ZXN0EgwKBHBvb2wYASABKAkSDAoEY29kZRgCIAEoCRINCgVvbmVpZBgDIAEoAxIOCgZjdXJzb3IYBCABKAkSDQoFbGltaXQYBSABKA0iYgoZTGlzdENvdXBvbkhvbGRlcnNSZXNwb25zZRIwCgdob2xkZXJzGAEgAygLMh8udGFnbWEuZGVsaXZlcnkudjEuQ291cG9uSG9sZGVyEhMKC25leHRfY3Vyc29yGAIgASgJMtYGCg1Db3Vwb25TZXJ2aWNlEmgKD0xpc3RDb3Vwb25Qb29scxIpLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDb3Vwb25Qb29sc1JlcXVlc3QaKi50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q291cG9uUG9vbHNSZXNwb25zZRJrChBDcmVhdGVDb3Vwb25Qb29sEioudGFnbWEuZGVsaXZlcnkudjEuQ3JlYXRlQ291cG9uUG9vbFJlcXVlc3QaKy50YWdtYS5kZWxpdmVyeS52MS5DcmVhdGVDb3Vwb25Qb29sUmVzcG9uc2USWQoKQWRkQ291cG9ucxIkLnRhZ21hLmRlbGl2ZXJ5LnYxLkFkZENvdXBvbnNSZXF1ZXN0GiUudGFnbWEuZGVsaXZlcnkudjEuQWRkQ291cG9uc1Jlc3BvbnNlEmgKD1NldENvdXBvbkV4cGlyeRIpLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldENvdXBvbkV4cGlyeVJlcXVlc3QaKi50YWdtYS5kZWxpdmVyeS52MS5TZXRDb3Vwb25FeHBpcnlSZXNwb25zZRJlCg5TZXRDb3Vwb25WYWx1ZRIoLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldENvdXBvblZhbHVlUmVxdWVzdBopLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldENvdXBvblZhbHVlUmVzcG9uc2USZQoOUmVsZWFzZUNvdXBvbnMSKC50YWdtYS5kZWxpdmVyeS52MS5SZWxlYXNlQ291cG9uc1JlcXVlc3QaKS50YWdtYS5kZWxpdmVyeS52MS5SZWxlYXNlQ291cG9uc1Jlc3BvbnNlEmsKEERlbGV0ZUNvdXBvblBvb2wSKi50YWdtYS5kZWxpdmVyeS52MS5EZWxldGVDb3Vwb25Qb29sUmVxdWVzdBorLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGV0ZUNvdXBvblBvb2xSZXNwb25zZRJuChFMaXN0Q291cG9uSG9sZGVycxIrLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDb3Vwb25Ib2xkZXJzUmVxdWVzdBosLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDb3Vwb25Ib2xkZXJzUmVzcG9uc2VCRwoVZGV2LnRhZ21hLmRlbGl2ZXJ5LnYxUAFaLHRhZ21hLmRldi9wcm90by90YWdtYS9kZWxpdmVyeS92MTtkZWxpdmVyeXYxYgZwcm90bzM");
 
 /**
  * Numbers of codes. The last four add up to `total`.
@@ -153,6 +153,13 @@ export type CouponPool = Message<"tagma.delivery.v1.CouponPool"> & {
    * @generated from field: repeated tagma.delivery.v1.CouponUpload uploads = 6;
    */
   uploads: CouponUpload[];
+
+  /**
+   * What a redeemed code costs. Absent: redemptions are not counted.
+   *
+   * @generated from field: tagma.delivery.v1.CouponValue value = 7;
+   */
+  value?: CouponValue | undefined;
 };
 
 /**
@@ -161,6 +168,90 @@ export type CouponPool = Message<"tagma.delivery.v1.CouponPool"> & {
  */
 export const CouponPoolSchema: GenMessage<CouponPool> = /*@__PURE__*/
   messageDesc(file_tagma_delivery_v1_coupon_service, 2);
+
+/**
+ * What a redeemed code costs, and how it is recognized.
+ *
+ * @generated from message tagma.delivery.v1.CouponValue
+ */
+export type CouponValue = Message<"tagma.delivery.v1.CouponValue"> & {
+  /**
+   * The cost of one code, from 0 to 100,000, in the currency of the goals.
+   *
+   * @generated from field: double amount = 1;
+   */
+  amount: number;
+
+  /**
+   * The business event or table of the orders. Required.
+   *
+   * @generated from field: string table = 2;
+   */
+  table: string;
+
+  /**
+   * Its column that has the code. Required.
+   *
+   * @generated from field: string column = 3;
+   */
+  column: string;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.CouponValue.
+ * Use `create(CouponValueSchema)` to create a new message.
+ */
+export const CouponValueSchema: GenMessage<CouponValue> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_coupon_service, 3);
+
+/**
+ * A new value for a pool's codes, which also applies to earlier sends.
+ *
+ * @generated from message tagma.delivery.v1.SetCouponValueRequest
+ */
+export type SetCouponValueRequest = Message<"tagma.delivery.v1.SetCouponValueRequest"> & {
+  /**
+   * Name of the pool.
+   *
+   * @generated from field: string pool = 1;
+   */
+  pool: string;
+
+  /**
+   * The value. Absent: it is removed.
+   *
+   * @generated from field: tagma.delivery.v1.CouponValue value = 2;
+   */
+  value?: CouponValue | undefined;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.SetCouponValueRequest.
+ * Use `create(SetCouponValueRequestSchema)` to create a new message.
+ */
+export const SetCouponValueRequestSchema: GenMessage<SetCouponValueRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_coupon_service, 4);
+
+/**
+ * The result of changing a value.
+ *
+ * @generated from message tagma.delivery.v1.SetCouponValueResponse
+ */
+export type SetCouponValueResponse = Message<"tagma.delivery.v1.SetCouponValueResponse"> & {
+  /**
+   * The pool afterwards.
+   *
+   * @generated from field: tagma.delivery.v1.CouponPool pool = 1;
+   */
+  pool?: CouponPool | undefined;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.SetCouponValueResponse.
+ * Use `create(SetCouponValueResponseSchema)` to create a new message.
+ */
+export const SetCouponValueResponseSchema: GenMessage<SetCouponValueResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_coupon_service, 5);
 
 /**
  * An issued code and its message.
@@ -216,7 +307,7 @@ export type CouponHolder = Message<"tagma.delivery.v1.CouponHolder"> & {
  * Use `create(CouponHolderSchema)` to create a new message.
  */
 export const CouponHolderSchema: GenMessage<CouponHolder> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 3);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 6);
 
 /**
  * Requests all pools.
@@ -231,7 +322,7 @@ export type ListCouponPoolsRequest = Message<"tagma.delivery.v1.ListCouponPoolsR
  * Use `create(ListCouponPoolsRequestSchema)` to create a new message.
  */
 export const ListCouponPoolsRequestSchema: GenMessage<ListCouponPoolsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 4);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 7);
 
 /**
  * The pools.
@@ -252,7 +343,7 @@ export type ListCouponPoolsResponse = Message<"tagma.delivery.v1.ListCouponPools
  * Use `create(ListCouponPoolsResponseSchema)` to create a new message.
  */
 export const ListCouponPoolsResponseSchema: GenMessage<ListCouponPoolsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 5);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 8);
 
 /**
  * A new pool.
@@ -280,7 +371,7 @@ export type CreateCouponPoolRequest = Message<"tagma.delivery.v1.CreateCouponPoo
  * Use `create(CreateCouponPoolRequestSchema)` to create a new message.
  */
 export const CreateCouponPoolRequestSchema: GenMessage<CreateCouponPoolRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 6);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 9);
 
 /**
  * The created pool.
@@ -301,7 +392,7 @@ export type CreateCouponPoolResponse = Message<"tagma.delivery.v1.CreateCouponPo
  * Use `create(CreateCouponPoolResponseSchema)` to create a new message.
  */
 export const CreateCouponPoolResponseSchema: GenMessage<CreateCouponPoolResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 7);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 10);
 
 /**
  * Codes to add. If one is invalid, none is added.
@@ -338,7 +429,7 @@ export type AddCouponsRequest = Message<"tagma.delivery.v1.AddCouponsRequest"> &
  * Use `create(AddCouponsRequestSchema)` to create a new message.
  */
 export const AddCouponsRequestSchema: GenMessage<AddCouponsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 8);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 11);
 
 /**
  * The result of adding codes.
@@ -374,7 +465,7 @@ export type AddCouponsResponse = Message<"tagma.delivery.v1.AddCouponsResponse">
  * Use `create(AddCouponsResponseSchema)` to create a new message.
  */
 export const AddCouponsResponseSchema: GenMessage<AddCouponsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 9);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 12);
 
 /**
  * A new last day for codes.
@@ -409,7 +500,7 @@ export type SetCouponExpiryRequest = Message<"tagma.delivery.v1.SetCouponExpiryR
  * Use `create(SetCouponExpiryRequestSchema)` to create a new message.
  */
 export const SetCouponExpiryRequestSchema: GenMessage<SetCouponExpiryRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 10);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 13);
 
 /**
  * The result of changing a last day.
@@ -430,7 +521,7 @@ export type SetCouponExpiryResponse = Message<"tagma.delivery.v1.SetCouponExpiry
  * Use `create(SetCouponExpiryResponseSchema)` to create a new message.
  */
 export const SetCouponExpiryResponseSchema: GenMessage<SetCouponExpiryResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 11);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 14);
 
 /**
  * The pool whose withheld codes are released.
@@ -451,7 +542,7 @@ export type ReleaseCouponsRequest = Message<"tagma.delivery.v1.ReleaseCouponsReq
  * Use `create(ReleaseCouponsRequestSchema)` to create a new message.
  */
 export const ReleaseCouponsRequestSchema: GenMessage<ReleaseCouponsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 12);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 15);
 
 /**
  * The result of releasing codes.
@@ -472,7 +563,7 @@ export type ReleaseCouponsResponse = Message<"tagma.delivery.v1.ReleaseCouponsRe
  * Use `create(ReleaseCouponsResponseSchema)` to create a new message.
  */
 export const ReleaseCouponsResponseSchema: GenMessage<ReleaseCouponsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 13);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 16);
 
 /**
  * The pool to delete.
@@ -493,7 +584,7 @@ export type DeleteCouponPoolRequest = Message<"tagma.delivery.v1.DeleteCouponPoo
  * Use `create(DeleteCouponPoolRequestSchema)` to create a new message.
  */
 export const DeleteCouponPoolRequestSchema: GenMessage<DeleteCouponPoolRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 14);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 17);
 
 /**
  * The pool is deleted.
@@ -508,7 +599,7 @@ export type DeleteCouponPoolResponse = Message<"tagma.delivery.v1.DeleteCouponPo
  * Use `create(DeleteCouponPoolResponseSchema)` to create a new message.
  */
 export const DeleteCouponPoolResponseSchema: GenMessage<DeleteCouponPoolResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 15);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 18);
 
 /**
  * Selects issued codes. Without `code` and `oneid`, the call also needs `list_members`.
@@ -557,7 +648,7 @@ export type ListCouponHoldersRequest = Message<"tagma.delivery.v1.ListCouponHold
  * Use `create(ListCouponHoldersRequestSchema)` to create a new message.
  */
 export const ListCouponHoldersRequestSchema: GenMessage<ListCouponHoldersRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 16);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 19);
 
 /**
  * One page of issued codes.
@@ -586,7 +677,7 @@ export type ListCouponHoldersResponse = Message<"tagma.delivery.v1.ListCouponHol
  * Use `create(ListCouponHoldersResponseSchema)` to create a new message.
  */
 export const ListCouponHoldersResponseSchema: GenMessage<ListCouponHoldersResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_coupon_service, 17);
+  messageDesc(file_tagma_delivery_v1_coupon_service, 20);
 
 /**
  * Manages coupon pools. A caller with a row scope cannot change them.
@@ -633,6 +724,16 @@ export const CouponService: GenService<{
     methodKind: "unary";
     input: typeof SetCouponExpiryRequestSchema;
     output: typeof SetCouponExpiryResponseSchema;
+  },
+  /**
+   * Sets what a redeemed code costs, and where orders name their codes.
+   *
+   * @generated from rpc tagma.delivery.v1.CouponService.SetCouponValue
+   */
+  setCouponValue: {
+    methodKind: "unary";
+    input: typeof SetCouponValueRequestSchema;
+    output: typeof SetCouponValueResponseSchema;
   },
   /**
    * Makes the codes available that are withheld since a restore. Call it only if none of them was

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/delivery/v1/delivery_policy_service.proto.
  */
 export const file_tagma_delivery_v1_delivery_policy_service: GenFile = /*@__PURE__*/
-  fileDesc("Ci90YWdtYS9kZWxpdmVyeS92MS9kZWxpdmVyeV9wb2xpY3lfc2VydmljZS5wcm90bxIRdGFnbWEuZGVsaXZlcnkudjEiMAoORGVsaXZlcnlQb2xpY3kSDAoEanNvbhgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBCIaChhHZXREZWxpdmVyeVBvbGljeVJlcXVlc3QiTgoZR2V0RGVsaXZlcnlQb2xpY3lSZXNwb25zZRIxCgZwb2xpY3kYASABKAsyIS50YWdtYS5kZWxpdmVyeS52MS5EZWxpdmVyeVBvbGljeSJMChhTZXREZWxpdmVyeVBvbGljeVJlcXVlc3QSDAoEanNvbhgBIAEoCRIVCghyZXZpc2lvbhgCIAEoBEgAiAEBQgsKCV9yZXZpc2lvbiJOChlTZXREZWxpdmVyeVBvbGljeVJlc3BvbnNlEjEKBnBvbGljeRgBIAEoCzIhLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGl2ZXJ5UG9saWN5MvcBChVEZWxpdmVyeVBvbGljeVNlcnZpY2USbgoRR2V0RGVsaXZlcnlQb2xpY3kSKy50YWdtYS5kZWxpdmVyeS52MS5HZXREZWxpdmVyeVBvbGljeVJlcXVlc3QaLC50YWdtYS5kZWxpdmVyeS52MS5HZXREZWxpdmVyeVBvbGljeVJlc3BvbnNlEm4KEVNldERlbGl2ZXJ5UG9saWN5EisudGFnbWEuZGVsaXZlcnkudjEuU2V0RGVsaXZlcnlQb2xpY3lSZXF1ZXN0GiwudGFnbWEuZGVsaXZlcnkudjEuU2V0RGVsaXZlcnlQb2xpY3lSZXNwb25zZUJHChVkZXYudGFnbWEuZGVsaXZlcnkudjFQAVosdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2RlbGl2ZXJ5L3YxO2RlbGl2ZXJ5djFiBnByb3RvMw");
+  fileDesc("Ci90YWdtYS9kZWxpdmVyeS92MS9kZWxpdmVyeV9wb2xpY3lfc2VydmljZS5wcm90bxIRdGFnbWEuZGVsaXZlcnkudjEiMAoORGVsaXZlcnlQb2xpY3kSDAoEanNvbhgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBCIaChhHZXREZWxpdmVyeVBvbGljeVJlcXVlc3QiTgoZR2V0RGVsaXZlcnlQb2xpY3lSZXNwb25zZRIxCgZwb2xpY3kYASABKAsyIS50YWdtYS5kZWxpdmVyeS52MS5EZWxpdmVyeVBvbGljeSJMChhTZXREZWxpdmVyeVBvbGljeVJlcXVlc3QSDAoEanNvbhgBIAEoCRIVCghyZXZpc2lvbhgCIAEoBEgAiAEBQgsKCV9yZXZpc2lvbiJOChlTZXREZWxpdmVyeVBvbGljeVJlc3BvbnNlEjEKBnBvbGljeRgBIAEoCzIhLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGl2ZXJ5UG9saWN5IrgBCg1Db25zZW50Q29sdW1uEg0KBXRhYmxlGAEgASgJEg4KBmNvbHVtbhgCIAEoCRINCgVzdGF0ZRgDIAEoCRIOCgZtZWRpdW0YBCABKAkSDgoGYWdyZWVzGAUgAygJEhQKDGJsYW5rX2FncmVlcxgGIAEoCBISCgpsYXRlc3Rfcm93GAcgASgIEi8KBnZhbHVlcxgIIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbnNlbnRWYWx1ZSIrCgxDb25zZW50VmFsdWUSDQoFdmFsdWUYASABKAkSDAoEcm93cxgCIAEoBCJQChlMaXN0Q29uc2VudENvbHVtbnNSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEg4KBmNvbHVtbhgCIAEoCRIUCgx1bmJvdW5kX29ubHkYAyABKAgiTwoaTGlzdENvbnNlbnRDb2x1bW5zUmVzcG9uc2USMQoHY29sdW1ucxgBIAMoCzIgLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbnNlbnRDb2x1bW4iSwoXU2V0Q29uc2VudENvbHVtblJlcXVlc3QSMAoGY29sdW1uGAEgASgLMiAudGFnbWEuZGVsaXZlcnkudjEuQ29uc2VudENvbHVtbiIaChhTZXRDb25zZW50Q29sdW1uUmVzcG9uc2Uy1wMKFURlbGl2ZXJ5UG9saWN5U2VydmljZRJuChFHZXREZWxpdmVyeVBvbGljeRIrLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldERlbGl2ZXJ5UG9saWN5UmVxdWVzdBosLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldERlbGl2ZXJ5UG9saWN5UmVzcG9uc2UScQoSTGlzdENvbnNlbnRDb2x1bW5zEiwudGFnbWEuZGVsaXZlcnkudjEuTGlzdENvbnNlbnRDb2x1bW5zUmVxdWVzdBotLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDb25zZW50Q29sdW1uc1Jlc3BvbnNlEmsKEFNldENvbnNlbnRDb2x1bW4SKi50YWdtYS5kZWxpdmVyeS52MS5TZXRDb25zZW50Q29sdW1uUmVxdWVzdBorLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldENvbnNlbnRDb2x1bW5SZXNwb25zZRJuChFTZXREZWxpdmVyeVBvbGljeRIrLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldERlbGl2ZXJ5UG9saWN5UmVxdWVzdBosLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldERlbGl2ZXJ5UG9saWN5UmVzcG9uc2VCRwoVZGV2LnRhZ21hLmRlbGl2ZXJ5LnYxUAFaLHRhZ21hLmRldi9wcm90by90YWdtYS9kZWxpdmVyeS92MTtkZWxpdmVyeXYxYgZwcm90bzM");
 
 /**
  * The policy and its revision.
@@ -129,6 +129,198 @@ export const SetDeliveryPolicyResponseSchema: GenMessage<SetDeliveryPolicyRespon
   messageDesc(file_tagma_delivery_v1_delivery_policy_service, 4);
 
 /**
+ * A column that records who agrees to marketing.
+ *
+ * @generated from message tagma.delivery.v1.ConsentColumn
+ */
+export type ConsentColumn = Message<"tagma.delivery.v1.ConsentColumn"> & {
+  /**
+   * Name of the table. Required.
+   *
+   * @generated from field: string table = 1;
+   */
+  table: string;
+
+  /**
+   * Name of the column. Required.
+   *
+   * @generated from field: string column = 2;
+   */
+  column: string;
+
+  /**
+   * `bound`: it is enforced. `ignored`: it is not consent. `unbound`: no user has decided, and the
+   * other fields are a proposal. Required.
+   *
+   * @generated from field: string state = 3;
+   */
+  state: string;
+
+  /**
+   * What it covers: `all` marketing, `email`, `sms`, `call`, `wechat` or `push`. Empty: `all`.
+   *
+   * @generated from field: string medium = 4;
+   */
+  medium: string;
+
+  /**
+   * The values that agree, compared without case and surrounding spaces. All others refuse.
+   *
+   * @generated from field: repeated string agrees = 5;
+   */
+  agrees: string[];
+
+  /**
+   * True if a person without a value may get marketing.
+   *
+   * @generated from field: bool blank_agrees = 6;
+   */
+  blankAgrees: boolean;
+
+  /**
+   * True: the current value always counts. False: a withdrawal holds until a row with a later time
+   * or version agrees, so that an old file cannot undo it.
+   *
+   * @generated from field: bool latest_row = 7;
+   */
+  latestRow: boolean;
+
+  /**
+   * The 50 most frequent values. Ignored in a request. Empty without the `count` permission.
+   *
+   * @generated from field: repeated tagma.delivery.v1.ConsentValue values = 8;
+   */
+  values: ConsentValue[];
+};
+
+/**
+ * Describes the message tagma.delivery.v1.ConsentColumn.
+ * Use `create(ConsentColumnSchema)` to create a new message.
+ */
+export const ConsentColumnSchema: GenMessage<ConsentColumn> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_policy_service, 5);
+
+/**
+ * One value of a consent column.
+ *
+ * @generated from message tagma.delivery.v1.ConsentValue
+ */
+export type ConsentValue = Message<"tagma.delivery.v1.ConsentValue"> & {
+  /**
+   * The value, in lower case. Empty: blank.
+   *
+   * @generated from field: string value = 1;
+   */
+  value: string;
+
+  /**
+   * Number of rows that have it.
+   *
+   * @generated from field: uint64 rows = 2;
+   */
+  rows: bigint;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.ConsentValue.
+ * Use `create(ConsentValueSchema)` to create a new message.
+ */
+export const ConsentValueSchema: GenMessage<ConsentValue> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_policy_service, 6);
+
+/**
+ * Requests the consent columns.
+ *
+ * @generated from message tagma.delivery.v1.ListConsentColumnsRequest
+ */
+export type ListConsentColumnsRequest = Message<"tagma.delivery.v1.ListConsentColumnsRequest"> & {
+  /**
+   * Name of the only table to list. Empty: all tables.
+   *
+   * @generated from field: string table = 1;
+   */
+  table: string;
+
+  /**
+   * A column of `table` to propose whatever its name. Empty: none.
+   *
+   * @generated from field: string column = 2;
+   */
+  column: string;
+
+  /**
+   * True to list only `unbound` columns.
+   *
+   * @generated from field: bool unbound_only = 3;
+   */
+  unboundOnly: boolean;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.ListConsentColumnsRequest.
+ * Use `create(ListConsentColumnsRequestSchema)` to create a new message.
+ */
+export const ListConsentColumnsRequestSchema: GenMessage<ListConsentColumnsRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_policy_service, 7);
+
+/**
+ * The consent columns that the caller may see.
+ *
+ * @generated from message tagma.delivery.v1.ListConsentColumnsResponse
+ */
+export type ListConsentColumnsResponse = Message<"tagma.delivery.v1.ListConsentColumnsResponse"> & {
+  /**
+   * The decided columns, and then the proposals.
+   *
+   * @generated from field: repeated tagma.delivery.v1.ConsentColumn columns = 1;
+   */
+  columns: ConsentColumn[];
+};
+
+/**
+ * Describes the message tagma.delivery.v1.ListConsentColumnsResponse.
+ * Use `create(ListConsentColumnsResponseSchema)` to create a new message.
+ */
+export const ListConsentColumnsResponseSchema: GenMessage<ListConsentColumnsResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_policy_service, 8);
+
+/**
+ * A decision about a column.
+ *
+ * @generated from message tagma.delivery.v1.SetConsentColumnRequest
+ */
+export type SetConsentColumnRequest = Message<"tagma.delivery.v1.SetConsentColumnRequest"> & {
+  /**
+   * The column and its new state. Required.
+   *
+   * @generated from field: tagma.delivery.v1.ConsentColumn column = 1;
+   */
+  column?: ConsentColumn | undefined;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.SetConsentColumnRequest.
+ * Use `create(SetConsentColumnRequestSchema)` to create a new message.
+ */
+export const SetConsentColumnRequestSchema: GenMessage<SetConsentColumnRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_policy_service, 9);
+
+/**
+ * The decision is stored, and applies to running sends and campaigns.
+ *
+ * @generated from message tagma.delivery.v1.SetConsentColumnResponse
+ */
+export type SetConsentColumnResponse = Message<"tagma.delivery.v1.SetConsentColumnResponse"> & {
+};
+
+/**
+ * Describes the message tagma.delivery.v1.SetConsentColumnResponse.
+ * Use `create(SetConsentColumnResponseSchema)` to create a new message.
+ */
+export const SetConsentColumnResponseSchema: GenMessage<SetConsentColumnResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_policy_service, 10);
+
+/**
  * Reads and replaces the cluster's one delivery policy.
  *
  * @generated from service tagma.delivery.v1.DeliveryPolicyService
@@ -143,6 +335,27 @@ export const DeliveryPolicyService: GenService<{
     methodKind: "unary";
     input: typeof GetDeliveryPolicyRequestSchema;
     output: typeof GetDeliveryPolicyResponseSchema;
+  },
+  /**
+   * Lists the columns that are bound as marketing consent, and proposes those that look like it.
+   *
+   * @generated from rpc tagma.delivery.v1.DeliveryPolicyService.ListConsentColumns
+   */
+  listConsentColumns: {
+    methodKind: "unary";
+    input: typeof ListConsentColumnsRequestSchema;
+    output: typeof ListConsentColumnsResponseSchema;
+  },
+  /**
+   * Binds a column as marketing consent. Changing or removing a binding, and ignoring a column,
+   * also require the `manage_policy` permission.
+   *
+   * @generated from rpc tagma.delivery.v1.DeliveryPolicyService.SetConsentColumn
+   */
+  setConsentColumn: {
+    methodKind: "unary";
+    input: typeof SetConsentColumnRequestSchema;
+    output: typeof SetConsentColumnResponseSchema;
   },
   /**
    * Replaces the policy. Running sends and campaigns follow it from their next batch.

@@ -10,6 +10,8 @@ import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegen
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { Diagnostic } from "../../common/v1/error_pb";
 import { file_tagma_common_v1_error } from "../../common/v1/error_pb";
+import type { EventNotice } from "../../common/v1/event_notice_pb";
+import { file_tagma_common_v1_event_notice } from "../../common/v1/event_notice_pb";
 import type { Approval, Review } from "./approval_pb";
 import { file_tagma_delivery_v1_approval } from "./approval_pb";
 import type { Sms } from "./sms_pb";
@@ -20,7 +22,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/delivery/v1/delivery_service.proto.
  */
 export const file_tagma_delivery_v1_delivery_service: GenFile = /*@__PURE__*/
-  fileDesc("Cih0YWdtYS9kZWxpdmVyeS92MS9kZWxpdmVyeV9zZXJ2aWNlLnByb3RvEhF0YWdtYS5kZWxpdmVyeS52MSIjChNQbGFuRGVsaXZlcnlSZXF1ZXN0EgwKBGpzb24YASABKAkivQIKFFBsYW5EZWxpdmVyeVJlc3BvbnNlEhAKCGF1ZGllbmNlGAEgASgEEjAKB3JlbW92ZWQYAiADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5PdXRjb21lQ291bnQSEgoKcmVjaXBpZW50cxgDIAEoBBIZCgxlbmRzX3VuaXhfdXMYBCABKANIAIgBARIRCglzaW11bGF0ZWQYBSABKAgSEQoEY29zdBgGIAEoAUgBiAEBEhkKDHNlbmRfdW5peF91cxgHIAEoA0gCiAEBEhYKDm5lZWRzX2FwcHJvdmFsGAggASgIEi4KB2NvdXBvbnMYCSADKAsyHS50YWdtYS5kZWxpdmVyeS52MS5Db3Vwb25OZWVkQg8KDV9lbmRzX3VuaXhfdXNCBwoFX2Nvc3RCDwoNX3NlbmRfdW5peF91cyI9CgpDb3Vwb25OZWVkEgwKBHBvb2wYASABKAkSDgoGbmVlZGVkGAIgASgEEhEKCWF2YWlsYWJsZRgDIAEoBCJNCgxPdXRjb21lQ291bnQSDwoHb3V0Y29tZRgBIAEoCRIOCgZyZWFzb24YAiABKAkSDgoGcGVvcGxlGAMgASgEEgwKBGV4cHIYBCABKAkiRQoVUHJldmlld01lc3NhZ2VSZXF1ZXN0EgwKBGpzb24YASABKAkSDQoFb25laWQYAiABKAMSDwoHdmFyaWFudBgDIAEoCSLrAQoWUHJldmlld01lc3NhZ2VSZXNwb25zZRINCgVvbmVpZBgBIAEoAxIPCgd2YXJpYW50GAIgASgJEkcKB2NvbnRlbnQYAyADKAsyNi50YWdtYS5kZWxpdmVyeS52MS5QcmV2aWV3TWVzc2FnZVJlc3BvbnNlLkNvbnRlbnRFbnRyeRITCgtza2lwX3JlYXNvbhgEIAEoCRIjCgNzbXMYCiABKAsyFi50YWdtYS5kZWxpdmVyeS52MS5TbXMaLgoMQ29udGVudEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiXwoPU2VuZFRlc3RSZXF1ZXN0EgwKBGpzb24YASABKAkSDwoHYWRkcmVzcxgCIAEoCRINCgVvbmVpZBgDIAEoAxIPCgd2YXJpYW50GAQgASgJEg0KBXN0YWZmGAUgASgJImcKEFNlbmRUZXN0UmVzcG9uc2USDwoHb3V0Y29tZRgBIAEoCRIOCgZyZWFzb24YAiABKAkSMgoNcmVhc29uX2RldGFpbBgDIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljIk8KFUNyZWF0ZURlbGl2ZXJ5UmVxdWVzdBIMCgRqc29uGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAkSFAoMbWF4X2F1ZGllbmNlGAMgASgEIkcKFkNyZWF0ZURlbGl2ZXJ5UmVzcG9uc2USLQoIZGVsaXZlcnkYASABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5EZWxpdmVyeSL4AwoIRGVsaXZlcnkSCgoCaWQYASABKAkSDQoFdGl0bGUYAiABKAkSDwoHY2hhbm5lbBgDIAEoCRIMCgRtb2RlGAQgASgJEgwKBGpzb24YBSABKAkSDQoFc3RhdGUYBiABKAkSDwoHcHJvYmxlbRgHIAEoCRIOCgZhdXRob3IYCCABKAkSEAoIY2FtcGFpZ24YCSABKAkSFwoPY3JlYXRlZF91bml4X3VzGAogASgDEh0KEGZpbmlzaGVkX3VuaXhfdXMYCyABKANIAIgBARIQCghhdWRpZW5jZRgMIAEoBBIxCghvdXRjb21lcxgNIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLk91dGNvbWVDb3VudBItCgRzeW5jGA4gASgLMh8udGFnbWEuZGVsaXZlcnkudjEuU3luY1Byb2dyZXNzEhEKCXNpbXVsYXRlZBgPIAEoCBIzCg5wcm9ibGVtX2RldGFpbBgQIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEhkKDHNlbmRfdW5peF91cxgRIAEoA0gBiAEBEi0KCGFwcHJvdmFsGBIgASgLMhsudGFnbWEuZGVsaXZlcnkudjEuQXBwcm92YWxCEwoRX2ZpbmlzaGVkX3VuaXhfdXNCDwoNX3NlbmRfdW5peF91cyKGAQoMU3luY1Byb2dyZXNzEg8KB21lbWJlcnMYASABKAQSDQoFYWRkZWQYAiABKAQSDwoHcmVtb3ZlZBgDIAEoBBIVCg1oZWxkX3JlbW92YWxzGAQgASgEEhsKDnN5bmNlZF91bml4X3VzGAUgASgDSACIAQFCEQoPX3N5bmNlZF91bml4X3VzIjgKFUxpc3REZWxpdmVyaWVzUmVxdWVzdBIQCghjYW1wYWlnbhgBIAEoCRINCgVsaW1pdBgCIAEoDSJJChZMaXN0RGVsaXZlcmllc1Jlc3BvbnNlEi8KCmRlbGl2ZXJpZXMYASADKAsyGy50YWdtYS5kZWxpdmVyeS52MS5EZWxpdmVyeSIgChJHZXREZWxpdmVyeVJlcXVlc3QSCgoCaWQYASABKAkiRAoTR2V0RGVsaXZlcnlSZXNwb25zZRItCghkZWxpdmVyeRgBIAEoCzIbLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGl2ZXJ5Il8KFkNvbnRyb2xEZWxpdmVyeVJlcXVlc3QSCgoCaWQYASABKAkSDgoGYWN0aW9uGAIgASgJEikKBnJldmlldxgDIAEoCzIZLnRhZ21hLmRlbGl2ZXJ5LnYxLlJldmlldyJIChdDb250cm9sRGVsaXZlcnlSZXNwb25zZRItCghkZWxpdmVyeRgBIAEoCzIbLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGl2ZXJ5IjYKEEdldFJlcG9ydFJlcXVlc3QSEAoIZGVsaXZlcnkYASABKAkSEAoIY2FtcGFpZ24YAiABKAki/AMKEUdldFJlcG9ydFJlc3BvbnNlEisKBXRvdGFsGAEgASgLMhwudGFnbWEuZGVsaXZlcnkudjEuUmVwb3J0Um93Ei0KB2hvbGRvdXQYAiABKAsyHC50YWdtYS5kZWxpdmVyeS52MS5SZXBvcnRSb3cSLgoIdmFyaWFudHMYAyADKAsyHC50YWdtYS5kZWxpdmVyeS52MS5SZXBvcnRSb3cSLAoGbGF5ZXJzGAQgAygLMhwudGFnbWEuZGVsaXZlcnkudjEuUmVwb3J0Um93EjEKCG91dGNvbWVzGAUgAygLMh8udGFnbWEuZGVsaXZlcnkudjEuT3V0Y29tZUNvdW50EhAKCGhhc19nb2FsGAYgASgIEhAKCGlzX2ZpbmFsGAcgASgIEhEKCXNpbXVsYXRlZBgIIAEoCBIVCg1tZXJnZWRfcGVvcGxlGAkgASgEEhwKFHJlbW92ZWRfZnJvbV9ob2xkb3V0GAogASgEEhMKC2hhc19yZXZlbnVlGAsgASgIEhEKCWhhc19saW5rcxgMIAEoCBIyCghjaGFubmVscxgNIAMoCzIgLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxSZXN1bHQSMgoLY29tcGFyaXNvbnMYDiADKAsyHS50YWdtYS5kZWxpdmVyeS52MS5Db21wYXJpc29uIo0BCg1DaGFubmVsUmVzdWx0Eg8KB2NoYW5uZWwYASABKAkSEAoIbWVzc2FnZXMYAiABKAQSGQoRdW5wcmljZWRfbWVzc2FnZXMYAyABKAQSDAoEY29zdBgEIAEoARIwCgdjbGlja2VkGAUgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuUGVvcGxlTnVtYmVyIuEBCgpDb21wYXJpc29uEgwKBGtpbmQYASABKAkSDAoEc3RlcBgCIAEoCRITCgtpc19mYWxsYmFjaxgDIAEoCBINCgVsYXllchgEIAEoCRIuCgRhcm1zGAUgAygLMiAudGFnbWEuZGVsaXZlcnkudjEuQ29tcGFyaXNvbkFybRIPCgd2ZXJkaWN0GAYgASgJEg4KBndpbm5lchgHIAEoCRIOCgZtZXRyaWMYCCABKAkSHgoWaG9sZG91dF9ub3RfY29tcGFyYWJsZRgJIAEoCBISCgpnZW5lcmF0aW9uGAogASgNIuYBCg1Db21wYXJpc29uQXJtEikKA3JvdxgBIAEoCzIcLnRhZ21hLmRlbGl2ZXJ5LnYxLlJlcG9ydFJvdxI6ChVjb252ZXJzaW9uX2RpZmZlcmVuY2UYAiABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5Fc3RpbWF0ZRI3ChJyZXZlbnVlX2RpZmZlcmVuY2UYAyABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5Fc3RpbWF0ZRI1ChBjbGlja19kaWZmZXJlbmNlGAQgASgLMhsudGFnbWEuZGVsaXZlcnkudjEuRXN0aW1hdGUiNAoIRXN0aW1hdGUSDQoFdmFsdWUYASABKAESCwoDbG93GAIgASgBEgwKBGhpZ2gYAyABKAEi5QMKCVJlcG9ydFJvdxIMCgRuYW1lGAEgASgJEi8KBnBlb3BsZRgCIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlBlb3BsZU51bWJlchItCgRzZW50GAMgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuUGVvcGxlTnVtYmVyEjIKCWRlbGl2ZXJlZBgEIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlBlb3BsZU51bWJlchIyCgljb252ZXJ0ZWQYBSABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5QZW9wbGVOdW1iZXISDwoHcmV2ZW51ZRgGIAEoARIXCg9jb252ZXJzaW9uX3JhdGUYByABKAESKQoGdXBsaWZ0GAggASgLMhkudGFnbWEuZGVsaXZlcnkudjEuVXBsaWZ0EjAKB2NsaWNrZWQYCSABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5QZW9wbGVOdW1iZXISDAoEY29zdBgKIAEoARI4ChNpbmNyZW1lbnRhbF9yZXZlbnVlGAsgASgLMhsudGFnbWEuZGVsaXZlcnkudjEuRXN0aW1hdGUSMwoOcmV0dXJuX29uX2Nvc3QYDCABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5Fc3RpbWF0ZSIrCgxQZW9wbGVOdW1iZXISDQoFY291bnQYASABKAQSDAoEZXhwchgCIAEoCSJNCgZVcGxpZnQSEgoKZGlmZmVyZW5jZRgBIAEoARILCgNsb3cYAiABKAESDAoEaGlnaBgDIAEoARIUCgxob2xkb3V0X3JhdGUYBCABKAEynAYKD0RlbGl2ZXJ5U2VydmljZRJfCgxQbGFuRGVsaXZlcnkSJi50YWdtYS5kZWxpdmVyeS52MS5QbGFuRGVsaXZlcnlSZXF1ZXN0GicudGFnbWEuZGVsaXZlcnkudjEuUGxhbkRlbGl2ZXJ5UmVzcG9uc2USZQoOUHJldmlld01lc3NhZ2USKC50YWdtYS5kZWxpdmVyeS52MS5QcmV2aWV3TWVzc2FnZVJlcXVlc3QaKS50YWdtYS5kZWxpdmVyeS52MS5QcmV2aWV3TWVzc2FnZVJlc3BvbnNlElMKCFNlbmRUZXN0EiIudGFnbWEuZGVsaXZlcnkudjEuU2VuZFRlc3RSZXF1ZXN0GiMudGFnbWEuZGVsaXZlcnkudjEuU2VuZFRlc3RSZXNwb25zZRJlCg5DcmVhdGVEZWxpdmVyeRIoLnRhZ21hLmRlbGl2ZXJ5LnYxLkNyZWF0ZURlbGl2ZXJ5UmVxdWVzdBopLnRhZ21hLmRlbGl2ZXJ5LnYxLkNyZWF0ZURlbGl2ZXJ5UmVzcG9uc2USZQoOTGlzdERlbGl2ZXJpZXMSKC50YWdtYS5kZWxpdmVyeS52MS5MaXN0RGVsaXZlcmllc1JlcXVlc3QaKS50YWdtYS5kZWxpdmVyeS52MS5MaXN0RGVsaXZlcmllc1Jlc3BvbnNlElwKC0dldERlbGl2ZXJ5EiUudGFnbWEuZGVsaXZlcnkudjEuR2V0RGVsaXZlcnlSZXF1ZXN0GiYudGFnbWEuZGVsaXZlcnkudjEuR2V0RGVsaXZlcnlSZXNwb25zZRJoCg9Db250cm9sRGVsaXZlcnkSKS50YWdtYS5kZWxpdmVyeS52MS5Db250cm9sRGVsaXZlcnlSZXF1ZXN0GioudGFnbWEuZGVsaXZlcnkudjEuQ29udHJvbERlbGl2ZXJ5UmVzcG9uc2USVgoJR2V0UmVwb3J0EiMudGFnbWEuZGVsaXZlcnkudjEuR2V0UmVwb3J0UmVxdWVzdBokLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldFJlcG9ydFJlc3BvbnNlQkcKFWRldi50YWdtYS5kZWxpdmVyeS52MVABWix0YWdtYS5kZXYvcHJvdG8vdGFnbWEvZGVsaXZlcnkvdjE7ZGVsaXZlcnl2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_delivery_v1_approval, file_tagma_delivery_v1_sms]);
+  fileDesc("Cih0YWdtYS9kZWxpdmVyeS92MS9kZWxpdmVyeV9zZXJ2aWNlLnByb3RvEhF0YWdtYS5kZWxpdmVyeS52MSIjChNQbGFuRGVsaXZlcnlSZXF1ZXN0EgwKBGpzb24YASABKAkivQIKFFBsYW5EZWxpdmVyeVJlc3BvbnNlEhAKCGF1ZGllbmNlGAEgASgEEjAKB3JlbW92ZWQYAiADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5PdXRjb21lQ291bnQSEgoKcmVjaXBpZW50cxgDIAEoBBIZCgxlbmRzX3VuaXhfdXMYBCABKANIAIgBARIRCglzaW11bGF0ZWQYBSABKAgSEQoEY29zdBgGIAEoAUgBiAEBEhkKDHNlbmRfdW5peF91cxgHIAEoA0gCiAEBEhYKDm5lZWRzX2FwcHJvdmFsGAggASgIEi4KB2NvdXBvbnMYCSADKAsyHS50YWdtYS5kZWxpdmVyeS52MS5Db3Vwb25OZWVkQg8KDV9lbmRzX3VuaXhfdXNCBwoFX2Nvc3RCDwoNX3NlbmRfdW5peF91cyI9CgpDb3Vwb25OZWVkEgwKBHBvb2wYASABKAkSDgoGbmVlZGVkGAIgASgEEhEKCWF2YWlsYWJsZRgDIAEoBCJNCgxPdXRjb21lQ291bnQSDwoHb3V0Y29tZRgBIAEoCRIOCgZyZWFzb24YAiABKAkSDgoGcGVvcGxlGAMgASgEEgwKBGV4cHIYBCABKAkiRQoVUHJldmlld01lc3NhZ2VSZXF1ZXN0EgwKBGpzb24YASABKAkSDQoFb25laWQYAiABKAMSDwoHdmFyaWFudBgDIAEoCSLrAQoWUHJldmlld01lc3NhZ2VSZXNwb25zZRINCgVvbmVpZBgBIAEoAxIPCgd2YXJpYW50GAIgASgJEkcKB2NvbnRlbnQYAyADKAsyNi50YWdtYS5kZWxpdmVyeS52MS5QcmV2aWV3TWVzc2FnZVJlc3BvbnNlLkNvbnRlbnRFbnRyeRITCgtza2lwX3JlYXNvbhgEIAEoCRIjCgNzbXMYCiABKAsyFi50YWdtYS5kZWxpdmVyeS52MS5TbXMaLgoMQ29udGVudEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiXwoPU2VuZFRlc3RSZXF1ZXN0EgwKBGpzb24YASABKAkSDwoHYWRkcmVzcxgCIAEoCRINCgVvbmVpZBgDIAEoAxIPCgd2YXJpYW50GAQgASgJEg0KBXN0YWZmGAUgASgJImcKEFNlbmRUZXN0UmVzcG9uc2USDwoHb3V0Y29tZRgBIAEoCRIOCgZyZWFzb24YAiABKAkSMgoNcmVhc29uX2RldGFpbBgDIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljIk8KFUNyZWF0ZURlbGl2ZXJ5UmVxdWVzdBIMCgRqc29uGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAkSFAoMbWF4X2F1ZGllbmNlGAMgASgEIo8BChZDcmVhdGVEZWxpdmVyeVJlc3BvbnNlEi0KCGRlbGl2ZXJ5GAEgASgLMhsudGFnbWEuZGVsaXZlcnkudjEuRGVsaXZlcnkSEAoId2FybmluZ3MYAiADKAkSNAoPd2FybmluZ19kZXRhaWxzGAMgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMi+AMKCERlbGl2ZXJ5EgoKAmlkGAEgASgJEg0KBXRpdGxlGAIgASgJEg8KB2NoYW5uZWwYAyABKAkSDAoEbW9kZRgEIAEoCRIMCgRqc29uGAUgASgJEg0KBXN0YXRlGAYgASgJEg8KB3Byb2JsZW0YByABKAkSDgoGYXV0aG9yGAggASgJEhAKCGNhbXBhaWduGAkgASgJEhcKD2NyZWF0ZWRfdW5peF91cxgKIAEoAxIdChBmaW5pc2hlZF91bml4X3VzGAsgASgDSACIAQESEAoIYXVkaWVuY2UYDCABKAQSMQoIb3V0Y29tZXMYDSADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5PdXRjb21lQ291bnQSLQoEc3luYxgOIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlN5bmNQcm9ncmVzcxIRCglzaW11bGF0ZWQYDyABKAgSMwoOcHJvYmxlbV9kZXRhaWwYECABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIZCgxzZW5kX3VuaXhfdXMYESABKANIAYgBARItCghhcHByb3ZhbBgSIAEoCzIbLnRhZ21hLmRlbGl2ZXJ5LnYxLkFwcHJvdmFsQhMKEV9maW5pc2hlZF91bml4X3VzQg8KDV9zZW5kX3VuaXhfdXMihgEKDFN5bmNQcm9ncmVzcxIPCgdtZW1iZXJzGAEgASgEEg0KBWFkZGVkGAIgASgEEg8KB3JlbW92ZWQYAyABKAQSFQoNaGVsZF9yZW1vdmFscxgEIAEoBBIbCg5zeW5jZWRfdW5peF91cxgFIAEoA0gAiAEBQhEKD19zeW5jZWRfdW5peF91cyI4ChVMaXN0RGVsaXZlcmllc1JlcXVlc3QSEAoIY2FtcGFpZ24YASABKAkSDQoFbGltaXQYAiABKA0iSQoWTGlzdERlbGl2ZXJpZXNSZXNwb25zZRIvCgpkZWxpdmVyaWVzGAEgAygLMhsudGFnbWEuZGVsaXZlcnkudjEuRGVsaXZlcnkiIAoSR2V0RGVsaXZlcnlSZXF1ZXN0EgoKAmlkGAEgASgJIkQKE0dldERlbGl2ZXJ5UmVzcG9uc2USLQoIZGVsaXZlcnkYASABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5EZWxpdmVyeSJfChZDb250cm9sRGVsaXZlcnlSZXF1ZXN0EgoKAmlkGAEgASgJEg4KBmFjdGlvbhgCIAEoCRIpCgZyZXZpZXcYAyABKAsyGS50YWdtYS5kZWxpdmVyeS52MS5SZXZpZXciSAoXQ29udHJvbERlbGl2ZXJ5UmVzcG9uc2USLQoIZGVsaXZlcnkYASABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5EZWxpdmVyeSJbChBHZXRSZXBvcnRSZXF1ZXN0EhAKCGRlbGl2ZXJ5GAEgASgJEhAKCGNhbXBhaWduGAIgASgJEgwKBGdvYWwYAyABKAkSFQoNd2l0aF9icmFuY2hlcxgEIAEoCCLiBQoRR2V0UmVwb3J0UmVzcG9uc2USKwoFdG90YWwYASABKAsyHC50YWdtYS5kZWxpdmVyeS52MS5SZXBvcnRSb3cSLQoHaG9sZG91dBgCIAEoCzIcLnRhZ21hLmRlbGl2ZXJ5LnYxLlJlcG9ydFJvdxIuCgh2YXJpYW50cxgDIAMoCzIcLnRhZ21hLmRlbGl2ZXJ5LnYxLlJlcG9ydFJvdxIsCgZsYXllcnMYBCADKAsyHC50YWdtYS5kZWxpdmVyeS52MS5SZXBvcnRSb3cSMQoIb3V0Y29tZXMYBSADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5PdXRjb21lQ291bnQSEAoIaGFzX2dvYWwYBiABKAgSEAoIaXNfZmluYWwYByABKAgSEQoJc2ltdWxhdGVkGAggASgIEhUKDW1lcmdlZF9wZW9wbGUYCSABKAQSHAoUcmVtb3ZlZF9mcm9tX2hvbGRvdXQYCiABKAQSEwoLaGFzX3JldmVudWUYCyABKAgSEQoJaGFzX2xpbmtzGAwgASgIEjIKCGNoYW5uZWxzGA0gAygLMiAudGFnbWEuZGVsaXZlcnkudjEuQ2hhbm5lbFJlc3VsdBIyCgtjb21wYXJpc29ucxgOIAMoCzIdLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbXBhcmlzb24SEwoLaGFzX2Ftb3VudHMYDyABKAgSMwoNZXZlbnRfbm90aWNlcxgQIAMoCzIcLnRhZ21hLmNvbW1vbi52MS5FdmVudE5vdGljZRIuCghicmFuY2hlcxgRIAMoCzIcLnRhZ21hLmRlbGl2ZXJ5LnYxLlJlcG9ydFJvdxIqCgRkYXlzGBIgAygLMhwudGFnbWEuZGVsaXZlcnkudjEuRGF5UmVzdWx0EjAKB2NvdXBvbnMYEyADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5Db3Vwb25SZXN1bHQSDAoEZ29hbBgUIAEoCSJIChRTZXRSZXBvcnRHb2FsUmVxdWVzdBIQCghkZWxpdmVyeRgBIAEoCRIQCghjYW1wYWlnbhgCIAEoCRIMCgRnb2FsGAMgASgJIhcKFVNldFJlcG9ydEdvYWxSZXNwb25zZSI8CglEYXlSZXN1bHQSCwoDZGF5GAEgASgJEhEKCWNvbnZlcnRlZBgCIAEoBBIPCgdyZXZlbnVlGAMgASgBIl4KDENvdXBvblJlc3VsdBIMCgRwb29sGAEgASgJEg4KBmlzc3VlZBgCIAEoBBIVCghyZWRlZW1lZBgDIAEoBEgAiAEBEgwKBGNvc3QYBCABKAFCCwoJX3JlZGVlbWVkIjUKF0dldFByb2dyYW1SZXBvcnRSZXF1ZXN0EgwKBGdvYWwYASABKAkSDAoEZGF5cxgCIAEoDSL/AQoYR2V0UHJvZ3JhbVJlcG9ydFJlc3BvbnNlEjQKB3NvdXJjZXMYASADKAsyIy50YWdtYS5kZWxpdmVyeS52MS5BdHRyaWJ1dGVkUmVzdWx0EjIKBXRvdGFsGAIgASgLMiMudGFnbWEuZGVsaXZlcnkudjEuQXR0cmlidXRlZFJlc3VsdBIRCglzaW11bGF0ZWQYAyABKAgSMQoHY29udHJvbBgEIAEoCzIgLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbnRyb2xSZXN1bHQSMwoNZXZlbnRfbm90aWNlcxgFIAMoCzIcLnRhZ21hLmNvbW1vbi52MS5FdmVudE5vdGljZSKIAQoQQXR0cmlidXRlZFJlc3VsdBIQCghkZWxpdmVyeRgBIAEoCRIQCghjYW1wYWlnbhgCIAEoCRINCgV0aXRsZRgDIAEoCRIPCgdyZWFjaGVkGAQgASgEEhEKCWNvbnZlcnRlZBgFIAEoBBIPCgdyZXZlbnVlGAYgASgBEgwKBGNvc3QYByABKAEibgoNQ29udHJvbFJlc3VsdBIPCgdwZXJjZW50GAEgASgBEhcKD3N0YXJ0ZWRfdW5peF91cxgCIAEoAxIzCghtZWFzdXJlcxgDIAMoCzIhLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbnRyb2xNZWFzdXJlIp0BCg5Db250cm9sTWVhc3VyZRIMCgRuYW1lGAEgASgJEg4KBnBlb3BsZRgCIAEoBBINCgV2YWx1ZRgDIAEoARIWCg5jb250cm9sX3Blb3BsZRgEIAEoBBIVCg1jb250cm9sX3ZhbHVlGAUgASgBEi8KCmRpZmZlcmVuY2UYBiABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5Fc3RpbWF0ZSIpChZTZXRDb250cm9sR3JvdXBSZXF1ZXN0Eg8KB3BlcmNlbnQYASABKAEiGQoXU2V0Q29udHJvbEdyb3VwUmVzcG9uc2UijQEKDUNoYW5uZWxSZXN1bHQSDwoHY2hhbm5lbBgBIAEoCRIQCghtZXNzYWdlcxgCIAEoBBIZChF1bnByaWNlZF9tZXNzYWdlcxgDIAEoBBIMCgRjb3N0GAQgASgBEjAKB2NsaWNrZWQYBSABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5QZW9wbGVOdW1iZXIi4QEKCkNvbXBhcmlzb24SDAoEa2luZBgBIAEoCRIMCgRzdGVwGAIgASgJEhMKC2lzX2ZhbGxiYWNrGAMgASgIEg0KBWxheWVyGAQgASgJEi4KBGFybXMYBSADKAsyIC50YWdtYS5kZWxpdmVyeS52MS5Db21wYXJpc29uQXJtEg8KB3ZlcmRpY3QYBiABKAkSDgoGd2lubmVyGAcgASgJEg4KBm1ldHJpYxgIIAEoCRIeChZob2xkb3V0X25vdF9jb21wYXJhYmxlGAkgASgIEhIKCmdlbmVyYXRpb24YCiABKA0i5gEKDUNvbXBhcmlzb25Bcm0SKQoDcm93GAEgASgLMhwudGFnbWEuZGVsaXZlcnkudjEuUmVwb3J0Um93EjoKFWNvbnZlcnNpb25fZGlmZmVyZW5jZRgCIAEoCzIbLnRhZ21hLmRlbGl2ZXJ5LnYxLkVzdGltYXRlEjcKEnJldmVudWVfZGlmZmVyZW5jZRgDIAEoCzIbLnRhZ21hLmRlbGl2ZXJ5LnYxLkVzdGltYXRlEjUKEGNsaWNrX2RpZmZlcmVuY2UYBCABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5Fc3RpbWF0ZSI0CghFc3RpbWF0ZRINCgV2YWx1ZRgBIAEoARILCgNsb3cYAiABKAESDAoEaGlnaBgDIAEoASKQBAoJUmVwb3J0Um93EgwKBG5hbWUYASABKAkSLwoGcGVvcGxlGAIgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuUGVvcGxlTnVtYmVyEi0KBHNlbnQYAyABKAsyHy50YWdtYS5kZWxpdmVyeS52MS5QZW9wbGVOdW1iZXISMgoJZGVsaXZlcmVkGAQgASgLMh8udGFnbWEuZGVsaXZlcnkudjEuUGVvcGxlTnVtYmVyEjIKCWNvbnZlcnRlZBgFIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlBlb3BsZU51bWJlchIPCgdyZXZlbnVlGAYgASgBEhcKD2NvbnZlcnNpb25fcmF0ZRgHIAEoARIpCgZ1cGxpZnQYCCABKAsyGS50YWdtYS5kZWxpdmVyeS52MS5VcGxpZnQSMAoHY2xpY2tlZBgJIAEoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLlBlb3BsZU51bWJlchIMCgRjb3N0GAogASgBEjgKE2luY3JlbWVudGFsX3JldmVudWUYCyABKAsyGy50YWdtYS5kZWxpdmVyeS52MS5Fc3RpbWF0ZRIzCg5yZXR1cm5fb25fY29zdBgMIAEoCzIbLnRhZ21hLmRlbGl2ZXJ5LnYxLkVzdGltYXRlEhQKDHBhaWRfcmV2ZW51ZRgNIAEoARITCgtuZXRfcmV2ZW51ZRgOIAEoASIrCgxQZW9wbGVOdW1iZXISDQoFY291bnQYASABKAQSDAoEZXhwchgCIAEoCSJNCgZVcGxpZnQSEgoKZGlmZmVyZW5jZRgBIAEoARILCgNsb3cYAiABKAESDAoEaGlnaBgDIAEoARIUCgxob2xkb3V0X3JhdGUYBCABKAEy1wgKD0RlbGl2ZXJ5U2VydmljZRJfCgxQbGFuRGVsaXZlcnkSJi50YWdtYS5kZWxpdmVyeS52MS5QbGFuRGVsaXZlcnlSZXF1ZXN0GicudGFnbWEuZGVsaXZlcnkudjEuUGxhbkRlbGl2ZXJ5UmVzcG9uc2USZQoOUHJldmlld01lc3NhZ2USKC50YWdtYS5kZWxpdmVyeS52MS5QcmV2aWV3TWVzc2FnZVJlcXVlc3QaKS50YWdtYS5kZWxpdmVyeS52MS5QcmV2aWV3TWVzc2FnZVJlc3BvbnNlElMKCFNlbmRUZXN0EiIudGFnbWEuZGVsaXZlcnkudjEuU2VuZFRlc3RSZXF1ZXN0GiMudGFnbWEuZGVsaXZlcnkudjEuU2VuZFRlc3RSZXNwb25zZRJlCg5DcmVhdGVEZWxpdmVyeRIoLnRhZ21hLmRlbGl2ZXJ5LnYxLkNyZWF0ZURlbGl2ZXJ5UmVxdWVzdBopLnRhZ21hLmRlbGl2ZXJ5LnYxLkNyZWF0ZURlbGl2ZXJ5UmVzcG9uc2USZQoOTGlzdERlbGl2ZXJpZXMSKC50YWdtYS5kZWxpdmVyeS52MS5MaXN0RGVsaXZlcmllc1JlcXVlc3QaKS50YWdtYS5kZWxpdmVyeS52MS5MaXN0RGVsaXZlcmllc1Jlc3BvbnNlElwKC0dldERlbGl2ZXJ5EiUudGFnbWEuZGVsaXZlcnkudjEuR2V0RGVsaXZlcnlSZXF1ZXN0GiYudGFnbWEuZGVsaXZlcnkudjEuR2V0RGVsaXZlcnlSZXNwb25zZRJoCg9Db250cm9sRGVsaXZlcnkSKS50YWdtYS5kZWxpdmVyeS52MS5Db250cm9sRGVsaXZlcnlSZXF1ZXN0GioudGFnbWEuZGVsaXZlcnkudjEuQ29udHJvbERlbGl2ZXJ5UmVzcG9uc2USVgoJR2V0UmVwb3J0EiMudGFnbWEuZGVsaXZlcnkudjEuR2V0UmVwb3J0UmVxdWVzdBokLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldFJlcG9ydFJlc3BvbnNlEmIKDVNldFJlcG9ydEdvYWwSJy50YWdtYS5kZWxpdmVyeS52MS5TZXRSZXBvcnRHb2FsUmVxdWVzdBooLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldFJlcG9ydEdvYWxSZXNwb25zZRJrChBHZXRQcm9ncmFtUmVwb3J0EioudGFnbWEuZGVsaXZlcnkudjEuR2V0UHJvZ3JhbVJlcG9ydFJlcXVlc3QaKy50YWdtYS5kZWxpdmVyeS52MS5HZXRQcm9ncmFtUmVwb3J0UmVzcG9uc2USaAoPU2V0Q29udHJvbEdyb3VwEikudGFnbWEuZGVsaXZlcnkudjEuU2V0Q29udHJvbEdyb3VwUmVxdWVzdBoqLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldENvbnRyb2xHcm91cFJlc3BvbnNlQkcKFWRldi50YWdtYS5kZWxpdmVyeS52MVABWix0YWdtYS5kZXYvcHJvdG8vdGFnbWEvZGVsaXZlcnkvdjE7ZGVsaXZlcnl2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_common_v1_event_notice, file_tagma_delivery_v1_approval, file_tagma_delivery_v1_sms]);
 
 /**
  * @generated from message tagma.delivery.v1.PlanDeliveryRequest
@@ -401,6 +403,20 @@ export type CreateDeliveryResponse = Message<"tagma.delivery.v1.CreateDeliveryRe
    * @generated from field: tagma.delivery.v1.Delivery delivery = 1;
    */
   delivery?: Delivery | undefined;
+
+  /**
+   * The warnings of `LaunchService.CheckLaunch`. Empty: none.
+   *
+   * @generated from field: repeated string warnings = 2;
+   */
+  warnings: string[];
+
+  /**
+   * Translatable form of each of `warnings`, in the same order.
+   *
+   * @generated from field: repeated tagma.common.v1.Diagnostic warning_details = 3;
+   */
+  warningDetails: Diagnostic[];
 };
 
 /**
@@ -754,6 +770,21 @@ export type GetReportRequest = Message<"tagma.delivery.v1.GetReportRequest"> & {
    * @generated from field: string campaign = 2;
    */
   campaign: string;
+
+  /**
+   * Another goal to measure, as a JSON object. Its conversions have no expressions. Empty: the
+   * one from `SetReportGoal` if the caller can read it, or else its own.
+   *
+   * @generated from field: string goal = 3;
+   */
+  goal: string;
+
+  /**
+   * If true, a campaign's report has `branches`.
+   *
+   * @generated from field: bool with_branches = 4;
+   */
+  withBranches: boolean;
 };
 
 /**
@@ -840,7 +871,7 @@ export type GetReportResponse = Message<"tagma.delivery.v1.GetReportResponse"> &
   removedFromHoldout: bigint;
 
   /**
-   * True if the goal has a `value`. Otherwise there is no revenue.
+   * True if the goal has a `value`, or if `has_amounts` is true. Otherwise there is no revenue.
    *
    * @generated from field: bool has_revenue = 11;
    */
@@ -866,6 +897,49 @@ export type GetReportResponse = Message<"tagma.delivery.v1.GetReportResponse"> &
    * @generated from field: repeated tagma.delivery.v1.Comparison comparisons = 14;
    */
   comparisons: Comparison[];
+
+  /**
+   * True if the goal is a business event with an amount that the caller may see.
+   *
+   * @generated from field: bool has_amounts = 15;
+   */
+  hasAmounts: boolean;
+
+  /**
+   * Why the figures of the goal's business event may be wrong. Empty: there is no such reason.
+   *
+   * @generated from field: repeated tagma.common.v1.EventNotice event_notices = 16;
+   */
+  eventNotices: EventNotice[];
+
+  /**
+   * Results of the treated people who took each way out of a step that has several, named
+   * `STEP/BRANCH`. Empty: there is no such step, or `with_branches` is false.
+   *
+   * @generated from field: repeated tagma.delivery.v1.ReportRow branches = 17;
+   */
+  branches: ReportRow[];
+
+  /**
+   * Results of the treated people by local day, ascending. Days without any are omitted.
+   *
+   * @generated from field: repeated tagma.delivery.v1.DayResult days = 18;
+   */
+  days: DayResult[];
+
+  /**
+   * Codes by pool. Empty: no message had one.
+   *
+   * @generated from field: repeated tagma.delivery.v1.CouponResult coupons = 19;
+   */
+  coupons: CouponResult[];
+
+  /**
+   * The goal that was measured in place of its own, as a JSON object. Empty: its own was.
+   *
+   * @generated from field: string goal = 20;
+   */
+  goal: string;
 };
 
 /**
@@ -874,6 +948,401 @@ export type GetReportResponse = Message<"tagma.delivery.v1.GetReportResponse"> &
  */
 export const GetReportResponseSchema: GenMessage<GetReportResponse> = /*@__PURE__*/
   messageDesc(file_tagma_delivery_v1_delivery_service, 19);
+
+/**
+ * What a report measures from now on. Its own goal still decides who leaves a campaign.
+ *
+ * @generated from message tagma.delivery.v1.SetReportGoalRequest
+ */
+export type SetReportGoalRequest = Message<"tagma.delivery.v1.SetReportGoalRequest"> & {
+  /**
+   * ID of a delivery. Empty: use `campaign`.
+   *
+   * @generated from field: string delivery = 1;
+   */
+  delivery: string;
+
+  /**
+   * Name of a started campaign, if `delivery` is empty.
+   *
+   * @generated from field: string campaign = 2;
+   */
+  campaign: string;
+
+  /**
+   * The goal as a JSON object. Empty: its own again.
+   *
+   * @generated from field: string goal = 3;
+   */
+  goal: string;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.SetReportGoalRequest.
+ * Use `create(SetReportGoalRequestSchema)` to create a new message.
+ */
+export const SetReportGoalRequestSchema: GenMessage<SetReportGoalRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 20);
+
+/**
+ * The report's goal is stored.
+ *
+ * @generated from message tagma.delivery.v1.SetReportGoalResponse
+ */
+export type SetReportGoalResponse = Message<"tagma.delivery.v1.SetReportGoalResponse"> & {
+};
+
+/**
+ * Describes the message tagma.delivery.v1.SetReportGoalResponse.
+ * Use `create(SetReportGoalResponseSchema)` to create a new message.
+ */
+export const SetReportGoalResponseSchema: GenMessage<SetReportGoalResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 21);
+
+/**
+ * The conversions of one day.
+ *
+ * @generated from message tagma.delivery.v1.DayResult
+ */
+export type DayResult = Message<"tagma.delivery.v1.DayResult"> & {
+  /**
+   * The day as `YYYY-MM-DD`, in the cluster's time zone.
+   *
+   * @generated from field: string day = 1;
+   */
+  day: string;
+
+  /**
+   * Number of people who first converted on it.
+   *
+   * @generated from field: uint64 converted = 2;
+   */
+  converted: bigint;
+
+  /**
+   * The revenue of its orders.
+   *
+   * @generated from field: double revenue = 3;
+   */
+  revenue: number;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.DayResult.
+ * Use `create(DayResultSchema)` to create a new message.
+ */
+export const DayResultSchema: GenMessage<DayResult> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 22);
+
+/**
+ * The codes that messages had from one pool.
+ *
+ * @generated from message tagma.delivery.v1.CouponResult
+ */
+export type CouponResult = Message<"tagma.delivery.v1.CouponResult"> & {
+  /**
+   * Name of the pool.
+   *
+   * @generated from field: string pool = 1;
+   */
+  pool: string;
+
+  /**
+   * Number of codes in messages that have arrived or may have arrived.
+   *
+   * @generated from field: uint64 issued = 2;
+   */
+  issued: bigint;
+
+  /**
+   * Those that an order names. Absent: the pool has no value, or the caller cannot read its orders.
+   *
+   * @generated from field: optional uint64 redeemed = 3;
+   */
+  redeemed?: bigint | undefined;
+
+  /**
+   * The value of the redeemed codes.
+   *
+   * @generated from field: double cost = 4;
+   */
+  cost: number;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.CouponResult.
+ * Use `create(CouponResultSchema)` to create a new message.
+ */
+export const CouponResultSchema: GenMessage<CouponResult> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 23);
+
+/**
+ * Selects what the totals measure.
+ *
+ * @generated from message tagma.delivery.v1.GetProgramReportRequest
+ */
+export type GetProgramReportRequest = Message<"tagma.delivery.v1.GetProgramReportRequest"> & {
+  /**
+   * The goal as a JSON object. Without `table`, it is the purchase. Empty: that, within 7 days.
+   *
+   * @generated from field: string goal = 1;
+   */
+  goal: string;
+
+  /**
+   * The totals cover the messages of this many calendar days, up to 3,660. 0 means 30.
+   *
+   * @generated from field: uint32 days = 2;
+   */
+  days: number;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.GetProgramReportRequest.
+ * Use `create(GetProgramReportRequestSchema)` to create a new message.
+ */
+export const GetProgramReportRequestSchema: GenMessage<GetProgramReportRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 24);
+
+/**
+ * The results of all marketing that the caller may see.
+ *
+ * @generated from message tagma.delivery.v1.GetProgramReportResponse
+ */
+export type GetProgramReportResponse = Message<"tagma.delivery.v1.GetProgramReportResponse"> & {
+  /**
+   * Each send or campaign, with the orders that it was the last to precede.
+   *
+   * @generated from field: repeated tagma.delivery.v1.AttributedResult sources = 1;
+   */
+  sources: AttributedResult[];
+
+  /**
+   * All of them, with each person and each order once. Always set.
+   *
+   * @generated from field: tagma.delivery.v1.AttributedResult total = 2;
+   */
+  total?: AttributedResult | undefined;
+
+  /**
+   * True if all messages were simulated. Otherwise simulated ones are ignored.
+   *
+   * @generated from field: bool simulated = 3;
+   */
+  simulated: boolean;
+
+  /**
+   * The comparison with the control group. Absent: there is none.
+   *
+   * @generated from field: tagma.delivery.v1.ControlResult control = 4;
+   */
+  control?: ControlResult | undefined;
+
+  /**
+   * Why the figures of the goal's business event may be wrong. Empty: there is no such reason.
+   *
+   * @generated from field: repeated tagma.common.v1.EventNotice event_notices = 5;
+   */
+  eventNotices: EventNotice[];
+};
+
+/**
+ * Describes the message tagma.delivery.v1.GetProgramReportResponse.
+ * Use `create(GetProgramReportResponseSchema)` to create a new message.
+ */
+export const GetProgramReportResponseSchema: GenMessage<GetProgramReportResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 25);
+
+/**
+ * What is credited to a send, to a campaign, or to all.
+ *
+ * @generated from message tagma.delivery.v1.AttributedResult
+ */
+export type AttributedResult = Message<"tagma.delivery.v1.AttributedResult"> & {
+  /**
+   * ID of the send. Empty for a campaign and for the total.
+   *
+   * @generated from field: string delivery = 1;
+   */
+  delivery: string;
+
+  /**
+   * Name of the campaign. Empty for a send and for the total.
+   *
+   * @generated from field: string campaign = 2;
+   */
+  campaign: string;
+
+  /**
+   * Its title. Empty: none.
+   *
+   * @generated from field: string title = 3;
+   */
+  title: string;
+
+  /**
+   * Number of people with a message that has arrived or may have arrived.
+   *
+   * @generated from field: uint64 reached = 4;
+   */
+  reached: bigint;
+
+  /**
+   * Number of people with a credited order.
+   *
+   * @generated from field: uint64 converted = 5;
+   */
+  converted: bigint;
+
+  /**
+   * The revenue of those orders.
+   *
+   * @generated from field: double revenue = 6;
+   */
+  revenue: number;
+
+  /**
+   * The cost of the messages and of their redeemed codes.
+   *
+   * @generated from field: double cost = 7;
+   */
+  cost: number;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.AttributedResult.
+ * Use `create(AttributedResultSchema)` to create a new message.
+ */
+export const AttributedResultSchema: GenMessage<AttributedResult> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 26);
+
+/**
+ * Everyone else compared with the control group, since it was drawn.
+ *
+ * @generated from message tagma.delivery.v1.ControlResult
+ */
+export type ControlResult = Message<"tagma.delivery.v1.ControlResult"> & {
+  /**
+   * Its share of all people, in percent.
+   *
+   * @generated from field: double percent = 1;
+   */
+  percent: number;
+
+  /**
+   * When it was drawn, in microseconds since the Unix epoch (UTC).
+   *
+   * @generated from field: int64 started_unix_us = 2;
+   */
+  startedUnixUs: bigint;
+
+  /**
+   * `retention`, `wake_up` and `revenue`.
+   *
+   * @generated from field: repeated tagma.delivery.v1.ControlMeasure measures = 3;
+   */
+  measures: ControlMeasure[];
+};
+
+/**
+ * Describes the message tagma.delivery.v1.ControlResult.
+ * Use `create(ControlResultSchema)` to create a new message.
+ */
+export const ControlResultSchema: GenMessage<ControlResult> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 27);
+
+/**
+ * One mean in both groups.
+ *
+ * @generated from message tagma.delivery.v1.ControlMeasure
+ */
+export type ControlMeasure = Message<"tagma.delivery.v1.ControlMeasure"> & {
+  /**
+   * `retention`: the share who bought, of those who had in the 90 days before the draw. `wake_up`:
+   * the same, of those who had bought only earlier. `revenue`: per person, of all people.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Number of such people outside the control group.
+   *
+   * @generated from field: uint64 people = 2;
+   */
+  people: bigint;
+
+  /**
+   * Their mean.
+   *
+   * @generated from field: double value = 3;
+   */
+  value: number;
+
+  /**
+   * Number of such people in the control group.
+   *
+   * @generated from field: uint64 control_people = 4;
+   */
+  controlPeople: bigint;
+
+  /**
+   * Their mean.
+   *
+   * @generated from field: double control_value = 5;
+   */
+  controlValue: number;
+
+  /**
+   * `value` minus `control_value`. Absent: a group is empty, or neither has any revenue.
+   *
+   * @generated from field: tagma.delivery.v1.Estimate difference = 6;
+   */
+  difference?: Estimate | undefined;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.ControlMeasure.
+ * Use `create(ControlMeasureSchema)` to create a new message.
+ */
+export const ControlMeasureSchema: GenMessage<ControlMeasure> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 28);
+
+/**
+ * The size of the control group.
+ *
+ * @generated from message tagma.delivery.v1.SetControlGroupRequest
+ */
+export type SetControlGroupRequest = Message<"tagma.delivery.v1.SetControlGroupRequest"> & {
+  /**
+   * Its share of all people, up to 50. Another share draws a new group. 0: there is none.
+   *
+   * @generated from field: double percent = 1;
+   */
+  percent: number;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.SetControlGroupRequest.
+ * Use `create(SetControlGroupRequestSchema)` to create a new message.
+ */
+export const SetControlGroupRequestSchema: GenMessage<SetControlGroupRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 29);
+
+/**
+ * The control group is in effect.
+ *
+ * @generated from message tagma.delivery.v1.SetControlGroupResponse
+ */
+export type SetControlGroupResponse = Message<"tagma.delivery.v1.SetControlGroupResponse"> & {
+};
+
+/**
+ * Describes the message tagma.delivery.v1.SetControlGroupResponse.
+ * Use `create(SetControlGroupResponseSchema)` to create a new message.
+ */
+export const SetControlGroupResponseSchema: GenMessage<SetControlGroupResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_service, 30);
 
 /**
  * What was sent on one channel, and what it cost.
@@ -922,7 +1391,7 @@ export type ChannelResult = Message<"tagma.delivery.v1.ChannelResult"> & {
  * Use `create(ChannelResultSchema)` to create a new message.
  */
 export const ChannelResultSchema: GenMessage<ChannelResult> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 20);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 31);
 
 /**
  * The arms of one random test, compared with each other.
@@ -1010,7 +1479,7 @@ export type Comparison = Message<"tagma.delivery.v1.Comparison"> & {
  * Use `create(ComparisonSchema)` to create a new message.
  */
 export const ComparisonSchema: GenMessage<Comparison> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 21);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 32);
 
 /**
  * A variant, or an arm of a split.
@@ -1055,7 +1524,7 @@ export type ComparisonArm = Message<"tagma.delivery.v1.ComparisonArm"> & {
  * Use `create(ComparisonArmSchema)` to create a new message.
  */
 export const ComparisonArmSchema: GenMessage<ComparisonArm> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 22);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 33);
 
 /**
  * An estimate and its 95% confidence interval.
@@ -1090,7 +1559,7 @@ export type Estimate = Message<"tagma.delivery.v1.Estimate"> & {
  * Use `create(EstimateSchema)` to create a new message.
  */
 export const EstimateSchema: GenMessage<Estimate> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 23);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 34);
 
 /**
  * The results of one group of people.
@@ -1134,7 +1603,8 @@ export type ReportRow = Message<"tagma.delivery.v1.ReportRow"> & {
   converted?: PeopleNumber | undefined;
 
   /**
-   * Sum of the goal's `value` within the window. 0: the goal has no value.
+   * Sum of the goal's `value` within the window; by default, a business event's net amount. 0: the
+   * goal has no value.
    *
    * @generated from field: double revenue = 6;
    */
@@ -1164,7 +1634,7 @@ export type ReportRow = Message<"tagma.delivery.v1.ReportRow"> & {
   clicked?: PeopleNumber | undefined;
 
   /**
-   * Cost of all messages to the group, at the prices when they were sent.
+   * Cost of all messages to the group, at the prices when they were sent, and of its redeemed codes.
    *
    * @generated from field: double cost = 10;
    */
@@ -1184,6 +1654,20 @@ export type ReportRow = Message<"tagma.delivery.v1.ReportRow"> & {
    * @generated from field: tagma.delivery.v1.Estimate return_on_cost = 12;
    */
   returnOnCost?: Estimate | undefined;
+
+  /**
+   * The amount paid within the window. 0: `has_amounts` is false.
+   *
+   * @generated from field: double paid_revenue = 13;
+   */
+  paidRevenue: number;
+
+  /**
+   * `paid_revenue` minus the refunds of those orders, even later ones. 0: `has_amounts` is false.
+   *
+   * @generated from field: double net_revenue = 14;
+   */
+  netRevenue: number;
 };
 
 /**
@@ -1191,7 +1675,7 @@ export type ReportRow = Message<"tagma.delivery.v1.ReportRow"> & {
  * Use `create(ReportRowSchema)` to create a new message.
  */
 export const ReportRowSchema: GenMessage<ReportRow> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 24);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 35);
 
 /**
  * A number of people, and the expression that selects them.
@@ -1219,7 +1703,7 @@ export type PeopleNumber = Message<"tagma.delivery.v1.PeopleNumber"> & {
  * Use `create(PeopleNumberSchema)` to create a new message.
  */
 export const PeopleNumberSchema: GenMessage<PeopleNumber> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 25);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 36);
 
 /**
  * The difference in conversion rate between a group and its hold-out group.
@@ -1262,7 +1746,7 @@ export type Uplift = Message<"tagma.delivery.v1.Uplift"> & {
  * Use `create(UpliftSchema)` to create a new message.
  */
 export const UpliftSchema: GenMessage<Uplift> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_delivery_service, 26);
+  messageDesc(file_tagma_delivery_v1_delivery_service, 37);
 
 /**
  * Plans, starts, controls and measures deliveries.
@@ -1349,6 +1833,36 @@ export const DeliveryService: GenService<{
     methodKind: "unary";
     input: typeof GetReportRequestSchema;
     output: typeof GetReportResponseSchema;
+  },
+  /**
+   * Changes what the report of a delivery or a campaign measures, for all of its readers.
+   *
+   * @generated from rpc tagma.delivery.v1.DeliveryService.SetReportGoal
+   */
+  setReportGoal: {
+    methodKind: "unary";
+    input: typeof SetReportGoalRequestSchema;
+    output: typeof SetReportGoalResponseSchema;
+  },
+  /**
+   * Returns totals over all sends and campaigns, and the comparison with the control group.
+   *
+   * @generated from rpc tagma.delivery.v1.DeliveryService.GetProgramReport
+   */
+  getProgramReport: {
+    methodKind: "unary";
+    input: typeof GetProgramReportRequestSchema;
+    output: typeof GetProgramReportResponseSchema;
+  },
+  /**
+   * Draws or ends the global control group, which gets no marketing.
+   *
+   * @generated from rpc tagma.delivery.v1.DeliveryService.SetControlGroup
+   */
+  setControlGroup: {
+    methodKind: "unary";
+    input: typeof SetControlGroupRequestSchema;
+    output: typeof SetControlGroupResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_tagma_delivery_v1_delivery_service, 0);

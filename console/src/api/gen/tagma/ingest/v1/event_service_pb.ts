@@ -19,7 +19,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/ingest/v1/event_service.proto.
  */
 export const file_tagma_ingest_v1_event_service: GenFile = /*@__PURE__*/
-  fileDesc("CiN0YWdtYS9pbmdlc3QvdjEvZXZlbnRfc2VydmljZS5wcm90bxIPdGFnbWEuaW5nZXN0LnYxIlQKDkNvbGxlY3RSZXF1ZXN0Eg4KBnNvdXJjZRgBIAEoCRIOCgZmb3JtYXQYAiABKAkSDAoEanNvbhgDIAEoDBIUCgxkZWZhdWx0X3R5cGUYBCABKAkifAoPQ29sbGVjdFJlc3BvbnNlEhAKCGFjY2VwdGVkGAEgASgEEhIKCmR1cGxpY2F0ZXMYAiABKAQSEQoJbG9nX2luZGV4GAMgASgEEhcKD3VucGFyc2VkX3ZhbHVlcxgEIAEoBBIXCg9yZWplY3RlZF9tZXJnZXMYBSABKAQyXAoMRXZlbnRTZXJ2aWNlEkwKB0NvbGxlY3QSHy50YWdtYS5pbmdlc3QudjEuQ29sbGVjdFJlcXVlc3QaIC50YWdtYS5pbmdlc3QudjEuQ29sbGVjdFJlc3BvbnNlQkEKE2Rldi50YWdtYS5pbmdlc3QudjFQAVoodGFnbWEuZGV2L3Byb3RvL3RhZ21hL2luZ2VzdC92MTtpbmdlc3R2MWIGcHJvdG8z");
+  fileDesc("CiN0YWdtYS9pbmdlc3QvdjEvZXZlbnRfc2VydmljZS5wcm90bxIPdGFnbWEuaW5nZXN0LnYxImUKDkNvbGxlY3RSZXF1ZXN0Eg4KBnNvdXJjZRgBIAEoCRIOCgZmb3JtYXQYAiABKAkSDAoEanNvbhgDIAEoDBIUCgxkZWZhdWx0X3R5cGUYBCABKAkSDwoHcHJvamVjdBgFIAEoCSJ8Cg9Db2xsZWN0UmVzcG9uc2USEAoIYWNjZXB0ZWQYASABKAQSEgoKZHVwbGljYXRlcxgCIAEoBBIRCglsb2dfaW5kZXgYAyABKAQSFwoPdW5wYXJzZWRfdmFsdWVzGAQgASgEEhcKD3JlamVjdGVkX21lcmdlcxgFIAEoBDJcCgxFdmVudFNlcnZpY2USTAoHQ29sbGVjdBIfLnRhZ21hLmluZ2VzdC52MS5Db2xsZWN0UmVxdWVzdBogLnRhZ21hLmluZ2VzdC52MS5Db2xsZWN0UmVzcG9uc2VCQQoTZGV2LnRhZ21hLmluZ2VzdC52MVABWih0YWdtYS5kZXYvcHJvdG8vdGFnbWEvaW5nZXN0L3YxO2luZ2VzdHYxYgZwcm90bzM");
 
 /**
  * @generated from message tagma.ingest.v1.CollectRequest
@@ -54,6 +54,13 @@ export type CollectRequest = Message<"tagma.ingest.v1.CollectRequest"> & {
    * @generated from field: string default_type = 4;
    */
   defaultType: string;
+
+  /**
+   * The Sensors project of the messages that name none. Empty: `default`.
+   *
+   * @generated from field: string project = 5;
+   */
+  project: string;
 };
 
 /**

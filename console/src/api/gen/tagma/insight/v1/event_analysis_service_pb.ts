@@ -26,7 +26,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/insight/v1/event_analysis_service.proto.
  */
 export const file_tagma_insight_v1_event_analysis_service: GenFile = /*@__PURE__*/
-  fileDesc("Ci10YWdtYS9pbnNpZ2h0L3YxL2V2ZW50X2FuYWx5c2lzX3NlcnZpY2UucHJvdG8SEHRhZ21hLmluc2lnaHQudjEitAIKCkV2ZW50UXVlcnkSKAoEcm93cxgBIAEoCzIaLnRhZ21hLmluc2lnaHQudjEuQXVkaWVuY2USLwoHbWVhc3VyZRgCIAEoDjIeLnRhZ21hLmluc2lnaHQudjEuRXZlbnRNZWFzdXJlEg4KBmNvbHVtbhgDIAEoCRIMCgR0aW1lGAQgASgJEioKBnBlcmlvZBgFIAEoDjIaLnRhZ21hLnNlZ21lbnQudjEuRGF0ZVVuaXQSDwoHcGVyaW9kcxgGIAEoDRIMCgRkYXlzGAcgASgNEgwKBGZyb20YCCABKAkSCgoCdG8YCSABKAkSFAoMc3BsaXRfY29sdW1uGAogASgJEhEKCXNwbGl0X3RhZxgLIAEoCRIOCgZncm91cHMYDCABKA0SDwoHY29tcGFyZRgNIAEoCCKXAQoUQW5hbHl6ZUV2ZW50c1JlcXVlc3QSKwoFcXVlcnkYASABKAsyHC50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50UXVlcnkSLAoIYXVkaWVuY2UYAiABKAsyGi50YWdtYS5pbnNpZ2h0LnYxLkF1ZGllbmNlEiQKAmF0GAMgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQi7QIKFUFuYWx5emVFdmVudHNSZXNwb25zZRIrCgVyYW5nZRgBIAEoCzIcLnRhZ21hLmluc2lnaHQudjEuRXZlbnRSYW5nZRI0Cg5wcmV2aW91c19yYW5nZRgCIAEoCzIcLnRhZ21hLmluc2lnaHQudjEuRXZlbnRSYW5nZRIqCgNhbGwYAyABKAsyHS50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50U2VyaWVzEi0KBmdyb3VwcxgEIAMoCzIdLnRhZ21hLmluc2lnaHQudjEuRXZlbnRTZXJpZXMSEAoIdGltZXpvbmUYBSABKAkSEQoJbG9nX2luZGV4GAYgASgEEhUKDWFzX29mX3VuaXhfdXMYByABKAMSEgoKZWxhcHNlZF91cxgIIAEoBBIQCgh3YXJuaW5ncxgJIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYCiADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyJqCgpFdmVudFJhbmdlEiwKBXdob2xlGAEgASgLMh0udGFnbWEuaW5zaWdodC52MS5FdmVudFBlcmlvZBIuCgdwZXJpb2RzGAIgAygLMh0udGFnbWEuaW5zaWdodC52MS5FdmVudFBlcmlvZCJNCgtFdmVudFBlcmlvZBIMCgRmcm9tGAEgASgJEgoKAnRvGAIgASgJEg8KB3BhcnRpYWwYAyABKAgSEwoLc2VnbWVudF9lbmQYBCABKAkixQEKC0V2ZW50U2VyaWVzEi8KBGtpbmQYASABKA4yIS50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50U2VyaWVzS2luZBINCgV2YWx1ZRgCIAEoCRIuCgdjdXJyZW50GAMgASgLMh0udGFnbWEuaW5zaWdodC52MS5FdmVudFZhbHVlcxIvCghwcmV2aW91cxgEIAEoCzIdLnRhZ21hLmluc2lnaHQudjEuRXZlbnRWYWx1ZXMSFQoNc2VnbWVudF9zdGFydBgFIAEoCSJoCgtFdmVudFZhbHVlcxIrCgV0b3RhbBgBIAEoCzIcLnRhZ21hLmluc2lnaHQudjEuRXZlbnRQb2ludBIsCgZwb2ludHMYAiADKAsyHC50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50UG9pbnQiKQoKRXZlbnRQb2ludBINCgV2YWx1ZRgBIAEoCRIMCgRyb3dzGAIgASgEKpIBCgxFdmVudE1lYXN1cmUSHQoZRVZFTlRfTUVBU1VSRV9VTlNQRUNJRklFRBAAEhcKE0VWRU5UX01FQVNVUkVfQ09VTlQQARIYChRFVkVOVF9NRUFTVVJFX1BFT1BMRRACEhUKEUVWRU5UX01FQVNVUkVfU1VNEAMSGQoVRVZFTlRfTUVBU1VSRV9BVkVSQUdFEAQqqQEKD0V2ZW50U2VyaWVzS2luZBIhCh1FVkVOVF9TRVJJRVNfS0lORF9VTlNQRUNJRklFRBAAEhkKFUVWRU5UX1NFUklFU19LSU5EX0FMTBABEhsKF0VWRU5UX1NFUklFU19LSU5EX1ZBTFVFEAISGwoXRVZFTlRfU0VSSUVTX0tJTkRfT1RIRVIQAxIeChpFVkVOVF9TRVJJRVNfS0lORF9OT19WQUxVRRAEMngKFEV2ZW50QW5hbHlzaXNTZXJ2aWNlEmAKDUFuYWx5emVFdmVudHMSJi50YWdtYS5pbnNpZ2h0LnYxLkFuYWx5emVFdmVudHNSZXF1ZXN0GicudGFnbWEuaW5zaWdodC52MS5BbmFseXplRXZlbnRzUmVzcG9uc2VCRAoUZGV2LnRhZ21hLmluc2lnaHQudjFQAVoqdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2luc2lnaHQvdjE7aW5zaWdodHYxYgZwcm90bzM", [file_tagma_common_v1_error, file_tagma_insight_v1_insight_service, file_tagma_segment_v1_expression, file_tagma_segment_v1_segment_service]);
+  fileDesc("Ci10YWdtYS9pbnNpZ2h0L3YxL2V2ZW50X2FuYWx5c2lzX3NlcnZpY2UucHJvdG8SEHRhZ21hLmluc2lnaHQudjEixQIKCkV2ZW50UXVlcnkSKAoEcm93cxgBIAEoCzIaLnRhZ21hLmluc2lnaHQudjEuQXVkaWVuY2USLwoHbWVhc3VyZRgCIAEoDjIeLnRhZ21hLmluc2lnaHQudjEuRXZlbnRNZWFzdXJlEg4KBmNvbHVtbhgDIAEoCRIMCgR0aW1lGAQgASgJEioKBnBlcmlvZBgFIAEoDjIaLnRhZ21hLnNlZ21lbnQudjEuRGF0ZVVuaXQSDwoHcGVyaW9kcxgGIAEoDRIMCgRkYXlzGAcgASgNEgwKBGZyb20YCCABKAkSCgoCdG8YCSABKAkSFAoMc3BsaXRfY29sdW1uGAogASgJEhEKCXNwbGl0X3RhZxgLIAEoCRIOCgZncm91cHMYDCABKA0SDwoHY29tcGFyZRgNIAEoCBIPCgdtZXRyaWNzGA4gAygJIpcBChRBbmFseXplRXZlbnRzUmVxdWVzdBIrCgVxdWVyeRgBIAEoCzIcLnRhZ21hLmluc2lnaHQudjEuRXZlbnRRdWVyeRIsCghhdWRpZW5jZRgCIAEoCzIaLnRhZ21hLmluc2lnaHQudjEuQXVkaWVuY2USJAoCYXQYAyABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdCLRAwoVQW5hbHl6ZUV2ZW50c1Jlc3BvbnNlEisKBXJhbmdlGAEgASgLMhwudGFnbWEuaW5zaWdodC52MS5FdmVudFJhbmdlEjQKDnByZXZpb3VzX3JhbmdlGAIgASgLMhwudGFnbWEuaW5zaWdodC52MS5FdmVudFJhbmdlEioKA2FsbBgDIAEoCzIdLnRhZ21hLmluc2lnaHQudjEuRXZlbnRTZXJpZXMSLQoGZ3JvdXBzGAQgAygLMh0udGFnbWEuaW5zaWdodC52MS5FdmVudFNlcmllcxIQCgh0aW1lem9uZRgFIAEoCRIRCglsb2dfaW5kZXgYBiABKAQSFQoNYXNfb2ZfdW5peF91cxgHIAEoAxISCgplbGFwc2VkX3VzGAggASgEEhAKCHdhcm5pbmdzGAkgAygJEjQKD3dhcm5pbmdfZGV0YWlscxgKIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEi8KB21ldHJpY3MYCyADKAsyHi50YWdtYS5pbnNpZ2h0LnYxLk1ldHJpY1NlcmllcxIxCghjb3ZlcmFnZRgMIAEoCzIfLnRhZ21hLmluc2lnaHQudjEuRXZlbnRDb3ZlcmFnZSK9AgoMTWV0cmljU2VyaWVzEgwKBG5hbWUYASABKAkSPAoHZGlzcGxheRgCIAMoCzIrLnRhZ21hLmluc2lnaHQudjEuTWV0cmljU2VyaWVzLkRpc3BsYXlFbnRyeRIOCgZmb3JtYXQYAyABKAkSEAoIc2VudGVuY2UYBCABKAkSNAoPc2VudGVuY2VfZGV0YWlsGAUgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSKgoDYWxsGAYgASgLMh0udGFnbWEuaW5zaWdodC52MS5FdmVudFNlcmllcxItCgZncm91cHMYByADKAsyHS50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50U2VyaWVzGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBInwKDUV2ZW50Q292ZXJhZ2USDAoEZnJvbRgBIAEoCRIKCgJ0bxgCIAEoCRIZCgxsYXN0X3VuaXhfdXMYAyABKANIAIgBARIRCglzaG9ydGVuZWQYBCABKAgSEgoKY29tcGFyYWJsZRgFIAEoCEIPCg1fbGFzdF91bml4X3VzImoKCkV2ZW50UmFuZ2USLAoFd2hvbGUYASABKAsyHS50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50UGVyaW9kEi4KB3BlcmlvZHMYAiADKAsyHS50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50UGVyaW9kIk0KC0V2ZW50UGVyaW9kEgwKBGZyb20YASABKAkSCgoCdG8YAiABKAkSDwoHcGFydGlhbBgDIAEoCBITCgtzZWdtZW50X2VuZBgEIAEoCSLFAQoLRXZlbnRTZXJpZXMSLwoEa2luZBgBIAEoDjIhLnRhZ21hLmluc2lnaHQudjEuRXZlbnRTZXJpZXNLaW5kEg0KBXZhbHVlGAIgASgJEi4KB2N1cnJlbnQYAyABKAsyHS50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50VmFsdWVzEi8KCHByZXZpb3VzGAQgASgLMh0udGFnbWEuaW5zaWdodC52MS5FdmVudFZhbHVlcxIVCg1zZWdtZW50X3N0YXJ0GAUgASgJImgKC0V2ZW50VmFsdWVzEisKBXRvdGFsGAEgASgLMhwudGFnbWEuaW5zaWdodC52MS5FdmVudFBvaW50EiwKBnBvaW50cxgCIAMoCzIcLnRhZ21hLmluc2lnaHQudjEuRXZlbnRQb2ludCIpCgpFdmVudFBvaW50Eg0KBXZhbHVlGAEgASgJEgwKBHJvd3MYAiABKAQqkgEKDEV2ZW50TWVhc3VyZRIdChlFVkVOVF9NRUFTVVJFX1VOU1BFQ0lGSUVEEAASFwoTRVZFTlRfTUVBU1VSRV9DT1VOVBABEhgKFEVWRU5UX01FQVNVUkVfUEVPUExFEAISFQoRRVZFTlRfTUVBU1VSRV9TVU0QAxIZChVFVkVOVF9NRUFTVVJFX0FWRVJBR0UQBCrJAQoPRXZlbnRTZXJpZXNLaW5kEiEKHUVWRU5UX1NFUklFU19LSU5EX1VOU1BFQ0lGSUVEEAASGQoVRVZFTlRfU0VSSUVTX0tJTkRfQUxMEAESGwoXRVZFTlRfU0VSSUVTX0tJTkRfVkFMVUUQAhIbChdFVkVOVF9TRVJJRVNfS0lORF9PVEhFUhADEh4KGkVWRU5UX1NFUklFU19LSU5EX05PX1ZBTFVFEAQSHgoaRVZFTlRfU0VSSUVTX0tJTkRfTk9fTUFUQ0gQBTJ4ChRFdmVudEFuYWx5c2lzU2VydmljZRJgCg1BbmFseXplRXZlbnRzEiYudGFnbWEuaW5zaWdodC52MS5BbmFseXplRXZlbnRzUmVxdWVzdBonLnRhZ21hLmluc2lnaHQudjEuQW5hbHl6ZUV2ZW50c1Jlc3BvbnNlQkQKFGRldi50YWdtYS5pbnNpZ2h0LnYxUAFaKnRhZ21hLmRldi9wcm90by90YWdtYS9pbnNpZ2h0L3YxO2luc2lnaHR2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_insight_v1_insight_service, file_tagma_segment_v1_expression, file_tagma_segment_v1_segment_service]);
 
 /**
  * An event analysis. Its range consists of whole days in the request's time zone. At most one of
@@ -37,7 +37,8 @@ export const file_tagma_insight_v1_event_analysis_service: GenFile = /*@__PURE__
 export type EventQuery = Message<"tagma.insight.v1.EventQuery"> & {
   /**
    * The rows: an expression that consists of a single `EXISTS (SELECT 1 FROM table WHERE …)`,
-   * optionally with a `JOIN`. Required.
+   * optionally with a `JOIN`. The table can be a business event. Required without `metrics`; with
+   * them, it selects lines of their event.
    *
    * @generated from field: tagma.insight.v1.Audience rows = 1;
    */
@@ -129,6 +130,14 @@ export type EventQuery = Message<"tagma.insight.v1.EventQuery"> & {
    * @generated from field: bool compare = 13;
    */
   compare: boolean;
+
+  /**
+   * Up to 10 metrics, such as `purchase.sales`, instead of `measure`, `column` and `time`. The
+   * first one ranks the values of a split. Empty: `measure` is computed.
+   *
+   * @generated from field: repeated string metrics = 14;
+   */
+  metrics: string[];
 };
 
 /**
@@ -184,14 +193,15 @@ export type AnalyzeEventsResponse = Message<"tagma.insight.v1.AnalyzeEventsRespo
   range?: EventRange | undefined;
 
   /**
-   * The previous range, with the same number of periods. Absent without `compare`.
+   * The previous range, with the same number of periods. If the data ends within `range`, it ends
+   * at the corresponding time, and its later periods have no values. Absent without `compare`.
    *
    * @generated from field: tagma.insight.v1.EventRange previous_range = 2;
    */
   previousRange?: EventRange | undefined;
 
   /**
-   * The series of all rows. Always set.
+   * The series of all rows, for the measure or the first metric. Always set.
    *
    * @generated from field: tagma.insight.v1.EventSeries all = 3;
    */
@@ -199,8 +209,8 @@ export type AnalyzeEventsResponse = Message<"tagma.insight.v1.AnalyzeEventsRespo
 
   /**
    * The series of the split: the values with the largest totals in descending order (for an
-   * average, those with the most rows), then the other values, then the rows without a value. The
-   * last two appear only if they have rows. Empty without a split.
+   * average, those with the most rows), then the other values, the rows without a value, and those
+   * without a match. The last three appear only if they have rows. Empty without a split.
    *
    * @generated from field: repeated tagma.insight.v1.EventSeries groups = 4;
    */
@@ -247,6 +257,20 @@ export type AnalyzeEventsResponse = Message<"tagma.insight.v1.AnalyzeEventsRespo
    * @generated from field: repeated tagma.common.v1.Diagnostic warning_details = 10;
    */
   warningDetails: Diagnostic[];
+
+  /**
+   * One result for each of `query.metrics`, in the same order.
+   *
+   * @generated from field: repeated tagma.insight.v1.MetricSeries metrics = 11;
+   */
+  metrics: MetricSeries[];
+
+  /**
+   * The time that the data covers. Absent without `compare`, or if there are no rows.
+   *
+   * @generated from field: tagma.insight.v1.EventCoverage coverage = 12;
+   */
+  coverage?: EventCoverage | undefined;
 };
 
 /**
@@ -255,6 +279,120 @@ export type AnalyzeEventsResponse = Message<"tagma.insight.v1.AnalyzeEventsRespo
  */
 export const AnalyzeEventsResponseSchema: GenMessage<AnalyzeEventsResponse> = /*@__PURE__*/
   messageDesc(file_tagma_insight_v1_event_analysis_service, 2);
+
+/**
+ * The results of one metric.
+ *
+ * @generated from message tagma.insight.v1.MetricSeries
+ */
+export type MetricSeries = Message<"tagma.insight.v1.MetricSeries"> & {
+  /**
+   * The metric, such as `purchase.sales`.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Display names by language code. Empty: none.
+   *
+   * @generated from field: map<string, string> display = 2;
+   */
+  display: { [key: string]: string };
+
+  /**
+   * `number`, `money` or `percent`. A percentage is returned as a fraction, such as `0.114`.
+   *
+   * @generated from field: string format = 3;
+   */
+  format: string;
+
+  /**
+   * Its definition in one English sentence.
+   *
+   * @generated from field: string sentence = 4;
+   */
+  sentence: string;
+
+  /**
+   * The `sentence` in a form that a client can translate. Always set.
+   *
+   * @generated from field: tagma.common.v1.Diagnostic sentence_detail = 5;
+   */
+  sentenceDetail?: Diagnostic | undefined;
+
+  /**
+   * The series of all rows. Always set.
+   *
+   * @generated from field: tagma.insight.v1.EventSeries all = 6;
+   */
+  all?: EventSeries | undefined;
+
+  /**
+   * The series of the split. All metrics have the same groups in the same order.
+   *
+   * @generated from field: repeated tagma.insight.v1.EventSeries groups = 7;
+   */
+  groups: EventSeries[];
+};
+
+/**
+ * Describes the message tagma.insight.v1.MetricSeries.
+ * Use `create(MetricSeriesSchema)` to create a new message.
+ */
+export const MetricSeriesSchema: GenMessage<MetricSeries> = /*@__PURE__*/
+  messageDesc(file_tagma_insight_v1_event_analysis_service, 3);
+
+/**
+ * The first and last rows of the table or business event up to today, within the caller's row
+ * scope. The query's conditions and audience do not apply.
+ *
+ * @generated from message tagma.insight.v1.EventCoverage
+ */
+export type EventCoverage = Message<"tagma.insight.v1.EventCoverage"> & {
+  /**
+   * Day of the first row, as `YYYY-MM-DD`.
+   *
+   * @generated from field: string from = 1;
+   */
+  from: string;
+
+  /**
+   * Day of the last row, as `YYYY-MM-DD`: the end of the data.
+   *
+   * @generated from field: string to = 2;
+   */
+  to: string;
+
+  /**
+   * Time of the last row, in microseconds since the Unix epoch (UTC). Absent: rows have only dates.
+   *
+   * @generated from field: optional int64 last_unix_us = 3;
+   */
+  lastUnixUs?: bigint | undefined;
+
+  /**
+   * True if the previous range was shortened, because the data ends within the requested range.
+   *
+   * @generated from field: bool shortened = 4;
+   */
+  shortened: boolean;
+
+  /**
+   * False if the data begins after the first day of the previous range, or ends before the
+   * requested range. A change between their totals is then misleading.
+   *
+   * @generated from field: bool comparable = 5;
+   */
+  comparable: boolean;
+};
+
+/**
+ * Describes the message tagma.insight.v1.EventCoverage.
+ * Use `create(EventCoverageSchema)` to create a new message.
+ */
+export const EventCoverageSchema: GenMessage<EventCoverage> = /*@__PURE__*/
+  messageDesc(file_tagma_insight_v1_event_analysis_service, 4);
 
 /**
  * Consecutive periods.
@@ -282,7 +420,7 @@ export type EventRange = Message<"tagma.insight.v1.EventRange"> & {
  * Use `create(EventRangeSchema)` to create a new message.
  */
 export const EventRangeSchema: GenMessage<EventRange> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_event_analysis_service, 3);
+  messageDesc(file_tagma_insight_v1_event_analysis_service, 5);
 
 /**
  * Consecutive days.
@@ -325,7 +463,7 @@ export type EventPeriod = Message<"tagma.insight.v1.EventPeriod"> & {
  * Use `create(EventPeriodSchema)` to create a new message.
  */
 export const EventPeriodSchema: GenMessage<EventPeriod> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_event_analysis_service, 4);
+  messageDesc(file_tagma_insight_v1_event_analysis_service, 6);
 
 /**
  * The results for some of the rows.
@@ -362,7 +500,8 @@ export type EventSeries = Message<"tagma.insight.v1.EventSeries"> & {
   previous?: EventValues | undefined;
 
   /**
-   * The start of a segment expression: see `EventPeriod.segment_end`.
+   * The start of a segment expression: see `EventPeriod.segment_end`. Empty: no single subquery
+   * selects these rows.
    *
    * @generated from field: string segment_start = 5;
    */
@@ -374,7 +513,7 @@ export type EventSeries = Message<"tagma.insight.v1.EventSeries"> & {
  * Use `create(EventSeriesSchema)` to create a new message.
  */
 export const EventSeriesSchema: GenMessage<EventSeries> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_event_analysis_service, 5);
+  messageDesc(file_tagma_insight_v1_event_analysis_service, 7);
 
 /**
  * The results of a series in one range.
@@ -402,7 +541,7 @@ export type EventValues = Message<"tagma.insight.v1.EventValues"> & {
  * Use `create(EventValuesSchema)` to create a new message.
  */
 export const EventValuesSchema: GenMessage<EventValues> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_event_analysis_service, 6);
+  messageDesc(file_tagma_insight_v1_event_analysis_service, 8);
 
 /**
  * The result of a series in one period.
@@ -411,7 +550,8 @@ export const EventValuesSchema: GenMessage<EventValues> = /*@__PURE__*/
  */
 export type EventPoint = Message<"tagma.insight.v1.EventPoint"> & {
   /**
-   * The measure as an exact decimal number, such as `1280.50`. Empty: an average of no values.
+   * The measure as an exact decimal number, such as `1280.50`. Empty: an average of no values, a
+   * division by zero, or a period after the end of a shortened range.
    *
    * @generated from field: string value = 1;
    */
@@ -430,7 +570,7 @@ export type EventPoint = Message<"tagma.insight.v1.EventPoint"> & {
  * Use `create(EventPointSchema)` to create a new message.
  */
 export const EventPointSchema: GenMessage<EventPoint> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_event_analysis_service, 7);
+  messageDesc(file_tagma_insight_v1_event_analysis_service, 9);
 
 /**
  * What is computed from the rows of a period.
@@ -446,7 +586,7 @@ export enum EventMeasure {
   UNSPECIFIED = 0,
 
   /**
-   * The number of rows.
+   * The number of rows of a table, or of occurrences of a business event.
    *
    * @generated from enum value: EVENT_MEASURE_COUNT = 1;
    */
@@ -468,6 +608,7 @@ export enum EventMeasure {
 
   /**
    * The average of `column` over the rows that have a value, truncated like `avg` in a segment.
+   * For a business event, it is the sum divided by the number of occurrences.
    *
    * @generated from enum value: EVENT_MEASURE_AVERAGE = 4;
    */
@@ -520,6 +661,13 @@ export enum EventSeriesKind {
    * @generated from enum value: EVENT_SERIES_KIND_NO_VALUE = 4;
    */
   NO_VALUE = 4,
+
+  /**
+   * The rows without a match in the reference table that has the column of the split.
+   *
+   * @generated from enum value: EVENT_SERIES_KIND_NO_MATCH = 5;
+   */
+  NO_MATCH = 5,
 }
 
 /**
@@ -529,13 +677,13 @@ export const EventSeriesKindSchema: GenEnum<EventSeriesKind> = /*@__PURE__*/
   enumDesc(file_tagma_insight_v1_event_analysis_service, 1);
 
 /**
- * Measures the rows of a table over time, such as sales by week and store.
+ * Measures a business event or a table over time, such as sales by week and store.
  *
  * @generated from service tagma.insight.v1.EventAnalysisService
  */
 export const EventAnalysisService: GenService<{
   /**
-   * Computes an exact count, number of people, sum or average for each day, week or month.
+   * Computes exact metrics, or a count, number of people, sum or average, by day, week or month.
    *
    * @generated from rpc tagma.insight.v1.EventAnalysisService.AnalyzeEvents
    */

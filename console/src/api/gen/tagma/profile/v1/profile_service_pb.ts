@@ -25,7 +25,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/profile/v1/profile_service.proto.
  */
 export const file_tagma_profile_v1_profile_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9wcm9maWxlL3YxL3Byb2ZpbGVfc2VydmljZS5wcm90bxIQdGFnbWEucHJvZmlsZS52MSKOAQoOUHJvZmlsZVJlcXVlc3QSDgoGcGVyc29uGAEgASgJEiQKAmF0GAIgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQSEAoIdGVtcGxhdGUYAyABKAkSEQoEcm93cxgEIAEoDUgAiAEBEhgKEHdpdGhvdXRfdGVtcGxhdGUYBSABKAhCBwoFX3Jvd3MisAMKD1Byb2ZpbGVSZXNwb25zZRINCgVvbmVpZBgBIAEoAxI3CgtpZGVudGlmaWVycxgCIAMoCzIiLnRhZ21hLmlkZW50aXR5LnYxLktub3duSWRlbnRpZmllchIpCgR0YWdzGAMgAygLMhsudGFnbWEucHJvZmlsZS52MS5QZXJzb25UYWcSLQoGdGFibGVzGAQgAygLMh0udGFnbWEucHJvZmlsZS52MS5QZXJzb25UYWJsZRIxCghzZWdtZW50cxgFIAMoCzIfLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uU2VnbWVudBIoCgZtZXJnZXMYBiADKAsyGC50YWdtYS5pZGVudGl0eS52MS5NZXJnZRIsCgh0ZW1wbGF0ZRgHIAEoCzIaLnRhZ21hLnByb2ZpbGUudjEuVGVtcGxhdGUSEAoIcHJvYmxlbXMYCCADKAkSEQoJbG9nX2luZGV4GAkgASgEEhUKDWFzX29mX3VuaXhfdXMYCiABKAMSNAoPcHJvYmxlbV9kZXRhaWxzGAsgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMi3AEKCVBlcnNvblRhZxIMCgRuYW1lGAEgASgJEhAKCGNhdGVnb3J5GAIgASgJEjkKB2Rpc3BsYXkYAyADKAsyKC50YWdtYS5wcm9maWxlLnYxLlBlcnNvblRhZy5EaXNwbGF5RW50cnkSEgoFdmFsdWUYBCABKAlIAIgBARIPCgd2ZXJzaW9uGAUgASgEEhUKDWFzX29mX3VuaXhfdXMYBiABKAMaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCCAoGX3ZhbHVlIkYKC1BlcnNvblRhYmxlEgwKBG5hbWUYASABKAkSKQoEcm93cxgCIAMoCzIbLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uUm93Il8KCVBlcnNvblJvdxIXCgphdF91bml4X3VzGAEgASgDSACIAQESKgoGdmFsdWVzGAIgAygLMhoudGFnbWEucHJvZmlsZS52MS5Sb3dWYWx1ZUINCgtfYXRfdW5peF91cyIpCghSb3dWYWx1ZRIOCgZjb2x1bW4YASABKAkSDQoFdmFsdWUYAiABKAkiZQoNTG9va3VwUmVxdWVzdBIOCgZwZW9wbGUYASADKAkSDAoEdGFncxgCIAMoCRIQCghzZWdtZW50cxgDIAMoCRIkCgJhdBgEIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0ImoKDkxvb2t1cFJlc3BvbnNlEi4KBnBlb3BsZRgBIAMoCzIeLnRhZ21hLnByb2ZpbGUudjEuTG9va3VwUmVzdWx0EhEKCWxvZ19pbmRleBgCIAEoBBIVCg1hc19vZl91bml4X3VzGAMgASgDIrgCCgxMb29rdXBSZXN1bHQSDQoFb25laWQYASABKAMSNgoEdGFncxgCIAMoCzIoLnRhZ21hLnByb2ZpbGUudjEuTG9va3VwUmVzdWx0LlRhZ3NFbnRyeRI+CghzZWdtZW50cxgDIAMoCzIsLnRhZ21hLnByb2ZpbGUudjEuTG9va3VwUmVzdWx0LlNlZ21lbnRzRW50cnkSDwoHcHJvYmxlbRgEIAEoCRIyCghwcm9ibGVtcxgFIAMoCzIgLnRhZ21hLnNlZ21lbnQudjEuU2VnbWVudFByb2JsZW0aKwoJVGFnc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaLwoNU2VnbWVudHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAg6AjgBInkKD1RpbWVsaW5lUmVxdWVzdBIOCgZwZXJzb24YASABKAkSDgoGdGFibGVzGAIgAygJEhEKCXBhZ2Vfc2l6ZRgDIAEoDRINCgVhZnRlchgEIAEoCRIkCgJhdBgFIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0IosBChBUaW1lbGluZVJlc3BvbnNlEg0KBW9uZWlkGAEgASgDEjAKB2VudHJpZXMYAiADKAsyHy50YWdtYS5wcm9maWxlLnYxLlRpbWVsaW5lRW50cnkSDAoEbmV4dBgDIAEoCRIRCglsb2dfaW5kZXgYBCABKAQSFQoNYXNfb2ZfdW5peF91cxgFIAEoAyJXCg1UaW1lbGluZUVudHJ5Eg0KBXRhYmxlGAEgASgJEg0KBWV2ZW50GAIgASgJEigKA3JvdxgDIAEoCzIbLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uUm93IoABChNTZWFyY2hQZW9wbGVSZXF1ZXN0Eg0KBXF1ZXJ5GAEgASgJEgwKBHdpdGgYAiADKAkSEQoJcGFnZV9zaXplGAMgASgNEhMKC2FmdGVyX29uZWlkGAQgASgDEiQKAmF0GAUgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQiuQEKFFNlYXJjaFBlb3BsZVJlc3BvbnNlEi4KBnBlb3BsZRgBIAMoCzIeLnRhZ21hLnByb2ZpbGUudjEuTGlzdGVkUGVyc29uEhgKEG5leHRfYWZ0ZXJfb25laWQYAiABKAMSEgoFdG90YWwYAyABKARIAIgBARIRCgluYW1lX3RhZ3MYBCADKAkSEwoLcGhvbmVfdHlwZXMYBSADKAkSEQoJbG9nX2luZGV4GAYgASgEQggKBl90b3RhbCK1AQoMTGlzdGVkUGVyc29uEg0KBW9uZWlkGAEgASgDEgwKBG5hbWUYAiABKAkSDQoFcGhvbmUYAyABKAkSFAoMbWF0Y2hlZF90eXBlGAQgASgJEjYKBHRhZ3MYBSADKAsyKC50YWdtYS5wcm9maWxlLnYxLkxpc3RlZFBlcnNvbi5UYWdzRW50cnkaKwoJVGFnc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiRwoPR2V0TmFtZXNSZXF1ZXN0Eg4KBm9uZWlkcxgBIAMoAxIkCgJhdBgCIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0Ij8KEEdldE5hbWVzUmVzcG9uc2USKwoFbmFtZXMYASADKAsyHC50YWdtYS5wcm9maWxlLnYxLlBlcnNvbk5hbWUiKQoKUGVyc29uTmFtZRINCgVvbmVpZBgBIAEoAxIMCgRuYW1lGAIgASgJItIBCg1QZXJzb25TZWdtZW50EgwKBG5hbWUYASABKAkSPQoHZGlzcGxheRgCIAMoCzIsLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uU2VnbWVudC5EaXNwbGF5RW50cnkSDwoHcHJvYmxlbRgDIAEoCRIzCg5wcm9ibGVtX2RldGFpbBgEIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIoACCghUZW1wbGF0ZRIMCgRuYW1lGAEgASgJEhAKCHByaW9yaXR5GAIgASgNEhEKCWNvbmRpdGlvbhgDIAEoCRI4CgdkaXNwbGF5GAQgAygLMicudGFnbWEucHJvZmlsZS52MS5UZW1wbGF0ZS5EaXNwbGF5RW50cnkSDQoFb3duZXIYBSABKAkSEwoLZGVzY3JpcHRpb24YBiABKAkSMwoIc2VjdGlvbnMYByADKAsyIS50YWdtYS5wcm9maWxlLnYxLlRlbXBsYXRlU2VjdGlvbhouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJSCg9UZW1wbGF0ZVNlY3Rpb24SDwoHaGVhZGluZxgBIAEoCRIMCgR0YWdzGAIgAygJEg4KBnRhYmxlcxgDIAMoCRIQCghzZWdtZW50cxgEIAMoCSI8ChRMaXN0VGVtcGxhdGVzUmVxdWVzdBIWCglsb2dfaW5kZXgYASABKARIAIgBAUIMCgpfbG9nX2luZGV4IkYKFUxpc3RUZW1wbGF0ZXNSZXNwb25zZRItCgl0ZW1wbGF0ZXMYASADKAsyGi50YWdtYS5wcm9maWxlLnYxLlRlbXBsYXRlIjkKFURlbGV0ZVRlbXBsYXRlUmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAkiKwoWRGVsZXRlVGVtcGxhdGVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQy+QQKDlByb2ZpbGVTZXJ2aWNlEk4KB1Byb2ZpbGUSIC50YWdtYS5wcm9maWxlLnYxLlByb2ZpbGVSZXF1ZXN0GiEudGFnbWEucHJvZmlsZS52MS5Qcm9maWxlUmVzcG9uc2USSwoGTG9va3VwEh8udGFnbWEucHJvZmlsZS52MS5Mb29rdXBSZXF1ZXN0GiAudGFnbWEucHJvZmlsZS52MS5Mb29rdXBSZXNwb25zZRJRCghUaW1lbGluZRIhLnRhZ21hLnByb2ZpbGUudjEuVGltZWxpbmVSZXF1ZXN0GiIudGFnbWEucHJvZmlsZS52MS5UaW1lbGluZVJlc3BvbnNlEl0KDFNlYXJjaFBlb3BsZRIlLnRhZ21hLnByb2ZpbGUudjEuU2VhcmNoUGVvcGxlUmVxdWVzdBomLnRhZ21hLnByb2ZpbGUudjEuU2VhcmNoUGVvcGxlUmVzcG9uc2USUQoIR2V0TmFtZXMSIS50YWdtYS5wcm9maWxlLnYxLkdldE5hbWVzUmVxdWVzdBoiLnRhZ21hLnByb2ZpbGUudjEuR2V0TmFtZXNSZXNwb25zZRJgCg1MaXN0VGVtcGxhdGVzEiYudGFnbWEucHJvZmlsZS52MS5MaXN0VGVtcGxhdGVzUmVxdWVzdBonLnRhZ21hLnByb2ZpbGUudjEuTGlzdFRlbXBsYXRlc1Jlc3BvbnNlEmMKDkRlbGV0ZVRlbXBsYXRlEicudGFnbWEucHJvZmlsZS52MS5EZWxldGVUZW1wbGF0ZVJlcXVlc3QaKC50YWdtYS5wcm9maWxlLnYxLkRlbGV0ZVRlbXBsYXRlUmVzcG9uc2VCRAoUZGV2LnRhZ21hLnByb2ZpbGUudjFQAVoqdGFnbWEuZGV2L3Byb3RvL3RhZ21hL3Byb2ZpbGUvdjE7cHJvZmlsZXYxYgZwcm90bzM", [file_tagma_common_v1_error, file_tagma_identity_v1_identity_service, file_tagma_segment_v1_segment_service]);
+  fileDesc("CiZ0YWdtYS9wcm9maWxlL3YxL3Byb2ZpbGVfc2VydmljZS5wcm90bxIQdGFnbWEucHJvZmlsZS52MSKOAQoOUHJvZmlsZVJlcXVlc3QSDgoGcGVyc29uGAEgASgJEiQKAmF0GAIgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQSEAoIdGVtcGxhdGUYAyABKAkSEQoEcm93cxgEIAEoDUgAiAEBEhgKEHdpdGhvdXRfdGVtcGxhdGUYBSABKAhCBwoFX3Jvd3MisAMKD1Byb2ZpbGVSZXNwb25zZRINCgVvbmVpZBgBIAEoAxI3CgtpZGVudGlmaWVycxgCIAMoCzIiLnRhZ21hLmlkZW50aXR5LnYxLktub3duSWRlbnRpZmllchIpCgR0YWdzGAMgAygLMhsudGFnbWEucHJvZmlsZS52MS5QZXJzb25UYWcSLQoGdGFibGVzGAQgAygLMh0udGFnbWEucHJvZmlsZS52MS5QZXJzb25UYWJsZRIxCghzZWdtZW50cxgFIAMoCzIfLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uU2VnbWVudBIoCgZtZXJnZXMYBiADKAsyGC50YWdtYS5pZGVudGl0eS52MS5NZXJnZRIsCgh0ZW1wbGF0ZRgHIAEoCzIaLnRhZ21hLnByb2ZpbGUudjEuVGVtcGxhdGUSEAoIcHJvYmxlbXMYCCADKAkSEQoJbG9nX2luZGV4GAkgASgEEhUKDWFzX29mX3VuaXhfdXMYCiABKAMSNAoPcHJvYmxlbV9kZXRhaWxzGAsgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMi3AEKCVBlcnNvblRhZxIMCgRuYW1lGAEgASgJEhAKCGNhdGVnb3J5GAIgASgJEjkKB2Rpc3BsYXkYAyADKAsyKC50YWdtYS5wcm9maWxlLnYxLlBlcnNvblRhZy5EaXNwbGF5RW50cnkSEgoFdmFsdWUYBCABKAlIAIgBARIPCgd2ZXJzaW9uGAUgASgEEhUKDWFzX29mX3VuaXhfdXMYBiABKAMaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCCAoGX3ZhbHVlIkYKC1BlcnNvblRhYmxlEgwKBG5hbWUYASABKAkSKQoEcm93cxgCIAMoCzIbLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uUm93Il8KCVBlcnNvblJvdxIXCgphdF91bml4X3VzGAEgASgDSACIAQESKgoGdmFsdWVzGAIgAygLMhoudGFnbWEucHJvZmlsZS52MS5Sb3dWYWx1ZUINCgtfYXRfdW5peF91cyIpCghSb3dWYWx1ZRIOCgZjb2x1bW4YASABKAkSDQoFdmFsdWUYAiABKAkiZQoNTG9va3VwUmVxdWVzdBIOCgZwZW9wbGUYASADKAkSDAoEdGFncxgCIAMoCRIQCghzZWdtZW50cxgDIAMoCRIkCgJhdBgEIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0ImoKDkxvb2t1cFJlc3BvbnNlEi4KBnBlb3BsZRgBIAMoCzIeLnRhZ21hLnByb2ZpbGUudjEuTG9va3VwUmVzdWx0EhEKCWxvZ19pbmRleBgCIAEoBBIVCg1hc19vZl91bml4X3VzGAMgASgDIrgCCgxMb29rdXBSZXN1bHQSDQoFb25laWQYASABKAMSNgoEdGFncxgCIAMoCzIoLnRhZ21hLnByb2ZpbGUudjEuTG9va3VwUmVzdWx0LlRhZ3NFbnRyeRI+CghzZWdtZW50cxgDIAMoCzIsLnRhZ21hLnByb2ZpbGUudjEuTG9va3VwUmVzdWx0LlNlZ21lbnRzRW50cnkSDwoHcHJvYmxlbRgEIAEoCRIyCghwcm9ibGVtcxgFIAMoCzIgLnRhZ21hLnNlZ21lbnQudjEuU2VnbWVudFByb2JsZW0aKwoJVGFnc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaLwoNU2VnbWVudHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAg6AjgBIo4BCg9UaW1lbGluZVJlcXVlc3QSDgoGcGVyc29uGAEgASgJEg4KBnRhYmxlcxgCIAMoCRIRCglwYWdlX3NpemUYAyABKA0SDQoFYWZ0ZXIYBCABKAkSJAoCYXQYBSABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdBITCgtvY2N1cnJlbmNlcxgGIAEoCCKLAQoQVGltZWxpbmVSZXNwb25zZRINCgVvbmVpZBgBIAEoAxIwCgdlbnRyaWVzGAIgAygLMh8udGFnbWEucHJvZmlsZS52MS5UaW1lbGluZUVudHJ5EgwKBG5leHQYAyABKAkSEQoJbG9nX2luZGV4GAQgASgEEhUKDWFzX29mX3VuaXhfdXMYBSABKAMijwEKDVRpbWVsaW5lRW50cnkSDQoFdGFibGUYASABKAkSDQoFZXZlbnQYAiABKAkSKAoDcm93GAMgASgLMhsudGFnbWEucHJvZmlsZS52MS5QZXJzb25Sb3cSNgoKb2NjdXJyZW5jZRgEIAEoCzIiLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uT2NjdXJyZW5jZSKpAQoQUGVyc29uT2NjdXJyZW5jZRIWCg5idXNpbmVzc19ldmVudBgBIAEoCRILCgNrZXkYAiABKAkSEQoJaXNfcmVmdW5kGAMgASgIEgwKBGRhdGUYBCABKAkSDgoGYW1vdW50GAUgASgJEg4KBnJlZnVuZBgGIAEoCRIvCgVsaW5lcxgHIAMoCzIgLnRhZ21hLnByb2ZpbGUudjEuT2NjdXJyZW5jZUxpbmUilwEKDk9jY3VycmVuY2VMaW5lEg4KBnN0YXR1cxgBIAEoCRIUCgxzdGF0dXNfY2xhc3MYAiABKAkSDwoHY291bnRlZBgDIAEoCBIOCgZhbW91bnQYBCABKAkSDgoGcmVmdW5kGAUgASgJEi4KCnByb3BlcnRpZXMYBiADKAsyGi50YWdtYS5wcm9maWxlLnYxLlJvd1ZhbHVlIk4KFlN1bW1hcml6ZVBlcnNvblJlcXVlc3QSDgoGcGVyc29uGAEgASgJEiQKAmF0GAIgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQiiAEKF1N1bW1hcml6ZVBlcnNvblJlc3BvbnNlEg0KBW9uZWlkGAEgASgDEjQKBmV2ZW50cxgCIAMoCzIkLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uRXZlbnRTdW1tYXJ5EhEKCWxvZ19pbmRleBgDIAEoBBIVCg1hc19vZl91bml4X3VzGAQgASgDIvYCChJQZXJzb25FdmVudFN1bW1hcnkSFgoOYnVzaW5lc3NfZXZlbnQYASABKAkSEQoJY29uZmlybWVkGAIgASgIEhMKC29jY3VycmVuY2VzGAMgASgEEhoKDWZpcnN0X3VuaXhfdXMYBCABKANIAIgBARIZCgxsYXN0X3VuaXhfdXMYBSABKANIAYgBARIOCgZhbW91bnQYBiABKAkSDgoGcmVmdW5kGAcgASgJEhIKCm5ldF9hbW91bnQYCCABKAkSFgoOZXhjbHVkZWRfbGluZXMYCSABKAQSLAoGbW9udGhzGAogAygLMhwudGFnbWEucHJvZmlsZS52MS5TcGVuZEdyb3VwEhoKEmZhdm91cml0ZV9wcm9wZXJ0eRgLIAEoCRIwCgpmYXZvdXJpdGVzGAwgAygLMhwudGFnbWEucHJvZmlsZS52MS5TcGVuZEdyb3VwQhAKDl9maXJzdF91bml4X3VzQg8KDV9sYXN0X3VuaXhfdXMiPgoKU3BlbmRHcm91cBINCgV2YWx1ZRgBIAEoCRISCgpuZXRfYW1vdW50GAIgASgJEg0KBWxpbmVzGAMgASgEIoABChNTZWFyY2hQZW9wbGVSZXF1ZXN0Eg0KBXF1ZXJ5GAEgASgJEgwKBHdpdGgYAiADKAkSEQoJcGFnZV9zaXplGAMgASgNEhMKC2FmdGVyX29uZWlkGAQgASgDEiQKAmF0GAUgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQiuQEKFFNlYXJjaFBlb3BsZVJlc3BvbnNlEi4KBnBlb3BsZRgBIAMoCzIeLnRhZ21hLnByb2ZpbGUudjEuTGlzdGVkUGVyc29uEhgKEG5leHRfYWZ0ZXJfb25laWQYAiABKAMSEgoFdG90YWwYAyABKARIAIgBARIRCgluYW1lX3RhZ3MYBCADKAkSEwoLcGhvbmVfdHlwZXMYBSADKAkSEQoJbG9nX2luZGV4GAYgASgEQggKBl90b3RhbCK1AQoMTGlzdGVkUGVyc29uEg0KBW9uZWlkGAEgASgDEgwKBG5hbWUYAiABKAkSDQoFcGhvbmUYAyABKAkSFAoMbWF0Y2hlZF90eXBlGAQgASgJEjYKBHRhZ3MYBSADKAsyKC50YWdtYS5wcm9maWxlLnYxLkxpc3RlZFBlcnNvbi5UYWdzRW50cnkaKwoJVGFnc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiRwoPR2V0TmFtZXNSZXF1ZXN0Eg4KBm9uZWlkcxgBIAMoAxIkCgJhdBgCIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0Ij8KEEdldE5hbWVzUmVzcG9uc2USKwoFbmFtZXMYASADKAsyHC50YWdtYS5wcm9maWxlLnYxLlBlcnNvbk5hbWUiKQoKUGVyc29uTmFtZRINCgVvbmVpZBgBIAEoAxIMCgRuYW1lGAIgASgJItIBCg1QZXJzb25TZWdtZW50EgwKBG5hbWUYASABKAkSPQoHZGlzcGxheRgCIAMoCzIsLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uU2VnbWVudC5EaXNwbGF5RW50cnkSDwoHcHJvYmxlbRgDIAEoCRIzCg5wcm9ibGVtX2RldGFpbBgEIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIoACCghUZW1wbGF0ZRIMCgRuYW1lGAEgASgJEhAKCHByaW9yaXR5GAIgASgNEhEKCWNvbmRpdGlvbhgDIAEoCRI4CgdkaXNwbGF5GAQgAygLMicudGFnbWEucHJvZmlsZS52MS5UZW1wbGF0ZS5EaXNwbGF5RW50cnkSDQoFb3duZXIYBSABKAkSEwoLZGVzY3JpcHRpb24YBiABKAkSMwoIc2VjdGlvbnMYByADKAsyIS50YWdtYS5wcm9maWxlLnYxLlRlbXBsYXRlU2VjdGlvbhouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJSCg9UZW1wbGF0ZVNlY3Rpb24SDwoHaGVhZGluZxgBIAEoCRIMCgR0YWdzGAIgAygJEg4KBnRhYmxlcxgDIAMoCRIQCghzZWdtZW50cxgEIAMoCSI8ChRMaXN0VGVtcGxhdGVzUmVxdWVzdBIWCglsb2dfaW5kZXgYASABKARIAIgBAUIMCgpfbG9nX2luZGV4IkYKFUxpc3RUZW1wbGF0ZXNSZXNwb25zZRItCgl0ZW1wbGF0ZXMYASADKAsyGi50YWdtYS5wcm9maWxlLnYxLlRlbXBsYXRlIjkKFURlbGV0ZVRlbXBsYXRlUmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAkiKwoWRGVsZXRlVGVtcGxhdGVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQy4QUKDlByb2ZpbGVTZXJ2aWNlEk4KB1Byb2ZpbGUSIC50YWdtYS5wcm9maWxlLnYxLlByb2ZpbGVSZXF1ZXN0GiEudGFnbWEucHJvZmlsZS52MS5Qcm9maWxlUmVzcG9uc2USSwoGTG9va3VwEh8udGFnbWEucHJvZmlsZS52MS5Mb29rdXBSZXF1ZXN0GiAudGFnbWEucHJvZmlsZS52MS5Mb29rdXBSZXNwb25zZRJRCghUaW1lbGluZRIhLnRhZ21hLnByb2ZpbGUudjEuVGltZWxpbmVSZXF1ZXN0GiIudGFnbWEucHJvZmlsZS52MS5UaW1lbGluZVJlc3BvbnNlEmYKD1N1bW1hcml6ZVBlcnNvbhIoLnRhZ21hLnByb2ZpbGUudjEuU3VtbWFyaXplUGVyc29uUmVxdWVzdBopLnRhZ21hLnByb2ZpbGUudjEuU3VtbWFyaXplUGVyc29uUmVzcG9uc2USXQoMU2VhcmNoUGVvcGxlEiUudGFnbWEucHJvZmlsZS52MS5TZWFyY2hQZW9wbGVSZXF1ZXN0GiYudGFnbWEucHJvZmlsZS52MS5TZWFyY2hQZW9wbGVSZXNwb25zZRJRCghHZXROYW1lcxIhLnRhZ21hLnByb2ZpbGUudjEuR2V0TmFtZXNSZXF1ZXN0GiIudGFnbWEucHJvZmlsZS52MS5HZXROYW1lc1Jlc3BvbnNlEmAKDUxpc3RUZW1wbGF0ZXMSJi50YWdtYS5wcm9maWxlLnYxLkxpc3RUZW1wbGF0ZXNSZXF1ZXN0GicudGFnbWEucHJvZmlsZS52MS5MaXN0VGVtcGxhdGVzUmVzcG9uc2USYwoORGVsZXRlVGVtcGxhdGUSJy50YWdtYS5wcm9maWxlLnYxLkRlbGV0ZVRlbXBsYXRlUmVxdWVzdBooLnRhZ21hLnByb2ZpbGUudjEuRGVsZXRlVGVtcGxhdGVSZXNwb25zZUJEChRkZXYudGFnbWEucHJvZmlsZS52MVABWip0YWdtYS5kZXYvcHJvdG8vdGFnbWEvcHJvZmlsZS92MTtwcm9maWxldjFiBnByb3RvMw", [file_tagma_common_v1_error, file_tagma_identity_v1_identity_service, file_tagma_segment_v1_segment_service]);
 
 /**
  * @generated from message tagma.profile.v1.ProfileRequest
@@ -480,6 +480,16 @@ export type TimelineRequest = Message<"tagma.profile.v1.TimelineRequest"> & {
    * @generated from field: tagma.segment.v1.ReadAt at = 5;
    */
   at?: ReadAt | undefined;
+
+  /**
+   * If true, the rows of a business event that has a key or an amount are returned as one entry per
+   * occurrence, such as an order with its lines. A page can then be shorter than `page_size`
+   * although it is not the last. A person with more than 10,000 lines of an event gets its rows.
+   * `tables` must be empty.
+   *
+   * @generated from field: bool occurrences = 6;
+   */
+  occurrences: boolean;
 };
 
 /**
@@ -557,11 +567,18 @@ export type TimelineEntry = Message<"tagma.profile.v1.TimelineEntry"> & {
   event: string;
 
   /**
-   * The row's time and values. Always set.
+   * The row's time and values. For an occurrence, only the time of its earliest line. Always set.
    *
    * @generated from field: tagma.profile.v1.PersonRow row = 3;
    */
   row?: PersonRow | undefined;
+
+  /**
+   * The occurrence that the entry stands for. Absent: the entry is one row.
+   *
+   * @generated from field: tagma.profile.v1.PersonOccurrence occurrence = 4;
+   */
+  occurrence?: PersonOccurrence | undefined;
 };
 
 /**
@@ -570,6 +587,332 @@ export type TimelineEntry = Message<"tagma.profile.v1.TimelineEntry"> & {
  */
 export const TimelineEntrySchema: GenMessage<TimelineEntry> = /*@__PURE__*/
   messageDesc(file_tagma_profile_v1_profile_service, 11);
+
+/**
+ * The lines of a business event that share a source and a key, whether they count or not.
+ *
+ * @generated from message tagma.profile.v1.PersonOccurrence
+ */
+export type PersonOccurrence = Message<"tagma.profile.v1.PersonOccurrence"> & {
+  /**
+   * Name of the business event.
+   *
+   * @generated from field: string business_event = 1;
+   */
+  businessEvent: string;
+
+  /**
+   * The key, such as an order number; the parts of a composite key are joined by ` / `. Empty:
+   * there is none.
+   *
+   * @generated from field: string key = 2;
+   */
+  key: string;
+
+  /**
+   * True if these are refund lines. They are listed at their own time, apart from their order.
+   *
+   * @generated from field: bool is_refund = 3;
+   */
+  isRefund: boolean;
+
+  /**
+   * The date of the earliest line, as `YYYY-MM-DD`. Empty: the source has timestamps.
+   *
+   * @generated from field: string date = 4;
+   */
+  date: string;
+
+  /**
+   * Sum of the amounts of the counted lines, as a decimal. Empty: none of them has an amount.
+   *
+   * @generated from field: string amount = 5;
+   */
+  amount: string;
+
+  /**
+   * Sum of the refunds of the counted lines, as a decimal. Empty: none of them has a refund value.
+   *
+   * @generated from field: string refund = 6;
+   */
+  refund: string;
+
+  /**
+   * The lines, oldest first.
+   *
+   * @generated from field: repeated tagma.profile.v1.OccurrenceLine lines = 7;
+   */
+  lines: OccurrenceLine[];
+};
+
+/**
+ * Describes the message tagma.profile.v1.PersonOccurrence.
+ * Use `create(PersonOccurrenceSchema)` to create a new message.
+ */
+export const PersonOccurrenceSchema: GenMessage<PersonOccurrence> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 12);
+
+/**
+ * One line of an occurrence.
+ *
+ * @generated from message tagma.profile.v1.OccurrenceLine
+ */
+export type OccurrenceLine = Message<"tagma.profile.v1.OccurrenceLine"> & {
+  /**
+   * The status as it is stored. Empty: there is none.
+   *
+   * @generated from field: string status = 1;
+   */
+  status: string;
+
+  /**
+   * `counted`, `pending`, `cancelled`, `refunded`, `unclassified` or `no_time`.
+   *
+   * @generated from field: string status_class = 2;
+   */
+  statusClass: string;
+
+  /**
+   * True if the line is part of the event's totals.
+   *
+   * @generated from field: bool counted = 3;
+   */
+  counted: boolean;
+
+  /**
+   * The line's amount, as a decimal, even if it is not counted. Empty: it has none.
+   *
+   * @generated from field: string amount = 4;
+   */
+  amount: string;
+
+  /**
+   * The line's refund, in the same form.
+   *
+   * @generated from field: string refund = 5;
+   */
+  refund: string;
+
+  /**
+   * The properties that have a value, in the order of the definition.
+   *
+   * @generated from field: repeated tagma.profile.v1.RowValue properties = 6;
+   */
+  properties: RowValue[];
+};
+
+/**
+ * Describes the message tagma.profile.v1.OccurrenceLine.
+ * Use `create(OccurrenceLineSchema)` to create a new message.
+ */
+export const OccurrenceLineSchema: GenMessage<OccurrenceLine> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 13);
+
+/**
+ * @generated from message tagma.profile.v1.SummarizePersonRequest
+ */
+export type SummarizePersonRequest = Message<"tagma.profile.v1.SummarizePersonRequest"> & {
+  /**
+   * The person to look up, as an identifier (`type:value`) or a OneID (`oneid:N`). Required.
+   *
+   * @generated from field: string person = 1;
+   */
+  person: string;
+
+  /**
+   * Log index, time and time zone to read at. Absent: the served index, the current time and the
+   * cluster's time zone.
+   *
+   * @generated from field: tagma.segment.v1.ReadAt at = 2;
+   */
+  at?: ReadAt | undefined;
+};
+
+/**
+ * Describes the message tagma.profile.v1.SummarizePersonRequest.
+ * Use `create(SummarizePersonRequestSchema)` to create a new message.
+ */
+export const SummarizePersonRequestSchema: GenMessage<SummarizePersonRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 14);
+
+/**
+ * @generated from message tagma.profile.v1.SummarizePersonResponse
+ */
+export type SummarizePersonResponse = Message<"tagma.profile.v1.SummarizePersonResponse"> & {
+  /**
+   * OneID of the person.
+   *
+   * @generated from field: int64 oneid = 1;
+   */
+  oneid: bigint;
+
+  /**
+   * The business events that the caller may see: purchases first, then confirmed ones, then by
+   * name.
+   *
+   * @generated from field: repeated tagma.profile.v1.PersonEventSummary events = 2;
+   */
+  events: PersonEventSummary[];
+
+  /**
+   * Log index at which the data was read.
+   *
+   * @generated from field: uint64 log_index = 3;
+   */
+  logIndex: bigint;
+
+  /**
+   * Value of `now()` used for this response, in microseconds since the Unix epoch (UTC).
+   *
+   * @generated from field: int64 as_of_unix_us = 4;
+   */
+  asOfUnixUs: bigint;
+};
+
+/**
+ * Describes the message tagma.profile.v1.SummarizePersonResponse.
+ * Use `create(SummarizePersonResponseSchema)` to create a new message.
+ */
+export const SummarizePersonResponseSchema: GenMessage<SummarizePersonResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 15);
+
+/**
+ * A person's totals for one business event, over all time.
+ *
+ * @generated from message tagma.profile.v1.PersonEventSummary
+ */
+export type PersonEventSummary = Message<"tagma.profile.v1.PersonEventSummary"> & {
+  /**
+   * Name of the business event.
+   *
+   * @generated from field: string business_event = 1;
+   */
+  businessEvent: string;
+
+  /**
+   * False if its definition is a proposal that no user has confirmed.
+   *
+   * @generated from field: bool confirmed = 2;
+   */
+  confirmed: boolean;
+
+  /**
+   * Number of occurrences, such as orders.
+   *
+   * @generated from field: uint64 occurrences = 3;
+   */
+  occurrences: bigint;
+
+  /**
+   * Time of the first occurrence, in microseconds since the Unix epoch (UTC). Absent: there is
+   * none.
+   *
+   * @generated from field: optional int64 first_unix_us = 4;
+   */
+  firstUnixUs?: bigint | undefined;
+
+  /**
+   * Time of the last occurrence, in the same form.
+   *
+   * @generated from field: optional int64 last_unix_us = 5;
+   */
+  lastUnixUs?: bigint | undefined;
+
+  /**
+   * The amount paid, as a decimal. Empty: the event has no amount that the caller may see.
+   *
+   * @generated from field: string amount = 6;
+   */
+  amount: string;
+
+  /**
+   * The amount refunded, in the same form.
+   *
+   * @generated from field: string refund = 7;
+   */
+  refund: string;
+
+  /**
+   * The amount after refunds, in the same form.
+   *
+   * @generated from field: string net_amount = 8;
+   */
+  netAmount: string;
+
+  /**
+   * Number of the person's lines that are left out because their status is unclassified or they
+   * have no time.
+   *
+   * @generated from field: uint64 excluded_lines = 9;
+   */
+  excludedLines: bigint;
+
+  /**
+   * For a purchase with an amount: the calendar months that have a line, as `YYYY-MM`, oldest
+   * first.
+   *
+   * @generated from field: repeated tagma.profile.v1.SpendGroup months = 10;
+   */
+  months: SpendGroup[];
+
+  /**
+   * The property by which `favourites` are grouped: the category, or else the product. Empty: the
+   * event is not a purchase, or has neither.
+   *
+   * @generated from field: string favourite_property = 11;
+   */
+  favouriteProperty: string;
+
+  /**
+   * Up to five values of that property, by descending net amount and then number of lines. Values
+   * that were wholly refunded are omitted.
+   *
+   * @generated from field: repeated tagma.profile.v1.SpendGroup favourites = 12;
+   */
+  favourites: SpendGroup[];
+};
+
+/**
+ * Describes the message tagma.profile.v1.PersonEventSummary.
+ * Use `create(PersonEventSummarySchema)` to create a new message.
+ */
+export const PersonEventSummarySchema: GenMessage<PersonEventSummary> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 16);
+
+/**
+ * What a person spent in one month or category.
+ *
+ * @generated from message tagma.profile.v1.SpendGroup
+ */
+export type SpendGroup = Message<"tagma.profile.v1.SpendGroup"> & {
+  /**
+   * The month or the value of the property.
+   *
+   * @generated from field: string value = 1;
+   */
+  value: string;
+
+  /**
+   * The amount after refunds, as a decimal. Empty: the event has no amount that the caller may see.
+   *
+   * @generated from field: string net_amount = 2;
+   */
+  netAmount: string;
+
+  /**
+   * Number of counted lines, without refund lines.
+   *
+   * @generated from field: uint64 lines = 3;
+   */
+  lines: bigint;
+};
+
+/**
+ * Describes the message tagma.profile.v1.SpendGroup.
+ * Use `create(SpendGroupSchema)` to create a new message.
+ */
+export const SpendGroupSchema: GenMessage<SpendGroup> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 17);
 
 /**
  * @generated from message tagma.profile.v1.SearchPeopleRequest
@@ -619,7 +962,7 @@ export type SearchPeopleRequest = Message<"tagma.profile.v1.SearchPeopleRequest"
  * Use `create(SearchPeopleRequestSchema)` to create a new message.
  */
 export const SearchPeopleRequestSchema: GenMessage<SearchPeopleRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 12);
+  messageDesc(file_tagma_profile_v1_profile_service, 18);
 
 /**
  * @generated from message tagma.profile.v1.SearchPeopleResponse
@@ -674,7 +1017,7 @@ export type SearchPeopleResponse = Message<"tagma.profile.v1.SearchPeopleRespons
  * Use `create(SearchPeopleResponseSchema)` to create a new message.
  */
 export const SearchPeopleResponseSchema: GenMessage<SearchPeopleResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 13);
+  messageDesc(file_tagma_profile_v1_profile_service, 19);
 
 /**
  * A person in a page of `SearchPeople`.
@@ -724,7 +1067,7 @@ export type ListedPerson = Message<"tagma.profile.v1.ListedPerson"> & {
  * Use `create(ListedPersonSchema)` to create a new message.
  */
 export const ListedPersonSchema: GenMessage<ListedPerson> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 14);
+  messageDesc(file_tagma_profile_v1_profile_service, 20);
 
 /**
  * @generated from message tagma.profile.v1.GetNamesRequest
@@ -751,7 +1094,7 @@ export type GetNamesRequest = Message<"tagma.profile.v1.GetNamesRequest"> & {
  * Use `create(GetNamesRequestSchema)` to create a new message.
  */
 export const GetNamesRequestSchema: GenMessage<GetNamesRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 15);
+  messageDesc(file_tagma_profile_v1_profile_service, 21);
 
 /**
  * @generated from message tagma.profile.v1.GetNamesResponse
@@ -771,7 +1114,7 @@ export type GetNamesResponse = Message<"tagma.profile.v1.GetNamesResponse"> & {
  * Use `create(GetNamesResponseSchema)` to create a new message.
  */
 export const GetNamesResponseSchema: GenMessage<GetNamesResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 16);
+  messageDesc(file_tagma_profile_v1_profile_service, 22);
 
 /**
  * The display name of a person.
@@ -799,7 +1142,7 @@ export type PersonName = Message<"tagma.profile.v1.PersonName"> & {
  * Use `create(PersonNameSchema)` to create a new message.
  */
 export const PersonNameSchema: GenMessage<PersonName> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 17);
+  messageDesc(file_tagma_profile_v1_profile_service, 23);
 
 /**
  * A saved segment that contains the person or could not be evaluated for the person.
@@ -841,7 +1184,7 @@ export type PersonSegment = Message<"tagma.profile.v1.PersonSegment"> & {
  * Use `create(PersonSegmentSchema)` to create a new message.
  */
 export const PersonSegmentSchema: GenMessage<PersonSegment> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 18);
+  messageDesc(file_tagma_profile_v1_profile_service, 24);
 
 /**
  * A profile template, which defines what is shown for the people that it matches.
@@ -905,7 +1248,7 @@ export type Template = Message<"tagma.profile.v1.Template"> & {
  * Use `create(TemplateSchema)` to create a new message.
  */
 export const TemplateSchema: GenMessage<Template> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 19);
+  messageDesc(file_tagma_profile_v1_profile_service, 25);
 
 /**
  * A group of tags, tables and segments that is shown under one heading.
@@ -947,7 +1290,7 @@ export type TemplateSection = Message<"tagma.profile.v1.TemplateSection"> & {
  * Use `create(TemplateSectionSchema)` to create a new message.
  */
 export const TemplateSectionSchema: GenMessage<TemplateSection> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 20);
+  messageDesc(file_tagma_profile_v1_profile_service, 26);
 
 /**
  * @generated from message tagma.profile.v1.ListTemplatesRequest
@@ -967,7 +1310,7 @@ export type ListTemplatesRequest = Message<"tagma.profile.v1.ListTemplatesReques
  * Use `create(ListTemplatesRequestSchema)` to create a new message.
  */
 export const ListTemplatesRequestSchema: GenMessage<ListTemplatesRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 21);
+  messageDesc(file_tagma_profile_v1_profile_service, 27);
 
 /**
  * @generated from message tagma.profile.v1.ListTemplatesResponse
@@ -986,7 +1329,7 @@ export type ListTemplatesResponse = Message<"tagma.profile.v1.ListTemplatesRespo
  * Use `create(ListTemplatesResponseSchema)` to create a new message.
  */
 export const ListTemplatesResponseSchema: GenMessage<ListTemplatesResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 22);
+  messageDesc(file_tagma_profile_v1_profile_service, 28);
 
 /**
  * @generated from message tagma.profile.v1.DeleteTemplateRequest
@@ -1013,7 +1356,7 @@ export type DeleteTemplateRequest = Message<"tagma.profile.v1.DeleteTemplateRequ
  * Use `create(DeleteTemplateRequestSchema)` to create a new message.
  */
 export const DeleteTemplateRequestSchema: GenMessage<DeleteTemplateRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 23);
+  messageDesc(file_tagma_profile_v1_profile_service, 29);
 
 /**
  * @generated from message tagma.profile.v1.DeleteTemplateResponse
@@ -1032,7 +1375,7 @@ export type DeleteTemplateResponse = Message<"tagma.profile.v1.DeleteTemplateRes
  * Use `create(DeleteTemplateResponseSchema)` to create a new message.
  */
 export const DeleteTemplateResponseSchema: GenMessage<DeleteTemplateResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 24);
+  messageDesc(file_tagma_profile_v1_profile_service, 30);
 
 /**
  * Returns the profile of a person and manages the templates that select what a profile shows.
@@ -1071,6 +1414,17 @@ export const ProfileService: GenService<{
     methodKind: "unary";
     input: typeof TimelineRequestSchema;
     output: typeof TimelineResponseSchema;
+  },
+  /**
+   * Returns a person's totals for each business event, and for purchases their spend by month and
+   * by category.
+   *
+   * @generated from rpc tagma.profile.v1.ProfileService.SummarizePerson
+   */
+  summarizePerson: {
+    methodKind: "unary";
+    input: typeof SummarizePersonRequestSchema;
+    output: typeof SummarizePersonResponseSchema;
   },
   /**
    * Lists people page by page, or finds them by name, by identifier, or by the last four digits of

@@ -6,6 +6,8 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { Diagnostic } from "../../common/v1/error_pb";
+import { file_tagma_common_v1_error } from "../../common/v1/error_pb";
 import type { TextColumn, TextRow } from "../../common/v1/text_rows_pb";
 import { file_tagma_common_v1_text_rows } from "../../common/v1/text_rows_pb";
 import type { ReadAt } from "../../segment/v1/segment_service_pb";
@@ -16,7 +18,39 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/sql/v1/sql_service.proto.
  */
 export const file_tagma_sql_v1_sql_service: GenFile = /*@__PURE__*/
-  fileDesc("Ch50YWdtYS9zcWwvdjEvc3FsX3NlcnZpY2UucHJvdG8SDHRhZ21hLnNxbC52MSKkAgoMUXVlcnlSZXF1ZXN0EgsKA3NxbBgBIAEoCRIkCgJhdBgCIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0EhAKCHJvd3NfbWF4GAMgASgEEhMKC3RpbWVfbWF4X21zGAQgASgEEg8KB2FzX3RleHQYBSABKAgSDwoHZGlhbGVjdBgGIAEoCRIrCgpwYXJhbWV0ZXJzGAcgAygLMhcudGFnbWEuc3FsLnYxLlBhcmFtZXRlchI6CghzZXR0aW5ncxgIIAMoCzIoLnRhZ21hLnNxbC52MS5RdWVyeVJlcXVlc3QuU2V0dGluZ3NFbnRyeRovCg1TZXR0aW5nc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiNwoJUGFyYW1ldGVyEgwKBHR5cGUYASABKAkSEgoFdmFsdWUYAiABKAlIAIgBAUIICgZfdmFsdWUi3gEKD0Rlc2NyaWJlUmVxdWVzdBILCgNzcWwYASABKAkSJAoCYXQYAiABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdBIPCgdkaWFsZWN0GAMgASgJEhcKD3BhcmFtZXRlcl90eXBlcxgEIAMoCRI9CghzZXR0aW5ncxgFIAMoCzIrLnRhZ21hLnNxbC52MS5EZXNjcmliZVJlcXVlc3QuU2V0dGluZ3NFbnRyeRovCg1TZXR0aW5nc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiUQoQRGVzY3JpYmVSZXNwb25zZRIXCg9wYXJhbWV0ZXJfdHlwZXMYASADKAkSEgoKc2NoZW1hX2lwYxgCIAEoDBIQCgh0aW1lem9uZRgDIAEoCSLAAQoNUXVlcnlSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSFQoNYXNfb2ZfdW5peF91cxgCIAEoAxIQCghyb3dzX2lwYxgDIAEoDBILCgNjdXQYBCABKAgSEAoId2FybmluZ3MYBSADKAkSLAoHY29sdW1ucxgGIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5UZXh0Q29sdW1uEiYKBHJvd3MYByADKAsyGC50YWdtYS5jb21tb24udjEuVGV4dFJvdzKbAQoKU3FsU2VydmljZRJCCgVRdWVyeRIaLnRhZ21hLnNxbC52MS5RdWVyeVJlcXVlc3QaGy50YWdtYS5zcWwudjEuUXVlcnlSZXNwb25zZTABEkkKCERlc2NyaWJlEh0udGFnbWEuc3FsLnYxLkRlc2NyaWJlUmVxdWVzdBoeLnRhZ21hLnNxbC52MS5EZXNjcmliZVJlc3BvbnNlQjgKEGRldi50YWdtYS5zcWwudjFQAVoidGFnbWEuZGV2L3Byb3RvL3RhZ21hL3NxbC92MTtzcWx2MWIGcHJvdG8z", [file_tagma_common_v1_text_rows, file_tagma_segment_v1_segment_service]);
+  fileDesc("Ch50YWdtYS9zcWwvdjEvc3FsX3NlcnZpY2UucHJvdG8SDHRhZ21hLnNxbC52MSIaChhHZXRBY2Nlc3NSZXZpc2lvblJlcXVlc3QiNAoZR2V0QWNjZXNzUmV2aXNpb25SZXNwb25zZRIXCg9hY2Nlc3NfcmV2aXNpb24YASABKAkipAIKDFF1ZXJ5UmVxdWVzdBILCgNzcWwYASABKAkSJAoCYXQYAiABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdBIQCghyb3dzX21heBgDIAEoBBITCgt0aW1lX21heF9tcxgEIAEoBBIPCgdhc190ZXh0GAUgASgIEg8KB2RpYWxlY3QYBiABKAkSKwoKcGFyYW1ldGVycxgHIAMoCzIXLnRhZ21hLnNxbC52MS5QYXJhbWV0ZXISOgoIc2V0dGluZ3MYCCADKAsyKC50YWdtYS5zcWwudjEuUXVlcnlSZXF1ZXN0LlNldHRpbmdzRW50cnkaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjcKCVBhcmFtZXRlchIMCgR0eXBlGAEgASgJEhIKBXZhbHVlGAIgASgJSACIAQFCCAoGX3ZhbHVlIt4BCg9EZXNjcmliZVJlcXVlc3QSCwoDc3FsGAEgASgJEiQKAmF0GAIgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQSDwoHZGlhbGVjdBgDIAEoCRIXCg9wYXJhbWV0ZXJfdHlwZXMYBCADKAkSPQoIc2V0dGluZ3MYBSADKAsyKy50YWdtYS5zcWwudjEuRGVzY3JpYmVSZXF1ZXN0LlNldHRpbmdzRW50cnkaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIlEKEERlc2NyaWJlUmVzcG9uc2USFwoPcGFyYW1ldGVyX3R5cGVzGAEgAygJEhIKCnNjaGVtYV9pcGMYAiABKAwSEAoIdGltZXpvbmUYAyABKAkijwIKDVF1ZXJ5UmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEEhUKDWFzX29mX3VuaXhfdXMYAiABKAMSEAoIcm93c19pcGMYAyABKAwSCwoDY3V0GAQgASgIEhAKCHdhcm5pbmdzGAUgAygJEiwKB2NvbHVtbnMYBiADKAsyGy50YWdtYS5jb21tb24udjEuVGV4dENvbHVtbhImCgRyb3dzGAcgAygLMhgudGFnbWEuY29tbW9uLnYxLlRleHRSb3cSNAoPd2FybmluZ19kZXRhaWxzGAggAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSFwoPYWNjZXNzX3JldmlzaW9uGAkgASgJMoECCgpTcWxTZXJ2aWNlEkIKBVF1ZXJ5EhoudGFnbWEuc3FsLnYxLlF1ZXJ5UmVxdWVzdBobLnRhZ21hLnNxbC52MS5RdWVyeVJlc3BvbnNlMAESSQoIRGVzY3JpYmUSHS50YWdtYS5zcWwudjEuRGVzY3JpYmVSZXF1ZXN0Gh4udGFnbWEuc3FsLnYxLkRlc2NyaWJlUmVzcG9uc2USZAoRR2V0QWNjZXNzUmV2aXNpb24SJi50YWdtYS5zcWwudjEuR2V0QWNjZXNzUmV2aXNpb25SZXF1ZXN0GicudGFnbWEuc3FsLnYxLkdldEFjY2Vzc1JldmlzaW9uUmVzcG9uc2VCOAoQZGV2LnRhZ21hLnNxbC52MVABWiJ0YWdtYS5kZXYvcHJvdG8vdGFnbWEvc3FsL3YxO3NxbHYxYgZwcm90bzM", [file_tagma_common_v1_error, file_tagma_common_v1_text_rows, file_tagma_segment_v1_segment_service]);
+
+/**
+ * @generated from message tagma.sql.v1.GetAccessRevisionRequest
+ */
+export type GetAccessRevisionRequest = Message<"tagma.sql.v1.GetAccessRevisionRequest"> & {
+};
+
+/**
+ * Describes the message tagma.sql.v1.GetAccessRevisionRequest.
+ * Use `create(GetAccessRevisionRequestSchema)` to create a new message.
+ */
+export const GetAccessRevisionRequestSchema: GenMessage<GetAccessRevisionRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_sql_v1_sql_service, 0);
+
+/**
+ * @generated from message tagma.sql.v1.GetAccessRevisionResponse
+ */
+export type GetAccessRevisionResponse = Message<"tagma.sql.v1.GetAccessRevisionResponse"> & {
+  /**
+   * An opaque value, to be compared with `QueryResponse.access_revision`. Never empty.
+   *
+   * @generated from field: string access_revision = 1;
+   */
+  accessRevision: string;
+};
+
+/**
+ * Describes the message tagma.sql.v1.GetAccessRevisionResponse.
+ * Use `create(GetAccessRevisionResponseSchema)` to create a new message.
+ */
+export const GetAccessRevisionResponseSchema: GenMessage<GetAccessRevisionResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_sql_v1_sql_service, 1);
 
 /**
  * @generated from message tagma.sql.v1.QueryRequest
@@ -88,7 +122,7 @@ export type QueryRequest = Message<"tagma.sql.v1.QueryRequest"> & {
  * Use `create(QueryRequestSchema)` to create a new message.
  */
 export const QueryRequestSchema: GenMessage<QueryRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_sql_v1_sql_service, 0);
+  messageDesc(file_tagma_sql_v1_sql_service, 2);
 
 /**
  * The value of a bind parameter. It has the same effect as a literal in the statement.
@@ -118,7 +152,7 @@ export type Parameter = Message<"tagma.sql.v1.Parameter"> & {
  * Use `create(ParameterSchema)` to create a new message.
  */
 export const ParameterSchema: GenMessage<Parameter> = /*@__PURE__*/
-  messageDesc(file_tagma_sql_v1_sql_service, 1);
+  messageDesc(file_tagma_sql_v1_sql_service, 3);
 
 /**
  * @generated from message tagma.sql.v1.DescribeRequest
@@ -165,7 +199,7 @@ export type DescribeRequest = Message<"tagma.sql.v1.DescribeRequest"> & {
  * Use `create(DescribeRequestSchema)` to create a new message.
  */
 export const DescribeRequestSchema: GenMessage<DescribeRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_sql_v1_sql_service, 2);
+  messageDesc(file_tagma_sql_v1_sql_service, 4);
 
 /**
  * @generated from message tagma.sql.v1.DescribeResponse
@@ -200,7 +234,7 @@ export type DescribeResponse = Message<"tagma.sql.v1.DescribeResponse"> & {
  * Use `create(DescribeResponseSchema)` to create a new message.
  */
 export const DescribeResponseSchema: GenMessage<DescribeResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_sql_v1_sql_service, 3);
+  messageDesc(file_tagma_sql_v1_sql_service, 5);
 
 /**
  * @generated from message tagma.sql.v1.QueryResponse
@@ -235,8 +269,8 @@ export type QueryResponse = Message<"tagma.sql.v1.QueryResponse"> & {
   cut: boolean;
 
   /**
-   * Warnings about SQL that is valid but probably not what was meant. Only in the first message.
-   * Empty: none.
+   * Warnings about SQL that is valid but probably not what was meant, and about the business
+   * events that it reads. Only in the first message. Empty: none.
    *
    * @generated from field: repeated string warnings = 5;
    */
@@ -255,6 +289,20 @@ export type QueryResponse = Message<"tagma.sql.v1.QueryResponse"> & {
    * @generated from field: repeated tagma.common.v1.TextRow rows = 7;
    */
   rows: TextRow[];
+
+  /**
+   * Translatable form of each of `warnings`, in the same order.
+   *
+   * @generated from field: repeated tagma.common.v1.Diagnostic warning_details = 8;
+   */
+  warningDetails: Diagnostic[];
+
+  /**
+   * The result of `GetAccessRevision` when the query started. Only in the first message.
+   *
+   * @generated from field: string access_revision = 9;
+   */
+  accessRevision: string;
 };
 
 /**
@@ -262,7 +310,7 @@ export type QueryResponse = Message<"tagma.sql.v1.QueryResponse"> & {
  * Use `create(QueryResponseSchema)` to create a new message.
  */
 export const QueryResponseSchema: GenMessage<QueryResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_sql_v1_sql_service, 4);
+  messageDesc(file_tagma_sql_v1_sql_service, 6);
 
 /**
  * Runs SQL queries over the declared tables and the built-in `people` table, across all shards.
@@ -290,6 +338,17 @@ export const SqlService: GenService<{
     methodKind: "unary";
     input: typeof DescribeRequestSchema;
     output: typeof DescribeResponseSchema;
+  },
+  /**
+   * Returns a value that changes with the caller's rights and with every erasure. A client that
+   * holds rows should discard them once it differs from that of their query.
+   *
+   * @generated from rpc tagma.sql.v1.SqlService.GetAccessRevision
+   */
+  getAccessRevision: {
+    methodKind: "unary";
+    input: typeof GetAccessRevisionRequestSchema;
+    output: typeof GetAccessRevisionResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_tagma_sql_v1_sql_service, 0);

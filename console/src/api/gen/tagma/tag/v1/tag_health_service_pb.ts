@@ -390,7 +390,8 @@ export type LineageNode = Message<"tagma.tag.v1.LineageNode"> & {
   id: string;
 
   /**
-   * `table`, `column`, `list`, `tag`, `segment`, `template`, `channel`, `campaign` or `delivery`.
+   * `table`, `column`, `list`, `tag`, `segment`, `template`, `channel`, `campaign`, `delivery`,
+   * `business_event` or `metric`.
    *
    * @generated from field: string kind = 2;
    */

@@ -1,0 +1,103 @@
+// Business events and metrics. An event is read like a table, so pickers get it in that shape.
+import { create } from "@bufbuild/protobuf";
+import type { UseQueryResult } from "@tanstack/react-query";
+import { eventColumnNames } from "@/i18n/eventColumns";
+import { useTables } from "./catalog";
+import {
+  type BusinessEvent,
+  BusinessEventService,
+  type BusinessMetric,
+} from "./gen/tagma/catalog/v1/business_event_service_pb";
+import { type Table, TableSchema } from "./gen/tagma/catalog/v1/catalog_service_pb";
+import { useRpc } from "./queries";
+
+export type { BusinessEvent, BusinessMetric as Metric };
+
+export const NET_AMOUNT = "net_amount";
+const KIND = "business_event";
+const NO_METRICS: BusinessMetric[] = [];
+
+export const { listBusinessEvents } = BusinessEventService.method;
+export const useBusinessEvents = () => useRpc(listBusinessEvents, {});
+export const useMetrics = () => useBusinessEvents().data?.metrics ?? NO_METRICS;
+export const useBusinessEvent = (name: string | undefined) =>
+  useBusinessEvents().data?.events.find((event) => event.name === name);
+
+/** The purchase that screens open on: a confirmed one, and of those the one named `purchase`. */
+export function purchaseOf(events: readonly BusinessEvent[] = []): BusinessEvent | undefined {
+  const rank = ({ confirmed, name }: BusinessEvent) =>
+    2 * Number(confirmed) + Number(name === "purchase");
+  return events.filter(({ kind }) => kind === "purchase").sort((a, b) => rank(b) - rank(a))[0];
+}
+
+export function usePurchase() {
+  const { data, isPending } = useBusinessEvents();
+  return { purchase: purchaseOf(data?.events), isPending };
+}
+
+export const isBusinessEvent = (table: { kind: string } | undefined) => table?.kind === KIND;
+export const hasAmounts = (table: Table | undefined) =>
+  table?.kind === KIND && table.columns.some(({ name }) => name === NET_AMOUNT);
+export const readsOnly = ({ events }: BusinessMetric, event: string) =>
+  events.length === 1 && events[0] === event;
+export const readsTable = ({ sources }: BusinessEvent, name: string) =>
+  sources.some(({ table }) => table === name);
+
+/** Whether an event is only what an upload into this table has proposed. */
+export const isDraftOf = (
+  { confirmed, origin, sources }: BusinessEvent,
+  name: string | undefined,
+) => !confirmed && origin === "console" && sources.every(({ table }) => table === name);
+
+/** The event's view, with its properties first and without the columns that are constant. */
+export function asTable({
+  name,
+  display,
+  kind,
+  columns,
+  properties,
+  sources,
+}: BusinessEvent): Table {
+  const varies: Record<string, boolean> = {
+    event: false,
+    source: sources.length > 1,
+    status: sources.some(({ status }) => status),
+    occurrence: sources.some(({ occurrence }) => occurrence.length > 0),
+    is_refund: sources.some(({ refundForm }) => refundForm === "where" || refundForm === "table"),
+  };
+  const own = columns.filter((column) => properties.includes(column.name));
+  const builtIn = columns
+    .filter((column) => !own.includes(column) && varies[column.name] !== false)
+    .map((column) => ({ ...column, display: eventColumnNames(kind, column.name) }));
+  return create(TableSchema, {
+    name,
+    display,
+    kind: KIND,
+    time: "ts",
+    columns: [...own, ...builtIn],
+  });
+}
+
+/** The last result, which every card of a screen shares. */
+let combined: { of: unknown[]; tables: Table[] } | undefined;
+
+function combine(events: BusinessEvent[], tables: Table[]): { tables: Table[] } {
+  if (combined?.of[0] !== events || combined.of[1] !== tables) {
+    const purchase = purchaseOf(events);
+    const sorted = events.toSorted((a, b) => Number(b === purchase) - Number(a === purchase));
+    combined = { of: [events, tables], tables: [...sorted.map(asTable), ...tables] };
+  }
+  return combined;
+}
+
+/** Everything that has rows: the purchase, the other business events, and then the tables. */
+export function useRowSources() {
+  const events = useBusinessEvents();
+  const tables = useTables();
+  const data = events.data && tables.data && combine(events.data.events, tables.data.tables);
+  // The state is that of the query that is not ready yet.
+  const slower = events.isSuccess && !events.isPlaceholderData ? tables : events;
+  return { ...slower, data, isPending: events.isPending || tables.isPending } as UseQueryResult<{
+    tables: Table[];
+  }>;
+}

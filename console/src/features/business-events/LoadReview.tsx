@@ -1,0 +1,42 @@
+// What an upload means for business events: new statuses, a proposed purchase or a catalogue.
+import { useState } from "react";
+import { useRpc } from "@/api";
+import { readsTable, usePurchase } from "@/api/businessEvents";
+import { BusinessEventService } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
+import type { UploadReport } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
+import { useSession } from "@/api/session";
+import { useFragment } from "@/app/navigation";
+import type { WithWarnings } from "@/i18n/errors";
+import { ErrorNotice } from "@/ui/ErrorNotice";
+import { hasActions, Warnings } from "@/ui/Warnings";
+import { Proposal } from "./Proposal";
+
+/** The proposal itself shows what is unconfirmed or unclassified. */
+function withoutEventNotices({ warnings, warningDetails = [] }: WithWarnings = { warnings: [] }) {
+  const isKept = (_: unknown, index: number) => !hasActions(warningDetails[index]);
+  return { warnings: warnings.filter(isKept), warningDetails: warningDetails.filter(isKept) };
+}
+
+export function LoadReview({ report: { table, load, logIndex } }: { report: UploadReport }) {
+  const { can } = useSession();
+  const { purchase } = usePurchase();
+  const review = useRpc(BusinessEventService.method.reviewLoad, {
+    table,
+    loads: [load],
+    atLeast: logIndex,
+  });
+  const [rejected, setRejected] = useFragment("rejected");
+  const isUnconfirmed = purchase && !purchase.confirmed && readsTable(purchase, table);
+  const proposed = isUnconfirmed ? "orders" : review.data?.proposedRole;
+  // The server proposes nothing once the table is in use, but the outcome stays on the page.
+  const [role, setRole] = useState("");
+  if (proposed && !role) setRole(proposed);
+  const proposes = role && !rejected && can("define");
+  return (
+    <>
+      <ErrorNotice error={review.error} onRetry={review.refetch} />
+      <Warnings of={proposes && isUnconfirmed ? withoutEventNotices(review.data) : review.data} />
+      {proposes && <Proposal loaded={{ table, role, onReject: () => setRejected("true") }} />}
+    </>
+  );
+}

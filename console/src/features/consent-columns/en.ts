@@ -1,0 +1,30 @@
+// English texts of consent columns.
+export const en = {
+  title: "Marketing consent",
+  note: "People who have not agreed in these columns get no marketing from any send, campaign or sync.",
+  unbound:
+    "“{{column}}” looks like marketing consent, but is not enforced. People who have not agreed still get messages.",
+  setUp: "Set up consent",
+  change: "Change",
+  add: "Use another column",
+  "state.bound": "Enforced",
+  "state.unbound": "Not enforced",
+  "state.ignored": "Not consent",
+  state: "Status",
+  enforce: "Enforce",
+  agrees: "Which values mean “I agree”?",
+  "agrees.note": "All other values refuse, including new ones.",
+  value: "{{value}} (rows: {{rows}})",
+  blank: "People without a value agree",
+  "blank.note": "This includes people who are not in this table.",
+  latest: "Always use the value that was loaded last",
+  "latest.note":
+    "Otherwise only a row with a later time or version ends a withdrawal, so an old file cannot undo it.",
+  medium: "Applies to",
+  "medium.all": "All marketing",
+  "medium.email": "E-mail",
+  "medium.sms": "SMS",
+  "medium.call": "Phone calls",
+  "medium.wechat": "WeChat and WeCom",
+  "medium.push": "App notifications",
+};

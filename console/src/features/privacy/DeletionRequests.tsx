@@ -1,0 +1,62 @@
+// The erasures that apps have asked for, and that an admin must confirm.
+import { Box, Button } from "@mantine/core";
+import { useState } from "react";
+import { useRpc } from "@/api";
+import { PrivacyService } from "@/api/gen/tagma/privacy/v1/privacy_service_pb";
+import { useFormat } from "@/i18n/format";
+import { DataTable } from "@/ui/DataTable";
+import { ErrorNotice } from "@/ui/ErrorNotice";
+import { PersonLink } from "@/ui/PersonLink";
+import { Section } from "@/ui/Section";
+import { EraseDialog } from "./EraseDialog";
+import { useT } from "./texts";
+
+export function DeletionRequests() {
+  const [t, f] = [useT(), useFormat()];
+  const query = useRpc(PrivacyService.method.listDeletionRequests, {});
+  const [reviewed, setReviewed] = useState<bigint>();
+  const requests = query.data?.requests ?? [];
+  return (
+    <>
+      <ErrorNotice error={query.error} onRetry={query.refetch} />
+      {requests.length > 0 && (
+        <Box mb="md">
+          <Section flush title={t("requests")} description={t("requests.note")}>
+            <DataTable
+              label={t("requests")}
+              rows={requests}
+              rowKey={({ oneid }) => String(oneid)}
+              maxHeight={320}
+              columns={[
+                {
+                  key: "person",
+                  header: t("requests.person"),
+                  cell: ({ oneid }) => <PersonLink oneid={oneid} />,
+                },
+                { key: "source", header: t("requests.source"), cell: ({ table }) => table },
+                {
+                  key: "time",
+                  header: t("requests.time"),
+                  cell: ({ receivedUnixUs }) => f.time(receivedUnixUs),
+                },
+                {
+                  key: "review",
+                  header: t("requests.review"),
+                  align: "right",
+                  cell: ({ oneid }) => (
+                    <Button variant="subtle" size="compact-sm" onClick={() => setReviewed(oneid)}>
+                      {t("requests.review")}
+                    </Button>
+                  ),
+                },
+              ]}
+            />
+          </Section>
+        </Box>
+      )}
+      {reviewed !== undefined && (
+        <EraseDialog oneid={reviewed} onClose={() => setReviewed(undefined)} />
+      )}
+    </>
+  );
+}

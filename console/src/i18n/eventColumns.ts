@@ -1,0 +1,23 @@
+// The display names of the columns that every business event has.
+type Names = Record<string, { en: string; zh: string }>;
+
+const OF_ANY: Names = {
+  ts: { en: "Time", zh: "时间" },
+  source: { en: "Source", zh: "来源" },
+  occurrence: { en: "Number", zh: "编号" },
+  status: { en: "Status", zh: "状态" },
+  is_refund: { en: "Is a refund", zh: "是否退款行" },
+  amount: { en: "Amount", zh: "金额" },
+  refund: { en: "Refund", zh: "退款金额" },
+  net_amount: { en: "Net amount", zh: "净额（扣除退款）" },
+};
+
+const OF_PURCHASE: Names = {
+  ...OF_ANY,
+  occurrence: { en: "Order number", zh: "订单号" },
+  amount: { en: "Amount paid", zh: "实付金额" },
+};
+
+export function eventColumnNames(kind: string, column: string): Record<string, string> {
+  return (kind === "purchase" ? OF_PURCHASE : OF_ANY)[column] ?? {};
+}

@@ -1,0 +1,41 @@
+// Chinese texts for the message IDs of proposed business events and the review of loads.
+export default {
+  classify_without_status: "“{source}”没有可归类的状态，请选择设置了状态列的来源",
+  column_not_widened: "“{column}”必须列在数据表的 widen 中，且最多扩展到 {max} 位小数",
+  empty_fields_keep_values:
+    "“{columns}”中的空值不会清除已有的值。如需清除，请用完整文件替换整张表，或在命令行中使用 --null-clears",
+  object_not_compared: "未能检查 {url} 是否与表中已有的行重复：{reason}",
+  serial_dates: "含有 {value} 这样的数字，可能是电子表格的日期序列号。如果是，请把类型改为日期",
+  unparsed_values_omitted:
+    "结果不含与 {table}.{column} 类型不符的值，它们保存在 {column}__unparsed 中",
+  load_adds_value: "“{column}”出现了新的取值“{value}”（{rows} 行），请检查“{readers}”的筛选条件",
+  load_has_unclassified: "事件“{event}”未计入状态尚未归类的行，请让分析师归类",
+  load_loses_value:
+    "“{column}”此前有 {rows} 行为“{value}”，本次导入中却没有，请检查“{readers}”的筛选条件",
+  load_not_reviewed: "未能检查数据表“{name}”是否出现新的状态和取值",
+  preview_refunds_without_order:
+    "退款共 {total}，其中只有 {matched} 能对应到已计入的订单；全部退款都会从净销售额中扣除",
+  preview_unmatched: "“{source}”有 {rows} 行在“{tables}”中没有匹配项，仍计入合计",
+  preview_without_time: "“{source}”有 {rows} 行没有时间，未计入",
+  proposal_amount: "哪个是实际支付的金额？",
+  proposal_event: "哪个事件算作购买？",
+  proposal_event_rows: "{value}（{rows} 行）",
+  proposal_every_row: "每一行",
+  proposal_first_line: "{column}，取每笔订单的第一行",
+  proposal_name_in_use: "已有同名数据表，请为事件换一个名称",
+  proposal_negative: "“{column}”为负数的行",
+  proposal_none: "无",
+  proposal_order: "用什么区分不同的订单？",
+  proposal_other_orders: "是，两张表都计入",
+  proposal_overlap: "“{other}”中有相同的订单号。它们是不同的订单吗？",
+  proposal_paid: "哪一列在订单付款前为空？",
+  proposal_refunds: "需要从金额中扣除哪些退款？",
+  proposal_refunds_of: "这张表记录了哪些订单的全部退款？",
+  proposal_repeated: "{column}（同一订单的各行相同，会按行重复计算）",
+  proposal_same_orders: "不是，不计入这张表",
+  proposal_status: "哪一列决定某一行是否计入？",
+  proposal_time: "哪一列是发生时间？",
+  proposal_unknown_question: "建议中没有问题 {key}",
+  proposal_unsuitable_table: "数据表“{name}”不能作为购买的来源，请选择带日期或时间的明细表",
+  proposal_wrong_answer: "{key} 的答案必须是 {options} 之一",
+};
