@@ -1,0 +1,1 @@
+import{a}from"./catalog.js";import{C as t,i,u as r}from"./index.js";import{Mn as n}from"./vendor.js";var e=n();function o({name:n}){let o=t(),s=a().data?.tables.find(a=>a.name===n);return s?e.jsx(r,{to:i.table(n),title:n,children:o.name(s)}):n}export{o as t};

@@ -1,0 +1,1 @@
+import{n}from"./rolldown-runtime.js";import{t}from"./BindButton.js";import{a,t as r}from"./texts4.js";import{Mn as i}from"./vendor.js";var e=n({default:()=>s}),o=i();function s(n){let i=r(),e=a();return o.jsxs(o.Fragment,{children:[i(`unbound`,{column:e(n)}),o.jsx(t,{...n})]})}export{e as n,s as t};

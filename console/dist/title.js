@@ -1,0 +1,1 @@
+import{r}from"./i18n.js";var t=/^([^|]*\p{sc=Han}[^|]*) \| ([A-Z][^|\p{sc=Han}]*)$/u,n=/^(.*。)\s*([A-Z]\P{sc=Han}*\.)\s*$/su;function e(e,i=r()){let a=e&&(t.exec(e)??n.exec(e));return(a?a[i===`zh`?1:2]:e)??``}export{e as t};
