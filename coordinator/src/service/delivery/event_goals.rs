@@ -7,7 +7,8 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use arrow::{
     array::{AsArray, RecordBatch},
-    datatypes::{Float64Type, Int64Type, TimestampMicrosecondType},
+    compute::cast,
+    datatypes::{DataType, Float64Type, Int64Type, TimestampMicrosecondType},
 };
 use futures::{
     StreamExt, TryStreamExt,
@@ -32,6 +33,7 @@ use super::{
     changes::GoalTimes,
     goals::{SEQ, add_arrival_column, dated_times, decode, invalid, time_error, value_sql},
     people::PeopleReader,
+    values::malformed,
 };
 use crate::{
     error::Result,
@@ -226,8 +228,12 @@ fn lines(
 ) -> Result<Vec<GoalRow>> {
     let times = batch.column(2).as_primitive::<TimestampMicrosecondType>();
     let arrivals = batch.column(3).as_primitive::<Int64Type>();
-    let paid = batch.column(4).as_primitive::<Float64Type>();
-    let refunded = batch.column(5).as_primitive::<Float64Type>();
+    // The result of a division is a decimal.
+    let floats = |column| cast(batch.column(column), &DataType::Float64).map_err(malformed);
+    let paid = floats(4)?;
+    let paid = paid.as_primitive::<Float64Type>();
+    let refunded = floats(5)?;
+    let refunded = refunded.as_primitive::<Float64Type>();
     let is_refund = batch.column(6).as_boolean();
     let mut lines = decode(batch, changed, &|row| {
         let time = times.value(row);
