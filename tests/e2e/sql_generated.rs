@@ -5,10 +5,15 @@
 use std::fs;
 
 use anyhow::{Context, Result};
+use arrow::ipc::reader::StreamReader;
 use serde_json::{Value, json};
+use tagma_proto::{
+    channel::{GrpcChannel, connect},
+    pb::sql::v1::{QueryRequest, sql_service_client::SqlServiceClient},
+};
 use tagma_tests::harness::{Peer, Server};
 
-const COLUMNS: [&str; 4] = ["oneid", "a", "b", "s"];
+use crate::flight_sql::texts;
 
 fn load(server: &Server, peer: &mut Peer) -> Result<()> {
     let client = server.client();
@@ -32,21 +37,45 @@ fn load(server: &Server, peer: &mut Peer) -> Result<()> {
     Ok(())
 }
 
-/// Rows as sorted text. Quotes are dropped, because Tagma returns a decimal as a string.
-fn sorted(rows: impl Iterator<Item = Value>) -> Vec<String> {
-    let mut rows = Vec::from_iter(rows.map(|row| row.to_string().replace('"', "")));
+/// Tagma's sorted rows. NULL is the empty string, which no table has.
+async fn found(channel: &GrpcChannel, sql: &str) -> Result<Vec<Vec<String>>> {
+    let request = QueryRequest {
+        sql: sql.to_owned(),
+        ..QueryRequest::default()
+    };
+    let mut api = SqlServiceClient::new(channel.clone());
+    let mut messages = api.query(request).await?.into_inner();
+    let mut rows = Vec::new();
+    while let Some(message) = messages.message().await? {
+        let batches = StreamReader::try_new(&message.rows_ipc[..], None)?;
+        rows.extend(texts(&batches.collect::<Result<Vec<_>, _>>()?)?);
+    }
+    rows.sort();
+    Ok(rows)
+}
+
+/// DuckDB's rows in the same form.
+fn sorted(rows: &[Value]) -> Vec<Vec<String>> {
+    let text = |cell: &Value| match cell {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
+    };
+    let rows = rows.iter().filter_map(Value::as_array);
+    let mut rows = Vec::from_iter(rows.map(|row| Vec::from_iter(row.iter().map(text))));
     rows.sort();
     rows
 }
 
-#[test]
-fn no_query_differs_silently_from_duckdb() -> Result<()> {
+#[tokio::test(flavor = "multi_thread")]
+async fn no_query_differs_silently_from_duckdb() -> Result<()> {
     let Some(mut peer) = Peer::generated_sql()? else {
         println!("skipped: needs {}", Peer::NEEDS);
         return Ok(());
     };
     let server = Server::start_with(&["--shards", "2"])?;
     load(&server, &mut peer)?;
+    let channel = connect(server.client().endpoint())?;
     let seeds = std::env::var("TAGMA_SQL_SEEDS").unwrap_or_else(|_| "0..10000".to_owned());
     let (first, end) = seeds.split_once("..").context("FIRST..END")?;
     let seeds = first.parse::<usize>()?..end.parse()?;
@@ -58,17 +87,17 @@ fn no_query_differs_silently_from_duckdb() -> Result<()> {
         let Some(expected) = query["rows"].as_array() else {
             continue;
         };
-        let Ok(result) = server.client().attempt(&["sql", sql])? else {
+        let Ok(rows) = found(&channel, sql).await else {
             continue;
         };
-        let rows = result["rows"].as_array().context("rows")?.iter();
-        let found = sorted(rows.map(|row| json!(COLUMNS.map(|name| &row[name]))));
         compared += 1;
-        if found != sorted(expected.iter().cloned()) {
-            different.push(format!("seed {seed}: {sql}"));
+        if rows != sorted(expected) {
+            println!("seed {seed}: {sql}");
+            different.push(seed);
         }
     }
-    assert!(different.is_empty(), "{}", different.join("\n"));
+    println!("compared {compared} of {} queries", seeds.len());
+    assert!(different.is_empty(), "these seeds differ: {different:?}");
     assert!(
         compared * 10 >= seeds.len() * 9,
         "only {compared} of {} queries ran",
