@@ -115,7 +115,8 @@ fn separate_couples(seed: u64) -> Result<()> {
     check(&server, &rows).context("after the unmerges")?;
     ensure!(ask(&server, "identity repair --dry-run")?["pairs"] == json!([]));
     rows.shuffle(&mut random);
-    load(&server, "visits --replace", VISITS, &rows.join("\n"))?;
+    load(&server, "visits", VISITS, &rows.join("\n"))?;
+    rows.extend_from_within(..);
     check(&server, &rows).context("after the next dump")?;
     for erased in ["ann2", "bob3"] {
         ask(&server, &format!("privacy erase --yes member:{erased}"))?;
