@@ -342,7 +342,11 @@ fn a_stored_appointment_stays_out_after_its_date_and_a_visit_at_that_time_counts
     let tomorrow = i64::from(TODAY) + 1;
     assert_eq!(
         starts,
-        [("orders".into(), tomorrow), ("visits".into(), NOON)]
+        [
+            ("orders".into(), tomorrow),
+            ("patients".into(), NOON),
+            ("visits".into(), NOON)
+        ]
     );
     let stored = visit_of_ann(&cluster, "book", NOON + 10 * MICROS_PER_DAY);
     let mut visits = readers.pop().expect("a reader");
