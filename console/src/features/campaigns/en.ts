@@ -2,6 +2,8 @@
 export const en = {
   why: "Why or why not",
   "why.note": "Find a customer to see why they got this campaign’s messages, or why not.",
+  "why.person": "Customer",
+  "why.explain": "Explain",
   "why.now": "Now",
   title: "Campaigns",
   "new": "New campaign",

@@ -5,6 +5,8 @@ import type { en } from "./en";
 export const zh: Translation<typeof en> = {
   why: "触达原因",
   "why.note": "查找一位客户，了解其为什么收到或没有收到此活动的消息。",
+  "why.person": "客户",
+  "why.explain": "查看原因",
   "why.now": "当前",
   title: "活动",
   "new": "新建活动",

@@ -114,15 +114,17 @@ function Form({ stored: { json, revision } }: { stored: DeliveryPolicy }) {
     notify(t("policy.saved"));
   }
   return (
-    <Fieldset variant="unstyled" disabled={!can("manage_policy")} maw={800}>
+    <Fieldset m={0} variant="unstyled" disabled={!can("manage_policy")} maw={800}>
       <Stack>
         <Caps {...{ policy, set }} />
         <Approval {...{ policy, set }} />
-        <Checkbox
-          label={t("policy.strict")}
-          checked={policy.strict ?? false}
-          onChange={({ target }) => set({ strict: target.checked || undefined })}
-        />
+        <Section title={t("policy.check")}>
+          <Checkbox
+            label={t("policy.strict")}
+            checked={policy.strict ?? false}
+            onChange={({ target }) => set({ strict: target.checked || undefined })}
+          />
+        </Section>
         <ErrorNotice error={save.error} />
         {can("manage_policy") ? (
           <Button
@@ -149,7 +151,7 @@ export default function SendingRules() {
       <Loaded query={query}>
         {({ policy }) => policy && <Form key={policy.revision} stored={policy} />}
       </Loaded>
-      <Stack maw={800}>
+      <Stack maw={800} mt="xl">
         <ConsentColumns />
       </Stack>
     </Page>

@@ -1,5 +1,6 @@
 // English texts of channels and consent.
 export const en = {
+  "policy.check": "Checks before launch",
   "policy.strict": "Block sends and campaigns whose launch check has warnings",
   "quiet.clusterZone": "That of the cluster",
   "quiet.zone": "Time zone",

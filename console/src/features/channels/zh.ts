@@ -3,6 +3,7 @@ import type { Translation } from "@/i18n";
 import type { en } from "./en";
 
 export const zh: Translation<typeof en> = {
+  "policy.check": "发送前检查",
   "policy.strict": "发送前检查有警告时，禁止发送和启动活动",
   "quiet.clusterZone": "跟随系统时区",
   "quiet.zone": "时区",

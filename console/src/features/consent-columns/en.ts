@@ -10,7 +10,7 @@ export const en = {
   "state.bound": "Enforced",
   "state.unbound": "Not enforced",
   "state.ignored": "Not consent",
-  state: "Status",
+  state: "Status after saving",
   enforce: "Enforce",
   agrees: "Which values mean “I agree”?",
   "agrees.note": "All other values refuse, including new ones.",

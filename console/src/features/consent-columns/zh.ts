@@ -12,7 +12,7 @@ export const zh: Translation<typeof en> = {
   "state.bound": "已生效",
   "state.unbound": "未生效",
   "state.ignored": "不是营销授权",
-  state: "状态",
+  state: "保存后的状态",
   enforce: "启用",
   agrees: "哪些取值表示同意？",
   "agrees.note": "其他取值（包括今后新出现的）均视为不同意。",

@@ -371,7 +371,7 @@ export const en = {
   "measure.apply": "Save",
   totals: "All marketing in 30 days",
   "totals.note":
-    "Net sales within 7 days of a message. Each order counts once, for the last message before it.",
+    "Net sales within 7 days of a message. Each order counts once, for the last message before it. Goals other than a purchase are not counted here.",
   "totals.all": "Total",
   "totals.reached": "Reached",
   control: "Global control group",

@@ -355,7 +355,8 @@ export const zh: Translation<typeof en> = {
   "measure.other": "当前按另选的指标统计。",
   "measure.apply": "保存",
   totals: "近 30 天营销总效果",
-  "totals.note": "触达后 7 天内的净销售额。每笔订单只计一次，归于下单前的最后一条消息。",
+  "totals.note":
+    "触达后 7 天内的净销售额。每笔订单只计一次，归于下单前的最后一条消息。购买以外的转化目标不计入。",
   "totals.all": "合计",
   "totals.reached": "触达人数",
   control: "全局对照组",

@@ -29,7 +29,13 @@ const submitting = (action: () => void) => (event: FormEvent) => {
   action();
 };
 
-export function PersonInput({ onFound }: { onFound(oneid: bigint): void }) {
+interface PersonProps {
+  label?: string;
+  action?: string;
+  onFound(oneid: bigint): void;
+}
+
+export function PersonInput({ label, action, onFound }: PersonProps) {
   const t = useT();
   // An identifier never goes into the URL.
   const [value, setValue] = useState("");
@@ -48,14 +54,14 @@ export function PersonInput({ onFound }: { onFound(oneid: bigint): void }) {
         <Group gap="xs" wrap="nowrap" align="flex-end">
           <TextInput
             flex={1}
-            label={t("preview.person")}
+            label={label ?? t("preview.person")}
             placeholder={t("preview.identifier")}
             autoComplete="off"
             value={value}
             onChange={({ target }) => setValue(target.value)}
           />
           <Button type="submit" variant="default" loading={search.isPending}>
-            {t("preview")}
+            {action ?? t("preview")}
           </Button>
         </Group>
         <ErrorNotice error={search.error} />
