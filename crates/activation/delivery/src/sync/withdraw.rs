@@ -9,7 +9,7 @@ use std::{
     sync::Arc,
 };
 
-use tagma_channels::{ChannelError, Member, SetChange, SyncSummary};
+use tagma_channels::{ChannelError, Member, SetChange, SetChanged, SyncSummary};
 use tagma_core::{LogIndex, Message, OneId, ToMessage, message, time::MICROS_PER_SECOND};
 
 use super::{
@@ -31,6 +31,8 @@ const PERMANENT_ERROR_DELAY: i64 = 600 * MICROS_PER_SECOND;
 const BLOCKED_DELAY: i64 = 2 * MICROS_PER_SECOND;
 /// Rejections of single members in a row, after which the account is taken to be the cause.
 const REJECTIONS_MAX: usize = 20;
+/// How often a call with an unknown result is repeated within one attempt.
+const REPEATS_MAX: usize = 4;
 
 /// A member to remove.
 struct Departure {
@@ -230,6 +232,30 @@ impl Engine {
     }
 }
 
+/// Repeats a call whose result is unknown with the same key, by which a receiver ignores it.
+async fn change_set(
+    engine: &Engine,
+    channel: &OpenChannel,
+    set: &str,
+    change: &SetChange,
+) -> Result<SetChanged, ChannelError> {
+    let people = change.remove.len();
+    let mut repeats = 0;
+    loop {
+        let result = channel
+            .measure(channel.client.change_set(set, change))
+            .await;
+        let is_unknown = matches!(result, Err(ChannelError::Unknown(_)));
+        if !is_unknown
+            || repeats == REPEATS_MAX
+            || spend_call(engine, channel, people).await.ok() != Some(people)
+        {
+            return result;
+        }
+        repeats += 1;
+    }
+}
+
 impl SetWithdrawal {
     fn add(&mut self, slot: Arc<SetSlot>, found: Vec<(AddressHash, OneId)>, is_purge: bool) {
         self.slot = slot;
@@ -357,8 +383,7 @@ impl SetWithdrawal {
                 add: Vec::new(),
                 remove: part.iter().map(|key| current[key].clone()).collect(),
             };
-            let call = channel.client.change_set(&members.target.id, &change);
-            let mut failed = match channel.measure(call).await {
+            let mut failed = match change_set(engine, channel, &members.target.id, &change).await {
                 Ok(result) => result.failed_removes,
                 Err(ChannelError::Rejected(reason)) if part.len() == 1 => {
                     vec![(0, ChannelError::rejection_code(&reason).to_owned())]

@@ -8,7 +8,7 @@ use tagma_delivery::{
 use tokio::time::sleep;
 
 use crate::{
-    campaigns::{DAY, SETTLE, cluster_of, info, recipients, rows, send, start},
+    campaigns::{DAY, SETTLE, cluster_of, info, recipients, send, start},
     host::{Cluster, oneid},
 };
 
@@ -80,7 +80,9 @@ async fn each_message_of_a_step_expires_on_its_own_also_after_a_restart() {
         .unwrap();
     sleep(SETTLE).await;
     assert_eq!(recipients(&cluster, "today only"), [1]);
-    assert_eq!(rows(&cluster, "skipped", "expired"), [0]);
+    let mut rows = cluster.state().rows.clone();
+    rows.retain(|row| row.event == "skipped" && row.reason == "expired");
+    assert_eq!(Vec::from_iter(rows.iter().map(|row| row.oneid)), [oneid(0)]);
 }
 
 #[tokio::test(start_paused = true)]

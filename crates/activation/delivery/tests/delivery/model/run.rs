@@ -168,8 +168,13 @@ impl Comparison {
         self.cluster.state().faults = FAULTS;
         self.apply(&action).await;
         sleep(Duration::from_millis(700)).await;
-        self.cluster.state().faults = Faults::default();
+        // Few messages leave while the host fails, so the service must fail for longer.
+        self.cluster.state().faults = Faults {
+            service_errors: FAULTS.service_errors,
+            ..Faults::default()
+        };
         sleep(Duration::from_millis(1_700)).await;
+        self.cluster.state().faults = Faults::default();
         match action {
             Action::Merge { .. } | Action::SetDate(..) | Action::PauseOrResume => {
                 self.cluster.jump(Duration::from_secs(70), || ()).await;
