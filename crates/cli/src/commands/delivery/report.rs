@@ -273,7 +273,11 @@ async fn run(
     if console.json(&answer)? {
         return Ok(());
     }
-    console.grid(&grid(&answer))?;
+    print(&answer, console)
+}
+
+fn print(answer: &Answer, console: &mut Console) -> Result<(), Failure> {
+    console.grid(&grid(answer))?;
     for comparison in &answer.comparisons {
         console.summary(&comparison_grid(comparison));
         console.note(&conclusion(comparison));
