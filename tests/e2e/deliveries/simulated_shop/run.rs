@@ -172,6 +172,7 @@ impl Simulation {
                 let id = self.shop.run("load list", &[])?["loads"][0]["id"].to_string();
                 self.shop.run("load undo", &[&id])?;
                 // Long enough for the campaigns to see the earlier state.
+                #[allow(clippy::disallowed_methods, reason = "the duration of a fault")]
                 std::thread::sleep(std::time::Duration::from_millis(1_500));
                 self.load_orders(&rows)?;
             }
