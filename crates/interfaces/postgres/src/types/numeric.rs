@@ -1,4 +1,4 @@
-//! The binary format of `numeric`, to and from its text.
+//! The binary format of `numeric`.
 //!
 //! | Bytes | Content |
 //! | --- | --- |
@@ -13,42 +13,36 @@ const NEGATIVE: u16 = 0x4000;
 /// Limits the text of a parameter. No decimal in Tagma has that many digits.
 const DIGITS_MAX: i32 = 400;
 
-/// Replaces the decimal text at the end of `out`, from `start` on, with its binary format.
-pub(super) fn text_to_binary(out: &mut Vec<u8>, start: usize) {
-    let (is_negative, end) = (out[start] == b'-', out.len());
-    let first = start + usize::from(is_negative);
-    let point = out[first..].iter().position(|byte| *byte == b'.');
-    let whole = point.unwrap_or(end - first);
-    let scale = (end - first - whole).saturating_sub(1);
-    // The binary value is built after the text, and then takes its place.
-    out.extend_from_slice(&[0; 8]);
-    let (mut weight, mut used) = (whole.div_ceil(4) as i16 - 1, 0);
-    let (mut group, mut digits) = (0_u16, whole.next_multiple_of(4) - whole);
-    for index in first..end + (scale.next_multiple_of(4) - scale) {
-        let digit = if index < end { out[index] } else { b'0' };
-        if digit == b'.' {
-            continue;
-        }
-        (group, digits) = (group * 10 + u16::from(digit - b'0'), digits + 1);
-        if digits < 4 {
-            continue;
-        }
-        if group == 0 && used == 0 {
-            weight -= 1;
-        } else {
-            out.extend_from_slice(&group.to_be_bytes());
-        }
-        if group != 0 {
-            used = out.len() - end - 8;
-        }
-        (group, digits) = (0, 0);
+/// Appends `value` divided by ten to the power of `scale`.
+pub(super) fn write_numeric(out: &mut Vec<u8>, value: i128, scale: usize) {
+    let mut rest = value.unsigned_abs();
+    let mut weight = -1 - scale.div_ceil(4) as i16;
+    // Filled backwards from the middle, because a copy of a fixed length is faster.
+    let mut words = [[0; 2]; 32];
+    let mut count = 0;
+    let mut carry = 0;
+    while rest > 0 || carry > 0 {
+        let high = u64::try_from(rest).map_or_else(|_| rest / 10_000, |own| (own / 10_000).into());
+        // The places are padded to whole groups.
+        carry += (rest - high * 10_000) as u32 * [1, 1000, 100, 10][scale % 4];
+        let group = (carry % 10_000) as u16;
+        words[15 - count] = group.to_be_bytes();
+        count += usize::from(count > 0 || group > 0);
+        weight += 1;
+        carry /= 10_000;
+        rest = high;
     }
-    out.truncate(end + 8 + used);
-    let weight = if used == 0 { 0 } else { weight as u16 };
-    let sign = if is_negative { NEGATIVE } else { 0 };
-    let header = [(used / 2) as u16, weight, sign, scale as u16].map(u16::to_be_bytes);
-    out[end..end + 8].copy_from_slice(header.as_flattened());
-    out.drain(start..end);
+    let weight = if count == 0 { 0 } else { weight as u16 };
+    let sign = if value < 0 { NEGATIVE } else { 0 };
+    let words = &mut words[12 - count..][..16];
+    for (word, field) in words
+        .iter_mut()
+        .zip([count as u16, weight, sign, scale as u16])
+    {
+        *word = field.to_be_bytes();
+    }
+    out.extend_from_slice(words.as_flattened());
+    out.truncate(out.len() - 2 * (12 - count));
 }
 
 /// The text of a finite binary value; `None` if it is malformed or far too long.

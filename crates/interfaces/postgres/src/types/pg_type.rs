@@ -165,7 +165,7 @@ impl Scalar {
                 matches!(own, Self::Int2 | Self::Int4 | Self::Int8 | Self::Numeric)
             }
             Self::Float8 => data_type.is_numeric(),
-            Self::Char => own == Self::Text,
+            Self::Char | Self::Jsonb | Self::Uuid => own == Self::Text,
             _ => self.is_text(),
         };
         own == self || converts || data_type.is_null()

@@ -18,7 +18,7 @@ use tagma_core::time::Zone;
 
 use super::{
     EPOCH_DAYS, EPOCH_MICROS,
-    numeric::text_to_binary,
+    numeric::write_numeric,
     pg_type::{Column, Formats, PgType, Scalar, list_element},
     text,
 };
@@ -27,6 +27,8 @@ type Result<T> = std::result::Result<T, ArrowError>;
 
 /// The length of a NULL.
 const NULL: [u8; 4] = (-1_i32).to_be_bytes();
+
+const JSONB_VERSION: u8 = 1;
 
 /// One column, converted to the Arrow type from which its PostgreSQL type is written.
 pub(super) struct ColumnWriter {
@@ -44,10 +46,10 @@ enum Values {
     Float8(ScalarBuffer<f64>),
     /// With the scale.
     Decimal(ScalarBuffer<i128>, usize),
-    /// Any other exact number.
-    DecimalText(StringArray),
     Text(StringArray),
     Char(StringArray),
+    Jsonb(StringArray),
+    Uuid(StringArray),
     Bytes(BinaryArray),
     Date(ScalarBuffer<i32>),
     Time(ScalarBuffer<i64>),
@@ -203,8 +205,24 @@ impl Values {
                 let values = array.as_primitive::<Decimal128Type>().values().clone();
                 Self::Decimal(values, scale.unsigned_abs().into())
             }
-            (Scalar::Numeric, _) => Self::DecimalText(strings(array)?),
+            (Scalar::Numeric, DataType::Decimal256(_, scale @ 0..)) => Self::new(
+                &cast(array, &DataType::Decimal128(38, *scale))?,
+                scalar,
+                zone,
+            )?,
+            (Scalar::Numeric, _) => {
+                Self::new(&cast(array, &DataType::Decimal128(38, 0))?, scalar, zone)?
+            }
             (Scalar::Char, _) => Self::Char(strings(array)?),
+            (Scalar::Jsonb, _) => Self::Jsonb(strings(array)?),
+            (Scalar::Uuid, _) => {
+                let values = strings(array)?;
+                let is_uuid = |own: &str| own.bytes().filter(u8::is_ascii_hexdigit).count() == 32;
+                if !values.iter().flatten().all(is_uuid) {
+                    return Err(ArrowError::CastError("a value is not a UUID".to_owned()));
+                }
+                Self::Uuid(values)
+            }
             (Scalar::Bytea, _) => Self::Bytes(cast(array, &DataType::Binary)?.as_binary().clone()),
             (Scalar::Date, _) => Self::Date(primitives::<Date32Type>(array)?),
             (Scalar::Time, _) => Self::Time(primitives::<Time64MicrosecondType>(array)?),
@@ -228,7 +246,7 @@ impl Values {
             Self::Float4(values) => text::float(out, values[row], 1e6),
             Self::Float8(values) => text::float(out, values[row], 1e15),
             Self::Decimal(values, scale) => text::decimal(out, values[row], *scale),
-            Self::DecimalText(values) | Self::Text(values) | Self::Char(values) => {
+            Self::Text(values) | Self::Char(values) | Self::Jsonb(values) | Self::Uuid(values) => {
                 out.extend_from_slice(values.value(row).as_bytes());
             }
             Self::Bytes(values) => text::bytes(out, values.value(row)),
@@ -242,18 +260,25 @@ impl Values {
 
     fn write_binary(&self, out: &mut Vec<u8>, row: usize) {
         match self {
-            Self::Null | Self::Text(_) => self.write_text(out, row),
+            Self::Null => {}
+            Self::Text(values) => out.extend_from_slice(values.value(row).as_bytes()),
             Self::Bool(values) => out.push(values.value(row).into()),
+            Self::Integer(values, 8) => out.extend_from_slice(&values[row].to_be_bytes()),
             Self::Integer(values, size) => {
                 out.extend_from_slice(&values[row].to_be_bytes()[8 - size..]);
             }
             Self::Float4(values) => out.extend_from_slice(&values[row].to_be_bytes()),
             Self::Float8(values) => out.extend_from_slice(&values[row].to_be_bytes()),
-            Self::Decimal(..) | Self::DecimalText(_) => {
-                let start = out.len();
+            Self::Jsonb(_) => {
+                out.push(JSONB_VERSION);
                 self.write_text(out, row);
-                text_to_binary(out, start);
             }
+            Self::Uuid(values) => {
+                let digits = values.value(row).chars().filter_map(|own| own.to_digit(16));
+                let number = digits.fold(0, |all: u128, digit| (all << 4) | u128::from(digit));
+                out.extend_from_slice(&number.to_be_bytes());
+            }
+            Self::Decimal(values, scale) => write_numeric(out, values[row], *scale),
             Self::Char(values) => out.push(values.value(row).bytes().next().unwrap_or(0)),
             Self::Bytes(values) => out.extend_from_slice(values.value(row)),
             Self::Date(values) => {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use arrow::datatypes::SchemaRef;
-use datafusion::common::tree_node::TreeNodeRecursion;
+use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::common::{DataFusionError, Result as DataFusionResult};
 use datafusion::execution::SessionStateBuilder;
 use datafusion::logical_expr::{LogicalPlan, LogicalPlanBuilder, col};
@@ -19,6 +19,7 @@ use super::query::Question;
 use crate::analyse::{check_lists, check_times, reach, warnings};
 use crate::arrow_types::ONEID;
 use crate::guard::{read_ad_hoc_query, read_query};
+use crate::session::postgres::{compare_by_length, subtypes};
 use crate::session::{Stop, bounded, stopping, written_plan};
 
 /// The plan of the question, not yet taken apart.
@@ -41,28 +42,45 @@ pub(super) async fn planned(
     context: &SessionContext,
     question: &Question,
 ) -> Result<PlannedQuery, Error> {
-    let (query, postgres_types) = match question.tag {
-        Some(_) => (read_query(&question.sql)?, Vec::new()),
+    let (query, mut postgres_types) = match question.tag {
+        Some(_) => (read_query(&question.sql)?, None),
         None => {
             let read = read_ad_hoc_query(&question.sql, &|| table_columns(question))?;
             (read.query, read.postgres_types)
         }
     };
     let written = written_plan(context, query).await;
-    let written = written.map_err(Error::planning)?;
+    let mut written = written.map_err(Error::planning)?;
     match question.tag {
         Some(_) => reach(&written).map(|_| ())?,
         None => check_lists(&written)?,
     }
     let warnings = warnings(&question.sql, &written);
+    if let Some(types) = &mut postgres_types {
+        written = as_postgres(context, written, types).map_err(Error::planning)?;
+    }
     let optimised = optimise(context, written, question.tag.is_some());
     let optimised = optimised.map_err(Error::planning)?;
     check_times(&optimised)?;
     Ok(PlannedQuery {
-        columns: columns_of(&optimised, &postgres_types),
+        columns: columns_of(&optimised, &postgres_types.unwrap_or_default()),
         plan: optimised,
         warnings,
     })
+}
+
+/// Applies the rules of the dialect `postgres` that need the whole plan, and adds to its `types`.
+fn as_postgres(
+    context: &SessionContext,
+    plan: LogicalPlan,
+    types: &mut Vec<(String, u32)>,
+) -> DataFusionResult<LogicalPlan> {
+    for (field, subtype) in plan.schema().fields().iter().zip(subtypes(&plan, false)?) {
+        let oid = subtype.oid(field.data_type());
+        types.extend(oid.map(|oid| (field.name().clone(), oid)));
+    }
+    let rewrite = |node| compare_by_length(&node, context).map(Transformed::yes);
+    Ok(plan.transform_up_with_subqueries(rewrite)?.data)
 }
 
 /// The plan without Tagma's corrections of DataFusion, as a coordinator of version 0.3.0 makes it.
@@ -121,6 +139,7 @@ pub(super) async fn physical(
     plan: LogicalPlan,
     stop: &Stop,
 ) -> DataFusionResult<Arc<dyn ExecutionPlan>> {
+    limit_batch_size(context, plan.schema().fields().len());
     let mut state = context.state();
     let (plan, planner) = (stopping(plan, stop)?, Arc::clone(state.query_planner()));
     let mut planned = planner.create_physical_plan(&plan, &state).await;
@@ -146,4 +165,16 @@ pub(super) async fn physical(
         planned = planner.create_physical_plan(&plan, &state).await;
     }
     bounded(planned?, stop)
+}
+
+/// Shortens the batches of a result with many columns. Several batches per shard are in transit,
+/// outside any memory pool, and 8,192 rows of 800 tags would take 70 MiB.
+fn limit_batch_size(context: &SessionContext, columns: usize) {
+    const VALUES_MAX: usize = 1 << 18;
+    let state = context.state_ref();
+    let mut state = state.write();
+    let rows = VALUES_MAX.div_ceil(columns.next_power_of_two());
+    if rows < state.config().batch_size() {
+        *state.config_mut() = state.config().clone().with_batch_size(rows);
+    }
 }

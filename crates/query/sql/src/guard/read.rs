@@ -55,7 +55,8 @@ pub(crate) fn translate_ad_hoc_query(
 pub(crate) struct AdHocQuery {
     pub(crate) query: Box<Query>,
     /// Result columns whose type only PostgreSQL has, each with the OID of that type.
-    pub(crate) postgres_types: Vec<(String, u32)>,
+    /// `None` in another dialect.
+    pub(crate) postgres_types: Option<Vec<(String, u32)>>,
 }
 
 /// As [`read_query`], and also allows `version()`, the dialect `postgres`, and an
@@ -101,9 +102,9 @@ fn translated<'a>(
             let mut query = only_query(statements)?;
             let types = translator.translate(&mut query)?;
             rewrite::rewrite(&mut query)?;
-            (query, types, Some(translator))
+            (query, Some(types), Some(translator))
         }
-        None => (rewritten(sql)?, Vec::new(), None),
+        None => (rewritten(sql)?, None, None),
     };
     views::inline(&mut query, &declared)?;
     let read = AdHocQuery {

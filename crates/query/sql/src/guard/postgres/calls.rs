@@ -6,7 +6,7 @@ use sqlparser::ast::{BinaryOperator, Expr, Function, FunctionArg, FunctionArgume
 use sqlparser::parser::Parser;
 
 use super::expressions::{bare, cast_to, integer, marked, operation, type_literal};
-use super::patterns::{respell_regex, respell_replacement, strftime_pattern};
+use super::patterns::{check_matches, respell_regex, respell_replacement, strftime_pattern};
 use super::query::Translator;
 use super::session::VERSION;
 use super::types::format_type_sql;
@@ -90,7 +90,7 @@ impl Translator<'_> {
                 .for_each(type_literal);
         }
         if name.starts_with("regexp_")
-            && let Some([_, pattern, rest @ ..]) = arguments(function).as_deref_mut()
+            && let Some([text, pattern, rest @ ..]) = arguments(function).as_deref_mut()
         {
             let mut rest = rest.iter_mut();
             if name == "regexp_replace"
@@ -98,8 +98,14 @@ impl Translator<'_> {
             {
                 respell_replacement(bare(replacement));
             }
-            let is_multiline = rest.any(|own| as_string(own).is_some_and(|own| own.contains('m')));
-            respell_regex(bare(pattern), is_multiline);
+            let mut flags = String::from_iter(rest.filter_map(|own| as_string(own)));
+            if name == "regexp_count" || name == "regexp_split_to_array" {
+                flags.push('g');
+            }
+            respell_regex(bare(pattern), flags.contains('m'));
+            if name != "regexp_like" {
+                check_matches(text, bare(pattern), &flags);
+            }
         }
         if name == "count"
             && let Some([row]) = arguments(function).as_deref_mut()

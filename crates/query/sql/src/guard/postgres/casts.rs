@@ -160,10 +160,10 @@ impl Translator<'_> {
             return self.object_cast(value, &name);
         }
         match data_type {
-            T::JSON | T::JSONB => {
-                return Ok(call("postgres_json", vec![scalar_cast(value, Kind::Text)]));
+            T::JSON | T::JSONB | T::Uuid => {
+                let name = format!("postgres_{data_type}").to_lowercase();
+                return Ok(call(&name, vec![scalar_cast(value, Kind::Text)]));
             }
-            T::Uuid => return Ok(call("postgres_uuid", vec![scalar_cast(value, Kind::Text)])),
             _ => check_unpadded(&mut value, &data_type)?,
         }
         let data_type = own_type(data_type);
@@ -173,7 +173,11 @@ impl Translator<'_> {
         let Some(kind) = kind_of(&data_type) else {
             return Ok(cast(value, data_type));
         };
-        let value = scalar_cast(value, kind);
+        let is_constant = is_unbound(&value) || matches!(bare(&mut value), Expr::Value(_));
+        let mut value = scalar_cast(value, kind);
+        if kind == Kind::Text && self.has_subtypes && !is_constant {
+            value = call("postgres_text", vec![value]);
+        }
         Ok(match data_type {
             T::Varchar(Some(CharacterLength::IntegerLength { length, .. })) => {
                 call("left", vec![value, integer(length)])

@@ -7,7 +7,7 @@ use sqlparser::ast::{
 
 use super::calls::is_null_literal;
 use super::names::is_current_schema;
-use super::patterns::respell_regex;
+use super::patterns::{check_matches, respell_regex};
 use super::query::Translator;
 use crate::guard::error::Error;
 use crate::guard::operators::negated_if;
@@ -108,8 +108,16 @@ pub(super) fn enter(whole: &mut Expr) {
                 }
             );
             if !is_json {
-                access_chain.iter_mut().for_each(count_from_one);
+                return access_chain.iter_mut().for_each(count_from_one);
             }
+            let mut args = vec![(**root).clone()];
+            for access in access_chain {
+                let AccessExpr::Subscript(Subscript::Index { index }) = access else {
+                    return;
+                };
+                args.push(index.clone());
+            }
+            *whole = call("json_get_json", args);
         }
         Expr::Ceil {
             expr,
@@ -191,10 +199,16 @@ impl Translator<'_> {
             }
             Expr::Substring {
                 shorthand: false,
+                expr,
                 substring_from: Some(pattern),
                 ..
             } => {
                 respell_regex(bare(pattern), false);
+                check_matches(expr, bare(pattern), "");
+                Some(marked(take(whole)))
+            }
+            Expr::CompoundFieldAccess { root, .. } if self.has_subtypes => {
+                type_literal(root);
                 Some(marked(take(whole)))
             }
             Expr::AtTimeZone { .. }

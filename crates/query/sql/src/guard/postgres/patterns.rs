@@ -2,9 +2,13 @@
 //!
 //! Tagma's own functions would read `yyyy-mm-dd` as Spark does, with `mm` as the minute.
 
+use std::cmp::Reverse;
+
+use regex_syntax::ast::parse::Parser;
+use regex_syntax::ast::{Ast, RepetitionKind, RepetitionRange::Exactly};
 use sqlparser::ast::Expr;
 
-use crate::guard::syntax::{as_string, string};
+use crate::guard::syntax::{as_string, call, number, string, take};
 
 /// The first field that matches is used. Numbers ignore case, and the prefix `FM` removes their
 /// padding.
@@ -80,6 +84,55 @@ pub(super) fn respell_regex(pattern: &mut Expr, is_multiline: bool) {
         ""
     };
     *pattern = string(format!("{flags}{}", Vec::from_iter(parts).join(r"\\")));
+}
+
+/// PostgreSQL takes the longest match, and Tagma the first alternative that matches. This puts
+/// longer alternatives of a constant pattern first, and makes `text` fail if they still differ.
+pub(super) fn check_matches(text: &mut Expr, pattern: &mut Expr, flags: &str) {
+    let Some(mut regex) = as_string(pattern).and_then(|own| Parser::new().parse(own).ok()) else {
+        return;
+    };
+    let Some(is_greedy) = sort_alternatives(&mut regex) else {
+        return;
+    };
+    *pattern = string(regex.to_string());
+    let modes = flags
+        .matches(['i', 'm', 'x'])
+        .map(|own| format!("(?{own})"));
+    let regex = string(format!("{}{regex}", String::from_iter(modes)));
+    let [all, shortest] = [flags.contains('g'), !is_greedy].map(|own| number(own.into()));
+    *text = call("postgres_matched", vec![take(text), regex, all, shortest]);
+}
+
+/// Returns whether the first choice prefers a long match, which decides for the whole expression.
+fn sort_alternatives(regex: &mut Ast) -> Option<bool> {
+    match regex {
+        Ast::Group(group) => sort_alternatives(&mut group.ast),
+        Ast::Concat(all) => all
+            .asts
+            .iter_mut()
+            .map(sort_alternatives)
+            .fold(None, Option::or),
+        Ast::Repetition(own) => {
+            let inner = sort_alternatives(&mut own.ast);
+            let is_fixed = matches!(own.op.kind, RepetitionKind::Range(Exactly(_)));
+            if is_fixed { inner } else { Some(own.greedy) }
+        }
+        Ast::Alternation(all) => {
+            // Groups and flags must keep their positions, and a repetition has no fixed length.
+            let is_plain = |own: &Ast| !own.to_string().contains(['(', '*', '+', '?', '{']);
+            if all.asts.iter().all(is_plain) {
+                all.asts.sort_by_key(|own| {
+                    Reverse(match own {
+                        Ast::Concat(parts) => parts.asts.len(),
+                        other => usize::from(!other.is_empty()),
+                    })
+                });
+            }
+            Some(true)
+        }
+        _ => None,
+    }
 }
 
 /// Rewrites the constant replacement of `regexp_replace`, in which only `\` is special.

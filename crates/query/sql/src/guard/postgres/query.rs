@@ -43,6 +43,8 @@ pub(in crate::guard) struct Translator<'a> {
     pub(super) settings: Settings,
     /// Fills templates, and limits the copies that they make.
     pub(super) rewriter: Rewriter,
+    /// Whether the query names a type that is a string in Arrow, but not text.
+    pub(super) has_subtypes: bool,
     /// The words of the query in lowercase; `None` if it selects `*` from the catalog.
     words: Option<BTreeSet<String>>,
 }
@@ -62,6 +64,9 @@ pub(in crate::guard) fn parse<'a>(
         tables: OnceCell::new(),
         settings: Settings::of(sql),
         rewriter: Rewriter::default(),
+        has_subtypes: words
+            .clone()
+            .any(|word| ["json", "jsonb", "uuid"].contains(&&*word)),
         words: Some(words.collect()),
     };
     Ok((parse_postgres(tokens).map_err(error::syntax)?, translator))
@@ -255,7 +260,6 @@ fn string_type(item: &SelectItem) -> Option<(String, u32)> {
     let name = match data_type {
         DataType::Varchar(_) | DataType::CharacterVarying(_) => "varchar",
         DataType::Char(_) | DataType::Character(_) => "bpchar",
-        DataType::JSON => "json",
         _ => return None,
     };
     Some((item_name(item)?, type_oid(name)?))

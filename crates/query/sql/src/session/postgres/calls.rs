@@ -15,7 +15,7 @@ use super::kinds::Kind::{
     self, Date, Float4, Float8, Int2, Int4, Int8, Interval, Numeric, Other, Text, Timestamp,
     Timestamptz, Unknown,
 };
-use super::kinds::{Typer, literal_text};
+use super::kinds::{Typer, literal_text, mark_varying_places, places};
 use crate::session::functions::Op;
 
 const OF_NUMBERS: &str =
@@ -25,7 +25,7 @@ const OF_TIMES: &str =
 const STATISTICS: &str = "stddev stddev_pop stddev_samp var_pop var_samp variance";
 const OTHERS: &str = "coalesce concat concat_ws greatest lag lead least nullif substr sum";
 
-fn is_in(names: &str, name: &str) -> bool {
+pub(super) fn is_in(names: &str, name: &str) -> bool {
     names.split(' ').any(|own| own == name)
 }
 
@@ -36,9 +36,61 @@ pub(crate) fn is_typed_function(name: &str) -> bool {
         .any(|names| is_in(names, name))
 }
 
+/// The name and the arguments of any call; both are empty for another expression.
+pub(super) fn call_of(expr: &Expr) -> (&str, &[Expr]) {
+    match expr {
+        Expr::ScalarFunction(call) => (call.name(), &call.args),
+        Expr::AggregateFunction(call) => (call.func.name(), &call.params.args),
+        Expr::WindowFunction(call) => (call.fun.name(), &call.params.args),
+        _ => ("", &[]),
+    }
+}
+
+/// The operands from which `expr` takes its result, or its elements, unchanged.
+pub(super) fn alternatives(expr: &Expr) -> Vec<&Expr> {
+    const OF_FIRST: &str = "array_agg array_element first_value json_get_json lag last_value lead \
+        max min nth_value nullif to_array";
+    if let Expr::Case(case) = expr {
+        let results = case.when_then_expr.iter().map(|(_, then)| &**then);
+        return results.chain(case.else_expr.as_deref()).collect();
+    }
+    match call_of(expr) {
+        ("coalesce" | "greatest" | "least", args) => args.iter().collect(),
+        ("lag" | "lead", [value, _, default]) => vec![value, default],
+        (name, [first, ..]) if is_in(OF_FIRST, name) => vec![first],
+        _ => Vec::new(),
+    }
+}
+
+fn is_null(expr: &Expr) -> bool {
+    match expr {
+        Expr::Cast(own) => is_null(&own.expr),
+        other => other.as_literal().is_some_and(ScalarValue::is_null),
+    }
+}
+
 impl Typer<'_> {
     /// Gives PostgreSQL's meaning to an expression that was planned as Tagma's own.
-    pub(super) fn typed(&self, mut expr: Expr) -> Result<Expr> {
+    pub(super) fn typed(&self, expr: Expr) -> Result<Expr> {
+        let expr = self.with_converted_operands(expr)?;
+        let mut common = Unknown;
+        let mut scales = Vec::new();
+        for value in alternatives(&expr).into_iter().filter(|own| !is_null(own)) {
+            let kind = self.kind(value)?;
+            if common.max(kind) != Other && common.common(kind) == Other {
+                let types = format!("{common:?} and {kind:?}").to_lowercase();
+                return plan_err!("the alternatives have the types {types}: CAST them to one type");
+            }
+            common = common.common(kind);
+            scales.extend(places(&value.get_type(self.schema)?));
+        }
+        if common == Numeric && scales.iter().min() != scales.iter().max() {
+            return Ok(mark_varying_places(expr));
+        }
+        Ok(expr)
+    }
+
+    fn with_converted_operands(&self, mut expr: Expr) -> Result<Expr> {
         let mut result = None;
         match &mut expr {
             Expr::ScalarFunction(call) => {
@@ -111,7 +163,7 @@ impl Typer<'_> {
         if let DataType::Decimal128(_, places) = default.get_type(self.schema)?
             && matches!(value.get_type(self.schema)?, DataType::Decimal128(_, own) if own < places)
         {
-            *value = cast(take(value), DataType::Decimal128(38, places));
+            *value = mark_varying_places(cast(take(value), DataType::Decimal128(38, places)));
         }
         Ok(())
     }
@@ -164,6 +216,7 @@ impl Typer<'_> {
                 let kind = self.kind(left)?.max(self.kind(right)?).clamp(Int2, Int8);
                 return self.convert(Expr::ScalarFunction(call), kind);
             }
+            ("json_as_text", _) => return plan_err!("use -> instead of a subscript of this JSON"),
             ("postgres_text", [value]) => return self.text(take(value)),
             ("concat" | "concat_ws", args) => {
                 for arg in args {

@@ -7,6 +7,7 @@ use datafusion::common::{DFSchema, Result, plan_err};
 use datafusion::logical_expr::{Expr, ExprSchemable, cast, lit};
 use tagma_core::time::{Zone, parse_date};
 
+use super::calls::call_of;
 use crate::arrow_types::timestamp_type;
 use crate::guard::interval_text;
 use crate::session::allowance::Allowance;
@@ -128,6 +129,30 @@ pub(super) fn literal_text(expr: &Expr) -> Option<&str> {
     expr.as_literal()?.try_as_str()?
 }
 
+/// The decimal places of an exact number.
+pub(super) fn places(data_type: &DataType) -> Option<i8> {
+    match data_type {
+        DataType::Decimal128(_, places) => Some(*places),
+        other => other.is_integer().then_some(0),
+    }
+}
+
+/// Marks a decimal whose places vary by row in PostgreSQL. The mark is a double negation, which
+/// the dialect does not otherwise produce and the optimizer removes.
+pub(super) fn mark_varying_places(value: Expr) -> Expr {
+    Expr::Negative(Box::new(Expr::Negative(Box::new(value))))
+}
+
+/// The argument of [`mark_varying_places`].
+pub(super) fn with_varying_places(marked: &Expr) -> Option<&Expr> {
+    if let Expr::Negative(inner) = marked
+        && let Expr::Negative(value) = &**inner
+    {
+        return Some(value);
+    }
+    None
+}
+
 /// Plans expressions over one schema.
 pub(super) struct Typer<'a> {
     pub(super) zone: Zone,
@@ -153,13 +178,11 @@ impl Typer<'_> {
             .collect::<Result<_>>()?;
         let common = kinds.iter().copied().fold(Unknown, Kind::common);
         if matches!(common, Unknown | Text | Other) {
-            let has_uuid = values.iter().any(|own| match &**own {
-                Expr::ScalarFunction(call) => call.name() == "postgres_uuid",
-                _ => false,
-            });
-            for value in values {
-                if has_uuid && literal_text(value).is_some() {
-                    *value = self.call("postgres_uuid", vec![take(value)])?;
+            let mut casts = ["postgres_uuid", "postgres_jsonb"].into_iter();
+            if let Some(name) = casts.find(|name| values.iter().any(|own| call_of(own).0 == *name))
+            {
+                for value in values.into_iter().filter(|own| literal_text(own).is_some()) {
+                    *value = self.call(name, vec![take(value)])?;
                 }
             }
             return Ok(common);
@@ -192,6 +215,7 @@ impl Typer<'_> {
                 return Ok(cast(value, DataType::Decimal128(20, 0)));
             }
             (Unknown, _) | (Bool, Int2 | Int4 | Int8) | (Bool | Date, Text) => value,
+            (Numeric, Text) if value.as_literal().is_none() => return self.text(value),
             (_, Text) if from.is_exact() && found != NUMERIC => value,
             (_, Text) => return self.text(value),
             (Float4 | Float8, Numeric) => {
@@ -235,6 +259,21 @@ impl Typer<'_> {
 
     /// The value as PostgreSQL prints it.
     pub(super) fn text(&self, value: Expr) -> Result<Expr> {
+        // Each alternative keeps its own places.
+        match with_varying_places(&value).cloned() {
+            Some(Expr::Case(mut case)) => {
+                let results = case.when_then_expr.iter_mut().map(|(_, then)| then);
+                for result in results.chain(&mut case.else_expr) {
+                    **result = self.text(take(&mut **result))?;
+                }
+                return Ok(Expr::Case(case));
+            }
+            Some(Expr::ScalarFunction(call)) if call.name() == "coalesce" => {
+                let texts = call.args.into_iter().map(|own| self.text(own));
+                return Ok(call.func.call(texts.collect::<Result<_>>()?));
+            }
+            _ => {}
+        }
         if value.get_type(self.schema)? == NUMERIC {
             return plan_err!(
                 "this number has no fixed decimal places: apply round(x, 2) before it becomes text"

@@ -16,7 +16,7 @@ use datafusion::optimizer::analyzer::type_coercion::TypeCoercion;
 use sqlparser::ast::{BinaryOperator as Op, TableFactor};
 use tagma_core::time::Zone;
 
-use super::kinds::{Kind, Typer};
+use super::kinds::{Kind, Typer, mark_varying_places, places};
 use crate::session::allowance::Allowance;
 use crate::session::{Family, family};
 
@@ -122,6 +122,7 @@ fn unite_numbers(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
         return Ok(Transformed::no(plan));
     };
     let mut floats: Vec<Option<DataType>> = Vec::new();
+    let mut varying = Vec::new();
     for (position, field) in union.schema.fields().iter().enumerate() {
         let fields = union.inputs.iter().map(|own| own.schema().field(position));
         let types = Vec::from_iter(fields.map(|own| own.data_type().clone()));
@@ -135,19 +136,26 @@ fn unite_numbers(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
         }
         let is_mixed = types.iter().any(|own| own != field.data_type())
             && types.iter().all(|own| own.is_numeric() || own.is_null());
+        let scales = types.iter().filter_map(places);
+        varying.push(scales.clone().min() != scales.max());
         let mut widest = [DataType::Float64, DataType::Float32].into_iter();
         floats.push(widest.find(|own| is_mixed && types.contains(own)));
     }
-    if floats.iter().all(Option::is_none) {
+    if floats.iter().all(Option::is_none) && !varying.contains(&true) {
         return Ok(Transformed::no(plan));
     }
     let mut inputs = Vec::new();
     for input in &union.inputs {
-        let columns = input.schema().columns().into_iter().zip(&floats);
-        let columns = columns.map(|(column, float)| match float {
-            Some(float) => cast(Expr::Column(column.clone()), float.clone())
-                .alias_qualified(column.relation, column.name),
-            None => Expr::Column(column),
+        let columns = input.schema().columns().into_iter().enumerate();
+        let columns = columns.map(|(position, column)| {
+            let value = Expr::Column(column.clone());
+            let has_places = places(input.schema().field(position).data_type()) > Some(0);
+            let value = match &floats[position] {
+                Some(float) => cast(value, float.clone()),
+                None if varying[position] && has_places => mark_varying_places(value),
+                None => return value,
+            };
+            value.alias_qualified(column.relation, column.name)
         });
         let converted = Projection::try_new(columns.collect(), Arc::clone(input))?;
         inputs.push(Arc::new(LogicalPlan::Projection(converted)));

@@ -1,18 +1,25 @@
 //! PostgreSQL's floating-point functions, and its conversions to `numeric` and `text`.
 
+use std::collections::BTreeMap;
+
 use arrow::array::{Array, AsArray};
 use arrow::datatypes::{
     DataType, Float32Type, Float64Type, IntervalMonthDayNanoType, IntervalUnit,
     Time64MicrosecondType, TimeUnit, TimestampMicrosecondType,
 };
 use arrow::util::display::array_value_to_string;
+use regex_automata::{Anchored, Input, MatchKind, meta};
 use serde::de::IgnoredAny;
 use tagma_cells::postgres_text;
 use tagma_core::time::Zone;
 
 use super::form::{Form, form};
+use super::json_path::{children, unquoted, valid};
 use super::row::{Failure, Outcome, Row, Value, out_of_range, text};
 use crate::session::postgres::{NUMERIC_SCALE, SIGNIFICANT_DIGITS_MIN};
+
+/// Limits the nesting of a `jsonb`, and the exponents of its numbers.
+const JSONB_LIMIT: usize = 400;
 
 pub(super) const FORMS: &[Form] = &[
     form(
@@ -56,11 +63,95 @@ pub(super) const FORMS: &[Form] = &[
         },
     ),
     form(
+        "postgres_jsonb(s text) -> text",
+        "The JSON as PostgreSQL prints a `jsonb`.",
+        |row| {
+            let json = valid(row.text(0)).and_then(|json| jsonb(json, 0));
+            json.map(Value::Text)
+                .ok_or_else(|| Failure("the string is not a valid jsonb".into()))
+        },
+    ),
+    form(
+        "postgres_matched(s text, regex text, all int, shortest int) -> text",
+        "The string, if its first match or all matches are those of PostgreSQL.",
+        matched,
+    ),
+    form(
         "postgres_uuid(s text) -> text",
         "A UUID in its standard form.",
         uuid,
     ),
 ];
+
+fn matched(row: &Row) -> Outcome {
+    let whole = row.text(0);
+    let regex = row.regex(1)?;
+    let cached = row.longest.take().filter(|own| own.0 == regex.as_str());
+    let (source, longest) = match cached {
+        Some(cached) => cached,
+        None => {
+            let config = meta::Config::new().match_kind(MatchKind::All);
+            let built = meta::Builder::new().configure(config).build(regex.as_str());
+            (
+                regex.to_string(),
+                built.map_err(|error| Failure(error.to_string()))?,
+            )
+        }
+    };
+    let count = if row.int(2) == 0 { 1 } else { usize::MAX };
+    for found in regex.find_iter(whole).take(count) {
+        let input = Input::new(whole).range(found.start()..);
+        let input = input.anchored(Anchored::Yes).earliest(row.int(3) != 0);
+        if longest.search_half(&input).map(|end| end.offset()) != Some(found.end()) {
+            let reason = "the regular expression is ambiguous for a value: put its longest \
+                          alternative first, and do not mix greedy and non-greedy quantifiers";
+            return Err(Failure(reason.into()));
+        }
+    }
+    row.longest.replace(Some((source, longest)));
+    Ok(text(Some(whole)))
+}
+
+/// Valid JSON with standard spacing. Keys are unique, and sorted by length and then by bytes.
+fn jsonb(json: &str, depth: usize) -> Option<String> {
+    let nested = |own: &str| jsonb(own, depth + 1);
+    Some(match json.bytes().next().filter(|_| depth < JSONB_LIMIT)? {
+        b'[' => {
+            let items: Option<Vec<String>> = children(json).into_iter().map(nested).collect();
+            format!("[{}]", items?.join(", "))
+        }
+        b'{' => {
+            let mut members = BTreeMap::new();
+            for [key, value] in children(json).as_chunks::<2>().0 {
+                let name = unquoted(key)?.into_owned();
+                let member = format!("{}: {}", nested(key)?, nested(value)?);
+                members.insert((name.len(), name), member);
+            }
+            format!("{{{}}}", Vec::from_iter(members.into_values()).join(", "))
+        }
+        b'"' => serde_json::to_string(&unquoted(json)?).ok()?,
+        b'-' | b'0'..=b'9' => without_exponent(json)?,
+        _ => json.to_owned(),
+    })
+}
+
+fn without_exponent(number: &str) -> Option<String> {
+    let (mantissa, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
+    let exponent = exponent.parse::<isize>().ok();
+    let exponent = exponent.filter(|own| own.unsigned_abs() <= JSONB_LIMIT)?;
+    let places = mantissa.split_once('.').map_or(0, |own| own.1.len()) as isize - exponent;
+    let digits = mantissa.replace(['-', '.'], "") + &"0".repeat(places.min(0).unsigned_abs());
+    let digits = digits.trim_start_matches('0');
+    let places = places.max(0).unsigned_abs();
+    let mut plain = "0".repeat((places + 1).saturating_sub(digits.len())) + digits;
+    if places > 0 {
+        plain.insert(plain.len() - places, '.');
+    }
+    if number.starts_with('-') && !digits.is_empty() {
+        plain.insert(0, '-');
+    }
+    Some(plain)
+}
 
 fn uuid(row: &Row) -> Outcome {
     let mut digits = row.text(0).trim_matches(['{', '}']).replace('-', "");

@@ -10,6 +10,7 @@ use arrow::datatypes::{
 };
 use chrono::{DateTime, NaiveDate, NaiveDateTime};
 use regex::Regex;
+use regex_automata::meta;
 use tagma_core::segment::Interval;
 use tagma_core::time::{
     MICROS_PER_DAY, TimeError, TimestampText, Zone, check_date, local_midnight, local_to_utc,
@@ -75,6 +76,8 @@ pub(super) struct Row {
     pub(super) number: usize,
     pub(super) zone: Zone,
     regex: RefCell<Option<Rc<Regex>>>,
+    /// The last regular expression that was compiled to find its longest match.
+    pub(super) longest: RefCell<Option<(String, meta::Regex)>>,
     /// The last date pattern and its translation.
     pattern: RefCell<Option<(String, Rc<str>)>>,
 }
@@ -86,6 +89,7 @@ impl Row {
             number: 0,
             zone,
             regex: RefCell::default(),
+            longest: RefCell::default(),
             pattern: RefCell::default(),
         }
     }
