@@ -2,7 +2,7 @@
 
 use tagma_client::Failure;
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, Message, ShardId, TagVersion, Value,
+    AsOf, ErrorKind, LogIndex, ShardId, TagVersion, Value,
     catalog::{RequestId, codec},
     event_notice::{EventNotice, ExcludedLines},
     schema::Name,
@@ -43,10 +43,8 @@ pub(super) fn warning_details(warnings: &[Warning]) -> Vec<pb::common::v1::Diagn
     warnings.iter().map(detail).collect()
 }
 
-/// A notice with its warnings, and a further one.
-pub(super) fn event_notice_to_wire(
-    (notice, further): &(EventNotice, Option<Message>),
-) -> pb::common::v1::EventNotice {
+/// A notice with its warnings.
+pub(super) fn event_notice_to_wire(notice: &EventNotice) -> pb::common::v1::EventNotice {
     let lines = |lines: &ExcludedLines| pb::common::v1::ExcludedLines {
         source: lines.source.to_string(),
         status: lines.status.clone(),
@@ -54,7 +52,7 @@ pub(super) fn event_notice_to_wire(
         amount: lines.amount.clone(),
     };
     let warnings = notice.warnings();
-    let mut wire = pb::common::v1::EventNotice {
+    pb::common::v1::EventNotice {
         event: notice.event.to_string(),
         version: notice.version.0,
         confirmed: notice.confirmed,
@@ -62,13 +60,7 @@ pub(super) fn event_notice_to_wire(
         without_time: notice.without_time.iter().map(lines).collect(),
         warnings: warning_texts(&warnings),
         warning_details: warning_details(&warnings),
-    };
-    if let Some(message) = further {
-        wire.warnings.push(message.text.clone());
-        wire.warning_details
-            .push(diagnostic_to_wire(&message.diagnostic));
     }
-    wire
 }
 
 /// A worker's warnings. Only their texts are known if the worker is of another version.

@@ -280,6 +280,7 @@ fn summary_to_wire(summary: EventSummary) -> pb::PersonEventSummary {
         refund: summary.refund,
         net_amount: summary.net_amount,
         excluded_lines: summary.excluded_lines,
+        mixes_currencies: summary.mixes_currencies,
         months: summary.months.into_iter().map(group).collect(),
         favourite_property: summary
             .favourite_property

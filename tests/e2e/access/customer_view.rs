@@ -24,8 +24,8 @@ kind: keyed
 key: [number, category]
 time: at
 identifiers: {member: member}
-columns:
-  {number: text, category: text, state: text, paid: 'decimal(12,2)', back: 'decimal(12,2)'}
+columns: {number: text, category: text, state: text, currency: text,
+  paid: 'decimal(12,2)', back: 'decimal(12,2)'}
 sensitivity: {paid: sensitive}
 ---
 business_event: purchase
@@ -40,18 +40,18 @@ sources:
     properties: {category: category}
 ";
 
-const FIRST: &str = "member,at,number,category,state,paid,back
-ann,2026-01-10T10:00:00Z,A,food,done,100.00,0
-ann,2026-01-10T10:00:00Z,A,toys,done,30.50,0
-ann,2026-01-15T10:00:00Z,S,sample,done,0,0
-ann,2026-03-10T10:00:00Z,B,food,unpaid,60.00,0
-ann,2026-03-11T10:00:00Z,C,beds,unpaid,900.00,0
-bob,2026-03-12T10:00:00Z,D,beds,done,7.00,0
+const FIRST: &str = "member,at,number,category,state,paid,back,currency
+ann,2026-01-10T10:00:00Z,A,food,done,100.00,0,USD
+ann,2026-01-10T10:00:00Z,A,toys,done,30.50,0,USD
+ann,2026-01-15T10:00:00Z,S,sample,done,0,0,USD
+ann,2026-03-10T10:00:00Z,B,food,unpaid,60.00,0,USD
+ann,2026-03-11T10:00:00Z,C,beds,unpaid,900.00,0,USD
+bob,2026-03-12T10:00:00Z,D,beds,done,7.00,0,USD
 ";
 
-const NEXT: &[u8] = b"member,at,number,category,state,paid,back
-ann,2026-03-10T10:00:00Z,B,food,done,60.00,10.00
-ann,2026-03-20T10:00:00Z,E,toys,lost,5.00,0
+const NEXT: &[u8] = b"member,at,number,category,state,paid,back,currency
+ann,2026-03-10T10:00:00Z,B,food,done,60.00,10.00,EUR
+ann,2026-03-20T10:00:00Z,E,toys,lost,5.00,0,USD
 ";
 
 fn signed<T>(session: &Session, message: T) -> Result<Request<T>> {
@@ -202,6 +202,9 @@ async fn staff_see_the_orders_that_a_marketer_has_uploaded() -> Result<()> {
         [ann.amount, ann.refund, ann.net_amount],
         ["190.50", "10.00", "180.50"]
     );
+    assert!(ann.mixes_currencies);
+    let unscoped = store.session(&["--role", "staff", "--clearance", "sensitive"])?;
+    assert!(!summary(&unscoped, "member:bob").await?.mixes_currencies);
     // 2026-03-10T10:00:00Z
     assert_eq!(ann.last_unix_us, Some(1_773_136_800_000_000));
     assert_eq!(groups(&ann.months), ["2026-01=130.50", "2026-03=50.00"]);

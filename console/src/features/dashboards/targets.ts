@@ -7,6 +7,7 @@ import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { useSession } from "@/api/session";
 import { paths, withFragment } from "@/app/paths";
 import type { ViewKeys } from "@/features/analysis/analysis";
+import { useDeliveryTitle } from "@/features/deliveries/queries";
 import { useFormat } from "@/i18n/format";
 import { inOneLanguage } from "@/i18n/title";
 import { type ANALYSES, analysisOf, useViews } from "./store";
@@ -33,6 +34,7 @@ export function useTargets(withDeliveries: boolean) {
     DeliveryService.method.listDeliveries,
     mayDeliver && withDeliveries ? {} : undefined,
   );
+  const titleOf = useDeliveryTitle();
   const targets: Target[] = [];
   for (const { name, title, keys } of views) {
     const type = analysisOf(keys);
@@ -56,10 +58,11 @@ export function useTargets(withDeliveries: boolean) {
     const to = withFragment(paths.campaign(name), { tab: "report" });
     targets.push({ subject, type: "campaign", title: inOneLanguage(title) || name, to, isDraft });
   }
-  for (const { id, title, mode } of deliveries.data?.deliveries ?? []) {
+  for (const delivery of deliveries.data?.deliveries ?? []) {
+    const { id, mode } = delivery;
     if (mode === "sync") continue;
     const [subject, to] = [{ delivery: id }, paths.delivery(id)];
-    targets.push({ subject, type: "delivery", title: inOneLanguage(title) || id, to });
+    targets.push({ subject, type: "delivery", title: titleOf(delivery), to });
   }
   const queries = {
     view: query,

@@ -14,7 +14,6 @@ import { ExpressionWords } from "@/conditions";
 import { PinButton } from "@/features/dashboards/PinButton";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
-import { inOneLanguage } from "@/i18n/title";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { Empty } from "@/ui/Empty";
 import { Facts } from "@/ui/Facts";
@@ -28,7 +27,7 @@ import classes from "./Deliveries.module.css";
 import { Inbox } from "./Inbox";
 import { GoalWords, MessageView } from "./MessageView";
 import { OutcomeBar, OutcomeTable } from "./Outcomes";
-import { POLL_MS, useChannel } from "./queries";
+import { POLL_MS, useChannel, useDeliveryTitle } from "./queries";
 import { Report } from "./Report";
 import { ReportedProblem } from "./ReportedProblem";
 import type { DeliverySpec } from "./spec";
@@ -112,7 +111,8 @@ function Sync({ sync }: { sync: SyncProgress }) {
 }
 
 function Progress({ delivery }: { delivery: Delivery }) {
-  const [t, f, { id, title, outcomes, audience, state }] = [useT(), useFormat(), delivery];
+  const [t, f, { outcomes, audience, state }] = [useT(), useFormat(), delivery];
+  const titleOf = useDeliveryTitle();
   if (isWaiting(delivery) && audience === 0n)
     return (
       <Section title={t("outcomes")}>
@@ -127,14 +127,15 @@ function Progress({ delivery }: { delivery: Delivery }) {
       <Box px="md" pb="sm">
         <OutcomeBar outcomes={outcomes} />
       </Box>
-      <OutcomeTable outcomes={outcomes} title={inOneLanguage(title) || id} />
+      <OutcomeTable outcomes={outcomes} title={titleOf(delivery)} />
     </Section>
   );
 }
 
 function Details({ delivery }: { delivery: Delivery }) {
   const [t, f, words, channel] = [useT(), useFormat(), useWords(), useChannel(delivery.channel)];
-  const { id, title, campaign, sync, state, outcomes, finishedUnixUs } = delivery;
+  const { id, campaign, sync, state, outcomes, finishedUnixUs } = delivery;
+  const titleOf = useDeliveryTitle();
   const spec: DeliverySpec = JSON.parse(delivery.json);
   const measured = !sync && !campaign;
   return (
@@ -176,7 +177,7 @@ function Details({ delivery }: { delivery: Delivery }) {
       {measured && state !== "preparing" && !isWaiting(delivery) && (
         <Report
           of={{ delivery: id }}
-          title={inOneLanguage(title) || id}
+          title={titleOf(delivery)}
           version={`${state} ${finishedUnixUs}`}
         />
       )}
@@ -200,10 +201,11 @@ export function DeliveryPage({ id }: { id: string }) {
         POLL_MS[state.data?.delivery && isActive(state.data.delivery) ? "active" : "idle"],
     },
   );
+  const titleOf = useDeliveryTitle();
   const delivery = query.data?.delivery;
   return (
     <Page
-      title={inOneLanguage(delivery?.title) || id}
+      title={delivery ? titleOf(delivery) : id}
       parent={{ label: t("title"), to: paths.deliveries() }}
       badges={
         delivery && (

@@ -12,7 +12,7 @@ import { inOneLanguage } from "@/i18n/title";
 import { DataTable } from "@/ui/DataTable";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Section } from "@/ui/Section";
-import { POLL_MS } from "./queries";
+import { POLL_MS, useDeliveryTitle } from "./queries";
 import { useT } from "./texts";
 
 interface Request {
@@ -28,16 +28,19 @@ export function usePendingApprovals() {
   const options = { staleTime: 0, refetchInterval: POLL_MS.idle };
   const sends = useRpc(DeliveryService.method.listDeliveries, input, options);
   const campaigns = useRpc(CampaignService.method.listCampaigns, input, options);
+  const titleOf = useDeliveryTitle();
   const requests: Request[] = [];
-  for (const { id, title, sendUnixUs: time, approval } of sends.data?.deliveries ?? [])
+  for (const delivery of sends.data?.deliveries ?? []) {
+    const { id, sendUnixUs: time, approval } = delivery;
     if (approval?.state === "pending")
       requests.push({
-        name: inOneLanguage(title) || id,
+        name: titleOf(delivery),
         to: paths.delivery(id),
         kind: "send",
         time,
         approval,
       });
+  }
   for (const { name, title, nextStartUnixUs: time, approval } of campaigns.data?.campaigns ?? [])
     if (approval?.state === "pending") {
       const kind = approval.cause === "edit" ? "edit" : "campaign";

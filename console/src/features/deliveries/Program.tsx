@@ -10,6 +10,7 @@ import {
   DeliveryService,
 } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
 import { useSession } from "@/api/session";
+import { useSent } from "@/features/overview/sent";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { inOneLanguage } from "@/i18n/title";
@@ -112,13 +113,18 @@ export function Program() {
   const query = useRpc(DeliveryService.method.getProgramReport, isShown ? {} : undefined, {
     staleTime: 60_000,
   });
+  const { sent } = useSent();
+  const titleOf = (id: string) =>
+    sent?.find(({ of }) => "delivery" in of && of.delivery === id)?.title ?? id;
   if (!isShown) return null;
   const columns: Column<AttributedResult>[] = [
     {
       key: "name",
       header: common("name"),
       cell: (row) =>
-        inOneLanguage(row.title) || row.campaign || row.delivery || <b>{t("totals.all")}</b>,
+        inOneLanguage(row.title) ||
+        row.campaign ||
+        titleOf(row.delivery) || <b>{t("totals.all")}</b>,
     },
     {
       key: "reached",

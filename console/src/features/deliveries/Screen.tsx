@@ -16,7 +16,7 @@ import { Section } from "@/ui/Section";
 import { Simulated, StatusBadge } from "./Badges";
 import { DeliveryPage } from "./DeliveryPage";
 import { LedgerCount, OutcomeBar } from "./Outcomes";
-import { POLL_MS, useChannels } from "./queries";
+import { POLL_MS, useChannels, useDeliveryTitle } from "./queries";
 import { isActive, peopleOf, peopleWith } from "./status";
 import { useT } from "./texts";
 
@@ -24,18 +24,19 @@ const SHOWN = 500;
 
 function useColumns(): Column<Delivery>[] {
   const [t, common, f, channels] = [useT(), useCommon(), useFormat(), useChannels().data?.channels];
+  const titleOf = useDeliveryTitle();
   const counts = (key: "people" | "sent" | "failed", ...names: string[]): Column<Delivery> => ({
     key,
     header: t(`column.${key}`),
     align: "right",
-    cell: ({ id, title, outcomes, sync, audience }) =>
-      sync ? (
-        f.number(key === "people" ? sync.members : undefined)
+    cell: (row) =>
+      row.sync ? (
+        f.number(key === "people" ? row.sync.members : undefined)
       ) : (
         <LedgerCount
-          count={key === "people" ? audience : peopleWith(outcomes, ...names)}
-          expr={peopleOf(outcomes, ...names)}
-          title={`${inOneLanguage(title) || id} · ${t(`column.${key}`)}`}
+          count={key === "people" ? row.audience : peopleWith(row.outcomes, ...names)}
+          expr={peopleOf(row.outcomes, ...names)}
+          title={`${titleOf(row)} · ${t(`column.${key}`)}`}
         />
       ),
   });
@@ -43,12 +44,12 @@ function useColumns(): Column<Delivery>[] {
     {
       key: "title",
       header: common("name"),
-      cell: ({ id, title, simulated }) => (
+      cell: (row) => (
         <Group gap="xs" wrap="nowrap">
-          <Link plain to={paths.delivery(id)}>
-            {inOneLanguage(title) || id}
+          <Link plain to={paths.delivery(row.id)}>
+            {titleOf(row)}
           </Link>
-          <Simulated if={simulated} />
+          <Simulated if={row.simulated} />
         </Group>
       ),
     },

@@ -1,6 +1,9 @@
 // The channels and their kinds, which several screens need.
 import { useRpc } from "@/api";
 import { ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
+import type { Delivery } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
+import { useSession } from "@/api/session";
+import { useFormat } from "@/i18n/format";
 import { inOneLanguage } from "@/i18n/title";
 import { useWords } from "./words";
 
@@ -16,6 +19,17 @@ export function useChannel(name: string) {
   const channel = channels?.find((each) => each.name === name);
   const kind = kinds?.find((each) => each.name === channel?.kind);
   return { channel, kind, title: inOneLanguage(channel?.title) || name };
+}
+
+/** The title of a delivery, or else its channel and time. */
+export function useDeliveryTitle() {
+  const [f, mayDeliver] = [useFormat(), useSession().can("deliver")];
+  const channels = useRpc(ChannelService.method.listChannels, mayDeliver ? {} : undefined);
+  return ({ title, channel, sendUnixUs, createdUnixUs }: Delivery) => {
+    const known = channels.data?.channels.find(({ name }) => name === channel);
+    const name = inOneLanguage(known?.title) || channel;
+    return inOneLanguage(title) || `${name} · ${f.time(sendUnixUs ?? createdUnixUs)}`;
+  };
 }
 
 /** The channels with their kinds, as the options of a select. */

@@ -4,6 +4,7 @@ import { CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb
 import { DeliveryService } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
 import { useSession } from "@/api/session";
 import { paths, withFragment } from "@/app/paths";
+import { useDeliveryTitle } from "@/features/deliveries/queries";
 import { inOneLanguage } from "@/i18n/title";
 
 const DELIVERIES_READ = 50;
@@ -24,6 +25,7 @@ export function useSent() {
     DeliveryService.method.listDeliveries,
     mayDeliver ? { limit: DELIVERIES_READ } : undefined,
   );
+  const titleOf = useDeliveryTitle();
   const sent: Sent[] = [];
   for (const { name, title, simulated, startedUnixUs } of campaigns.data?.campaigns ?? []) {
     if (startedUnixUs === undefined) continue;
@@ -36,12 +38,13 @@ export function useSent() {
       startedUnixUs,
     });
   }
-  for (const { id, title, simulated, mode, createdUnixUs } of deliveries.data?.deliveries ?? []) {
+  for (const delivery of deliveries.data?.deliveries ?? []) {
+    const { id, simulated, mode, createdUnixUs } = delivery;
     if (mode === "sync") continue;
     const [to, startedUnixUs] = [paths.delivery(id), createdUnixUs];
     sent.push({
       of: { delivery: id },
-      title: inOneLanguage(title) || id,
+      title: titleOf(delivery),
       to,
       simulated,
       startedUnixUs,

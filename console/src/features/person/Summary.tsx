@@ -106,9 +106,11 @@ export function Summary({ oneid }: { oneid: bigint }) {
           .filter(({ lastUnixUs }) => lastUnixUs !== undefined && lastUnixUs <= asOfUnixUs)
           .toSorted((a, b) => Number(b.lastUnixUs) - Number(a.lastUnixUs));
         const count = purchase?.excludedLines;
+        const warnings = count ? [t("summary.excluded", { count })] : [];
+        if (purchase?.mixesCurrencies) warnings.push(t("summary.currencies"));
         return (
           <Stack>
-            <Warnings of={{ warnings: count ? [t("summary.excluded", { count })] : [] }} />
+            <Warnings of={{ warnings }} />
             <Section>
               <dl className={classes.tags} data-summary>
                 {purchase && <PurchaseFigures purchase={purchase} />}

@@ -6,6 +6,7 @@ use tagma_core::{
     LogIndex, Message, ToMessage,
     access::Permission,
     catalog::{Catalog, ProducerId},
+    event_notice::EventWarning,
     message,
     schema::{CLEAR_COLUMN, DELETED_COLUMN, Name, TableKind, TableSchema},
     sql_text::{count_in, quoted},
@@ -24,7 +25,7 @@ use crate::{
         delivery::unbound_warnings,
         host::NodeSnapshot,
         read::{
-            event_notices::{currency_warning, event_notices},
+            event_notices::event_notices,
             internal_sql::select,
             point::{ReadPoint, ReadRequest},
         },
@@ -107,15 +108,15 @@ async fn status_warnings(
         return Ok(warnings);
     }
     let point = ReadPoint::resolve(context, read).await?;
-    for name in events {
-        if let Some(event) = point.catalog.business_event_at(name.as_str(), point.index) {
-            warnings.extend(currency_warning(context, &point, event).await?);
-        }
-    }
     for notice in event_notices(context, &point, events).await? {
         if context.caller.allows(Permission::Count) {
             warnings.extend(notice.warnings().iter().map(ToMessage::to_message));
-        } else if !notice.unclassified.is_empty() {
+            continue;
+        }
+        if notice.mixes_currencies {
+            warnings.push(EventWarning::MixedCurrencies(notice.event.clone()).to_message());
+        }
+        if !notice.unclassified.is_empty() {
             warnings.push(message!(
                 "load_has_unclassified",
                 "event `{event}` excludes rows with an unclassified status: ask an analyst to \

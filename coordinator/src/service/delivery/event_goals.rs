@@ -15,7 +15,7 @@ use futures::{
     stream::{self, BoxStream},
 };
 use tagma_core::{
-    Message, ToMessage,
+    ToMessage,
     business_event::{
         Branch, BusinessEvent, EventRead, EventSource, EventView, Lines, Refunds,
         columns::{AMOUNT, IS_REFUND, NET_AMOUNT, OCCURRENCE, REFUND, SOURCE, TS},
@@ -37,10 +37,7 @@ use super::{
 };
 use crate::{
     error::Result,
-    service::{
-        Context,
-        read::event_notices::{currency_warning, event_notices},
-    },
+    service::{Context, read::event_notices::event_notices},
 };
 
 /// A dated line has the time of its midnight, and a day can have more than 24 hours.
@@ -63,23 +60,18 @@ struct SourceQuery {
     date_zone: Option<Zone>,
 }
 
-/// The notices of a goal's business event, each with its warning of currencies; none for a table.
+/// The notices of a goal's business event; none for a table.
 pub(crate) async fn goal_notices(
     context: &Context,
     table: Option<&str>,
-) -> Result<Vec<(EventNotice, Option<Message>)>> {
+) -> Result<Vec<EventNotice>> {
     let Some(name) = table.and_then(|table| Name::new(table).ok()) else {
         return Ok(Vec::new());
     };
     let reader = PeopleReader::latest(context.clone()).await?;
-    let point = &reader.point;
-    let Some(event) = point.catalog.business_event_at(name.as_str(), point.index) else {
-        return Ok(Vec::new());
-    };
-    let mixed = currency_warning(context, point, event).await?;
-    let mut notices = event_notices(context, point, &BTreeSet::from([name])).await?;
-    notices.retain(|notice| !notice.is_empty() || mixed.is_some());
-    Ok(notices.into_iter().zip([mixed]).collect())
+    let mut notices = event_notices(context, &reader.point, &BTreeSet::from([name])).await?;
+    notices.retain(|notice| !notice.is_empty());
+    Ok(notices)
 }
 
 impl PeopleReader {

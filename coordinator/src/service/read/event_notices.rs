@@ -17,7 +17,6 @@ use tagma_core::{
     },
     event_notice::{EventNotice, EventWarning, ExcludedLines},
     job::SqlRowScope,
-    message,
     schema::{Column, ColumnType, Name},
     segment::{Literal, Scalar, Warning},
     sql_text::count_in,
@@ -47,7 +46,7 @@ const CACHED_MAX: usize = 256;
 const SEQ: &str = "_seq";
 
 /// The property that a search for currencies adds to its copy of the event.
-const CURRENCY: &str = "currency_of_the_amount";
+pub(in crate::service) const CURRENCY: &str = "currency_of_the_amount";
 
 /// The last result of each search, by its SQL and the caller's clearance.
 struct LastSearches(WeightedCache<String, Arc<Mutex<Option<SearchResult>>>>);
@@ -105,15 +104,6 @@ pub(in crate::service) async fn event_warnings(
     }
     let mut warnings = Vec::new();
     for event in events {
-        if let Some(defined) = point.catalog.business_event_at(event.as_str(), point.index) {
-            match currency_warning(context, point, defined).await {
-                Ok(mixed) => warnings.extend(mixed.map(|message| Warning::Text(message.text))),
-                Err(error) => {
-                    tracing::warn!(%event, %error, "cannot search for currencies");
-                    warnings.push(Warning::Event(EventWarning::Unchecked(event.clone())));
-                }
-            }
-        }
         match event_notices(context, point, &BTreeSet::from([event.clone()])).await {
             Ok(notices) => warnings.extend(notices.iter().flat_map(EventNotice::warnings)),
             Err(error) => {
@@ -122,7 +112,6 @@ pub(in crate::service) async fn event_warnings(
             }
         }
     }
-    warnings.dedup();
     warnings
 }
 
@@ -136,18 +125,52 @@ pub(in crate::service) async fn currency_warning(
     point: &ReadPoint,
     event: &BusinessEvent,
 ) -> Result<Option<Message>> {
-    let Some(search) = Search::for_currencies(context, point, event)? else {
+    let Some(lines) = currency_lines(point, event)? else {
         return Ok(None);
+    };
+    let search = Search {
+        context,
+        point,
+        event,
+        lines,
+        finds_currencies: true,
     };
     if search.is_clean(&search.in_row_scope().await?) {
         return Ok(None);
     }
-    Ok(Some(message!(
-        "event_mixes_currencies",
-        "event `{event}` adds up amounts in different currencies: select one currency in its \
-         `where`, or convert its `amount`",
-        event = event.name
-    )))
+    Ok(Some(
+        EventWarning::MixedCurrencies(event.name.clone()).to_message(),
+    ))
+}
+
+/// The counted lines with their [`CURRENCY`]; `None` if no source has a currency to compare.
+pub(in crate::service) fn currency_lines(
+    point: &ReadPoint,
+    event: &BusinessEvent,
+) -> Result<Option<Expansion>> {
+    let mut extended: Option<BusinessEvent> = None;
+    for (position, source) in event.sources.iter().enumerate() {
+        let table = point.catalog.table_at(source.table.as_str(), point.index);
+        if let Some(name) = table.and_then(|table| currency_column(table, source)) {
+            let copy = extended.get_or_insert_with(|| event.clone());
+            let property = Name::new(CURRENCY).expect("a valid name");
+            copy.sources[position]
+                .properties
+                .push((property, column(name)));
+        }
+    }
+    let Some(extended) = extended else {
+        return Ok(None);
+    };
+    let scope = CatalogScope::new(&point.catalog, point.index, &point.cluster_zone);
+    let lines = expand(
+        &extended,
+        &scope,
+        &EventRead::new(&[CURRENCY], Lines::Counted),
+    );
+    lines
+        .map(Some)
+        .map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))
 }
 
 /// The search for the excluded lines of one event, or for its currencies.
@@ -186,41 +209,6 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// `None` if no source has a currency to compare.
-    fn for_currencies(
-        context: &'a Context,
-        point: &'a ReadPoint,
-        event: &'a BusinessEvent,
-    ) -> Result<Option<Self>> {
-        let mut extended: Option<BusinessEvent> = None;
-        for (position, source) in event.sources.iter().enumerate() {
-            let table = point.catalog.table_at(source.table.as_str(), point.index);
-            if let Some(name) = table.and_then(|table| currency_column(table, source)) {
-                let copy = extended.get_or_insert_with(|| event.clone());
-                let property = Name::new(CURRENCY).expect("a valid name");
-                copy.sources[position]
-                    .properties
-                    .push((property, column(name)));
-            }
-        }
-        let Some(extended) = extended else {
-            return Ok(None);
-        };
-        let scope = CatalogScope::new(&point.catalog, point.index, &point.cluster_zone);
-        let lines = expand(
-            &extended,
-            &scope,
-            &EventRead::new(&[CURRENCY], Lines::Counted),
-        );
-        Ok(Some(Self {
-            context,
-            point,
-            event,
-            lines: lines.map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))?,
-            finds_currencies: true,
-        }))
-    }
-
     /// Whether there is nothing to report: no excluded line, or at most one currency.
     fn is_clean(&self, groups: &[Row]) -> bool {
         groups.len() <= usize::from(self.finds_currencies)
@@ -238,6 +226,7 @@ impl<'a> Search<'a> {
     async fn notice(&self) -> Result<EventNotice> {
         let point = self.point;
         let groups = self.in_row_scope().await?;
+        let mixed = currency_warning(self.context, point, self.event).await?;
         let name = &self.event.name;
         let version = point
             .catalog
@@ -249,6 +238,7 @@ impl<'a> Search<'a> {
             confirmed: self.event.confirmed,
             unclassified: of_class(UNCLASSIFIED),
             without_time: of_class(NO_TIME),
+            mixes_currencies: mixed.is_some(),
         })
     }
 

@@ -20,6 +20,8 @@ pub struct EventNotice {
     pub unclassified: Vec<ExcludedLines>,
     /// The lines that would count but have no time.
     pub without_time: Vec<ExcludedLines>,
+    /// Whether the counted lines have several currencies.
+    pub mixes_currencies: bool,
 }
 
 /// Lines of one source that an event does not count.
@@ -46,18 +48,23 @@ pub enum EventWarning {
     WithoutTime(Name, ExcludedLines),
     /// The search for excluded lines failed.
     Unchecked(Name),
+    /// Its amounts have several currencies.
+    MixedCurrencies(Name),
 }
 
 impl EventNotice {
     /// Whether there is nothing to report.
     pub fn is_empty(&self) -> bool {
-        self.confirmed && self.unclassified.is_empty() && self.without_time.is_empty()
+        self.warnings().is_empty()
     }
 
     /// A warning for each of its facts.
     pub fn warnings(&self) -> Vec<Warning> {
         let event = || self.event.clone();
         let mut found = Vec::new();
+        if self.mixes_currencies {
+            found.push(EventWarning::MixedCurrencies(event()));
+        }
         if !self.confirmed {
             found.push(EventWarning::Unconfirmed(event()));
         }
@@ -115,6 +122,13 @@ impl ToMessage for EventWarning {
                     .with("source", &lines.source)
                     .with("rows", lines.rows)
                     .with_optional("amount", lines.amount.as_ref()),
+            ),
+            Self::MixedCurrencies(event) => Message::new(
+                format!(
+                    "event `{event}` adds up amounts in different currencies: select one currency \
+                     in its `where`, or convert its `amount`"
+                ),
+                Diagnostic::new("event_mixes_currencies").with("event", event),
             ),
             Self::Unchecked(event) => Message::new(
                 format!("event `{event}` could not be checked for unclassified statuses"),

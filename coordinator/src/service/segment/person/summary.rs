@@ -17,7 +17,10 @@ use crate::{
     error::Result,
     service::{
         identity::lookup::{IdentityService, PersonName},
-        read::point::{ReadPoint, ReadRequest},
+        read::{
+            event_notices::{CURRENCY, currency_lines},
+            point::{ReadPoint, ReadRequest},
+        },
     },
 };
 
@@ -44,6 +47,7 @@ pub(crate) struct EventSummary {
     pub(crate) net_amount: String,
     /// Lines with an unclassified status or without a time.
     pub(crate) excluded_lines: u64,
+    pub(crate) mixes_currencies: bool,
     pub(crate) months: Vec<SpendGroup>,
     pub(crate) favourite_property: Option<Name>,
     pub(crate) favourites: Vec<SpendGroup>,
@@ -74,6 +78,12 @@ impl ProfileService {
             let mut summary = totals(&reader, event).await?;
             if event.kind == EventKind::Purchase {
                 add_groups(&reader, event, &mut summary).await?;
+            }
+            if let Some(lines) = currency_lines(&point, event)? {
+                let lines = format!("({}) AS counted_lines", lines.sql());
+                let count = format!("count(DISTINCT nullif(upper({CURRENCY}), ''))");
+                let row = reader.select(&count, &lines, "").await?.concat();
+                summary.mixes_currencies = count_in(&row, 0) > 1;
             }
             events.push(summary);
         }
