@@ -117,7 +117,8 @@ impl HealthCheck {
     /// A leader that lacks workers stays ready. Otherwise, neither a worker nor an operator could
     /// reach the cluster through a load balancer to end that state.
     fn check_workers(&self) -> Result<(), String> {
-        let Context { raft, served, .. } = &self.context;
+        let raft = &self.context.raft;
+        let served = &self.context.served;
         let has_served = *served.watch().borrow() > LogIndex::ZERO;
         if !has_served && served.takers(&raft.catalog(), NodeId(0)) > 0 {
             return Err("the workers are opening their shards".to_owned());
@@ -178,7 +179,8 @@ impl HealthCheck {
     /// Waits until `index` is served. A cluster without workers does not wait, and neither does the
     /// leader: if workers do not reach it, no other coordinator is a better choice.
     async fn wait_for_workers(&self, index: LogIndex) {
-        let Context { raft, served, .. } = &self.context;
+        let raft = &self.context.raft;
+        let served = &self.context.served;
         let has_owners = || raft.catalog().shards.values().any(|s| s.owner.is_some());
         let is_leader = || raft.leadership().borrow().is_leader;
         let is_served = || *served.watch().borrow() >= index;

@@ -6,9 +6,11 @@ use tagma_client::Connection;
 use tagma_core::{
     ErrorKind,
     catalog::{Command, CreateCluster},
+    limits::SHARDS_DEFAULT,
     time::zone,
 };
-use tagma_identity::HashKey;
+use tagma_identity::{HashKey, file::MapDirectory};
+use tagma_journal::KeySpace;
 use tagma_load::upload::Uploads;
 use tagma_privacy::PrivacyState;
 use tagma_proto::channel::{Routes, in_process_routes};
@@ -27,6 +29,7 @@ use crate::{
     health::HealthCheck,
     identity::{Checkpoints, Directory, follow_journal, stand_on_checkpoints},
     journal::JournalCache,
+    keys::KeyFiles,
     lists::Lists,
     node_identity::{application, mark_founded, raft_folder, take_seat},
     proposal::propose,
@@ -35,10 +38,11 @@ use crate::{
     sequencer::Sequencer,
     served::Served,
     service::{
-        AdmissionClient, Context,
+        AdmissionClient, Components, Context,
         access::{create_first_admin, start_oidc_grace},
         archive,
         authn::Access,
+        delivery::LeaderEngine,
         hand_over,
         integrity::Integrity,
         mixed_people, project, snapshots,
@@ -95,8 +99,8 @@ impl Coordinator {
         let served = Arc::new(Served::with_timeout(settings.worker_timeout));
         let clients = ShardClients::new(connector, raft.clone());
         let router = Router::new(raft.clone(), served.clone(), Arc::new(clients));
-        sequencer.enable_keys(&mut handle, router.clone(), settings.key_map_bytes);
-        let context = Context {
+        sequencer.enable_keys(&mut handle, router.clone(), key_files(&settings));
+        let context = Context::new(Components {
             router,
             sql: Arc::new(sql_threads(&settings, &store)?),
             served,
@@ -108,15 +112,15 @@ impl Coordinator {
             node: raft.settings().node_id,
             leaving: CancellationToken::new(),
             access,
-            caller: Arc::default(),
             uploads: uploads(&settings, raft.settings().node_id)?,
+            serves_job: false,
             states: Arc::default(),
             raft,
             store,
             directory,
             journal,
             keep_journal: settings.keep_journal,
-        };
+        });
         configure_services(&context, &settings);
         let mut coordinator = Self {
             health: HealthCheck::new(context.clone()),
@@ -196,6 +200,8 @@ impl Coordinator {
     /// once everything under way is done. Call it while the routes are still served: whoever writes
     /// is passed on to the next leader.
     pub async fn hand_over(&self) {
+        // The guard is never released, because this process must start no further batch.
+        std::mem::forget(LeaderEngine::drain(&self.context).await);
         self.context.leaving.cancel();
         self.context.uploads.cancel_all().await;
         if self.context.raft.successor().is_some() {
@@ -229,7 +235,7 @@ impl Coordinator {
         let (context, stop) = (self.context.clone(), self.stop.clone());
         let create = CreateCluster {
             cluster_id: settings.cluster.clone(),
-            shard_count: settings.shards,
+            shard_count: settings.shards.unwrap_or(SHARDS_DEFAULT),
             key_fingerprint: context.directory.key().fingerprint().to_string(),
             zone: settings.zone.clone(),
         };
@@ -261,6 +267,13 @@ impl Coordinator {
         Integrity::shared(&context)
             .checkpoints
             .get_or_init(|| checkpoints.clone());
+        if let Some(shards) = settings.shards {
+            self.tasks.spawn(tasks::report_shard_count(
+                context.clone(),
+                shards,
+                stop.clone(),
+            ));
+        }
         tasks::spawn_node_tasks(&mut self.tasks, &context, &stop);
         for job in tasks::leader_jobs(&context, settings, checkpoints, connect_in_process) {
             self.tasks.spawn(job.run(context.clone(), stop.clone()));
@@ -292,15 +305,15 @@ fn configure_services(context: &Context, settings: &Settings) {
 
 /// The services for clients, without authentication.
 fn open_routes(context: &Context) -> Routes {
-    let open = Context {
-        access: None,
-        ..context.clone()
-    };
+    let mut open = context.clone();
+    open.components_mut().access = None;
     grpc::public_routes(&open, None)
 }
 
 fn connect_in_process(context: &Context) -> Connection {
-    Connection::in_process(in_process_routes(open_routes(context)), None)
+    let mut context = context.clone();
+    context.components_mut().serves_job = true;
+    Connection::in_process(in_process_routes(open_routes(&context)), None)
 }
 
 fn check(settings: &Settings) -> Result<()> {
@@ -327,6 +340,12 @@ fn room(settings: &Settings, store: &Store) -> DiskSpace {
 fn journal_cache(settings: &Settings, store: &Store) -> Arc<JournalCache> {
     let capacity = settings.journal_cache_bytes;
     Arc::new(JournalCache::with_capacity(store.clone(), capacity))
+}
+
+fn key_files(settings: &Settings) -> KeyFiles {
+    let directory = MapDirectory::new(settings.data.join("keys"));
+    let space = KeySpace::new(directory, settings.checkpoint_keys, settings.key_map_bytes);
+    KeyFiles::new(space)
 }
 
 fn uploads(settings: &Settings, node: u64) -> Result<Arc<Uploads>> {

@@ -7,7 +7,8 @@ use std::mem::take;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use tagma_core::ErrorKind;
+use tagma_core::job::Workload;
+use tagma_core::{ErrorKind, LogIndex};
 use tagma_sql::{SqlRuntime, SqlRuntimeOptions};
 use tagma_store::{NodeHealth, Store};
 use tokio::sync::watch;
@@ -20,11 +21,11 @@ use crate::agent::{
 use crate::exec::{Pool, SqlThreads};
 use crate::health::{HealthCheck, watch_health};
 use crate::metrics;
-use crate::service::{Gates, HeldPeople, Service};
+use crate::service::{Gates, HeldPeople, PlanCache, Service};
 use crate::settings::Settings;
 use crate::shard::{CompactionMemory, Schemas};
 use crate::tags::Tags;
-use crate::tasks::{Ownership, Supervisor, preload_tags, prepare_counts};
+use crate::tasks::{Ownership, Supervisor, preload_tags, prepare_counts, sweep_disk_cache};
 
 const METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -89,13 +90,14 @@ impl Worker {
             return Err(Error::Settings("the capacity must be greater than 0"));
         }
         let threads = Arc::new(SqlThreads::new(
-            sql(&settings, &store)?,
+            sql(&settings, &store)?.with_disk_cache(store.disk_cache().cloned()),
             settings.sql_threads,
         )?);
+        let serving = Arc::new(threads.for_workload(Workload::Serving));
         let tags = Tags::new(
             store.clone(),
             settings.tag_cache_bytes,
-            Arc::clone(&threads),
+            Arc::clone(&serving),
         );
         let service = Arc::new(Service {
             cluster_id: Arc::new(OnceLock::new()),
@@ -103,10 +105,12 @@ impl Worker {
             owned: Arc::new(Owned::default()),
             tags: Arc::new(tags),
             people: Arc::new(HeldPeople::new(settings.list_cache_bytes)),
+            plans: PlanCache::new(),
             store,
             gates: Gates::new(settings.exec_threads, settings.compaction_memory_bytes),
             quick: Arc::new(Pool::new(settings.exec_threads)?),
             pool: Arc::new(Pool::new(settings.exec_threads)?),
+            serving,
             threads,
         });
         let (answers, newest) = watch::channel(Arc::<BeatAnswer>::default());
@@ -242,6 +246,16 @@ async fn live(
     let (tags, owned) = (Arc::clone(&service.tags), Arc::clone(&service.owned));
     let counts = prepare_counts(tags, owned, settings.heartbeat, sender, stop.clone());
     tracker.spawn(supervisor.watch("live counts", counts));
+    let (sender, cache_purged) = watch::channel(service.store.disk_cache().map(|_| LogIndex::ZERO));
+    let sweeps = sweep_disk_cache(
+        service.store.clone(),
+        Arc::clone(&service.tags),
+        Arc::clone(&service.contact),
+        answers.subscribe(),
+        sender,
+    );
+    let sweeps = supervisor.watch("disk cache", sweeps);
+    tracker.spawn(stop.clone().run_until_cancelled_owned(sweeps));
     let heartbeats = Arc::new(Heartbeats {
         home,
         registration: registration.into(),
@@ -251,6 +265,7 @@ async fn live(
         contact: Arc::clone(&service.contact),
         prepared,
         health: health.node,
+        cache_purged,
         answers,
     });
     let heartbeats = heartbeats.run(tracker.clone(), stop.clone());

@@ -713,6 +713,24 @@ async fn indexes_below_the_oldest_kept_expire() {
 }
 
 #[tokio::test]
+async fn a_new_entry_is_reported_before_the_next_heartbeat() {
+    let world = World::new();
+    let mut settings = world.settings();
+    let interval = Duration::from_secs(4);
+    settings.heartbeat = interval;
+    let worker = world.start(settings);
+    // The second regular heartbeat is the first that has the shard.
+    world.home.served(shard_id(1), 1, 20).await;
+    world.home.append(
+        shard_id(1),
+        entry(shard_id(1), 30, (5, 1), &SECOND, &[(5, "phone", "105")]),
+    );
+    let reported = tokio::time::timeout(interval * 3 / 4, world.home.served(shard_id(1), 1, 30));
+    reported.await.expect("an early report");
+    worker.shutdown().await;
+}
+
+#[tokio::test]
 async fn a_worker_out_of_contact_answers_nothing() {
     let world = World::new();
     let mut settings = world.settings();

@@ -13,6 +13,7 @@ PACKAGES = [
     duckdb_peer.PACKAGE,
     "grpcio==1.85.1",
     "grpcio-reflection==1.85.1",
+    "numpy==2.4.6",
     "protobuf==7.36.2",
     "pyarrow==26.0.1",
     "typing_extensions==4.16.0",

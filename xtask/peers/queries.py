@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-import pyarrow.compute
+import numpy as np
 import pyarrow.ipc
 
 from data import ATTRIBUTES, CATEGORIES, quoted
@@ -57,9 +57,14 @@ def sql(text: str) -> Request:
 def unpacked(batch: Any) -> Any:
     """The OneIDs of a packed batch, computed as in the Python client."""
     lists = batch["oneid_offsets"]
-    runs = pyarrow.RunEndEncodedArray.from_arrays(lists.offsets[1:], batch["oneid_base"])
-    bases = pyarrow.compute.run_end_decode(runs)
-    return pyarrow.compute.add(lists.values.cast(pyarrow.int64()), bases)
+    # Arrow's pool reuses memory, and adding in place needs no temporary arrays.
+    buffer = pyarrow.allocate_buffer(8 * len(lists.values))
+    values = np.frombuffer(buffer, np.int64)
+    values[:] = lists.values.to_numpy()
+    ends = lists.offsets.to_pylist()
+    for row, base in enumerate(batch["oneid_base"].to_pylist()):
+        values[ends[row] : ends[row + 1]] += base
+    return pyarrow.Array.from_buffers(pyarrow.int64(), len(values), [None, buffer])
 
 
 def oneids(client: Client, expr: str) -> list[Any]:
@@ -124,12 +129,8 @@ def profile(client: Client, person: int) -> Result:
 
 def tag_job(client: Client, _: int) -> Result:
     published = client.run_tags(["paid"]).log_index
-
-    def await_served() -> Rows:
-        client.call("Count", expr="TRUE", at={"at_least": published})
-        return []
-
-    return await_served
+    response = client.call("Count", expr="paid >= 1000", at={"at_least": published})
+    return lambda: [[response.count]]
 
 
 def bitmap(tag: str, *values: object) -> str:
@@ -219,6 +220,7 @@ JANUARY, MARCH, APRIL = "'2025-01-31 00:00:00'", "'2025-03-02 00:00:00'", "'2025
 RECENT_PAYMENT = "event = 'pay' AND ts >= '2025-03-25 00:00:00'"
 PAID = "SELECT sum(amount) FROM events WHERE event = 'pay'"
 PAID_PER_PERSON = per_person("person, sum(amount) AS paid", "event = 'pay'")
+COUNT_PAID = "SELECT count(*) FROM {}paid WHERE paid >= 1000"
 PERIODS = f"event = 'pay' AND ts >= {JANUARY} AND ts < {APRIL}"
 GROWTH = "SELECT count(*) FROM {} WHERE base > 0 AND latest * 10 >= base * 12".format(
     per_person(
@@ -346,13 +348,19 @@ QUERIES = {
         target=3,
     ),
     "tag-job": Query(
-        "tag job: one sum per person, published",
+        "tag job: one sum per person, and its first count",
         tag_job,
-        aggregations(
-            "CREATE OR REPLACE TABLE paid ENGINE = MergeTree ORDER BY person "
-            f"AS SELECT * FROM {PAID_PER_PERSON}"
+        {
+            name: f"{text};{COUNT_PAID.format('')}"
+            for name, text in aggregations(
+                "CREATE OR REPLACE TABLE paid ENGINE = MergeTree ORDER BY person "
+                f"AS SELECT * FROM {PAID_PER_PERSON}"
+            ).items()
+        },
+        layouts(
+            f"CREATE OR REPLACE TABLE computed.paid AS FROM {PAID_PER_PERSON};"
+            + COUNT_PAID.format("computed.")
         ),
-        layouts(f"CREATE OR REPLACE TABLE computed.paid AS FROM {PAID_PER_PERSON}"),
         target=3,
         check=Query(
             "published values",

@@ -148,7 +148,7 @@ def contenders(
         statements = sql.replace("{person}", str(person(number))).split(";")
         results = [run(statement) for statement in statements]
         if sql.startswith("CREATE"):
-            return lambda: []
+            del results[0]
         return lambda: [row for result in results for row in result()]
 
     found = [Contender(each.name, "", functools.partial(call_tagma, each)) for each in servers]

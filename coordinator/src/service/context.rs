@@ -1,6 +1,6 @@
 //! What every use-case stands on.
 
-use std::{sync::Arc, time::Duration};
+use std::{ops::Deref, sync::Arc, time::Duration};
 
 use tagma_core::{
     ErrorKind, LogIndex, Term,
@@ -23,6 +23,7 @@ use crate::{
     error::{Error, Result},
     identity::Directory,
     journal::JournalCache,
+    keys::KeyPublisher,
     lists::Lists,
     query::Router,
     raft::{Leadership, RaftNode},
@@ -44,9 +45,18 @@ const ASK_AGAIN: Duration = Duration::from_millis(50);
 /// Time that an index asked for is waited for: a follower may be a little behind.
 pub(super) const INDEX_PATIENCE: Duration = Duration::from_secs(1);
 
-/// Parts of a running coordinator; cheap to clone.
+/// A running coordinator, acting for a caller. Every request clones it several times, so all
+/// components share one reference count.
 #[derive(Clone)]
 pub(crate) struct Context {
+    components: Arc<Components>,
+    /// On whose behalf the use case runs.
+    pub(crate) caller: Arc<Caller>,
+}
+
+/// The parts of a running coordinator.
+#[derive(Clone)]
+pub(crate) struct Components {
     pub(crate) raft: RaftNode,
     pub(crate) store: Store,
     pub(crate) directory: Arc<Directory>,
@@ -75,28 +85,49 @@ pub(crate) struct Context {
     pub(crate) leaving: CancellationToken,
     /// Authentication and the audit log; `None`: the server is open.
     pub(crate) access: Option<Arc<Access>>,
-    /// On whose behalf the use case runs.
-    pub(crate) caller: Arc<Caller>,
+    /// Whether requests come from a job of this node, such as a connector. Its SQL is not ad hoc.
+    pub(crate) serves_job: bool,
     /// See [`Context::state`].
     pub(crate) states: Arc<AreaStates>,
 }
 
+impl Deref for Context {
+    type Target = Components;
+
+    fn deref(&self) -> &Components {
+        &self.components
+    }
+}
+
 impl Context {
+    /// A coordinator that acts for itself.
+    pub(crate) fn new(components: Components) -> Self {
+        Self {
+            components: Arc::new(components),
+            caller: Arc::default(),
+        }
+    }
+
+    /// The components, to replace one in this context alone.
+    pub(crate) fn components_mut(&mut self) -> &mut Components {
+        Arc::make_mut(&mut self.components)
+    }
+
     /// The same coordinator, acting for a caller.
     pub(crate) fn acting_for(&self, caller: Arc<Caller>) -> Self {
         Self {
+            components: Arc::clone(&self.components),
             caller,
-            ..self.clone()
         }
     }
 
     /// The same coordinator, which commits nothing unless it leads `term`.
     pub(crate) fn bound_to(&self, term: Term) -> Self {
-        Self {
-            raft: self.raft.bound_to(term),
-            sequencer: self.sequencer.bound_to(term),
-            ..self.clone()
-        }
+        let mut bound = self.clone();
+        let components = bound.components_mut();
+        components.raft = self.raft.bound_to(term);
+        components.sequencer = self.sequencer.bound_to(term);
+        bound
     }
 
     /// The in-memory state of type `T`, such as a cache, which all requests to this node share.
@@ -107,6 +138,15 @@ impl Context {
     /// The whole catalog as of the last entry applied here. Responses use [`Context::view`].
     pub(crate) fn catalog(&self) -> Arc<Catalog> {
         self.raft.catalog()
+    }
+
+    pub(crate) fn key_publisher(&self) -> KeyPublisher<'_> {
+        KeyPublisher {
+            files: &self.sequencer.keys,
+            raft: &self.raft,
+            store: &self.store,
+            router: &self.router,
+        }
     }
 
     /// Refuses where no leader has been heard of lately, and where this node was removed.

@@ -20,7 +20,7 @@ use crate::{
     raft::RaftNode,
     sequencer::Sequencer,
     served::Served,
-    service::Context,
+    service::{Components, Context},
     settings::AtOnce,
 };
 
@@ -67,7 +67,7 @@ impl Furniture {
         let served = Arc::new(Served::new());
         let connector: WorkerConnector = Arc::new(|_| Err("nobody asks workers".to_owned()));
         let clients = Arc::new(ShardClients::new(connector, raft.clone()));
-        Context {
+        Context::new(Components {
             router: Router::new(raft.clone(), served.clone(), clients),
             sql: self.sql.clone(),
             served,
@@ -79,14 +79,14 @@ impl Furniture {
             node: raft.settings().node_id,
             leaving: CancellationToken::new(),
             access: None,
-            caller: Arc::default(),
             uploads: Arc::new(Uploads::new(Default::default(), 0, 0)),
+            serves_job: false,
             states: Arc::default(),
             raft,
             store,
             directory,
             journal,
             keep_journal: std::time::Duration::MAX,
-        }
+        })
     }
 }

@@ -23,7 +23,7 @@ use crate::{
 
 /// Prefixes of the objects that only a node that catches up reads. If one is gone, the node
 /// continues from the newer manifest or checkpoint.
-const RECOVERY_PREFIXES: &[&str] = &["journal", "identity"];
+const RECOVERY_PREFIXES: &[&str] = &["journal", "identity", "keys"];
 
 /// Upper bounds of the limits for [`RECOVERY_PREFIXES`].
 const RECOVERY_LIMITS: CleanLimits = CleanLimits {
@@ -34,7 +34,7 @@ const RECOVERY_LIMITS: CleanLimits = CleanLimits {
 /// The other prefixes that are cleaned here; shards clean up their own.
 const OTHER_PREFIXES: &[&str] = &["tag", "list", "delivery", "backup"];
 
-/// The job for the journal and identity checkpoints.
+/// The job for the journal, and the checkpoints of identities and keys.
 pub(super) fn journal_job(limits: CleanLimits) -> LeaderJob {
     let limits = CleanLimits {
         interval: limits.interval.min(RECOVERY_LIMITS.interval),
@@ -223,7 +223,7 @@ mod tests {
         };
         let furniture = Furniture::new();
         let mut context = furniture.context(node.raft.clone());
-        context.store = store.clone();
+        context.components_mut().store = store.clone();
         let task = tokio::spawn(journal_job(limits).run(context, stop.clone()));
         while keys(&store).await.len() > 3 {
             tokio::task::yield_now().await;
@@ -252,7 +252,7 @@ mod tests {
         };
         let furniture = Furniture::new();
         let mut context = furniture.context(node.raft.clone());
-        context.store = store.clone();
+        context.components_mut().store = store.clone();
         let task = tokio::spawn(objects_job(limits).run(context, stop.clone()));
         node.until(|catalog| !catalog.backups.contains_key(&left))
             .await;

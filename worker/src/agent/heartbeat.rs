@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use tagma_core::LogIndex;
 use tagma_store::{NodeHealth, crash_point};
 use tokio::sync::watch;
-use tokio::time::MissedTickBehavior;
+use tokio::time::{MissedTickBehavior, sleep_until};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -20,6 +20,11 @@ use super::coordinator_client::{
 };
 use super::owned::Owned;
 use super::register::register;
+use crate::shard::Shard;
+
+/// New entries are reported between regular heartbeats, at most this often per interval. A read
+/// after a write would otherwise wait for the next one.
+const EARLY_REPORTS: u32 = 5;
 
 /// An index at which the recently counted live tags are computed. Heartbeats report no later one,
 /// so that default reads find them ready.
@@ -49,6 +54,8 @@ pub struct Heartbeats {
     pub prepared: watch::Receiver<Option<PreparedIndex>>,
     /// The result of the health checks.
     pub health: watch::Receiver<NodeHealth>,
+    /// See [`Beat::cache_purged`].
+    pub cache_purged: watch::Receiver<Option<LogIndex>>,
     /// The newest answer.
     pub answers: watch::Sender<Arc<BeatAnswer>>,
 }
@@ -123,17 +130,30 @@ impl Heartbeats {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let (mut silent, mut reported) = (false, LogIndex::ZERO);
         let mut prepared = self.prepared.clone();
+        // The lowest index in the last report, unless a later one must wait to be reported.
+        let mut lowest = None;
+        let mut next_early = tokio::time::Instant::now();
         loop {
+            let shards = self.owned.open();
+            let progressed = async move {
+                sleep_until(next_early).await;
+                applied_beyond(&shards, lowest?).await
+            };
             tokio::select! {
                 () = stop.cancelled() => return,
                 // The next one is due in one interval, and needs no heartbeat just before it.
                 Ok(()) = prepared.changed() => ticks.reset_after(self.interval * 2),
                 _ = ticks.tick() => {}
+                Some(()) = progressed, if !silent => {
+                    next_early = tokio::time::Instant::now() + self.interval / EARLY_REPORTS;
+                }
             }
             crash_point("apply.before_report");
             let asked = Instant::now();
             let (mut beat, limit) = (self.beat(), *prepared.borrow_and_update());
             reported = limit_progress(&mut beat.shards, limit, reported, asked);
+            let indexes = beat.shards.iter().map(|shard| shard.applied);
+            lowest = indexes.min().filter(|_| limit.is_none());
             let node = beat.node;
             let answer = tokio::select! {
                 () = stop.cancelled() => return,
@@ -173,8 +193,18 @@ impl Heartbeats {
             shards: self.owned.progress(),
             is_leaving: self.owned.is_leaving(),
             health: self.health.borrow().clone(),
+            cache_purged: *self.cache_purged.borrow(),
         }
     }
+}
+
+/// Waits until every shard has applied an entry after `index`. `None` without shards.
+async fn applied_beyond(shards: &[Arc<Shard>], index: LogIndex) -> Option<()> {
+    for shard in shards {
+        let mut news = shard.news();
+        news.wait_for(|news| news.0 > index).await.ok()?;
+    }
+    (!shards.is_empty()).then_some(())
 }
 
 /// Lowers the indexes of `shards` to the prepared one, but not below one that was already

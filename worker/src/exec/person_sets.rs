@@ -1,12 +1,11 @@
 //! Several sets and somebody: a set without an answer keeps no other out.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tagma_core::limits::LOOKUP_BYTES_MAX;
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::{OneId, Value};
-use tagma_engine::eval::{self, Evaluator, Program, ShardView};
+use tagma_engine::eval::{self, Evaluator};
 
 use super::error::{Error, Result};
 use super::rows::Answered;
@@ -37,16 +36,8 @@ pub fn person_sets(
     with_values: bool,
     bytes: &AtomicUsize,
 ) -> Result<PersonSets> {
-    let (plan, snapshot) = (target.plan(), target.snapshot());
-    // One person is evaluated from the predicates as they are, so none of them is compiled.
-    let program = Program::compile_steps(&[], &plan.tags, target.sections())?;
-    let view = ShardView {
-        shard: snapshot.shard,
-        alive: snapshot.state.people.at(snapshot.index)?,
-        population: snapshot.state.ordinals,
-        program: Arc::new(program),
-    };
-    let evaluator = Evaluator::new(&view).with_rows(rows);
+    let plan = target.plan();
+    let evaluator = Evaluator::new(target.person_view()?).with_rows(rows);
     let ordinal = person.ordinal();
     if !evaluator.is_alive(ordinal) {
         return Ok(PersonSets::default());
@@ -65,24 +56,36 @@ pub fn person_sets(
             });
     }
     if with_values {
+        answer.values.reserve_exact(plan.tags.len());
         for slot in 0..plan.tags.len() {
-            let value = evaluator.value(slot, ordinal)?;
-            let text = (value != Value::Null).then(|| value.to_text());
+            let text = match evaluator.value(slot, ordinal)? {
+                Value::Null => None,
+                Value::Text(text) => Some(text),
+                value => {
+                    let text = value.to_text();
+                    answer
+                        .ambiguous_sets
+                        .extend(ambiguous_set(value).map(|set| (slot, set)));
+                    Some(text)
+                }
+            };
             let length = text.as_ref().map_or(0, String::len);
             if bytes.fetch_add(length, Ordering::Relaxed) + length > LOOKUP_BYTES_MAX {
                 return Err(Error::LookupTooLarge(LOOKUP_BYTES_MAX >> 20));
             }
             answer.values.push(text);
-            if let Value::Set(strings) = value
-                && strings
-                    .iter()
-                    .any(|one| one.is_empty() || one.contains(';'))
-            {
-                answer.ambiguous_sets.push((slot, strings));
-            }
         }
     }
     Ok(answer)
+}
+
+/// The strings of a set whose text cannot be split at `;`.
+fn ambiguous_set(value: Value) -> Option<Vec<String>> {
+    let is_ambiguous = |one: &String| one.is_empty() || one.contains(';');
+    match value {
+        Value::Set(strings) if strings.iter().any(is_ambiguous) => Some(strings),
+        _ => None,
+    }
 }
 
 /// The error with its causes.

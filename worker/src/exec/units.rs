@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use tagma_core::job::ShardPlan;
 use tagma_engine::OrdinalSet;
 use tagma_engine::chunk::chunk_count;
-use tagma_engine::eval::{Evaluator, RowLeaves, Sections, ShardView};
+use tagma_engine::eval::{Evaluator, Program, RowLeaves, Sections, ShardView};
 use tagma_sql::BrokenOff;
 
 use super::error::{Error, Result};
@@ -30,6 +30,7 @@ pub struct Target {
     /// The only people who are evaluated; `None`: all living people.
     row_scope: Option<Arc<OrdinalSet>>,
     view: OnceLock<Option<ShardView>>,
+    person_view: OnceLock<ShardView>,
 }
 
 impl Target {
@@ -43,6 +44,7 @@ impl Target {
             rows,
             row_scope: None,
             view: OnceLock::new(),
+            person_view: OnceLock::new(),
         }
     }
 
@@ -91,6 +93,22 @@ impl Target {
     /// The plan.
     pub fn plan(&self) -> &ShardPlan {
         &self.plan
+    }
+
+    /// The view that the people of a lookup share. Single people are evaluated from the predicates
+    /// as they are, so none of them is compiled.
+    pub(super) fn person_view(&self) -> Result<&ShardView> {
+        if let Some(view) = self.person_view.get() {
+            return Ok(view);
+        }
+        let program = Program::compile_steps(&[], &self.plan.tags, &self.sections)?;
+        let view = ShardView {
+            shard: self.snapshot.shard,
+            alive: self.snapshot.state.people.at(self.snapshot.index)?,
+            population: self.snapshot.state.ordinals,
+            program: Arc::new(program),
+        };
+        Ok(self.person_view.get_or_init(|| view))
     }
 
     /// The compiled plan over the shard.

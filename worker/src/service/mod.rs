@@ -7,6 +7,7 @@ mod concurrency_limits;
 mod error;
 mod jobs;
 mod list_cache;
+mod plan_cache;
 mod purge;
 mod queries;
 mod sql;
@@ -20,6 +21,7 @@ pub use self::concurrency_limits::Gates;
 pub use self::error::{Error, Result};
 pub use self::jobs::RunTags;
 pub use self::list_cache::HeldPeople;
+pub use self::plan_cache::PlanCache;
 pub use self::queries::{IdentifiersAnswer, Read};
 use crate::agent::{Contact, Owned};
 use crate::exec::{Pool, SqlThreads};
@@ -44,6 +46,8 @@ pub struct Service {
     pub tags: Arc<Tags>,
     /// People whom questions name.
     pub people: Arc<HeldPeople>,
+    /// Recently decoded plans.
+    pub plans: PlanCache,
     /// Where packs go.
     pub store: Store,
     /// How much is done at once.
@@ -52,6 +56,8 @@ pub struct Service {
     pub quick: Arc<Pool>,
     /// Threads that evaluate everything else: however much that is, counts have theirs.
     pub pool: Arc<Pool>,
-    /// Threads that run SQL.
+    /// Threads that read the rows of single people, and update live tags.
+    pub serving: Arc<SqlThreads>,
+    /// Threads that run batch SQL.
     pub threads: Arc<SqlThreads>,
 }

@@ -7,7 +7,7 @@ use tagma_core::{ShardEpoch, ShardId};
 
 use super::Service;
 use super::error::{Error, Result};
-use crate::shard::{PurgeRequest, shard_folder};
+use crate::shard::PurgeRequest;
 
 impl Service {
     /// Hands `request` to the shard's maintenance, and returns its progress without waiting.
@@ -28,9 +28,10 @@ impl Service {
         if done {
             let runs = state.tables.values().flat_map(|table| &table.runs);
             let current: BTreeSet<&str> = runs.map(|run| run.key.as_str()).collect();
-            let prefix = shard_folder(shard);
+            let prefix = shard.object_prefix();
             let is_replaced = |key: &str| key.starts_with(&prefix) && !current.contains(key);
             self.threads.sql().reader().evict(&is_replaced);
+            self.plans.clear();
         }
         let is_same_purge = state.purge.started == request.target.through;
         Ok(PurgeProgress {

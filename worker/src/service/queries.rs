@@ -32,10 +32,6 @@ const PEOPLE_AT_ONCE: usize = 32;
 /// another one would cost about as much.
 const INLINE_VALUES_MAX: usize = 512;
 
-/// A plan with more tags maps their sections: together they may not fit into memory, and they would
-/// evict the sections that counts use.
-const LOADED_TAGS_MAX: usize = 64;
-
 /// A plan over shards.
 #[derive(Debug, Clone)]
 pub struct Read {
@@ -141,7 +137,7 @@ impl Service {
         let target = only(self.targets(&read, ReadKind::Lookup(&[person])).await?)?;
         let _place = self.gates.counts.enter().await?;
         check_shard(target.snapshot().shard, person)?;
-        let rows = exec::person_rows(&self.threads, &target, person.ordinal());
+        let rows = exec::person_rows(&self.serving, &target, person.ordinal());
         let rows = in_time(&read.address, rows).await??;
         let answer = self
             .quick
@@ -183,7 +179,7 @@ impl Service {
         if !plan.rows.queries.is_empty() {
             let reads = people.iter().zip(&homes);
             let reads =
-                reads.map(|(one, home)| exec::person_rows(&self.threads, home, one.ordinal()));
+                reads.map(|(one, home)| exec::person_rows(&self.serving, home, one.ordinal()));
             let reads = stream::iter(Vec::from_iter(reads)).buffered(PEOPLE_AT_ONCE);
             rows = in_time(&read.address, reads.try_collect::<Vec<_>>()).await??;
         }
@@ -215,7 +211,7 @@ impl Service {
     ) -> Result<Vec<Vec<RecentRow>>> {
         check_shard(shard.0, recent.person)?;
         let snapshot = self.admit(&address, shard).await?;
-        let rows = exec::recent_rows(&self.threads, &snapshot, recent);
+        let rows = exec::recent_rows(&self.serving, &snapshot, recent);
         Ok(in_time(&address, rows).await??)
     }
 
@@ -280,7 +276,12 @@ impl Service {
         };
         // Seconds of decoding: not where requests are answered, and beside that of other shards.
         let moving = async move { exec::collect_rows(&snapshot, &blocks, &collect).await };
-        let moving = self.threads.run(moving).await.map_err(exec::Error::from)?;
+        let threads = if is_point_read {
+            &self.serving
+        } else {
+            &self.threads
+        };
+        let moving = threads.run(moving).await.map_err(exec::Error::from)?;
         Ok(moving.map_err(exec::Error::from)?)
     }
 
@@ -356,17 +357,7 @@ impl Service {
     }
 
     async fn targets(&self, read: &Read, kind: ReadKind<'_>) -> Result<Vec<Target>> {
-        let plan: ShardPlan = codec::decode(&read.plan, "shard plan").map_err(exec::Error::from)?;
-        if plan.predicates.is_empty() {
-            return Err(Error::Request("the plan has no predicate"));
-        }
-        let predicates = self.people.put_into(plan.predicates)?;
-        let within = self.people.put_into(Vec::from_iter(plan.within))?.pop();
-        let plan = Arc::new(ShardPlan {
-            predicates,
-            within,
-            ..plan
-        });
+        let plan = self.plans.decode(&read.plan, &self.people)?;
         let targets = read
             .shards
             .iter()
@@ -384,7 +375,7 @@ impl Service {
     ) -> Result<Target> {
         let _span = exec::shard_span("shard.open", shard.0);
         let snapshot = self.admit(&read.address, shard).await?;
-        let access = if matches!(kind, ReadKind::Lookup(_)) || plan.tags.len() > LOADED_TAGS_MAX {
+        let access = if matches!(kind, ReadKind::Lookup(_)) {
             Access::Mapped
         } else {
             Access::Loaded

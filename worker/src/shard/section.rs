@@ -18,6 +18,7 @@ use tagma_core::journal::{
 use tagma_core::row_changes::RowChange;
 use tagma_core::schema::{HIDDEN_COLUMNS, Name};
 use tagma_core::{ErrorKind, LogIndex, OneId, ShardId};
+use tagma_sql::columns::null_numbers;
 use tagma_sql::{hidden_data_type, ipc_batches, unpack_columns};
 
 use super::state::HotRows;
@@ -207,7 +208,7 @@ fn with_hidden(
     let (seq, from): (Int64Array, ArrayRef) = match arrival {
         Arrival::New => (
             arrivals(index, whole_numbers(batch, ROW)?)?,
-            new_null_array(&DataType::Int64, rows),
+            null_numbers(rows),
         ),
         Arrival::Moved => (
             earlier(index, whole_numbers(batch, seq_name)?)?,
@@ -217,7 +218,7 @@ fn with_hidden(
     let seq: ArrayRef = Arc::new(seq);
     let origin = match batch.column_by_name(origin_name) {
         Some(_) => Arc::new(numbers(batch, origin_name)?.clone()) as ArrayRef,
-        None => new_null_array(&DataType::Int64, rows),
+        None => null_numbers(rows),
     };
     let oneid = Arc::new(oneid.clone()) as ArrayRef;
     let mut columns = vec![oneid, seq, from, origin, identifiers(batch, ids_name)?];
@@ -300,15 +301,17 @@ fn check_owner(shard: ShardId, oneid: &Int64Array) -> Result<(), String> {
 }
 
 fn arrivals(index: LogIndex, rows: &Int64Array) -> Result<Int64Array, String> {
-    let arrival = |row: &i64| {
+    let mut arrivals = Vec::with_capacity(rows.len());
+    for row in rows.values() {
         let seq = u32::try_from(*row)
             .ok()
             .and_then(|row| RowSeq::new(index, row));
-        seq.map(|seq| seq.0)
-            .ok_or_else(|| format!("row {row} of the entry is out of range"))
-    };
-    let arrivals: Result<Vec<i64>, String> = rows.values().iter().map(arrival).collect();
-    Ok(Int64Array::from(arrivals?))
+        let Some(RowSeq(seq)) = seq else {
+            return Err(format!("row {row} of the entry is out of range"));
+        };
+        arrivals.push(seq);
+    }
+    Ok(Int64Array::from(arrivals))
 }
 
 /// Arrivals of rows that move: all before the entry.

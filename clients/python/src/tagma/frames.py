@@ -8,9 +8,9 @@ from __future__ import annotations
 import itertools
 from collections.abc import Sequence
 
+import numpy as np
 import pandas as pd
 import pyarrow as pa
-import pyarrow.compute as pc
 
 
 def read(stream: bytes) -> pa.Table:
@@ -39,10 +39,16 @@ def read_members(stream: bytes) -> pa.Table:
 
 
 def unpacked(batch: pa.RecordBatch) -> pa.Array:
-    """The OneIDs of a packed batch. A call for each of its rows would cost more than the sums."""
+    """The OneIDs of a packed batch."""
     lists = batch["oneid_offsets"]
-    bases = pa.RunEndEncodedArray.from_arrays(lists.offsets[1:], batch["oneid_base"])
-    return pc.add(lists.values.cast(pa.int64()), pc.run_end_decode(bases))
+    # Arrow's pool reuses memory, and adding in place needs no temporary arrays.
+    buffer = pa.allocate_buffer(8 * len(lists.values))
+    values = np.frombuffer(buffer, np.int64)
+    values[:] = lists.values.to_numpy()
+    ends = lists.offsets.to_pylist()
+    for row, base in enumerate(batch["oneid_base"].to_pylist()):
+        values[ends[row] : ends[row + 1]] += base
+    return pa.Array.from_buffers(pa.int64(), len(values), [None, buffer])
 
 
 def frame(tables: Sequence[pa.Table]) -> pd.DataFrame:

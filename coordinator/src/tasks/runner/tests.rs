@@ -144,7 +144,7 @@ async fn jobs_wait_for_the_replay_and_for_disk_space_unless_exempt() {
     let free = Arc::new(AtomicU64::new(0));
     let measured = free.clone();
     let disks = DiskSpace::new(vec!["data".into()], 1, move |_| Ok(measured.load(Relaxed)));
-    leader.context.room = Arc::new(disks);
+    leader.context.components_mut().room = Arc::new(disks);
     let level = FEATURE_LEVEL;
     leader.commit(Command::RaiseLevel { level }).await;
     let restored = RecordChange::put(PENDING_REPLAY, Expected::Any, "{}".to_owned());

@@ -1,11 +1,25 @@
 //! Columns of stored rows by name and type.
 
+use std::sync::{Arc, LazyLock};
+
 use arrow::array::{
-    Array, AsArray, BinaryArray, GenericByteArray, Int64Array, RecordBatch, StringArray,
+    Array, ArrayRef, AsArray, BinaryArray, GenericByteArray, Int64Array, RecordBatch, StringArray,
 };
 use arrow::datatypes::{ByteArrayType, Int64Type};
 use arrow::error::ArrowError;
 use tagma_core::schema::HIDDEN_COLUMNS;
+
+/// A column of whole numbers that are all null. Those of a load's batches share one buffer, because
+/// Arrow would zero eight bytes for each row.
+pub fn null_numbers(rows: usize) -> ArrayRef {
+    const SHARED_ROWS: usize = 8_192;
+    static SHARED: LazyLock<Int64Array> = LazyLock::new(|| Int64Array::new_null(SHARED_ROWS));
+    // Memory limits count a slice as its whole buffer, so a small column gets its own.
+    if (SHARED_ROWS / 8..=SHARED_ROWS).contains(&rows) {
+        return Arc::new(SHARED.slice(0, rows));
+    }
+    Arc::new(Int64Array::new_null(rows))
+}
 
 /// A column of whole numbers.
 ///

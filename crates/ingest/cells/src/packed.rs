@@ -11,15 +11,13 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use arrow::array::{
-    Array, ArrayRef, AsArray, Int32Array, NullArray, RecordBatch, StringArray, new_null_array,
-};
+use arrow::array::{Array, ArrayRef, AsArray, Int32Array, NullArray, RecordBatch, StringArray};
 use arrow::datatypes::{
     ArrowPrimitiveType, DataType, Decimal128Type, Field, Int32Type, Int64Type, Schema, UInt64Type,
 };
 use arrow::error::ArrowError;
 
-use crate::columns::constant_text;
+use crate::columns::{constant_text, null_numbers};
 
 const TYPE: &str = "tagma.type";
 const BASE: &str = "tagma.base";
@@ -133,7 +131,7 @@ fn unpack(field: &Field, packed: &dyn Array) -> Option<ArrayRef> {
     if *packed.data_type() == DataType::Null {
         return match (&original, metadata.get(VALUE)) {
             (DataType::Utf8, Some(value)) => Some(Arc::new(StringArray::new_repeated(value, rows))),
-            (DataType::Int64, None) => Some(new_null_array(&original, rows)),
+            (DataType::Int64, None) => Some(null_numbers(rows)),
             _ => None,
         };
     }

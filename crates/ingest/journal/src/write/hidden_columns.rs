@@ -9,6 +9,7 @@ use arrow::{
     datatypes::{DataType, Field, Schema},
     error::ArrowError,
 };
+use tagma_cells::columns::null_numbers;
 use tagma_core::{
     OneId,
     groups::{ADDRESSED_BY_ONEID, DeletedAccount, MARK_BYTES},
@@ -107,7 +108,7 @@ impl HiddenColumns {
         let mut arrays: Vec<ArrayRef> = vec![
             Arc::new(Int64Array::from(self.oneids)),
             Arc::new(Int64Array::from(self.rows)),
-            Arc::new(origins),
+            origins,
         ];
         arrays.extend(columns.columns().iter().cloned());
         if !self.ids.lengths.is_empty() {
@@ -120,14 +121,17 @@ impl HiddenColumns {
 }
 
 /// A column of `rows` rows that is null except at the positions of `values`.
-fn sparse(rows: usize, values: &[(usize, i64)]) -> Int64Array {
+fn sparse(rows: usize, values: &[(usize, i64)]) -> ArrayRef {
+    if values.is_empty() {
+        return null_numbers(rows);
+    }
     let (mut dense, mut valid) = (vec![0; rows], BooleanBufferBuilder::new(rows));
     valid.append_n(rows, false);
     for (row, value) in values {
         dense[*row] = *value;
         valid.set_bit(*row, true);
     }
-    Int64Array::new(dense.into(), Some(valid.finish().into()))
+    Arc::new(Int64Array::new(dense.into(), Some(valid.finish().into())))
 }
 
 impl Ids {

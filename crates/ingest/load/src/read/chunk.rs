@@ -274,7 +274,9 @@ impl Sifted {
 /// An Arrow IPC stream of one batch.
 pub(crate) fn stream(batch: &RecordBatch) -> Vec<u8> {
     let why = "a vector takes everything, and flat types are always encodable";
-    let room = Vec::with_capacity(batch.get_array_memory_size());
+    // A stream also has a validity bit for every value. Growing the vector would copy all rows.
+    let framing = batch.num_columns() * (batch.num_rows() / 8 + 1_024);
+    let room = Vec::with_capacity(batch.get_array_memory_size() + framing);
     let mut writer = StreamWriter::try_new(room, &batch.schema()).expect(why);
     writer.write(batch).expect(why);
     writer.into_inner().expect(why)

@@ -16,6 +16,9 @@ use super::split::{events, least_rows};
 /// Slots of the cache of event names.
 const CACHED_EVENTS: usize = 256;
 
+/// Bits that one pass of the radix sort orders.
+const DIGIT_BITS: u32 = 8;
+
 /// The rows of some batches.
 pub(super) struct RowOrder {
     keys: Vec<Keys>,
@@ -55,7 +58,7 @@ impl RowOrder {
         }
         let mut sections = by_event.into_sections(section_rows);
         for rows in sections.values_mut() {
-            rows.sort_unstable();
+            sort_by_person(rows, order.place_bits);
             if !is_final {
                 order.sort_within_people(rows);
             }
@@ -104,6 +107,37 @@ impl RowOrder {
                 *place = packed;
             }
         }
+    }
+}
+
+/// Sorts packed rows. If they are in the order of their places, as those of one event are, a stable
+/// radix sort of the bits above `place_bits` is enough.
+fn sort_by_person(rows: &mut Vec<u64>, place_bits: u32) {
+    if rows.is_sorted() {
+        return;
+    }
+    if !rows.is_sorted_by_key(|packed| packed & ((1_u64 << place_bits) - 1)) {
+        return rows.sort_unstable();
+    }
+    let any = rows.iter().fold(0_u64, |any, packed| any | packed);
+    let mut sorted = vec![0; rows.len()];
+    for shift in (place_bits..u64::BITS - any.leading_zeros()).step_by(DIGIT_BITS as usize) {
+        let digit = |packed: u64| (packed >> shift) as usize % (1_usize << DIGIT_BITS);
+        let mut next = [0_usize; 1 << DIGIT_BITS];
+        for packed in rows.iter() {
+            next[digit(*packed)] += 1;
+        }
+        let mut start = 0;
+        for position in &mut next {
+            let count = std::mem::replace(position, start);
+            start += count;
+        }
+        for packed in rows.iter() {
+            let position = &mut next[digit(*packed)];
+            sorted[*position] = *packed;
+            *position += 1;
+        }
+        std::mem::swap(rows, &mut sorted);
     }
 }
 
@@ -164,5 +198,27 @@ impl<'a> RowsByEvent<'a> {
         }
         sections.insert(None, others);
         sections
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rand::rngs::StdRng;
+    use rand::{Rng, SeedableRng};
+
+    use super::*;
+
+    #[test]
+    fn rows_are_sorted_for_people_of_any_width_and_places_in_any_order() {
+        let mut random = StdRng::seed_from_u64(1);
+        for (shift, rotation) in (10_u32..64).flat_map(|shift| [(shift, 0), (shift, 7)]) {
+            let packed = |place: u64| ((random.random::<u64>() >> shift) << 10) | place;
+            let mut rows: Vec<u64> = (0..1_000).map(packed).collect();
+            rows.rotate_left(rotation);
+            let mut expected = rows.clone();
+            expected.sort_unstable();
+            sort_by_person(&mut rows, 10);
+            assert_eq!(rows, expected, "{shift}, {rotation}");
+        }
     }
 }

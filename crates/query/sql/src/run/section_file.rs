@@ -72,7 +72,8 @@ impl SectionFile {
         if let Some(rows) = index.rows(section, oneid) {
             return Ok(Some(rows));
         }
-        index.load(self, section, oneid).await?;
+        let reads_ahead = self.reader.has_room_for_person_indexes();
+        index.load(self, section, oneid, reads_ahead).await?;
         self.reader.cache_person_index(&self.run, &index);
         Ok(index.rows(section, oneid))
     }

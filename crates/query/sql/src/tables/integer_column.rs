@@ -14,6 +14,8 @@ use parquet::errors::{ParquetError, Result};
 use parquet::file::metadata::ColumnChunkMetaData;
 use parquet::file::serialized_reader::SerializedPageReader;
 
+use crate::run::DeltaChunk;
+
 /// Whether a column of this type may be stored as integers.
 pub(super) fn is_integer(data_type: &DataType) -> bool {
     matches!(
@@ -41,6 +43,7 @@ pub(super) fn stored_position(footer: &ArrowReaderMetadata, field: &Field) -> Op
 pub(super) enum ChunkReader {
     Narrow(ColumnReaderImpl<Int32Type>),
     Wide(ColumnReaderImpl<Int64Type>),
+    Delta(DeltaChunk),
 }
 
 /// The rows of one column that have been decoded.
@@ -62,6 +65,7 @@ impl ChunkReader {
             .build()?;
         let pages = Box::new(SerializedPageReader::new(Arc::new(bytes), &chunk, 0, None)?);
         Ok(match descriptor.physical_type() {
+            _ if DeltaChunk::can_read(column) => Self::Delta(DeltaChunk::new(pages, column)),
             Type::INT32 => Self::Narrow(ColumnReaderImpl::new(descriptor, pages)),
             _ => Self::Wide(ColumnReaderImpl::new(descriptor, pages)),
         })
@@ -72,6 +76,7 @@ impl ChunkReader {
         let ColumnBuffer { values, levels } = buffer;
         let end = levels.len() + rows;
         let (found, ..) = match self {
+            Self::Delta(reader) => reader.read(rows, values).map(|()| (rows, rows, 0))?,
             Self::Wide(reader) => reader.read_records(rows, Some(&mut *levels), None, values)?,
             Self::Narrow(reader) => {
                 let mut narrow = Vec::new();
@@ -84,7 +89,7 @@ impl ChunkReader {
             let reason = "a column has fewer rows than its row group";
             return Err(ParquetError::EOF(reason.into()));
         }
-        // A column that cannot be NULL has no levels.
+        // Levels are not always read for a column without NULLs.
         levels.resize(end, 1);
         Ok(())
     }

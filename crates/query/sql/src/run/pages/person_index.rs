@@ -2,7 +2,8 @@
 //!
 //! A profile looks into every section of a table, and most have no row of the person. The pages of
 //! `oneid` that were searched stay in memory, still encoded, so that such a section costs two
-//! binary searches.
+//! binary searches. A page is much smaller than a checksummed block, so the other pages of its row
+//! group are read with it while the cache has room.
 
 use std::ops::Range;
 use std::sync::OnceLock;
@@ -14,6 +15,7 @@ use parquet::column::page::Page;
 use parquet::errors::Result;
 use parquet::file::metadata::{ColumnChunkMetaData, ParquetMetaData};
 use parquet::file::page_index::column_index::ColumnIndexMetaData;
+use zstd::bulk::Decompressor;
 
 use super::delta::DeltaValues;
 use super::oneids::OneIdPage;
@@ -68,12 +70,14 @@ impl PersonIndex {
         }
     }
 
-    /// Reads what [`Self::rows`] needs of the section in `file`.
+    /// Reads what [`Self::rows`] needs of the section in `file`. With `reads_ahead`, it also
+    /// reads the rest of those row groups.
     pub(in crate::run) async fn load(
         &self,
         file: &mut SectionFile,
         section: usize,
         oneid: i64,
+        reads_ahead: bool,
     ) -> Result<()> {
         let footer = file.metadata().await?;
         let pages = self.sections[section].get_or_init(|| {
@@ -82,17 +86,16 @@ impl PersonIndex {
             self.memory_bytes.fetch_add(bytes, Relaxed);
             Some(pages)
         });
-        let pages = pages_with(pages.as_deref().unwrap_or_default(), oneid);
-        for page in [pages.first(), pages.last()].into_iter().flatten() {
-            if page.content.get().is_some() {
-                continue;
-            }
+        let missing = missing_pages(pages.as_deref().unwrap_or_default(), oneid, reads_ahead);
+        let ranges = Vec::from_iter(missing.iter().map(|page| page.bytes.clone()));
+        let read = file.point_read(&ranges).await?;
+        let mut zstd = None;
+        for (page, bytes) in missing.into_iter().zip(read) {
             let column = footer
                 .metadata()
                 .row_group(page.chunk.0)
                 .column(page.chunk.1);
-            let mut read = file.point_read(std::slice::from_ref(&page.bytes)).await?;
-            let content = oneid_page(read.pop().unwrap_or_default(), column)?;
+            let content = oneid_page(bytes, column, &mut zstd)?;
             let bytes = content.as_ref().map_or(0, OneIdPage::memory_bytes);
             if page.content.set(content).is_ok() {
                 self.memory_bytes.fetch_add(bytes, Relaxed);
@@ -100,6 +103,17 @@ impl PersonIndex {
         }
         Ok(())
     }
+}
+
+/// The unread pages in which the rows of `oneid` begin and end, or those of their row groups.
+fn missing_pages(pages: &[IndexedPage], oneid: i64, whole_groups: bool) -> Vec<&IndexedPage> {
+    let own = pages_with(pages, oneid);
+    let is_missing = |page: &&IndexedPage| {
+        let mut ends = own.first().into_iter().chain(own.last());
+        ends.any(|end| end.chunk == page.chunk && (whole_groups || end.bytes == page.bytes))
+            && page.content.get().is_none()
+    };
+    pages.iter().filter(is_missing).collect()
 }
 
 /// The consecutive pages whose bounds include `oneid`.
@@ -137,8 +151,12 @@ fn indexed_pages(parquet: &ParquetMetaData) -> Option<Vec<IndexedPage>> {
     Some(pages)
 }
 
-fn oneid_page(bytes: Bytes, column: &ColumnChunkMetaData) -> Result<Option<OneIdPage>> {
-    Ok(match read_page(bytes, column, &mut None)? {
+fn oneid_page(
+    bytes: Bytes,
+    column: &ColumnChunkMetaData,
+    zstd: &mut Option<Decompressor<'static>>,
+) -> Result<Option<OneIdPage>> {
+    Ok(match read_page(bytes, column, zstd)? {
         Some(Page::DataPage {
             buf,
             encoding: Encoding::DELTA_BINARY_PACKED,
@@ -158,8 +176,32 @@ mod tests {
     use arrow::array::{ArrayRef, Int64Array, RecordBatch};
     use parquet::arrow::ArrowWriter;
     use parquet::file::properties::WriterProperties;
+    use tagma_core::OneId;
+    use tagma_core::schema::TableKind;
 
     use super::*;
+    use crate::run::properties::PAGE_ROWS;
+    use crate::test_world::{World, block_on, row, shard, table};
+
+    #[test]
+    fn reading_ahead_finds_the_people_of_other_pages() {
+        let last = 3 * PAGE_ROWS;
+        let rows = Vec::from_iter((0..=last).map(|person| row(person as u32, 1, "pay")));
+        let mut world = World::new();
+        world.add(table("t", TableKind::Events), 9, &[], &[&rows[..]]);
+        let run = &world.tables[0].runs[0];
+        let oneid = |person: usize| OneId::new(shard(), person as u32).get();
+        for reads_ahead in [false, true] {
+            let index = PersonIndex::new(run);
+            let mut file = SectionFile::new(world.runtime.reader().clone(), Arc::clone(run), 0);
+            block_on(index.load(&mut file, 0, oneid(5), reads_ahead)).expect("read");
+            assert_eq!(index.rows(0, oneid(5)), Some(5..6));
+            assert_eq!(
+                index.rows(0, oneid(last)),
+                reads_ahead.then_some(last..last + 1)
+            );
+        }
+    }
 
     #[test]
     fn an_uncompressed_page_does_not_keep_the_blocks_around_it() {
@@ -176,7 +218,7 @@ mod tests {
         let (blocks, column) = (Bytes::from(file), footer.row_group(0).column(0));
         let (start, length) = column.byte_range();
         let bytes = blocks.slice(start as usize..(start + length) as usize);
-        let page = oneid_page(bytes, column).expect("readable");
+        let page = oneid_page(bytes, column, &mut None).expect("readable");
         let page = page.expect("delta-packed");
         assert!(blocks.is_unique());
         assert_eq!(page.rows_of(7), 7..8);

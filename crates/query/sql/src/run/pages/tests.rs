@@ -12,22 +12,31 @@ use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
 use super::delta::{DeltaValues, GROUP_VALUES};
+use super::delta_chunk::DeltaChunk;
 use super::oneids::OneIdPage;
 
 const LENGTHS: [usize; 9] = [1, 2, 32, 33, 34, 65, 257, 258, 1_000];
 
-/// The content of a delta-packed page.
-fn encoded(values: &[i64]) -> Bytes {
-    let column: ArrayRef = Arc::new(Int64Array::from(values.to_vec()));
-    let batch = RecordBatch::try_from_iter([("n", column)]).expect("a batch");
+/// A file with one delta-packed column, in pages of `page_rows`.
+fn file(values: Int64Array, is_nullable: bool, page_rows: usize) -> SerializedFileReader<Bytes> {
+    let column: ArrayRef = Arc::new(values);
+    let batch = RecordBatch::try_from_iter_with_nullable([("n", column, is_nullable)]);
+    let batch = batch.expect("a batch");
     let properties = WriterProperties::builder()
         .set_dictionary_enabled(false)
+        .set_write_batch_size(page_rows)
+        .set_data_page_row_count_limit(page_rows)
         .set_encoding(Encoding::DELTA_BINARY_PACKED);
     let writer = ArrowWriter::try_new(Vec::new(), batch.schema(), Some(properties.build()));
     let mut writer = writer.expect("a writer");
     writer.write(&batch).expect("written");
     let file = Bytes::from(writer.into_inner().expect("a file"));
-    let file = SerializedFileReader::new(file).expect("a reader");
+    SerializedFileReader::new(file).expect("a reader")
+}
+
+/// The content of a delta-packed page.
+fn encoded(values: &[i64]) -> Bytes {
+    let file = file(values.to_vec().into(), false, values.len());
     let group = file.get_row_group(0).expect("a row group");
     let mut pages = group.get_column_page_reader(0).expect("a column");
     let page = pages.next().expect("a page").expect("readable");
@@ -77,4 +86,28 @@ fn a_page_of_oneids_has_each_persons_rows() {
             assert_eq!(page.rows_of(oneid), below(oneid)..below(oneid + 1));
         }
     }
+}
+
+#[test]
+fn a_chunk_is_read_in_pieces_of_any_size_across_its_pages() {
+    let mut random = StdRng::seed_from_u64(3);
+    let expected = Vec::from_iter((0..2_001).map(|n| random.random::<i64>() >> (n / 32)));
+    for (page_rows, is_nullable) in LENGTHS.into_iter().flat_map(|n| [(n, false), (n, true)]) {
+        let file = file(expected.clone().into(), is_nullable, page_rows);
+        let group = file.get_row_group(0).expect("a row group");
+        let column = group.metadata().column(0);
+        assert!(DeltaChunk::can_read(column));
+        let mut chunk = DeltaChunk::new(group.get_column_page_reader(0).expect("pages"), column);
+        let mut found = Vec::new();
+        while found.len() < expected.len() {
+            let rows = (expected.len() - found.len()).min(random.random_range(0..100));
+            chunk.read(rows, &mut found).expect("values");
+        }
+        assert_eq!(found, expected, "{page_rows}, {is_nullable}");
+        assert!(chunk.read(1, &mut found).is_err());
+    }
+    let with_null = file(vec![Some(1_i64), None].into(), true, 2);
+    assert!(!DeltaChunk::can_read(
+        with_null.metadata().row_group(0).column(0)
+    ));
 }

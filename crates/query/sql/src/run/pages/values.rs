@@ -102,6 +102,15 @@ fn present_values(
             let values = DeltaValues::parse(bytes)?.values(range)?;
             Some(values.into_iter().map(number).collect())
         }
+        // The first byte of every value, then the second, and so on.
+        (Encoding::BYTE_STREAM_SPLIT, Type::INT64) if range.end <= bytes.len() / 8 => {
+            let count = bytes.len() / 8;
+            let value = |position: usize| {
+                let own = std::array::from_fn(|byte| bytes[byte * count + position]);
+                StoredValue::Number(i64::from_le_bytes(own).into())
+            };
+            Some(range.map(value).collect())
+        }
         (Encoding::DELTA_BYTE_ARRAY, Type::BYTE_ARRAY) => prefixed_values(&bytes, range),
         _ => None,
     }
@@ -170,7 +179,7 @@ impl<'a> PlainValues<'a> {
 }
 
 /// Takes four bytes with a length, and then so many bytes, from the front of `bytes`.
-fn length_prefixed<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
+pub(super) fn length_prefixed<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
     let length = u32::from_le_bytes(*bytes.split_off(..4)?.first_chunk()?);
     bytes.split_off(..length as usize)
 }

@@ -14,12 +14,14 @@ use object_store::path::Path;
 use object_store::{ObjectStore, coalesce_ranges};
 use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 use tagma_cache::WeightedCache;
+use tagma_store::DiskCache;
 
 use super::extents::{CacheKey, ENTRY_BYTES, ExtentCache};
 use crate::run::checks::{BLOCK_BYTES, check_of};
 use crate::run::error::Error;
 use crate::run::meta::RunMeta;
 use crate::run::pages::PersonIndex;
+use crate::session::ScanMeter;
 
 /// Bytes of decoded Parquet footers that are cached.
 const FOOTER_CACHE_BYTES: usize = 48 << 20;
@@ -27,16 +29,23 @@ const FOOTER_CACHE_BYTES: usize = 48 << 20;
 /// The cache of person indexes has one part in so many of the size of the block cache.
 const PERSON_INDEX_PARTS: usize = 4;
 
+/// The free space in that cache that reading ahead needs: the OneIDs of a few row groups.
+const PERSON_INDEX_SPARE_BYTES: usize = 1 << 20;
+
 /// The number of extents that point reads remember without caching them.
 const UNCACHED_KEYS: usize = 1_024;
 
 /// The position under which the checksums of a run are cached.
 const CHECKS: u64 = u64::MAX;
 
+/// Returns the part of a run that fails its checksum.
+type DamageCheck<'a> = dyn Fn(&[u8]) -> Option<Range<u64>> + Sync + 'a;
+
 /// Reads runs from an object store; clones share the store and the caches.
 #[derive(Debug, Clone)]
 pub struct BlockReader {
     inner: Arc<dyn ObjectStore>,
+    disk: Option<DiskCache>,
     extents: Arc<ExtentCache>,
     /// By the number of their section.
     footers: Arc<WeightedCache<CacheKey, ArrowReaderMetadata>>,
@@ -44,6 +53,7 @@ pub struct BlockReader {
     /// The extents that point reads have recently read and not cached.
     uncached: Arc<WeightedCache<CacheKey, ()>>,
     is_for_point_reads: bool,
+    meter: Option<ScanMeter>,
 }
 
 impl BlockReader {
@@ -52,12 +62,19 @@ impl BlockReader {
         let extent_bytes = cached_blocks.saturating_mul(BLOCK_BYTES as usize);
         Self {
             inner,
+            disk: None,
             extents: Arc::new(ExtentCache::new(extent_bytes)),
             footers: Arc::new(WeightedCache::new(FOOTER_CACHE_BYTES)),
             person_indexes: Arc::new(WeightedCache::new(extent_bytes / PERSON_INDEX_PARTS)),
             uncached: Arc::new(WeightedCache::new(UNCACHED_KEYS)),
             is_for_point_reads: false,
+            meter: None,
         }
+    }
+
+    /// Reads through `disk` what is not in memory.
+    pub(crate) fn set_disk_cache(&mut self, disk: Option<DiskCache>) {
+        self.disk = disk;
     }
 
     /// A reader with the same caches, which caches an extent only if the store had to wait for it
@@ -66,6 +83,14 @@ impl BlockReader {
     pub(in crate::run) fn for_point_reads(&self) -> Self {
         Self {
             is_for_point_reads: true,
+            ..self.clone()
+        }
+    }
+
+    /// A reader with the same caches, whose results of [`Self::read_ranges`] count in `meter`.
+    pub(crate) fn with_meter(&self, meter: Option<ScanMeter>) -> Self {
+        Self {
+            meter,
             ..self.clone()
         }
     }
@@ -117,6 +142,10 @@ impl BlockReader {
         let all = cached.into_iter();
         Ok(all
             .filter_map(|bytes| bytes.or_else(|| loaded.next()))
+            .map(|bytes| match &self.meter {
+                Some(meter) => meter.track(bytes),
+                None => bytes,
+            })
             .collect())
     }
 
@@ -146,6 +175,12 @@ impl BlockReader {
             self.cache_person_index(run, &index);
             index
         })
+    }
+
+    /// Whether pages that no request has needed yet can be indexed without evicting others.
+    pub(in crate::run) fn has_room_for_person_indexes(&self) -> bool {
+        let limit = self.person_indexes.limit();
+        self.person_indexes.weight() + PERSON_INDEX_SPARE_BYTES.max(limit / 4) < limit
     }
 
     /// Caches an index, or accounts for its growth.
@@ -187,18 +222,21 @@ impl BlockReader {
     /// Reads, verifies and caches an extent.
     async fn load(&self, run: &RunMeta, extent: Range<u64>) -> Result<Bytes, Error> {
         let checks = self.checks(run).await?;
-        let mut fetch = pin!(self.fetch(run, extent.clone()));
+        let find_damage = |bytes: &[u8]| {
+            let numbers = extent.start / BLOCK_BYTES..;
+            for (number, block) in numbers.zip(bytes.chunks(BLOCK_BYTES as usize)) {
+                if check_of(&checks, number) != Some(crc32c::crc32c(block)) {
+                    let from = number * BLOCK_BYTES;
+                    return Some(from..from + block.len() as u64);
+                }
+            }
+            None
+        };
+        let mut fetch = pin!(self.fetch_verified(run, extent.clone(), &find_damage));
         let (bytes, has_waited) = match fetch.as_mut().now_or_never() {
             Some(bytes) => (bytes?, false),
             None => (fetch.await?, true),
         };
-        let numbers = extent.start / BLOCK_BYTES..;
-        for (number, block) in numbers.zip(bytes.chunks(BLOCK_BYTES as usize)) {
-            if check_of(&checks, number) != Some(crc32c::crc32c(block)) {
-                let from = number * BLOCK_BYTES;
-                return Err(damaged(run, from..from + block.len() as u64));
-            }
-        }
         let key = key(run, extent.start);
         if !self.is_for_point_reads || has_waited || self.uncached.get(&key).is_some() {
             self.extents.insert(key, bytes.clone());
@@ -212,12 +250,33 @@ impl BlockReader {
         if let Some(checks) = self.extents.get(&key(run, CHECKS)) {
             return Ok(checks);
         }
-        let checks = self.fetch(run, run.checks()).await?;
-        if crc32c::crc32c(&checks) != run.checks_crc {
-            return Err(damaged(run, run.checks()));
-        }
+        let find_damage =
+            |bytes: &[u8]| (crc32c::crc32c(bytes) != run.checks_crc).then(|| run.checks());
+        let checks = self.fetch_verified(run, run.checks(), &find_damage).await?;
         self.extents.insert(key(run, CHECKS), checks.clone());
         Ok(checks)
+    }
+
+    async fn fetch_verified(
+        &self,
+        run: &RunMeta,
+        range: Range<u64>,
+        find_damage: &DamageCheck<'_>,
+    ) -> Result<Bytes, Error> {
+        let place = run.offset + range.start..run.offset + range.end;
+        let download = async {
+            let bytes = self.fetch(run, range).await?;
+            match find_damage(&bytes) {
+                Some(range) => Err(damaged(run, range)),
+                None => Ok(bytes),
+            }
+        };
+        let Some(disk) = &self.disk else {
+            return download.await;
+        };
+        let is_intact = |bytes: &[u8]| find_damage(bytes).is_none();
+        disk.read_through(&run.key, place, is_intact, download)
+            .await
     }
 
     async fn fetch(&self, run: &RunMeta, range: Range<u64>) -> Result<Bytes, Error> {
