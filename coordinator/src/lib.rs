@@ -20,6 +20,7 @@ mod grpc;
 mod health;
 mod identity;
 mod journal;
+mod keys;
 mod lists;
 mod metrics;
 mod node_identity;
@@ -33,6 +34,7 @@ mod service;
 mod settings;
 #[cfg(test)]
 mod simulation;
+mod sql_queue;
 mod tasks;
 #[cfg(test)]
 mod testing;
@@ -42,7 +44,7 @@ pub use self::grpc::WorkerConnector;
 pub use self::health::HealthCheck;
 pub use self::server::Coordinator;
 pub use self::service::AuthSettings;
-pub use self::service::integrity::{ShardManifests, StoredRun};
+pub use self::service::integrity::{ManifestCopy, ShardManifests, StoredRun};
 pub use self::service::project::{ProjectFile, ProjectFiles, ProjectTemplates};
 pub use self::settings::{
     AtOnce, CheckpointLimits, CleanLimits, DeliverySettings, Settings, SqlLimits,

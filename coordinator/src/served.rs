@@ -23,6 +23,10 @@ pub(crate) const WORKER_SILENCE: Duration = Duration::from_millis(2_000);
 /// come at the same instant, and one that updates live tags reports an index up to 400 ms old.
 const NEAR: u64 = 1_024;
 
+/// A replica is read once the owner has over twice as many calls in progress, plus this number.
+/// Until then only owners fill their caches.
+const OWNER_CALLS: usize = 3;
+
 /// What heartbeats have told.
 #[derive(Debug)]
 pub(crate) struct Served {
@@ -38,6 +42,22 @@ struct Reports {
     /// Highest feature level that each worker supports.
     levels: BTreeMap<NodeId, u32>,
     health: BTreeMap<NodeId, NodeHealth>,
+    /// The number of reads that this coordinator has in progress on each worker.
+    calls: BTreeMap<NodeId, usize>,
+}
+
+/// Counts as a read in progress on a worker until it is dropped.
+pub(crate) struct ActiveCall<'a> {
+    served: &'a Served,
+    worker: NodeId,
+}
+
+impl Drop for ActiveCall<'_> {
+    fn drop(&mut self) {
+        if let Some(calls) = self.served.reports.lock().calls.get_mut(&self.worker) {
+            *calls -= 1;
+        }
+    }
 }
 
 /// What a worker has told last.
@@ -133,11 +153,13 @@ impl Served {
         self.reports.lock().is_aside(node)
     }
 
-    /// Checks that a live worker has each shard open.
+    /// Checks that a live worker has each shard open that exists at the served index.
     pub(crate) fn check_shards(&self, catalog: &Catalog) -> Result<(), String> {
+        let served = *self.served.borrow();
         let reports = self.reports.lock();
         for (shard, assignment) in &catalog.shards {
-            if reports.told(*shard, assignment).is_empty() {
+            let is_read = catalog.shard_added_at(*shard) <= served;
+            if is_read && reports.told(*shard, assignment).is_empty() {
                 return Err(format!("no worker serves shard {shard}"));
             }
         }
@@ -240,7 +262,16 @@ impl Served {
         })
     }
 
-    /// For each shard the holder that can answer at `index` soonest, its owner where several can;
+    /// Records that a read has started on a worker.
+    pub(crate) fn start_call(&self, worker: NodeId) -> ActiveCall<'_> {
+        *self.reports.lock().calls.entry(worker).or_default() += 1;
+        ActiveCall {
+            served: self,
+            worker,
+        }
+    }
+
+    /// For each shard the holder that can answer at `index` soonest, its owner unless that is busy;
     /// `None`: nobody is left but those in `failed`.
     pub(crate) fn best_holders(
         &self,
@@ -250,10 +281,19 @@ impl Served {
     ) -> Vec<(ShardId, Option<NodeId>)> {
         let reports = self.reports.lock();
         let best = shards.iter().map(|shard| {
-            let holders = catalog.shards.get(shard).into_iter();
-            let holders = holders.flat_map(Assignment::holders);
+            let assignment = catalog.shards.get(shard);
+            let owner = assignment.and_then(|assignment| assignment.owner);
+            let holders = assignment.into_iter().flat_map(Assignment::holders);
             let left = holders.filter(|holder| !failed.contains(holder));
-            let best = left.min_by_key(|holder| reports.standing(*shard, *holder, index));
+            let best = left.min_by_key(|holder| {
+                let calls = reports.calls.get(holder).copied().unwrap_or(0);
+                let cost = if owner == Some(*holder) {
+                    calls
+                } else {
+                    2 * calls + OWNER_CALLS
+                };
+                (reports.standing(*shard, *holder, index), cost)
+            });
             (*shard, best)
         });
         best.collect()
@@ -449,6 +489,26 @@ mod tests {
         let seen = served.seen(&catalog);
         assert_eq!(seen.ready, BTreeSet::from([(shard(1), NodeId(2))]));
         assert_eq!(seen.stuck, BTreeSet::from([(shard(1), NodeId(1))]));
+    }
+
+    #[test]
+    fn concurrent_reads_are_spread_over_the_holders_that_have_the_index() {
+        let served = Served::new();
+        let catalog = catalog();
+        served.report(NodeId(1), false, [at(1, 500)], &catalog);
+        served.report(NodeId(2), false, [at(1, 400)], &catalog);
+        let read = |index| {
+            let at = (LogIndex(index), &BTreeSet::new());
+            let best = served.best_holders(&catalog, &[shard(1)], at);
+            served.start_call(best[0].1.expect("a holder"))
+        };
+        let on_replica = |concurrent: usize, index| {
+            let calls = Vec::from_iter((0..concurrent).map(|_| read(index)));
+            calls.iter().filter(|call| call.worker == NodeId(2)).count()
+        };
+        assert_eq!(on_replica(34, 400), 10);
+        assert_eq!(on_replica(4, 400), 0);
+        assert_eq!(on_replica(34, 500), 0);
     }
 
     #[test]

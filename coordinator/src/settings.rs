@@ -3,9 +3,7 @@
 use std::{collections::BTreeMap, num::NonZeroUsize, path::PathBuf, time::Duration};
 
 use tagma_channels::Environment;
-use tagma_core::limits::{
-    LETTER_RETENTION_SECONDS_DEFAULT, RETENTION_SECONDS_DEFAULT, SHARDS_DEFAULT,
-};
+use tagma_core::limits::{LETTER_RETENTION_SECONDS_DEFAULT, RETENTION_SECONDS_DEFAULT};
 use tagma_proto::channel::Connector;
 
 use crate::service::{AuthSettings, project::ProjectTemplates};
@@ -29,8 +27,8 @@ pub struct Settings {
     pub address: String,
     /// Folder of log, snapshots and identity files; this process alone uses it.
     pub data: PathBuf,
-    /// Shards of a new cluster, 1 to 32,767.
-    pub shards: u16,
+    /// Number of shards, to which a smaller cluster grows; `None`: the default for a new cluster.
+    pub shards: Option<u16>,
     /// IANA name of a new cluster's zone.
     pub zone: String,
     /// For how long an index stays readable.
@@ -64,8 +62,10 @@ pub struct Settings {
     pub journal_cache_bytes: usize,
     /// Bytes of static lists held in memory; the list used last is always kept.
     pub list_cache_bytes: usize,
-    /// Bytes that the leader may use for the keys of tables with `key_scope: table`.
+    /// Bytes that the leader may use for the recent keys of tables with `key_scope: table`.
     pub key_map_bytes: usize,
+    /// Rows of such a table after which its keys are written to files.
+    pub checkpoint_keys: usize,
     /// Bytes that are to stay free on the disks that it writes to: with less it only answers.
     pub keep_free_bytes: u64,
     /// Maximum size of an uploaded file, in bytes.
@@ -198,7 +198,7 @@ impl Settings {
             join: Vec::new(),
             address,
             data,
-            shards: SHARDS_DEFAULT,
+            shards: None,
             zone: "UTC".to_owned(),
             retention: Duration::from_secs(RETENTION_SECONDS_DEFAULT),
             letter_retention: Duration::from_secs(LETTER_RETENTION_SECONDS_DEFAULT),
@@ -216,6 +216,7 @@ impl Settings {
             journal_cache_bytes: 256 << 20,
             list_cache_bytes: 512 << 20,
             key_map_bytes: 2 << 30,
+            checkpoint_keys: 1 << 20,
             keep_free_bytes: 256 << 20,
             upload_bytes: 256 << 20,
             at_once: AtOnce::default(),

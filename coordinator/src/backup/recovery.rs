@@ -14,7 +14,7 @@ use tagma_store::Store;
 
 use super::{
     erasure_log::{ErasureLog, append},
-    replay,
+    replay::{self, AssignedOneIds},
     restored::{Restoring, catalog_of, cluster_of, find, new_name, publish},
 };
 use crate::{
@@ -118,18 +118,18 @@ impl Recovery {
         // A leader that still runs assigns OneIDs until it finds the fence.
         tokio::time::sleep(2 * FENCE_INTERVAL).await;
         let mut catalog = self.last_state(&cluster).await?;
-        let created = people_created(store, &catalog).await?;
+        let assigned = assigned_oneids(store, &catalog).await?;
         let recovered = Recovered {
             cluster: successor,
             index: catalog.applied,
             stamp: catalog.stamp,
-            skipped_oneids: created - catalog.people.created,
+            skipped_oneids: assigned.count - catalog.people.created,
         };
         append(store, &catalog).await?;
         let log = ErasureLog::new(store, &catalog);
         replay::prepare(&mut catalog, &log).await?;
         if recovered.skipped_oneids > 0 {
-            replay::require_replay(&mut catalog, created)?;
+            replay::require_replay(&mut catalog, &assigned)?;
         }
         let mut provenance = catalog.provenance();
         if catalog.level < RECOVERY_LEVEL {
@@ -213,24 +213,33 @@ fn number(key: &str, position: usize) -> u64 {
     part.and_then(|part| part.parse().ok()).unwrap_or(0)
 }
 
-/// How many OneIDs may have been assigned. A journal object is stored before its entry is proposed.
-async fn people_created(store: &Store, catalog: &Catalog) -> Result<u64> {
-    let mut created = catalog.people.created;
+/// The OneIDs that may be assigned. A journal object is stored before its entry is proposed.
+async fn assigned_oneids(store: &Store, catalog: &Catalog) -> Result<AssignedOneIds> {
+    let mut assigned = AssignedOneIds::of(&catalog.people);
     for (key, bytes) in store.list("journal").await? {
         if number(&key, 2) <= catalog.chain {
             continue;
         }
         let object = store.read(&key).await.map_err(Error::from);
-        match object.and_then(|object| JournalObject::people_created(object, &key)) {
-            Ok(total) => created = created.max(total),
+        match object.and_then(|object| JournalObject::identity_layer(object, &key)) {
+            Ok(None) => {}
+            Ok(Some(layer)) => {
+                let first = layer.first_creation();
+                assigned.count = assigned.count.max(first + layer.people().len() as u64);
+                if layer.shard_count() > catalog.shard_count() {
+                    let since = assigned.shard_counts.entry(layer.shard_count());
+                    let since = since.or_insert(first);
+                    *since = first.min(*since);
+                }
+            }
             // Each new person has an uncompressed identifier hash in the object.
             Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::NotFound) => {
-                created += bytes / size_of::<IdentifierHash>() as u64;
+                assigned.count += bytes / size_of::<IdentifierHash>() as u64;
             }
             Err(error) => return Err(error),
         }
     }
-    Ok(created)
+    Ok(assigned)
 }
 
 /// Moves the term, the index and the epochs past those in any key. Garbage collection and purges
@@ -240,6 +249,9 @@ async fn pass_lost_keys(store: &Store, catalog: &mut Catalog) -> Result<()> {
         for name in store.list_children(prefix).await? {
             catalog.term.0 = catalog.term.0.max(number(&name, 0));
         }
+    }
+    for (key, _) in store.list("keys").await? {
+        catalog.applied.0 = catalog.applied.0.max(number(&key, 1));
     }
     for prefix in ["tag", "identity", "backup"] {
         for name in store.list_children(prefix).await? {

@@ -9,7 +9,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tagma_core::{
     ErrorKind, LogIndex, OneId, Ordinal,
-    catalog::{Catalog, Expected, RecordChange, apply_record_changes},
+    catalog::{Catalog, Expected, PeopleCounters, RecordChange, apply_record_changes},
 };
 
 use super::erasure_log::{CONCURRENCY, ErasureLog, LoggedErasure, origin, position};
@@ -41,9 +41,34 @@ struct PendingReplay {
     /// How many OneIDs the earlier cluster has assigned. None of them is assigned again.
     #[serde(default)]
     people_created: u64,
+    /// See [`AssignedOneIds::shard_counts`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    shard_counts: BTreeMap<u16, u64>,
     /// The index of the backup.
     #[serde(default)]
     index: LogIndex,
+}
+
+/// The OneIDs that an earlier cluster has assigned.
+#[derive(Debug, Default)]
+pub(crate) struct AssignedOneIds {
+    /// Their number.
+    pub(crate) count: u64,
+    /// For each number of shards that it grew to, the number of OneIDs assigned until then.
+    pub(crate) shard_counts: BTreeMap<u16, u64>,
+}
+
+impl AssignedOneIds {
+    pub(super) fn of(people: &PeopleCounters) -> Self {
+        let additions = people.shard_additions.iter();
+        let used = additions.filter(|one| one.people_created < people.created);
+        Self {
+            count: people.created,
+            shard_counts: used
+                .map(|one| (one.last.get(), one.people_created))
+                .collect(),
+        }
+    }
 }
 
 impl RestoredLog {
@@ -100,7 +125,7 @@ pub(super) async fn prepare(catalog: &mut Catalog, log: &ErasureLog) -> Result<u
     restored.own_entries_after = catalog.applied;
     let changes = [put_record(RESTORED_LOG, &restored)?];
     if keys.iter().any(|key| restored.lacks(key)) {
-        require_replay(catalog, 0)?;
+        require_replay(catalog, &AssignedOneIds::default())?;
     }
     apply_record_changes(&mut catalog.records, catalog.applied, &changes)?;
     let entries = entries_to_replay(catalog, log).await?;
@@ -108,23 +133,28 @@ pub(super) async fn prepare(catalog: &mut Catalog, log: &ErasureLog) -> Result<u
     Ok(entries.iter().filter(|(_, entry)| erases(entry)).count())
 }
 
-/// Makes the new cluster replay, and skip OneIDs until `people_created` have been assigned.
-pub(super) fn require_replay(catalog: &mut Catalog, people_created: u64) -> Result<()> {
+/// Makes the new cluster replay, and skip the `assigned` OneIDs.
+pub(super) fn require_replay(catalog: &mut Catalog, assigned: &AssignedOneIds) -> Result<()> {
     let mut pending: PendingReplay = read_record(catalog, PENDING_REPLAY)?;
     if !is_replay_pending(catalog) {
         pending.origin = origin(catalog);
         pending.next_ordinal = catalog.people.next_ordinal.iter().copied().collect();
         pending.index = catalog.applied;
     }
-    pending.people_created = pending.people_created.max(people_created);
+    pending.people_created = pending.people_created.max(assigned.count);
+    pending.shard_counts.extend(&assigned.shard_counts);
     let changes = [put_record(PENDING_REPLAY, &pending)?];
     apply_record_changes(&mut catalog.records, catalog.applied, &changes)?;
     Ok(())
 }
 
-/// The number that [`require_replay`] has noted.
-pub(crate) fn people_to_create(catalog: &Catalog) -> Result<u64> {
-    Ok(read_record::<PendingReplay>(catalog, PENDING_REPLAY)?.people_created)
+/// The OneIDs that [`require_replay`] has noted.
+pub(crate) fn oneids_to_skip(catalog: &Catalog) -> Result<AssignedOneIds> {
+    let pending: PendingReplay = read_record(catalog, PENDING_REPLAY)?;
+    Ok(AssignedOneIds {
+        count: pending.people_created,
+        shard_counts: pending.shard_counts,
+    })
 }
 
 /// The entries that `catalog` lacks, oldest first, with their keys and only the OneIDs that are

@@ -111,8 +111,8 @@ pub async fn restore_refusals(
     accepts_risk: bool,
 ) -> Result<(bool, Vec<Error>)> {
     let carried = carry_over(catalog, copies, store).await?;
-    if let Some(people_created) = carried.people_created {
-        replay::require_replay(catalog, people_created)?;
+    if let Some(people) = &carried.people {
+        replay::require_replay(catalog, &replay::AssignedOneIds::of(people))?;
     }
     let mut provenance = catalog.provenance();
     let are_complete = !provenance.lacks_refusals;

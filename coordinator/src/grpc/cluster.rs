@@ -147,12 +147,15 @@ impl Cluster {
             coordinators: size.coordinators,
             workers: size.workers,
         };
-        let progress = self.service.scale(change).await.map_err(status)?;
+        let progress = self.service.scale(change, request.shards).await;
+        let progress = progress.map_err(status)?;
         Ok(ScaleResponse {
             log_index: progress.index.0,
             size: Some(cluster_size(progress.size)),
             pending_removal: progress.pending_removal.unwrap_or_default(),
             pending_growth: progress.pending_growth.unwrap_or_default(),
+            shards: progress.shards.into(),
+            pending_shards: progress.pending_shards.into(),
         })
     }
 

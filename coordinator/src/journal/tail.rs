@@ -4,7 +4,11 @@ use std::{ops::Bound, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use futures::{Stream, stream};
-use tagma_core::{ErrorKind, LogIndex, ShardId, catalog::SectionRef};
+use tagma_core::{
+    ErrorKind, LogIndex, ShardId,
+    catalog::{Catalog, JournalRef, SectionRef},
+    journal::{decode_section, encode_section},
+};
 use tokio::{sync::watch, time::timeout};
 
 use super::JournalCache;
@@ -112,7 +116,7 @@ impl Tail {
                 part.entries.push((*index, instead, crc));
                 continue;
             }
-            match self.journal.section_with_crc(entry, section).await {
+            match self.read(&catalog, *index, entry, section).await {
                 Ok((read, crc)) => {
                     bytes += read.len() as u64;
                     part.entries.push((*index, read, crc));
@@ -130,6 +134,29 @@ impl Tail {
         }
         self.after = part.through;
         Ok(Some(part))
+    }
+
+    /// A section and its checksum. Before the shard was added, that is the first shard's section
+    /// without that shard's people.
+    async fn read(
+        &self,
+        catalog: &Catalog,
+        index: LogIndex,
+        entry: &JournalRef,
+        section: &SectionRef,
+    ) -> Result<(Bytes, u32)> {
+        let (bytes, crc) = self.journal.section_with_crc(entry, section).await?;
+        if index > catalog.shard_added_at(self.shard) {
+            return Ok((bytes, crc));
+        }
+        let inherited =
+            decode_section(&bytes).map_err(|error| Error::wrap(error.kind(), &error))?;
+        let shared = encode_section(&inherited.shared(&|name| {
+            let table = catalog.table_at(name.as_str(), index);
+            table.is_some_and(|table| !table.kind.is_of_people())
+        }));
+        let crc = crc32c::crc32c(&shared);
+        Ok((shared.into(), crc))
     }
 
     /// Sends followers to another coordinator where this one hears of nothing new.

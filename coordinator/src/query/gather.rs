@@ -128,7 +128,7 @@ impl Gather for ShardRows {
     fn rows(&self, part: PartRef) -> GatheredRows {
         let mut shards = self
             .shard
-            .map_or_else(|| self.router.shards(), |shard| vec![shard]);
+            .map_or_else(|| self.router.shards(self.index), |shard| vec![shard]);
         if !part.of_people {
             shards.truncate(1);
         }

@@ -25,7 +25,7 @@ use crate::{
 #[derive(Clone)]
 pub(super) struct Holders {
     raft: RaftNode,
-    served: Arc<Served>,
+    pub(super) served: Arc<Served>,
 }
 
 /// A worker, and the shards that it is asked about.
@@ -44,9 +44,9 @@ impl Holders {
         Self { raft, served }
     }
 
-    /// All shards, ascending.
-    pub(super) fn shards(&self) -> Vec<ShardId> {
-        self.raft.catalog().shards.keys().copied().collect()
+    /// All shards at an index, ascending.
+    pub(super) fn shards(&self, index: LogIndex) -> Vec<ShardId> {
+        self.raft.catalog().shards_at(index)
     }
 
     /// Whom to ask about `shards` at an index, each worker once; `None`: one of them is held by
@@ -77,7 +77,7 @@ impl Holders {
     /// The workers for distributed SQL at an index; `None` unless there are several, and the
     /// feature level shows that all of them support it.
     pub(super) fn exchange_groups(&self, index: LogIndex) -> Option<Vec<Group>> {
-        let groups = self.groups(&self.shards(), index, &BTreeSet::new())?;
+        let groups = self.groups(&self.shards(index), index, &BTreeSet::new())?;
         (groups.len() > 1 && self.raft.catalog().level >= GOVERNANCE_LEVEL).then_some(groups)
     }
 

@@ -10,7 +10,15 @@ mod models;
 mod people;
 mod purge;
 
-use std::{collections::BTreeSet, future::Future, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeSet,
+    future::Future,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 use bytes::Bytes;
 use futures::{StreamExt, future::try_join_all, stream};
@@ -37,6 +45,13 @@ use crate::{
 
 /// Time for an answer, fail-over of a shard included.
 const DEADLINE: Duration = Duration::from_secs(15);
+
+/// Additional time for an expensive count, which stays within the 30 s that workers allow.
+const EXPENSIVE_TIME: Duration = Duration::from_secs(10);
+
+/// An expensive query is hedged this long before its deadline, if its worker still sends
+/// heartbeats. Otherwise each query that takes over a second would be computed twice.
+const LAST_HEDGE: Duration = Duration::from_secs(5);
 
 /// Additional time for each tag that is counted or scored. Hundreds of tags can be gigabytes that
 /// must first be read from the object store.
@@ -81,9 +96,9 @@ impl Router {
     #[tagma_macros::boxed]
     pub(crate) async fn count(&self, question: &Question) -> Result<CountAnswer> {
         let answers = self.ask_about(
-            self.shards(),
+            self.shards(question.index),
             question,
-            DEADLINE,
+            DEADLINE + extra_time(question),
             |address, read| async move { self.calls.count(&address, read).await },
         );
         let mut total = CountAnswer::default();
@@ -97,8 +112,9 @@ impl Router {
     /// As [`Router::count`].
     #[tagma_macros::boxed]
     pub(crate) async fn tally(&self, question: &Question, spec: &TallySpec) -> Result<TallyAnswer> {
-        let time = tally_time(spec);
-        let answers = self.ask_about(self.shards(), question, time, |address, read| async move {
+        let time = tally_time(spec) + extra_time(question);
+        let shards = self.shards(question.index);
+        let answers = self.ask_about(shards, question, time, |address, read| async move {
             self.calls.tally(&address, read, spec).await
         });
         let answers = answers.await?.into_iter();
@@ -153,7 +169,14 @@ impl Router {
         F: Fn(String, ShardRead) -> R,
         R: Future<Output = Result<T>>,
     {
+        let is_working = AtomicBool::new(question.is_expensive);
         let others = async {
+            while is_working.load(Relaxed)
+                && Instant::now() + LAST_HEDGE < attempts.deadline
+                && self.holders.served.live_workers().contains(&group.worker)
+            {
+                sleep(RETRY_PAUSE).await;
+            }
             let others = attempts.others(&self.holders, &group)?;
             let asked = others
                 .into_iter()
@@ -161,8 +184,9 @@ impl Router {
             try_join_all(asked).await
         };
         let first = async {
-            let answer = self.ask_worker(question, group.clone(), ask).await?;
-            Ok::<_, Error>(vec![answer])
+            let answer = self.ask_worker(question, group.clone(), ask).await;
+            is_working.store(false, Relaxed);
+            Ok::<_, Error>(vec![answer?])
         };
         within(attempts.deadline, hedged(HEDGE_AFTER, first, others)).await
     }
@@ -172,6 +196,7 @@ impl Router {
         F: Fn(String, ShardRead) -> R,
         R: Future<Output = Result<T>>,
     {
+        let _call = self.holders.served.start_call(group.worker);
         self.telling(question, group.address, |address| {
             ask(address, question.to(group.shards.clone()))
         })
@@ -336,9 +361,9 @@ impl Router {
         .await
     }
 
-    /// All shards, ascending.
-    pub(super) fn shards(&self) -> Vec<ShardId> {
-        self.holders.shards()
+    /// All shards at an index, ascending.
+    pub(crate) fn shards(&self, index: LogIndex) -> Vec<ShardId> {
+        self.holders.shards(index)
     }
 
     /// Rows of one shard for a query over everybody; an error as the stream's only item.
@@ -353,7 +378,7 @@ impl Router {
             .unwrap_or_else(|error| stream::iter([Err(error)]).boxed())
     }
 
-    /// A tag run over every shard: (shard, pack key, encoded result), ascending by shard. `done` is
+    /// A tag run over `shards`: (shard, pack key, encoded result), in their order. `done` is
     /// called after each.
     ///
     /// # Errors
@@ -361,10 +386,11 @@ impl Router {
     #[tagma_macros::boxed]
     pub(crate) async fn run_tags(
         &self,
+        shards: Vec<ShardId>,
         call: &(dyn Fn(ShardId, ShardEpoch) -> RunTagsCall + Sync),
         done: &(dyn Fn() + Sync),
     ) -> Result<Vec<(ShardId, String, Bytes)>> {
-        let runs = self.shards().into_iter().map(|shard| async move {
+        let runs = shards.into_iter().map(|shard| async move {
             let ran = self.run_shard(shard, call).await?;
             done();
             Ok::<_, Error>((shard, ran.0, ran.1))
@@ -426,6 +452,7 @@ impl Router {
                 let other = only(others, shard)?;
                 question(other.address, other.shards[0].1).await
             };
+            let _call = self.holders.served.start_call(group.worker);
             let first = question(group.address.clone(), group.shards[0].1);
             match within(attempts.deadline, hedged(HEDGE_AFTER, first, other)).await {
                 Ok(answer) => return Ok(answer),
@@ -433,6 +460,10 @@ impl Router {
             }
         }
     }
+}
+
+fn extra_time(question: &Question) -> Duration {
+    EXPENSIVE_TIME * u32::from(question.is_expensive)
 }
 
 /// How long the router waits for the workers' results of `spec`.

@@ -1,10 +1,10 @@
 //! How use-cases reach the sequencer.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use tagma_core::{
     ErrorKind, ErrorReason, LogIndex, Term,
-    catalog::{ApplyDocuments, Change, PeopleChanged, Recorded, RequestId},
+    catalog::{ApplyDocuments, Change, NewShard, PeopleChanged, Recorded, RequestId},
 };
 use tagma_journal::{MergedRows, PeopleChange, PreparedWrite};
 use tokio::sync::{
@@ -16,7 +16,10 @@ use super::{
     barrier::{BarrierReply, WriteBarrier},
     waiting::ChangeReply,
 };
-use crate::error::{Error, Result};
+use crate::{
+    error::{Error, Result},
+    keys::KeyFiles,
+};
 
 /// Requests that may wait; more are refused with a hint to come back.
 pub(super) const QUEUE_REQUESTS: usize = 256;
@@ -27,6 +30,9 @@ const ROOM_PATIENCE: Duration = Duration::from_secs(10);
 /// How long a request waits for its answer. A leader that stands still, as one whose identity map
 /// cannot go on, must keep nobody for ever.
 const ANSWER_PATIENCE: Duration = Duration::from_secs(60);
+
+/// The same for an undo or a replacement, which may first rank all keys of a large table.
+const RANKING_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
 /// Wait before a request that found the queue full is sent again, ms.
 const FULL_RETRY_MS: u64 = 100;
@@ -48,6 +54,8 @@ pub(super) enum Request {
     Change(Box<PeopleChange>, RequestId, ChangeReply),
     /// Somebody looks at people, whom nothing may change meanwhile.
     Still(BarrierReply),
+    /// Shards whose manifests are stored.
+    AddShards(Vec<NewShard>, oneshot::Sender<Result<LogIndex>>),
 }
 
 /// A request, with the only term in which it may be committed; `None`: any.
@@ -61,7 +69,8 @@ pub(crate) type Defined = (LogIndex, Vec<Change>);
 pub(crate) struct SequencerHandle {
     queue: mpsc::Sender<QueuedRequest>,
     term: Option<Term>,
-    pub(super) key_bytes: usize,
+    /// The files of table-wide keys.
+    pub(crate) keys: Arc<KeyFiles>,
 }
 
 impl SequencerHandle {
@@ -69,7 +78,7 @@ impl SequencerHandle {
         Self {
             queue,
             term: None,
-            key_bytes: usize::MAX,
+            keys: Arc::default(),
         }
     }
 
@@ -79,11 +88,6 @@ impl SequencerHandle {
             term: Some(term),
             ..self.clone()
         }
-    }
-
-    /// The memory limit of the key maps.
-    pub(crate) fn key_bytes(&self) -> usize {
-        self.key_bytes
     }
 
     /// Takes rows; answers when they are durable and committed.
@@ -146,8 +150,12 @@ impl SequencerHandle {
         request: RequestId,
     ) -> Result<PeopleChanged> {
         let (reply, answer) = oneshot::channel();
+        let timeout = match change {
+            PeopleChange::Retract(_) | PeopleChange::Replace(_) => RANKING_TIMEOUT,
+            _ => ANSWER_PATIENCE,
+        };
         self.send(Request::Change(Box::new(change), request, reply))?;
-        answered(answer, ANSWER_PATIENCE).await
+        answered(answer, timeout).await
     }
 
     /// Lets merges land; answers with the index of the entry that moved the rows.
@@ -172,6 +180,17 @@ impl SequencerHandle {
         answer.await.map_err(|_| unknown())?
     }
 
+    /// Adds shards between two batches, and returns the entry's index. Waits for room in the queue.
+    ///
+    /// # Errors
+    /// As [`SequencerHandle::define`].
+    pub(crate) async fn add_shards(&self, shards: Vec<NewShard>) -> Result<LogIndex> {
+        let (reply, answer) = oneshot::channel();
+        let room = self.queue.reserve().await.map_err(|_| stopped())?;
+        room.send((Request::AddShards(shards, reply), self.term));
+        answered(answer, ANSWER_PATIENCE).await
+    }
+
     fn send(&self, request: Request) -> Result<()> {
         let sent = self.queue.try_send((request, self.term));
         sent.map_err(|error| match error {
@@ -187,7 +206,7 @@ impl Request {
         match self {
             Self::Write(_, reply) => drop(reply.send(Err(error))),
             Self::Define(_, _, reply) => drop(reply.send(Err(error))),
-            Self::Land(_, reply) => drop(reply.send(Err(error))),
+            Self::Land(_, reply) | Self::AddShards(_, reply) => drop(reply.send(Err(error))),
             Self::Change(_, _, reply) => drop(reply.send(Err(error))),
             Self::Still(reply) => drop(reply.send(Err(error))),
         }

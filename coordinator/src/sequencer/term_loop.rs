@@ -2,6 +2,7 @@
 
 mod definitions;
 mod identity_entries;
+mod key_checkpoints;
 mod key_scans;
 
 use std::{collections::VecDeque, sync::Arc};
@@ -24,6 +25,7 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
+use self::key_checkpoints::KeyCheckpoints;
 use self::key_scans::{TableKeys, TableRequest, next_scanned};
 use super::{
     handle::Request,
@@ -56,6 +58,7 @@ pub(super) struct TermLoop<'a> {
     sequences: Sequences,
     early: OutOfOrderWrites,
     keys: TableKeys,
+    checkpoints: KeyCheckpoints,
 }
 
 /// An entry of the chain between "resolved" and "applied", one of [`BATCHES_IN_FLIGHT`] at most.
@@ -81,6 +84,7 @@ impl<'a> TermLoop<'a> {
     pub(super) fn new(sequencer: &'a mut Sequencer, term: Term) -> Self {
         let chain = sequencer.raft.catalog().chain;
         Self {
+            checkpoints: KeyCheckpoints::new(&sequencer.keys),
             sequencer,
             term,
             chain,
@@ -133,6 +137,7 @@ impl<'a> TermLoop<'a> {
             {
                 self.dispatch(request).await?;
             }
+            self.checkpoint_keys().await?;
             self.take_held().await;
             if self.must_close() {
                 self.close_batch().await?;
@@ -158,6 +163,7 @@ impl<'a> TermLoop<'a> {
                 step = front_step(&mut self.in_flight), if !self.in_flight.is_empty() => {
                     self.advance(step)?;
                 }
+                event = self.checkpoints.next_event() => self.handle_key_event(event).await?,
                 (position, rebuilt) = next_scanned(&mut self.keys.scans) => {
                     self.finish_scan(position, rebuilt).await?;
                 }
@@ -176,6 +182,11 @@ impl<'a> TermLoop<'a> {
                         self.dispatch(TableRequest::Change(change, id, reply)).await?;
                     }
                     Some((Request::Still(reply), _)) => self.stand_still(reply).await?,
+                    Some((Request::AddShards(shards, reply), _)) => {
+                        let added = self.add_shards(shards).await;
+                        let _ = reply.send(added.clone());
+                        added?;
+                    }
                     None => return Ok(()),
                 },
                 () = sleep_until(self.closes_at), if waits => {}
@@ -352,13 +363,9 @@ impl<'a> TermLoop<'a> {
     /// What the next batch is built upon.
     fn ground(&self) -> Result<BatchContext> {
         let catalog = self.sequencer.raft.catalog();
-        let shard_count = catalog
-            .cluster
-            .as_ref()
-            .map_or(0, |cluster| cluster.shard_count);
         let map = self.sequencer.directory.snapshot();
         let placement = map
-            .placement(shard_count)
+            .placement(catalog.shard_count())
             .map_err(|e| Error::wrap(e.kind(), &e))?;
         let types = catalog
             .identifiers

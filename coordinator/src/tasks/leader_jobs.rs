@@ -6,9 +6,9 @@ use futures::FutureExt;
 use tagma_client::Connection;
 
 use super::{
-    apply_merges, archive::clean_up, checkpoint, clean, connectors, deliveries, members, orphans,
-    periodic, placement, privacy, reresolve, runner::LeaderJob, shared_values, snapshots,
-    tag_scheduler, undo, verify,
+    added_shards, apply_merges, archive::clean_up, checkpoint, clean, connectors, deliveries,
+    members, orphans, periodic, placement, privacy, reresolve, runner::LeaderJob, shared_values,
+    snapshots, tag_scheduler, undo, verify,
 };
 use crate::{
     identity::Checkpoints,
@@ -37,6 +37,7 @@ pub(crate) fn leader_jobs(
     let history = settings.retention;
     let letters = settings.letter_retention;
     let verify_interval = settings.verify_interval;
+    let shards = settings.shards;
     let limits = settings.checkpoint;
     let delivery = settings.delivery.clone();
     let environment = delivery.environment.clone();
@@ -71,6 +72,9 @@ pub(crate) fn leader_jobs(
         LeaderJob::periodic("dead_letter_expiry", letters.min(MINUTE), move |context| {
             periodic::expire_letters(context, letters)
         }),
+        // The journal is not truncated until it succeeds. Each failed attempt leaves copies.
+        LeaderJob::new("added_shards", move |job| added_shards::run(job, shards))
+            .with_backoff(SECOND, 5 * MINUTE),
         // Privacy deadlines and access control still apply.
         LeaderJob::new("purges", privacy::purge).with_backoff(SECOND / 5, SECOND),
         LeaderJob::periodic("refusals", SECOND, periodic::store_refusals),
@@ -91,6 +95,9 @@ pub(crate) fn leader_jobs(
         // It backs off per tag, so that one failure does not delay all tags.
         LeaderJob::new("tag_scheduler", tag_scheduler::run)
             .with_backoff(tag_scheduler::TICK, tag_scheduler::TICK),
+        LeaderJob::periodic("key_files", limits.interval.min(SECOND), |context| {
+            context.key_publisher().advance().boxed()
+        }),
         LeaderJob::periodic("unmerges", 2 * SECOND, complete_unmerges),
         LeaderJob::periodic("row_expiry", SECOND, |context| {
             move_cutoffs(context).boxed()

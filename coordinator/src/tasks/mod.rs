@@ -3,6 +3,7 @@
 //! `leader_jobs` lists the jobs of the leader, and `runner` runs each of them. `node`, `report`,
 //! `own_membership` and `watchdog` run on every coordinator.
 
+mod added_shards;
 mod apply_merges;
 mod archive;
 mod checkpoint;
@@ -31,6 +32,7 @@ mod verify;
 mod watchdog;
 mod worker_warmup;
 
+pub(crate) use self::added_shards::report_shard_count;
 #[cfg(test)]
 pub(crate) use self::leader_jobs::cluster_jobs;
 pub(crate) use self::leader_jobs::leader_jobs;

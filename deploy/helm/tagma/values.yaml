@@ -17,7 +17,7 @@ image:
   # Names of image pull Secrets.
   pullSecrets: []
 
-# Number of shards and time zone. Both are fixed when the cluster is created.
+# Number of shards, which can be raised but never reduced, and the time zone of a new cluster.
 shards: 12
 timezone: UTC
 # Number of workers that hold each shard.
@@ -70,6 +70,12 @@ worker:
     limits: {memory: 4Gi}
   # Size limit of the data directory. It must exceed the setting `sql-spill` (default 16GiB).
   scratchSizeLimit: 20Gi
+  # Local copies of tags and rows, if the store is a bucket. See docs/reference/buckets.md.
+  diskCache:
+    # Tagma enforces this limit; 0GiB disables the cache. It also applies in single mode.
+    size: 16GiB
+    # The volume's source, such as `ephemeral` with a class of local SSDs. Default: an emptyDir.
+    volume: {}
   tmpSizeLimit: 1Gi
   # Must cover the hand-over of shards (30 s) and of running requests (15 s).
   terminationGracePeriodSeconds: 60
@@ -88,7 +94,7 @@ worker:
 # The object store that all pods share: a bucket or a ReadWriteMany volume. With neither `url` nor
 # `existingClaim`, the chart creates a claim; in single mode, it uses the pod's own volume.
 store:
-  # s3://BUCKET/PREFIX, oss://…, cos://… or obs://…
+  # s3://BUCKET/PREFIX, oss://…, cos://…, obs://…, gs://… or az://CONTAINER/PREFIX
   url: ""
   existingClaim: ""
   size: 100Gi
@@ -103,7 +109,7 @@ s3:
   # Server-side encryption: `aes256`, `kms` or `kms:KEY`. Default: the bucket's own setting.
   encryption: ""
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a workload identity, annotate the
-  # service account instead.
+  # service account instead. For gs:// and az://, it holds the GOOGLE_… or AZURE_… variables.
   existingSecret: ""
 
 # The key that hashes identifiers. No recovery or restore works without it, so keep a copy outside

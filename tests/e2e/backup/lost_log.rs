@@ -23,10 +23,23 @@ fn oneid(shop: &Shop, member: &str) -> Result<Value> {
 
 /// Adds a customer, and kills the server as if the archive had not followed. Returns the OneID.
 fn lose_last_write(server: &mut Server, shop: &Shop, member: &str) -> Result<Value> {
+    lose_commands(server, shop, &[], member)
+}
+
+/// The same, after `commands`, which are lost too.
+fn lose_commands(
+    server: &mut Server,
+    shop: &Shop,
+    commands: &[&str],
+    member: &str,
+) -> Result<Value> {
     // The response waits for the archive.
     shop.run("consent set hook opted_out", &[&phone(1)])?;
     let archive = server.data().join("objects/archive");
     let before = files(&archive)?;
+    for command in commands {
+        shop.run(command, &[])?;
+    }
     shop.load("customers", &format!("member_no,n\n{member},9\n"))?;
     let assigned = oneid(shop, member)?;
     server.process().kill()?;
@@ -81,6 +94,20 @@ fn a_recovery_reuses_no_oneid_and_a_surviving_disk_loses_nothing() -> Result<()>
     );
     let restored = files(&objects.join("restored"))?;
     ensure!(!format!("{restored:?}").contains("catalog"), "{restored:?}");
+    Ok(())
+}
+
+#[test]
+fn a_recovery_adds_lost_shards_again_and_skips_their_oneids() -> Result<()> {
+    let (mut server, shop) = Shop::on_server(4)?;
+    shop.channel("hook", "webhook", "")?;
+    let lost = lose_commands(&mut server, &shop, &["cluster scale --shards 6"], "lost")?;
+    assert_eq!(lost, 5_u64 << 32);
+    recover(&server, &["--yes"])?;
+    server.restart()?;
+    shop.load("customers", "member_no,n\nnext,9\n")?;
+    assert_eq!(oneid(&shop, "next")?, 6_u64 << 32);
+    assert_eq!(shop.client.count("TRUE")?, 5);
     Ok(())
 }
 

@@ -89,6 +89,7 @@ fn a_restore_keeps_later_refusals_or_holds_sending() -> Result<()> {
     shop.run("consent set hook opted_out", &[&phone(0)])?;
     shop.run("backup create", &[&place])?;
 
+    shop.run("cluster scale --shards 3", &[])?;
     shop.load("customers", "member_no,n\nlate,8\n")?;
     shop.run("consent set hook opted_in", &[&phone(0)])?;
     shop.run("consent set hook opted_out", &[&phone(1)])?;
@@ -120,6 +121,7 @@ fn a_restore_keeps_later_refusals_or_holds_sending() -> Result<()> {
                 expected
             );
         }
+        shop.run("cluster scale --shards 3", &[])?;
         // A new person does not inherit the OneID of the one who refused after the backup.
         shop.load("customers", "member_no,n\nnew,9\n")?;
         assert_eq!(refusing(&shop)?, 1);

@@ -1,5 +1,5 @@
-//! The same questions while shards move and processes die: every answer is that of its index, and
-//! none fails, though nobody asks a second time.
+//! The same questions while shards are added and move, and processes die: every answer is that of
+//! its index, and none fails, though nobody asks a second time.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -21,7 +21,8 @@ const SHAPE: HistoryShape = HistoryShape {
     rows: 60,
 };
 
-const SHARDS: u16 = 8;
+const SHARDS: u16 = 4;
+const ADDED_SHARDS: u16 = 8;
 
 /// Questions that are asked at least.
 const QUESTIONS: u64 = 2_000;
@@ -70,11 +71,16 @@ fn random_questions_while_shards_move_and_processes_die() -> Result<()> {
 fn survey(history: &History, cluster: &mut Cluster, seed: u64) -> Result<()> {
     let asked = cluster.client_of(1)?;
     let mut site = Site::new(history, SHARDS, &asked, cluster.folder())?;
-    for step in history.stages.iter().flatten() {
-        site.enact(step)?;
-        // Whoever is asked next may be a follower, which hears of it a moment later.
-        site.served()?;
-    }
+    site.added_shards = ADDED_SHARDS;
+    enact(&mut site, 0)?;
+    site.learn_people()?;
+    let count = (SHARDS + ADDED_SHARDS).to_string();
+    thread::scope(|scope| {
+        let growing = scope.spawn(|| asked.ask(&["cluster", "scale", "--shards", &count]));
+        enact(&mut site, 1)?;
+        growing.join().map_err(|_| anyhow!("a panic (above)"))?
+    })?;
+    enact(&mut site, 2)?;
     site.learn_people()?;
     let has_moved = AtomicBool::new(false);
     thread::scope(|scope| {
@@ -87,6 +93,16 @@ fn survey(history: &History, cluster: &mut Cluster, seed: u64) -> Result<()> {
         let moved = moving.join().map_err(|_| anyhow!("a panic (above)"))?;
         asked.and(moved)
     })
+}
+
+fn enact(site: &mut Site<'_>, stage: usize) -> Result<()> {
+    let history = site.history;
+    for step in &history.stages[stage] {
+        site.enact(step)?;
+        // The next query may go to a follower, which applies the step a moment later.
+        site.served()?;
+    }
+    Ok(())
 }
 
 fn ask_until(has_moved: &AtomicBool, site: &Site<'_>, seed: u64) -> Result<()> {

@@ -64,18 +64,19 @@ impl Site<'_> {
         self.check_balance()
     }
 
-    /// New people go to the shards in turn.
+    /// New people go to the shards in turn: those that were created together have the same size.
     fn check_balance(&self) -> Result<()> {
-        let mut counts = vec![0_u32; usize::from(self.shards)];
+        let mut counts = vec![0_u32; usize::from(self.shards + self.added_shards)];
         for id in self.people.names.keys() {
             let shard = usize::try_from(id >> 32)?.wrapping_sub(1);
             *counts.get_mut(shard).context("no such shard")? += 1;
         }
-        let (least, most) = (counts.iter().min(), counts.iter().max());
-        let balanced = least
-            .zip(most)
-            .is_some_and(|(least, most)| most - least <= 1);
-        ensure!(balanced, "people by shard: {counts:?}");
+        let (first, added) = counts.split_at(usize::from(self.shards));
+        for shards in [first, added] {
+            let range = shards.iter().min().zip(shards.iter().max());
+            let balanced = range.is_none_or(|(least, most)| most - least <= 1);
+            ensure!(balanced, "people by shard: {counts:?}");
+        }
         Ok(())
     }
 

@@ -28,8 +28,10 @@ pub(super) struct Producer {
 pub(super) struct Site<'h> {
     /// What is done.
     pub(super) history: &'h History,
-    /// How many shards it has.
+    /// How many shards it starts with.
     pub(super) shards: u16,
+    /// How many more are added while it runs.
+    pub(super) added_shards: u16,
     /// Gives it commands.
     pub(super) client: Client,
     /// For files that are loaded.
@@ -55,6 +57,7 @@ impl<'h> Site<'h> {
         Ok(Self {
             history,
             shards,
+            added_shards: 0,
             client: client.clone(),
             folder: folder.to_owned(),
             line: Line::open(client.endpoint())?,

@@ -16,7 +16,7 @@ use tagma_store::crash_point;
 
 use super::error::{Error, Result};
 use super::maintenance::Maintenance;
-use super::manifest::{ShardManifest, shard_folder};
+use super::manifest::ShardManifest;
 use super::replaced::ReplacedObjects;
 
 /// Safety margin between the last known reader of an object and its deletion.
@@ -76,7 +76,7 @@ pub async fn clean(upkeep: &mut Maintenance, now: Instant) -> Result<usize> {
     if !upkeep.dead.is_due(now, upkeep.limits.clean_interval) {
         return Ok(deleted);
     }
-    let listed = upkeep.store.list(&shard_folder(shard)).await?;
+    let listed = upkeep.store.list(&shard.object_prefix()).await?;
     let keys: BTreeSet<String> = listed.into_iter().map(|(key, _)| key).collect();
     let named = Named::new(&upkeep.checkpoint.manifest, upkeep.base.as_deref());
     let dead = keys.iter().filter(|key| named.is_dead(key, epoch));
@@ -101,7 +101,10 @@ pub(super) async fn delete_purged(upkeep: &mut Maintenance) -> Result<bool> {
     if answer.keep_objects || answer.applied < upkeep.base_since {
         return Ok(false);
     }
-    let listed = upkeep.store.list(&shard_folder(upkeep.shard.id())).await?;
+    let listed = upkeep
+        .store
+        .list(&upkeep.shard.id().object_prefix())
+        .await?;
     let manifest = &upkeep.checkpoint.manifest;
     let garbage = |precedes_purge: bool| -> BTreeSet<&str> {
         let all = manifest.garbage.iter();

@@ -220,10 +220,60 @@ impl Checkpoint {
         }
         let garbage = [key, lost].map(|key| Garbage::new(key.to_owned(), 0, flushed));
         manifest.garbage.extend(garbage);
-        (
-            manifest_key(manifest.shard, epoch, flushed, nonce),
-            self.encode(nonce),
-        )
+        (self.key(nonce), self.encode(nonce))
+    }
+
+    /// The key to store it under.
+    pub fn key(&self, nonce: Nonce) -> String {
+        let manifest = &self.manifest;
+        manifest_key(manifest.shard, manifest.epoch, manifest.flushed, nonce)
+    }
+
+    /// The state of another shard that has followed the same journal and never had a person. Also
+    /// returns the objects that must be copied for it, each with the key of its copy.
+    pub fn without_people(
+        self,
+        shard: ShardId,
+        epoch: ShardEpoch,
+    ) -> (Self, BTreeMap<String, String>) {
+        let source = self.manifest;
+        let mut tables = source.tables;
+        tables.retain(|table| !table.schema.kind.is_of_people());
+        let mut copies = BTreeMap::new();
+        for TableManifest { schema, runs } in &mut tables {
+            for run in runs {
+                let key = run_key(
+                    (shard, epoch),
+                    &schema.name,
+                    source.flushed,
+                    Nonce::random(),
+                );
+                let key: &String = copies.entry(run.key.clone()).or_insert(key);
+                run.key.clone_from(key);
+            }
+        }
+        let manifest = ShardManifest {
+            shard,
+            epoch,
+            flushed: source.flushed,
+            ordinals: 0,
+            tables,
+            garbage: Vec::new(),
+            departed: Arc::default(),
+            retracted: source.retracted,
+            reread: Arc::default(),
+            cleared: source.cleared,
+            deleted: source.deleted,
+            hidden: source.hidden,
+            erased: Arc::new(source.erased.without_own_people()),
+            purge: PurgeRecord {
+                bytes: 0,
+                ..source.purge
+            },
+        };
+        let mut people = LiveBitmap::new();
+        people.fold(self.people.floor());
+        (Self { manifest, people }, copies)
     }
 
     /// The state at the flushed index.
@@ -289,11 +339,6 @@ impl ShardManifest {
     }
 }
 
-/// Folder of all objects of a shard; below it, a folder for each epoch.
-pub(crate) fn shard_folder(shard: ShardId) -> String {
-    format!("shard/{:05}", shard.get())
-}
-
 /// Key of a manifest.
 pub(super) fn manifest_key(
     shard: ShardId,
@@ -301,7 +346,8 @@ pub(super) fn manifest_key(
     flushed: LogIndex,
     nonce: Nonce,
 ) -> String {
-    let (folder, flushed) = (shard_folder(shard), flushed.0);
+    let folder = shard.object_prefix();
+    let flushed = flushed.0;
     format!("{folder}/{epoch}/manifest-{flushed:020}-{nonce}")
 }
 
@@ -315,7 +361,8 @@ pub(super) fn run_key(
 ) -> String {
     let plain = |c: &char| c.is_ascii_alphanumeric() || *c == '_';
     let table: String = table.as_str().chars().filter(plain).collect();
-    let (folder, flushed) = (shard_folder(shard), flushed.0);
+    let folder = shard.object_prefix();
+    let flushed = flushed.0;
     format!("{folder}/{epoch}/run-{table}-{flushed:020}-{nonce}")
 }
 

@@ -46,7 +46,6 @@ pub use self::flush::flush;
 pub use self::handle::{Shard, Status};
 pub use self::limits::{RUN_BYTES_MAX, UpkeepLimits};
 pub use self::maintenance::Maintenance;
-pub(crate) use self::manifest::shard_folder;
 pub use self::manifest::{Checkpoint, Garbage, ShardManifest, TableManifest};
 pub use self::open::{open, read_checkpoint};
 pub use self::purge::{CheckedRuns, purge};

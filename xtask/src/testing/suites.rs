@@ -95,6 +95,7 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
     ("e2e", "web::wechat_sources::long_", Suite::ConnectorFaults),
     ("e2e", "template_mapping::long_", Suite::LongE2e),
     ("e2e", "rules::random::", Suite::LongE2e),
+    ("e2e", "scaling::shards::a_cluster_", Suite::LongE2e),
     ("e2e", "scheduled_exports::leader_change::", Suite::LongE2e),
     ("e2e", "served_demo::the_demo_ends_", Suite::LongE2e),
     ("e2e", "single::crash_points::", Suite::LongE2e),

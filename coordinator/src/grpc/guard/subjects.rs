@@ -99,13 +99,12 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
     if let Some(request) = message.downcast_ref::<tag::RunRequest>() {
         caller.note("tags", request.names.join(","));
     }
-    if let Some(size) = message
-        .downcast_ref::<cluster::ScaleRequest>()
-        .and_then(|r| r.size)
-    {
+    if let Some(request) = message.downcast_ref::<cluster::ScaleRequest>() {
+        let size = request.size.unwrap_or_default();
         for (role, count) in [
             ("coordinators", size.coordinators),
             ("workers", size.workers),
+            ("shards", request.shards),
         ] {
             count.into_iter().for_each(|count| caller.note(role, count));
         }

@@ -80,7 +80,8 @@ impl Router {
     }
 
     fn members_of_all_shards(&self, question: Question, call: MembersCall) -> MemberParts {
-        let (wanted, after) = (self.shards().into_iter(), call.after);
+        let after = call.after;
+        let wanted = self.shards(question.index).into_iter();
         let wanted = wanted.filter(move |s| after.is_none_or(|a| *s >= a.shard()));
         let router = self.clone();
         let parts = stream::iter(wanted).map(move |shard| {

@@ -21,7 +21,7 @@ impl Router {
         only: Option<ShardId>,
         scan: Bytes,
     ) -> Result<Vec<Vec<u8>>> {
-        let shards = only.map_or_else(|| self.shards(), |shard| vec![shard]);
+        let shards = only.map_or_else(|| self.shards(index), |shard| vec![shard]);
         let mut scans = Vec::with_capacity(shards.len());
         for shard in shards {
             scans.push(self.scan_shard(cluster_id, index, shard, scan.clone()));

@@ -376,6 +376,17 @@ async fn workers_with_too_much_to_do_are_asked_again() {
 }
 
 #[tokio::test]
+async fn an_expensive_query_is_hedged_only_when_heartbeats_stop() {
+    let started = Instant::now();
+    let world = World::new([Manner::Answers, Manner::Silent]).await;
+    let mut question = world.question();
+    question.is_expensive = true;
+    let counted = world.router.count(&question).await.expect("hedged");
+    assert_eq!(counted.population, 11);
+    assert!((crate::served::WORKER_SILENCE..DEADLINE).contains(&started.elapsed()));
+}
+
+#[tokio::test]
 async fn another_holder_answers_for_a_worker_that_is_silent() {
     let world = World::new([Manner::Answers, Manner::Silent]).await;
     assert_eq!(world.count().await, Ok(11));
@@ -388,7 +399,7 @@ async fn another_holder_answers_for_a_worker_that_is_silent() {
 #[tokio::test]
 async fn many_people_are_asked_about_where_they_are_and_of_another_holder_too() {
     let world = World::new([Manner::Fails(ErrorKind::Unavailable), Manner::Answers]).await;
-    let shards = world.router.shards();
+    let shards = world.router.shards(LogIndex(5));
     let people = everybody(shards[0]);
     let question = world.question();
     let found = world.router.people(&question, &people, false);
@@ -426,7 +437,8 @@ async fn a_shard_whose_owner_is_lost_after_a_long_time_at_a_tag_run_is_run_again
         tag_manifests: Vec::new(),
         feature_level: 0,
     };
-    let ran = world.router.run_tags(&call, &|| {}).await;
+    let shards = world.router.shards(LogIndex(5));
+    let ran = world.router.run_tags(shards, &call, &|| {}).await;
     assert_eq!(ran.expect("run again").len(), 2);
     let expected = asked(&[("a", &[1]), ("a", &[1]), ("b", &[2])]);
     assert_eq!(world.workers.asked(), expected);
@@ -442,7 +454,7 @@ async fn members_go_on_after_the_last_one_where_a_worker_breaks_off() {
     let people = parts
         .iter()
         .flat_map(|part| people_of(part).expect("people"));
-    let shards = world.router.shards().into_iter();
+    let shards = world.router.shards(LogIndex(5)).into_iter();
     assert_eq!(
         people.collect::<Vec<_>>(),
         shards.flat_map(everybody).collect::<Vec<_>>()

@@ -1,8 +1,8 @@
-//! How the leader's loop commits definitions. They go alone: every earlier entry is applied.
+//! How the leader's loop commits definitions and new shards, after every earlier entry is applied.
 
 use tagma_core::{
-    ErrorKind,
-    catalog::{ApplyDocuments, Command, Outcome, RequestId},
+    ErrorKind, LogIndex,
+    catalog::{AddShards, ApplyDocuments, Command, NewShard, Outcome, RequestId, ScalingChange},
     row_changes::RowChange,
 };
 use tagma_journal::JournalObject;
@@ -17,6 +17,24 @@ use crate::{
 };
 
 impl TermLoop<'_> {
+    /// Adds shards, and returns the entry's index.
+    ///
+    /// # Errors
+    /// Any error ends this stretch of leading.
+    pub(super) async fn add_shards(&mut self, shards: Vec<NewShard>) -> Result<LogIndex> {
+        self.drain().await?;
+        let chain = self.chain + 1;
+        let command = Command::Scale(ScalingChange::AddShards(AddShards { chain, shards }));
+        crash_point("commit.before_propose");
+        let applied = propose(&self.sequencer.raft, command, None, Some(self.term)).await?;
+        crash_point("commit.after_propose");
+        if let Outcome::Refused(refusal) = applied.outcome {
+            return Err(refusal.into());
+        }
+        self.chain = chain;
+        Ok(applied.index)
+    }
+
     /// Commits definitions, together with the outranked rows of tables whose key scope changes.
     ///
     /// # Errors

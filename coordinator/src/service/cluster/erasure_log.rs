@@ -14,12 +14,15 @@ use tagma_store::{Store, crash_point};
 use tokio::sync::Mutex;
 use tracing::{info, warn};
 
-use super::mixed_people::{replay_conflict, spare_other_people};
+use super::{
+    added_shards::grow,
+    mixed_people::{replay_conflict, spare_other_people},
+};
 use crate::{
     backup::{
         ErasureLog,
         erasure_log::{LoggedErasure, append, recent_entries},
-        replay::{entries_to_replay, finish_replay, people_to_create},
+        replay::{entries_to_replay, finish_replay, oneids_to_skip},
     },
     error::{Error, Result},
     proposal::propose_accepted,
@@ -149,7 +152,13 @@ pub(crate) async fn replay(context: &Context) -> Result<()> {
         }
         crash_point("erasure_log.after_replay");
     }
-    skip_oneids(context, people_to_create(&catalog)?).await?;
+    let assigned = oneids_to_skip(&catalog)?;
+    // The same OneIDs are used up only if shards are added after the same number of people.
+    for (shard_count, people) in assigned.shard_counts {
+        skip_oneids(context, people).await?;
+        grow(context, shard_count).await?;
+    }
+    skip_oneids(context, assigned.count).await?;
     let changes = finish_replay(&context.catalog(), &entries)?;
     propose_accepted(&context.raft, Command::ChangeRecords(changes), None).await?;
     info!(entries = entries.len(), "replayed the erasure log");

@@ -52,6 +52,30 @@ pub trait ShardManifests: Debug + Sync {
         epoch: ShardEpoch,
         nonce: Nonce,
     ) -> Result<(String, Bytes)>;
+
+    /// The first manifest of an added shard, from the manifest `key` of the first shard.
+    ///
+    /// # Errors
+    /// As [`Self::runs`].
+    fn for_new_shard(
+        &self,
+        key: &str,
+        content: Bytes,
+        shard: ShardId,
+        epoch: ShardEpoch,
+        nonce: Nonce,
+    ) -> Result<ManifestCopy>;
+}
+
+/// The objects to store for an added shard.
+#[derive(Debug)]
+pub struct ManifestCopy {
+    /// The key of its manifest.
+    pub key: String,
+    /// The manifest.
+    pub content: Bytes,
+    /// The key of each run to copy, and the key of its copy.
+    pub runs: BTreeMap<String, String>,
 }
 
 /// Rows of one table in an object.

@@ -1,5 +1,6 @@
 //! Cluster administration: status, coordinator membership, worker heartbeats and backups.
 
+pub(crate) mod added_shards;
 pub(super) mod auto_join;
 pub(super) mod backup;
 pub(super) mod coordinators;

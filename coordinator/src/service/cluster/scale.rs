@@ -9,7 +9,7 @@ use tagma_core::{
     catalog::{Catalog, ClusterSize, Command, Placer, ScalingChange, Seen, pod_ordinal},
 };
 
-use super::{auto_join::RaftView, status::ClusterService};
+use super::{added_shards, auto_join::RaftView, status::ClusterService};
 use crate::{
     error::{Error, Result},
     raft::MemberState,
@@ -21,6 +21,9 @@ pub(crate) struct ScaleProgress {
     /// An index at which `size` is in effect.
     pub(crate) index: LogIndex,
     pub(crate) size: ClusterSize,
+    pub(crate) shards: u16,
+    /// The number of declared shards that do not exist yet.
+    pub(crate) pending_shards: u16,
     /// Describes a surplus node that has not been removed yet.
     pub(crate) pending_removal: Option<String>,
     /// Describes a missing node, or shards that are still moving.
@@ -28,21 +31,32 @@ pub(crate) struct ScaleProgress {
 }
 
 impl ClusterService {
-    /// Declares the numbers in `change`, if any, and returns the progress. Leader only.
+    /// Declares the numbers that are given, and returns the progress. Leader only.
     ///
     /// # Errors
-    /// Invalid for 0; Unavailable while a voter's ordinal is unknown; those of proposing.
-    pub(crate) async fn scale(&self, change: ClusterSize) -> Result<ScaleProgress> {
+    /// Invalid for a number that is out of range; Unavailable while a voter's ordinal is unknown;
+    /// those of proposing.
+    pub(crate) async fn scale(
+        &self,
+        change: ClusterSize,
+        shards: Option<u32>,
+    ) -> Result<ScaleProgress> {
         self.context.cluster()?;
         // A deposed leader must not report that the surplus pods can be deleted.
         self.context.read_index().await?;
         let before = self.context.catalog();
+        if let Some(count) = shards {
+            before.check_shard_count(count)?;
+        }
         if before.size.with(change) != before.size {
             if change.coordinators.is_some_and(|count| count > 0) {
                 check_ordinals(&before, &self.context.raft.members())?;
             }
             let declare = Command::Scale(ScalingChange::DeclareSize(change));
             self.take(declare).await?;
+        }
+        if let Some(count) = shards {
+            added_shards::declare(&self.context, count).await?;
         }
         let catalog = self.context.catalog();
         let raft = RaftView::new(&self.context.raft);
@@ -53,6 +67,8 @@ impl ClusterService {
         Ok(ScaleProgress {
             index: catalog.applied,
             size: catalog.size,
+            shards: catalog.shard_count(),
+            pending_shards: catalog.pending_shards(),
             pending_removal: surplus_coordinator(&catalog, &raft)
                 .or_else(|| self.surplus_worker(&catalog)),
             pending_growth,
@@ -73,7 +89,7 @@ impl ClusterService {
     }
 
     fn unsettled_shards(&self, catalog: &Catalog, seen: &Seen) -> Option<String> {
-        if !Placer::default().is_settled(catalog, seen) {
+        if catalog.pending_shards() > 0 || !Placer::default().is_settled(catalog, seen) {
             return Some("waiting for shards to be placed".to_owned());
         }
         let are_served = catalog.shards.iter().all(|(shard, assignment)| {

@@ -172,7 +172,7 @@ impl DeadLetterService {
             );
             return Err(Error::new(ErrorKind::NotFound, message));
         }
-        let shards = catalog.shards.keys().copied();
+        let shards = catalog.shards_at(index).into_iter();
         let (router, known, wanted) = (&self.context.router, &catalog, &wanted);
         let pages = shards.map(|shard| async move {
             let page = router.dead_letters(known, index, (shard, wanted)).await?;

@@ -119,6 +119,7 @@ mod tests {
             people: PeopleCounters {
                 created: 3,
                 next_ordinal: [2, 1].into_iter().collect(),
+                shard_additions: Vec::new(),
             },
             ..Catalog::default()
         };

@@ -196,7 +196,8 @@ impl Run<'_> {
             tag_manifests: self.base.clone(),
             feature_level: self.context.catalog().level,
         };
-        let results = self.context.router.run_tags(&call, &|| {}).await?;
+        let shards = self.context.router.shards(self.seen.index);
+        let results = self.context.router.run_tags(shards, &call, &|| {}).await?;
         let mut manifest = TagManifest {
             tags: tags.iter().map(empty_entry).collect(),
         };

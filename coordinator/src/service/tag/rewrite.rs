@@ -92,7 +92,11 @@ async fn rewrite(
         tag_manifests: Vec::new(),
         feature_level: context.catalog().level,
     };
-    let results = context.router.run_tags(&call, &|| {}).await?;
+    // Shards that were added after the run have no values.
+    let sections = tags.iter().flat_map(|tag| &tag.entry.shards);
+    let last = sections.map(|at| at.shard.get()).max().unwrap_or(0);
+    let shards = ShardId::all(last).collect();
+    let results = context.router.run_tags(shards, &call, &|| {}).await?;
     let mut manifest = new_manifest(&tags, results)?;
     let mut new = put_manifest(context, job, &manifest).await?;
     let recount = Recount::new(context, index, &new.key);

@@ -64,7 +64,7 @@ impl TagRunService {
                 as_of: run.as_of,
                 is_due: run.is_due,
                 opened: run.opened,
-                shards: count(catalog.shards.len()),
+                shards: count(catalog.shards_at(run.index).len()),
                 progress: ActiveRuns::shared(&self.context).progress(*job),
             }
         });

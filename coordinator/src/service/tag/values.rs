@@ -367,9 +367,10 @@ impl TagService {
             tag_manifests: manifests.clone(),
             feature_level: self.context.catalog().level,
         };
+        let shards = self.context.router.shards(run.index);
         let done = || run.running.progress().shard_done();
         let results = tokio::select! {
-            results = self.context.router.run_tags(&call, &done) => results,
+            results = self.context.router.run_tags(shards, &call, &done) => results,
             _ = leadership.wait_for(|now| !now.is_leader) => Err(Error::not_leader(None)),
         };
         given.forget(&self.context).await;

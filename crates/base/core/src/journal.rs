@@ -203,6 +203,27 @@ pub struct ShardSection<'a> {
     pub erased: Option<ErasedData>,
 }
 
+impl ShardSection<'_> {
+    /// The part that concerns every shard, even one without people.
+    pub fn shared(self, is_reference: &dyn Fn(&Name) -> bool) -> SectionParts {
+        let reference_rows = |tables: Vec<(Name, &[u8])>| {
+            let kept = tables.into_iter().filter(|(name, _)| is_reference(name));
+            Vec::from_iter(kept.map(|(name, stream)| (name, stream.to_vec())))
+        };
+        SectionParts {
+            created: None,
+            people: PeopleMoves::default(),
+            tables: reference_rows(self.tables),
+            moved: reference_rows(self.moved),
+            retracted: self.retracted,
+            reread: Vec::new(),
+            deletion: self.deletion,
+            row_changes: self.row_changes,
+            erased: self.erased,
+        }
+    }
+}
+
 /// Bytes that are no section.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {

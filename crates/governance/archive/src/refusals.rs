@@ -10,7 +10,7 @@ use tagma_core::{
     ErrorKind,
     access::Role,
     catalog::{
-        Catalog, Needed, PROVENANCE_KEY, Provenance, Record, accounts::Accounts,
+        Catalog, Needed, PROVENANCE_KEY, PeopleCounters, Provenance, Record, accounts::Accounts,
         apply_record_changes,
     },
 };
@@ -201,8 +201,8 @@ fn includes(later: &Catalog, earlier: &Catalog) -> bool {
 /// What [`carry_over`] has done.
 #[derive(Debug, Default)]
 pub struct CarriedOver {
-    /// If any records were replaced, the number of OneIDs that they may refer to.
-    pub people_created: Option<u64>,
+    /// If any records were replaced, the OneIDs that they may refer to.
+    pub people: Option<PeopleCounters>,
     /// Why still later copies could not be used.
     pub problems: Vec<Error>,
 }
@@ -228,7 +228,7 @@ pub async fn carry_over(
             Ok(()) => {
                 newest = one.catalog.clone();
                 let has_changes = records(&newest) != records(backup);
-                outcome.people_created = has_changes.then_some(newest.people.created);
+                outcome.people = has_changes.then(|| newest.people.clone());
                 replace_refusals(backup, &newest);
                 break;
             }

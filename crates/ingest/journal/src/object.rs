@@ -78,18 +78,19 @@ impl ObjectLayout {
 }
 
 impl JournalObject {
-    /// How many people had ever been created after a stored object's entry; 0 if it creates none.
+    /// The identity layer of a stored object, if it has one.
     ///
     /// # Errors
     /// Corrupt.
-    pub fn people_created(object: Bytes, key: &str) -> Result<u64> {
+    pub fn identity_layer(object: Bytes, key: &str) -> Result<Option<Layer>> {
         let reader = ObjectReader::parse(object, ObjectKind::Journal, key)?;
         if reader.section_ref(IDENTITY_SECTION).is_none() {
-            return Ok(0);
+            return Ok(None);
         }
         let layer = Layer::decode(&reader.section(IDENTITY_SECTION)?);
-        let layer = layer.map_err(|error| Error::wrap(error.kind(), &error))?;
-        Ok(layer.first_creation() + layer.people().len() as u64)
+        layer
+            .map(Some)
+            .map_err(|error| Error::wrap(error.kind(), &error))
     }
 
     /// Lays out the entry at a place of the chain; `identity` is left out where it is empty.

@@ -314,7 +314,7 @@ pub enum Command {
     },
 }
 
-/// The settings of a new cluster. Only the time zone can be changed later.
+/// The settings of a new cluster. The time zone and the number of shards can change later.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CreateCluster {
     /// Random name that every node checks.

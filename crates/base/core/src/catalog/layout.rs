@@ -3,6 +3,9 @@
 //! It starts from where they are and changes only what makes it better: a holder is missing; two
 //! holders share a zone while another zone has none; a worker has more than its share. So no shard
 //! moves without need, and a cluster that is in order stays as it is.
+//!
+//! Shards that were added together are a *generation*. They have the same size, and those of
+//! different generations may not, so each choice prefers to spread a generation evenly.
 
 use std::{
     cmp::Reverse,
@@ -10,7 +13,7 @@ use std::{
 };
 
 use super::{placement::Seen, state::Catalog};
-use crate::id::{NodeId, ShardId};
+use crate::id::{LogIndex, NodeId, ShardId};
 
 /// A worker that can take shards.
 #[derive(Debug)]
@@ -19,6 +22,8 @@ struct Taker<'a> {
     capacity: u32,
     /// Shards that it is to hold.
     held: usize,
+    /// The same by generation.
+    generations: BTreeMap<LogIndex, usize>,
     /// Those that it is to own.
     owned: usize,
 }
@@ -48,6 +53,7 @@ impl<'a> Layout<'a> {
                 zone: &worker.zone,
                 capacity: worker.capacity.max(1),
                 held: 0,
+                generations: BTreeMap::new(),
                 owned: 0,
             };
             (*id, taker)
@@ -78,7 +84,7 @@ impl<'a> Layout<'a> {
             let stay = now.holders().filter(|id| self.takers.contains_key(id));
             let stay: Vec<NodeId> = stay.take(wanted).collect();
             for holder in &stay {
-                self.count(*holder, 1);
+                self.count(*shard, *holder, 1);
             }
             self.shards.insert(*shard, stay);
         }
@@ -88,7 +94,7 @@ impl<'a> Layout<'a> {
                 let Some(holder) = self.next_holder(shard, |_| true) else {
                     break;
                 };
-                self.count(holder, 1);
+                self.count(shard, holder, 1);
                 self.shards.entry(shard).or_default().push(holder);
             }
         }
@@ -104,7 +110,14 @@ impl<'a> Layout<'a> {
         let best = free.min_by_key(|(id, taker)| {
             let is_known = self.has_opened(shard, **id);
             let burden = burden(taker.held + 1, taker.capacity);
-            (zones.contains(taker.zone), !is_known, burden, **id)
+            let of_generation = self.generation_burden(shard, **id, 1);
+            (
+                zones.contains(taker.zone),
+                !is_known,
+                of_generation,
+                burden,
+                **id,
+            )
         });
         best.map(|(id, _)| *id)
     }
@@ -169,7 +182,11 @@ impl<'a> Layout<'a> {
         };
         let movable = self.shards.iter().filter(|(_, holders)| can_move(holders));
         let movable = movable.map(|(shard, _)| *shard);
-        movable.max_by_key(|shard| (self.has_opened(*shard, to), *shard))
+        movable.max_by_key(|shard| {
+            let before = self.generation_burden(*shard, from, 0);
+            let gain = before.saturating_sub(self.generation_burden(*shard, to, 0));
+            (self.has_opened(*shard, to), gain, *shard)
+        })
     }
 
     /// Lets holders own about as many of their shards as others do.
@@ -217,13 +234,24 @@ impl<'a> Layout<'a> {
             holders.retain(|holder| *holder != from);
             holders.push(to);
         }
-        self.count(from, -1);
-        self.count(to, 1);
+        self.count(shard, from, -1);
+        self.count(shard, to, 1);
     }
 
-    fn count(&mut self, holder: NodeId, more: isize) {
+    /// The burden of the shards of a shard's generation on a worker that gets `more` of them.
+    fn generation_burden(&self, shard: ShardId, worker: NodeId, more: usize) -> u64 {
+        self.takers.get(&worker).map_or(0, |taker| {
+            let held = taker.generations.get(&self.catalog.shard_added_at(shard));
+            burden(held.copied().unwrap_or(0) + more, taker.capacity)
+        })
+    }
+
+    fn count(&mut self, shard: ShardId, holder: NodeId, more: isize) {
         if let Some(taker) = self.takers.get_mut(&holder) {
             taker.held = taker.held.saturating_add_signed(more);
+            let generation = self.catalog.shard_added_at(shard);
+            let held = taker.generations.entry(generation).or_default();
+            *held = held.saturating_add_signed(more);
         }
     }
 

@@ -11,6 +11,7 @@ use super::{
     command::{ApplyDocuments, Command},
     readers::DefinitionKind,
     records::RECORDS_LEVEL,
+    scaling::ScalingChange,
     tag_reuse::TAG_REUSE_LEVEL,
 };
 use crate::{
@@ -31,6 +32,9 @@ pub const RECOVERY_LEVEL: u32 = 7;
 /// The level from which a deletion of attributes is limited to the account that it names. Workers
 /// must support it too.
 pub const ACCOUNT_DELETION_LEVEL: u32 = 7;
+
+/// The level from which shards may be added.
+pub const ADDED_SHARDS_LEVEL: u32 = 7;
 
 /// The level from which a shard may continue without a lost run.
 pub const REPAIR_LEVEL: u32 = 7;
@@ -146,6 +150,9 @@ impl Command {
             | Self::SkipEntry(_)
             | Self::SettleSkipped { .. } => 1,
             Self::ChangeAccounts(change) => change.level(),
+            Self::Scale(ScalingChange::DeclareShards(_) | ScalingChange::AddShards(_)) => {
+                ADDED_SHARDS_LEVEL
+            }
             Self::Scale(_) => 2,
             Self::DropRuns { .. } => REPAIR_LEVEL,
             Self::ChangeRecords(changes) => {

@@ -3,6 +3,7 @@
 //! that hold rows and identifiers. Collections are persistent maps, so a clone is cheap.
 
 pub mod accounts;
+mod added_shards;
 mod apply;
 mod arrival_times;
 mod authorship;
@@ -16,6 +17,7 @@ mod creator;
 mod data_retention;
 mod erasures;
 mod history;
+mod key_files;
 mod layout;
 mod level;
 mod lineage;
@@ -44,17 +46,16 @@ mod tag_reuse;
 mod visible;
 mod worker;
 
+pub use self::added_shards::{AddShards, NewShard, ShardAddition};
 pub use self::arrival_times::{ArrivalTimes, Expired};
 pub use self::authorship::{AUTHORSHIP_LEVEL, Author, LastChange, Origin};
 pub use self::backed_up::{NamedObject, Names};
 pub use self::change_people::{ChangePeople, PeopleOperation};
-pub use self::command::*;
 pub use self::coordinator::{AddCoordinator, Coordinator};
 pub use self::creator::Creator;
 pub use self::data_retention::{AnonymousExpiry, RETENTION_KEY, RetentionSettings};
 pub use self::erasures::{Erase, Erasures, PurgeProgress};
 pub use self::history::History;
-pub use self::level::*;
 pub use self::lineage::{DataObject, Lineage};
 pub use self::live_tags::{LiveClock, LiveDependencies};
 pub use self::membership::{Member, MemberStep, Membership};
@@ -70,12 +71,11 @@ pub use self::replacement::Replacement;
 pub use self::rewrites::{ObjectReplacement, rewritten_manifest_key};
 pub use self::scaling::{AdmitCoordinator, ClusterSize, ScalingChange, pod_ordinal};
 pub use self::skipped::{Instead, SkipEntry, Skipped};
-pub use self::state::*;
 pub use self::static_list::{Frozen, KeepList, KeptList, PartnerImport};
 pub use self::table_deletion::{DeleteTable, DropTable, TableDeletion};
 pub use self::tag_reuse::{InputChanges, ReusedValues, TAG_REUSE_LEVEL};
 pub use self::worker::{Assignment, ShardPlacement, Worker, WorkerState};
-pub use self::{provenance::*, records::*};
+pub use self::{command::*, key_files::*, level::*, provenance::*, records::*, state::*};
 pub use crate::id::PeopleList;
 
 #[cfg(test)]

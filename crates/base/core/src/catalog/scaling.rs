@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{
+    added_shards::AddShards,
     coordinator::Coordinator,
     membership::{Member, Membership},
     state::Catalog,
@@ -52,7 +53,7 @@ impl ClusterSize {
     }
 }
 
-/// A change of the declared size, or of the member that holds an ordinal.
+/// A change of the declared size, of the shards, or of the member that holds an ordinal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ScalingChange {
     /// Declares the numbers that are given and keeps the other. Workers that become surplus start
@@ -70,6 +71,10 @@ pub enum ScalingChange {
     /// Registers a worker like `RegisterWorker`, except that the name of a removed worker is
     /// accepted and gets a new node ID.
     ReadmitWorker(Worker),
+    /// Declares the number of shards. The journal is not truncated until they exist.
+    DeclareShards(u16),
+    /// Adds declared shards.
+    AddShards(AddShards),
 }
 
 /// A coordinator pod to admit as a new member.

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 pub use self::tag_runs::{EndedRun, Job, RunEnd};
 use super::{
     accounts::Accounts,
+    added_shards::ShardAddition,
     arrival_times::{ArrivalTimes, Expired},
     authorship::LastChange,
     command::{RequestId, RuleCounts},
@@ -95,6 +96,9 @@ pub struct Catalog {
     /// How many workers hold each shard; 0: one, since nobody has said otherwise.
     #[serde(default, skip_serializing_if = "is_unset")]
     pub replication: u16,
+    /// The number of shards that the cluster should grow to; 0: none was declared.
+    #[serde(default, skip_serializing_if = "is_unset")]
+    pub declared_shards: u16,
     /// Who holds which shard.
     pub shards: OrdMap<ShardId, Assignment>,
     /// Data entries that some follower may still need.
@@ -118,6 +122,9 @@ pub struct Catalog {
     /// Rows that ever came to tables.
     #[serde(default)]
     pub table_rows: OrdMap<Name, RowCount>,
+    /// When each table last received rows, UTC microseconds; recorded from feature level 7.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub last_writes: OrdMap<Name, i64>,
     /// The `_seq` behind the rows of the last batch.
     #[serde(default)]
     pub rows_end: i64,
@@ -144,7 +151,7 @@ pub struct Catalog {
     /// Producers that were opened without a name, and when each was last used, UTC microseconds.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub unnamed_producers: OrdMap<ProducerId, i64>,
-    /// How many of them are forgotten. Their numbers are given to nobody else.
+    /// How many of them, and of old dumps, were removed. Their numbers are not reused.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub forgotten_producers: u64,
     /// What was found in rows of loads that are not finished.
@@ -233,6 +240,9 @@ pub struct Catalog {
     /// The metrics that are not built in, by name.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub metrics: OrdMap<Name, History<Metric>>,
+    /// The last entry that outdated the key files of each table.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub reranked: OrdMap<Name, LogIndex>,
 }
 
 /// How much ever came to a table, copies not counted.
@@ -260,10 +270,13 @@ pub struct ClusterInfo {
 /// How many people were ever created, in all and per shard.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeopleCounters {
-    /// In all: decides the next person's shard.
+    /// In all.
     pub created: u64,
     /// Next ordinal of shard 1, 2, …
     pub next_ordinal: Vector<Ordinal>,
+    /// When shards were added, oldest first. With `created`, this determines every OneID.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shard_additions: Vec<ShardAddition>,
 }
 
 /// Rows that are to come back to somebody who was merged away.
@@ -277,8 +290,8 @@ pub struct PendingUnmerge {
     pub origins: PeopleList,
 }
 
-fn is_unset(replication: &u16) -> bool {
-    *replication == 0
+fn is_unset(count: &u16) -> bool {
+    *count == 0
 }
 
 fn is_zero(count: &u64) -> bool {

@@ -1,5 +1,6 @@
 //! The catalog's promises, one by one: a log for them to be tried on.
 
+mod added_shards;
 mod arrival_times;
 mod backups;
 mod batches;

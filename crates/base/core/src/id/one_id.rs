@@ -15,6 +15,9 @@ pub type Ordinal = u32;
 pub struct ShardId(NonZeroU16);
 
 impl ShardId {
+    /// Shard 1, which every cluster has.
+    pub const FIRST: Self = Self(NonZeroU16::MIN);
+
     /// `None` outside 1 to 32,767.
     pub const fn new(number: u16) -> Option<Self> {
         match NonZeroU16::new(number) {
@@ -26,6 +29,11 @@ impl ShardId {
     /// The number, 1 to 32,767.
     pub fn get(self) -> u16 {
         self.0.get()
+    }
+
+    /// The prefix of its objects in the store. Below it is one prefix for each epoch.
+    pub fn object_prefix(self) -> String {
+        format!("shard/{:05}", self.get())
     }
 
     /// All shards of a cluster with `count` shards, in order.

@@ -11,8 +11,9 @@ use crate::console::Console;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Declare the number of coordinators and workers of a cluster that runs with --auto-join
+/// Add shards, or declare the number of nodes of a cluster that runs with --auto-join
 ///
+///     tagma cluster scale --shards 12
 ///     tagma cluster scale --coordinators 3 --workers 5
 ///
 /// Nodes whose pod ordinal is N or higher are surplus. The command returns when they are drained
@@ -22,11 +23,14 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 pub(crate) struct ScaleArgs {
     /// Number of coordinators [default: unchanged]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..),
-        required_unless_present = "workers")]
+        required_unless_present_any = ["workers", "shards"])]
     coordinators: Option<u32>,
     /// Number of workers [default: unchanged]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     workers: Option<u32>,
+    /// Number of shards. New people fill the added ones. It cannot be reduced [default: unchanged]
+    #[arg(long, value_name = "N")]
+    shards: Option<u32>,
     /// Also wait until all declared nodes have joined and no shard has to move
     #[arg(long)]
     wait: bool,
@@ -43,6 +47,8 @@ pub(super) struct Size {
 struct Answer {
     #[serde(flatten)]
     size: Size,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    shards: Option<u32>,
     index: u64,
 }
 
@@ -75,9 +81,11 @@ pub(crate) async fn run(
         coordinators: args.coordinators,
         workers: args.workers,
     });
-    let mut progress = connection.scale(ScaleRequest { size }).await?;
+    let shards = args.shards;
+    let mut progress = connection.scale(ScaleRequest { size, shards }).await?;
     let answer = Answer {
         size: progress.size.unwrap_or_default().into(),
+        shards,
         index: progress.log_index,
     };
     let mut reported = String::new();
@@ -90,8 +98,14 @@ pub(crate) async fn run(
         // An empty request, so that two concurrent commands do not keep overriding each other.
         progress = connection.scale(ScaleRequest::default()).await?;
     }
-    if !console.json(&answer)? {
+    if console.json(&answer)? {
+        return Ok(());
+    }
+    if args.coordinators.or(args.workers).is_some() {
         console.note(&format!("declared size: {}", answer.size));
+    }
+    if let Some(shards) = shards {
+        console.note(&format!("the cluster has {shards} shards"));
     }
     Ok(())
 }
@@ -103,6 +117,22 @@ fn pending(args: &ScaleArgs, progress: &ScaleResponse) -> Result<Option<String>,
     if differs(args.coordinators, size.coordinators) || differs(args.workers, size.workers) {
         let message = format!("another command has changed the declared size to {size}");
         return Err(Failure::local(ErrorKind::Conflict, message));
+    }
+    if let Some(shards) = args.shards {
+        if progress.shards == 0 {
+            let message = "the leader's version cannot add shards: upgrade the cluster";
+            return Err(Failure::local(ErrorKind::Incompatible, message));
+        }
+        let declared = progress.shards + progress.pending_shards;
+        if declared != shards {
+            let message = format!("the declared number of shards has changed to {declared}");
+            return Err(Failure::local(ErrorKind::Conflict, message));
+        }
+        if progress.pending_shards > 0 {
+            return Ok(Some(
+                "adding shards; `tagma cluster status` shows any failure".to_owned(),
+            ));
+        }
     }
     let growth = args.wait.then_some(&progress.pending_growth);
     let mut awaited = [&progress.pending_removal].into_iter().chain(growth);
@@ -118,6 +148,7 @@ mod tests {
         let args = |workers, wait| ScaleArgs {
             coordinators: None,
             workers: Some(workers),
+            shards: None,
             wait,
         };
         let progress = |removal: &str| ScaleResponse {

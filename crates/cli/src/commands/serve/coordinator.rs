@@ -4,7 +4,6 @@ use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, sync::Arc, time
 
 use tagma_client::Failure;
 use tagma_coordinator::{Coordinator, HashKey, Settings, WorkerConnector};
-use tagma_core::limits::SHARDS_DEFAULT;
 use tagma_proto::channel::Connector;
 
 use super::{
@@ -21,6 +20,7 @@ use super::{
     postgres_port::with_postgres_line,
     process::{Process, ProcessArgs},
     project_templates::BuiltInTemplates,
+    shards::ShardArgs,
     sql_limits::SqlLimitArgs,
     status::Roles,
     tls::InternalTlsArgs,
@@ -98,13 +98,11 @@ pub(crate) struct CoordinatorArgs {
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
     /// Object store shared by the whole cluster: a directory, or s3://BUCKET/PREFIX, oss://…,
-    /// cos://…
+    /// cos://…, obs://…, gs://…, az://…
     #[arg(long, value_name = "DIR|URL", value_parser = parse_store)]
     store: StorePlace,
-    /// Number of shards of a new cluster; cannot be changed later
-    #[arg(long, value_name = "N", default_value_t = SHARDS_DEFAULT,
-        value_parser = clap::value_parser!(u16).range(1..=32_767))]
-    shards: u16,
+    #[command(flatten)]
+    shards: ShardArgs,
     /// Time zone of a new cluster; `tagma cluster timezone` changes it while no table exists
     #[arg(long, value_name = "ZONE", default_value = "UTC", value_parser = parse_zone)]
     timezone: String,
@@ -265,7 +263,7 @@ async fn start_coordinator(
         worker_warmup: args.worker_warmup,
         worker_timeout: args.worker_timeout,
         election_timeout: args.election_timeout,
-        shards: args.shards,
+        shards: args.shards.shards,
         zone: args.timezone.clone(),
         project_templates: Some(&BuiltInTemplates),
         connector: connector.clone(),

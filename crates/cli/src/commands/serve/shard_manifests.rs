@@ -1,7 +1,7 @@
 //! Gives the coordinator the worker's manifest format, because neither depends on the other.
 
 use bytes::Bytes;
-use tagma_coordinator::{Error, Result, ShardManifests, StoredRun};
+use tagma_coordinator::{Error, ManifestCopy, Result, ShardManifests, StoredRun};
 use tagma_core::{RowSeq, ShardEpoch, ShardId};
 use tagma_store::Nonce;
 use tagma_worker::shard::Checkpoint;
@@ -45,5 +45,21 @@ impl ShardManifests for WorkerManifests {
         nonce: Nonce,
     ) -> Result<(String, Bytes)> {
         Ok(decode(shard, key, content)?.encode_without(key, lost, epoch, nonce))
+    }
+
+    fn for_new_shard(
+        &self,
+        key: &str,
+        content: Bytes,
+        shard: ShardId,
+        epoch: ShardEpoch,
+        nonce: Nonce,
+    ) -> Result<ManifestCopy> {
+        let (copy, runs) = decode(ShardId::FIRST, key, content)?.without_people(shard, epoch);
+        Ok(ManifestCopy {
+            key: copy.key(nonce),
+            content: copy.encode(nonce),
+            runs,
+        })
     }
 }

@@ -8,7 +8,6 @@ use std::{
 
 use tagma_client::Failure;
 use tagma_coordinator::{Coordinator, WorkerConnector};
-use tagma_core::limits::SHARDS_DEFAULT;
 use tagma_proto::channel::{GrpcChannel, in_process, in_process_routes};
 use tagma_worker::{GrpcCoordinatorClient, Worker, WorkerHandle, shard_service};
 
@@ -16,6 +15,7 @@ use super::{
     channels::ChannelArgs,
     client_port::ClientPortArgs,
     demo::DemoArgs,
+    disk_cache::DiskCacheArgs,
     grpc::Listener,
     http_port::with_console_line,
     keep::{KeepArgs, ShardKeepArgs},
@@ -25,6 +25,7 @@ use super::{
     postgres_port::with_postgres_line,
     process::{Process, ProcessArgs},
     project_templates::BuiltInTemplates,
+    shards::ShardArgs,
     sql_limits::SqlLimitArgs,
     status::Roles,
     tuning::{CoordinatorTuning, WorkerTuning},
@@ -56,7 +57,7 @@ pub(crate) struct UpArgs {
     )]
     data: PathBuf,
     /// Object store to use instead of objects/ in --data: another directory, or s3://BUCKET/PREFIX,
-    /// oss://…, cos://…
+    /// oss://…, cos://…, obs://…, gs://…, az://…
     #[arg(long, value_name = "DIR|URL", value_parser = parse_store)]
     store: Option<StorePlace>,
     /// Listen address for gRPC
@@ -65,11 +66,8 @@ pub(crate) struct UpArgs {
     /// Listen address for /metrics, /healthz and /readyz over HTTP
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:7701")]
     metrics: SocketAddr,
-    /// Number of shards of a new cluster; cannot be changed later
-    #[arg(long, value_name = "N", default_value_t = SHARDS_DEFAULT,
-        default_value_if("demo", "true", "4"),
-        value_parser = clap::value_parser!(u16).range(1..=32_767))]
-    shards: u16,
+    #[command(flatten)]
+    shards: ShardArgs,
     /// Time zone of a new cluster; `tagma cluster timezone` changes it while no table exists
     #[arg(long, value_name = "ZONE", default_value = "UTC", value_parser = parse_zone,
         default_value_if("demo", "true", tagma_demo::ZONE))]
@@ -93,6 +91,8 @@ pub(crate) struct UpArgs {
     shard_keep: ShardKeepArgs,
     #[command(flatten)]
     bucket: BucketArgs,
+    #[command(flatten)]
+    cache: DiskCacheArgs,
     #[command(flatten)]
     sql: SqlLimitArgs,
     #[command(flatten)]
@@ -165,6 +165,7 @@ async fn start_up(
     let within = || StorePlace::Directory(data.path().join("objects"));
     let place = args.store.clone().unwrap_or_else(within);
     let store = open_store(place, &args.bucket).await?;
+    let cached_store = args.cache.attach(store.clone(), data.path())?;
     let key = key::of_single(args.key.as_deref(), data.path())?;
     let worker_line: Arc<OnceLock<GrpcChannel>> = Arc::default();
     let line = worker_line.clone();
@@ -173,7 +174,7 @@ async fn start_up(
         line.ok_or_else(|| "the worker has not started".to_owned())
     });
     let mut settings = tagma_coordinator::Settings {
-        shards: args.shards,
+        shards: args.shards.shards,
         zone: args.timezone.clone(),
         project_templates: Some(&BuiltInTemplates),
         ..tagma_coordinator::Settings::single(data.path().join("coordinator"), url.clone())
@@ -186,7 +187,7 @@ async fn start_up(
     args.load.set(&mut settings);
     args.channels.set(&mut settings);
     args.coordinator_tuning.set(&mut settings);
-    let coordinator = Coordinator::start(settings, store.clone(), key, connector).await;
+    let coordinator = Coordinator::start(settings, store, key, connector).await;
     let coordinator = coordinator
         .map_err(|error| failed("the coordinator cannot start", error.kind(), &error))?;
     let internal = in_process_routes(coordinator.internal_routes());
@@ -196,7 +197,7 @@ async fn start_up(
     pools.set_worker(&mut settings);
     args.shard_keep.set(args.sql.time(), &mut settings);
     args.worker_tuning.set(&mut settings);
-    let worker = Worker::start(settings, store, home)
+    let worker = Worker::start(settings, cached_store, home)
         .map_err(|error| failed("the worker cannot start", error.kind(), &error))?;
     let line = in_process(shard_service(&worker));
     worker_line

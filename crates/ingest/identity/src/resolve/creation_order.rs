@@ -1,6 +1,6 @@
 //! `CreationOrder`: which person was created when, without a record per person.
 //!
-//! People are placed round robin by creation count, so the order follows from the counts at which
+//! [`Placement`] depends only on earlier creations, so the order follows from the counts at which
 //! the number of shards changed: a few numbers for any number of people. Merges ask it who of two
 //! people is older.
 
@@ -17,7 +17,7 @@ struct Epoch {
     /// Creation number of its first person.
     from: u64,
     shard_count: u16,
-    /// Next ordinal of each shard when it began.
+    /// Next ordinal of each shard when it began, never ascending.
     first_ordinals: Arc<[u32]>,
 }
 
@@ -105,7 +105,7 @@ impl CreationOrder {
         }
     }
 
-    /// Adds the people of a batch, which must be those that round robin gives.
+    /// Adds the people of a batch, which must be those that [`Placement`] gives.
     ///
     /// # Errors
     /// [`Error::CreationOrder`] for any other person, [`Error::Placement`] as above; then nothing
@@ -184,38 +184,65 @@ fn ordinals(words: &[[u8; 4]]) -> impl Iterator<Item = u32> + '_ {
     words.iter().map(|word| u32::from_le_bytes(*word))
 }
 
+// Within an epoch, people are created in the order of (ordinal, shard).
 impl Epoch {
     fn person(&self, number: u64) -> Option<OneId> {
-        let shards = u64::from(self.shard_count);
-        let slot = number % shards;
-        let before = self.placed_in(slot, number);
-        let first = u64::from(*self.first_ordinals.get(slot as usize)?);
-        let ordinal = u32::try_from(first.checked_add(before)?).ok()?;
-        Some(OneId::new(ShardId::new(slot as u16 + 1)?, ordinal))
+        let (ordinal, slot) = self.position(number);
+        let shard = ShardId::new(u16::try_from(slot + 1).ok()?)?;
+        Some(OneId::new(shard, ordinal))
     }
 
     fn number_of(&self, person: OneId) -> Option<u64> {
-        let slot = u64::from(person.shard().get() - 1);
-        let first = *self.first_ordinals.get(slot as usize)?;
-        let place = u64::from(person.ordinal().checked_sub(first)?);
-        let shards = u64::from(self.shard_count);
-        let start = self
-            .from
-            .checked_add((slot + shards - self.from % shards) % shards)?;
-        start.checked_add(place.checked_mul(shards)?)
+        let slot = usize::from(person.shard().get() - 1);
+        let ordinal = person.ordinal();
+        if ordinal < *self.first_ordinals.get(slot)? {
+            return None;
+        }
+        let earlier_shards = (slot - self.first_slot(ordinal)) as u64;
+        self.from
+            .checked_add(self.people_below(ordinal) + earlier_shards)
     }
 
-    /// People of this epoch with a number below `end` in one shard.
-    fn placed_in(&self, slot: u64, end: u64) -> u64 {
-        let shards = u64::from(self.shard_count);
-        let below = |number: u64| number / shards + u64::from(number % shards > slot);
-        below(end).saturating_sub(below(self.from))
+    /// The first shard, counted from 0, that assigns an ordinal in this epoch.
+    fn first_slot(&self, ordinal: u32) -> usize {
+        self.first_ordinals
+            .partition_point(|first| *first > ordinal)
+    }
+
+    /// The number of people of this epoch with a lower ordinal.
+    fn people_below(&self, ordinal: u32) -> u64 {
+        let mut people = 0;
+        let mut rest = &self.first_ordinals[..];
+        // There are few distinct values, however many shards there are.
+        while let Some(&first) = rest.first() {
+            let shards = rest.partition_point(|other| *other >= first);
+            people += u64::from(ordinal.saturating_sub(first)) * shards as u64;
+            rest = &rest[shards..];
+        }
+        people
+    }
+
+    /// The ordinal and the shard, counted from 0, of the person with a creation number.
+    fn position(&self, number: u64) -> (u32, usize) {
+        let earlier = number.saturating_sub(self.from);
+        let mut ordinal = 0_u32;
+        for bit in (0..u32::BITS).rev() {
+            let higher = ordinal | (1 << bit);
+            if self.people_below(higher) <= earlier {
+                ordinal = higher;
+            }
+        }
+        // The limit only applies once all ordinals are used.
+        let shards = (earlier - self.people_below(ordinal)).min(u64::from(self.shard_count));
+        (ordinal, self.first_slot(ordinal) + shards as usize)
     }
 
     fn next_ordinals(&self, end: u64) -> Vec<u32> {
+        let (ordinal, next_slot) = self.position(end);
         let next = |(slot, first): (usize, &u32)| {
-            let placed = self.placed_in(slot as u64, end);
-            u32::try_from(u64::from(*first).saturating_add(placed)).unwrap_or(u32::MAX)
+            ordinal
+                .saturating_add(u32::from(slot < next_slot))
+                .max(*first)
         };
         self.first_ordinals.iter().enumerate().map(next).collect()
     }

@@ -4,7 +4,8 @@ use tagma_core::{OneId, ShardId};
 
 use super::Error;
 
-/// Where the next person goes: round robin by creation count, ordinals dense in each shard.
+/// Where the next person goes: to the first of the shards that have had the fewest people. That is
+/// round robin, except that added shards are filled first. Ordinals are dense in each shard.
 ///
 /// Staged with the layers: a dropped batch drops its placement, and its OneIDs are given again.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -13,7 +14,7 @@ pub struct Placement {
     pub shard_count: u16,
     /// People created so far.
     pub creation_count: u64,
-    /// Next ordinal of each shard, shard 1 first; `u32::MAX` means that it is full.
+    /// Next ordinal of each shard, shard 1 first, and so never ascending; `u32::MAX`: it is full.
     pub next_ordinal: Vec<u32>,
 }
 
@@ -40,7 +41,8 @@ impl Placement {
         if self.shard_count == 0 || self.next_ordinal.len() != usize::from(self.shard_count) {
             return Err(malformed);
         }
-        let slot = (self.creation_count % u64::from(self.shard_count)) as usize;
+        let lowest = self.next_ordinal[self.next_ordinal.len() - 1];
+        let slot = self.next_ordinal.partition_point(|next| *next > lowest);
         let shard = ShardId::new(slot as u16 + 1).ok_or(malformed)?;
         let ordinal = self.next_ordinal[slot];
         if ordinal == u32::MAX {
@@ -68,6 +70,17 @@ mod tests {
             [(1, 0), (2, 0), (3, 0), (1, 1), (2, 1), (3, 1), (1, 2)]
         );
         assert_eq!(placement.next_ordinal, [3, 2, 2]);
+    }
+
+    #[test]
+    fn added_shards_are_filled_until_they_are_as_large_as_the_others() {
+        let mut placement = Placement {
+            shard_count: 4,
+            creation_count: 5,
+            next_ordinal: vec![3, 2, 0, 0],
+        };
+        let shards = (0..9).map(|_| placement.create().expect("room").shard().get());
+        assert_eq!(Vec::from_iter(shards), [3, 4, 3, 4, 2, 3, 4, 1, 2]);
     }
 
     #[test]

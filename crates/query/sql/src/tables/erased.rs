@@ -78,6 +78,15 @@ impl Erased {
         own
     }
 
+    /// The same erasures for a shard that has had no people.
+    #[must_use]
+    pub fn without_own_people(&self) -> Self {
+        Self {
+            people: RowSet::default(),
+            ..self.clone()
+        }
+    }
+
     /// The part that a purge deletes: the people erased up to one index, and the single rows erased
     /// up to another.
     #[must_use]

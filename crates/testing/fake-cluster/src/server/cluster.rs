@@ -142,6 +142,8 @@ impl cluster::cluster_service_server::ClusterService for Fake {
             }),
             pending_removal: until(1, "worker w-2 is draining").unwrap_or_default(),
             pending_growth: until(2, "waiting for worker w-1").unwrap_or_default(),
+            shards: 4,
+            pending_shards: 0,
         }))
     }
 

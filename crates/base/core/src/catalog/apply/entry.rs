@@ -31,6 +31,7 @@ impl Catalog {
         }
         if !outcome.is_refusal() {
             self.record_input_changes(index, &entry.command);
+            self.record_reranked(index, &entry.command);
         }
         // A refusal has changed nothing: the same request may be judged anew.
         if let Some(id) = entry.request.as_ref().filter(|_| !outcome.is_refusal()) {
@@ -120,7 +121,7 @@ impl Catalog {
             Command::DropRuns { commit, entry } => self.drop_runs(index, commit, *entry),
             Command::SettleSkipped { entry } => self.settle_skipped(*entry),
             Command::RaiseLevel { level } => self.raise_level(*level),
-            Command::Scale(change) => self.scale(change),
+            Command::Scale(change) => self.scale(index, change),
             Command::SetTimezone { zone } => self.set_timezone(index, zone),
             Command::FinishPurge { through } => self.finish_purge(*through),
             Command::ChangeAccounts(change) => self.accounts.apply(change, self.stamp),
@@ -148,6 +149,7 @@ impl Catalog {
         self.people = PeopleCounters {
             created: 0,
             next_ordinal: std::iter::repeat_n(0, create.shard_count.into()).collect(),
+            shard_additions: Vec::new(),
         };
         for shard in ShardId::all(create.shard_count) {
             self.shards.insert(shard, Assignment::default());

@@ -1,5 +1,6 @@
 //! `apply`: one file per family of commands, `entry` dispatches.
 
+mod added_shards;
 mod backups;
 mod batch;
 mod coordinators;
@@ -11,6 +12,7 @@ mod erasures;
 mod hashed_identifiers;
 mod jobs;
 mod lists;
+mod load_history;
 mod loads;
 mod manual_tables;
 mod outcomes_table;

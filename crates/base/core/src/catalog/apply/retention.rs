@@ -20,6 +20,7 @@ impl Catalog {
         let kept = self.oldest_kept();
         self.forget_stamps(kept);
         self.forget_lists(kept);
+        self.trim_loads();
         let names: Vec<_> = self.tags.keys().cloned().collect();
         let in_use = self.versions_in_use();
         for name in names {
@@ -89,6 +90,10 @@ impl Catalog {
     /// Forgets journal references that no follower needs: below every shard's flushed index and
     /// the identity checkpoint.
     pub(super) fn trim_journal(&mut self) {
+        // The new shards will continue from the manifest that is being copied for them.
+        if self.pending_shards() > 0 {
+            return;
+        }
         let flushed = |a: &super::super::Assignment| {
             a.manifest.as_ref().map_or(LogIndex::ZERO, |m| m.flushed)
         };

@@ -7,15 +7,20 @@ use super::super::{
     state::Catalog,
     worker::WorkerState,
 };
-use crate::{error::ErrorKind, id::NodeId};
+use crate::{
+    error::ErrorKind,
+    id::{LogIndex, NodeId},
+};
 
 impl Catalog {
-    pub(super) fn scale(&mut self, change: &ScalingChange) -> Outcome {
+    pub(super) fn scale(&mut self, index: LogIndex, change: &ScalingChange) -> Outcome {
         match change {
             ScalingChange::DeclareSize(size) => self.declare_size(*size),
             ScalingChange::SetOrdinal { node, ordinal } => self.set_ordinal(*node, *ordinal),
             ScalingChange::AdmitCoordinator(admit) => self.admit_coordinator(admit),
             ScalingChange::ReadmitWorker(worker) => self.put_worker(worker.clone()),
+            ScalingChange::DeclareShards(count) => self.declare_shards(*count),
+            ScalingChange::AddShards(add) => self.add_shards(index, add),
         }
     }
 

@@ -153,6 +153,29 @@ impl Cluster {
 }
 
 #[test]
+fn old_and_added_shards_are_both_spread_over_new_workers() {
+    for shards_come_first in [true, false] {
+        let mut cluster = Cluster::new(4);
+        cluster.add("", 1);
+        cluster.settle();
+        cluster.log.apply(added_shards::declare(12));
+        cluster
+            .log
+            .apply(added_shards::add(1, &Vec::from_iter(5..=12), 0));
+        if shards_come_first {
+            cluster.settle();
+        }
+        for _ in 0..3 {
+            cluster.add("", 1);
+        }
+        cluster.settle();
+        assert_eq!(cluster.loads(), [3; 4]);
+        let of_old = BTreeSet::from_iter(cluster.holders().into_values().take(4));
+        assert_eq!(of_old.len(), 4, "{:?}", cluster.holders());
+    }
+}
+
+#[test]
 fn shards_stay_where_their_owner_lives() {
     let mut cluster = Cluster::new(8);
     let first = cluster.add("", 1);
