@@ -34,6 +34,7 @@ METHODS = {
     "Lookup": "tagma.profile.v1.ProfileService",
     "Run": "tagma.tag.v1.TagService",
     "List": "tagma.tag.v1.TagService",
+    "Status": "tagma.cluster.v1.ClusterService",
     "GetModel": "tagma.tag.v1.ModelService",
     "ExplainScore": "tagma.tag.v1.ModelService",
 }
@@ -46,11 +47,12 @@ FLUSH_SECONDS = 32
 START_TIMEOUT_SECONDS = 600
 
 
-def free_addresses(count: int) -> list[str]:
+def free_addresses(count: int, first: int | None = None) -> list[str]:
     """Loopback addresses above Linux's range for outgoing connections, which could take them."""
     found = []
+    offset = os.getpid() * 16 if first is None else first - 61_000
     for step in range(4_000):
-        port = 61_000 + (os.getpid() * 16 + step) % 4_000
+        port = 61_000 + (offset + step) % 4_000
         with socket.socket() as probe:
             try:
                 probe.bind(("127.0.0.1", port))
@@ -60,6 +62,17 @@ def free_addresses(count: int) -> list[str]:
         if len(found) == count:
             return found
     raise RuntimeError("no free port between 61000 and 65000")
+
+
+def cpu_seconds(pid: int) -> float:
+    fields = Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def memory_bytes(pid: int, field: str) -> int:
+    """A field of a process's status, such as `RssAnon`."""
+    status = Path(f"/proc/{pid}/status").read_text()
+    return int(status.split(f"{field}:")[1].split()[0]) * 1024
 
 
 class Client:
@@ -247,24 +260,17 @@ class Server:
 
     def wait_until_idle(self) -> None:
         """Waits, for ten minutes at most, for a second in which the server uses under 10% CPU."""
-
-        def cpu_seconds() -> float:
-            fields = Path(f"/proc/{self._pid}/stat").read_text().rsplit(")", 1)[1].split()
-            return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
         for _ in range(600):
-            before = cpu_seconds()
+            before = cpu_seconds(self._pid)
             time.sleep(1)
-            if cpu_seconds() - before < 0.1:
+            if cpu_seconds(self._pid) - before < 0.1:
                 return
 
     def peak_memory_bytes(self) -> int:
         return self.memory_bytes("VmHWM")
 
     def memory_bytes(self, field: str) -> int:
-        """A field of the process's status, such as `RssAnon`."""
-        status = Path(f"/proc/{self._pid}/status").read_text()
-        return int(status.split(f"{field}:")[1].split()[0]) * 1024
+        return memory_bytes(self._pid, field)
 
     def objects(self) -> dict[str, int]:
         """The size of every object in the store, by key."""

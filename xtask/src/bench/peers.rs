@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
+use clap::builder::PossibleValuesParser;
 use serde::Serialize;
 
 use super::Scale;
@@ -19,6 +20,8 @@ use crate::stage::Stage;
 pub(crate) const SCRIPT: &str = "xtask/peers/compare.py";
 /// The script of `bench predict`.
 pub(crate) const PREDICT_SCRIPT: &str = "xtask/peers/predict.py";
+/// The script of `bench production`.
+pub(crate) const PRODUCTION_SCRIPT: &str = "xtask/peers/production.py";
 
 /// The heading in `--help` of the flags that other benchmarks share.
 const SHARED_HEADING: &str = "Options of comparisons";
@@ -63,6 +66,16 @@ const PARTS: [&str; 31] = [
     "large",
 ];
 
+/// Values of `--only` for `production`, which also has `load`.
+const PRODUCTION_PARTS: [&str; 6] = [
+    "answers",
+    "warm",
+    "isolation",
+    "failover",
+    "directory",
+    "scaling",
+];
+
 /// The flags of this benchmark. Others that compare two binaries share `--scale` and `--baseline`.
 #[derive(clap::Args, Default, PartialEq)]
 #[command(next_help_heading = "Options of `peers`")]
@@ -71,9 +84,11 @@ pub(crate) struct Options {
     #[arg(long, value_name = "FRACTION", value_parser = fraction, help_heading = SHARED_HEADING)]
     scale: Option<f64>,
     /// Parts to measure; `table` is all 16 queries, `800` all parts with 800 tags, `large` Tagma
-    /// alone with five times the people, and `loading` repeated loads into empty systems
-    /// [default: everything except `large` and `loading`]
-    #[arg(long, value_name = "PART,…", value_delimiter = ',', value_parser = PARTS)]
+    /// alone with five times the people, and `loading` repeated loads into empty systems. `load`
+    /// and those from `answers` on are the parts of `production` [default: everything except
+    /// `large` and `loading`]
+    #[arg(long, value_name = "PART,…", value_delimiter = ',',
+        value_parser = PossibleValuesParser::new(PARTS.into_iter().chain(PRODUCTION_PARTS)))]
     only: Vec<String>,
     /// Number of people with 800 tags [default: 1000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
@@ -89,6 +104,7 @@ pub(crate) struct Options {
     #[arg(long, value_name = "FILE", help_heading = SHARED_HEADING)]
     baseline: Option<PathBuf>,
     /// Discard the data that Tagma loaded in an earlier run, and load it again; also for `predict`
+    /// and `production`
     #[arg(long)]
     reload: bool,
 }
@@ -134,6 +150,32 @@ impl Options {
     /// Whether `predict` accepts all these options.
     pub(crate) fn fits_predict(&self) -> bool {
         self.only.is_empty() && self.tag_people.is_none()
+    }
+
+    /// Whether `peers` has all selected parts.
+    pub(crate) fn fits_peers(&self) -> bool {
+        self.only.iter().all(|part| PARTS.contains(&part.as_str()))
+    }
+
+    /// Rejects the options and parts that `production` does not have.
+    pub(crate) fn check_production(&self) -> Result<()> {
+        let is_part = |part: &String| part == "load" || PRODUCTION_PARTS.contains(&part.as_str());
+        ensure!(
+            self.only.iter().all(is_part),
+            "the parts of `production` are load, {}",
+            PRODUCTION_PARTS.join(", ")
+        );
+        let accepted = Self {
+            scale: self.scale,
+            only: self.only.clone(),
+            reload: self.reload,
+            ..Self::default()
+        };
+        ensure!(
+            *self == accepted,
+            "`production` does not accept --baseline, --memory, --no-peers or --tag-people"
+        );
+        Ok(())
     }
 
     /// A number of people or rows, multiplied by `--scale`.
@@ -221,6 +263,19 @@ mod tests {
             options.default_people()
         };
         assert_eq!(["1", "0.1", "1e-9"].map(people), [20_000_000, 2_000_000, 1]);
+    }
+
+    #[test]
+    fn each_benchmark_accepts_only_its_own_parts() {
+        let accepted = |part: &str| {
+            let options = Options {
+                only: vec![part.to_owned()],
+                ..Options::default()
+            };
+            (options.fits_peers(), options.check_production().is_ok())
+        };
+        let expected = [(true, false), (true, true), (false, true)];
+        assert_eq!(["funnel", "load", "scaling"].map(accepted), expected);
     }
 
     #[test]

@@ -23,7 +23,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
     rows: Option<u64>,
     /// Number of people [default: 2000000, changes: 200000, delivery: 5000000, console, erasure,
-    /// live, peers and predict: 20000000]
+    /// live, peers, predict and production: 20000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     people: Option<u64>,
     /// Loads per file, each into an empty cluster; for other benchmarks, the number of rounds
@@ -40,7 +40,7 @@ pub(crate) struct Arguments {
         value_parser = clap::value_parser!(u32).range(1..=10_000))]
     deaths: u32,
     /// Number of full dumps that `changes` loads
-    #[arg(long, value_name = "N", default_value_t = 90,
+    #[arg(long, value_name = "N", default_value_t = 365,
         value_parser = clap::value_parser!(u32).range(2..=10_000))]
     dumps: u32,
     /// For `delivery`: enforce a consent column, in which everybody agrees
@@ -53,7 +53,8 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     /// Directory for generated and server data; must be empty or new, and is removed at the end,
-    /// except by `peers` and `predict` [default: target/bench, for these two: target/bench-NAME]
+    /// except by `peers`, `predict` and `production` [default: target/bench, for these three:
+    /// target/bench-NAME]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
     /// Existing `tagma` binary to measure instead of building one
@@ -97,6 +98,9 @@ enum What {
     Peers,
     /// Training and scoring a predicted tag, compared with DuckDB and LightGBM, which it installs
     Predict,
+    /// The Helm chart's cluster on an S3 server, with 800 tags; needs Python, and MinIO or
+    /// micromamba
+    Production,
     /// Time from a click in the audience builder to the painted count; needs Node.js and Chromium
     Console,
     /// Queries after many full dumps, and loads with table-wide keys compared with keys per person
@@ -108,7 +112,7 @@ enum What {
     /// Time to read a million rows over the PostgreSQL protocol, compared with PostgreSQL
     Postgres,
     /// All benchmarks except `peers`, `predict`, `console`, `changes`, `erasure`, `undo`, `lookup`,
-    /// `postgres` and `live`
+    /// `postgres`, `production` and `live`
     #[default]
     All,
 }
@@ -119,8 +123,11 @@ impl What {
             what,
             Self::Peers | Self::Console | Self::Changes | Self::Erasure | Self::Undo | Self::Lookup
         );
-        let is_separate =
-            is_separate || matches!(what, Self::Live | Self::Predict | Self::Postgres);
+        let is_separate = is_separate
+            || matches!(
+                what,
+                Self::Live | Self::Predict | Self::Postgres | Self::Production
+            );
         self == what || self == Self::All && !is_separate
     }
 
@@ -141,6 +148,13 @@ impl Arguments {
 
     /// Rejects flags that the benchmark would ignore, and a baseline that does not exist.
     fn check(&self) -> Result<()> {
+        if self.what == What::Production {
+            return self.peers.check_production();
+        }
+        ensure!(
+            self.peers.fits_peers(),
+            "--only names a part that requires `cargo xtask bench production`"
+        );
         ensure!(
             self.what == What::Peers
                 || (self.what == What::Predict && self.peers.fits_predict())
@@ -204,7 +218,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         What::Erasure,
     ];
     arguments.check()?;
-    if has(What::Peers) || has(What::Predict) {
+    if has(What::Peers) || has(What::Predict) || has(What::Production) {
         compare(&workspace, arguments, &mut report)?;
     }
     if with_cluster.into_iter().any(has) {
@@ -246,6 +260,7 @@ fn compare(workspace: &Workspace, arguments: &Arguments, report: &mut Report) ->
     let program = arguments.program(workspace)?;
     let (script, folder) = match arguments.what {
         What::Predict => (peers::PREDICT_SCRIPT, "target/bench-predict"),
+        What::Production => (peers::PRODUCTION_SCRIPT, "target/bench-production"),
         _ => (peers::SCRIPT, "target/bench-peers"),
     };
     let folder = arguments.folder(workspace, folder);

@@ -1,0 +1,204 @@
+"""The parts of `bench production`, except `isolation`."""
+
+import functools
+import math
+import statistics
+import time
+from collections.abc import Callable
+
+from production_cluster import GIB, Cluster, Layout
+from production_data import COMPARED, COUNTS, ORDER_COLUMNS, SAMPLE, TOTALS, verify
+from queries import QUERIES, TARGET, sql
+from server import Client
+from session import Session, report
+from timing import Comparison, Contender, Result, race
+from usage import disk_bytes
+from wide import WIDE_TAGS
+
+FULL_SIZE = 20_000_000
+# The size of the parts that need clusters of their own.
+COMPARISON_SIZE = FULL_SIZE // 10
+TAGS = list(WIDE_TAGS)
+# Successive lookups read different sets of 40 tags, which together are all 800.
+TAG_SETS = [TAGS[first::20] for first in range(20)]
+READS = {name: QUERIES[name].title for name in COUNTS} | {"lookup": "lookup of 40 tags"}
+# The requests that timers make in an idle cluster: health checks, garbage collection, the archive.
+PERIODIC = ("LIST", "DELETE", "probe", "archive", "fenced", "cluster")
+WORKER_COUNTS = [8, 4, 2, 1]
+
+
+def lookup(client: Client, person: int, tags: list[str]) -> Result:
+    response = client.call("Lookup", people=[f"crm_id:C{person:09}"], tags=tags)
+    return lambda: [[tag, response.people[0].tags.get(tag, "")] for tag in tags]
+
+
+def query(cluster: Cluster, name: str) -> None:
+    verify(name, cluster.answers.rows[name], QUERIES[name].tagma(cluster.client, 0)())
+
+
+def answers(_: Session, cluster: Cluster) -> None:
+    expected = cluster.answers
+    for name in COMPARED:
+        with cluster.step(QUERIES[name].title):
+            query(cluster, name)
+    with cluster.step("totals of the orders"):
+        verify("totals", expected.rows["totals"], sql(TOTALS)(cluster.client, 0)())
+    with cluster.step(f"{SAMPLE} profiles with 800 tags"):
+        for person in cluster.dataset.sample():
+            tags = cluster.client.call("Profile", person=f"crm_id:C{person:09}").tags
+            found = [[tag.name, tag.value] for tag in tags if tag.name in WIDE_TAGS]
+            verify(f"profile of {person}", expected.values(person, TAGS), found)
+    with cluster.step("TGI of 800 tags"):
+        totals = {tag: [0, 0] for tag in TAGS}
+        for value in cluster.client.call("Tgi", target={"expr": TARGET}).values:
+            if value.tag in totals:
+                totals[value.tag][0] += value.target
+                totals[value.tag][1] += value.baseline
+        rows = ([[tag, *each[tag]] for tag in TAGS] for each in (expected.tgi_totals, totals))
+        verify("TGI", *rows)
+
+
+def read(cluster: Cluster, name: str, call: int) -> Result:
+    """One of `READS`. Converting the result verifies it."""
+    if name == "lookup":
+        person = cluster.dataset.person(call % SAMPLE)
+        tags = TAG_SETS[call % len(TAG_SETS)]
+        result = lookup(cluster.client, person, tags)
+    else:
+        result = QUERIES[name].tagma(cluster.client, 0)
+
+    def rows() -> list[list[object]]:
+        known = cluster.answers
+        verify(name, known.values(person, tags) if name == "lookup" else known.rows[name], result())
+        return []
+
+    return rows
+
+
+def warm_up(cluster: Cluster) -> None:
+    """Repeats the reads, because any holder of a shard may serve them."""
+    with cluster.step("warming up"):
+        for _ in range(2 * cluster.layout.replication):
+            for name in READS:
+                for call in range(SAMPLE if name == "lookup" else 10):
+                    read(cluster, name, call)()
+        cluster.wait_until_idle()
+
+
+def contender(cluster: Cluster, name: str) -> Contender:
+    return Contender(cluster.name, "", functools.partial(read, cluster, name))
+
+
+def warm(_: Session, cluster: Cluster) -> None:
+    warm_up(cluster)
+    for name, title in READS.items():
+        reader = contender(cluster, name)
+        before = cluster.traffic()
+        median = statistics.median(Comparison().time(reader) for _ in range(SAMPLE))
+        requests = cluster.traffic().since(before).requests
+        caused = sum(count for kind, count in requests.items() if not kind.endswith(PERIODIC))
+        beside = {"median ms": median, **requests}
+        report(f"{title}, {SAMPLE} warm calls", caused, "store requests", beside, at_most=0)
+
+
+def directory(session: Session, on_bucket: Cluster, on_directory: Cluster) -> None:
+    clusters = [on_bucket, on_directory]
+    for cluster in clusters:
+        warm_up(cluster)
+    judged = on_bucket.dataset.people == COMPARISON_SIZE
+    for name, title in READS.items():
+        readers = [contender(cluster, name) for cluster in clusters]
+        race(readers, Comparison(), 5 * session.runs, session.calls)
+        beside = {f"{each.system} ms": each.ms for each in readers}
+        ratio = readers[0].ms / readers[1].ms
+        report(f"warm {title}", ratio, "times a directory's", beside, at_most=1.5, judged=judged)
+
+
+def failover(session: Session, cluster: Cluster) -> None:
+    """Gives an order to another person, which duplicates it unless the new leader has its key."""
+    key, owner, *values = cluster.answers.rows["order"][0]
+    other = (int(owner[1:]) + 1) % cluster.dataset.people
+    oneid = (
+        cluster.client.call("Lookup", people=[f"crm_id:C{other:09}"], tags=["vip"]).people[0].oneid
+    )
+    holders = sql(f"SELECT oneid FROM events WHERE order_id = '{key}'")
+
+    def assign(person: str) -> None:
+        cluster.write_row("events", ORDER_COLUMNS, [key, person, *values])
+
+    outages = []
+    for _ in range(session.runs):
+        with cluster.step("leader kill and restart"):
+            leader = cluster.client.call("Status").leader - 1
+            started = time.perf_counter()
+            cluster.coordinators[leader].kill()
+            try:
+                assign(f"C{other:09}")
+                outages.append(time.perf_counter() - started)
+                cluster.coordinators[leader].start()
+                cluster.connect(leader)
+                verify("the order's person", [[oneid]], holders(cluster.client, 0)())
+            finally:
+                assign(owner)
+            cluster.connect()
+    what = "from a leader kill until a keyed write can be queried"
+    report(what, max(outages), f"s, maximum of {len(outages)}", {}, at_most=10)
+
+
+def busiest_seconds(cluster: Cluster, what: str, work: Callable[[], object], times: int) -> float:
+    """The most CPU time that one worker uses for one repetition."""
+    with cluster.step(what):
+        before = [each.cpu_seconds() for each in cluster.workers]
+        for _ in range(times):
+            work()
+        after = [each.cpu_seconds() for each in cluster.workers]
+    return max(end - start for start, end in zip(before, after, strict=True)) / times
+
+
+def scaling(session: Session, cluster: Cluster) -> None:
+    runs: dict[int, float] = {}
+    funnels: dict[int, float] = {}
+    for count in WORKER_COUNTS:
+        for worker in cluster.workers[count:]:
+            worker.kill()
+        cluster.wait_until_balanced()
+        query(cluster, "funnel")
+        cluster.wait_until_idle()
+        what = f"{session.runs} funnels on {count} workers"
+        funnels[count] = busiest_seconds(
+            cluster, what, lambda: query(cluster, "funnel"), session.runs
+        )
+        what = f"run of 800 tags on {count} workers"
+        runs[count] = busiest_seconds(cluster, what, lambda: cluster.run_tags(TAGS), 1)
+    judged = cluster.dataset.people == COMPARISON_SIZE
+    for name, seconds in {"tag run": runs, "funnel": funnels}.items():
+        for count in WORKER_COUNTS[-2::-1]:
+            what = f"{name}: CPU time of the busiest of {count} workers"
+            beside = {"CPU s": seconds[count], "single worker's CPU s": seconds[1]}
+            share = seconds[count] / seconds[1]
+            report(what, share, "of a single one's", beside, at_most=1.3 / count, judged=judged)
+    most = WORKER_COUNTS[0]
+    print_sizing(cluster, runs[most] * most, funnels[most] * most)
+
+
+def print_sizing(cluster: Cluster, run_seconds: float, funnel_seconds: float) -> None:
+    """Scales the figures linearly, with as many people per worker as the chart has at full size."""
+    chart = Layout.of_chart()
+    sizes = [
+        cluster.stored_bytes("") - cluster.stored_bytes("tag") - cluster.stored_bytes("journal"),
+        cluster.stored_bytes(f"tag/{cluster.last_run}"),
+        max(disk_bytes(each.log.with_suffix("")) for each in cluster.coordinators),
+    ]
+    print(f"\nEvery row is extrapolated from {cluster.dataset.people:,} people.\n")
+    print(
+        f"| People | Workers of {chart.worker.memory_bytes // GIB} GiB | Shards "
+        "| Tag run, CPU s per worker | Funnel, CPU s per worker | Store without tags, GiB "
+        "| One version of the tags, GiB | Coordinator's disk, GiB |\n" + "| --: " * 8 + "|"
+    )
+    for people in (10**7, 10**8, 10**9):
+        factor = people / cluster.dataset.people
+        workers = max(math.ceil(people / FULL_SIZE * chart.worker.replicas), chart.worker.replicas)
+        cells = [f"{people:,}", str(workers), str(workers * chart.shards // chart.worker.replicas)]
+        cells += [f"{seconds * factor / workers:,.1f}" for seconds in (run_seconds, funnel_seconds)]
+        cells += [f"{size * factor / GIB:,.1f}" for size in sizes]
+        print(f"| {' | '.join(cells)} |")
