@@ -11,6 +11,9 @@ use tagma_core::{
 use super::calls::ShardRead;
 use crate::lists::HeldPeople;
 
+/// A plan with more tags may have to load them for seconds.
+const CHEAP_TAGS_MAX: usize = 64;
+
 /// A bound question at an index.
 #[derive(Debug, Clone)]
 pub(crate) struct Question {
@@ -22,6 +25,8 @@ pub(crate) struct Question {
     tag_manifests: Vec<String>,
     /// People whom the plan names and a worker may not know.
     pub(super) held: Vec<HeldPeople>,
+    /// Whether it reads rows or many tags, which can take a healthy worker seconds.
+    pub(super) is_expensive: bool,
 }
 
 impl Question {
@@ -34,13 +39,7 @@ impl Question {
             }
             catalog.manifest_of(slot, index)
         });
-        Self {
-            cluster_id: catalog.cluster_id().to_owned(),
-            index,
-            plan: codec::encode(plan).into(),
-            tag_manifests: manifests.collect(),
-            held: Vec::new(),
-        }
+        Self::over(catalog.cluster_id(), index, plan, manifests.collect())
     }
 
     /// The same question, with the people whom its plan names.
@@ -64,6 +63,7 @@ impl Question {
             plan: codec::encode(plan).into(),
             tag_manifests,
             held: Vec::new(),
+            is_expensive: !plan.rows.sources.is_empty() || plan.tags.len() > CHEAP_TAGS_MAX,
         }
     }
 

@@ -19,6 +19,10 @@ use super::live::{CachedSections, live_sections};
 use crate::shard::ShardState;
 use crate::tags::{Access, ReadKind, Tags};
 
+/// A plan with more tags maps their sections: together they may not fit into memory, and they would
+/// evict the sections that counts use.
+const LOADED_TAGS_MAX: usize = 64;
+
 /// Why a table cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum TableError {
@@ -92,6 +96,12 @@ impl Snapshot {
         if slots.len() != manifests.len() {
             return Err(Error::Request("each tag must have exactly one manifest"));
         }
+        let read = manifests.iter().filter(|key| !key.is_empty()).count();
+        let access = if read > LOADED_TAGS_MAX {
+            Access::Mapped
+        } else {
+            access
+        };
         let names = slots.iter().map(|slot| &slot.name);
         let mut sections = tags.cached(manifests.iter().zip(names), self.shard, access);
         let (mut cached, mut missing) = (CachedSections::new(self, tags, kind), Vec::new());

@@ -46,11 +46,14 @@ pub async fn sql_part(
     let asked = of.question;
     let cluster_zone = time::zone(&asked.cluster_zone)?;
     let mut columns = Vec::with_capacity(asked.published.len());
-    for (slot, manifest) in asked.published.iter().zip(&of.manifests) {
+    let sections = snapshot
+        .sections(tags, &asked.published, &of.manifests)
+        .await?;
+    for (slot, section) in asked.published.iter().zip(sections) {
         columns.push(EngineTag {
             name: slot.name.clone(),
             kind: slot.kind,
-            section: snapshot.section(tags, slot, manifest).await?,
+            section,
         });
     }
     let tables = asked.tables.iter();

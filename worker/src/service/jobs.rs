@@ -45,6 +45,13 @@ impl Service {
         let permit = self.gates.tag_runs.acquire().await;
         let _permit = permit.expect("the semaphore is never closed");
         let snapshot = self.admit(&run.address, run.shard).await?;
+        // Replicas run no job.
+        let owned = self
+            .owned
+            .open()
+            .into_iter()
+            .filter(|shard| shard.unflushed_limit().is_owner())
+            .count();
         let job = JobOf {
             job: run.job,
             epoch: run.shard.1,
@@ -52,7 +59,7 @@ impl Service {
             spec,
             manifests: run.tag_manifests,
             format: SectionFormat::at_level(run.feature_level),
-            local_shards: self.owned.progress().len().min(self.gates.tag_runs_max),
+            local_shards: owned.min(self.gates.tag_runs_max),
         };
         Ok(exec::run_tags(&self.threads, &self.store, &self.tags, &snapshot, job).await?)
     }

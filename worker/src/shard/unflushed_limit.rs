@@ -43,6 +43,11 @@ impl UnflushedLimit {
         self.is_owner.store(is_owner, Ordering::Relaxed);
     }
 
+    /// Whether this worker owns the shard.
+    pub fn is_owner(&self) -> bool {
+        self.is_owner.load(Ordering::Relaxed)
+    }
+
     /// Unflushed bytes at which the owner flushes.
     pub fn flush_bytes(&self) -> usize {
         self.bytes() / 3
@@ -51,7 +56,7 @@ impl UnflushedLimit {
     /// Unflushed bytes at which coordinators should pause writes. A replica sets no limit: it
     /// cannot flush, and the owner may be far from its own threshold.
     pub fn backpressure_bytes(&self) -> u64 {
-        if !self.is_owner.load(Ordering::Relaxed) {
+        if !self.is_owner() {
             return u64::MAX;
         }
         (self.bytes() / 4 * 3) as u64

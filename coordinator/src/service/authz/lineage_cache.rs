@@ -13,6 +13,7 @@ use tagma_core::{
     LogIndex,
     access::Label,
     catalog::{ApplyDocuments, Catalog, History, Lineage, SqlReads, TagState},
+    schema::Name,
     sql_summary::SqlSummaries,
 };
 use tagma_delivery::visibility::{OutcomeLabels, Revision};
@@ -175,8 +176,14 @@ impl State {
         let tags = last_change(catalog.tags.values().map(|tag| &tag.definitions));
         let (known_tables, known_tags) = std::mem::replace(&mut self.planned_for, (tables, tags));
         let summaries = self.summaries();
+        // Requests wait while SQL is planned, so a new table must not outdate hundreds of tags.
+        // An older catalog does not show which tables have changed.
+        let is_unchanged = |name: &Name| {
+            let changed = last_change(catalog.tables.get(name).into_iter());
+            tables > known_tables && catalog.tables.contains_key(name) && changed <= known_tables
+        };
         self.planned.retain(|sql, reads| {
-            let is_outdated = (tables != known_tables && !reads.tables.is_empty())
+            let is_outdated = (tables != known_tables && !reads.tables.iter().all(is_unchanged))
                 || (tags != known_tags && summaries.of(sql).may_read(PEOPLE));
             used.contains(sql.as_str()) && !is_outdated
         });

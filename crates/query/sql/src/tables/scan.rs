@@ -98,7 +98,8 @@ impl StoredRows {
         columns: &[usize],
         context: &TaskContext,
     ) -> Result<Vec<SendableRecordBatchStream>> {
-        self.parts_in_batches(columns, BATCH_ROWS, context)
+        let batch_rows = BATCH_ROWS.min(context.session_config().batch_size());
+        self.parts_in_batches(columns, batch_rows, context)
     }
 
     /// Every scan reads its rows here, so that none can miss the table's outcome filter.
@@ -182,13 +183,43 @@ impl StoredRows {
         context: &TaskContext,
     ) -> Result<SendableRecordBatchStream> {
         let columns = self.with_sort_columns(columns)?;
-        let mut parts = self.parts(&columns, context)?;
+        let mut parts = self.chained(self.parts(&columns, context)?);
         if parts.len() == 1 {
             return Ok(parts.remove(0));
         }
         let feeds = Feeds::new(parts, context.memory_pool());
         let rows = merge(feeds, Arc::clone(&self.table));
         Ok(with_schema(&self.projected(&columns)?, rows))
+    }
+
+    /// Concatenates the `parts` of sections whose people follow each other, as after a load of new
+    /// people. A merge holds a row group of each of its streams, which could be the whole table.
+    fn chained(&self, mut parts: Vec<SendableRecordBatchStream>) -> Vec<SendableRecordBatchStream> {
+        let hot = parts.split_off(self.sections.len());
+        let sections = self.sections.iter().map(|(run, at)| &run.sections[*at]);
+        let mut sections: Vec<_> = sections.zip(parts).collect();
+        sections.sort_by_key(|(section, _)| section.oneid.min);
+        let mut streams = Vec::new();
+        // Each with its last OneID.
+        let mut chains: Vec<(i64, Vec<SendableRecordBatchStream>)> = Vec::new();
+        for (section, part) in sections {
+            let people = section.oneid;
+            // Small sections are opened concurrently, because their latency matters more.
+            if section.rows < BATCH_ROWS as u64 {
+                streams.push(part);
+            } else if let Some(chain) = chains.iter_mut().find(|chain| chain.0 < people.min) {
+                chain.0 = people.max;
+                chain.1.push(part);
+            } else {
+                chains.push((people.max, vec![part]));
+            }
+        }
+        for (_, parts) in chains {
+            let schema = parts[0].schema();
+            streams.push(with_schema(&schema, stream::iter(parts).flatten()));
+        }
+        streams.extend(hot);
+        streams
     }
 
     /// All rows, ordered only by their window of `size`.

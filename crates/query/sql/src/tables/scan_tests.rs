@@ -106,6 +106,37 @@ fn merged_rows_are_in_order_and_only_pages_without_a_match_are_skipped() {
 }
 
 #[test]
+fn runs_of_consecutive_people_are_read_in_order_and_one_at_a_time() {
+    // Each person has two rows, and one person is in two runs.
+    let one = |number: u32| Row {
+        row: number % 1_000,
+        qty: Some(number.into()),
+        ..row(number / 2, 1 + u64::from(number / 1_000), "pay")
+    };
+    let rows: Vec<Row> = (0..36_000).map(one).collect();
+    let mut world = World::new();
+    let runs = [27_000..36_000, 9_001..18_000, 0..9_001, 18_000..27_000].map(|range| &rows[range]);
+    world.add(table("t", TableKind::Events), 99, &[], &runs);
+    assert!(scanned(&world, lit(true)) == Vec::from_iter(0..36_000_i64));
+
+    let at = &mut world.tables[0];
+    Arc::make_mut(&mut at.runs[0]).key = "missing".to_owned();
+    let stored = StoredRows::new(at, &Exposure::new(&at.schema, at.zone, Zone::UTC), &[]);
+    let context = scan_context(&world.runtime);
+    let mut batches = stored.merged(&[], &context).expect("opens");
+    block_on(async {
+        assert!(
+            batches
+                .try_next()
+                .await
+                .expect("the last run is not open")
+                .is_some()
+        );
+        assert!(batches.try_collect::<Vec<_>>().await.is_err());
+    });
+}
+
+#[test]
 fn an_unavailable_store_is_not_reported_as_corrupt() {
     let mut world = World::new();
     let rows = [row(1, 1, "pay")];

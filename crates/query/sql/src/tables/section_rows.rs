@@ -1,7 +1,7 @@
 //! Decodes the visible rows of one section.
 //!
-//! The next row group is fetched while the current one is decoded. The event column of a section
-//! with a single event is not read.
+//! The next row group is fetched while the current one is decoded, unless it is large. The event
+//! column of a section with a single event is not read.
 
 use std::sync::Arc;
 
@@ -23,6 +23,9 @@ use super::pages::needed_pages;
 use super::scan::StoredRows;
 use crate::arrow_types::{FROM, SEQ};
 use crate::run::{BlockReader, Error, Resorter, RunMeta, SectionFile, sort_columns};
+
+/// Larger row groups are not fetched ahead: no memory pool accounts for them.
+const READ_AHEAD_BYTES_MAX: i64 = 4 << 20;
 
 type RowGroups = Box<ParquetRecordBatchStream<SectionFile>>;
 
@@ -51,6 +54,7 @@ struct OpenSection {
     next: Option<BoxFuture<'static, Fetched>>,
     /// Row groups after the next one.
     remaining: usize,
+    reads_ahead: bool,
 }
 
 impl SectionScan {
@@ -104,6 +108,10 @@ impl SectionScan {
         let read = read.filter(|name| event.as_ref().is_none_or(|(event, _)| event != *name));
         let read = read.filter_map(|name| Some(footer.schema().column_with_name(name)?.0));
         let mask = ProjectionMask::roots(footer.parquet_schema(), read);
+        let first_group = footer.metadata().row_groups().iter().take(1);
+        let chunks = first_group.flat_map(|group| group.columns()).enumerate();
+        let chunks = chunks.filter(|(column, _)| mask.leaf_included(*column));
+        let group_bytes: i64 = chunks.map(|(_, chunk)| chunk.compressed_size()).sum();
         let pages = needed_pages(&footer, &self.stored.ranges);
         let remaining = pages.row_groups.len().saturating_sub(1);
         let mut builder = ParquetRecordBatchStreamBuilder::new_with_metadata(file, footer)
@@ -123,6 +131,7 @@ impl SectionScan {
             current: None,
             next: Some(fetch(Box::new(row_groups)).boxed()),
             remaining,
+            reads_ahead: group_bytes <= READ_AHEAD_BYTES_MAX,
         })
     }
 
@@ -177,7 +186,11 @@ impl OpenSection {
             self.current = reader;
             if self.remaining > 0 {
                 self.remaining -= 1;
-                self.next = Some(read_ahead(row_groups));
+                self.next = Some(if self.reads_ahead {
+                    read_ahead(row_groups)
+                } else {
+                    fetch(row_groups).boxed()
+                });
             }
         }
     }

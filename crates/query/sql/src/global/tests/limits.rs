@@ -6,7 +6,7 @@ use std::time::Duration;
 use object_store::memory::InMemory;
 use tagma_core::ErrorKind;
 
-use super::cluster::{Person, asked_within, people, texts};
+use super::cluster::{Person, asked, asked_within, people, texts};
 use crate::session::{SqlRuntime, SqlRuntimeOptions};
 use crate::test_world::chain;
 
@@ -131,4 +131,14 @@ fn a_condition_that_doubles_while_it_is_planned_is_refused() {
         "{}",
         error.1
     );
+}
+
+#[test]
+fn a_result_with_many_columns_has_shorter_batches() {
+    let columns = Vec::from_iter((1..=70).map(|number| format!("spent + {number} AS c{number}")));
+    let sql = format!("SELECT {} FROM people", columns.join(", "));
+    let batches = asked(&many(100), 1, (&sql, None)).expect("rows");
+    let rows = Vec::from_iter(batches.iter().map(|batch| batch.num_rows()));
+    assert_eq!(rows.iter().sum::<usize>(), 6_000);
+    assert!(rows.iter().all(|rows| *rows <= 2_048), "{rows:?}");
 }
