@@ -274,6 +274,11 @@ def images_volumes_and_nodes_can_be_constrained() -> None:
     expect_equal(limits("worker"), scratch, "a worker's volumes")
     expect_equal(limits("coordinator"), {"tmp": {"sizeLimit": "16Gi"}}, "a coordinator's volumes")
     expect_equal(limits("worker", "worker.scratchSizeLimit=")["data"], {}, "no size limit")
+    cached = pod("worker", "store.url=gs://a,worker.diskCache.volume.hostPath.path=/ssd")
+    expect_equal([one["name"] for one in find(cached, "hostPath")], ["disk-cache"], "own volume")
+    flags = [flag for flag in cached["containers"][0]["args"] if "disk-cache" in flag]
+    expect_equal(flags, ["--disk-cache=16GiB", "--disk-cache-dir=/var/cache/tagma"], "the cache")
+    expect_equal(limits("coordinator", "store.url=az://a,mode=single")["disk-cache"], {}, "single")
     required = "requiredDuringSchedulingIgnoredDuringExecution"
     own = f"coordinator.affinity.podAntiAffinity.{required}[0].topologyKey=rack"
     rules = pod("coordinator", EVERYTHING, own)["affinity"]["podAntiAffinity"][required]

@@ -41,6 +41,10 @@ pub(crate) fn health(is_store_up: bool, is_sick: bool) {
     metrics::gauge!("tagma_node_sick").set(f64::from(is_sick));
 }
 
+pub(crate) fn disk_cache(bytes: u64) {
+    metrics::gauge!("tagma_disk_cache_bytes").set(bytes as f64);
+}
+
 pub(crate) fn flushed(took: Duration) {
     metrics::histogram!(FLUSH_SECONDS).record(took.as_secs_f64());
 }

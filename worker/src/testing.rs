@@ -379,6 +379,7 @@ impl FakeHome {
             is_removed: false,
             flush_through: LogIndex::ZERO,
             sole_holder_since: LogIndex::ZERO,
+            purge: LogIndex::ZERO,
             leader_silence: Some(Duration::ZERO),
         };
         drop(known);

@@ -113,6 +113,7 @@ impl RegistryService for Registry {
         let beat = service::WorkerHeartbeat {
             node: NodeId(request.node),
             is_leaving: request.leaving,
+            cache_purged: request.cache_purged_log_index.map(LogIndex),
             health: crate::service::NodeHealth::reported(request.healthy, request.fault),
             auto_join: request.auto_join,
             feature_level: request.feature_level,
@@ -135,6 +136,7 @@ impl RegistryService for Registry {
             removed: ownership.is_removed,
             flush_through_log_index: ownership.flush_through.0,
             sole_holder_since_log_index: ownership.sole_holder_since.0,
+            purge_log_index: ownership.purge.0,
         }))
     }
 

@@ -11,6 +11,7 @@ use tagma_core::{
 use tagma_journal::{JournalObject, ObjectLayout, decompress, is_compressed};
 use tagma_store::Store;
 
+use super::downloads::Downloads;
 use crate::error::{Error, Result};
 
 /// Journal objects by key: those that a follower has yet to read in memory, all in the store.
@@ -18,6 +19,8 @@ use crate::error::{Error, Result};
 pub(crate) struct JournalCache {
     store: Store,
     recent: Mutex<Recent>,
+    /// The objects that another coordinator has written.
+    downloads: Downloads,
 }
 
 #[derive(Debug, Default)]
@@ -43,7 +46,11 @@ impl JournalCache {
             capacity,
             ..Recent::default()
         });
-        Self { store, recent }
+        Self {
+            store,
+            recent,
+            downloads: Downloads::new(),
+        }
     }
 
     /// An empty cache over `store` without a size limit.
@@ -54,7 +61,7 @@ impl JournalCache {
 
     /// Bytes of the objects in memory.
     pub(crate) fn bytes(&self) -> usize {
-        self.recent.lock().bytes
+        self.downloads.bytes() + self.recent.lock().bytes
     }
 
     /// Caches an uncompressed object, which is durable with the layout `stored`.
@@ -67,6 +74,7 @@ impl JournalCache {
         let after = (Bound::Excluded(read), Bound::Unbounded);
         let unread = catalog.journal.range(after).next();
         let unread = unread.map(|(_, entry)| &entry.object.key);
+        self.downloads.evict_before(unread);
         let mut recent = self.recent.lock();
         recent.objects.retain(|key, object| {
             object.stored.chain > catalog.chain || unread.is_some_and(|unread| key >= unread)
@@ -99,7 +107,11 @@ impl JournalCache {
             length: part.length,
             crc: part.crc32c,
         };
-        let stored = self.store.read_section(key, &wanted).await?;
+        let free = self.recent.lock().free_bytes();
+        let stored = self
+            .downloads
+            .section(&self.store, &journal.object, &wanted, free)
+            .await?;
         if !is_compressed(&stored) {
             return Ok((stored, part.crc32c));
         }
@@ -115,6 +127,10 @@ impl JournalCache {
 }
 
 impl Recent {
+    fn free_bytes(&self) -> usize {
+        self.capacity.saturating_sub(self.bytes)
+    }
+
     fn insert(&mut self, object: CachedObject) {
         self.bytes += object.plain.bytes.len();
         let key = object.stored.object.key.clone();

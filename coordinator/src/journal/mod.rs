@@ -1,6 +1,7 @@
 //! Stored journal objects: retention, tailing, and the cache of the newest ones.
 
 mod cache;
+mod downloads;
 mod overdue;
 mod tail;
 mod without_rows;

@@ -167,6 +167,7 @@ impl Worker {
         WorkerHeartbeat {
             node: self.node,
             is_leaving: false,
+            cache_purged: None,
             health: tagma_store::NodeHealth::default(),
             auto_join: false,
             feature_level: FEATURE_LEVEL,

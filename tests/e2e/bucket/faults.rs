@@ -47,13 +47,15 @@ pub(crate) enum Dialect {
     Cos,
     /// The same with `x-amz-forbid-overwrite`.
     Obs,
+    /// Google's XML API: `x-goog-if-generation-match: 0`, and a bearer token that is not checked.
+    Gcs,
 }
 
 impl Dialect {
-    /// The header, where it is not S3's own.
+    /// The header, where it is an addition to S3's protocol.
     pub(super) fn header(self) -> Option<&'static str> {
         match self {
-            Self::S3 => None,
+            Self::S3 | Self::Gcs => None,
             Self::Oss => Some("x-oss-forbid-overwrite"),
             Self::Cos => Some("x-cos-forbid-overwrite"),
             Self::Obs => Some("x-amz-forbid-overwrite"),

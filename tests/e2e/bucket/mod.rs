@@ -4,6 +4,7 @@
 //! answers the next requests as a test says. Knows nothing of Tagma: what is stored is bytes.
 
 mod faults;
+mod google;
 mod reply;
 mod server;
 mod service;

@@ -52,7 +52,7 @@ impl BucketServer {
         fs::create_dir(folder.path().join(bucket))?;
         let faults = Faults::default();
         let service = Service {
-            inner: s3(folder.path())?,
+            inner: s3(folder.path(), dialect)?,
             dialect,
             faults: faults.clone(),
             folder: folder.path().to_owned(),
@@ -125,10 +125,12 @@ impl BucketServer {
     }
 }
 
-fn s3(folder: &Path) -> Result<S3Service> {
+fn s3(folder: &Path, dialect: Dialect) -> Result<S3Service> {
     let files = FileSystem::new(folder).map_err(|error| anyhow!("{error:?}"))?;
     let mut builder = S3ServiceBuilder::new(files);
-    builder.set_auth(SimpleAuth::from_single(ACCESS_KEY, SECRET_KEY));
+    if dialect != Dialect::Gcs {
+        builder.set_auth(SimpleAuth::from_single(ACCESS_KEY, SECRET_KEY));
+    }
     Ok(builder.build())
 }
 

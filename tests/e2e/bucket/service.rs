@@ -68,6 +68,9 @@ impl Service {
             Method::PUT => Some(self.putting.lock().await),
             _ => None,
         };
+        if self.dialect == Dialect::Gcs {
+            return self.answer_as_google(request, &file).await;
+        }
         if let Some(missing) = self.missing(&request, &file) {
             return Ok(missing);
         }
@@ -91,7 +94,11 @@ impl Service {
 impl Service {
     /// What S3 says of a bucket or an object that is not there, and `s3s-fs` does not: it makes
     /// the bucket, and stumbles over a folder.
-    fn missing(&self, request: &Request<Incoming>, file: &Path) -> Option<Response<Body>> {
+    pub(super) fn missing(
+        &self,
+        request: &Request<Incoming>,
+        file: &Path,
+    ) -> Option<Response<Body>> {
         let path = request.uri().path().trim_matches('/');
         let (bucket, key) = path.split_once('/').unwrap_or((path, ""));
         let not_found = |code| Some(reply::error(StatusCode::NOT_FOUND, code));
@@ -124,7 +131,18 @@ fn is_signed(headers: &HeaderMap, name: &str) -> bool {
 
 /// A path as the service knows it: tests use no other escapes than these.
 fn plain(path: &str) -> String {
-    path.replace("%3D", "=")
+    let escapes = [
+        ("%3D", "="),
+        ("%2F", "/"),
+        ("%2D", "-"),
+        ("%2E", "."),
+        ("%5F", "_"),
+    ];
+    escapes
+        .iter()
+        .fold(path.to_owned(), |path, (escape, plain)| {
+            path.replace(escape, plain)
+        })
 }
 
 fn failed() -> Response<Body> {

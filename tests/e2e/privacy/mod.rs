@@ -1,6 +1,8 @@
 //! Erasure, suppression and the other rights of a person.
 
 mod decode;
+#[cfg(target_os = "linux")]
+mod disk_cache;
 mod faults;
 mod identity;
 mod marked_services;

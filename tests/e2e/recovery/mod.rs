@@ -1,5 +1,6 @@
 //! Partial failures, disasters and upgrades of three coordinators and three workers on MinIO.
 
+mod clouds;
 mod damage;
 mod lost_disks;
 mod orders;

@@ -1,7 +1,7 @@
 //! A shop whose correct answers follow from the number of loaded files. Version 0.3.0 accepts it.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, Result, ensure};
@@ -40,11 +40,29 @@ pub(super) struct Orders {
     directory: PathBuf,
 }
 
+/// Gives the same 20 table-wide keys to a new person, which must outrank all earlier rows.
+pub(super) fn move_tickets(site: &Site) -> Result<()> {
+    let client = site.cluster.client();
+    let holder = UNIX_EPOCH.elapsed()?.as_micros();
+    let rows = String::from_iter((0..20).map(|key| format!("h{holder},{key}\n")));
+    let path = site.cluster.folder().join("tickets.csv");
+    fs::write(&path, format!("holder,k\n{rows}"))?;
+    let load = "load --table=tickets --create --kind=keyed --id=holder --key=k".split(' ');
+    client.until_done(&Vec::from_iter(load.chain(path.to_str())))?;
+    let found = client.until_done(&["sql", "SELECT count(*) n FROM tickets", "--linearizable"])?;
+    ensure!(found["rows"][0]["n"] == 20, "{found}");
+    Ok(())
+}
+
 impl Orders {
     pub(super) fn define(site: &Site) -> Result<Self> {
+        Self::define_at(site.cluster.client(), site.cluster.folder())
+    }
+
+    pub(super) fn define_at(client: &Client, directory: &Path) -> Result<Self> {
         let shop = Self {
-            client: site.cluster.client().clone(),
-            directory: site.cluster.folder().to_owned(),
+            client: client.clone(),
+            directory: directory.to_owned(),
         };
         shop.apply(DEFINITIONS)?;
         Ok(shop)

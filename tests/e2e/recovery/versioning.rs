@@ -39,7 +39,7 @@ fn versioning_is_reported_once_it_is_on() -> Result<()> {
 }
 
 /// Whether the log and the receipt of an erasure mention versioning.
-fn warnings(server: &mut Server, person: &str) -> Result<[bool; 2]> {
+pub(super) fn warnings(server: &mut Server, person: &str) -> Result<[bool; 2]> {
     let erased = server
         .client()
         .ask(&["privacy", "erase", person, "--yes"])?;

@@ -79,6 +79,8 @@ pub struct Beat {
     pub is_leaving: bool,
     /// The result of its health checks.
     pub health: tagma_store::NodeHealth,
+    /// The last [`BeatAnswer::purge`] that has reached its disk cache; `None`: it has no cache.
+    pub cache_purged: Option<LogIndex>,
     /// Whether a removal is reported by [`BeatAnswer::is_removed`] instead of an error.
     pub auto_join: bool,
 }
@@ -126,6 +128,8 @@ pub struct BeatAnswer {
     /// The index since which no other worker has been assigned an owned shard; 0: one has a
     /// replica, or the coordinator does not report it.
     pub sole_holder_since: LogIndex,
+    /// The entry that followed the last purge's deletion of objects, or 0.
+    pub purge: LogIndex,
 }
 
 /// What a worker is to a shard that it holds.

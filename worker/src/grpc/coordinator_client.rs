@@ -208,6 +208,7 @@ impl CoordinatorClient for GrpcCoordinatorClient {
             shards: shards.collect(),
             address: beat.address,
             leaving: beat.is_leaving,
+            cache_purged_log_index: beat.cache_purged.map(|index| index.0),
             healthy: beat.health.is_healthy,
             fault: beat.health.fault.unwrap_or_default(),
             auto_join: beat.auto_join,
@@ -231,6 +232,7 @@ impl CoordinatorClient for GrpcCoordinatorClient {
             is_removed: answer.removed,
             flush_through: LogIndex(answer.flush_through_log_index),
             sole_holder_since: LogIndex(answer.sole_holder_since_log_index),
+            purge: LogIndex(answer.purge_log_index),
         })
     }
 

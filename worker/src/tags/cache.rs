@@ -15,7 +15,7 @@ use tagma_core::schema::Name;
 use tagma_core::{ErrorKind, LogIndex, ShardId};
 use tagma_engine::section::{self, TagSection};
 use tagma_store::{ObjectKind, SectionRef, Store, decode_single};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Semaphore};
 
 use super::baselines::Baselines;
 use super::live::{LiveTags, recipe_of};
@@ -34,6 +34,9 @@ const MANIFEST_LOCKS: usize = 64;
 
 /// Sections that are loaded concurrently.
 const SECTION_LOCKS: usize = 1_024;
+
+/// Concurrent downloads for lookups and wide queries. Each takes memory and a connection.
+const DOWNLOADS_MAX: usize = 32;
 
 /// A section's pack, and its offset there.
 pub(super) type SectionKey = (String, u64);
@@ -115,6 +118,7 @@ pub struct Tags {
     /// By the checksum of a section. A query waits for a load in progress instead of repeating it.
     section_locks: Vec<Mutex<()>>,
     mapped: MappedSections,
+    downloads: Semaphore,
     baselines: Baselines,
     live: LiveTags,
     outlines: OutlineCache,
@@ -124,7 +128,8 @@ impl Tags {
     /// Holds at most `bytes` bytes of sections, and as many of live tags, which `threads` compute.
     pub fn new(store: Store, bytes: usize, threads: Arc<SqlThreads>) -> Self {
         Self {
-            mapped: MappedSections::new(store.folder(), bytes / 8),
+            mapped: MappedSections::new(store.clone(), bytes / 8),
+            downloads: Semaphore::new(DOWNLOADS_MAX),
             baselines: Baselines::new(BASELINE_BYTES.min(bytes / 16)),
             store,
             manifests: WeightedCache::new(MANIFEST_BYTES.min(bytes / 8)),
@@ -180,6 +185,11 @@ impl Tags {
             self.load(tag, &at.pack, at.section, Access::Loaded).await?;
         }
         Ok(())
+    }
+
+    /// Drops the mapped sections, so that their disk space can be freed.
+    pub(crate) fn unmap_sections(&self) {
+        self.mapped.clear();
     }
 
     /// The size of the cached sections.
@@ -327,7 +337,7 @@ impl Tags {
         }
         let lock = &self.section_locks[at.crc32c as usize % SECTION_LOCKS];
         let _loading = lock.lock().await;
-        if let Some(section) = self.sections.get(&key) {
+        if let Some(section) = self.cached_section(&key, access) {
             return Ok(section);
         }
         let place = SectionRef {
@@ -335,11 +345,20 @@ impl Tags {
             length: at.length,
             crc: at.crc32c,
         };
+        let maps_download = access == Access::Mapped && self.store.disk_cache().is_some();
+        let _permit = if access == Access::Mapped {
+            self.downloads.acquire().await.ok()
+        } else {
+            None
+        };
         let bytes = self.store.read_section(pack, &place).await;
         let bytes = bytes.map_err(|source| Error::Load {
             tag: tag.clone(),
             source,
         })?;
+        if maps_download && let Some(section) = self.mapped.open(pack, at, &name).await {
+            return Ok(section);
+        }
         let section = TagSection::parse(bytes, &name).map_err(|source| Error::Section {
             tag: tag.clone(),
             source,

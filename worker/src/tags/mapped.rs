@@ -1,4 +1,4 @@
-//! Sections that are mapped from a local store, for requests about a few people or many tags.
+//! Sections that are mapped from a local store or the disk cache, for lookups and wide queries.
 //!
 //! A profile reads one value of every tag. A mapped section costs its directory and the pages that
 //! are read, each verified by its own checksum, instead of a full copy in the section cache.
@@ -12,10 +12,11 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
 use bytes::Bytes;
-use memmap2::MmapOptions;
+use memmap2::{Mmap, MmapOptions};
 use tagma_cache::WeightedCache;
 use tagma_core::catalog::SectionRef;
 use tagma_engine::section::TagSection;
+use tagma_store::{Extent, Store};
 use tokio::sync::Semaphore;
 
 use super::cache::SectionKey;
@@ -40,8 +41,7 @@ const OPENING_MAX: usize = 8;
 
 /// The mapped sections of a worker.
 pub(super) struct MappedSections {
-    /// `None`: the store is not a directory.
-    directory: Option<PathBuf>,
+    store: Store,
     cache: Arc<Cache>,
     opening: Semaphore,
 }
@@ -52,10 +52,10 @@ struct Cache {
 }
 
 impl MappedSections {
-    /// Maps from the store in `directory`, with about `bytes` of memory for parsed directories.
-    pub(super) fn new(directory: Option<&Path>, bytes: usize) -> Self {
+    /// Maps from the files of `store`, with about `bytes` of memory for parsed directories.
+    pub(super) fn new(store: Store, bytes: usize) -> Self {
         Self {
-            directory: directory.map(Path::to_owned),
+            store,
             cache: Arc::new(Cache {
                 sections: WeightedCache::new(bytes),
                 is_expiry_scheduled: AtomicBool::new(false),
@@ -67,6 +67,11 @@ impl MappedSections {
     /// The section, if it is mapped already.
     pub(super) fn get(&self, key: &SectionKey) -> Option<Arc<TagSection>> {
         self.cache.sections.get(key)
+    }
+
+    /// Drops all mappings that no query is using.
+    pub(super) fn clear(&self) {
+        self.cache.sections.clear();
     }
 
     /// Maps a section, which errors call `name`. `None` if that is not possible for any reason: the
@@ -81,10 +86,18 @@ impl MappedSections {
         if at.length < MAPPED_BYTES_MIN || !Path::new(pack).components().all(is_name) {
             return None;
         }
-        let (path, name) = (self.directory.as_ref()?.join(pack), name.to_owned());
+        let range = at.offset..at.offset.checked_add(at.length)?;
+        let source = match self.store.disk_cache() {
+            Some(cache) => {
+                let (extent, position) = cache.locate(pack, &range)?;
+                Source::Cached(extent, position)
+            }
+            None => Source::Pack(self.store.folder()?.join(pack)),
+        };
+        let name = name.to_owned();
         let _permit = self.opening.acquire().await.ok()?;
         let open = move || {
-            let section = TagSection::parse(map(&path, at)?, &name).ok()?;
+            let section = TagSection::parse(source.map(at)?, &name).ok()?;
             let strings = section.dictionary().ok()?.len();
             let bytes = section.chunks() as usize * CHUNK_BYTES + strings * STRING_BYTES;
             Some((Arc::new(section), bytes))
@@ -116,16 +129,89 @@ impl MappedSections {
     }
 }
 
-fn map(path: &Path, at: SectionRef) -> Option<Bytes> {
-    let file = File::open(path).ok()?;
-    if file.metadata().ok()?.len() < at.offset.checked_add(at.length)? {
+/// The local file that has a section.
+enum Source {
+    Pack(PathBuf),
+    /// With the section's position in the file of the disk cache.
+    Cached(Arc<Extent>, u64),
+}
+
+/// A mapping that keeps its part of the disk cache from being evicted.
+struct CachedMapping {
+    mapping: Mmap,
+    _extent: Arc<Extent>,
+}
+
+impl AsRef<[u8]> for CachedMapping {
+    fn as_ref(&self) -> &[u8] {
+        &self.mapping
+    }
+}
+
+impl Source {
+    fn map(self, at: SectionRef) -> Option<Bytes> {
+        match self {
+            Self::Pack(path) => {
+                map(&File::open(path).ok()?, at.offset, at.length).map(Bytes::from_owner)
+            }
+            Self::Cached(extent, position) => {
+                let mapping = map(extent.file(), position, at.length)?;
+                let bytes = Bytes::from_owner(CachedMapping {
+                    mapping,
+                    _extent: extent,
+                });
+                // A corrupt copy can be downloaded again now, and would fail a query later.
+                (crc32c::crc32c(&bytes) == at.crc32c).then_some(bytes)
+            }
+        }
+    }
+}
+
+fn map(file: &File, offset: u64, length: u64) -> Option<Mmap> {
+    if file.metadata().ok()?.len() < offset.checked_add(length)? {
         return None;
     }
     let mut options = MmapOptions::new();
-    options.offset(at.offset).len(at.length.try_into().ok()?);
+    options.offset(offset).len(length.try_into().ok()?);
     // SAFETY: the mapping is read-only and within the file. The store creates an object once and
     // never writes or truncates it, and deleting it leaves the mapping intact. The section reader
     // uses only safe code on these bytes, and verifies each page before its first use.
-    let mapping = unsafe { options.map(&file) };
-    mapping.ok().map(Bytes::from_owner)
+    // An extent of the disk cache does not change while its mapping holds it.
+    let mapping = unsafe { options.map(file) };
+    mapping.ok()
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::os::unix::fs::FileExt;
+
+    use tagma_store::{DiskCache, Nonce, ObjectBuilder, ObjectKind};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_mapping_outlives_the_removal_of_its_copy_and_a_corrupt_copy_is_not_mapped() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let cache = DiskCache::open(directory.path(), 1 << 20).expect("a cache");
+        let store = Store::open_local(directory.path()).expect("a store");
+        let store = store.with_disk_cache(cache.clone());
+        let nonce = Nonce::random();
+        let mut pack = ObjectBuilder::new(ObjectKind::Pack, nonce);
+        let place = pack.section(0, b"values");
+        store.create("p", pack.finish(), nonce).await.expect("put");
+        let at = SectionRef {
+            offset: place.offset,
+            length: place.length,
+            crc32c: place.crc,
+        };
+        let (extent, position) = cache.locate("p", &place.range()).expect("cached");
+        let mapped = Source::Cached(extent, position).map(at).expect("mapped");
+        cache.clear().await;
+        assert_eq!(mapped, "values");
+
+        store.read_section("p", &place).await.expect("downloaded");
+        let (extent, position) = cache.locate("p", &place.range()).expect("cached");
+        extent.file().write_all_at(b"x", position).expect("written");
+        assert_eq!(Source::Cached(extent, position).map(at), None);
+    }
 }

@@ -99,7 +99,7 @@ export const en = {
   "copy.source": "The files or systems from which table “{{name}}” is imported",
   "copy.connector": "The source of connector “{{name}}”",
   "copy.removed_coordinator": "The data directory of removed coordinator {{name}}",
-  "copy.bucket_versions": "Old object versions in the bucket, which has versioning",
+  "copy.bucket_versions": "Old object versions in the bucket, which has versioning or soft delete",
   "copy.backups": "Backups from before the purge, until they are pruned",
   "copy.exports": "Files and query results that users have exported",
   "copy.scheduled_export": "The systems that have loaded snapshots of export “{{name}}”",

@@ -1,11 +1,14 @@
 //! The last step of a purge: removes old Raft entries, snapshots and copies of the catalog.
 //!
 //! The leader changes one record. Each coordinator then scrubs its files up to that entry, and
-//! reports this in its responses to heartbeats.
+//! reports this in its responses to heartbeats. Workers do the same for their disk caches.
 
+use std::collections::BTreeMap;
+
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    ErrorKind, LogIndex,
+    ErrorKind, LogIndex, NodeId,
     catalog::{Catalog, Command, Expected, PurgeProgress, RecordChange},
     message,
 };
@@ -30,6 +33,33 @@ fn started(catalog: &Catalog) -> Option<(LogIndex, LogIndex)> {
     let record = catalog.records.get(RECORD)?;
     let body: LogPurge = serde_json::from_str(&record.body).ok()?;
     Some((body.through, record.revision))
+}
+
+/// The entry that started the last log purge, or 0.
+pub(super) fn last_entry(catalog: &Catalog) -> LogIndex {
+    started(catalog).map_or(LogIndex::ZERO, |(_, entry)| entry)
+}
+
+/// The last entry that has reached each worker's disk cache, if it has one.
+#[derive(Default)]
+struct PurgedDiskCaches(Mutex<BTreeMap<NodeId, Option<LogIndex>>>);
+
+/// Records a worker's report.
+pub(super) fn report_disk_cache(context: &Context, worker: NodeId, purged: Option<LogIndex>) {
+    context
+        .state::<PurgedDiskCaches>()
+        .0
+        .lock()
+        .insert(worker, purged);
+}
+
+/// Only live workers count: a cache ends with its process, and an isolated worker empties its own.
+fn are_disk_caches_purged(context: &Context, entry: LogIndex) -> bool {
+    let live = context.served.live_workers();
+    let state = context.state::<PurgedDiskCaches>();
+    let reports = state.0.lock();
+    let mut purged = live.iter().filter_map(|worker| *reports.get(worker)?);
+    purged.all(|purged| purged >= entry)
 }
 
 /// Starts the step, or checks on it. The catalog must not quote the erased people any more.
@@ -59,13 +89,14 @@ pub(crate) async fn purge(context: &Context, through: LogIndex) -> Result<PurgeP
             return Err(Error::new(ErrorKind::Unavailable, message));
         }
     }
-    if members.is_empty() {
+    let done = members.is_empty() && are_disk_caches_purged(context, entry);
+    if done {
         archive::rewrite(context).await?;
         archive::sync_mirror(context).await?;
         delete_restored_catalog(&context.store, context.catalog().cluster_id()).await?;
     }
     Ok(PurgeProgress {
-        done: members.is_empty(),
+        done,
         bytes_rewritten: 0,
     })
 }
@@ -82,6 +113,8 @@ pub(crate) async fn scrub_own_files(context: &Context) -> Result<()> {
         return Ok(());
     }
     if context.directory.is_purged(through) && context.uploads.purge(entry.0) {
+        let keys = &context.sequencer.keys;
+        keys.remove_unused(&context.catalog()).await?;
         let scrubbed = context.raft.scrub(entry).await;
         scrubbed.map_err(|error| Error::wrap(error.kind(), &error))?;
     }

@@ -13,7 +13,7 @@ use tagma_core::{
 pub(crate) use tagma_store::NodeHealth;
 use tagma_tag_health::{TagHealthState, most_used_tags};
 
-use super::integrity::Integrity;
+use super::{integrity::Integrity, log_purge};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -62,6 +62,8 @@ pub(crate) struct WorkerHeartbeat {
     pub(crate) feature_level: u32,
     /// The result of its health checks.
     pub(crate) health: NodeHealth,
+    /// The last [`Ownership::purge`] that has reached its disk cache; `None`: it has no cache.
+    pub(crate) cache_purged: Option<LogIndex>,
     /// What it holds.
     pub(crate) shards: Vec<(ShardId, Progress)>,
 }
@@ -94,6 +96,8 @@ pub(crate) struct Ownership {
     pub(crate) flush_through: LogIndex,
     /// The index since which it alone holds the shards that it owns; 0: one has a replica.
     pub(crate) sole_holder_since: LogIndex,
+    /// The entry that followed the last purge's deletion of objects, or 0.
+    pub(crate) purge: LogIndex,
 }
 
 impl RegistryService {
@@ -193,6 +197,7 @@ impl RegistryService {
         if !is_removed {
             served.report_level(node, beat.feature_level);
             served.report_health(node, beat.health);
+            log_purge::report_disk_cache(&self.context, node, beat.cache_purged);
             served.report(node, beat.is_leaving, beat.shards, &catalog);
         }
         let (mut owned, mut replicas) = (Vec::new(), Vec::new());
@@ -218,6 +223,7 @@ impl RegistryService {
             is_removed,
             flush_through: overdue.flush_through(&catalog).max(requested_flush),
             sole_holder_since: sole_holder_since(catalog.shards.values(), node),
+            purge: log_purge::last_entry(&catalog),
         })
     }
 

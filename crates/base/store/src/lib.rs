@@ -6,6 +6,7 @@
 //! - the buckets of cloud providers as such a store ([`BucketUrl`], [`BucketOptions`]);
 //! - [`Store`], the handle that coordinators and workers use: create-only puts whose outcome is
 //!   decided by a nonce, verified section reads, the probe that refuses unfit stores;
+//! - [`DiskCache`], a worker's local copies of ranges of a bucket's objects;
 //! - [`object`], the one frame around every stored object, in which each byte is covered by a
 //!   checksum, and [`record`], its form for objects with one section;
 //! - [`crash`], the named points at which tests kill the process.
@@ -16,6 +17,7 @@
 
 mod bucket;
 pub mod crash;
+mod disk_cache;
 mod durable_local;
 mod error;
 mod free_space;
@@ -26,6 +28,7 @@ mod store;
 
 pub use bucket::{BucketOptions, BucketUrl, Credentials, Encryption, Patience, Provider, WrongUrl};
 pub use crash::{CRASH_POINTS, crash_point, init_crash_points};
+pub use disk_cache::{DiskCache, Extent};
 pub use durable_local::DurableLocal;
 pub use error::{Error, Result};
 pub use free_space::free_space;

@@ -18,9 +18,10 @@ use object_store::path::Path as ObjectPath;
 use object_store::{ObjectStore, ObjectStoreExt};
 
 use crate::bucket::{self, BucketOptions, BucketUrl};
+use crate::disk_cache::DiskCache;
 use crate::durable_local::DurableLocal;
 use crate::error::{Error, Result};
-use crate::object::{Nonce, SectionRef, verify_section};
+use crate::object::{Header, Nonce, ObjectKind, SectionRef, verify_section};
 
 mod create;
 #[cfg(test)]
@@ -43,6 +44,7 @@ pub struct Store {
     gather: Duration,
     folder: Option<Arc<PathBuf>>,
     probes: Arc<probe::Probes>,
+    disk_cache: Option<DiskCache>,
 }
 
 /// How long writes to a directory are worth gathering before they are put: a put is an fsync.
@@ -86,7 +88,22 @@ impl Store {
             gather: GATHER_LOCAL,
             folder: None,
             probes: Arc::default(),
+            disk_cache: None,
         }
+    }
+
+    /// A handle that keeps the runs and packs that it creates, and the sections that it reads, in
+    /// `cache`. Only [`Store::read_section`] is served from there.
+    pub fn with_disk_cache(self, cache: DiskCache) -> Self {
+        Self {
+            disk_cache: Some(cache),
+            ..self
+        }
+    }
+
+    /// The disk cache of this handle.
+    pub fn disk_cache(&self) -> Option<&DiskCache> {
+        self.disk_cache.as_ref()
     }
 
     /// The folder that objects lie in, if it is one.
@@ -115,9 +132,18 @@ impl Store {
     /// `Access` (kind `Exhausted` on a full disk) if nothing was created.
     #[tagma_macros::boxed]
     pub async fn create(&self, key: &str, object: Bytes, nonce: Nonce) -> Result<Created> {
+        let cache = self
+            .disk_cache()
+            .filter(|_| is_read_in_ranges(&object, key));
+        let cache = cache.map(|cache| (cache, cache.generation()));
         self.probes.write_started();
-        let created = create::create(self.inner.as_ref(), key, object, nonce).await;
+        let created = create::create(self.inner.as_ref(), key, object.clone(), nonce).await;
         self.probes.write_ended(created.as_ref().err());
+        if let Some((cache, generation)) = cache
+            && created.is_ok()
+        {
+            cache.insert(key, 0, object, generation).await;
+        }
         created
     }
 
@@ -192,8 +218,17 @@ impl Store {
     /// `NotFound` if there is no such object, `Corrupt` if the section is damaged.
     #[tagma_macros::boxed]
     pub async fn read_section(&self, key: &str, section: &SectionRef) -> Result<Bytes> {
-        let bytes = self.read_range(key, section.range()).await?;
-        verify_section(bytes, section, key)
+        let download = async {
+            let bytes = self.read_range(key, section.range()).await?;
+            verify_section(bytes, section, key)
+        };
+        let Some(cache) = &self.disk_cache else {
+            return download.await;
+        };
+        let is_intact = |bytes: &[u8]| crc32c::crc32c(bytes) == section.crc;
+        cache
+            .read_through(key, section.range(), is_intact, download)
+            .await
     }
 
     /// Size of the object in bytes.
@@ -279,6 +314,9 @@ impl Store {
     pub async fn delete(&self, key: &str) -> Result<()> {
         let location = object_path(key)?;
         let outcome = self.inner.delete(&location).await;
+        if let Some(cache) = &self.disk_cache {
+            cache.remove([key.into()].into()).await;
+        }
         outcome.map_err(|source| Error::access("delete", key, source))
     }
 
@@ -302,7 +340,7 @@ impl Store {
         self.probes.probe(&self.inner).await
     }
 
-    /// Whether [`Store::probe`] found that the bucket has versioning, and so keeps deleted objects.
+    /// Whether [`Store::probe`] found that the bucket has versioning or soft delete.
     pub fn keeps_versions(&self) -> bool {
         self.probes.keeps_versions()
     }
@@ -330,6 +368,11 @@ impl fmt::Debug for Store {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Store({})", self.inner)
     }
+}
+
+fn is_read_in_ranges(object: &[u8], key: &str) -> bool {
+    let kinds = [ObjectKind::Run, ObjectKind::Pack].map(ObjectKind::number);
+    Header::decode(object, key).is_ok_and(|header| kinds.contains(&header.kind))
 }
 
 fn cut(key: &str, range: &Range<u64>) -> Error {

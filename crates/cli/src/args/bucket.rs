@@ -40,7 +40,8 @@ pub(crate) fn parse_store(text: &str) -> Result<StorePlace, String> {
     }
     match text.split_once("://") {
         Some((scheme, _)) => Err(format!(
-            "unsupported URL scheme `{scheme}://`: use a directory, s3://, oss://, cos:// or obs://"
+            "unsupported URL scheme `{scheme}://`: use a directory, s3://, oss://, cos://, \
+             obs://, gs:// or az://"
         )),
         None => Ok(StorePlace::Directory(text.into())),
     }
@@ -48,7 +49,9 @@ pub(crate) fn parse_store(text: &str) -> Result<StorePlace, String> {
 
 /// How buckets are reached; credentials come from AWS_… variables.
 #[derive(Debug, Clone, clap::Args)]
-#[command(next_help_heading = "Object storage (credentials come from AWS_… environment variables)")]
+#[command(
+    next_help_heading = "Object storage (credentials are in AWS_…, GOOGLE_… or AZURE_… variables)"
+)]
 pub(crate) struct BucketArgs {
     /// Endpoint URL of the storage service, if it is not the region's default
     #[arg(long, value_name = "URL")]
@@ -124,7 +127,6 @@ mod tests {
         assert_eq!(bucket.to_string(), "oss://tagma/a");
         for (wrong, said) in [
             ("s3://", "is not a bucket URL"),
-            ("az://tagma", "which is not supported"),
             ("ftp://tagma", "unsupported URL scheme `ftp://`"),
         ] {
             let error = parse_store(wrong).expect_err(wrong);

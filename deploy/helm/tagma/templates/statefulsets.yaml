@@ -66,6 +66,12 @@ spec:
             {{- with include "tagma.store" $ }}
             - --store={{ . }}
             {{- end }}
+            {{- $cache := $.Values.worker.diskCache }}
+            {{- $hasCache := and $cache $.Values.store.url (or (not $isCoordinator) (eq $.Values.mode "single")) }}
+            {{- if $hasCache }}
+            - --disk-cache={{ $cache.size }}
+            - --disk-cache-dir=/var/cache/tagma
+            {{- end }}
             {{- if $usesBucket }}
             {{- include "tagma.bucketArgs" $ | indent 12 }}
             {{- end }}
@@ -133,6 +139,9 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/tagma}
             - {name: tmp, mountPath: /tmp}
+            {{- if $hasCache }}
+            - {name: disk-cache, mountPath: /var/cache/tagma}
+            {{- end }}
             - {name: config, mountPath: /etc/tagma/config, readOnly: true}
             {{- range $directory, $_ := $secrets }}
             - {name: {{ $directory }}, mountPath: /etc/tagma/{{ $directory }}, readOnly: true}
@@ -147,6 +156,10 @@ spec:
         {{- if not $isCoordinator }}
         - name: data
           emptyDir: {{ include "tagma.emptyDir" $settings.scratchSizeLimit }}
+        {{- end }}
+        {{- if $hasCache }}
+        - name: disk-cache
+          {{- $cache.volume | default (dict "emptyDir" dict) | toYaml | nindent 10 }}
         {{- end }}
         - name: tmp
           emptyDir: {{ include "tagma.emptyDir" $settings.tmpSizeLimit }}

@@ -97,7 +97,7 @@
 {{- end }}
 
 {{- /* The chart passes these as flags, which would silently override the file. */}}
-{{- $managed := "^(id|name|cluster|listen|advertise|peers|join|auto-join|worker-warmup|coordinators|zone|data|store|key|metrics|http|http-hosts|insecure|postgres|config|shards|timezone|log-format|shutdown-delay|auth|trusted-proxies|admin-(password|token)-file|tls-(cert|key)|internal-.*|channel-(hosts|file-roots|secret-dirs)|s3-(region|endpoint|path-style|allow-http|encryption))$" }}
+{{- $managed := "^(id|name|cluster|listen|advertise|peers|join|auto-join|worker-warmup|coordinators|zone|data|disk-cache.*|store|key|metrics|http|http-hosts|insecure|postgres|config|shards|timezone|log-format|shutdown-delay|auth|trusted-proxies|admin-(password|token)-file|tls-(cert|key)|internal-.*|channel-(hosts|file-roots|secret-dirs)|s3-(region|endpoint|path-style|allow-http|encryption))$" }}
 {{- range $component := list "coordinator" "worker" }}
 {{- range keys (get $values $component).config }}
 {{- if regexMatch $managed . }}

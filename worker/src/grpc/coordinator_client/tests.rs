@@ -100,6 +100,7 @@ impl RegistryService for Fake {
             removed: false,
             flush_through_log_index: 0,
             sole_holder_since_log_index: 0,
+            purge_log_index: 0,
         }))
     }
 
@@ -299,6 +300,7 @@ async fn heartbeats_tails_and_tables_come_back_in_domain_types() {
         address: "http://x".to_owned(),
         shards: vec![progress],
         is_leaving: true,
+        cache_purged: None,
         health: tagma_store::NodeHealth::default(),
     };
     let answer = home.heartbeat(0, beat).await.expect("answered");

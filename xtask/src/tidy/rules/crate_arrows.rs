@@ -54,7 +54,7 @@ const ARROWS: &[(&str, &str)] = &[
     ("load", "cells client kafka macros proto store host core"),
     ("contacts", "cells channels client load macros proto core"),
     ("demo", "client load macros proto core"),
-    ("sql", "cache cells engine macros ml core"),
+    ("sql", "store cache cells engine macros ml core"),
     ("worker", "cache engine macros ml proto sql store core"),
     (
         "coordinator",

@@ -1,6 +1,6 @@
 //! From options to clients: addresses, credentials, patience.
 //!
-//! Owns the only place that reads the environment. Must not print what it finds there.
+//! Reads the environment, and must not print what it finds there.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -12,10 +12,11 @@ use object_store::path::Path as ObjectPath;
 use object_store::prefix::PrefixStore;
 use object_store::{BackoffConfig, ClientOptions, ObjectStore, RetryConfig};
 
+use super::connector::PinningConnector;
 use super::create_only::Bucket;
-use super::encryption;
 use super::options::{BucketOptions, Credentials, Patience};
 use super::url::{BucketUrl, Provider, aws_endpoint};
+use super::{encryption, native};
 use crate::error::{Error, Result};
 
 /// Pauses between repetitions grow to this.
@@ -26,21 +27,27 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 /// # Errors
 /// `Settings` where the options cannot work.
 pub(crate) fn open(url: &BucketUrl, options: &BucketOptions) -> Result<Arc<dyn ObjectStore>> {
+    let wrong = |what: String| Error::Settings {
+        store: url.to_string(),
+        what,
+    };
+    let mut headers = encryption::headers(url.provider, &options.encryption).map_err(wrong)?;
+    if matches!(url.provider, Provider::Gcs | Provider::Azure) {
+        let client = native::open(url, options).map_err(wrong)?;
+        return Ok(Arc::new(Bucket::new(url, options, client, None, None)));
+    }
     let base = match &options.credentials {
         Credentials::Environment => AmazonS3Builder::from_env(),
         Credentials::Keys { id, secret } => AmazonS3Builder::new()
             .with_access_key_id(id)
             .with_secret_access_key(secret),
     };
-    let wrong = |what: String| Error::Settings {
-        store: url.to_string(),
-        what,
-    };
     let address = address(url, options, &base).map_err(wrong)?;
     check_credentials(url.provider, &base).map_err(wrong)?;
     let client = |headers: HeaderMap| -> Result<PrefixStore<AmazonS3>> {
         let built = address
             .apply(base.clone(), url, options)
+            .with_http_connector(PinningConnector)
             .with_client_options(client_options(options, headers))
             .build();
         let built = built.map_err(|error| wrong(error.to_string()))?;
@@ -50,13 +57,12 @@ pub(crate) fn open(url: &BucketUrl, options: &BucketOptions) -> Result<Arc<dyn O
         ))
     };
     let (name, value) = url.provider.forbidding_header();
-    let mut headers = encryption::headers(url.provider, &options.encryption).map_err(wrong)?;
     let encrypting = (!headers.is_empty()).then(|| client(headers.clone()));
     let encrypting = encrypting.transpose()?;
     headers.insert(name, HeaderValue::from_static(value));
     let forbidding = client(headers)?;
     let plain = client(HeaderMap::new())?;
-    let bucket = Bucket::new(url.clone(), plain, forbidding, encrypting);
+    let bucket = Bucket::new(url, options, Arc::new(plain), Some(forbidding), encrypting);
     Ok(Arc::new(bucket))
 }
 
@@ -162,7 +168,7 @@ fn endpoint(service: &str, url: &BucketUrl, options: &BucketOptions) -> Result<S
     Ok(format!("{scheme}://{}.{host}", url.bucket))
 }
 
-fn retries(patience: &Patience) -> RetryConfig {
+pub(super) fn retries(patience: &Patience) -> RetryConfig {
     RetryConfig {
         backoff: BackoffConfig {
             init_backoff: patience.first_pause,
@@ -174,7 +180,7 @@ fn retries(patience: &Patience) -> RetryConfig {
     }
 }
 
-fn client_options(options: &BucketOptions, headers: HeaderMap) -> ClientOptions {
+pub(super) fn client_options(options: &BucketOptions, headers: HeaderMap) -> ClientOptions {
     ClientOptions::new()
         .with_allow_http(options.allow_http)
         .with_connect_timeout(options.patience.connect)

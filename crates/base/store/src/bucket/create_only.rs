@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use futures::stream::BoxStream;
+use futures::{StreamExt, TryStreamExt};
 use object_store::aws::AmazonS3;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
@@ -21,29 +22,34 @@ use object_store::{
 };
 
 use super::download;
+use super::meter::Meter;
+use super::options::BucketOptions;
 use super::url::BucketUrl;
 
 /// A folder of a bucket.
 #[derive(Debug)]
 pub(super) struct Bucket {
     url: BucketUrl,
+    meter: Meter,
     plain: Arc<dyn ObjectStore>,
-    /// For create-only puts.
-    forbidding: PrefixStore<AmazonS3>,
+    /// For create-only puts. `None`: those of `plain` work.
+    forbidding: Option<PrefixStore<AmazonS3>>,
     /// For other puts, if they request server-side encryption.
     encrypting: Option<PrefixStore<AmazonS3>>,
 }
 
 impl Bucket {
     pub(super) fn new(
-        url: BucketUrl,
-        plain: PrefixStore<AmazonS3>,
-        forbidding: PrefixStore<AmazonS3>,
+        url: &BucketUrl,
+        options: &BucketOptions,
+        plain: Arc<dyn ObjectStore>,
+        forbidding: Option<PrefixStore<AmazonS3>>,
         encrypting: Option<PrefixStore<AmazonS3>>,
     ) -> Self {
         Self {
-            url,
-            plain: Arc::new(plain),
+            url: url.clone(),
+            meter: Meter::new(options),
+            plain,
             forbidding,
             encrypting,
         }
@@ -64,11 +70,14 @@ impl ObjectStore for Bucket {
         payload: PutPayload,
         opts: PutOptions,
     ) -> Result<PutResult> {
-        match opts.mode {
-            PutMode::Create => {
+        self.meter.request("put", Some(location));
+        self.meter
+            .bytes("put", location, payload.content_length() as u64);
+        match (&opts.mode, &self.forbidding) {
+            (PutMode::Create, Some(forbidding)) => {
                 let mode = PutMode::Overwrite;
                 let opts = PutOptions { mode, ..opts };
-                self.forbidding.put_opts(location, payload, opts).await
+                forbidding.put_opts(location, payload, opts).await
             }
             _ => match &self.encrypting {
                 Some(encrypting) => encrypting.put_opts(location, payload, opts).await,
@@ -93,17 +102,28 @@ impl ObjectStore for Bucket {
     }
 
     async fn get_opts(&self, location: &Path, options: GetOptions) -> Result<GetResult> {
-        download::get(Arc::clone(&self.plain), location, options).await
+        let is_head = options.head;
+        let operation = if is_head { "head" } else { "get" };
+        self.meter.request(operation, Some(location));
+        let found = download::get(Arc::clone(&self.plain), location, options).await?;
+        if !is_head {
+            self.meter
+                .bytes(operation, location, found.range.end - found.range.start);
+        }
+        Ok(found)
     }
 
     fn delete_stream(
         &self,
         locations: BoxStream<'static, Result<Path>>,
     ) -> BoxStream<'static, Result<Path>> {
-        self.plain.delete_stream(locations)
+        let meter = self.meter;
+        let counted = locations.inspect_ok(move |path| meter.request("delete", Some(path)));
+        self.plain.delete_stream(counted.boxed())
     }
 
     fn list(&self, prefix: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {
+        self.meter.request("list", prefix);
         self.plain.list(prefix)
     }
 
@@ -112,10 +132,12 @@ impl ObjectStore for Bucket {
         prefix: Option<&Path>,
         offset: &Path,
     ) -> BoxStream<'static, Result<ObjectMeta>> {
+        self.meter.request("list", prefix);
         self.plain.list_with_offset(prefix, offset)
     }
 
     async fn list_with_delimiter(&self, prefix: Option<&Path>) -> Result<ListResult> {
+        self.meter.request("list", prefix);
         self.plain.list_with_delimiter(prefix).await
     }
 

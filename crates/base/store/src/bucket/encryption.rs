@@ -8,9 +8,15 @@ use super::url::Provider;
 /// The headers of a put. Other requests must not carry them: S3 rejects such reads.
 ///
 /// # Errors
-/// What is wrong with the key's ID.
+/// What is wrong with the key's ID, or that the provider has no such headers.
 pub(super) fn headers(provider: Provider, encryption: &Encryption) -> Result<HeaderMap, String> {
     let (method_header, kms, key_header) = match provider {
+        Provider::Gcs | Provider::Azure if *encryption == Encryption::BucketDefault => {
+            return Ok(HeaderMap::new());
+        }
+        Provider::Gcs | Provider::Azure => {
+            return Err("--s3-encryption does not apply: set the key on the bucket".to_owned());
+        }
         Provider::S3 | Provider::Obs => (
             "x-amz-server-side-encryption",
             "aws:kms",

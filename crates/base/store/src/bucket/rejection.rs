@@ -12,7 +12,8 @@ const ADVICE: [(&str, &str); 8] = [
     (
         "169.254.169.254",
         "no credentials were found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (and \
-         AWS_SESSION_TOKEN), or on AWS attach an IAM role to the machine",
+         AWS_SESSION_TOKEN), or on AWS attach an IAM role to the machine; for gs:// set \
+         GOOGLE_APPLICATION_CREDENTIALS, and for az:// AZURE_STORAGE_ACCOUNT_KEY",
     ),
     ("NoSuchBucket", NO_BUCKET),
     ("status code: 404", NO_BUCKET),
@@ -38,7 +39,7 @@ const NO_BUCKET: &str =
 
 const CREDENTIALS: &str = "the credentials are invalid or lack permission: check \
      AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and the system clock, and grant permission to get, \
-     put, delete and list objects";
+     put, delete and list objects (gs:// and az:// use the GOOGLE_… and AZURE_… variables)";
 
 /// What to do, if the error is a bucket's refusal.
 pub(crate) fn advice(error: &Error) -> Option<&'static str> {

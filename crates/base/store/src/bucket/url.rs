@@ -1,4 +1,4 @@
-//! Names of buckets: `s3://bucket/prefix`, `oss://…`, `cos://…`, `obs://…`.
+//! Names of buckets: `s3://bucket/prefix`, `oss://…`, `cos://…`, `obs://…`, `gs://…`, `az://…`.
 //!
 //! Owns what the schemes stand for. Reaches nothing.
 
@@ -18,10 +18,21 @@ pub enum Provider {
     Cos,
     /// Huawei Cloud OBS: `x-amz-forbid-overwrite: true`.
     Obs,
+    /// Google Cloud Storage, through its own API.
+    Gcs,
+    /// Azure Blob Storage, where the bucket is a container.
+    Azure,
 }
 
 impl Provider {
-    const ALL: [Self; 4] = [Self::S3, Self::Oss, Self::Cos, Self::Obs];
+    const ALL: [Self; 6] = [
+        Self::S3,
+        Self::Oss,
+        Self::Cos,
+        Self::Obs,
+        Self::Gcs,
+        Self::Azure,
+    ];
 
     /// The scheme of its URLs.
     pub const fn scheme(self) -> &'static str {
@@ -30,26 +41,31 @@ impl Provider {
             Self::Oss => "oss",
             Self::Cos => "cos",
             Self::Obs => "obs",
+            Self::Gcs => "gs",
+            Self::Azure => "az",
         }
     }
 
     /// The header that makes a put fail where the key is taken, and its value.
     pub(super) const fn forbidding_header(self) -> (&'static str, &'static str) {
         match self {
-            Self::S3 => ("if-none-match", "*"),
+            Self::S3 | Self::Azure => ("if-none-match", "*"),
+            Self::Gcs => ("x-goog-if-generation-match", "0"),
             Self::Oss => ("x-oss-forbid-overwrite", "true"),
             Self::Cos => ("x-cos-forbid-overwrite", "true"),
             Self::Obs => ("x-amz-forbid-overwrite", "true"),
         }
     }
 
-    /// Where buckets of a region are, unless an endpoint is given.
+    /// Where buckets of a region are, unless an endpoint is given. Azure has accounts instead.
     pub(super) fn endpoint(self, region: &str) -> String {
         match self {
             Self::S3 => aws_endpoint("s3", region),
             Self::Oss => format!("https://s3.oss-{region}.aliyuncs.com"),
             Self::Cos => format!("https://cos.{region}.myqcloud.com"),
             Self::Obs => format!("https://obs.{region}.myhuaweicloud.com"),
+            Self::Gcs => "https://storage.googleapis.com".to_owned(),
+            Self::Azure => format!("https://{region}.blob.core.windows.net"),
         }
     }
 }
@@ -73,10 +89,12 @@ pub struct BucketUrl {
 
 /// A text that names no bucket.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{text}` {problem}: use s3://BUCKET[/PREFIX] (or oss://, cos://, obs://)")]
+#[error(
+    "`{text}` is not a bucket URL: use s3://BUCKET[/PREFIX] (or oss://, cos://, obs://, gs://, \
+     az://)"
+)]
 pub struct WrongUrl {
     text: String,
-    problem: &'static str,
 }
 
 impl BucketUrl {
@@ -84,12 +102,8 @@ impl BucketUrl {
     pub fn is_meant(text: &str) -> bool {
         let schemes = Provider::ALL.map(Provider::scheme);
         let scheme = text.split_once("://").map(|(scheme, _)| scheme);
-        scheme.is_some_and(|scheme| schemes.contains(&scheme)) || is_unsupported(text)
+        scheme.is_some_and(|scheme| schemes.contains(&scheme))
     }
-}
-
-fn is_unsupported(text: &str) -> bool {
-    text.starts_with("gs://") || text.starts_with("az://")
 }
 
 impl FromStr for BucketUrl {
@@ -98,11 +112,6 @@ impl FromStr for BucketUrl {
     fn from_str(text: &str) -> Result<Self, WrongUrl> {
         let wrong = || WrongUrl {
             text: text.to_owned(),
-            problem: if is_unsupported(text) {
-                "names storage of Google or Azure, which is not supported"
-            } else {
-                "is not a bucket URL"
-            },
         };
         let (scheme, rest) = text.split_once("://").ok_or_else(wrong)?;
         let provider = Provider::ALL
@@ -146,6 +155,8 @@ mod tests {
         for (text, shown) in [
             ("s3://tagma", "s3://tagma"),
             ("s3://tagma/", "s3://tagma"),
+            ("gs://tagma/a/", "gs://tagma/a"),
+            ("az://tagma/a/", "az://tagma/a"),
             ("s3://tagma/a/b/", "s3://tagma/a/b"),
             ("oss://tagma-1/a", "oss://tagma-1/a"),
             ("cos://tagma-1250000000/a", "cos://tagma-1250000000/a"),

@@ -23,7 +23,7 @@ mod directories;
 mod error;
 mod fsync;
 mod local;
-mod page_cache;
+pub(crate) mod page_cache;
 mod publish;
 mod staging;
 mod upload;

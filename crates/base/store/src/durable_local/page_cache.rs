@@ -2,6 +2,7 @@
 //!
 //! Handing such a read to a blocking thread and back takes several times as long as the copy.
 
+use std::fs::File;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -10,7 +11,7 @@ use bytes::Bytes;
 use rustix::io::Errno;
 
 /// A larger copy would hold up the other tasks of the thread.
-const BYTES_MAX: u64 = 256 * 1024;
+pub(crate) const BYTES_MAX: u64 = 256 * 1024;
 
 /// Reads that never wait for a file's data.
 #[derive(Debug, Default)]
@@ -28,7 +29,7 @@ impl PageCache {
             return None;
         }
         let mut bytes = vec![0; length as usize];
-        let read = read_without_waiting(file, range.start, &mut bytes);
+        let read = read_without_waiting(&File::open(file).ok()?, range.start, &mut bytes);
         if matches!(read, Err(Errno::OPNOTSUPP | Errno::NOSYS)) {
             self.is_unsupported.store(true, Relaxed);
         }
@@ -37,17 +38,19 @@ impl PageCache {
 }
 
 #[cfg(target_os = "linux")]
-fn read_without_waiting(file: &Path, offset: u64, bytes: &mut [u8]) -> Result<usize, Errno> {
-    use rustix::fs::{Mode, OFlags, open};
+pub(crate) fn read_without_waiting(
+    file: &File,
+    offset: u64,
+    bytes: &mut [u8],
+) -> Result<usize, Errno> {
     use rustix::io::{ReadWriteFlags, preadv2};
 
-    let file = open(file, OFlags::RDONLY | OFlags::CLOEXEC, Mode::empty())?;
     let mut buffers = [std::io::IoSliceMut::new(bytes)];
     preadv2(file, &mut buffers, offset, ReadWriteFlags::NOWAIT)
 }
 
 #[cfg(not(target_os = "linux"))]
-fn read_without_waiting(_: &Path, _: u64, _: &mut [u8]) -> Result<usize, Errno> {
+pub(crate) fn read_without_waiting(_: &File, _: u64, _: &mut [u8]) -> Result<usize, Errno> {
     Err(Errno::NOSYS)
 }
 

@@ -51,12 +51,12 @@ impl Probes {
             return probe(store.as_ref()).await.map(drop);
         };
         let has_version = probe(bucket::open(url, options)?.as_ref()).await?;
-        if has_version {
+        if bucket::keeps_deleted_objects(url, options, has_version).await {
             self.keeps_versions.store(true, Relaxed);
             tracing::warn!(
                 store = %url,
-                "the bucket has versioning, so it keeps the data of erased people: turn versioning \
-                 off, or expire noncurrent versions with a lifecycle rule"
+                "the bucket has versioning or soft delete, so it keeps the data of erased people: \
+                 turn both off, or expire noncurrent versions with a lifecycle rule"
             );
         }
         Ok(())

@@ -262,7 +262,9 @@ fn describe(copy: &RemainingCopy) -> String {
         "connector" => format!("the source of connector `{name}`"),
         "definition" => format!("{name}, or an earlier version, quotes an identifier"),
         "removed_coordinator" => format!("the data directory of removed coordinator {name}"),
-        "bucket_versions" => "old object versions in the bucket, which has versioning".to_owned(),
+        "bucket_versions" => {
+            "old object versions in the bucket, which has versioning or soft delete".to_owned()
+        }
         "backups" => "backups from before the purge, until they are pruned".to_owned(),
         "exports" => "files and query results that users have exported".to_owned(),
         "scheduled_export" => format!("the systems that have loaded snapshots of export `{name}`"),

@@ -9,6 +9,7 @@ use tagma_worker::{
 };
 
 use super::{
+    disk_cache::DiskCacheArgs,
     grpc::Listener,
     internal_port::{self, trimmed},
     keep::ShardKeepArgs,
@@ -68,7 +69,7 @@ pub(crate) struct WorkerArgs {
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
     /// Object store shared by the whole cluster: a directory, or s3://BUCKET/PREFIX, oss://…,
-    /// cos://…
+    /// cos://…, obs://…, gs://…, az://…
     #[arg(long, value_name = "DIR|URL", value_parser = parse_store)]
     store: StorePlace,
     /// Listen address for /metrics, /healthz and /readyz over HTTP [default: disabled]
@@ -82,6 +83,8 @@ pub(crate) struct WorkerArgs {
     keep: ShardKeepArgs,
     #[command(flatten)]
     bucket: BucketArgs,
+    #[command(flatten)]
+    cache: DiskCacheArgs,
     #[command(flatten)]
     sql: SqlLimitArgs,
     #[command(flatten)]
@@ -135,6 +138,7 @@ async fn start_worker(
     pools: Pools,
 ) -> Result<WorkerHandle, Failure> {
     let store = open_store(args.store.clone(), &args.bucket).await?;
+    let store = args.cache.attach(store, data.path())?;
     let cluster = tagma_coordinator::backup::cluster_of(&store).await;
     let cluster = cluster.map_err(|error| failed("cannot use the store", error.kind(), &error))?;
     let home = GrpcCoordinatorClient::following(&trimmed(&args.coordinators), connector);

@@ -1,22 +1,23 @@
 //! `SqlRuntime`: what all queries of a worker share.
 
-use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use datafusion::common::DataFusionError;
-use datafusion::execution::memory_pool::{FairSpillPool, MemoryLimit, TrackConsumersPool};
+use datafusion::execution::memory_pool::MemoryLimit;
 use datafusion::execution::runtime_env::{RuntimeEnv, RuntimeEnvBuilder};
 use object_store::ObjectStore;
+use tagma_core::job::Workload;
 
+use super::memory::SqlMemory;
 use super::stop::Stop;
 use super::stores::no_stores;
 use crate::metrics;
 use crate::run::BlockReader;
 
-/// Consumers of memory that an error of exhaustion names.
-const NAMED_CONSUMERS: NonZeroUsize = NonZeroUsize::new(5).expect("5 is not zero");
+/// How often the workloads are rebalanced, and so how long an ad hoc query has to release memory.
+const BALANCE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Bounds of a runtime.
 #[derive(Debug, Clone)]
@@ -36,9 +37,62 @@ pub struct SqlRuntimeOptions {
 /// Memory, spill folder, caches and the object store; cheap to clone.
 #[derive(Debug, Clone)]
 pub struct SqlRuntime {
-    env: Arc<RuntimeEnv>,
+    resources: Arc<Resources>,
+    workload: Workload,
     reader: BlockReader,
     time_limit: Duration,
+}
+
+/// The memory and spill space of each workload. Only ad hoc SQL has spill files of its own.
+#[derive(Debug)]
+struct Resources {
+    memory: Arc<SqlMemory>,
+    spill_bytes: u64,
+    serving: Arc<RuntimeEnv>,
+    batch: Arc<RuntimeEnv>,
+    ad_hoc: Arc<RuntimeEnv>,
+}
+
+impl Resources {
+    fn new(options: &SqlRuntimeOptions) -> Result<Self, DataFusionError> {
+        let memory = SqlMemory::new(options.memory_bytes);
+        let env = |workload| -> Result<Arc<RuntimeEnv>, DataFusionError> {
+            RuntimeEnvBuilder::new()
+                .with_memory_pool(memory.pool(workload, None))
+                .with_object_store_registry(no_stores()?)
+                .with_temp_file_path(&options.spill_dir)
+                .build_arc()
+        };
+        let batch = env(Workload::Batch)?;
+        let ad_hoc = env(Workload::AdHoc)?;
+        let serving = Arc::new(RuntimeEnv {
+            memory_pool: memory.pool(Workload::Serving, None),
+            ..RuntimeEnv::clone(&batch)
+        });
+        let resources = Self {
+            memory,
+            spill_bytes: options.spill_bytes,
+            serving,
+            batch,
+            ad_hoc,
+        };
+        resources.divide_spill_space();
+        Ok(resources)
+    }
+
+    /// Each side may use what the other leaves, but ad hoc SQL at most half.
+    fn divide_spill_space(&self) {
+        for (own, other, most) in [
+            (&self.batch, &self.ad_hoc, self.spill_bytes),
+            (&self.ad_hoc, &self.batch, self.spill_bytes / 2),
+        ] {
+            let free = self
+                .spill_bytes
+                .saturating_sub(other.disk_manager.used_disk_space());
+            let set = own.disk_manager.set_max_temp_directory_size(free.min(most));
+            set.expect("spilling is enabled");
+        }
+    }
 }
 
 /// Deletes the spill files that a killed process has left, which may hold rows of erased people.
@@ -62,7 +116,7 @@ fn remove_spill_files(directory: &Path) -> std::io::Result<()> {
 }
 
 impl SqlRuntime {
-    /// A runtime that reads runs from `store`.
+    /// A runtime for batch work that reads runs from `store`.
     ///
     /// Queries plan on the calling tokio runtime's blocking threads: build that runtime with
     /// `thread_stack_size` of at least 16 MiB, since DataFusion's planner is recursive.
@@ -74,16 +128,10 @@ impl SqlRuntime {
         store: Arc<dyn ObjectStore>,
     ) -> Result<Self, DataFusionError> {
         remove_spill_files(&options.spill_dir)?;
-        let pool = FairSpillPool::new(options.memory_bytes);
-        let env = RuntimeEnvBuilder::new()
-            .with_memory_pool(Arc::new(TrackConsumersPool::new(pool, NAMED_CONSUMERS)))
-            .with_object_store_registry(no_stores()?)
-            .with_temp_file_path(&options.spill_dir)
-            .with_max_temp_directory_size(options.spill_bytes)
-            .build_arc()?;
         let reader = BlockReader::new(store, options.cached_blocks);
         Ok(Self {
-            env,
+            resources: Arc::new(Resources::new(options)?),
+            workload: Workload::Batch,
             reader,
             time_limit: options.time_limit,
         })
@@ -98,6 +146,32 @@ impl SqlRuntime {
         }
     }
 
+    /// The same runtime, with the memory and spill space of `workload`.
+    pub(crate) fn for_workload(&self, workload: Workload) -> Self {
+        Self {
+            workload,
+            ..self.clone()
+        }
+    }
+
+    pub(super) fn workload(&self) -> Workload {
+        self.workload
+    }
+
+    /// Takes memory and spill space back from ad hoc SQL as other work grows. Never returns.
+    pub(super) async fn balance(self) {
+        let memory = &self.resources.memory;
+        loop {
+            let had_excess = memory.excess() > 0;
+            tokio::time::sleep(BALANCE_INTERVAL).await;
+            if had_excess {
+                memory.reclaim();
+            }
+            memory.evict_unread();
+            self.resources.divide_spill_space();
+        }
+    }
+
     /// The end of a query that begins now and may run for `limit`, if that is less than every query
     /// may.
     pub fn stop_after(&self, limit: Duration) -> Stop {
@@ -109,9 +183,9 @@ impl SqlRuntime {
         self.time_limit
     }
 
-    /// Bytes that all queries together may hold in memory.
+    /// Bytes that the queries of its workload may hold in memory.
     pub fn memory_bytes(&self) -> usize {
-        match self.env.memory_pool.memory_limit() {
+        match self.env().memory_pool.memory_limit() {
             MemoryLimit::Finite(bytes) => bytes,
             MemoryLimit::Infinite | MemoryLimit::Unknown => usize::MAX,
         }
@@ -119,10 +193,9 @@ impl SqlRuntime {
 
     /// Bytes that queries hold at the moment: in memory, and in the spill folder.
     pub fn held_bytes(&self) -> (usize, u64) {
-        (
-            self.env.memory_pool.reserved(),
-            self.env.disk_manager.used_disk_space(),
-        )
+        let all = &self.resources;
+        let spilled = [&all.batch, &all.ad_hoc].map(|env| env.disk_manager.used_disk_space());
+        (all.memory.used(), spilled.iter().sum())
     }
 
     /// Sets the metrics of what queries hold; to be called now and then.
@@ -130,9 +203,15 @@ impl SqlRuntime {
         metrics::held(self.held_bytes());
     }
 
-    /// The memory pool that all queries share.
+    /// The memory pool of its workload.
     pub(crate) fn memory_pool(&self) -> &Arc<dyn datafusion::execution::memory_pool::MemoryPool> {
-        &self.env.memory_pool
+        &self.env().memory_pool
+    }
+
+    /// The same runtime, which reads runs through `disk`.
+    pub fn with_disk_cache(mut self, disk: Option<tagma_store::DiskCache>) -> Self {
+        self.reader.set_disk_cache(disk);
+        self
     }
 
     /// The verified reader of runs, for compaction.
@@ -141,7 +220,23 @@ impl SqlRuntime {
     }
 
     /// The memory pool and the spill directory.
-    pub(super) fn env(&self) -> Arc<RuntimeEnv> {
-        Arc::clone(&self.env)
+    pub(super) fn env(&self) -> &Arc<RuntimeEnv> {
+        match self.workload {
+            Workload::Serving => &self.resources.serving,
+            Workload::Batch => &self.resources.batch,
+            Workload::AdHoc => &self.resources.ad_hoc,
+        }
+    }
+
+    /// The same for one query, which is evicted through `stop` if it is ad hoc.
+    pub(super) fn query_env(&self, stop: &Stop) -> Arc<RuntimeEnv> {
+        if self.workload != Workload::AdHoc {
+            return Arc::clone(self.env());
+        }
+        let memory = &self.resources.memory;
+        Arc::new(RuntimeEnv {
+            memory_pool: memory.pool(self.workload, Some(stop.clone())),
+            ..RuntimeEnv::clone(self.env())
+        })
     }
 }

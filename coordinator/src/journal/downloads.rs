@@ -1,0 +1,107 @@
+//! Journal objects that are downloaded whole, so that one request serves all of their sections.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use bytes::Bytes;
+use futures::{
+    FutureExt,
+    future::{BoxFuture, Shared},
+};
+use parking_lot::Mutex;
+use tagma_cache::WeightedCache;
+use tagma_core::catalog::ObjectRef;
+use tagma_store::{Result, SectionRef, Store, verify_section};
+use tokio::time::Instant;
+
+/// The minimum time in memory, for shards that are opening and do not count as readers yet.
+const LIFETIME_MIN: Duration = Duration::from_secs(1);
+
+/// The number of downloaded objects whose keys are remembered.
+const KEYS_MAX: usize = 8_192;
+
+/// An object's bytes; `None`: the download has failed.
+type Content = Shared<BoxFuture<'static, Option<Bytes>>>;
+
+/// The objects in memory, and those on their way.
+#[derive(Debug)]
+pub(super) struct Downloads {
+    objects: Mutex<BTreeMap<String, Download>>,
+    /// A late reader of these requests only its section.
+    downloaded: WeightedCache<String, ()>,
+}
+
+#[derive(Debug)]
+struct Download {
+    content: Content,
+    bytes: usize,
+    started: Instant,
+}
+
+impl Downloads {
+    pub(super) fn new() -> Self {
+        Self {
+            objects: Mutex::default(),
+            downloaded: WeightedCache::new(KEYS_MAX),
+        }
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        self.objects.lock().values().map(|one| one.bytes).sum()
+    }
+
+    /// Evicts the objects before the key `unread`, or all of them.
+    pub(super) fn evict_before(&self, unread: Option<&String>) {
+        self.objects.lock().retain(|key, one| {
+            one.started.elapsed() < LIFETIME_MIN || unread.is_some_and(|unread| key >= unread)
+        });
+    }
+
+    /// A verified section. Its object is downloaded if all downloads then fit in `capacity` bytes.
+    pub(super) async fn section(
+        &self,
+        store: &Store,
+        object: &ObjectRef,
+        section: &SectionRef,
+        capacity: usize,
+    ) -> Result<Bytes> {
+        let key = &object.key;
+        if store.folder().is_none()
+            && let Some(download) = self.find_or_start(store, object, capacity)
+            && let Some(content) = download.await
+        {
+            let range = section.offset as usize..section.range().end as usize;
+            // A slice would keep the whole object in memory after its eviction.
+            let bytes = Bytes::copy_from_slice(content.get(range).unwrap_or_default());
+            // If it is corrupt, the stored object may have been repaired since.
+            if let Ok(bytes) = verify_section(bytes, section, key) {
+                return Ok(bytes);
+            }
+        }
+        store.read_section(key, section).await
+    }
+
+    fn find_or_start(&self, store: &Store, object: &ObjectRef, capacity: usize) -> Option<Content> {
+        let mut objects = self.objects.lock();
+        if let Some(download) = objects.get(&object.key) {
+            return Some(download.content.clone());
+        }
+        let bytes = object.bytes as usize;
+        let used: usize = objects.values().map(|one| one.bytes).sum();
+        if used + bytes > capacity || self.downloaded.get(&object.key).is_some() {
+            return None;
+        }
+        let store = store.clone();
+        let key = object.key.clone();
+        // In a task, because the stream of a slow worker is not polled, and would block others.
+        let task = tokio::spawn(async move { store.read(&key).await.ok() });
+        let content = task.map(|joined| joined.ok().flatten()).boxed().shared();
+        let download = Download {
+            content: content.clone(),
+            bytes,
+            started: Instant::now(),
+        };
+        self.downloaded.insert(object.key.clone(), (), 1);
+        objects.insert(object.key.clone(), download);
+        Some(content)
+    }
+}
