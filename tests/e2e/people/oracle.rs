@@ -38,6 +38,8 @@ pub(super) struct Oracle {
     merged_at: BTreeMap<(i64, i64), u32>,
     /// The rows that kept two identifiers.
     links: BTreeMap<i64, [Id; 2]>,
+    /// Those of them with an identifier that was unbound later.
+    outdated: BTreeSet<i64>,
     /// The holders of rows before the last act regrouped people, if it had to try.
     pub(super) before_regrouping: Option<BTreeMap<i64, i64>>,
 }
@@ -127,7 +129,11 @@ impl Oracle {
             .links
             .iter()
             .filter(|(row, _)| is_theirs(&self.rows[*row]));
-        let rows = rows.filter_map(|(_, [a, b])| Some((*self.owner.get(a)?, *self.owner.get(b)?)));
+        let mut rows = Vec::from_iter(rows);
+        rows.sort_by_key(|(row, _)| self.outdated.contains(*row));
+        let rows = rows
+            .into_iter()
+            .filter_map(|(_, [a, b])| Some((*self.owner.get(a)?, *self.owner.get(b)?)));
         let links = certain.chain(rows).chain(edges.iter().copied());
         let mut seen: Vec<(i64, i64)> = Vec::new();
         for (a, b) in links.filter(|(a, b)| is_theirs(a) && is_theirs(b)) {
@@ -234,6 +240,8 @@ impl Oracle {
             }
             Act::Unbind(id) => {
                 self.owner.remove(&id).ok_or("not_found")?;
+                let naming = self.links.iter().filter(|(_, ids)| ids.contains(&id));
+                self.outdated.extend(naming.map(|(row, _)| *row));
             }
         }
         Ok(())

@@ -1,7 +1,11 @@
 //! Members who were merged by mistake stay apart and whole once they are separated, and deleting
 //! one of a person's accounts keeps the others.
 
-use std::{fs, ops::Range};
+use std::{
+    fs,
+    ops::Range,
+    time::{Duration, Instant},
+};
 
 use anyhow::{Context, Result, ensure};
 use rand::{Rng, SeedableRng, rngs::StdRng, seq::SliceRandom};
@@ -161,6 +165,38 @@ fn the_leader_completes_an_interrupted_unmerge() -> Result<()> {
     wait_until("each member has their own rows", || {
         Ok(check(&server, &rows).map_err(|error| error.to_string()))
     })
+}
+
+#[test]
+fn an_identifier_that_changed_hands_stays_after_a_repair_and_a_restart() -> Result<()> {
+    let mut server = start()?;
+    let before = [
+        "ann,p,tablet,ann",
+        "bob,q,,bob",
+        ",,laptop,ann",
+        "bob,p,,bob",
+        "ann,,laptop,ann",
+    ];
+    for row in before {
+        load(&server, "visits", VISITS, row)?;
+    }
+    ask(&server, "identity unmerge member:bob")?;
+    // Ann gives her tablet to Bob.
+    ask(&server, "identity unbind device:tablet")?;
+    let after = [",,tablet,bob", "bob,,tablet,bob"];
+    for row in after {
+        load(&server, "visits", VISITS, row)?;
+    }
+    let rows = Vec::from_iter(before.into_iter().chain(after).map(str::to_owned));
+    ensure!(ask(&server, "identity repair")?["pairs"] == json!([]));
+    check(&server, &rows)?;
+    server.restart()?;
+    // The leader looks for interrupted unmerges every two seconds.
+    let restarted = Instant::now();
+    while restarted.elapsed() < Duration::from_secs(5) {
+        check(&server, &rows)?;
+    }
+    Ok(())
 }
 
 #[test]

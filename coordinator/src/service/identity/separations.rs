@@ -1,12 +1,16 @@
 //! Regroups separated people: after an unmerge, and for all separations on request.
 
 use std::{
-    collections::BTreeMap,
+    collections::BTreeSet,
     sync::Arc,
     time::{Duration, Instant},
 };
 
-use tagma_core::{ErrorKind, LogIndex, OneId, time::MICROS_PER_DAY};
+use tagma_core::{
+    ErrorKind, LogIndex, OneId,
+    catalog::{Command, Expected, RECORDS_LEVEL, RecordChange},
+    time::MICROS_PER_DAY,
+};
 use tagma_identity::reresolve::{Concerned, grew_while_merged};
 use tokio::sync::Mutex;
 use tracing::warn;
@@ -17,17 +21,21 @@ use super::{
     lookup::IdentityService,
     merge_waiters::MergeWaiters,
 };
-use crate::{clock::now_micros, error::Result, service::Context};
+use crate::{clock::now_micros, error::Result, proposal::propose_accepted, service::Context};
 
 /// The time after which a call starts on no further separation.
 const CALL_TIME: Duration = Duration::from_secs(2);
 
-/// A new leader examines the unmerges of this period, because any may have been interrupted.
+/// The leader completes the interrupted unmerges of this period.
 const RECENT_MICROS: i64 = 7 * MICROS_PER_DAY;
 
-/// The unmerges that this coordinator has completed, and whether each needed regrouping.
+/// The record `unmerge/INDEX` marks a recent unmerge as complete, and says whether it needed
+/// regrouping. A second regrouping could move what was merged with either person since.
+const COMPLETED_PREFIX: &str = "unmerge/";
+
+/// Keeps a request and the leader's job from completing the same unmerge.
 #[derive(Default)]
-struct CompletedUnmerges(Mutex<BTreeMap<LogIndex, bool>>);
+struct RegroupLock(Mutex<()>);
 
 /// Two separated people who needed a repair, by their OneIDs before it.
 pub(crate) struct SeparatedPair {
@@ -81,10 +89,28 @@ impl IdentityService {
 /// Completes the recent unmerges whose request was cancelled, or whose leader failed.
 #[tagma_macros::boxed]
 pub(crate) async fn complete_unmerges(context: &Context) -> Result<()> {
+    let catalog = context.catalog();
+    if catalog.level < RECORDS_LEVEL {
+        return Ok(());
+    }
+    // An identity map that lags would make the latest records look expired.
+    context.directory.reached(catalog.applied).await?;
+    let completed = catalog.records_under(COMPLETED_PREFIX);
+    let mut expired = BTreeSet::from_iter(completed.map(|(index, _)| index.to_owned()));
     let mut outcome = Ok(());
     for (loser, index) in recent_unmerges(context) {
+        if expired.remove(&index.0.to_string()) {
+            continue;
+        }
         let regrouped = regroup_unmerged(context, loser, index).await;
         outcome = outcome.and(regrouped.map(drop));
+    }
+    if !expired.is_empty() {
+        let keys = expired
+            .iter()
+            .map(|index| format!("{COMPLETED_PREFIX}{index}"));
+        let changes = Vec::from_iter(keys.map(|key| RecordChange::delete(key, Expected::Any)));
+        propose_accepted(&context.raft, Command::ChangeRecords(changes), None).await?;
     }
     outcome
 }
@@ -112,10 +138,11 @@ pub(super) async fn regroup_unmerged(
     loser: OneId,
     index: LogIndex,
 ) -> Result<bool> {
-    let state: Arc<CompletedUnmerges> = context.state();
-    let mut completed = state.0.lock().await;
-    if let Some(was_needed) = completed.get(&index) {
-        return Ok(*was_needed);
+    let lock: Arc<RegroupLock> = context.state();
+    let _guard = lock.0.lock().await;
+    let key = format!("{COMPLETED_PREFIX}{}", index.0);
+    if let Some(record) = context.catalog().records.get(&key) {
+        return Ok(&*record.body == "true");
     }
     let _waiting = MergeWaiters::shared(context).wait();
     context.directory.reached(index).await?;
@@ -134,7 +161,10 @@ pub(super) async fn regroup_unmerged(
             "unmerged people have too many rows to be regrouped"
         );
     }
-    completed.insert(index, pair.is_some());
+    if context.catalog().level >= RECORDS_LEVEL {
+        let put = RecordChange::put(key, Expected::Any, pair.is_some().to_string());
+        propose_accepted(&context.raft, Command::ChangeRecords(vec![put]), None).await?;
+    }
     Ok(pair.is_some())
 }
 

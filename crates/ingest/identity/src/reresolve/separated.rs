@@ -159,19 +159,37 @@ fn choose_sides(
     for (plain, digest) in forms(past, identifiers) {
         sides.link(digest.origin, plain.origin);
     }
-    for row in &past.rows {
-        let mut named = row.kept.clone();
-        named.sort_unstable_by_key(RecordIdentifier::rank);
-        let named = Vec::from_iter(named.iter().filter_map(|one| identifiers.get(&one.hash)));
-        for weaker in named.iter().skip(1) {
-            sides.link(weaker.origin, named[0].origin);
-        }
+    for (weaker, strongest) in row_links(past, identifiers) {
+        sides.link(weaker, strongest);
     }
     // What no remaining row links stays with its survivor.
     for edge in edges {
         sides.link(edge.loser, edge.survivor);
     }
     Some(sides)
+}
+
+/// The pairs of origins that rows link, in order of arrival. A link comes last if an identifier was
+/// attached again after the row: it may have been unbound, and now belong to somebody else.
+fn row_links(past: &Past, identifiers: &Identifiers) -> Vec<(OneId, OneId)> {
+    let mut links = Vec::new();
+    let mut outdated = Vec::new();
+    for row in &past.rows {
+        let mut named = row.kept.clone();
+        named.sort_unstable_by_key(RecordIdentifier::rank);
+        let named = Vec::from_iter(named.iter().filter_map(|one| identifiers.get(&one.hash)));
+        let is_later = |one: &Attached| one.index.is_none_or(|index| index > row.seq.index());
+        for weaker in named.iter().skip(1) {
+            let link = (weaker.origin, named[0].origin);
+            if is_later(weaker) || is_later(named[0]) {
+                outdated.push(link);
+            } else {
+                links.push(link);
+            }
+        }
+    }
+    links.extend(outdated);
+    links
 }
 
 /// Each plain identifier with each of its digests, if the two people have both.
