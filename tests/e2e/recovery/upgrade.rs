@@ -9,7 +9,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use tagma_core::catalog::FEATURE_LEVEL;
 use tagma_tests::harness::{Server, binary, wait_until};
 
-use super::orders::{Orders, PEOPLE};
+use super::orders::{Orders, PEOPLE, move_tickets};
 use super::site::{Setup, Site};
 use crate::cluster::held_twice;
 
@@ -18,6 +18,7 @@ const RELEASE: [&str; 2] = ["0.3.0", "8301488df93b3e347dac3a5793dd0a983c085cba"]
 const RELEASE_LEVEL: u32 = 6;
 
 const HOLD: &str = "--hold-feature-level";
+const KEY_FILES: &str = "--checkpoint-keys=10";
 const COORDINATORS: [&str; 3] = ["c1", "c2", "c3"];
 const WORKERS: [&str; 3] = ["w1", "w2", "w3"];
 
@@ -89,9 +90,11 @@ fn a_cluster_under_load_rolls_forward_back_and_forward_and_is_finalized() -> Res
         let sent = "FROM delivery_outcomes WHERE campaign = 'thanks' AND outcome = 'delivered'";
         wait_until("every buyer has a message", || {
             let people = shop.number(&format!("SELECT count(DISTINCT oneid) AS n {sent}"))?;
+            let all = "SELECT event, reason, count(*) FROM delivery_outcomes GROUP BY 1, 2";
+            let outcomes = shop.client.ask(&["sql", all])?;
             Ok((people == files * PEOPLE)
                 .then_some(())
-                .ok_or(format!("{people} of {files} files")))
+                .ok_or(format!("{people} of {files} files: {outcomes}")))
         })?;
         assert_eq!(
             shop.number(&format!("SELECT count(*) AS n {sent}"))?,
@@ -126,18 +129,30 @@ fn roll_and_finalize(site: &mut Site, shop: &Orders, old: &Path) -> Result<()> {
     ensure!(shop.client.status()?["pending_feature_level"] == FEATURE_LEVEL);
     ensure!(site.metric("c1", "tagma_upgrade_pending")? > 0.0);
     site.runbook("TagmaUpgradeNotFinalized", &[])?;
+    move_tickets(site)?;
     shop.apply(NEW_DEFINITION).map(drop)
 }
 
 /// Restarts the nodes one at a time, with the binary `old` or else with the current one.
 fn roll(site: &mut Site, shop: &Orders, nodes: &[&str], old: Option<&Path>) -> Result<()> {
     for node in nodes {
+        // As the upgrade notes advise: 0.3.0 does not wait for its messages in flight.
+        let is_released_coordinator = old.is_none() && COORDINATORS.contains(node);
+        if is_released_coordinator {
+            shop.run("campaign pause thanks")?;
+            #[allow(clippy::disallowed_methods, reason = "0.3.0 shows no calls in flight")]
+            thread::sleep(std::time::Duration::from_secs(2));
+        }
         site.cluster.process(node)?.stop()?;
+        if is_released_coordinator {
+            shop.run("campaign resume thanks")?;
+        }
         let program = site.cluster.program(node)?;
         program.set_binary(old.unwrap_or(&binary()?));
-        program.arguments.retain(|argument| argument != HOLD);
-        if old.is_none() && COORDINATORS.contains(node) {
+        program.arguments.retain(|a| a != HOLD && a != KEY_FILES);
+        if is_released_coordinator {
             program.arguments.push(HOLD.to_owned());
+            program.arguments.push(KEY_FILES.to_owned());
         }
         site.cluster.restart(node)?;
         wait_until("the node is ready", || {
@@ -145,6 +160,8 @@ fn roll(site: &mut Site, shop: &Orders, nodes: &[&str], old: Option<&Path>) -> R
         })?;
         held_twice(&shop.client, &[1, 2, 3])?;
     }
+    move_tickets(site)?;
+    ensure!(site.s3.list("keys")?.is_empty());
     shop.run("tag run --force")?;
     ensure!(
         shop.client

@@ -252,6 +252,12 @@ pub(crate) async fn hand_over(context: &Context) {
     if context.raft.successor().is_none() {
         return;
     }
+    // A coordinator that is shutting down has drained its sends already.
+    let _drained = if context.leaving.is_cancelled() {
+        None
+    } else {
+        crate::service::delivery::LeaderEngine::drain(context).await
+    };
     // The sequencer takes nothing new until this is dropped: the next leader gets it.
     let still = tokio::time::timeout(DRAIN_PATIENCE, context.sequencer.still()).await;
     context.raft.hand_over().await;

@@ -2,6 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use futures::future::maybe_done;
 use tagma_core::ErrorKind;
 use tagma_delivery::Engine;
 use tokio::{sync::watch, time::timeout};
@@ -13,6 +14,9 @@ use crate::{
 
 /// How long a request waits for the engine of a new leader.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long a leader that steps down waits for the messages in flight.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The engine that runs on this coordinator while it leads.
 #[derive(Default)]
@@ -55,6 +59,15 @@ impl LeaderEngine {
             let message = "the leader has not started its deliveries yet: try again";
             Err(Error::new(ErrorKind::Unavailable, message))
         })
+    }
+
+    /// As [`Engine::drain`], with a timeout. Also after that, no batch starts until the result is
+    /// dropped.
+    pub(crate) async fn drain(context: &Context) -> Option<impl Send + use<>> {
+        let engine = Self::shared(context).running.borrow().clone()?;
+        let mut draining = Box::pin(maybe_done(async move { engine.drain().await }));
+        let _timed_out = timeout(DRAIN_TIMEOUT, &mut draining).await;
+        Some(draining)
     }
 
     /// Publishes the engine of a term that begins, or withdraws that of a term that ends.

@@ -55,6 +55,8 @@ pub struct Engine {
     pub(crate) withdrawals: tokio::sync::Mutex<BTreeMap<SetName, SetWithdrawal>>,
     pub(crate) purge_state: tokio::sync::Mutex<PurgeState>,
     pub(crate) outbox_wake: Notify,
+    /// Shared by the senders whose last results are not committed yet.
+    pub(crate) sending: Arc<tokio::sync::RwLock<()>>,
     supervisor_wake: Notify,
     pub(crate) handles: Mutex<HashMap<String, Arc<Handle>>>,
     last_tick: AtomicI64,
@@ -91,6 +93,7 @@ impl Engine {
             withdrawals: tokio::sync::Mutex::default(),
             purge_state: tokio::sync::Mutex::default(),
             outbox_wake: Notify::new(),
+            sending: Arc::default(),
             supervisor_wake: Notify::new(),
             handles: Mutex::default(),
             last_tick: AtomicI64::new(0),
@@ -213,6 +216,12 @@ impl Engine {
         self.handle(id).wake.notify_one();
         self.supervisor_wake.notify_one();
         self.outbox_wake.notify_one();
+    }
+
+    /// Waits until the results of all calls in flight are committed, so that a change of leader
+    /// leaves no outcome unknown. No message leaves until the guard is dropped.
+    pub async fn drain(&self) -> tokio::sync::OwnedRwLockWriteGuard<()> {
+        self.sending.clone().write_owned().await
     }
 
     pub(crate) fn handle(&self, id: &str) -> Arc<Handle> {

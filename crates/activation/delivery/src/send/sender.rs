@@ -56,6 +56,8 @@ pub(super) struct Candidate {
 #[derive(Default)]
 pub(crate) struct Sender {
     has_recovered: bool,
+    /// Held from the start of a round until its results are committed. See [`Engine::drain`].
+    sending: Option<tokio::sync::OwnedRwLockReadGuard<()>>,
     /// When the audience was first due to be frozen.
     freeze_due: Option<i64>,
     /// With the description that it was made from.
@@ -81,11 +83,13 @@ pub(crate) struct Sender {
 impl Job for Sender {
     async fn step(&mut self, engine: &Engine, id: &str) -> Result<Next> {
         let result = self.advance(engine, id).await;
-        if matches!(result, Ok(Next::Continue)) {
+        let is_draining = engine.sending.try_read().is_err();
+        if matches!(result, Ok(Next::Continue)) && !is_draining {
             return result;
         }
         // No round follows at once, so the last results need a commit of their own.
         engine.lock_ledger(id).await?.save(engine).await?;
+        self.sending = None;
         match result {
             Ok(Next::Idle) if !engine.load_delivery(id)?.has_work() => Ok(Next::Stop),
             other => other,
@@ -128,6 +132,15 @@ impl Sender {
             return Ok(Next::Idle);
         } else if waiting <= self.isolation.suspects() {
             return self.resolve_suspects(engine, id, &header).await;
+        }
+        if self.sending.is_none() {
+            let Ok(guard) = engine.sending.clone().try_read_owned() else {
+                return Ok(Next::Wait(
+                    engine.host.now() + MICROS_PER_SECOND,
+                    Default::default(),
+                ));
+            };
+            self.sending = Some(guard);
         }
         let channel = engine.open_channel(&header.spec.channel)?;
         let now = engine.host.now();

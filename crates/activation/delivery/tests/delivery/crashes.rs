@@ -71,6 +71,23 @@ async fn a_hundred_thousand_people_get_one_message_through_twenty_kills() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_planned_change_of_leader_leaves_no_outcome_unknown() {
+    let cluster = populate(1, 5_000, 25).await;
+    let id = cluster.deliver(json!({})).await;
+    for change in 1..=10 {
+        until(|| cluster.service().received.len() >= change * 300).await;
+        let _drained = cluster.engine().drain().await;
+        let sent = cluster.service().received.len();
+        tokio::time::sleep(Duration::from_millis(change as u64)).await;
+        assert_eq!(cluster.service().received.len(), sent);
+        cluster.restart();
+    }
+    assert_eq!(cluster.view(&id).state, DeliveryState::Running);
+    let ledger = check_send(&cluster, &id).await;
+    assert!(ledger.iter().all(|entry| entry.outcome != Outcome::Unknown));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_kill_at_any_single_point_is_survived() {
     for point in 1.. {
         let cluster = populate(1, 40, 4).await;
