@@ -27,6 +27,8 @@ pub(crate) const RAFT_APPLY_LAG: &str = "tagma_raft_apply_lag_entries";
 pub(crate) const RAFT_REPLICATION_LAG: &str = "tagma_raft_replication_lag_entries";
 pub(crate) const RAFT_VOTERS: &str = "tagma_raft_voters";
 pub(crate) const RAFT_VOTERS_ALIVE: &str = "tagma_raft_voters_alive";
+pub(crate) const CATALOG_BYTES: &str = "tagma_catalog_bytes";
+pub(crate) const CATALOG_LOADS: &str = "tagma_catalog_loads";
 pub(crate) const SERVED_INDEX: &str = "tagma_served_index";
 pub(crate) const SHARD_LAG_ENTRIES: &str = "tagma_shard_lag_entries";
 pub(crate) const SHARD_LAG_SECONDS: &str = "tagma_shard_lag_seconds";
@@ -63,12 +65,17 @@ pub(crate) fn health(is_store_up: bool, is_sick: bool) {
     metrics::gauge!("tagma_node_sick").set(f64::from(is_sick));
 }
 
+pub(crate) fn key_files_failing(is: bool) {
+    metrics::gauge!("tagma_key_files_failing").set(f64::from(is));
+}
+
 pub(crate) fn read_only(is: bool) {
     metrics::gauge!(READ_ONLY).set(f64::from(u8::from(is)));
 }
 
 /// Exports the counters as 0, so that their first increment shows as a rate.
 pub(crate) fn register_counters() {
+    key_files_failing(false);
     let ingest = [
         INGEST_ROWS,
         INGEST_REJECTED_ROWS,

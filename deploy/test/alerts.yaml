@@ -350,6 +350,15 @@ tests:
       - expr: *firing
         eval_time: 30m
         exp_samples: [{labels: '{alertname="TagmaArchiveBehind",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaKeyFilesFailing
+    interval: 1m
+    input_series:
+      - {series: 'tagma_key_files_failing{tagma_cluster="bad",pod="a"}', values: 1+0x30}
+      - {series: 'tagma_key_files_failing{tagma_cluster="good",pod="a"}', values: 0+0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaKeyFilesFailing",tagma_cluster="bad"}', value: 1}]
   - name: TagmaSendingHeld
     interval: 1m
     input_series:

@@ -6,7 +6,9 @@ use tagma_store::Store;
 use tokio::{sync::mpsc, time::Instant};
 
 use super::handle::{QUEUE_REQUESTS, QueuedRequest, SequencerHandle};
-use crate::{identity::Directory, journal::JournalCache, query::Router, raft::RaftNode};
+use crate::{
+    identity::Directory, journal::JournalCache, keys::KeyFiles, query::Router, raft::RaftNode,
+};
 
 /// How long a new leader waits for an identity map that makes no progress.
 const MAP_STALL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -24,8 +26,7 @@ pub(crate) struct Sequencer {
     pub(super) last_transfer: Option<Instant>,
     /// Reads keys from shards; `None` in tests without workers.
     pub(super) router: Option<Router>,
-    /// The memory limit of the key maps.
-    pub(super) key_bytes: usize,
+    pub(super) keys: Arc<KeyFiles>,
 }
 
 impl Sequencer {
@@ -46,19 +47,20 @@ impl Sequencer {
             map_stall_timeout: MAP_STALL_TIMEOUT,
             last_transfer: None,
             router: None,
-            key_bytes: usize::MAX,
+            keys: Arc::default(),
         };
         (sequencer, SequencerHandle::new(sender))
     }
 
-    /// Lets it read table-wide keys through `router`, into at most `bytes` of memory.
+    /// Lets it read table-wide keys through `router`, and keep them in `files`.
     pub(crate) fn enable_keys(
         &mut self,
         handle: &mut SequencerHandle,
         router: Router,
-        bytes: usize,
+        files: KeyFiles,
     ) {
         self.router = Some(router);
-        (self.key_bytes, handle.key_bytes) = (bytes, bytes);
+        self.keys = Arc::new(files);
+        handle.keys = self.keys.clone();
     }
 }

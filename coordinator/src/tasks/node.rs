@@ -40,6 +40,7 @@ pub(crate) fn spawn_node_tasks(
     tasks.spawn(async move {
         health.await;
     });
+    tasks.spawn(follow_key_files(context.clone(), stop.clone()));
     tasks.spawn(measure_disks(context.clone(), stop.clone()));
     tasks.spawn(exit_when_fenced(context.clone(), stop.clone()));
     tasks.spawn(scrub_raft_files(context.clone(), stop.clone()));
@@ -59,6 +60,32 @@ async fn measure_disks(context: Context, stop: CancellationToken) {
         // A disk that hangs blocks only this task.
         let _measured = spawn_blocking(move || disks.look()).await;
     }
+}
+
+/// Keeps the published key files open, so that this node can accept keyed writes as a new leader.
+async fn follow_key_files(context: Context, stop: CancellationToken) {
+    let files = &context.sequencer.keys;
+    let follow = async {
+        loop {
+            sleep(SECOND / 2).await;
+            // A catalog that is behind would have newer files deleted.
+            if context.caught_up(SECOND).await.is_err() {
+                continue;
+            }
+            let catalog = context.catalog();
+            let mut outcome = files.remove_unused(&catalog).await;
+            for published in catalog.published_keys() {
+                if context.room.check().is_ok() {
+                    outcome = files.fetch(&context.store, published).await.and(outcome);
+                }
+            }
+            if let Err(error) = outcome {
+                warn!(%error, "failed to update the local key files; retrying");
+                sleep(5 * SECOND).await;
+            }
+        }
+    };
+    stop.run_until_cancelled(follow).await;
 }
 
 /// A step is never cancelled, so that the log's file is closed on return.

@@ -24,6 +24,7 @@ const FLAGS: Flags = Flags {
     coordinator: &[
         "--erasure-deadline=10s",
         "--checkpoint-identifiers=100",
+        "--checkpoint-keys=10",
         "--checkpoint-interval=100ms",
         FILE_ROOTS,
         "--channel-hosts=127.0.0.1",

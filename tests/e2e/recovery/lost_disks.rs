@@ -11,6 +11,7 @@ use anyhow::{Result, anyhow, ensure};
 use serde_json::Value;
 use tagma_tests::harness::{Flags, wait_until};
 
+use super::orders::move_tickets;
 use super::site::{Setup, Site};
 use crate::deliveries::shop::{Shop, items, phone};
 
@@ -27,7 +28,7 @@ steps: [{send: {channel: hook, content: {text: Thanks}}}]
 
 /// Objects are replaced and deleted all the time.
 const COORDINATOR: &str = "--http=off --keep-journal=1s --checkpoint-interval=1s \
-                           --clean-interval=200ms --clean-window=1s";
+                           --clean-interval=200ms --clean-window=1s --checkpoint-keys=10";
 const WORKER: [&str; 3] = [
     "--flush-interval=2s",
     "--clean-shard-interval=1s",
@@ -56,6 +57,7 @@ fn the_bucket_and_the_key_recover_a_cluster_that_lost_every_disk() -> Result<()>
         let before = rows(&shop, oneids)?;
         site.runbook("TagmaArchiveBehind", &[])?;
 
+        move_tickets(site)?;
         let stop = AtomicBool::new(false);
         let (lost_at, written) = thread::scope(|scope| {
             let writer = scope.spawn(|| write_orders(&shop, &stop));
@@ -68,6 +70,8 @@ fn the_bucket_and_the_key_recover_a_cluster_that_lost_every_disk() -> Result<()>
         written.retain(|(_, at)| *at + LAG_MAX < lost_at);
         ensure!(!written.is_empty(), "no write is old enough");
         recover(site)?;
+        ensure!(!site.s3.list("keys")?.is_empty());
+        move_tickets(site)?;
 
         let orders = rows(&shop, "SELECT amount FROM orders")?;
         for (n, _) in written {

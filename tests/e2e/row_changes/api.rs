@@ -12,8 +12,10 @@ use tagma_proto::pb::ingest::v1::{
 use tagma_tests::harness::Server;
 use tokio::runtime::Runtime;
 
-/// Every entry is flushed and compacted.
-const FLAGS: [&str; 8] = [
+/// Every entry is flushed and compacted, and table-wide keys are mostly in files.
+const FLAGS: [&str; 10] = [
+    "--checkpoint-keys=4",
+    "--checkpoint-interval=50ms",
     "--shards",
     "3",
     "--flush-rows",

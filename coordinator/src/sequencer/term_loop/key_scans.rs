@@ -14,9 +14,8 @@ use tagma_core::{
     row_changes::RowChange,
     schema::{Name, TableSchema},
 };
-use tagma_journal::{
-    CommittedBatches, KeyMap, KeyMaps, KeyRebuild, PeopleChange, PreparedWrite, too_many_keys,
-};
+use tagma_journal::{CommittedBatches, KeyMap, KeyMaps, KeyRebuild, PeopleChange, PreparedWrite};
+use tagma_store::Store;
 use tokio::sync::oneshot;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::info;
@@ -24,6 +23,7 @@ use tracing::info;
 use super::{TermLoop, not_committed};
 use crate::{
     error::{Error, Result},
+    keys::KeyFiles,
     query::Router,
     sequencer::{
         handle::{Defined, QUEUE_REQUESTS, full},
@@ -205,7 +205,7 @@ impl TermLoop<'_> {
         let TableRequest::Write(write, replies) = self.keys.park(request, catalog)? else {
             return None;
         };
-        let (table, limit) = (write.table(), self.sequencer.key_bytes);
+        let table = write.table();
         let producer = catalog.producers.get(&write.producer);
         let last = producer.map(|producer| self.sequences.last(write.producer, producer));
         if !table.has_table_keys() || last.is_none_or(|last| write.sequence <= last) {
@@ -224,12 +224,13 @@ impl TermLoop<'_> {
             self.start_scan(request, vec![plan], catalog.clone());
             return None;
         }
-        if self.keys.maps.bytes() >= limit {
-            answer(replies, &Err(too_many_keys(&table.name, limit)));
+        if self.keys.maps.bytes() >= self.sequencer.keys.space.memory_bytes {
+            answer(replies, &Err(self.checkpoints.rejection()));
             return None;
         }
         if !has_map {
-            self.keys.maps.insert(KeyMap::new(table, from()));
+            let map = KeyMap::new(table, from());
+            self.keys.maps.insert(map.scanned_at(catalog));
         }
         Some((*write, replies))
     }
@@ -243,10 +244,9 @@ impl TermLoop<'_> {
         for table in &tables {
             self.keys.maps.remove(table);
         }
-        // The margin lets a table that has reached the limit be undone or replaced.
-        let limit = self.sequencer.key_bytes;
-        let bytes_max = (limit + limit / 4).saturating_sub(self.keys.maps.bytes());
-        let task = tokio::spawn(rebuild(router, at, plans, bytes_max).boxed());
+        let files = self.sequencer.keys.clone();
+        let store = self.sequencer.store.clone();
+        let task = tokio::spawn(rebuild(router, at, plans, files, store).boxed());
         self.keys.scans.push(Scan {
             tables,
             task: AbortOnDropHandle::new(task),
@@ -330,6 +330,7 @@ impl TermLoop<'_> {
     fn install(&mut self, maps: Vec<KeyMap>) {
         for map in maps {
             self.keys.maps.insert(map);
+            self.checkpoints.check_new_maps();
         }
         self.keys.maps.retain_valid(&self.sequencer.raft.catalog());
     }
@@ -339,13 +340,23 @@ async fn rebuild(
     router: Router,
     catalog: Arc<Catalog>,
     plans: Vec<RebuildPlan>,
-    mut bytes_max: usize,
+    files: Arc<KeyFiles>,
+    store: Store,
 ) -> Result<Rebuilt> {
     let shards = Vec::from_iter(catalog.shards.keys().copied());
     let mut rebuilt = Rebuilt::default();
     for plan in plans {
         let name = plan.table.name.clone();
-        let mut reader = KeyRebuild::of_map(&plan.table, plan.from, bytes_max);
+        let checkpoint = match plan.undone {
+            None => files.checkpoint(&store, &catalog, &name).await?,
+            Some(_) => None,
+        };
+        let after_index = checkpoint.as_ref().map_or(0, |one| one.header.index.0);
+        let map = match checkpoint {
+            Some(checkpoint) => KeyMap::open(&plan.table, plan.from, checkpoint),
+            None => KeyMap::new(&plan.table, plan.from).scanned_at(&catalog),
+        };
+        let mut reader = KeyRebuild::of_map(map, &files.space);
         if let Some(undone) = plan.undone {
             let end = catalog.table_keys_end(&name).unwrap_or(LogIndex::ZERO);
             reader = reader.with_outranked(undone, RowSeq::end_of(end).0);
@@ -359,9 +370,8 @@ async fn rebuild(
             }
         }
         let reader = router.read_keys(&catalog, &shards, reader).await?;
-        info!(table = %name, bytes = reader.bytes(), "read the keys of a table");
-        bytes_max = bytes_max.saturating_sub(reader.bytes());
         let (map, outranked) = reader.finish();
+        info!(table = %name, keys = map.key_count(), after_index, "read the keys of a table");
         rebuilt.maps.push(map);
         rebuilt.changes.push(RowChange {
             outranked,

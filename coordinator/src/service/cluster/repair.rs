@@ -5,7 +5,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use tagma_core::{
     ErrorKind, LogIndex, ShardEpoch, ShardId,
-    catalog::{Command, CommitManifest, Entry, ManifestRef, Names, ObjectRef, ObjectReplacement},
+    catalog::{
+        Command, CommitManifest, Entry, KEYS_PREFIX, ManifestRef, Names, ObjectRef,
+        ObjectReplacement,
+    },
 };
 use tagma_integrity::{Damage, Kind};
 use tagma_store::Nonce;
@@ -161,6 +164,9 @@ async fn rebuild(context: &Context, damage: &Damage) -> Result<()> {
         && let Ok(copy) = checkpoints.local_copy(published, &damage.key).await
     {
         return tagma_integrity::restore(&Objects(context), damage, copy).await;
+    }
+    if damage.key.starts_with(KEYS_PREFIX) {
+        return context.key_publisher().repair(&damage.key).await;
     }
     if damage.kind == Kind::Marker {
         tagma_archive::repair_fences(&context.store, &context.catalog()).await?;

@@ -115,7 +115,6 @@ impl IngestService {
         let mut replacement = catalog.plan_replacement(table, &loads)?;
         let schema = catalog.table_at(table.as_str(), catalog.applied);
         let schema = schema.expect("the plan has found the table");
-        let comparison = self.compare_dump(&catalog, schema, &replacement).await?;
         let changed_from = if keep_newer {
             catalog.arrived_before(now_micros() - NEWER_KEPT_MICROS)
         } else {
@@ -125,17 +124,17 @@ impl IngestService {
         let last_dump = catalog
             .last_replacement(table)
             .map_or(0, |last| RowSeq::end_of(last.0).0);
-        let effect = comparison.effect(
-            replacement.before,
-            changed_from,
-            changed_from.max(last_dump),
-        );
+        let added_from = changed_from.max(last_dump);
+        let comparison = self
+            .compare_dump(&catalog, schema, &replacement, changed_from, added_from)
+            .await?;
+        let last_change = comparison.last_change.filter(|seq| *seq >= last_dump);
+        let effect = comparison.effect(replacement.before);
         replacement.before = effect.before;
         replacement.total = effect.total;
         replacement.deleted = effect.deleted;
         let rejected = rejected_rows(&catalog, &loads);
         let held = reason_to_hold(&replacement, schema.kind, rejected);
-        let last_change = comparison.last_change.filter(|seq| *seq >= last_dump);
         let mut outcome = ReplaceOutcome {
             replacement,
             index: LogIndex::ZERO,
@@ -164,6 +163,8 @@ impl IngestService {
         catalog: &Catalog,
         table: &TableSchema,
         dump: &Replacement,
+        changed_from: i64,
+        added_from: i64,
     ) -> Result<DumpComparison> {
         let context = self.context();
         let mut shards = Vec::from_iter(catalog.shards.keys().copied());
@@ -185,9 +186,9 @@ impl IngestService {
         for load in loads {
             dump_rows.extend(load.rows_at.iter().flatten().copied());
         }
-        let mut comparison = DumpComparison::new(dump_rows);
+        let mut comparison = DumpComparison::new(dump_rows, changed_from, added_from);
         for shards in shards.chunks(together.max(1)) {
-            let reader = ReplacedKeys::new(table, from, dump.before, context.sequencer.key_bytes());
+            let reader = ReplacedKeys::new(table, from, dump.before, &context.sequencer.keys.space);
             let reader = context.router.read_keys(catalog, shards, reader).await?;
             let added = tokio::task::spawn_blocking(move || {
                 reader.add_to(&mut comparison);

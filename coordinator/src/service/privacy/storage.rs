@@ -26,7 +26,9 @@ use crate::{
 };
 
 /// The prefixes whose objects [`Needed`] judges. Shards delete their own.
-const PREFIXES: [&str; 6] = ["journal", "identity", "tag", "list", "delivery", "backup"];
+const PREFIXES: [&str; 7] = [
+    "journal", "identity", "keys", "tag", "list", "delivery", "backup",
+];
 
 /// Concurrent requests that delete objects.
 const CONCURRENT_DELETIONS: usize = 16;
@@ -96,6 +98,7 @@ pub(in crate::service) async fn purge_shards(
         purge.waiting = purge.bytes.keys().copied().collect();
         return Ok(PurgeProgress::default());
     }
+    context.key_publisher().purge().await?;
     let bytes_rewritten = purge.bytes.values().sum();
     *current = None;
     Ok(PurgeProgress {

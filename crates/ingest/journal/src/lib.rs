@@ -1,5 +1,5 @@
-//! Builds the journal's objects and entries from rows. Pure and synchronous: the only input beside
-//! its arguments is the randomness for an object's nonce and a key map's hashes.
+//! Builds the journal's objects and entries from rows. Synchronous, and pure except for the files
+//! of key maps and the randomness of nonces and key hashes.
 //!
 //! ```text
 //! RawWrite ─▶ Preparer ─▶ PreparedWrite ─▶ build_batch ─▶ ObjectDraft ─┬▶ JournalObject
@@ -29,9 +29,10 @@ pub use self::identity::operations::{NamedIdentifier, NamedPerson, PeopleChange,
 pub use self::identity::people_rows::PeopleContext;
 pub use self::identity::reresolve::build_reresolution;
 pub use self::identity::undo_repair::{AffectedPeople, build_settling};
+pub use self::keys::checkpoint::{KeyCheckpoint, KeyFlush, KeySpace};
 pub use self::keys::dump::{DumpComparison, DumpEffect};
 pub use self::keys::key_map::KeyMap;
-pub use self::keys::key_maps::{CommittedBatches, KeyMaps, too_many_keys};
+pub use self::keys::key_maps::{CommittedBatches, KeyMaps};
 pub use self::keys::scans::{ErasedKeys, KeyReader, KeyRebuild, ReplacedKeys, SharedKeys};
 pub use self::object::{JournalObject, ObjectLayout};
 pub use self::write::build::{BatchContext, BuiltBatch, ObjectDraft, build_batch};

@@ -266,6 +266,13 @@ groups:
         annotations:
           summary: "{{ $labels.tagma_cluster }} cannot archive the log, so a recovery would lose recent changes."
           runbook: docs/operate/runbook.md#tagmaarchivebehind
+      - alert: TagmaKeyFilesFailing
+        expr: max by (tagma_cluster) (tagma_key_files_failing) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The leader of {{ $labels.tagma_cluster }} cannot write table-wide keys to disk, so keyed writes will stop."
+          runbook: docs/operate/runbook.md#tagmakeyfilesfailing
       - alert: TagmaSendingHeld
         expr: max by (tagma_cluster) (tagma_sending_held) == 1
         for: 5m

@@ -36,6 +36,7 @@ const FENCES: &[Fence] = &[
         holds: Holds::Within(&[
             "coordinator/src/identity/",
             "coordinator/src/journal/",
+            "coordinator/src/keys/",
             "coordinator/src/lists/",
             "coordinator/src/proposal.rs",
             "coordinator/src/query/",

@@ -10,6 +10,7 @@
 //! | `tag/{job}/…` | the job is closed, and no kept version or open run has its values |
 //! | `list/{term}/…` | no kept list names it, and the term is over or a list has dropped it |
 //! | `delivery/{term}/…` | no record names it, and the term is over or a record has dropped it |
+//! | `keys/{revision}-…` | no record names it, and key files were published since that revision |
 //! | `backup/{number}/…` | the backup has ended |
 //!
 //! Shards clean up after themselves: their objects are always needed here.
@@ -81,6 +82,11 @@ impl<'a> Needed<'a> {
                 self.named.contains(key) || !(is_over || self.dropped.contains(key))
             }
             (Some("identity"), Some(name)) => self.is_checkpoint_needed(key, name),
+            (Some("keys"), Some(name)) => {
+                let expected = name.split_once('-').and_then(|(start, _)| number(start));
+                let current = self.catalog.keys_revision().unwrap_or_default();
+                self.named.contains(key) || expected.is_none_or(|expected| expected >= current.0)
+            }
             (Some("tag"), Some(job)) => self.is_job_needed(job),
             (Some("backup"), Some(backup)) => self.is_backup_needed(backup),
             _ => true,
@@ -236,6 +242,7 @@ mod tests {
             "backup/00000000000000000047/catalog-n",
             "backup/00000000000000000051/catalog-n",
             "backup/x/y",
+            "keys/00000000000000000000-uploading",
             "probe/1",
             "",
         ] {

@@ -42,9 +42,9 @@ impl Catalog {
             table_rows, producers, business_events, metrics,
             // Not filtered, although they can name hidden objects. Code that shows them to a caller
             // must filter them, or require a permission.
-            producer_names: _, load_counts: _, table_deletions: _,
+            producer_names: _, load_counts: _, table_deletions: _, last_writes: _,
             views: _, last_changes: _, records: _, outcomes_table: _, input_changes: _,
-            requests: _, accounts: _, skipped: _, pins: _,
+            requests: _, accounts: _, skipped: _, pins: _, reranked: _,
             // Identifier types and the state of people, which cannot be hidden.
             identifiers: _, implicit_identifiers: _, deleted_identifiers: _, people: _, rules: _,
             pending_merges: _, moved_portions: _, pending_unmerges: _, rows_moved: _,
@@ -53,7 +53,7 @@ impl Catalog {
             applied: _, term: _, stamp: _, stamps: _, old_stamps: _, floor: _, chain: _, level: _,
             defined: _, expired_letters: _, journal: _, trimmed: _, checkpoint: _, rows_end: _,
             unnamed_producers: _, forgotten_producers: _, backups: _, dropped_objects: _,
-            earlier_zones: _,
+            earlier_zones: _, declared_shards: _,
             cluster: _, size: _, coordinators: _, workers: _, replication: _, shards: _,
             arrival_times: _, replacements: _, tables_with_deletions: _, row_cutoffs: _,
         } = &mut visible;

@@ -37,6 +37,9 @@ pub(super) struct CoordinatorTuning {
     /// Number of identifiers in memory that triggers a checkpoint of the identity map
     #[arg(long, value_name = "N", hide = true)]
     checkpoint_identifiers: Option<usize>,
+    /// Number of rows after which a table's table-wide keys are written to files
+    #[arg(long, value_name = "N", hide = true)]
+    checkpoint_keys: Option<usize>,
     /// Number of log entries that triggers a checkpoint, even with few identifiers
     #[arg(long, value_name = "N", hide = true)]
     checkpoint_entries: Option<u64>,
@@ -58,6 +61,7 @@ impl CoordinatorTuning {
         limits.identifiers = self.checkpoint_identifiers.unwrap_or(limits.identifiers);
         limits.entries = self.checkpoint_entries.unwrap_or(limits.entries);
         limits.interval = self.checkpoint_interval.unwrap_or(limits.interval);
+        settings.checkpoint_keys = self.checkpoint_keys.unwrap_or(settings.checkpoint_keys);
         settings.archives = !self.no_archive;
         let entries = self.snapshot_entries;
         settings.snapshot_entries = entries.unwrap_or(settings.snapshot_entries);

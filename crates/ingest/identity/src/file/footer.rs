@@ -28,6 +28,8 @@ pub(super) enum Kind {
     Reverse,
     /// Creation order and forest.
     State,
+    /// The body of a [`super::MapFile`]. Its ID takes the place of the fingerprint.
+    Standalone,
 }
 
 /// All that is said about a body. The byte table is in `docs/internals/formats/identity-map.md`.
@@ -58,13 +60,14 @@ pub(super) struct Sealed {
 }
 
 impl Kind {
-    const ALL: [Self; 3] = [Self::Forward, Self::Reverse, Self::State];
+    const ALL: [Self; 4] = [Self::Forward, Self::Reverse, Self::State, Self::Standalone];
 
     fn number(self) -> u16 {
         match self {
             Self::Forward => 1,
             Self::Reverse => 2,
             Self::State => 3,
+            Self::Standalone => 4,
         }
     }
 }

@@ -62,7 +62,7 @@ impl Generation {
                 (self.forward.len(), same)
             }
             Kind::Reverse => (self.reverse.len(), true),
-            Kind::State => (0, false),
+            Kind::State | Kind::Standalone => (0, false),
         };
         if !fits || footer.index != self.index || footer.partition as usize != next {
             return Err(

@@ -17,6 +17,7 @@ mod mapping;
 mod pages;
 mod purge;
 mod reverse;
+mod standalone;
 mod state;
 mod transfer;
 mod write;
@@ -27,6 +28,7 @@ pub use self::error::Error;
 pub use self::files::{CheckpointFile, CheckpointFiles, remove_others, verify_file};
 pub(crate) use self::generation::Generation;
 pub use self::key_file::{KeyFileError, create_key_file, load_key_file, write_key_file};
+pub use self::standalone::{MapDirectory, MapFile};
 pub use self::transfer::{read_map_file, receive_file};
 pub use self::write::{write_checkpoint, write_purged_checkpoint};
 

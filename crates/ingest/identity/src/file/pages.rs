@@ -113,6 +113,12 @@ impl Pages {
         Ok(&self.mapping.bytes()[offset..end])
     }
 
+    /// The whole file, unverified.
+    #[inline]
+    pub(super) fn contents(&self) -> &[u8] {
+        self.mapping.bytes()
+    }
+
     /// The byte at `offset`, unverified: reading it only brings its memory into the cache.
     #[inline]
     pub(super) fn byte(&self, offset: usize) -> &u8 {

@@ -3,7 +3,7 @@
 //! A replacement removes all rows below one `_seq`. A row that is newer than the dump shows that
 //! the dump was taken before that row arrived, so the replacement stops there.
 
-use tagma_core::schema::ColumnType;
+use tagma_core::{row_changes::RowSetBuilder, schema::ColumnType};
 
 use super::{
     key_map::KeyMap,
@@ -17,10 +17,14 @@ pub struct DumpComparison {
     dump_rows: Vec<(i64, i64)>,
     /// The keys in effect before the dump.
     total: u64,
-    /// The `_seq` of each row whose key the dump lacks, and its version if that is a time.
-    missing: Vec<(i64, Option<i64>)>,
-    /// The `_seq` of each row or deletion that has a higher version than the dump's row.
-    changed: Vec<i64>,
+    changed_from: i64,
+    added_from: i64,
+    /// The rows whose key the dump lacks.
+    missing: RowSetBuilder,
+    /// The `_seq` and time of those that may be the first one that is newer than the whole dump.
+    added: Vec<(i64, Option<i64>)>,
+    /// The rows and deletions that stay because they have a higher version than the dump's row.
+    changed: RowSetBuilder,
     /// The highest version in the dump, if versions are times.
     latest: Option<i64>,
     /// The highest `_seq` of a row or deletion before the dump, among those for which versions
@@ -42,11 +46,14 @@ pub struct DumpEffect {
 }
 
 impl DumpComparison {
-    /// For a dump whose rows have these half-open ranges of `_seq`.
-    pub fn new(mut dump_rows: Vec<(i64, i64)>) -> Self {
+    /// For a dump whose rows have these half-open ranges of `_seq`. Newer versions of its keys are
+    /// kept from the `_seq` `changed_from` on, and keys newer than all of it from `added_from` on.
+    pub fn new(mut dump_rows: Vec<(i64, i64)>, changed_from: i64, added_from: i64) -> Self {
         dump_rows.sort_unstable();
         Self {
             dump_rows,
+            changed_from,
+            added_from,
             ..Self::default()
         }
     }
@@ -86,15 +93,30 @@ impl DumpComparison {
             }
             self.total += u64::from(!row.is_deletion);
             match dumped {
-                None if !row.is_deletion => self.missing.push((row.seq, time(row.version))),
-                Some(version) if version != Cell::Null && version < row.version => {
-                    self.changed.push(row.seq)
+                None if !row.is_deletion => {
+                    self.add_missing(row.seq, time(row.version), table.has_table_keys())
+                }
+                Some(Cell::Null) => {}
+                Some(version) if version < row.version && row.seq >= self.changed_from => {
+                    self.changed.insert(row.seq);
                 }
                 _ => {}
             }
         }
         self.total += keyless.len() as u64;
-        self.missing.extend(keyless.iter().map(|seq| (*seq, None)));
+        keyless.iter().for_each(|seq| self.missing.insert(*seq));
+    }
+
+    /// `is_latest_final` says that no other shard's part of the dump follows.
+    fn add_missing(&mut self, mut seq: i64, time: Option<i64>, is_latest_final: bool) {
+        self.missing.insert(seq);
+        if seq < self.added_from || time <= self.latest {
+            return;
+        }
+        if is_latest_final && let Some((first, _)) = self.added.pop() {
+            seq = seq.min(first);
+        }
+        self.added.push((seq, time));
     }
 
     /// Adds people who are in the table although their last row is a deletion.
@@ -103,24 +125,24 @@ impl DumpComparison {
         let missing = people
             .iter()
             .filter(|(key, _)| new.version_of(**key).is_none());
-        self.missing.extend(missing.map(|(_, seq)| (*seq, None)));
+        missing.for_each(|(_, seq)| self.missing.insert(*seq));
     }
 
-    /// The effect of a dump that starts at the `_seq` `start`. Newer versions of its keys are kept
-    /// from the `_seq` `changed_from` on, and keys newer than all of it from `added_from` on.
-    pub fn effect(&self, start: i64, changed_from: i64, added_from: i64) -> DumpEffect {
-        let changed = self.changed.iter().filter(|seq| **seq >= changed_from);
-        let added = self.missing.iter().filter(|(seq, time)| {
-            *seq >= added_from && self.latest.is_some() && *time > self.latest
-        });
-        let newer = changed.clone().chain(added.map(|(seq, _)| seq));
-        let before = newer.min().copied().unwrap_or(start);
-        let deleted = self.missing.iter().filter(|row| row.0 < before).count();
+    /// The effect of a dump that starts at the `_seq` `start`.
+    pub fn effect(self, start: i64) -> DumpEffect {
+        let changed = self.changed.finish();
+        let missing = self.missing.finish();
+        let added = self.added.iter();
+        let added = added.filter(|(_, time)| self.latest.is_some() && *time > self.latest);
+        let newer = changed.iter().chain(added.map(|(seq, _)| *seq));
+        let before = newer.min().unwrap_or(start);
+        let deleted = missing.iter().take_while(|seq| *seq < before).count();
+        let kept = changed.iter().count() + missing.iter().count() - deleted;
         DumpEffect {
             before,
             total: self.total,
             deleted: deleted as u64,
-            kept: (changed.count() + self.missing.len() - deleted) as u64,
+            kept: kept as u64,
         }
     }
 }

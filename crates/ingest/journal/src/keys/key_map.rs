@@ -4,59 +4,45 @@
 //! Of the other rows and deletions, the highest (version, `_seq`) wins. The result does not depend
 //! on the order in which rows are offered, as long as each reset precedes the rows after it.
 
-use std::hash::{BuildHasher, RandomState};
+use std::{
+    hash::{BuildHasher, RandomState},
+    sync::Arc,
+};
 
 use arrow::array::RecordBatch;
-use tagma_core::schema::{ColumnType, HIDDEN_COLUMNS, TableSchema};
+use tagma_core::{
+    LogIndex,
+    catalog::{Catalog, KeyHeader},
+    schema::{HIDDEN_COLUMNS, TableSchema},
+};
 
-use super::row_keys::{ByKey, Cell, KeyHash, RowKeys};
+use super::{
+    checkpoint::{KeyCheckpoint, KeyFlush, KeySpace},
+    entry::{Entry, KeyState, merge},
+    generation::Generation,
+    recent::RecentKeys,
+    row_keys::{Cell, KeyHash, RowKeys},
+};
 use crate::Result;
 
-/// The memory that is counted for a key. An entry has 33 bytes, and a hash table is between 44 and
-/// 88 % full.
-const KEY_BYTES: usize = 64;
-
-/// Hash tables of a map, so that growth never copies or doubles much at a time.
-const PARTITIONS: usize = 256;
-
-/// The winning row of each key of one table.
+/// The winning row of each key of one table. A key's state is in the first of `recent`, `frozen`
+/// and `stored` that has it.
 #[derive(Debug)]
 pub struct KeyMap {
     /// The schema that it was built for.
     table: TableSchema,
     /// The columns of a key; `oneid` is among them unless keys are table-wide.
     key: Vec<String>,
-    seed: u64,
     /// Rows with a lower `_seq` are replaced, and are not in the map.
     from: i64,
-    winners: Vec<ByKey<Winner>>,
-    /// The last reset of each key that has one.
-    resets: ByKey<i64>,
-    /// The versions of winners that do not fit into 64 bits.
-    long_versions: ByKey<LongVersion>,
-    long_bytes: usize,
-}
-
-#[derive(Debug, Clone, Copy)]
-#[repr(C, packed(4))]
-struct Winner {
-    version: i64,
-    seq: i64,
-    form: VersionForm,
-    is_deletion: bool,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum VersionForm {
-    Null,
-    Inline,
-    Long,
-}
-
-#[derive(Debug)]
-enum LongVersion {
-    Number(i128),
-    Text(Box<str>),
+    recent: RecentKeys,
+    /// The entries that are being written.
+    frozen: Option<Arc<RecentKeys>>,
+    stored: Arc<KeyCheckpoint>,
+    keys: u64,
+    /// The rows that were offered since the last checkpoint.
+    pub(super) unsaved_rows: usize,
+    buffer: Vec<u8>,
 }
 
 /// A row or deletion that competes for its key.
@@ -68,35 +54,36 @@ pub(super) struct Candidate<'a> {
     pub(super) is_deletion: bool,
 }
 
-impl LongVersion {
-    fn cell(&self) -> Cell<'_> {
-        match self {
-            Self::Number(number) => Cell::Number(*number),
-            Self::Text(text) => Cell::Text(text),
-        }
-    }
-
-    fn bytes(&self) -> usize {
-        match self {
-            Self::Number(_) => KEY_BYTES,
-            Self::Text(text) => KEY_BYTES + text.len(),
-        }
-    }
-}
-
 impl KeyMap {
     /// An empty map of the table-wide keys of the rows from the `_seq` `from` on.
     pub fn new(table: &TableSchema, from: i64) -> Self {
+        let mut empty = KeyCheckpoint::default();
+        empty.header.seed = RandomState::new().hash_one(0_u8);
+        Self::open(table, from, Arc::new(empty))
+    }
+
+    /// The map that a checkpoint holds.
+    pub fn open(table: &TableSchema, from: i64, stored: Arc<KeyCheckpoint>) -> Self {
         Self {
             table: table.clone(),
             key: table.key.iter().map(ToString::to_string).collect(),
-            seed: RandomState::new().hash_one(0_u8),
             from,
-            winners: (0..PARTITIONS).map(|_| ByKey::default()).collect(),
-            resets: ByKey::default(),
-            long_versions: ByKey::default(),
-            long_bytes: 0,
+            recent: RecentKeys::default(),
+            frozen: None,
+            keys: stored.header.keys,
+            stored,
+            unsaved_rows: 0,
+            buffer: Vec::new(),
         }
+    }
+
+    /// Records that it is built from the rows at the index of `catalog`.
+    #[must_use]
+    pub fn scanned_at(mut self, catalog: &Catalog) -> Self {
+        let header = &mut Arc::make_mut(&mut self.stored).header;
+        header.scanned = catalog.applied;
+        header.scanned_us = catalog.stamp;
+        self
     }
 
     /// Two empty maps with the same hashes, whose keys have the table's own scope.
@@ -107,8 +94,7 @@ impl KeyMap {
         }
         let second = Self {
             key: first.key.clone(),
-            seed: first.seed,
-            ..Self::new(table, from)
+            ..Self::open(table, from, first.stored.clone())
         };
         [first, second]
     }
@@ -121,41 +107,41 @@ impl KeyMap {
         self.from
     }
 
-    /// Whether it is still valid for `table`: hashes and versions depend on the column types.
-    pub(super) fn fits(&self, table: &TableSchema) -> bool {
-        let types = |table: &TableSchema| -> Vec<ColumnType> {
-            let names = table.key.iter().chain(&table.version);
-            let columns = names.filter_map(|name| table.column(name.as_str()));
-            columns.map(|column| column.column_type).collect()
-        };
-        table.has_table_keys()
-            && table.ranking_rule() == self.table.ranking_rule()
-            && types(table) == types(&self.table)
+    pub(super) fn header(&self) -> &KeyHeader {
+        &self.stored.header
+    }
+
+    /// The number of keys, including deleted ones.
+    pub fn key_count(&self) -> u64 {
+        self.keys
     }
 
     /// The estimated memory.
     pub(super) fn bytes(&self) -> usize {
-        let keys: usize = self.winners.iter().map(ByKey::len).sum();
-        (keys + self.resets.len()) * KEY_BYTES + self.long_bytes
+        self.recent.bytes() + self.frozen.as_deref().map_or(0, RecentKeys::bytes)
     }
 
     /// # Errors
     /// As [`RowKeys::new`].
     pub(super) fn keys_of<'a>(&self, rows: &'a RecordBatch) -> Result<RowKeys<'a>> {
         let version = self.table.rank_column().map(|name| name.as_str());
-        RowKeys::new(rows, &self.key, version, self.seed)
+        RowKeys::new(rows, &self.key, version, self.header().seed)
     }
 
     pub(super) fn is_reset(&self, row: &Candidate<'_>) -> bool {
         row.is_deletion && row.version == Cell::Null && self.table.rank_column().is_some()
     }
 
+    fn state(&self, key: KeyHash) -> Option<KeyState<'_>> {
+        let entry = self.recent.get(key);
+        let entry = entry.or_else(|| self.frozen.as_ref()?.get(key));
+        let entry = entry.or_else(|| self.stored.generations().find_map(|one| one.get(key)));
+        entry.map(Entry::state)
+    }
+
     /// Whether a reset or the key's winner outranks `row`.
     pub(super) fn outranks(&self, row: &Candidate<'_>) -> bool {
-        let winner = self.winners[row.key.partition()].get(&row.key);
-        let is_higher =
-            |winner: &Winner| (self.version(row.key, winner), winner.seq) > (row.version, row.seq);
-        self.resets.get(&row.key).is_some_and(|seq| *seq > row.seq) || winner.is_some_and(is_higher)
+        self.state(row.key).is_some_and(|state| state.outranks(row))
     }
 
     /// Adds a row. Returns the `_seq` of the row that is outranked as a result, which may be its
@@ -164,90 +150,91 @@ impl KeyMap {
         if row.seq < self.from {
             return None;
         }
-        let partition = row.key.partition();
+        self.unsaved_rows += 1;
+        let mut buffer = std::mem::take(&mut self.buffer);
+        let known = self.state(row.key);
+        let is_new = known.is_none();
+        let mut state = known.unwrap_or_default();
         let loser = if self.is_reset(row) {
-            let reset = self.resets.entry(row.key).or_default();
-            *reset = row.seq.max(*reset);
-            let winner_seq = self.winners[partition].get(&row.key)?.seq;
-            if winner_seq > row.seq {
-                return None;
-            }
-            self.set_long_version(row.key, None);
-            self.winners[partition].remove(&row.key)
-        } else if self.outranks(row) {
+            state.reset = state.reset.max(Some(row.seq));
+            state.winner.take_if(|winner| winner.seq <= row.seq)
+        } else if state.outranks(row) {
+            self.buffer = buffer;
             return (!row.is_deletion).then_some(row.seq);
         } else {
-            let winner = self.store_version(row);
-            self.winners[partition].insert(row.key, winner)
+            state.winner.replace(*row)
         };
-        let loser = loser.filter(|loser| !loser.is_deletion)?;
-        Some(loser.seq)
+        let loser = loser.filter(|one| !one.is_deletion).map(|one| one.seq);
+        state.encode(row.key, &mut buffer);
+        self.recent.set(row.key, &buffer);
+        self.buffer = buffer;
+        self.keys += u64::from(is_new);
+        loser
     }
 
-    fn store_version(&mut self, row: &Candidate<'_>) -> Winner {
-        let (form, version, long) = match row.version {
-            Cell::Null => (VersionForm::Null, 0, None),
-            Cell::Text(text) => (VersionForm::Long, 0, Some(LongVersion::Text(text.into()))),
-            Cell::Number(number) => match i64::try_from(number) {
-                Ok(number) => (VersionForm::Inline, number, None),
-                Err(_) => (VersionForm::Long, 0, Some(LongVersion::Number(number))),
-            },
-        };
-        self.set_long_version(row.key, long);
-        Winner {
-            version,
-            seq: row.seq,
-            form,
-            is_deletion: row.is_deletion,
-        }
-    }
-
-    fn set_long_version(&mut self, key: KeyHash, version: Option<LongVersion>) {
-        self.long_bytes += version.as_ref().map_or(0, LongVersion::bytes);
-        let old = match version {
-            Some(version) => self.long_versions.insert(key, version),
-            None => self.long_versions.remove(&key),
-        };
-        self.long_bytes -= old.as_ref().map_or(0, LongVersion::bytes);
-    }
-
-    /// Replaces the `_seq` of the winners and resets of `keys`.
+    /// Replaces the `_seq` of the recent winners and resets of `keys`.
     pub(super) fn renumber(&mut self, keys: &[KeyHash], number: &dyn Fn(i64) -> i64) {
         for key in keys {
-            if let Some(winner) = self.winners[key.partition()].get_mut(key) {
+            let Some(mut state) = self.recent.get(*key).map(Entry::state) else {
+                continue;
+            };
+            state.reset = state.reset.map(number);
+            if let Some(winner) = &mut state.winner {
                 winner.seq = number(winner.seq);
             }
-            if let Some(reset) = self.resets.get_mut(key) {
-                *reset = number(*reset);
-            }
-        }
-    }
-
-    fn version(&self, key: KeyHash, winner: &Winner) -> Cell<'_> {
-        match winner.form {
-            VersionForm::Null => Cell::Null,
-            VersionForm::Inline => Cell::Number(i128::from(winner.version)),
-            VersionForm::Long => self.long_versions[&key].cell(),
+            state.encode(*key, &mut self.buffer);
+            self.recent.set(*key, &self.buffer);
         }
     }
 
     /// The winning row or deletion of each key.
     pub(super) fn winners(&self) -> impl Iterator<Item = Candidate<'_>> {
-        self.winners
-            .iter()
-            .flatten()
-            .map(|(key, winner)| Candidate {
-                key: *key,
-                version: self.version(*key, winner),
-                seq: winner.seq,
-                is_deletion: winner.is_deletion,
-            })
+        let frozen = self.frozen.iter().map(|keys| keys.sorted());
+        let older = frozen.chain(self.stored.generations().map(Generation::entries));
+        let entries = older.fold(self.recent.sorted(), merge);
+        entries.filter_map(|entry| entry.state().winner)
     }
 
     /// The winning version of a key, which is null after a reset. `None`: it was never offered.
     pub(super) fn version_of(&self, key: KeyHash) -> Option<Cell<'_>> {
-        let winner = self.winners[key.partition()].get(&key);
-        let reset = self.resets.contains_key(&key).then_some(Cell::Null);
-        winner.map(|winner| self.version(key, winner)).or(reset)
+        let winner = self.state(key)?.winner;
+        Some(winner.map_or(Cell::Null, |winner| winner.version))
+    }
+
+    /// Starts a checkpoint. The map must have exactly the rows up to `index`, none of them with a
+    /// provisional number, and its previous checkpoint must be complete.
+    pub fn freeze(&mut self, index: LogIndex) -> KeyFlush {
+        debug_assert!(self.frozen.is_none(), "one checkpoint at a time");
+        let recent = Arc::new(std::mem::take(&mut self.recent));
+        self.frozen = Some(recent.clone());
+        let mut base = KeyCheckpoint::clone(&self.stored);
+        base.header.index = index;
+        base.header.keys = self.keys;
+        KeyFlush {
+            recent,
+            base,
+            merges: true,
+        }
+    }
+
+    /// Replaces the frozen entries by the result of `flush`, unless that is another map's.
+    pub(super) fn adopt(&mut self, flush: &KeyFlush, written: &Arc<KeyCheckpoint>) {
+        let frozen = self.frozen.take_if(|own| Arc::ptr_eq(own, &flush.recent));
+        if frozen.is_some() {
+            self.stored = written.clone();
+        }
+    }
+
+    /// Bounds the memory of a scan. The resulting files belong to no log index.
+    ///
+    /// # Errors
+    /// As [`KeyFlush::write`]. The map must then be dropped.
+    pub(super) fn spill(&mut self, space: &KeySpace, merges: bool) -> Result<()> {
+        if self.bytes() >= 2 * space.flush_bytes {
+            let mut flush = self.freeze(LogIndex::ZERO);
+            flush.merges = merges;
+            self.adopt(&flush, &flush.write(space)?);
+        }
+        Ok(())
     }
 }

@@ -3,7 +3,10 @@
 //! A `_seq` contains the log index, which is unknown until a batch is committed. Until then, a row
 //! has a provisional number with the batch's chain number in that place, above every real `_seq`.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::Arc,
+};
 
 use tagma_core::{
     ErrorKind, LogIndex,
@@ -14,6 +17,7 @@ use tagma_core::{
 };
 
 use super::{
+    checkpoint::{KeyCheckpoint, KeyFlush, KeySpace},
     key_map::{Candidate, KeyMap},
     row_keys::KeyHash,
 };
@@ -33,6 +37,8 @@ struct TrackedMap {
     map: KeyMap,
     /// The keys that may have a provisional number, by chain number, ascending.
     provisional: VecDeque<(u64, Vec<KeyHash>)>,
+    /// Whether it needs a checkpoint, however little has changed.
+    is_overdue: bool,
 }
 
 /// The changes of one batch, in which rows may have provisional numbers.
@@ -58,17 +64,6 @@ fn placed(number: i64, index: LogIndex) -> i64 {
     (index.0.cast_signed() << ROW_BITS) + number % i64::from(ROWS_PER_ENTRY_MAX)
 }
 
-/// The error for key maps that need more than `limit` bytes.
-pub fn too_many_keys(table: &Name, limit: usize) -> Error {
-    let message = format!(
-        "table `{table}` has too many keys for the coordinator's memory: the keys of all tables \
-         may use {} MiB, at 64 bytes each; raise --memory of the coordinators, or use \
-         `key_scope: person`",
-        limit >> 20
-    );
-    Error::new(ErrorKind::Exhausted, message)
-}
-
 impl KeyMaps {
     /// Whether it has the map of a table.
     pub fn has(&self, table: &Name) -> bool {
@@ -77,9 +72,13 @@ impl KeyMaps {
 
     /// Adds a map, which must include every batch that has been built for its table.
     pub fn insert(&mut self, map: KeyMap) {
-        let provisional = VecDeque::new();
         let table = map.table().name.clone();
-        self.0.insert(table, TrackedMap { map, provisional });
+        let tracked = TrackedMap {
+            map,
+            provisional: VecDeque::new(),
+            is_overdue: false,
+        };
+        self.0.insert(table, tracked);
     }
 
     /// Drops the map of a table.
@@ -91,8 +90,53 @@ impl KeyMaps {
     pub fn retain_valid(&mut self, catalog: &Catalog) {
         self.0.retain(|name, tracked| {
             let table = catalog.table_at(name.as_str(), catalog.applied);
-            table.is_some_and(|table| tracked.map.fits(table))
+            table.is_some_and(|table| tracked.map.table().shares_key_map(table))
         });
+    }
+
+    /// The tables whose map was built from the shards before the index that `oldest` has for it.
+    pub fn scanned_before(&self, oldest: &BTreeMap<Name, LogIndex>) -> Vec<Name> {
+        let maps = self.0.iter();
+        let old = maps.filter(|(name, one)| oldest.get(*name) > Some(&one.map.header().scanned));
+        old.map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Makes a checkpoint due for each map whose files are behind.
+    pub fn mark_overdue(&mut self, catalog: &Catalog) {
+        for (name, tracked) in &mut self.0 {
+            let header = tracked.map.header();
+            tracked.is_overdue = !header.generations.is_empty()
+                && (tracked.map.unsaved_rows > 0
+                    || !catalog.keys_continue_from(name, header.index));
+        }
+    }
+
+    /// The table with the largest map among those that need a checkpoint.
+    pub fn due(&self, space: &KeySpace) -> Option<Name> {
+        let is_crowded = self.bytes() > space.memory_bytes / 2;
+        let due = self.0.iter().filter(|(_, one)| {
+            is_crowded
+                || one.is_overdue
+                || one.map.bytes() >= space.flush_bytes
+                || one.map.unsaved_rows >= space.flush_rows()
+        });
+        Some(due.max_by_key(|(_, one)| one.map.bytes())?.0.clone())
+    }
+
+    /// [`KeyMap::freeze`] for a table. Every batch must be committed and reported.
+    pub fn freeze(&mut self, table: &Name, index: LogIndex) -> Option<KeyFlush> {
+        let tracked = self.0.get_mut(table)?;
+        debug_assert!(tracked.provisional.is_empty(), "no batch is in flight");
+        tracked.is_overdue = false;
+        tracked.map.unsaved_rows = 0;
+        Some(tracked.map.freeze(index))
+    }
+
+    /// Completes the checkpoint that `flush` has written, if its map still exists.
+    pub fn adopt(&mut self, flush: &KeyFlush, written: &Arc<KeyCheckpoint>) {
+        for tracked in self.0.values_mut() {
+            tracked.map.adopt(flush, written);
+        }
     }
 
     /// The estimated memory of all maps.

@@ -13,8 +13,8 @@ use xxhash_rust::xxh3::xxh3_128_with_seed;
 use crate::{Error, Result};
 
 /// 96 bits of a key's hash. Among a billion keys, two collide with a probability below 10^-11.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct KeyHash([u32; 3]);
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct KeyHash(pub(super) [u32; 3]);
 
 /// Uses the bits of a [`KeyHash`] as they are.
 #[derive(Debug, Default)]
@@ -53,15 +53,15 @@ enum Values<'a> {
 }
 
 impl KeyHash {
-    /// Eight bits that [`KeyHasher`] does not use.
+    /// The highest eight bits, which [`KeyHasher`] does not use.
     pub(super) fn partition(self) -> usize {
-        usize::from(self.0[2] as u8)
+        (self.0[0] >> 24) as usize
     }
 }
 
 impl Hash for KeyHash {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        state.write_u64((u64::from(self.0[0]) << 32) | u64::from(self.0[1]));
+        state.write_u64((u64::from(self.0[2]) << 32) | u64::from(self.0[1]));
     }
 }
 
@@ -106,7 +106,7 @@ impl<'a> RowKeys<'a> {
         })
     }
 
-    /// `None` if the key has a null.
+    /// `None` if the key has a null. Key files store these hashes.
     pub(super) fn hash(&mut self, row: usize) -> Option<KeyHash> {
         self.buffer.clear();
         for column in &self.key {

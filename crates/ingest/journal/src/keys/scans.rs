@@ -5,16 +5,16 @@ use arrow::array::AsArray;
 use bytes::Bytes;
 use tagma_cells::columns::{Ids, numbers};
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, LogIndex, RowSeq,
     row_changes::{IS_DELETION, KeyScan, RowSet, RowSetBuilder, ScannedRows},
     schema::{HIDDEN_COLUMNS, TableSchema},
 };
 
 use super::{
     accounts::RemainingAccounts,
+    checkpoint::KeySpace,
     dump::DumpComparison,
     key_map::{Candidate, KeyMap},
-    key_maps::too_many_keys,
     row_keys::ByKey,
 };
 use crate::{Error, Result};
@@ -27,7 +27,7 @@ pub trait KeyReader: Send + 'static {
     /// Adds an Arrow IPC stream of the current scan's result. They may come in any order.
     ///
     /// # Errors
-    /// Exhausted beyond the memory limit; Corrupt for an unreadable stream.
+    /// Corrupt for an unreadable stream; those of writing key files.
     fn add(&mut self, rows: Bytes) -> Result<()>;
 }
 
@@ -101,28 +101,32 @@ pub struct KeyRebuild {
     /// Set if keys are per person now: the first `_seq` after they stopped being table-wide.
     /// Table-wide deletions still outrank the rows before it, and nothing else does.
     table_keys_end: Option<i64>,
-    /// Set for a table with expired rows: the `_seq` below which its rows are replaced now, and the
-    /// keys that have a winner or a deletion from there on.
-    ranked: Option<(i64, ByKey<()>)>,
+    /// Set for a table with expired rows: the keys that have a winner or a deletion now, by their
+    /// hashes in `map`.
+    ranked: Option<KeyMap>,
     /// Whether the current scan collects those keys.
     is_collecting: bool,
-    bytes_max: usize,
+    /// The index of the checkpoint that it continues from.
+    resumes: Option<LogIndex>,
+    space: KeySpace,
     scans: usize,
 }
 
 impl KeyRebuild {
-    /// Builds only the map, of a table whose outranked rows stay as they are. Rows with a `_seq`
-    /// below `from` are replaced.
-    pub fn of_map(table: &TableSchema, from: i64, bytes_max: usize) -> Self {
+    /// Only completes `map`, which is empty or has just been opened from a checkpoint. The table's
+    /// outranked rows stay as they are.
+    pub fn of_map(map: KeyMap, space: &KeySpace) -> Self {
+        let index = map.header().index;
         Self {
-            map: KeyMap::new(table, from),
+            map,
             outranked: RowSetBuilder::default(),
             rows: ScannedRows::NotOutranked,
             undone: Vec::new(),
             table_keys_end: None,
             ranked: None,
             is_collecting: false,
-            bytes_max,
+            resumes: (index > LogIndex::ZERO).then_some(index),
+            space: space.clone(),
             scans: 0,
         }
     }
@@ -143,13 +147,8 @@ impl KeyRebuild {
     /// `from` are replaced before the change.
     #[must_use]
     pub fn after_expiry(self, from: i64) -> Self {
-        let ranked = Some((from, ByKey::default()));
+        let ranked = Some(KeyMap::new(self.map.table(), from));
         Self { ranked, ..self }
-    }
-
-    /// The estimated memory of the map.
-    pub fn bytes(&self) -> usize {
-        self.map.bytes()
     }
 
     /// The map, which is of use only if keys are table-wide, and the outranked rows.
@@ -162,26 +161,28 @@ impl KeyReader for KeyRebuild {
     /// Resets come first, then the other deletions, then the rows.
     fn next_scan(&mut self) -> Option<KeyScan> {
         self.is_collecting = self.ranked.is_some() && self.scans == 0 && !self.is_collecting;
-        if let Some((from, _)) = self.ranked.as_ref().filter(|_| self.is_collecting) {
-            let mut winners = scan(&self.map, ScannedRows::NotOutranked);
-            winners.from = *from;
-            return Some(winners);
+        if let Some(ranked) = self.ranked.as_ref().filter(|_| self.is_collecting) {
+            return Some(scan(ranked, ScannedRows::NotOutranked));
         }
         self.scans += 1;
         let rows = match self.scans {
             1 | 2 => ScannedRows::Deletions,
-            3 if self.table_keys_end.is_none() || self.map.bytes() > 0 => self.rows.clone(),
+            3 if self.table_keys_end.is_none() || self.map.key_count() > 0 => self.rows.clone(),
             _ => return None,
         };
-        Some(scan(&self.map, rows))
+        let mut scan = scan(&self.map, rows);
+        if let Some(index) = self.resumes {
+            scan.from = scan.from.max(RowSeq::end_of(index).0);
+        }
+        Some(scan)
     }
 
     fn add(&mut self, rows: Bytes) -> Result<()> {
-        if let Some((_, keys)) = self.ranked.as_mut().filter(|_| self.is_collecting) {
+        if let Some(keys) = self.ranked.as_mut().filter(|_| self.is_collecting) {
             visit_rows(&mut self.map, rows, &mut |_, scanned| {
-                keys.insert(scanned.candidate.key, ());
+                keys.offer(&scanned.candidate);
             })?;
-            return Ok(());
+            return keys.spill(&self.space, true);
         }
         let (undone, outranked) = (&self.undone, &mut self.outranked);
         let (number, end, ranked) = (self.scans, self.table_keys_end, self.ranked.as_ref());
@@ -199,8 +200,9 @@ impl KeyReader for KeyRebuild {
                 return;
             }
             let is_early = end.is_some_and(|end| row.seq < end);
-            let has_lost_winner =
-                ranked.is_some_and(|(from, keys)| row.seq >= *from && !keys.contains_key(&row.key));
+            let has_lost_winner = ranked.is_some_and(|keys| {
+                row.seq >= keys.first_seq() && keys.version_of(row.key).is_none()
+            });
             let loser = if has_lost_winner {
                 Some(row.seq)
             } else if competes {
@@ -213,10 +215,8 @@ impl KeyReader for KeyRebuild {
                 outranked.insert(seq);
             }
         })?;
-        if self.map.bytes() > self.bytes_max {
-            return Err(too_many_keys(&self.map.table().name, self.bytes_max));
-        }
-        Ok(())
+        // A new leader must not wait for a merge.
+        self.map.spill(&self.space, self.resumes.is_none())
     }
 }
 
@@ -229,13 +229,13 @@ pub struct ReplacedKeys {
     keyless: Vec<i64>,
     accounts: RemainingAccounts,
     before: i64,
-    bytes_max: usize,
+    space: KeySpace,
     scans: usize,
 }
 
 impl ReplacedKeys {
     /// The rows from the `_seq` `from` on are in the table, and those from `before` on would stay.
-    pub fn new(table: &TableSchema, from: i64, before: i64, bytes_max: usize) -> Self {
+    pub fn new(table: &TableSchema, from: i64, before: i64, space: &KeySpace) -> Self {
         let [old, new] = KeyMap::scoped_pair(table, from);
         Self {
             old,
@@ -243,7 +243,7 @@ impl ReplacedKeys {
             keyless: Vec::new(),
             accounts: RemainingAccounts::default(),
             before,
-            bytes_max,
+            space: space.clone(),
             scans: 0,
         }
     }
@@ -282,10 +282,8 @@ impl KeyReader for ReplacedKeys {
         })?;
         self.keyless
             .extend(keyless.into_iter().filter(|seq| *seq < before));
-        if self.old.bytes().max(self.new.bytes()) > self.bytes_max {
-            return Err(too_many_keys(&self.old.table().name, self.bytes_max));
-        }
-        Ok(())
+        self.old.spill(&self.space, true)?;
+        self.new.spill(&self.space, true)
     }
 }
 

@@ -1,6 +1,6 @@
 //! Incremental key maps and rebuilt ones, against a direct evaluation of the rules.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, fs, path::Path, sync::Arc};
 
 use arrow::array::{ArrayRef, BooleanArray, Int64Array, RecordBatch, StringArray};
 use rand::{Rng, SeedableRng, rngs::StdRng, seq::SliceRandom};
@@ -9,11 +9,16 @@ use tagma_core::{
     row_changes::{HiddenRows, IS_DELETION, ScannedRows},
     schema::{Column, ColumnType, KeyScope, Name, TableKind, TableSchema},
 };
+use tagma_identity::file::MapDirectory;
 
-use super::key_maps::BatchChanges;
+use super::{
+    key_map::Candidate,
+    key_maps::BatchChanges,
+    row_keys::{Cell, KeyHash},
+};
 use crate::{
-    CommittedBatches, DumpComparison, KeyMap, KeyMaps, KeyReader, KeyRebuild, ReplacedKeys, Result,
-    SharedKeys, write::fixture,
+    CommittedBatches, DumpComparison, KeyMap, KeyMaps, KeyReader, KeyRebuild, KeySpace,
+    ReplacedKeys, Result, SharedKeys, write::fixture,
 };
 
 #[derive(Debug, Clone, Copy)]
@@ -61,12 +66,18 @@ fn batch(table: &TableSchema, rows: &[Row]) -> RecordBatch {
     RecordBatch::try_from_iter(columns).expect("columns of equal length")
 }
 
+fn space(directory: &Path, rows: usize) -> KeySpace {
+    KeySpace::new(MapDirectory::new(directory.to_owned()), rows, usize::MAX)
+}
+
 fn read(reader: &mut dyn KeyReader, rows: &[Row]) -> Result<()> {
     while let Some(scan) = reader.next_scan() {
         let mut rows = rows.to_vec();
         rows.retain(|row| row.seq >= scan.from);
         rows.retain(|row| row.is_deletion || scan.rows != ScannedRows::Deletions);
-        reader.add(tagma_cells::to_ipc(&batch(&scan.table, &rows)).expect("encoded"))?;
+        for rows in rows.chunks(16) {
+            reader.add(tagma_cells::to_ipc(&batch(&scan.table, rows)).expect("encoded"))?;
+        }
     }
     Ok(())
 }
@@ -101,6 +112,8 @@ fn random_rows(random: &mut StdRng, index: LogIndex) -> Vec<Row> {
 
 #[test]
 fn batches_in_flight_and_rebuilds_outrank_exactly_the_rows_that_are_not_in_effect() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let space = space(directory.path(), 1);
     for seed in 0..20 {
         let mut random = StdRng::seed_from_u64(seed);
         let version = [ColumnType::Int, ColumnType::Text][seed as usize % 2];
@@ -108,9 +121,23 @@ fn batches_in_flight_and_rebuilds_outrank_exactly_the_rows_that_are_not_in_effec
         let (mut maps, mut hidden) = (KeyMaps::default(), HiddenRows::default());
         maps.insert(KeyMap::new(&table, 0));
         let (mut all, mut in_flight) = (Vec::new(), CommittedBatches::new());
+        let mut flush = None;
+        let mut checkpoint = None;
         for chain in 1..15 {
-            if random.random_bool(0.4) {
+            if random.random_bool(0.5) {
                 maps.commit(&std::mem::take(&mut in_flight));
+                flush = flush.or_else(|| maps.freeze(&table.name, LogIndex(chain * 3 - 1)));
+            }
+            if let Some(flush) = flush.take_if(|_| random.random_bool(0.5)) {
+                let written = flush.write(&space).expect("written");
+                maps.adopt(&flush, &written);
+                checkpoint = Some(written);
+            }
+            // A new leader continues from the last checkpoint.
+            if let Some(checkpoint) = checkpoint.clone().filter(|_| random.random_bool(0.3)) {
+                let mut tail = KeyRebuild::of_map(KeyMap::open(&table, 0, checkpoint), &space);
+                read(&mut tail, &all).expect("read");
+                maps.insert(tail.finish().0);
             }
             let index = LogIndex(chain * 3);
             let rows = random_rows(&mut random, index);
@@ -133,7 +160,7 @@ fn batches_in_flight_and_rebuilds_outrank_exactly_the_rows_that_are_not_in_effec
             assert_eq!(shown, in_effect(&all), "seed {seed}, batch {chain}");
         }
         let (from, undone) = (all[12].seq, all[36].seq..all[60].seq);
-        let mut rebuild = KeyRebuild::of_map(&table, from, usize::MAX)
+        let mut rebuild = KeyRebuild::of_map(KeyMap::new(&table, from), &space)
             .with_outranked(vec![(undone.start, undone.end)], 0);
         let mut shuffled = all.clone();
         shuffled.shuffle(&mut random);
@@ -169,28 +196,80 @@ fn table_wide_deletions_stay_in_effect_after_a_switch_to_keys_per_person() {
         (3, 7, 1),
     ]);
     let table = table(KeyScope::Person, ColumnType::Int);
-    let mut rebuild = KeyRebuild::of_map(&table, 0, usize::MAX).with_outranked(Vec::new(), 6);
+    let mut rebuild = KeyRebuild::of_map(KeyMap::new(&table, 0), &KeySpace::default())
+        .with_outranked(Vec::new(), 6);
     read(&mut rebuild, &rows).expect("read");
     let outranked = rebuild.finish().1.contains_each(&[1, 2, 3, 4, 5, 6]);
     assert_eq!(outranked, [true, true, true, false, false, false]);
 }
 
 #[test]
-fn replaced_and_shared_keys_are_counted_by_the_scope_and_memory_is_bounded() {
+fn replaced_and_shared_keys_are_counted_by_the_scope() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let space = space(directory.path(), 1);
     let rows = numbered(&[(1, 7, 1), (1, 8, 1), (1, 9, 1), (2, 7, 0), (1, 8, 1)]);
     for (scope, expected) in [(KeyScope::Table, (3, 1)), (KeyScope::Person, (3, 2))] {
-        let mut replaced = ReplacedKeys::new(&table(scope, ColumnType::Int), 0, 4, usize::MAX);
+        let mut replaced = ReplacedKeys::new(&table(scope, ColumnType::Int), 0, 4, &space);
         read(&mut replaced, &rows).expect("read");
-        let mut comparison = DumpComparison::default();
+        let mut comparison = DumpComparison::new(Vec::new(), 4, 4);
         replaced.add_to(&mut comparison);
-        let effect = comparison.effect(4, 4, 4);
+        let effect = comparison.effect(4);
         assert_eq!((effect.total, effect.deleted), expected, "{scope:?}");
     }
     let table = table(KeyScope::Table, ColumnType::Int);
     let mut shared = SharedKeys::new(&table, 1);
     read(&mut shared, &rows[..4]).expect("read");
     assert_eq!(shared.count(), 1);
-    read(&mut KeyRebuild::of_map(&table, 0, 3 * 64), &rows).expect("three keys fit");
-    let error = read(&mut KeyRebuild::of_map(&table, 0, 2 * 64), &rows).expect_err("too many");
-    assert_eq!(error.kind(), ErrorKind::Exhausted);
+}
+
+#[test]
+fn memory_and_files_stay_bounded_while_every_key_is_rewritten() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let space = space(directory.path(), 1_000);
+    let mut random = StdRng::seed_from_u64(1);
+    let keys = Vec::from_iter((0..10_000).map(|_| KeyHash(random.random())));
+    let mut map = KeyMap::new(&table(KeyScope::Table, ColumnType::Int), 0);
+    for (seq, key) in (0..80_000_i64).zip(keys.iter().cycle()) {
+        let row = Candidate {
+            key: *key,
+            version: Cell::Number(i128::from(seq) << 48),
+            seq,
+            is_deletion: false,
+        };
+        assert_eq!(map.offer(&row), (seq >= 10_000).then_some(seq - 10_000));
+        map.spill(&space, true).expect("written");
+        assert!(map.bytes() < 128_000);
+    }
+    assert_eq!((map.key_count(), map.winners().count()), (10_000, 10_000));
+    space.directory.remove_unused(&[]).expect("removed");
+    let files = fs::read_dir(directory.path()).expect("listed").flatten();
+    let bytes: u64 = files
+        .map(|file| file.metadata().expect("a size").len())
+        .sum();
+    assert!((370_000..1_000_000).contains(&bytes), "{bytes}");
+}
+
+#[test]
+fn a_key_file_has_a_stable_format_and_its_damage_is_found() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let space = space(directory.path(), 1);
+    let table = table(KeyScope::Table, ColumnType::Int);
+    let mut rebuild = KeyRebuild::of_map(KeyMap::open(&table, 0, Arc::default()), &space);
+    read(&mut rebuild, &numbered(&[(1, 7, 5)])).expect("read");
+    let written = rebuild.finish().0.freeze(LogIndex(1)).write(&space);
+    let file = written.expect("written").files[0].clone();
+    let hash = xxhash_rust::xxh3::xxh3_128(&7_i128.to_le_bytes());
+    let filter = [64, 70, 76, 82]
+        .iter()
+        .fold(0_u64, |bits, at: &u32| bits | (1 << ((hash >> at) & 63)));
+    let filter = hex::encode(filter.to_le_bytes());
+    let key = hex::encode(&hash.to_le_bytes()[..12]);
+    let expected = format!("{filter}1d000000{key}0a01000000000000000500000000000000");
+    assert_eq!(hex::encode(file.body()), expected);
+
+    let mut contents = file.contents().expect("intact").to_vec();
+    assert!(space.directory.receive(file.id() ^ 1, &contents).is_err());
+    contents[20] ^= 1;
+    let error = space.directory.receive(file.id(), &contents);
+    assert_eq!(error.expect_err("damaged").kind(), ErrorKind::Corrupt);
 }

@@ -1,0 +1,172 @@
+//! `KeyFiles`: this coordinator's key files, and what its sequencer and its publisher share.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Weak},
+};
+
+use bytes::Bytes;
+use futures::{StreamExt, TryStreamExt, stream};
+use parking_lot::Mutex;
+use tagma_core::{
+    ErrorKind, LogIndex,
+    catalog::{Catalog, KeyHeader, PublishedKeys},
+    schema::Name,
+};
+use tagma_identity::file::MapFile;
+use tagma_journal::{KeyCheckpoint, KeySpace};
+use tagma_store::{Nonce, ObjectKind, Store, decode_single, encode_single};
+use tokio::sync::watch;
+use tracing::warn;
+
+use crate::error::{Error, Result};
+
+/// Files that are uploaded or downloaded concurrently. Each has up to about 18 MB.
+pub(super) const CONCURRENT_FILES: usize = 4;
+
+#[derive(Debug, Default)]
+pub(crate) struct KeyFiles {
+    pub(crate) space: KeySpace,
+    /// The lowest [`KeyHeader::scanned`] of a usable map, by table.
+    pub(crate) oldest: watch::Sender<BTreeMap<Name, LogIndex>>,
+    /// The last checkpoint of each of the sequencer's maps, for as long as that map exists.
+    pub(crate) latest: Mutex<BTreeMap<Name, Weak<KeyCheckpoint>>>,
+    /// The published files that are open, by ID.
+    pub(super) open: Mutex<BTreeMap<u128, Arc<MapFile>>>,
+    pub(super) publishing: tokio::sync::Mutex<()>,
+    fetching: tokio::sync::Mutex<()>,
+}
+
+impl KeyFiles {
+    pub(crate) fn new(space: KeySpace) -> Self {
+        Self {
+            space,
+            ..Self::default()
+        }
+    }
+
+    /// Rules out a table's maps and checkpoints that were built from the shards before `index`.
+    pub(crate) fn discard_before(&self, table: &Name, index: LogIndex) {
+        self.oldest.send_if_modified(|oldest| {
+            let old = oldest.entry(table.clone()).or_default();
+            let is_raised = index > *old;
+            *old = index.max(*old);
+            is_raised
+        });
+    }
+
+    pub(super) fn is_usable(&self, catalog: &Catalog, table: &Name, header: &KeyHeader) -> bool {
+        catalog.keys_continue_from(table, header.index)
+            && self.oldest.borrow().get(table) <= Some(&header.scanned)
+    }
+
+    /// The published checkpoint of a table, unless it is outdated or damaged.
+    ///
+    /// # Errors
+    /// Those of the store and of the disk.
+    pub(crate) async fn checkpoint(
+        &self,
+        store: &Store,
+        catalog: &Catalog,
+        table: &Name,
+    ) -> Result<Option<Arc<KeyCheckpoint>>> {
+        let mut all = catalog.published_keys();
+        all.retain(|one| one.table == *table && self.is_usable(catalog, table, &one.header));
+        let Some(published) = all.pop() else {
+            return Ok(None);
+        };
+        match self.fetch(store, published).await {
+            Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::NotFound) => {
+                warn!(%table, %error, "a key file is damaged; reading the keys from the shards");
+                Ok(None)
+            }
+            other => other.map(Some),
+        }
+    }
+
+    /// Opens a checkpoint, and downloads the files of which this node has no intact copy.
+    ///
+    /// # Errors
+    /// Those of the store and of the disk.
+    #[tagma_macros::boxed]
+    pub(crate) async fn fetch(
+        &self,
+        store: &Store,
+        published: PublishedKeys,
+    ) -> Result<Arc<KeyCheckpoint>> {
+        let _fetching = self.fetching.lock().await;
+        let mut fetches = Vec::new();
+        for object in published.objects {
+            fetches.push(self.fetch_file(store, object.key));
+        }
+        let files = stream::iter(fetches).buffered(CONCURRENT_FILES);
+        let files = files.try_collect().await?;
+        let header = published.header;
+        Ok(Arc::new(KeyCheckpoint { header, files }))
+    }
+
+    async fn fetch_file(&self, store: &Store, key: String) -> Result<Arc<MapFile>> {
+        let id = file_id(&key);
+        let known = self.open.lock().get(&id).cloned();
+        if let Some(file) = known {
+            return Ok(file);
+        }
+        let directory = self.space.directory.clone();
+        let mut file = blocking(move || directory.open(id).map_err(disk_error)).await;
+        if file.is_err() {
+            let object = store.read(&key).await?;
+            let directory = self.space.directory.clone();
+            let receive = move || {
+                let (_, contents) = decode_single(ObjectKind::IdentityMap, object, &key)?;
+                directory.receive(id, &contents).map_err(disk_error)
+            };
+            file = blocking(receive).await;
+        }
+        let file = file?;
+        self.open.lock().insert(id, file.clone());
+        Ok(file)
+    }
+
+    /// Deletes the local files that are neither published in `catalog` nor used by a map.
+    ///
+    /// # Errors
+    /// Those of the disk.
+    pub(crate) async fn remove_unused(&self, catalog: &Catalog) -> Result<()> {
+        let _fetching = self.fetching.lock().await;
+        let mut kept = Vec::new();
+        for published in catalog.published_keys() {
+            kept.extend(published.objects.iter().map(|one| file_id(&one.key)));
+        }
+        self.open.lock().retain(|id, _| kept.contains(id));
+        let directory = self.space.directory.clone();
+        blocking(move || directory.remove_unused(&kept).map_err(disk_error)).await
+    }
+}
+
+/// The ID at the end of an object's key. It is also the object's nonce.
+pub(super) fn file_id(key: &str) -> u128 {
+    let id = key.rsplit('-').next().unwrap_or_default();
+    u128::from_str_radix(id, 16).unwrap_or_default()
+}
+
+pub(super) fn nonce(file: &MapFile) -> Nonce {
+    Nonce(file.id().to_be_bytes())
+}
+
+pub(super) fn encode(file: &MapFile) -> Result<Bytes> {
+    let contents = file.contents().map_err(disk_error)?;
+    let object = encode_single(ObjectKind::IdentityMap, nonce(file), contents);
+    Ok(object)
+}
+
+fn disk_error(error: tagma_identity::file::Error) -> Error {
+    Error::wrap(error.kind(), &error)
+}
+
+/// Runs `work` off the async threads.
+pub(crate) async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T> + Send + 'static,
+) -> Result<T> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
+}

@@ -1,0 +1,7 @@
+//! The files of table-wide keys: every coordinator's copies, and their publication (ADR 127).
+
+mod files;
+mod publisher;
+
+pub(crate) use self::files::{KeyFiles, blocking};
+pub(crate) use self::publisher::KeyPublisher;

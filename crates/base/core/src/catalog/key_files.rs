@@ -1,0 +1,122 @@
+//! The published key files of tables with table-wide keys, and when they are outdated (ADR 127).
+
+use serde::{Deserialize, Serialize};
+
+use super::{change_people::PeopleOperation, command::Command, objects::ObjectRef, state::Catalog};
+use crate::{
+    id::LogIndex,
+    schema::{ColumnType, Name, TableSchema},
+};
+
+/// The feature level from which key files are published.
+pub const KEY_FILES_LEVEL: u32 = 7;
+
+/// The prefix of the key files in the store, and of each table's record that lists them.
+pub const KEYS_PREFIX: &str = "keys/";
+
+/// The record that changes with every record under [`KEYS_PREFIX`]. An object's key contains the
+/// revision that its publication expects, so an abandoned upload is recognizable.
+pub const KEYS_REVISION_KEY: &str = "key-files";
+
+/// Describes a checkpoint of a table's key map. It is the body of the table's record.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyHeader {
+    /// The seed of its key hashes.
+    pub seed: u64,
+    /// The number of distinct keys.
+    pub keys: u64,
+    /// It includes the rows of exactly the entries up to this one.
+    pub index: LogIndex,
+    /// The index at which its map was built from the shards. It keeps keys that were removed later.
+    pub scanned: LogIndex,
+    /// The time of that index, UTC microseconds.
+    pub scanned_us: i64,
+    /// The number of files in each generation, newest first.
+    pub generations: Vec<usize>,
+}
+
+/// A checkpoint of a key map in the store.
+#[derive(Debug, Clone)]
+pub struct PublishedKeys {
+    /// The table.
+    pub table: Name,
+    /// Its description.
+    pub header: KeyHeader,
+    /// Its files, in order.
+    pub objects: Vec<ObjectRef>,
+}
+
+impl TableSchema {
+    /// Whether `other` has table-wide keys that are hashed and ranked like this table's.
+    pub fn shares_key_map(&self, other: &Self) -> bool {
+        let types = |table: &Self| -> Vec<ColumnType> {
+            let names = table.key.iter().chain(&table.version);
+            let columns = names.filter_map(|name| table.column(name.as_str()));
+            columns.map(|column| column.column_type).collect()
+        };
+        other.has_table_keys()
+            && other.ranking_rule() == self.ranking_rule()
+            && types(other) == types(self)
+    }
+}
+
+impl Catalog {
+    /// All published checkpoints of key maps, including outdated ones.
+    pub fn published_keys(&self) -> Vec<PublishedKeys> {
+        let records = self.records_under(KEYS_PREFIX);
+        Vec::from_iter(records.filter_map(|(table, record)| {
+            Some(PublishedKeys {
+                table: Name::new(table).ok()?,
+                header: serde_json::from_str(&record.body).ok()?,
+                objects: record.objects.iter().cloned().collect(),
+            })
+        }))
+    }
+
+    /// The revision of [`KEYS_REVISION_KEY`].
+    pub fn keys_revision(&self) -> Option<LogIndex> {
+        Some(self.records.get(KEYS_REVISION_KEY)?.revision)
+    }
+
+    /// Whether a table's current key map is that at `index` plus the rows with a later `_seq`.
+    pub fn keys_continue_from(&self, table: &Name, index: LogIndex) -> bool {
+        let Some(history) = self.tables.get(table) else {
+            return false;
+        };
+        let Some(then) = history.at(index).filter(|then| then.has_table_keys()) else {
+            return false;
+        };
+        let mut later = history.iter().filter(|(from, _)| *from > index);
+        later.all(|(_, schema)| schema.is_some_and(|schema| then.shares_key_map(schema)))
+            && self.reranked.get(table).is_none_or(|last| *last <= index)
+    }
+
+    /// Records the tables in which an accepted command added or removed rows with earlier `_seq`.
+    pub(super) fn record_reranked(&mut self, index: LogIndex, command: &Command) {
+        if self.level < KEY_FILES_LEVEL {
+            return;
+        }
+        let tables: Vec<Name> = match command {
+            Command::Batch(batch) if !batch.replays.is_empty() => {
+                batch.tables.iter().map(|rows| rows.table.clone()).collect()
+            }
+            Command::ChangePeople(change) => match &change.operation {
+                Some(PeopleOperation::Replace(replacement)) => vec![replacement.table.clone()],
+                Some(PeopleOperation::Retract { load }) => {
+                    let load = self.producers.get(load).and_then(|one| one.load.as_ref());
+                    Vec::from_iter(load.map(|load| load.table.clone()))
+                }
+                _ => return,
+            },
+            // Lower levels record nothing.
+            Command::RaiseLevel { .. } => self.tables.keys().cloned().collect(),
+            _ => return,
+        };
+        for table in tables {
+            let schema = self.table_at(table.as_str(), index);
+            if schema.is_some_and(TableSchema::has_table_keys) {
+                self.reranked.insert(table, index);
+            }
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! Map files whose body belongs to another crate, such as those of table-wide keys. They have the
+//! pages and the footer of the identity map's files, and are named by a random ID.
+
+use std::fs;
+use std::io::ErrorKind::NotFound;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+
+use tagma_core::LogIndex;
+
+use super::Error;
+use super::footer::{Footer, Kind, PAGE_BYTES};
+use super::pages::Pages;
+use super::writer::{TEMPORARY, Writer};
+use crate::key::KeyFingerprint;
+
+/// A directory that contains only [`MapFile`]s.
+#[derive(Debug, Default)]
+pub struct MapDirectory {
+    path: PathBuf,
+    /// The IDs of the files that are open or being written.
+    in_use: Mutex<Vec<Weak<u128>>>,
+}
+
+/// A memory-mapped file that was verified when it was opened.
+#[derive(Debug)]
+pub struct MapFile {
+    id: Arc<u128>,
+    pages: Pages,
+}
+
+impl MapDirectory {
+    /// The directory is created with its first file.
+    pub fn new(path: PathBuf) -> Self {
+        let in_use = Mutex::default();
+        Self { path, in_use }
+    }
+
+    /// Protects a file from removal until the result is dropped, and returns its name too.
+    fn reserve(&self, id: u128) -> Result<(Arc<u128>, String), Error> {
+        let name = format!("{id:032x}");
+        fs::create_dir_all(&self.path).map_err(Error::io(&name, "creating the directory of"))?;
+        let id = Arc::new(id);
+        let mut in_use = self.in_use.lock().unwrap_or_else(PoisonError::into_inner);
+        in_use.push(Arc::downgrade(&id));
+        Ok((id, name))
+    }
+
+    /// Writes a new file.
+    ///
+    /// # Errors
+    /// [`Error::Io`].
+    pub fn write(&self, body: &[u8], records: u64) -> Result<Arc<MapFile>, Error> {
+        let (id, name) = self.reserve(rand::random())?;
+        let mut writer = Writer::create(&self.path, name)?;
+        for page in body.chunks(PAGE_BYTES) {
+            writer.write(page)?;
+        }
+        writer.finish(Footer {
+            kind: Kind::Standalone,
+            partition: 0,
+            partition_bits: 0,
+            bucket_bits: 0,
+            index: LogIndex::ZERO,
+            fingerprint: KeyFingerprint(id.to_be_bytes()),
+            records,
+            first: 0,
+            last: 0,
+        })?;
+        self.open(*id)
+    }
+
+    /// Stores the [`MapFile::contents`] of another node's file.
+    ///
+    /// # Errors
+    /// As [`MapDirectory::open`].
+    pub fn receive(&self, id: u128, contents: &[u8]) -> Result<Arc<MapFile>, Error> {
+        let (_reserved, name) = self.reserve(id)?;
+        let attempt: u64 = rand::random();
+        let temporary = self.path.join(format!("{name}.{attempt}{TEMPORARY}"));
+        let stored = fs::write(&temporary, contents);
+        let stored = stored.and_then(|()| fs::rename(&temporary, self.path.join(&name)));
+        stored.map_err(Error::io(&name, "writing"))?;
+        self.open(id)
+    }
+
+    /// Opens a file.
+    ///
+    /// # Errors
+    /// [`Error::Corrupt`], [`Error::Io`].
+    pub fn open(&self, id: u128) -> Result<Arc<MapFile>, Error> {
+        let (id, name) = self.reserve(id)?;
+        let metadata = fs::metadata(self.path.join(&name)).map_err(Error::io(&name, "opening"))?;
+        let pages = Pages::open(&self.path, &name, metadata.len())?;
+        if pages.footer().fingerprint.0 != id.to_be_bytes() {
+            return Err(pages.corrupt("it has the content of another file"));
+        }
+        let file = MapFile { id, pages };
+        file.contents()?;
+        Ok(Arc::new(file))
+    }
+
+    /// Deletes the files that are neither in use nor in `kept`.
+    ///
+    /// # Errors
+    /// [`Error::Io`].
+    pub fn remove_unused(&self, kept: &[u128]) -> Result<(), Error> {
+        let mut in_use = self.in_use.lock().unwrap_or_else(PoisonError::into_inner);
+        in_use.retain(|id| id.strong_count() > 0);
+        let open = Vec::from_iter(in_use.iter().filter_map(|id| Some(*id.upgrade()?)));
+        let entries = match fs::read_dir(&self.path) {
+            Err(error) if error.kind() == NotFound => return Ok(()),
+            other => other.map_err(Error::io("map files", "listing"))?,
+        };
+        for entry in entries.flatten() {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            let Some(Ok(id)) = name.get(..32).map(|id| u128::from_str_radix(id, 16)) else {
+                continue;
+            };
+            let is_kept = kept.contains(&id) && !name.ends_with(TEMPORARY);
+            if !is_kept && !open.contains(&id) {
+                fs::remove_file(entry.path()).map_err(Error::io(&name, "removing"))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl MapFile {
+    /// Its ID, which is the same on every node.
+    pub fn id(&self) -> u128 {
+        *self.id
+    }
+
+    /// The number of records in the body.
+    #[inline]
+    pub fn records(&self) -> u64 {
+        self.pages.footer().records
+    }
+
+    /// The body.
+    #[inline]
+    pub fn body(&self) -> &[u8] {
+        &self.pages.contents()[..self.pages.body_bytes()]
+    }
+
+    /// The whole file. It is verified again, so that damage never spreads to a copy.
+    ///
+    /// # Errors
+    /// [`Error::Corrupt`].
+    pub fn contents(&self) -> Result<&[u8], Error> {
+        self.pages.doubt();
+        self.pages.read(0, self.pages.body_bytes())?;
+        Ok(self.pages.contents())
+    }
+}
