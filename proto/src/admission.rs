@@ -19,10 +19,10 @@ use tokio::{
     time::timeout,
 };
 
-use crate::metrics::GateMetrics;
+pub use crate::metrics::GateMetrics;
 
 /// Longest time that a request waits for its turn.
-const PATIENCE: Duration = Duration::from_secs(5);
+pub const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Wait before a request that was refused is sent again, ms.
 const RETRY_MS: u64 = 200;
@@ -85,7 +85,7 @@ impl Gate {
             return Ok(self.place(permit));
         }
         let _waiter = self.line_up()?;
-        let turn = timeout(PATIENCE, Arc::clone(&self.places).acquire_owned()).await;
+        let turn = timeout(QUEUE_TIMEOUT, Arc::clone(&self.places).acquire_owned()).await;
         match turn {
             Ok(Ok(permit)) => Ok(self.place(permit)),
             // Nobody closes the semaphore.
@@ -114,10 +114,7 @@ impl Gate {
 
     fn full(&self) -> Full {
         self.metrics.refused.increment(1);
-        Full {
-            class: self.class,
-            at_once: self.limits.at_once,
-        }
+        Full::new(self.class, self.limits.at_once)
     }
 }
 
@@ -135,6 +132,11 @@ impl Drop for Place {
 }
 
 impl Full {
+    /// The rejection by a class with this concurrency limit.
+    pub fn new(class: &'static str, at_once: usize) -> Self {
+        Self { class, at_once }
+    }
+
     /// Milliseconds to wait before the same request.
     pub fn retry_after_ms(&self) -> u64 {
         RETRY_MS

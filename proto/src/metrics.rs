@@ -12,14 +12,18 @@ pub(crate) const REQUESTS_WAITING: &str = "tagma_requests_waiting";
 pub(crate) const REQUESTS_REFUSED: &str = "tagma_requests_refused_total";
 
 /// What is recorded of one gate.
-pub(crate) struct GateMetrics {
-    pub(crate) running: Gauge,
-    pub(crate) waiting: Gauge,
-    pub(crate) refused: Counter,
+pub struct GateMetrics {
+    /// Requests that hold a permit.
+    pub running: Gauge,
+    /// Requests that wait for one.
+    pub waiting: Gauge,
+    /// Requests that were rejected.
+    pub refused: Counter,
 }
 
 impl GateMetrics {
-    pub(crate) fn new(role: &'static str, class: &'static str) -> Self {
+    /// The metrics with these labels.
+    pub fn new(role: &'static str, class: &'static str) -> Self {
         Self {
             running: metrics::gauge!(REQUESTS_RUNNING, "role" => role, "class" => class),
             waiting: metrics::gauge!(REQUESTS_WAITING, "role" => role, "class" => class),

@@ -66,6 +66,7 @@ mod source_quality;
 mod sql;
 mod sql_dialects;
 mod sql_generated;
+mod sql_isolation;
 mod sql_limits;
 mod store;
 mod streams;

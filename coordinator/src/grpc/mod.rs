@@ -1,6 +1,7 @@
 //! The wire: one file per service. Converts, calls a use-case, converts; nothing else.
 
 mod access;
+mod active_queries;
 mod admission;
 mod affinity;
 mod audit;

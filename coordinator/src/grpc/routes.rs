@@ -89,6 +89,7 @@ fn client_services(context: &Context, port: Port, slow_query: Option<Duration>) 
     let routes = super::privacy::add_service(routes, context);
     let routes = super::business_event::add_service(routes, context);
     let routes = super::project::add_service(routes, context);
+    let routes = super::active_queries::add_service(routes, context);
     let routes = super::integrity::add_service(routes, context);
     let routes = super::retention::add_service(routes, context);
     let routes = super::purposes::add_service(routes, context);

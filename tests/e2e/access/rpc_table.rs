@@ -107,6 +107,7 @@ Profile | browse | ListTemplates |
 Profile | define | | DeleteTemplate
 Project | browse | GetProject |
 Quality | browse | ListQuality |
+Query | operate | ListQueries | CancelQuery
 Retention | browse | GetRetention |
 Retention | privacy | | SetRetention
 ScheduledExport | export define | ListScheduledExports | ControlScheduledExport

@@ -10,6 +10,8 @@ use tagma_proto::MESSAGE_BYTES_MAX;
 use tagma_proto::channel::{Connector, boxed, errors_as_status, in_process};
 use tagma_proto::kind_of;
 use tagma_proto::pb::shard::v1::{self as pb, shard_service_client::ShardServiceClient};
+use tokio::runtime::Handle;
+use tokio_util::task::AbortOnDropHandle;
 use tonic::Status;
 
 use super::shard::shard_service;
@@ -39,17 +41,27 @@ pub fn exchange_service(
         remote.channel(address).map_err(|error| error.message)
     });
     let threads = Arc::clone(&worker.service().threads);
-    ExchangeServer::new(threads, peers, Arc::new(ShardParts(shards)))
+    let runtime = Handle::current();
+    ExchangeServer::new(threads, peers, Arc::new(ShardParts { shards, runtime }))
 }
 
 #[derive(Debug)]
-struct ShardParts(Peers);
+struct ShardParts {
+    shards: Peers,
+    /// Opening a local shard takes locks that lookups need, so it must not wait for a SQL thread.
+    runtime: Handle,
+}
 
 impl PartReader for ShardParts {
     fn read(&self, location: &ShardLocation, request: Bytes) -> GatheredRows {
-        open(self.0.clone(), location.clone(), request)
-            .try_flatten_stream()
-            .boxed()
+        let opening = open(self.shards.clone(), location.clone(), request);
+        let runtime = self.runtime.clone();
+        let opened = async move {
+            let task = AbortOnDropHandle::new(runtime.spawn(opening));
+            task.await
+                .map_err(|error| failed(Status::internal(error.to_string())))?
+        };
+        opened.try_flatten_stream().boxed()
     }
 }
 

@@ -84,14 +84,7 @@ impl Service {
         if let Some(within) = &of.question.within {
             row_scope = Some(self.people_of(address, shard, within).await?);
         }
-        Ok(exec::sql_part(
-            &self.threads,
-            &self.tags,
-            &snapshot,
-            of,
-            row_scope,
-            segments,
-        )
-        .await?)
+        let threads = self.threads.for_workload(of.question.workload);
+        Ok(exec::sql_part(&threads, &self.tags, &snapshot, of, row_scope, segments).await?)
     }
 }

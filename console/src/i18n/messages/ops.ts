@@ -11,5 +11,7 @@ export default {
   undo_blocked_by_damage:
     "存储对象已损坏，撤销无法完成。请先运行 tagma cluster repair，再重试此操作（{problem}）",
   upgrade_incomplete: "以下节点已停止或仍在运行旧版本：{nodes}。请先升级、启动或移除它们",
+  sql_canceled: "该查询已被管理员取消",
+  sql_query_not_found: "没有使用该 ID 的进行中查询，请查看 `tagma cluster queries`",
   sql_result_unread: "未读完的查询结果过多，该查询已被取消。请重新运行并读完所有行，或加上 LIMIT",
 };

@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use tagma_core::{
     Message, ToMessage,
     catalog::BUSINESS_EVENTS_LEVEL,
+    job::Workload,
     schema::TableSchema,
     segment::{Expr, SegmentDefinition},
     sql_text::PEOPLE,
@@ -24,6 +25,7 @@ impl SqlSnapshot {
             (point.index, point.as_of),
             &point.cluster_zone,
         );
+        snapshot.workload = Workload::AdHoc;
         let plain = sql
             .map(str::to_lowercase)
             .filter(|sql| !CATALOG_WORDS.iter().any(|word| sql.contains(word)));

@@ -8,7 +8,7 @@ use tagma_core::{
     AsOf, ErrorKind, LogIndex,
     business_event::{BusinessEvent, Definitions},
     catalog::{Catalog, FEATURE_LEVEL},
-    job::{SqlQuestion, SqlRowScope},
+    job::{SqlQuestion, SqlRowScope, Workload},
     schema::{Name, TableSchema, TagKind},
     segment::{Scope, TagSlot},
     sql_summary::SqlSummary,
@@ -53,6 +53,8 @@ pub(in crate::service) struct SqlSnapshot {
     pub(in crate::service) manifests: Vec<String>,
     /// The only people whose rows are seen; `None`: all people.
     pub(in crate::service) within: Option<SqlRowScope>,
+    /// Whose threads and memory its queries use.
+    pub(in crate::service) workload: Workload,
     /// Whether a query adds to the usage counts of the tags that it names.
     pub(in crate::service) counts_usage: bool,
     /// The members of those `views` that are saved segments, if the query reads them.
@@ -85,6 +87,7 @@ impl SqlSnapshot {
             manifests: manifests.collect(),
             published,
             within: None,
+            workload: Workload::Batch,
             counts_usage: false,
             segments: Vec::new(),
             comments: BTreeMap::new(),
@@ -113,7 +116,8 @@ impl SqlSnapshot {
         asked: (&str, &str, Option<TagKind>),
         limit: Duration,
     ) -> Result<(Answer, SqlSummary)> {
-        let runtime = context.sql.sql().clone();
+        let threads = context.sql.for_workload(self.workload);
+        let runtime = threads.sql().clone();
         let stop = runtime.stop_after(limit);
         let (planned, summary) = self.expanded(context, asked, &stop).await?;
         if self.counts_usage {
@@ -139,13 +143,13 @@ impl SqlSnapshot {
         }
         let until = stop.clone();
         let asking = async move { ask(&runtime, &planned, Arc::new(shards), until).await };
-        let answer = stop.within(context.sql.run(asking)).await;
+        let answer = stop.within(threads.run(asking)).await;
         let answer = answer.map_err(|late| failed(late.into()))?;
         let mut answer = match answer {
             Ok(answer) => answer.map_err(failed)?,
             Err(broken) => return Err(failed(broken.into())),
         };
-        answer.rows = context.sql.ahead(answer.rows, answer.stop.clone());
+        answer.rows = threads.ahead(answer.rows, answer.stop.clone());
         Ok((answer, summary))
     }
 
@@ -159,7 +163,8 @@ impl SqlSnapshot {
         let planned = planned_here(self.question(asked))?;
         // The parser needs the stack of the SQL threads.
         let analysis = async move { (summarize_request(&planned), planned) };
-        let analyzed = stop.within(context.sql.run(analysis)).await;
+        let threads = context.sql.for_workload(self.workload);
+        let analyzed = stop.within(threads.run(analysis)).await;
         let analyzed = analyzed.map_err(|late| failed(late.into()))?;
         let (summary, mut planned) = analyzed.map_err(|broken| failed(broken.into()))?;
         let summary = summary.map_err(|rejected| failed(rejected.into()))?;
@@ -189,11 +194,12 @@ impl SqlSnapshot {
         context: &Context,
         (sql, own_zone): (&str, &str),
     ) -> Result<SchemaRef> {
-        let runtime = context.sql.sql().clone();
+        let threads = context.sql.for_workload(self.workload);
+        let runtime = threads.sql().clone();
         let stop = runtime.stop_after(Duration::MAX);
         let (question, _) = self.expanded(context, (sql, own_zone, None), &stop).await?;
         let planning = async move { answer_columns(&runtime, &question).await };
-        match context.sql.run(planning).await {
+        match threads.run(planning).await {
             Ok(columns) => columns.map_err(failed),
             Err(broken) => Err(failed(broken.into())),
         }
@@ -210,9 +216,10 @@ impl SqlSnapshot {
         declared: Vec<Option<ParameterType>>,
     ) -> Result<Vec<ParameterType>> {
         let question = planned_here(self.question((sql, own_zone, None)))?;
-        let runtime = context.sql.sql().clone();
+        let threads = context.sql.for_workload(self.workload);
+        let runtime = threads.sql().clone();
         let planning = async move { parameter_types(&runtime, &question, &declared).await };
-        match context.sql.run(planning).await {
+        match threads.run(planning).await {
             Ok(types) => types.map_err(failed),
             Err(broken) => Err(failed(broken.into())),
         }
@@ -240,6 +247,7 @@ impl SqlSnapshot {
             has_scan_fallback: true,
             segments: self.segments.clone(),
             comments: self.comments.clone(),
+            workload: self.workload,
         }
     }
 }

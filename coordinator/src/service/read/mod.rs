@@ -1,5 +1,6 @@
 //! What every query needs: a snapshot, resolved selections, global SQL.
 
+pub(super) mod active_queries;
 mod ad_hoc_tables;
 pub(super) mod event_notices;
 pub(super) mod freshness;

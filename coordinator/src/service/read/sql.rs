@@ -1,6 +1,9 @@
 //! Ad-hoc questions in SQL.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeSet,
+    time::{Duration, Instant},
+};
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use futures::{
@@ -9,6 +12,7 @@ use futures::{
 };
 use tagma_core::{
     AsOf, LogIndex, Message, ToMessage,
+    job::Workload,
     schema::Name,
     segment::{Warning, parse, references},
     sql_summary::SqlSummary,
@@ -23,6 +27,7 @@ pub(crate) use tagma_sql::{
 };
 
 use super::{
+    active_queries::admit,
     event_notices::event_warnings,
     freshness::{stale_tags, tag_graph},
     global_sql::{SqlSnapshot, failed},
@@ -96,10 +101,27 @@ impl SqlService {
     pub(crate) async fn query(&self, query: SqlQuery) -> Result<SqlAnswer> {
         self.context.caller.note_query(|| query.sql.clone());
         let point = ReadPoint::resolve(&self.context, &query.read).await?;
-        let place = self.context.gates.sql.enter().await?;
+        if self.context.serves_job {
+            return Ok(Box::pin(self.start(query, point)).await?.0);
+        }
+        let ticket = admit(&self.context, &query.sql).await?;
+        let (mut answer, deadline) = ticket.run(Box::pin(self.start(query, point))).await?;
+        answer.rows = ticket.suspendable(deadline, answer.rows);
+        Ok(answer)
+    }
+
+    /// Starts an admitted query. Also returns its deadline.
+    async fn start(
+        &self,
+        query: SqlQuery,
+        point: ReadPoint,
+    ) -> Result<(SqlAnswer, Option<Instant>)> {
         let mut seen = SqlSnapshot::ad_hoc(&point, Some(&query.sql));
         seen.within = sql_row_scope(&self.context, &point).await?;
         seen.counts_usage = true;
+        if self.context.serves_job {
+            seen.workload = Workload::Batch;
+        }
         let mut warnings = seen
             .bind_segments(&self.context, &point, &query.sql)
             .await?;
@@ -116,14 +138,14 @@ impl SqlService {
             }
         }
         let rows = first(answer.rows.map_err(failed).boxed(), query.rows_max);
-        let gates = Arc::clone(&self.context.gates);
-        Ok(SqlAnswer {
+        let started = SqlAnswer {
             index: point.index,
             as_of: point.as_of,
             schema: answer.schema,
             warnings,
-            rows: gates.suspendable(place, answer.stop.at(), rows),
-        })
+            rows,
+        };
+        Ok((started, answer.stop.at()))
     }
 
     /// A digest of the caller's grant, the segments in its row scope and the last erasure.
@@ -185,10 +207,11 @@ impl SqlService {
     /// Invalid SQL; Expired, NotFound or Unavailable indexes; Exhausted where too much is asked.
     pub(crate) async fn outline(&self, sql: &str, read: &ReadRequest) -> Result<SqlOutline> {
         let point = ReadPoint::resolve(&self.context, read).await?;
-        let _place = self.context.gates.sql.enter().await?;
+        let ticket = admit(&self.context, sql).await?;
         let seen = SqlSnapshot::ad_hoc(&point, Some(sql));
         let asked = (sql, point.zone.as_str());
-        let schema = seen.answer_columns(&self.context, asked).await?;
+        let planning = seen.answer_columns(&self.context, asked);
+        let schema = ticket.run(Box::pin(planning)).await?;
         Ok(SqlOutline {
             index: point.index,
             as_of: point.as_of,
@@ -261,12 +284,11 @@ impl SqlService {
         read: &ReadRequest,
     ) -> Result<Vec<ParameterType>> {
         let point = ReadPoint::resolve(&self.context, read).await?;
-        let _place = self.context.gates.sql.enter().await?;
+        let ticket = admit(&self.context, sql).await?;
         let snapshot = SqlSnapshot::ad_hoc(&point, Some(sql));
         let query = (sql, point.zone.as_str());
-        snapshot
-            .parameter_types(&self.context, query, declared)
-            .await
+        let planning = snapshot.parameter_types(&self.context, query, declared);
+        ticket.run(Box::pin(planning)).await
     }
 
     /// Every table that SQL may read, with its columns.
@@ -324,6 +346,8 @@ fn first(
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use arrow::array::Int64Array;
     use futures::FutureExt;
 

@@ -82,7 +82,7 @@ impl tagma_tag_health::Snapshot for NodeSnapshot {
         add: &mut (dyn FnMut(OneId, Value) + Send),
     ) -> Result<()> {
         let Self { context, point, .. } = self;
-        let _permit = context.gates.sql.enter().await.map_err(Error::from)?;
+        let _permit = context.gates.insights.enter().await.map_err(Error::from)?;
         let at = (point.index, point.as_of);
         let snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
         let query = (tag.sql.as_str(), point.zone.as_str(), Some(tag.kind));

@@ -127,6 +127,21 @@ pub struct SqlQuestion {
     /// The comments of catalogs, by `table` or `table.column`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub comments: BTreeMap<String, String>,
+    /// Whose threads and memory it uses. Version 0.3.0 neither sends nor reads this.
+    #[serde(default)]
+    pub workload: Workload,
+}
+
+/// A class of SQL work that has its own threads and its own share of memory.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Workload {
+    /// Reads of single people, and updates of live tags.
+    Serving,
+    /// Tag runs, sends, and the other scans that Tagma plans itself.
+    #[default]
+    Batch,
+    /// Statements from clients. They use what the other two leave.
+    AdHoc,
 }
 
 /// A caller's row scope, which each shard evaluates before it runs SQL.

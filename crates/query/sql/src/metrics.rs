@@ -16,6 +16,12 @@ pub const SPILL_BYTES: &str = "tagma_sql_spill_bytes";
 pub const DISTRIBUTED: &str = "tagma_sql_distributed_total";
 /// Rows that this node received from workers for SQL.
 pub const RECEIVED_ROWS: &str = "tagma_sql_received_rows_total";
+/// Ad hoc queries, or parts of them, that were canceled to free memory for other work.
+pub const EVICTED: &str = "tagma_sql_evicted_total";
+
+pub(crate) fn evicted() {
+    metrics::counter!(EVICTED).increment(1);
+}
 
 pub(crate) fn distributed(outcome: &'static str) {
     metrics::counter!(DISTRIBUTED, "outcome" => outcome).increment(1);
@@ -65,6 +71,7 @@ mod tests {
             (QUERIES, "_running"),
             (LATE_SECONDS, "_seconds"),
             (DISTRIBUTED, "_total"),
+            (EVICTED, "_total"),
             (RECEIVED_ROWS, "_total"),
             (MEMORY_BYTES, "_bytes"),
             (SPILL_BYTES, "_bytes"),

@@ -9,7 +9,7 @@ use tagma_core::{ErrorKind, LogIndex};
 use tagma_engine::section::EncodedSection;
 use tagma_sql::analyse::LiveForm;
 use tagma_sql::tag_run::{SectionTarget, SharedScanError, run_shared_scan, tag_section};
-use tagma_sql::{Late, ShardAt, SqlRuntime, SqlThreads, TagPart, TagSpec, tag_run};
+use tagma_sql::{ShardAt, SqlRuntime, SqlThreads, TagPart, TagSpec, tag_run};
 use tokio::time::timeout;
 
 use super::error::Error;
@@ -62,7 +62,7 @@ impl SqlRunner<'_> {
         let computing = async move { compute(&sql, &spec, &shard, target, &loaded).await };
         match timeout(limit, self.threads.run(computing)).await {
             Ok(computed) => Ok(computed??),
-            Err(_) => Err(Error::of_sql(&tag, tag_run::Error::late(&tag, Late { limit })).into()),
+            Err(_) => Err(Error::of_sql(&tag, tag_run::Error::late(&tag, limit)).into()),
         }
     }
 

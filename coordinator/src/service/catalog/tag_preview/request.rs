@@ -2,22 +2,21 @@
 
 use std::time::Duration;
 
-use futures::TryStreamExt;
+use arrow::array::RecordBatch;
+use futures::{TryStreamExt, stream::BoxStream};
 use serde_json::Value as Json;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, Message, ToMessage,
     access::Permission,
     catalog::{ApplyDocuments, DataObject},
     document::{Document, parse_json_document},
+    job::Workload,
     message,
     schema::{Computation, TagDefinition, TagKind},
     segment::Expr,
     sql_text::SqlDialect,
 };
-use tagma_sql::{
-    global::Answer,
-    tag_run::{PersonValues, inferred_tag_kind},
-};
+use tagma_sql::tag_run::{PersonValues, inferred_tag_kind};
 
 use super::{
     groups::{ValueCounter, ValueSummary},
@@ -33,6 +32,7 @@ use crate::{
             drafts::read_json,
         },
         read::{
+            active_queries::admit,
             event_notices::event_warnings,
             global_sql::{SqlSnapshot, failed},
             point::{ReadPoint, ReadRequest},
@@ -214,17 +214,24 @@ fn snapshot(point: &ReadPoint) -> SqlSnapshot {
 }
 
 impl Previewer<'_> {
-    /// Runs SQL; with a `kind`, as that of a tag.
-    pub(super) async fn ask(&self, sql: &str, kind: Option<TagKind>) -> Result<Answer> {
+    /// Runs ad hoc SQL; with a `kind`, as that of a tag.
+    pub(super) async fn ask(
+        &self,
+        sql: &str,
+        kind: Option<TagKind>,
+    ) -> Result<BoxStream<'static, Result<RecordBatch>>> {
+        let ticket = admit(self.context, sql).await?;
         let mut snapshot = snapshot(&self.point);
+        snapshot.workload = Workload::AdHoc;
         snapshot.within = selections::sql_row_scope(self.context, &self.point).await?;
         let query = (sql, self.point.zone.as_str(), kind);
-        snapshot.ask(self.context, query, Duration::MAX).await
+        let starting = snapshot.ask(self.context, query, Duration::MAX);
+        let answer = ticket.run(Box::pin(starting)).await?;
+        Ok(ticket.suspendable(answer.stop.at(), Box::pin(answer.rows.map_err(failed))))
     }
 
     async fn sql_values(&self, tag: &TagDefinition) -> Result<ValueSummary> {
-        let _permit = self.context.gates.sql.enter().await?;
-        let mut answer = self.ask(&tag.sql, Some(tag.kind)).await?;
+        let mut batches = self.ask(&tag.sql, Some(tag.kind)).await?;
         let mut reader = PersonValues::new(tag.kind);
         let mut counter = ValueCounter::new(tag.kind);
         let mut people = Vec::new();
@@ -234,7 +241,7 @@ impl Previewer<'_> {
             }
             counter.add(value, 1);
         };
-        while let Some(batch) = answer.rows.try_next().await.map_err(failed)? {
+        while let Some(batch) = batches.try_next().await? {
             let values = reader.read(&batch);
             let values = values.map_err(|problem| Error::new(ErrorKind::Invalid, problem))?;
             for (person, value) in values {

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
-    service::read::{global_sql::failed, internal_sql::select},
+    service::read::internal_sql::select,
 };
 
 const BINS_MAX: i128 = 40;
@@ -48,10 +48,9 @@ impl Previewer<'_> {
         };
         let thresholds = [0, 1, 2].map(threshold);
         let sql = form.measures_sql(rows).map_err(invalid)?;
-        let _permit = self.context.gates.sql.enter().await?;
-        let mut answer = self.ask(&sql, None).await?;
+        let mut batches = self.ask(&sql, None).await?;
         let mut measures: [Vec<i64>; 3] = Default::default();
-        while let Some(batch) = answer.rows.try_next().await.map_err(failed)? {
+        while let Some(batch) = batches.try_next().await? {
             for (values, column) in measures.iter_mut().zip(batch.columns()) {
                 values.extend(column.as_primitive::<Int64Type>().iter().flatten());
             }

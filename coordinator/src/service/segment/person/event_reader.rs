@@ -3,6 +3,7 @@
 use tagma_core::{
     ErrorKind, OneId, Value,
     business_event::{BusinessEvent, EventKind, EventRead, EventView, Expansion, Lines, expand},
+    job::Workload,
     schema::TableSchema,
     segment::BindError,
 };
@@ -30,7 +31,8 @@ pub(super) struct EventReader<'a> {
 impl<'a> EventReader<'a> {
     pub(super) fn new(context: &'a Context, point: &'a ReadPoint, person: OneId) -> Self {
         let at = (point.index, point.as_of);
-        let snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+        let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+        snapshot.workload = Workload::Serving;
         Self {
             point,
             snapshot,

@@ -4,6 +4,7 @@ mod add_coordinator;
 mod drain;
 mod finalize;
 mod integrity;
+mod queries;
 mod recover;
 mod remove;
 mod remove_coordinator;

@@ -4,7 +4,7 @@ use clap::Subcommand;
 use tagma_client::{Connection, Failure};
 
 use super::{
-    add_coordinator, drain, finalize, integrity, recover, remove, remove_coordinator,
+    add_coordinator, drain, finalize, integrity, queries, recover, remove, remove_coordinator,
     replace_coordinator, replicate, scale, skip, status, timezone,
 };
 use crate::console::Console;
@@ -13,6 +13,8 @@ use crate::console::Console;
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterVerb {
     Status(status::StatusArgs),
+    Queries(queries::QueriesArgs),
+    CancelQuery(queries::CancelQueryArgs),
     Timezone(timezone::TimezoneArgs),
     Scale(scale::ScaleArgs),
     Drain(drain::DrainArgs),
@@ -39,6 +41,8 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     match verb {
         ClusterVerb::Status(_) => status::run(line, console).await,
+        ClusterVerb::Queries(_) => queries::list(line, console).await,
+        ClusterVerb::CancelQuery(args) => queries::cancel(args, line, console).await,
         ClusterVerb::Timezone(args) => timezone::run(args, line, console).await,
         ClusterVerb::Scale(args) => scale::run(args, line, console).await,
         ClusterVerb::Drain(args) => drain::run(args, line, console).await,

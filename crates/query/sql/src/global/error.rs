@@ -32,7 +32,7 @@ pub enum Error {
          --sql-memory and --sql-spill"
     )]
     TooBig(#[source] DataFusionError),
-    /// It took too long.
+    /// It took too long, or was evicted.
     #[error(transparent)]
     TimedOut(#[from] Late),
     /// A subquery in the place of a value has several.
@@ -56,7 +56,7 @@ impl Error {
             Self::Unfit(source) => source.kind(),
             Self::Plan { kind, .. } => *kind,
             Self::Execute(source) => kind_of(source),
-            Self::TooBig(_) => ErrorKind::Exhausted,
+            Self::TooBig(_) | Self::TimedOut(Late::Evicted) => ErrorKind::Exhausted,
             Self::TimedOut(_) => ErrorKind::Timeout,
             Self::SeveralRows => ErrorKind::Invalid,
             Self::OtherVersion => ErrorKind::Incompatible,
@@ -70,7 +70,7 @@ impl Error {
             Self::Refused(source) => source.diagnostic(),
             Self::Unfit(source) => source.diagnostic(),
             Self::Plan { reason, .. } => planning_diagnostic(reason),
-            Self::TooBig(_) => Diagnostic::new("sql_too_large"),
+            Self::TooBig(_) | Self::TimedOut(Late::Evicted) => Diagnostic::new("sql_too_large"),
             Self::TimedOut(_) => Diagnostic::new("sql_timeout"),
             Self::SeveralRows => Diagnostic::new("sql_several_rows"),
             Self::Execute(_) | Self::OtherVersion | Self::BrokenOff(_) => Diagnostic::default(),

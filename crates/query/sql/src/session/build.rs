@@ -25,6 +25,7 @@ use super::access::AccessPlanner;
 use super::allowance::Allowance;
 use super::conversions::ConversionPlanner;
 use super::functions::{aggregates, scalars, windows};
+use super::memory::ScanMeter;
 use super::operators::Operators;
 use super::parameters::PlaceholderPlanner;
 use super::planning::optimiser_rules;
@@ -60,7 +61,12 @@ pub(crate) fn build_session(
     spec: &SessionSpec,
     stop: &Stop,
 ) -> Result<SessionContext> {
-    session(runtime.env(), reading_config(runtime), spec, stop)
+    let env = runtime.query_env(stop);
+    let meter = ScanMeter::of(Arc::clone(&env.memory_pool));
+    let config = config()
+        .with_extension(Arc::new(runtime.reader().with_meter(meter)))
+        .with_extension(Arc::new(runtime.workload()));
+    session(env, config, spec, stop)
 }
 
 /// A session that only plans, for checks without a server.
@@ -117,7 +123,7 @@ pub(crate) fn scan_context(runtime: &SqlRuntime) -> TaskContext {
         HashMap::new(),
         HashMap::new(),
         HashMap::new(),
-        runtime.env(),
+        Arc::clone(runtime.env()),
     )
 }
 

@@ -26,11 +26,13 @@ mod classify;
 mod conversions;
 mod corrections;
 mod functions;
+mod memory;
 mod messages;
 mod operators;
 mod parameters;
 mod planning;
 pub(crate) mod postgres;
+mod priority;
 mod reservation;
 mod runtime;
 mod stop;
@@ -51,6 +53,7 @@ pub(crate) use self::corrections::safe_to_simplify;
 pub(crate) use self::functions::{NOW_NAMES, TODAY_NAMES, TRAIN_MODEL};
 pub use self::functions::{aggregate_names, function_reference, scalar_names, window_names};
 pub(crate) use self::functions::{exact_sum, is_arithmetic, mean, register_operators};
+pub(crate) use self::memory::ScanMeter;
 pub(crate) use self::messages::{
     in_sql_terms, planning_diagnostic, reason_of, reworded, type_list,
 };

@@ -9,7 +9,7 @@
 use std::future::Future;
 use std::hash::{Hash, Hasher};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use arrow::datatypes::DataType;
@@ -19,8 +19,9 @@ use datafusion::logical_expr::{
     ColumnarValue, LogicalPlan, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
 };
 use tokio::time::timeout_at;
+use tokio_util::sync::CancellationToken;
 
-use crate::metrics::Running;
+use crate::metrics::{self, Running};
 
 /// Asked by everything that runs long; cheap to clone. Whatever works for the query has one: it
 /// counts as running until the last is dropped.
@@ -32,6 +33,9 @@ struct Inner {
     at: Option<Instant>,
     limit: Duration,
     ended: AtomicBool,
+    eviction: CancellationToken,
+    /// Since when its next rows have waited for their reader.
+    unread_since: Mutex<Option<Instant>>,
     /// Of a plan that runs many times: the end of the execution in progress.
     execution: Option<Mutex<Option<Stop>>>,
     _running: Option<Running>,
@@ -57,12 +61,21 @@ impl Drop for Waiting<'_> {
     }
 }
 
-/// The time of a query is over.
+/// Why a query may not continue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the SQL ran longer than {}: read fewer rows or increase the timeout", spelled(*limit))]
-pub struct Late {
-    /// How long it might run.
-    pub limit: Duration,
+pub enum Late {
+    /// Its time is over.
+    #[error("the SQL ran longer than {}: read fewer rows or increase the timeout", spelled(*limit))]
+    Timeout {
+        /// How long it might run.
+        limit: Duration,
+    },
+    /// It is ad hoc, and other work needs its memory.
+    #[error(
+        "the query was canceled, because other work needs its memory: run it again, or increase \
+         --sql-memory"
+    )]
+    Evicted,
 }
 
 /// A limit as people read it: `2 s`, or `500 ms` where it is no whole number of seconds.
@@ -81,6 +94,8 @@ impl Stop {
             at,
             limit,
             ended: AtomicBool::new(false),
+            eviction: CancellationToken::new(),
+            unread_since: Mutex::default(),
             execution: None,
             _running: Some(Running::new(at)),
         }))
@@ -92,6 +107,8 @@ impl Stop {
             at: None,
             limit: Duration::MAX,
             ended: AtomicBool::new(false),
+            eviction: CancellationToken::new(),
+            unread_since: Mutex::default(),
             execution: Some(Mutex::default()),
             _running: None,
         }))
@@ -130,8 +147,35 @@ impl Stop {
 
     /// What to say at the end.
     pub(super) fn late(&self) -> Late {
+        if self.0.eviction.is_cancelled() {
+            return Late::Evicted;
+        }
         let limit = self.0.limit;
-        Late { limit }
+        Late::Timeout { limit }
+    }
+
+    /// Ends the query to free its memory, unless it has ended already.
+    pub(super) fn evict(&self) {
+        if !self.is_over() {
+            metrics::evicted();
+            self.0.eviction.cancel();
+            self.end();
+        }
+    }
+
+    pub(super) fn unread_since(&self) -> MutexGuard<'_, Option<Instant>> {
+        let since = self.0.unread_since.lock();
+        since.unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Completes when the query is evicted.
+    pub(super) async fn evicted(&self) {
+        self.0.eviction.cancelled().await;
+    }
+
+    /// How long the query may run.
+    pub(crate) fn limit(&self) -> Duration {
+        self.0.limit
     }
 
     /// The instant, where there is one.
@@ -159,6 +203,9 @@ impl Stop {
     /// An error if the query is to end.
     pub(crate) fn check(&self) -> Result<()> {
         match self.is_over() {
+            true if self.0.eviction.is_cancelled() => Err(DataFusionError::ResourcesExhausted(
+                Late::Evicted.to_string(),
+            )),
             true => Err(DataFusionError::External(Box::new(Stopped))),
             false => Ok(()),
         }

@@ -1,17 +1,20 @@
-//! Threads on which SQL runs: a tokio runtime of its own, with deep stacks, since the planner is
-//! recursive and a query must not hold up requests.
+//! Threads on which SQL runs: a tokio runtime for each workload, so that a query holds up neither
+//! requests nor another workload. Their stacks are deep, since the planner is recursive.
 
 use std::future::Future;
 use std::io;
-use std::time::Duration;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
+use tagma_core::job::Workload;
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 use tokio::sync::mpsc;
 use tokio::time::{error::Elapsed, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
+use super::priority::lower_priority;
 use super::runtime::SqlRuntime;
 use super::stop::{Late, Stop};
 
@@ -19,6 +22,10 @@ const STACK_BYTES: usize = 16 * 1024 * 1024;
 
 /// Threads that are still busy after this time are detached.
 const JOIN_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// A join can keep its thread for minutes. With these further threads, the operating system shares
+/// the CPUs between such queries and those of other users.
+const EXTRA_AD_HOC_THREADS: usize = 6;
 
 /// Batches that are computed before somebody takes them.
 const AHEAD: usize = 2;
@@ -28,10 +35,36 @@ const AHEAD: usize = 2;
 #[error("a computation panicked or its thread pool was shut down")]
 pub struct BrokenOff;
 
-/// The runtime and what queries share.
+/// The threads and memory of one workload.
 pub struct SqlThreads {
     sql: SqlRuntime,
-    runtime: Option<Runtime>,
+    pools: Arc<ThreadPools>,
+}
+
+struct ThreadPools {
+    serving: ThreadPool,
+    batch: ThreadPool,
+    ad_hoc: ThreadPool,
+}
+
+/// `None` only while it is dropped.
+struct ThreadPool(Option<Runtime>);
+
+impl ThreadPool {
+    fn start(name: &str, threads: usize, on_start: fn()) -> io::Result<Self> {
+        let runtime = Builder::new_multi_thread()
+            .worker_threads(threads)
+            .thread_name(name)
+            .thread_stack_size(STACK_BYTES)
+            .on_thread_start(on_start)
+            .enable_all()
+            .build()?;
+        Ok(Self(Some(runtime)))
+    }
+
+    fn runtime(&self) -> &Runtime {
+        self.0.as_ref().expect("it has not been dropped")
+    }
 }
 
 /// Ends a query when nobody takes its rows any more.
@@ -59,21 +92,36 @@ impl<T> Drop for Taker<T> {
 }
 
 impl SqlThreads {
-    /// Starts `threads` threads, at least one.
+    /// Starts the threads of every workload for `threads` CPUs, and returns those of batch work.
     ///
     /// # Errors
     /// Where the system starts no more.
     pub fn new(sql: SqlRuntime, threads: usize) -> io::Result<Self> {
-        let runtime = Builder::new_multi_thread()
-            .worker_threads(threads.max(1))
-            .thread_name("tagma-sql")
-            .thread_stack_size(STACK_BYTES)
-            .enable_all()
-            .build()?;
-        Ok(Self {
-            sql,
-            runtime: Some(runtime),
-        })
+        let threads = threads.max(1);
+        let ad_hoc = threads + EXTRA_AD_HOC_THREADS;
+        let pools = Arc::new(ThreadPools {
+            serving: ThreadPool::start("tagma-serving", threads, || ())?,
+            batch: ThreadPool::start("tagma-sql", threads, || ())?,
+            ad_hoc: ThreadPool::start("tagma-ad-hoc", ad_hoc, lower_priority)?,
+        });
+        pools.serving.runtime().spawn(sql.clone().balance());
+        Ok(Self { sql, pools })
+    }
+
+    /// The threads and memory of another workload.
+    pub fn for_workload(&self, workload: Workload) -> Self {
+        Self {
+            sql: self.sql.for_workload(workload),
+            pools: Arc::clone(&self.pools),
+        }
+    }
+
+    fn runtime(&self) -> &Runtime {
+        match self.sql.workload() {
+            Workload::Serving => self.pools.serving.runtime(),
+            Workload::Batch => self.pools.batch.runtime(),
+            Workload::AdHoc => self.pools.ad_hoc.runtime(),
+        }
     }
 
     /// Memory and caches of queries.
@@ -83,8 +131,7 @@ impl SqlThreads {
 
     /// The number of threads.
     pub fn threads(&self) -> usize {
-        let runtime = self.runtime.as_ref();
-        runtime.map_or(1, |runtime| runtime.metrics().num_workers())
+        self.runtime().metrics().num_workers()
     }
 
     /// Runs `work` here; dropping the future cancels it.
@@ -96,8 +143,7 @@ impl SqlThreads {
         F: Future + Send + 'static,
         F::Output: Send + 'static,
     {
-        let runtime = self.runtime.as_ref().ok_or(BrokenOff)?;
-        AbortOnDropHandle::new(runtime.spawn(work))
+        AbortOnDropHandle::new(self.runtime().spawn(work))
             .await
             .map_err(|_| BrokenOff)
     }
@@ -114,17 +160,23 @@ impl SqlThreads {
         E: From<BrokenOff> + From<Late> + Send + 'static,
     {
         let (sender, receiver) = mpsc::channel(AHEAD);
-        let Some(runtime) = &self.runtime else {
-            return stream::iter([Err(E::from(BrokenOff))]).boxed();
-        };
         let until = stop.clone();
-        let work = runtime.spawn(async move {
+        let forward = async move {
             while let Some(item) = rows.next().await {
+                *until.unread_since() = Some(Instant::now());
                 if until.within(sender.send(item)).await?.is_err() {
                     break;
                 }
+                *until.unread_since() = None;
             }
             Ok::<(), Late>(())
+        };
+        let query = stop.clone();
+        let work = self.runtime().spawn(async move {
+            tokio::select! {
+                ended = forward => ended,
+                () = query.evicted() => Err(Late::Evicted),
+            }
         });
         let taker = Taker {
             rows: receiver,
@@ -150,9 +202,9 @@ impl SqlThreads {
     }
 }
 
-impl Drop for SqlThreads {
+impl Drop for ThreadPool {
     fn drop(&mut self) {
-        let Some(runtime) = self.runtime.take() else {
+        let Some(runtime) = self.0.take() else {
             return;
         };
         // Detaching a thread while it exits can crash in glibc (bug 19951), so join them.
@@ -167,12 +219,40 @@ impl Drop for SqlThreads {
 mod tests {
     use std::time::Duration;
 
+    use datafusion::execution::memory_pool::MemoryConsumer;
     use futures::TryStreamExt;
     use tokio::sync::oneshot;
 
     use super::*;
     use crate::global::Error;
     use crate::test_world::{World, block_on};
+
+    #[test]
+    fn an_unread_result_releases_the_memory_that_a_job_needs() {
+        let world = World::new();
+        let batch = SqlThreads::new(world.runtime.clone(), 1).expect("threads");
+        let ad_hoc = batch.for_workload(Workload::AdHoc);
+        let stop = Stop::after(Duration::from_secs(60));
+        let env = ad_hoc.sql().query_env(&stop);
+        let memory = MemoryConsumer::new("cursor").register(&env.memory_pool);
+        memory.try_grow(ad_hoc.sql().memory_bytes()).expect("free");
+        let (held, released) = oneshot::channel::<()>();
+        let rows = stream::repeat(7).map(move |row| {
+            let _held = (&memory, &held);
+            Ok::<i32, Error>(row)
+        });
+        let unread = ad_hoc.ahead(rows.boxed(), stop);
+        let job = MemoryConsumer::new("job").register(batch.sql().memory_pool());
+        job.try_grow(batch.sql().memory_bytes()).expect("granted");
+        block_on(async {
+            released.await.expect_err("nothing is sent");
+            let all = unread.try_collect::<Vec<i32>>().await;
+            assert!(
+                matches!(all, Err(Error::TimedOut(Late::Evicted))),
+                "{all:?}"
+            );
+        });
+    }
 
     #[test]
     fn rows_that_nobody_takes_are_not_held_beyond_the_end() {

@@ -28,6 +28,6 @@ impl<'a> Deadline<'a> {
     /// What `step` gives, unless the time is over before.
     pub(super) async fn within<F: Future>(&self, step: F) -> Result<F::Output, Error> {
         let output = self.stop.within(step).await;
-        output.map_err(|late| Error::late(&self.spec.name, late))
+        output.map_err(|_| Error::late(&self.spec.name, self.stop.limit()))
     }
 }

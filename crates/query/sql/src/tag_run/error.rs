@@ -6,7 +6,7 @@ use datafusion::common::DataFusionError;
 use tagma_core::schema::Name;
 use tagma_core::{Diagnostic, ErrorKind, OneId};
 
-use crate::session::{Late, kind_of, planning_diagnostic, reworded, spelled};
+use crate::session::{kind_of, planning_diagnostic, reworded, spelled};
 use crate::tables::PeopleError;
 use crate::{analyse, guard};
 
@@ -130,10 +130,10 @@ impl Error {
     }
 
     /// That of a run whose time is over.
-    pub fn late(tag: &Name, late: Late) -> Self {
+    pub fn late(tag: &Name, limit: Duration) -> Self {
         Self::TimedOut {
             tag: tag.clone(),
-            limit: late.limit,
+            limit,
         }
     }
 

@@ -70,7 +70,7 @@ pub async fn run_shared_scan(
     // An expression that was stopped fails with an error of its own.
     sections.map_err(|error| {
         if stop.is_over() {
-            return SharedScanError::TimedOut(Late { limit });
+            return SharedScanError::TimedOut(Late::Timeout { limit });
         }
         error
     })

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use datafusion::common::{DataFusionError, Result};
 use http::{HeaderMap, HeaderValue};
 use tagma_core::AsOf;
+use tagma_core::job::Workload;
 
 use crate::global::Question;
 use crate::session::Stop;
@@ -13,6 +14,7 @@ use crate::session::Stop;
 const BUILD: &str = "tagma-sql-build";
 const ZONE: &str = "tagma-sql-zone";
 const AS_OF: &str = "tagma-sql-as-of";
+const AD_HOC: &str = "tagma-sql-ad-hoc";
 const TIMEOUT_MS: &str = "tagma-sql-timeout-ms";
 
 /// Rows with equal keys meet only if every worker hashes alike, which depends on all of these.
@@ -25,7 +27,24 @@ fn invalid(name: &str) -> DataFusionError {
     DataFusionError::Configuration(format!("the header `{name}` is missing or invalid"))
 }
 
-pub(super) fn write(question: &Question, stop: &Stop) -> Result<HeaderMap> {
+/// The headers that every call of a query needs, also between workers.
+pub(super) fn of_workload(workload: Workload) -> HeaderMap {
+    let mut headers = HeaderMap::new();
+    if workload == Workload::AdHoc {
+        headers.insert(AD_HOC, HeaderValue::from_static("1"));
+    }
+    headers
+}
+
+pub(super) fn workload(headers: &HeaderMap) -> Workload {
+    if headers.contains_key(AD_HOC) {
+        Workload::AdHoc
+    } else {
+        Workload::Batch
+    }
+}
+
+pub(super) fn write(question: &Question, workload: Workload, stop: &Stop) -> Result<HeaderMap> {
     let mut values = vec![
         (BUILD, build()),
         (ZONE, question.zone.name().to_owned()),
@@ -35,7 +54,7 @@ pub(super) fn write(question: &Question, stop: &Stop) -> Result<HeaderMap> {
         let remaining = deadline.saturating_duration_since(Instant::now());
         values.push((TIMEOUT_MS, (remaining.as_millis() + 1).to_string()));
     }
-    let mut headers = HeaderMap::new();
+    let mut headers = of_workload(workload);
     for (name, value) in values {
         headers.insert(
             name,

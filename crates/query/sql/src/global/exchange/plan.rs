@@ -15,6 +15,7 @@ use datafusion_distributed::{
     WorkerResolver,
 };
 use datafusion_proto::bytes::physical_plan_to_bytes_with_extension_codec;
+use tagma_core::job::Workload;
 use url::Url;
 
 use super::eligible::{has_reversed_function, is_portable};
@@ -124,7 +125,8 @@ fn distributed_state(
     config.set_distributed_broadcast_joins(false)?;
     config.set_distributed_children_isolator_unions(false)?;
     config.set_distributed_worker_connection_buffer_budget_bytes(BUFFER_BYTES)?;
-    config.set_distributed_passthrough_headers(headers::write(question, stop)?)?;
+    let workload = *config.get_extension::<Workload>().unwrap_or_default();
+    config.set_distributed_passthrough_headers(headers::write(question, workload, stop)?)?;
     register_operators(&mut state, question.zone, stop)?;
     Ok(state)
 }

@@ -71,7 +71,9 @@ impl Service<http::Request<Body>> for ExchangeServer {
 
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
         let mut server = self.worker.clone().into_worker_server();
-        let threads = Arc::clone(&self.threads);
+        let threads = self
+            .threads
+            .for_workload(headers::workload(request.headers()));
         let response: Self::Future = if request.uri().path().ends_with(TASK_CALL) {
             let stop = threads
                 .sql()
@@ -128,9 +130,12 @@ impl WorkerSessionBuilder for TaskSessions {
         let stop = STOP.try_with(Stop::clone);
         let stop = stop.map_err(|error| DataFusionError::External(Box::new(error)))?;
         let question = headers::read(&task.headers)?;
-        let mut state = build_session(&self.runtime, &question.of_nobody(), &stop)?.state();
+        let workload = headers::workload(&task.headers);
+        let runtime = self.runtime.for_workload(workload);
+        let mut state = build_session(&runtime, &question.of_nobody(), &stop)?.state();
         register_operators(&mut state, question.zone, &stop)?;
         let mut config = task.builder.config().take().unwrap_or_default();
+        config.set_distributed_passthrough_headers(headers::of_workload(workload))?;
         config.set_distributed_channel_resolver(self.peers.clone());
         config.set_distributed_user_codec(ScanCodec(Some(Arc::clone(&self.reader))));
         config.set_distributed_worker_plan_rewrite_handler(TaskLimits(stop));

@@ -19,6 +19,7 @@ use parquet::arrow::async_reader::ParquetRecordBatchStreamBuilder;
 use parquet::errors::ParquetError;
 use parquet::file::metadata::ParquetMetaData;
 use parquet::file::page_index::column_index::ColumnIndexMetaData;
+use tagma_core::job::Workload;
 
 use super::packed::PackedColumn;
 use crate::arrow_types::ONEID;
@@ -46,6 +47,8 @@ impl RowCacheBudget {
     }
 
     pub(super) fn with_limit(runtime: &SqlRuntime, limit: usize) -> Self {
+        // A cache must not use up the memory that is guaranteed to lookups.
+        let runtime = runtime.for_workload(Workload::Batch);
         let consumer = MemoryConsumer::new("rows cached for live tags");
         Self {
             reserved: Arc::new(consumer.register(runtime.memory_pool())),
