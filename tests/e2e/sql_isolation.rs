@@ -15,9 +15,12 @@ use tonic::{Code, Status};
 
 use crate::shop::{define, load};
 
-/// A join that never yields its thread on the coordinator.
-const RUNAWAY: &str = "SELECT count(*) FROM orders a, orders b, orders c, orders d \
-                       WHERE a.amount + b.amount + c.amount + d.amount < 0";
+/// A join that keeps a thread of the coordinator busy. Each build side is one small table, so it
+/// never runs out of memory.
+const RUNAWAY: &str = "SELECT count(*) FROM orders a, \
+                       (SELECT b.amount + c.amount AS amount FROM orders b, \
+                       (SELECT c.amount + d.amount AS amount FROM orders c, orders d) c) b \
+                       WHERE a.amount + b.amount < 0";
 
 const TAGS: &str = "
 tag: live_orders
