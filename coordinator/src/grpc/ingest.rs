@@ -319,10 +319,20 @@ impl IngestService for Ingest {
         &self,
         request: Request<ListLoadsRequest>,
     ) -> Result<Response<ListLoadsResponse>, Status> {
-        let contents = request.into_inner().contents.into_iter().collect();
-        let loads = self.service.list_loads(&contents).map_err(status)?;
-        let loads = loads.into_iter().map(load).collect();
-        Ok(Response::new(ListLoadsResponse { loads }))
+        let request = request.into_inner();
+        let table = (!request.table.is_empty()).then(|| Name::new(&request.table));
+        let filter = service::LoadFilter {
+            contents: request.contents.into_iter().collect(),
+            table: table.transpose().map_err(|e| invalid(e.to_string()))?,
+            before: (request.before > 0).then_some(ProducerId(request.before)),
+            limit: (request.page_size > 0).then_some(request.page_size as usize),
+        };
+        let page = self.service.list_loads(&filter).map_err(status)?;
+        Ok(Response::new(ListLoadsResponse {
+            loads: page.loads.into_iter().map(load).collect(),
+            next_before: page.next_before.map_or(0, |id| id.0),
+            last_write_unix_us: page.last_write_us,
+        }))
     }
 
     async fn replace_table(

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tagma_core::{
     LogIndex,
-    catalog::{Catalog, Outcome, WorkerState},
+    catalog::{Catalog, Outcome, WorkerState, codec::encode_catalog},
     schedule::next_due,
 };
 use tokio::time::{MissedTickBehavior, interval};
@@ -25,6 +25,10 @@ use crate::{
 /// Interval between samples of the gauges.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
+/// The pause after measuring the catalog, as a multiple of the time that this took.
+const CATALOG_PAUSE_FACTOR: u32 = 200;
+const CATALOG_PAUSE_MAX: Duration = Duration::from_secs(60);
+
 /// Runs until `stop`.
 pub(crate) async fn report_metrics(context: Context, stop: CancellationToken) {
     metrics::register_counters();
@@ -33,6 +37,7 @@ pub(crate) async fn report_metrics(context: Context, stop: CancellationToken) {
         () = count_commits(&context.raft) => {}
         () = count_leader_changes(&context.raft) => {}
         () = sample_gauges(&context) => {}
+        () = sample_catalog(&context) => {}
     }
 }
 
@@ -99,6 +104,27 @@ async fn sample_gauges(context: &Context) {
         );
         sample_maintenance(context, &mut gauges);
         gauges.finish_sample();
+    }
+}
+
+/// Measuring the catalog encodes it, so a large one is sampled less often.
+async fn sample_catalog(context: &Context) {
+    let mut gauges = SampledGauges::default();
+    loop {
+        let catalog = context.catalog();
+        let loads = catalog
+            .producers
+            .values()
+            .filter(|one| one.load.is_some())
+            .count();
+        gauges.set(metrics::CATALOG_LOADS, loads as f64);
+        let started = tokio::time::Instant::now();
+        let measured = tokio::task::spawn_blocking(move || encode_catalog(&catalog).len());
+        if let Ok(bytes) = measured.await {
+            gauges.set(metrics::CATALOG_BYTES, bytes as f64);
+        }
+        let pause = started.elapsed() * CATALOG_PAUSE_FACTOR;
+        tokio::time::sleep(pause.clamp(SAMPLE_INTERVAL, CATALOG_PAUSE_MAX)).await;
     }
 }
 

@@ -1,6 +1,7 @@
 //! Table-wide keys, deletions and replacements, through the ingestion API.
 
 mod api;
+mod dumps;
 mod erasure;
 mod failover;
 mod model;

@@ -10,8 +10,9 @@
 //!
 //! No output is larger than the maximum run size. A run that is too large to be merged with
 //! another of its size does not count towards its level's limit. Superseded runs are merged only
-//! with each other, and link runs only by `retention`.
+//! with each other (ADR 131), and link runs only by `retention`.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -31,6 +32,10 @@ use super::rewrite::{POINTS, keys, or_take_back, replace_runs};
 /// Level of a run that a merge ended at the maximum size. Such runs are not merged again, so every
 /// merge reduces the number of candidates and compaction terminates.
 const FINAL_LEVEL: u8 = u8::MAX;
+
+/// The superseded rows that one compaction merges at most, because the shard's next flush waits for
+/// it: 256 dumps of a chunk.
+const HISTORY_ROWS_MAX: u64 = 1 << 24;
 
 /// Runs to merge.
 #[derive(Debug)]
@@ -109,6 +114,9 @@ pub(super) async fn write_runs(
     let (section_rows, max_bytes) = (upkeep.limits.section_rows, upkeep.limits.run_bytes);
     let owner = (upkeep.shard.id(), upkeep.epoch);
     let flushed = upkeep.checkpoint.manifest.flushed;
+    if output.superseded_at.is_some() {
+        merger = merger.into_history();
+    }
     let mut outputs = Vec::new();
     while !merger.is_finished() {
         let (nonce, schema) = (Nonce::random(), output.schema.clone());
@@ -127,7 +135,7 @@ pub(super) async fn write_runs(
         if run.meta.rows == 0 {
             continue;
         }
-        if !merger.is_finished() {
+        if merger.was_full() {
             run.meta.level = FINAL_LEVEL;
         }
         run.meta.superseded_at = output.superseded_at;
@@ -153,32 +161,26 @@ pub(super) async fn on_blocking_thread<T: Send + 'static>(
     joined.map_err(|source| Error::Panicked { shard, source })?
 }
 
-/// The full levels of the first table that has one.
+/// The full levels of the first table that has one, or else the merges of one table's history.
 fn choose(manifest: &ShardManifest, limits: &UpkeepLimits) -> Vec<Merge> {
     // The margin lets an output be slightly larger than its inputs without being split.
     let input_bytes = (limits.run_bytes - limits.run_bytes / 8) as u64;
     let can_be_merged = |run: &&RunMeta| {
         run.level != FINAL_LEVEL && run.bytes <= input_bytes / 2 && run.links_removal.is_none()
     };
-    let (retracted, flushed) = (&manifest.retracted, manifest.flushed);
-    let due = manifest.tables.iter().map(|table| {
-        let mut levels: BTreeMap<(Option<Partition>, u8, bool), Vec<&RunMeta>> = BTreeMap::new();
-        let hidden = manifest.hidden_rows(&table.schema.name);
-        for run in table.runs.iter().filter(can_be_merged) {
-            let is_aside = run.superseded_at.is_some();
-            // Its rows may have come back, so it waits for the next split.
-            if is_aside && !is_superseded(&table.schema, run, retracted, &hidden, flushed) {
-                continue;
-            }
+    let current = manifest.tables.iter().map(|table| {
+        let mut levels: BTreeMap<(Option<Partition>, u8), Vec<&RunMeta>> = BTreeMap::new();
+        let runs = table.runs.iter().filter(can_be_merged);
+        for run in runs.filter(|run| run.superseded_at.is_none()) {
             // The months of a converted table are merged.
             let by_month = table.schema.kind == TableKind::Events;
-            let group = (run.partition.filter(|_| by_month), run.level, is_aside);
+            let group = (run.partition.filter(|_| by_month), run.level);
             levels.entry(group).or_default().push(run);
         }
         let full = levels
             .into_iter()
             .filter(|(_, runs)| runs.len() > limits.runs_per_level);
-        let merges = full.map(|((partition, level, _), runs)| Merge {
+        let merges = full.map(|((partition, level), runs)| Merge {
             schema: table.schema.clone(),
             partition,
             level,
@@ -186,9 +188,70 @@ fn choose(manifest: &ShardManifest, limits: &UpkeepLimits) -> Vec<Merge> {
         });
         merges.collect::<Vec<_>>()
     });
-    due.into_iter()
+    let history = manifest.tables.iter().map(|table| {
+        let hidden = manifest.hidden_rows(&table.schema.name);
+        // A run whose rows may have come back waits for the next split.
+        let runs = table.runs.iter().filter(can_be_merged).filter(|run| {
+            is_superseded(
+                &table.schema,
+                run,
+                &manifest.retracted,
+                &hidden,
+                manifest.flushed,
+            )
+        });
+        history_merges(&table.schema, runs.collect(), input_bytes)
+    });
+    current
+        .chain(history)
         .find(|due| !due.is_empty())
         .unwrap_or_default()
+}
+
+/// Each superseded run has its own copy of every unchanged value, so a chunk keeps few of them: a
+/// run is merged with all newer ones once these have as many rows, as in a binary counter.
+fn history_merges(schema: &TableSchema, mut runs: Vec<&RunMeta>, max_bytes: u64) -> Vec<Merge> {
+    let chunk = |run: &RunMeta| run.chunks().filter(|(first, last)| first == last);
+    runs.sort_by_key(|run| (chunk(run), Reverse(run.superseded_at)));
+    let mut merges = Vec::new();
+    let mut merged_rows = 0;
+    for newest_first in runs.chunk_by(|one, other| chunk(one) == chunk(other)) {
+        let due = &newest_first[..due_history(newest_first, max_bytes)];
+        merged_rows += due.iter().map(|run| run.rows).sum::<u64>();
+        if merged_rows > HISTORY_ROWS_MAX {
+            break;
+        }
+        if due.len() > 1 {
+            merges.push(Merge {
+                schema: schema.clone(),
+                partition: None,
+                level: 0,
+                runs: due
+                    .iter()
+                    .map(|run| Arc::new(RunMeta::clone(run)))
+                    .collect(),
+            });
+        }
+    }
+    merges
+}
+
+/// How many of the newest runs of a chunk are due to be merged.
+fn due_history(newest_first: &[&RunMeta], max_bytes: u64) -> usize {
+    let mut newer_rows = 0;
+    let mut bytes = 0;
+    let mut due = 0;
+    for (position, run) in newest_first.iter().enumerate() {
+        bytes += run.bytes;
+        if bytes > max_bytes || newer_rows + run.rows > HISTORY_ROWS_MAX {
+            break;
+        }
+        if run.rows <= newer_rows {
+            due = position + 1;
+        }
+        newer_rows += run.rows;
+    }
+    due
 }
 
 /// The leading runs whose total size is at most `max_bytes`.

@@ -74,6 +74,7 @@ pub(crate) fn measure(
             report.add(figure.target(Target::AtMost(RATIO_MAX)));
         }
     }
+    super::dump_history::measure(subject, scale, dumps, report)?;
     compare_scopes(subject, scale, report)
 }
 
@@ -194,7 +195,12 @@ fn write_orders(path: &Path, scale: &Scale) -> Result<u64> {
 }
 
 /// Checks the number of values in a column and their sum.
-fn check_totals(cluster: &Cluster, column: &str, table: &str, expected: (u64, u64)) -> Result<()> {
+pub(super) fn check_totals(
+    cluster: &Cluster,
+    column: &str,
+    table: &str,
+    expected: (u64, u64),
+) -> Result<()> {
     let sql = format!("SELECT count({column}) AS n, sum({column}) AS total FROM {table}");
     let result = cluster.client.ask_quietly(&["sql", &sql])?;
     let cell = |column| number(&result, &["rows", "0", column]);
@@ -203,7 +209,7 @@ fn check_totals(cluster: &Cluster, column: &str, table: &str, expected: (u64, u6
     Ok(())
 }
 
-fn apply(subject: &Subject, cluster: &Cluster, documents: &str) -> Result<()> {
+pub(super) fn apply(subject: &Subject, cluster: &Cluster, documents: &str) -> Result<()> {
     let path = subject.file("changes.yaml");
     fs::write(&path, documents)?;
     let path = path.to_str().context("the path is not valid UTF-8")?;

@@ -8,6 +8,7 @@ pub(crate) mod cluster;
 pub(crate) mod console;
 mod customers;
 pub(crate) mod delivery;
+mod dump_history;
 pub(crate) mod erasure;
 pub(crate) mod events;
 pub(crate) mod identity;

@@ -145,6 +145,11 @@ fn lateness(cluster: &Cluster, sql: &str) -> Result<(f64, f64)> {
 
 /// Queries of which anything is left.
 fn running(metrics: &str) -> Result<f64> {
+    metric(metrics, "tagma_sql_queries_running")
+}
+
+/// The value of a metric without labels at the address `metrics`.
+pub(super) fn metric(metrics: &str, name: &str) -> Result<f64> {
     let mut stream = TcpStream::connect(metrics)?;
     write!(
         stream,
@@ -154,9 +159,9 @@ fn running(metrics: &str) -> Result<f64> {
     stream.read_to_string(&mut text)?;
     let figure = text
         .lines()
-        .find_map(|line| line.strip_prefix("tagma_sql_queries_running "));
+        .find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
     Ok(figure
-        .context("the metric `tagma_sql_queries_running` is missing")?
+        .with_context(|| format!("the metric `{name}` is missing"))?
         .trim()
         .parse()?)
 }

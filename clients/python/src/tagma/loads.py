@@ -107,9 +107,14 @@ class LoadMethods(ClientBase):
 
     def loads(self, table: str = "") -> list[ingest.Load]:
         """The loads of all tables or of one, newest first. `producer` is a load's ID."""
-        request = ingest.ListLoadsRequest()
-        listed = self._call(IngestServiceStub, "ListLoads", request, ingest.ListLoadsResponse)
-        return [load for load in listed.loads if table.lower() in ("", load.table)]
+        request = ingest.ListLoadsRequest(page_size=2000)
+        loads: list[ingest.Load] = []
+        while True:
+            page = self._call(IngestServiceStub, "ListLoads", request, ingest.ListLoadsResponse)
+            loads += [load for load in page.loads if table.lower() in ("", load.table)]
+            if not page.next_before:
+                return loads
+            request.before = page.next_before
 
     def undo_load(self, load: int) -> ingest.UndoLoadResponse:
         """Removes the rows of a load, and returns when identities are as they were without it."""

@@ -1,5 +1,5 @@
 // The files that were loaded, newest first, and their undo.
-import { Badge, Box, Button, Stack } from "@mantine/core";
+import { Badge, Box, Button, Group, Stack } from "@mantine/core";
 import { FileClock } from "lucide-react";
 import { useState } from "react";
 import { call, refresh, useRpc } from "@/api";
@@ -20,6 +20,8 @@ import { TableLink } from "./TableLink";
 import { useTableName } from "./tableName";
 import { useT } from "./texts";
 
+const PAGE_LOADS = 200;
+
 /** Each call waits a few seconds for the people to be repaired. */
 async function undoLoad(producer: bigint) {
   for (;;) {
@@ -37,8 +39,12 @@ function LoadState({ load }: { load: Load }) {
 
 export function LoadsTab() {
   const [t, common, f] = [useT(), useCommon(), useFormat()];
-  const query = useRpc(IngestService.method.listLoads, {});
   const [search, setSearch] = useFragment("search");
+  const [cursors, setCursors] = useState<bigint[]>([]);
+  // A search also matches pinyin and the labels of tables, so it reads all loads.
+  const page = search ? {} : { pageSize: PAGE_LOADS, before: cursors.at(-1) ?? 0n };
+  const query = useRpc(IngestService.method.listLoads, page);
+  const next = query.data?.nextBefore ?? 0n;
   const tableName = useTableName();
   const nameOf = (load: Load) => tableName(load.table);
   const [undoing, setUndoing] = useState<Load>();
@@ -142,6 +148,24 @@ export function LoadsTab() {
           )}
         </Loaded>
       </Section>
+      {!search && (next > 0n || cursors.length > 0) && (
+        <Group justify="center">
+          <Button
+            variant="default"
+            disabled={cursors.length === 0}
+            onClick={() => setCursors(cursors.slice(0, -1))}
+          >
+            {t("loads.newer")}
+          </Button>
+          <Button
+            variant="default"
+            disabled={next === 0n || query.isPlaceholderData}
+            onClick={() => setCursors([...cursors, next])}
+          >
+            {t("loads.older")}
+          </Button>
+        </Group>
+      )}
       <ConfirmDialog
         opened={Boolean(undoing)}
         onClose={() => setUndoing(undefined)}

@@ -80,6 +80,8 @@ export const en = {
   "loads.search": "Search by file or table",
   "loads.empty": "No file has been loaded yet",
   "loads.noMatch": "No load matches “{{search}}”",
+  "loads.newer": "Newer loads",
+  "loads.older": "Older loads",
   "loads.complete": "Complete",
   "loads.incomplete": "Incomplete",
   "loads.undone": "Undone",

@@ -80,6 +80,8 @@ export const zh: Translation<typeof en> = {
   "loads.search": "搜索文件或数据表",
   "loads.empty": "还没有导入记录",
   "loads.noMatch": "没有匹配“{{search}}”的导入记录",
+  "loads.newer": "较新的记录",
+  "loads.older": "更早的记录",
   "loads.complete": "已完成",
   "loads.incomplete": "未完成",
   "loads.undone": "已撤销",

@@ -66,6 +66,27 @@ pub(crate) struct Load {
     pub(crate) undone: LogIndex,
 }
 
+/// Which loads to list.
+#[derive(Debug)]
+pub(crate) struct LoadFilter {
+    /// Content digests; empty: any.
+    pub(crate) contents: BTreeSet<String>,
+    pub(crate) table: Option<Name>,
+    /// Only loads with a lower number.
+    pub(crate) before: Option<ProducerId>,
+    pub(crate) limit: Option<usize>,
+}
+
+/// Some loads, newest first.
+#[derive(Debug)]
+pub(crate) struct LoadPage {
+    pub(crate) loads: Vec<Load>,
+    /// `None` on the last page.
+    pub(crate) next_before: Option<ProducerId>,
+    /// When the filter's table last received rows, UTC microseconds.
+    pub(crate) last_write_us: Option<i64>,
+}
+
 /// What closing a load does about the merges that its rows decided.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum MergeWait {
@@ -388,19 +409,31 @@ impl IngestService {
         Ok(load)
     }
 
-    /// All loads, newest first.
+    /// One page of the loads, newest first.
     ///
     /// # Errors
     /// Unavailable where no leader is heard of.
-    pub(crate) fn list_loads(&self, contents: &BTreeSet<String>) -> Result<Vec<Load>> {
+    pub(crate) fn list_loads(&self, filter: &LoadFilter) -> Result<LoadPage> {
         self.context.in_touch()?;
         let catalog = self.context.catalog();
-        let loads = catalog.producers.iter().rev().filter_map(|(id, producer)| {
-            let content = &producer.load.as_ref()?.content;
-            let is_wanted = contents.is_empty() || contents.contains(content);
+        let table = filter.table.as_ref();
+        let mut matching = catalog.producers.iter().rev().filter_map(|(id, producer)| {
+            let info = producer.load.as_ref()?;
+            let is_wanted = filter.before.is_none_or(|before| *id < before)
+                && table.is_none_or(|table| *table == info.table)
+                && (filter.contents.is_empty() || filter.contents.contains(&info.content));
             is_wanted.then(|| Load::of(producer, producer.load_state(*id)))?
         });
-        Ok(loads.collect())
+        let loads = Vec::from_iter(matching.by_ref().take(filter.limit.unwrap_or(usize::MAX)));
+        let has_more = filter.limit == Some(loads.len()) && matching.next().is_some();
+        Ok(LoadPage {
+            next_before: loads
+                .last()
+                .filter(|_| has_more)
+                .map(|load| load.state.producer),
+            last_write_us: table.and_then(|table| catalog.last_writes.get(table).copied()),
+            loads,
+        })
     }
 
     fn load(&self, outcome: Outcome) -> Result<Load> {
@@ -419,7 +452,7 @@ impl IngestService {
 
 impl Load {
     /// `None` if the producer is a stream.
-    fn of(producer: &Producer, state: LoadState) -> Option<Self> {
+    pub(super) fn of(producer: &Producer, state: LoadState) -> Option<Self> {
         let info = producer.load.as_ref()?;
         // The name is `load:TABLE:MAPPING:CONTENT`.
         let mapping = producer.name.split(':').nth(2).unwrap_or_default();

@@ -3,11 +3,7 @@
 //! Owns how many people are still to be looked at, for whoever waits. Settling is
 //! `tasks::undo`'s, and goes on whether or not anybody does.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use tagma_core::{
@@ -104,8 +100,10 @@ impl IngestService {
             )
         };
         let undone = self.undone(id).ok_or_else(vanished)?;
-        let mut loads = self.list_loads(&BTreeSet::new())?.into_iter();
-        let load = loads.find(|load| load.state.producer == id);
+        context.in_touch()?;
+        let catalog = context.catalog();
+        let producer = catalog.producers.get(&id);
+        let load = producer.and_then(|producer| Load::of(producer, producer.load_state(id)));
         Ok(UndoneLoad {
             load: load.ok_or_else(vanished)?,
             was_undone,

@@ -22,6 +22,7 @@ pub mod connector;
 mod error;
 pub mod events;
 pub mod export;
+mod load_list;
 mod options;
 mod progress;
 mod query;
@@ -34,6 +35,7 @@ mod table;
 pub mod upload;
 
 pub use self::error::LoadError;
+pub use self::load_list::{list_loads, table_loads};
 pub use self::options::{
     IdColumn, LoadMode, LoadOptions, RenamedColumn, TextOptions, TypedColumn, parse_column,
     parse_encoding,

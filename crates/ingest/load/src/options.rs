@@ -214,6 +214,9 @@ pub struct LoadOptions {
     pub mode: LoadMode,
     /// Whether to reject a file whose `_deleted` column would delete rows.
     pub rejects_deletions: bool,
+    /// When a replacing dump was taken, UTC microseconds. It is rejected if it could revert a later
+    /// write.
+    pub taken_at_us: Option<i64>,
     /// Whether to propose a key for a new events table, and report rows that one already has.
     pub finds_duplicates: bool,
     /// IANA zone of timestamps without offset, for a table that is made.
@@ -256,6 +259,7 @@ impl LoadOptions {
             key_scope: None,
             mode: LoadMode::Add,
             rejects_deletions: false,
+            taken_at_us: None,
             finds_duplicates: false,
             timezone: None,
             create: false,

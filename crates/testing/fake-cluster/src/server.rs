@@ -309,7 +309,10 @@ impl ingest::ingest_service_server::IngestService for Fake {
         self.enter("list_loads")?;
         let loads = self.loads.lock().expect("not poisoned");
         let loads = loads.values().map(|known| known.load.clone()).collect();
-        Ok(Response::new(ingest::ListLoadsResponse { loads }))
+        Ok(Response::new(ingest::ListLoadsResponse {
+            loads,
+            ..Default::default()
+        }))
     }
 }
 

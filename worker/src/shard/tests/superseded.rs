@@ -9,6 +9,7 @@ use tagma_core::journal::Departure;
 use tagma_core::row_changes::{CutoffMove, RowChange, RowCutoff, RowSet};
 use tagma_core::schema::{CLEAR_COLUMN, Column, ColumnType, TableKind, TableSchema};
 use tagma_core::time::Zone;
+use tagma_sql::run::RunMeta;
 
 use super::expiry_model::{StoredRow, remainder};
 use super::keyed::Sql;
@@ -330,6 +331,161 @@ async fn after_daily_dumps_a_query_reads_one_dump_and_history_is_rarely_rewritte
         twins.restart().await;
         assert_eq!(twins.maintain().await, 0);
         assert_eq!(twins.rows_read(kind), members);
+    }
+}
+
+/// A load that is not undone, in the model of repeated dumps.
+struct Dump {
+    index: u64,
+    replaces: bool,
+    points: BTreeMap<u32, i64>,
+}
+
+impl Twins {
+    /// Loads the points of members, and returns the index of the entry.
+    async fn load_points(&mut self, points: &BTreeMap<u32, i64>) -> u64 {
+        let rows = points
+            .iter()
+            .map(|(member, points)| (*member, 1, "gold", *points));
+        let dump = entry(
+            shard_id(1),
+            self.index + STEP,
+            (0, 0),
+            &Vec::from_iter(rows),
+            &[],
+        );
+        self.append(dump).await;
+        self.index
+    }
+
+    /// Replaces exactly the rows of the entries before `index`.
+    async fn replace_before(&mut self, index: u64) {
+        let change = RowChange {
+            replaced_before: Some(seq(index, 0)),
+            ..RowChange::new(name("orders"))
+        };
+        let parts = SectionParts {
+            row_changes: vec![change],
+            ..SectionParts::default()
+        };
+        self.append(tail_entry(self.index + STEP, &parts)).await;
+    }
+
+    async fn points_at(&self, sql: &Sql, kind: TableKind, index: u64) -> BTreeMap<u32, i64> {
+        let query = "SELECT oneid, sum(amount) AS value FROM orders GROUP BY oneid";
+        let found = sql
+            .ask(&self.upkeep.shard, &table(kind), index, query)
+            .await;
+        found
+            .into_iter()
+            .map(|(member, hundredths)| (member, (hundredths / 100) as i64))
+            .collect()
+    }
+
+    fn history(&self) -> Vec<&RunMeta> {
+        let runs = self.upkeep.checkpoint.manifest.tables[0].runs.iter();
+        runs.filter(|run| run.superseded_at.is_some()).collect()
+    }
+}
+
+#[tokio::test]
+async fn an_unchanged_row_survives_replacements_and_the_undo_of_the_load_that_first_stored_it() {
+    const MEMBERS: u32 = 20;
+    for seed in 0..4 {
+        let kind = [TableKind::Keyed, TableKind::Attributes][seed as usize % 2];
+        let mut random = StdRng::seed_from_u64(seed);
+        let mut twins = Twins::new(MEMBERS).await;
+        twins.world.home.declare(table(kind));
+        let sql = Sql::new(&twins.world);
+        let mut source = BTreeMap::from_iter((0..MEMBERS).map(|member| (member, 1_i64)));
+        let mut dumps: Vec<Dump> = Vec::new();
+        let mut states = Vec::new();
+        for day in 0..36 {
+            if day % 4 == 3 {
+                let choices = [0, dumps.len() - 1, random.random_range(0..dumps.len())];
+                let undone = dumps.remove(choices[day / 4 % 3]).index;
+                let rows = vec![(seq(undone, 0), seq(undone, MEMBERS))];
+                twins.append(retraction(twins.index + STEP, rows)).await;
+            } else {
+                // Member 0 never changes.
+                source.insert(random.random_range(1..MEMBERS), random.random_range(2..999));
+                let mut points = source.clone();
+                points.remove(&random.random_range(1..MEMBERS));
+                let index = twins.load_points(&points).await;
+                dumps.push(Dump {
+                    index,
+                    replaces: random.random_bool(0.5),
+                    points,
+                });
+            }
+            let replacing = dumps.iter().rfind(|dump| dump.replaces);
+            let start = replacing.map_or(0, |dump| dump.index);
+            twins.replace_before(start).await;
+            let mut expected = BTreeMap::<u32, i64>::new();
+            for dump in dumps.iter().filter(|dump| dump.index >= start) {
+                expected.extend(&dump.points);
+            }
+            twins.maintain().await;
+            if random.random_bool(0.15) {
+                twins.restart().await;
+            }
+            let found = twins.points_at(&sql, kind, twins.index).await;
+            assert_eq!(found, expected, "seed {seed}, day {day}");
+            states.push((twins.index, expected));
+        }
+        let is_merged = twins
+            .history()
+            .iter()
+            .any(|run| run.rows > u64::from(4 * MEMBERS));
+        assert!(is_merged, "seed {seed}");
+        for (index, expected) in states {
+            let found = twins.points_at(&sql, kind, index).await;
+            assert_eq!(found, expected, "seed {seed}, index {index}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn an_unchanged_row_of_a_dump_takes_less_than_a_byte() {
+    const MEMBERS: u32 = 1_000;
+    let mut random = StdRng::seed_from_u64(1);
+    let mut twins = Twins::new(MEMBERS).await;
+    twins.world.home.declare(table(TableKind::Attributes));
+    let mut points = BTreeMap::new();
+    for day in 0..70 {
+        for member in (0..MEMBERS).filter(|member| day == 0 || member % 100 == day) {
+            points.insert(member, random.random_range(0..1_i64 << 40));
+        }
+        twins.load_points(&points).await;
+        twins.maintain().await;
+    }
+    let rows: u64 = twins.history().iter().map(|run| run.rows).sum();
+    let bytes: u64 = twins.history().iter().map(|run| run.bytes).sum();
+    assert_eq!(rows, u64::from(69 * MEMBERS));
+    assert!(bytes < rows, "{bytes} bytes for {rows} rows");
+}
+
+#[tokio::test]
+async fn the_history_of_a_large_table_is_stored_and_merged_by_chunk() {
+    let kind = TableKind::Attributes;
+    let mut twins = Twins::new(80_000).await;
+    twins.world.home.declare(table(kind));
+    let dump = |day: i64| BTreeMap::from_iter((60_000..80_000_u32).map(|member| (member, day)));
+    let mut indexes = Vec::new();
+    for day in 0..4 {
+        indexes.push(twins.load_points(&dump(day)).await);
+        twins.maintain().await;
+    }
+    let mut runs = Vec::from_iter(twins.history().iter().map(|run| (run.chunks(), run.rows)));
+    runs.sort_unstable();
+    let expected = [(0, 5_536), (0, 2 * 5_536), (1, 14_464), (1, 2 * 14_464)];
+    assert_eq!(
+        runs,
+        expected.map(|(chunk, rows)| (Some((chunk, chunk)), rows))
+    );
+    let sql = Sql::new(&twins.world);
+    for (day, index) in (0..).zip(indexes) {
+        assert_eq!(twins.points_at(&sql, kind, index).await, dump(day));
     }
 }
 

@@ -8,7 +8,11 @@
 //! | number n > 0 | n ranges follow, each as its distance from the previous end and its length |
 //! | number 0 | a count of words follows, and then each word as u64 LE |
 
-use std::{collections::BTreeMap, fmt, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    fmt,
+    sync::{Arc, LazyLock},
+};
 
 use imbl::OrdMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
@@ -17,6 +21,10 @@ use crate::{id::LogIndex, limits::ROW_BITS};
 
 const BITMAP_BITS: u32 = 12;
 const BITMAP_ROWS: u64 = 1 << BITMAP_BITS;
+
+/// Each dump outranks nearly all rows of the previous one, so full bitmaps share their memory.
+static FULL_BITMAP: LazyLock<Arc<[u64]>> =
+    LazyLock::new(|| vec![u64::MAX; BITMAP_ROWS as usize / 64].into());
 
 /// A set of non-negative `_seq` values.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -43,7 +51,7 @@ impl RowSetBuilder {
     /// The set of the values.
     pub fn finish(self) -> RowSet {
         let bitmaps = self.0.into_iter();
-        let bitmaps = bitmaps.map(|(key, words)| (key, Arc::<[u64]>::from(words)));
+        let bitmaps = bitmaps.map(|(key, words)| (key, bitmap(words)));
         RowSet {
             bitmaps: bitmaps.collect(),
         }
@@ -169,7 +177,7 @@ impl RowSet {
         if words.is_empty() {
             self.bitmaps.remove(&key);
         } else {
-            self.bitmaps.insert(key, words.into());
+            self.bitmaps.insert(key, bitmap(words));
         }
     }
 
@@ -202,7 +210,7 @@ impl RowSet {
             key = key.checked_add_unsigned(take_number(&mut bytes)?)?;
             let words = take_bitmap(&mut bytes)?;
             let is_valid = key <= i64::MAX >> BITMAP_BITS && *words.last()? != 0;
-            if !is_valid || set.bitmaps.insert(key, words.into()).is_some() {
+            if !is_valid || set.bitmaps.insert(key, bitmap(words)).is_some() {
                 return None;
             }
         }
@@ -213,6 +221,15 @@ impl RowSet {
 impl PackedRows {
     pub(super) fn unpack(&self) -> RowSet {
         RowSet::decode(&self.0).expect("it was encoded here or validated")
+    }
+}
+
+fn bitmap(words: Vec<u64>) -> Arc<[u64]> {
+    let full: &Arc<[u64]> = &FULL_BITMAP;
+    if words[..] == full[..] {
+        Arc::clone(full)
+    } else {
+        words.into()
     }
 }
 
@@ -290,7 +307,11 @@ fn take_bitmap(bytes: &mut &[u8]) -> Option<Vec<u64>> {
     for _ in 0..ranges {
         let start = end + small(bytes)?;
         end = Some(start + small(bytes)?).filter(|end| *end <= BITMAP_ROWS)?;
-        (start..end).for_each(|bit| set_bit(&mut words, bit));
+        if end - start == BITMAP_ROWS {
+            words = FULL_BITMAP.to_vec();
+        } else {
+            (start..end).for_each(|bit| set_bit(&mut words, bit));
+        }
     }
     Some(words)
 }
@@ -373,6 +394,18 @@ mod tests {
             toggled.toggle(&set(&b));
             prop_assert_eq!(union, set(a.union(&b)));
             prop_assert_eq!(toggled, set(a.symmetric_difference(&b)));
+        }
+    }
+
+    #[test]
+    fn full_bitmaps_share_their_memory_and_change_independently() {
+        let all = Vec::from_iter(0..8_192);
+        let mut added = RowSet::of(&all[..100]);
+        added.add(&RowSet::of(&all[100..]));
+        for mut rows in [RowSet::of(&all), added.pack().unpack(), added] {
+            assert!(Arc::ptr_eq(&rows.bitmaps[&0_i64], &rows.bitmaps[&1_i64]));
+            rows.toggle(&RowSet::of(&[0]));
+            assert_eq!(Vec::from_iter(rows.iter()), all[1..]);
         }
     }
 

@@ -11,9 +11,7 @@ use tagma_load::{
     export::{Existing, NewFile},
     load_files,
 };
-use tagma_proto::pb::{
-    catalog::v1::ListTablesRequest, delivery::v1::ListContactsRequest, ingest::v1::ListLoadsRequest,
-};
+use tagma_proto::pb::{catalog::v1::ListTablesRequest, delivery::v1::ListContactsRequest};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
@@ -175,13 +173,13 @@ impl ImportArgs {
         let dump = table
             .and_then(|table| table.replacement)
             .unwrap_or_default();
-        let listed = connection.list_loads(ListLoadsRequest::default()).await?;
+        let listed = tagma_load::table_loads(connection, &self.table).await?;
         let own = self.file_name();
         Ok(listed.loads.iter().any(|load| {
             let is_current =
                 load.last_log_index > dump.log_index || dump.loads.contains(&load.producer);
             let is_own = load.file.ends_with(&own) || load.file.ends_with(RELEASED_FILE_NAME);
-            load.table == name && load.undone_log_index == 0 && is_current && !is_own
+            load.undone_log_index == 0 && is_current && !is_own
         }))
     }
 

@@ -8,6 +8,7 @@ use serde::Serialize;
 use tagma_cells::{DateOrder, Spelling};
 use tagma_client::{Connection, Failure};
 use tagma_core::schema::{KeyScope, Name, Sensitivity, TableKind};
+use tagma_core::time::{TimestampText, parse_timestamp};
 use tagma_load::{
     Delimiter, FailedFile, IdColumn, LoadEvent, LoadMode, LoadOptions, LoadReport, Normalization,
     ProposedKey, RenamedColumn, Replacement, Session, TextOptions, TypedColumn, draft_table,
@@ -103,6 +104,10 @@ pub(crate) struct LoadArgs {
     /// rejected rows
     #[arg(long, requires = "replace")]
     allow_deletions: bool,
+    /// When the dump was taken, such as 2026-06-30T02:00:00+08:00; it is rejected if the table has
+    /// no versions and was written to since
+    #[arg(long, value_name = "TIME", requires = "replace", value_parser = parse_taken_at)]
+    taken_at: Option<i64>,
     /// Do not look for rows that an events table already has, and propose no key for a new one
     #[arg(long)]
     no_duplicate_check: bool,
@@ -349,6 +354,13 @@ pub(crate) async fn run(
     outcome
 }
 
+fn parse_taken_at(text: &str) -> Result<i64, &'static str> {
+    match parse_timestamp(text) {
+        Ok(TimestampText::Instant(micros)) => Ok(micros),
+        _ => Err("expected a timestamp with Z or an offset, such as 2026-06-30T02:00:00+08:00"),
+    }
+}
+
 impl LoadArgs {
     fn options(&self) -> Result<LoadOptions, Failure> {
         let Some(table) = self.table.clone() else {
@@ -371,6 +383,7 @@ impl LoadArgs {
                 _ => LoadMode::Add,
             },
             rejects_deletions: false,
+            taken_at_us: self.taken_at,
             finds_duplicates: !self.no_duplicate_check,
             ids: self.ids.clone(),
             comparisons: self.comparisons.clone(),

@@ -3,9 +3,11 @@
 use serde::Serialize;
 use tagma_client::{Connection, Failure};
 use tagma_core::schema::Name;
-use tagma_proto::pb::ingest::v1::{ListLoadsRequest, Load};
+use tagma_proto::pb::ingest::v1::Load;
 
 use crate::{console::Console, output::Grid};
+
+const TERMINAL_LOADS: usize = 100;
 
 /// List loaded files, newest first
 #[derive(Debug, clap::Args)]
@@ -13,11 +15,20 @@ pub(crate) struct ListArgs {
     /// Only loads into this table
     #[arg(long, value_name = "TABLE", value_parser = Name::new)]
     table: Option<Name>,
+    /// Maximum number of loads [default: 100 in a terminal, otherwise all]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    limit: Option<u32>,
+    /// Only loads with a lower ID
+    #[arg(long, value_name = "ID", value_parser = clap::value_parser!(u64).range(1..))]
+    before: Option<u64>,
 }
 
 #[derive(Debug, Serialize)]
 struct Answer {
     loads: Vec<LoadAnswer>,
+    /// The `--before` of the next page; absent: there are no more loads.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_before: Option<u64>,
 }
 
 #[derive(Debug, Serialize)]
@@ -64,14 +75,16 @@ pub(crate) async fn run(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
-    let listed = connection.list_loads(ListLoadsRequest::default()).await?;
-    let is_wanted = |load: &Load| {
-        let table = args.table.as_ref();
-        table.is_none_or(|table| table.as_str() == load.table)
+    let limit = match args.limit {
+        Some(limit) => limit as usize,
+        None if console.is_terminal() && !console.is_json() => TERMINAL_LOADS,
+        None => usize::MAX,
     };
-    let loads = listed.loads.into_iter().filter(is_wanted);
+    let listed =
+        tagma_load::list_loads(connection, args.table.as_ref(), args.before, limit).await?;
     let answer = Answer {
-        loads: loads.map(LoadAnswer::from).collect(),
+        loads: listed.loads.into_iter().map(LoadAnswer::from).collect(),
+        next_before: (listed.next_before > 0).then_some(listed.next_before),
     };
     if console.json(&answer)? {
         return Ok(());
@@ -96,5 +109,9 @@ pub(crate) async fn run(
             format!("{} to {}", load.first_index, load.last_index),
         ]);
     }
-    console.grid(&grid)
+    console.grid(&grid)?;
+    if let Some(before) = answer.next_before {
+        console.note(&format!("for older loads, add --before {before}"));
+    }
+    Ok(())
 }

@@ -12,7 +12,7 @@ use std::{
 use serde::Deserialize;
 use tagma_client::{Failure, Progress, thousands};
 use tagma_core::{Diagnostic, Message, catalog::Catalog, message, schema::Name};
-use tagma_proto::pb::ingest::v1::{ListLoadsRequest, Load};
+use tagma_proto::pb::ingest::v1::Load;
 use tagma_store::{BucketOptions, BucketUrl, Credentials, Patience};
 
 use super::{
@@ -249,7 +249,7 @@ impl TableLoads {
     }
 
     async fn of(job: &ConnectorJob, prefix: &str) -> Result<Self, Failure> {
-        let listed = job.connection.list_loads(ListLoadsRequest::default());
+        let listed = crate::table_loads(&job.connection, &job.document.table);
         let catalog = job.host.catalog();
         let replacement = catalog.last_replacement(&job.document.table);
         let replaced_at = replacement.map_or(0, |(index, _)| index.0);
@@ -257,7 +257,7 @@ impl TableLoads {
         let mut last = (0, None);
         for load in listed.await?.loads {
             let is_of_deleted_table = (1..=job.generation.0).contains(&load.undone_log_index);
-            if load.table != job.document.table.as_str() || is_of_deleted_table {
+            if is_of_deleted_table {
                 continue;
             }
             let is_live = load.undone_log_index == 0;

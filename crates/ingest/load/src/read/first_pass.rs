@@ -107,6 +107,7 @@ async fn is_known(
     let contents: Vec<String> = contents.cloned().collect();
     let request = ListLoadsRequest {
         contents: contents.clone(),
+        ..ListLoadsRequest::default()
     };
     let is_match = |load: &Load| {
         let has_rows = load.finished && load.undone_log_index == 0 && load.rows > 0;

@@ -12,12 +12,13 @@
 //! | 16 | The number of rows that streams had written to the table by then |
 
 use tagma_client::{Connection, Failure};
+use tagma_core::{ErrorKind, time::print_timestamp};
 use tagma_proto::pb::{
     catalog::v1::{ListTablesRequest, Table},
-    ingest::v1::{ListLoadsRequest, Load},
+    ingest::v1::Load,
 };
 
-use crate::{LoadMode, LoadOptions};
+use crate::{LoadMode, LoadOptions, table_loads};
 
 const DIGEST_DIGITS: usize = 64;
 const DELETE_MARK: char = 'd';
@@ -36,7 +37,7 @@ pub fn is_deletion(load: &Load) -> bool {
 /// The suffix for the loads of `files`, each given by its content and mapping digests.
 ///
 /// # Errors
-/// As for every call.
+/// As for every call; Conflict for a dump that is older than the last write to its table.
 pub(super) async fn choose_suffix(
     connection: &Connection,
     options: &LoadOptions,
@@ -48,23 +49,60 @@ pub(super) async fn choose_suffix(
         LoadMode::Replace { .. } => REPLACE_MARK,
     };
     let name = options.table.as_str();
-    let mut loads = connection
-        .list_loads(ListLoadsRequest::default())
-        .await?
-        .loads;
-    loads.retain(|load| load.table == name);
+    let listed = table_loads(connection, &options.table).await?;
     let tables = connection.list_tables(ListTablesRequest { for_writing: true });
     let table = tables.await?.tables.into_iter().find(|t| t.name == name);
     let digest = blake3::hash(files.concat().as_bytes()).to_hex();
     let command = format!("{mark}{}", &digest[..15]);
-    Ok(suffix_among(&command, &table.unwrap_or_default(), &loads))
+    let table = table.unwrap_or_default();
+    let chosen = suffix_among(&command, &table, &listed.loads);
+    let has_versions =
+        !table.version.is_empty() || (table.kind == "attributes" && !table.time.is_empty());
+    if let Some(taken_us) = options.taken_at_us
+        && !has_versions
+        && table.rows > 0
+        && !is_last_writer(&chosen, &table, &listed.loads)
+    {
+        check_newer(name, taken_us, listed.last_write_unix_us)?;
+    }
+    Ok(chosen)
+}
+
+/// Whether the attempt with the suffix `chosen` has rows, and no stream has written since it began.
+fn is_last_writer(chosen: &str, table: &Table, loads: &[Load]) -> bool {
+    let mut own = loads.iter().filter(|load| suffix(load) == chosen);
+    own.any(|load| load.rows > 0) && chosen.ends_with(&streamed_rows(table, loads))
+}
+
+fn check_newer(table: &str, taken_us: i64, last_write_us: Option<i64>) -> Result<(), Failure> {
+    let message = match last_write_us {
+        Some(written_us) if written_us <= taken_us => return Ok(()),
+        Some(written_us) => format!(
+            "nothing was loaded: the dump of {} could revert what was written to table `{table}` \
+             until {}. Load a newer dump, give the table a version with `tagma table convert`, \
+             or omit --taken-at to accept that",
+            print_timestamp(taken_us),
+            print_timestamp(written_us)
+        ),
+        None => format!(
+            "nothing was loaded: the cluster has not recorded when table `{table}` was last \
+             written, which it does from feature level 7. Load this dump without --taken-at"
+        ),
+    };
+    Err(Failure::local(ErrorKind::Conflict, message))
+}
+
+/// The number of rows that streams have written, as it appears in a suffix.
+fn streamed_rows(table: &Table, loads: &[Load]) -> String {
+    let live = loads.iter().filter(|load| load.undone_log_index == 0);
+    let loaded: u64 = live.map(|load| load.rows).sum();
+    format!("{:016x}", table.rows.wrapping_sub(loaded))
 }
 
 /// Continues the last attempt of `command` if nothing has superseded it.
 fn suffix_among(command: &str, table: &Table, loads: &[Load]) -> String {
     let live = || loads.iter().filter(|load| load.undone_log_index == 0);
-    let loaded_rows: u64 = live().map(|load| load.rows).sum();
-    let streamed = format!("{:016x}", table.rows.wrapping_sub(loaded_rows));
+    let streamed = streamed_rows(table, loads);
     let highest = loads.iter().map(|load| load.producer).max().unwrap_or(0);
     let fresh = format!("{command}{highest:016x}{streamed}");
     let attempts = live().filter(|load| suffix(load).starts_with(command));

@@ -39,6 +39,7 @@ impl EarlierLoads {
             .flat_map(|scan| [&scan.content].into_iter().chain(&scan.released));
         let request = ListLoadsRequest {
             contents: contents.cloned().collect(),
+            ..ListLoadsRequest::default()
         };
         let mut loads = connection.list_loads(request).await?.loads;
         loads.retain(|load| {
@@ -111,10 +112,9 @@ pub(super) async fn superseded(
         return Ok(None);
     }
     let own: BTreeSet<u64> = reports.iter().map(|report| report.producer).collect();
-    let listed = connection.list_loads(ListLoadsRequest::default()).await?;
+    let listed = crate::table_loads(connection, &table.name).await?;
     let others = listed.loads.iter().filter(|load| {
-        let is_in_table = load.table == table.name.as_str() && load.undone_log_index == 0;
-        is_in_table && load.rows > 0 && !own.contains(&load.producer)
+        load.undone_log_index == 0 && load.rows > 0 && !own.contains(&load.producer)
     });
     let Some(later) = others.max_by_key(|load| load.last_log_index) else {
         return Ok(None);

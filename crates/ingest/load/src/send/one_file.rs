@@ -7,7 +7,7 @@ use tagma_core::{
     Diagnostic, ErrorKind,
     schema::{ColumnType, DELETED_COLUMN, TableKind},
 };
-use tagma_proto::pb::ingest::v1::{ListLoadsRequest, Load, OpenLoadRequest};
+use tagma_proto::pb::ingest::v1::{Load, OpenLoadRequest};
 
 use super::{
     chunks::{self, RejectedRow},
@@ -147,7 +147,7 @@ impl OneFile<'_> {
     /// can never be completed then, and some of its rows would be there twice.
     async fn refuse_beside_broken(&self, load: &Load) -> Result<(), Failure> {
         let connection = self.session.connection;
-        let listed = connection.list_loads(ListLoadsRequest::default()).await?;
+        let listed = crate::table_loads(connection, &self.target.table.name).await?;
         let file = self.scan.file.display().to_string();
         match broken(load, &file, &listed.loads) {
             Some(broken) => Err(Failure::local(ErrorKind::Conflict, beside(broken))),

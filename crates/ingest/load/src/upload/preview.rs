@@ -262,7 +262,11 @@ fn notes(scan: &Scan) -> Vec<Message> {
 
 async fn earlier_loads(connection: &Connection, scan: Scan) -> Result<Vec<EarlierLoad>, Failure> {
     let contents = [scan.content].into_iter().chain(scan.released).collect();
-    let listed = connection.list_loads(ListLoadsRequest { contents }).await?;
+    let request = ListLoadsRequest {
+        contents,
+        ..ListLoadsRequest::default()
+    };
+    let listed = connection.list_loads(request).await?;
     let mut earlier = Vec::new();
     for load in listed.loads {
         if load.undone_log_index > 0 || load.rows + load.rejected == 0 {

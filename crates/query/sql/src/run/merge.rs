@@ -18,11 +18,13 @@ use super::cursor::{Cursor, SectionSource};
 use super::error::Error;
 use super::gather::gather;
 use super::keys::Key;
-use super::meta::RunMeta;
+use super::meta::{RunMeta, chunk_of};
 use super::run_writer::{EncodedRun, RunOptions, RunWriter};
 use super::split::{EventCounts, events, split};
 use super::verified::BlockReader;
 use super::whole_people::WholePeople;
+use crate::arrow_types::ONEID;
+use crate::columns::numbers;
 
 const BATCH_ROWS: usize = 8_192;
 
@@ -32,6 +34,9 @@ const METADATA_DIVISOR: usize = 16;
 
 /// A filter receives the rows of a person in parts if there are more than this many.
 const PERSON_ROWS_MAX: usize = 131_072;
+
+/// Superseded rows are stored by chunk if the inputs have this many rows per chunk on average.
+const CHUNK_ROWS_MIN: u64 = 16_384;
 
 /// Selects from merged rows. It receives each person's rows in one batch, unless they are too many.
 pub(crate) type RowFilter = Box<dyn Fn(&RecordBatch) -> Result<RecordBatch, ArrowError> + Send>;
@@ -75,6 +80,7 @@ async fn merge_staying(
 ) -> Result<EncodedRun, Error> {
     let mut merger = RunMerger::open(table, runs, reader, options.section_rows).await?;
     let mut writer = RunWriter::new(table);
+    writer.is_history = runs.iter().all(|run| run.superseded_at.is_some());
     while let Some(batch) = merger.merge.next_batch().await? {
         write_by_event(&mut writer, table, &stays(batch)?, &merger.frequent_events)?;
     }
@@ -95,6 +101,10 @@ pub struct RunMerger {
     filter: Option<RowFilter>,
     /// Merged rows that the filter has not received yet.
     unfiltered: WholePeople,
+    is_history: bool,
+    /// Whether the inputs have enough rows for a run per chunk.
+    is_dense: bool,
+    was_full: bool,
 }
 
 impl RunMerger {
@@ -116,6 +126,8 @@ impl RunMerger {
             }
         }
         let counts = count_events(table, &sources).await?;
+        let rows: u64 = runs.iter().map(|run| run.rows).sum();
+        let last_chunk = runs.iter().filter_map(|run| Some(run.chunks()?.1)).max();
         Ok(Self {
             table: table.clone(),
             frequent_events: counts.frequent(section_rows),
@@ -123,7 +135,25 @@ impl RunMerger {
             pending: None,
             filter: None,
             unfiltered: WholePeople::default(),
+            is_history: false,
+            is_dense: rows / (u64::from(last_chunk.unwrap_or(0)) + 1) >= CHUNK_ROWS_MIN,
+            was_full: false,
         })
+    }
+
+    /// Writes superseded rows: compactly, and for a large table in one run per chunk of people, so
+    /// that later merges stay small.
+    #[must_use]
+    pub fn into_history(self) -> Self {
+        Self {
+            is_history: true,
+            ..self
+        }
+    }
+
+    /// Whether the last run ended because it had reached the maximum size.
+    pub fn was_full(&self) -> bool {
+        self.was_full
     }
 
     /// Merges only the rows that `filter` returns. The last run may then be empty.
@@ -172,6 +202,9 @@ impl RunMerger {
         let capacity = max_bytes - max_bytes / METADATA_DIVISOR;
         let table = self.table.clone();
         let mut writer = RunWriter::new(&table);
+        writer.is_history = self.is_history;
+        self.was_full = false;
+        let mut run_chunk = None;
         loop {
             if self.pending.is_none() {
                 self.pending = self.next_batch().await?;
@@ -180,7 +213,14 @@ impl RunMerger {
                 break;
             };
             let free = capacity.saturating_sub(writer.estimated_bytes());
-            let rows = rows_that_fit(&batch, free).max(usize::from(writer.is_empty()));
+            let mut rows = rows_that_fit(&batch, free).max(usize::from(writer.is_empty()));
+            self.was_full = rows == 0;
+            if self.is_history && self.is_dense {
+                let oneids = numbers(&batch, ONEID)?.values();
+                let chunk = *run_chunk.get_or_insert(chunk_of(oneids[0]));
+                let own = oneids.iter().take_while(|oneid| chunk_of(**oneid) == chunk);
+                rows = rows.min(own.count());
+            }
             let rest = batch.num_rows() - rows;
             self.pending = (rest > 0).then(|| batch.slice(rows, rest));
             if rows == 0 {

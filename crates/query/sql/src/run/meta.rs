@@ -7,8 +7,9 @@
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
-use tagma_core::LogIndex;
+use tagma_core::limits::CHUNK_ORDINALS;
 use tagma_core::schema::Column;
+use tagma_core::{LogIndex, OneId};
 
 /// The calendar month (UTC) of a run's rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -127,8 +128,23 @@ impl RunMeta {
         self.sections.iter().map(|s| s.seq).reduce(Bounds::union)
     }
 
+    /// The first and the last chunk of its people; `None` for a run without rows.
+    pub fn chunks(&self) -> Option<(u32, u32)> {
+        let people = self
+            .sections
+            .iter()
+            .map(|s| s.oneid)
+            .reduce(Bounds::union)?;
+        Some((chunk_of(people.min), chunk_of(people.max)))
+    }
+
     /// Where the checksums lie, in bytes from the start of the run.
     pub(crate) fn checks(&self) -> Range<u64> {
         self.data_bytes..self.bytes
     }
+}
+
+/// The chunk of a OneID; 0 for rows without a person.
+pub(super) fn chunk_of(oneid: i64) -> u32 {
+    OneId::from_i64(oneid).map_or(0, |person| person.ordinal() / CHUNK_ORDINALS)
 }

@@ -7,13 +7,16 @@ use tagma_core::journal::BUILT_IN;
 use tagma_core::schema::{ColumnType, TableSchema};
 
 use super::order::sort_columns;
-use crate::arrow_types::IDS;
+use crate::arrow_types::{IDS, ONEID, SEQ};
 
 /// Rows of a row group.
 pub(super) const ROW_GROUP_ROWS: usize = 131_072;
 
 /// Rows of a page: the least that is decoded to read one person.
 pub(super) const PAGE_ROWS: usize = 8_192;
+
+/// Rows of a page of superseded rows, of which each person has many.
+const HISTORY_PAGE_ROWS: usize = 32_768;
 
 /// Bytes of a column's dictionary from which on its values are written as they are. Numbers of
 /// orders and the like never repeat, and each is looked up until then.
@@ -69,6 +72,31 @@ pub(super) fn writer_properties(table: &TableSchema) -> WriterProperties {
         .set_column_encoding(ids.clone(), Encoding::DELTA_BYTE_ARRAY)
         .set_column_statistics_enabled(ids, EnabledStatistics::None)
         .build()
+}
+
+/// For superseded rows (ADR 131). The copies of a row are adjacent, so their dictionary codes
+/// repeat. `_seq` jumps from dump to dump, which makes its deltas wide, but each of its bytes
+/// follows a pattern that Zstandard finds.
+pub(super) fn history_properties(table: &TableSchema) -> WriterProperties {
+    let mut builder = WriterProperties::builder()
+        .set_created_by("tagma".into())
+        .set_compression(Compression::ZSTD(ZstdLevel::default()))
+        .set_statistics_enabled(EnabledStatistics::Page)
+        .set_dictionary_page_size_limit(DICTIONARY_BYTES)
+        .set_data_page_row_count_limit(HISTORY_PAGE_ROWS)
+        .set_max_row_group_row_count(Some(ROW_GROUP_ROWS));
+    for (name, encoding) in [
+        (ONEID, Encoding::DELTA_BINARY_PACKED),
+        (SEQ, Encoding::BYTE_STREAM_SPLIT),
+    ] {
+        builder = builder
+            .set_column_dictionary_enabled(ColumnPath::from(name), false)
+            .set_column_encoding(ColumnPath::from(name), encoding);
+    }
+    for text in unordered_texts(table).chain([ColumnPath::from(IDS)]) {
+        builder = builder.set_column_statistics_enabled(text, EnabledStatistics::None);
+    }
+    builder.build()
 }
 
 /// Whether Parquet stores the type as INT32 or INT64.

@@ -10,6 +10,7 @@ use super::checks::{block_checks, checks_bytes};
 use super::error::Error;
 use super::meta::{Partition, RunMeta};
 use super::order::nulls_first;
+use super::properties::{history_properties, writer_properties};
 use super::section_writer::SectionWriter;
 
 /// What the caller decides about a run.
@@ -40,6 +41,8 @@ pub struct EncodedRun {
 pub(super) struct RunWriter<'a> {
     table: &'a TableSchema,
     sections: BTreeMap<Option<String>, SectionWriter>,
+    /// Whether its rows are superseded, and are encoded for size instead of speed.
+    pub(super) is_history: bool,
 }
 
 impl<'a> RunWriter<'a> {
@@ -47,6 +50,7 @@ impl<'a> RunWriter<'a> {
         Self {
             table,
             sections: BTreeMap::new(),
+            is_history: false,
         }
     }
 
@@ -64,7 +68,12 @@ impl<'a> RunWriter<'a> {
         Ok(match self.sections.entry(event.map(str::to_owned)) {
             Entry::Occupied(section) => section.into_mut(),
             Entry::Vacant(none) => {
-                let section = SectionWriter::new(self.table, none.key().clone())?;
+                let properties = if self.is_history {
+                    history_properties(self.table)
+                } else {
+                    writer_properties(self.table)
+                };
+                let section = SectionWriter::new(self.table, none.key().clone(), properties)?;
                 none.insert(section)
             }
         })

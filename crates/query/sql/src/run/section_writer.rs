@@ -7,6 +7,7 @@ use arrow::compute::{cast, max, min};
 use arrow::datatypes::{DataType, Int64Type, SchemaRef};
 use parquet::arrow::ArrowWriter;
 use parquet::arrow::arrow_writer::{ArrowColumnWriter, ArrowRowGroupWriterFactory};
+use parquet::file::properties::WriterProperties;
 use parquet::file::writer::SerializedFileWriter;
 use tagma_core::schema::{Name, TableSchema};
 
@@ -14,7 +15,7 @@ use super::column_chunk::{ColumnChunk, ColumnEncoder, ColumnValues, write_column
 use super::error::Error;
 use super::meta::{Bounds, SectionMeta};
 use super::order::column;
-use super::properties::{PAGE_ROWS, ROW_GROUP_ROWS, writer_properties};
+use super::properties::{PAGE_ROWS, ROW_GROUP_ROWS};
 use super::timeline_writer::{TimelineWriter, has_timeline};
 use crate::arrow_types::{FROM, ONEID, SEQ, stored_schema};
 
@@ -43,10 +44,13 @@ pub(super) struct SectionWriter {
 }
 
 impl SectionWriter {
-    pub(super) fn new(table: &TableSchema, event: Option<String>) -> Result<Self, Error> {
-        let properties = Some(writer_properties(table));
+    pub(super) fn new(
+        table: &TableSchema,
+        event: Option<String>,
+        properties: WriterProperties,
+    ) -> Result<Self, Error> {
         let schema = stored_schema(table);
-        let writer = ArrowWriter::try_new(Vec::new(), Arc::clone(&schema), properties)?;
+        let writer = ArrowWriter::try_new(Vec::new(), Arc::clone(&schema), Some(properties))?;
         let (file, factory) = writer.into_serialized_writer()?;
         let nothing = Bounds {
             min: i64::MAX,

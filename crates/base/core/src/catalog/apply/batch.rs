@@ -66,6 +66,7 @@ impl Catalog {
                 bytes: known.bytes + came.bytes,
             };
             self.table_rows.insert(came.table.clone(), count);
+            self.record_write(&came.table);
             if came.has_deletions {
                 self.tables_with_deletions.insert(came.table.clone());
             }

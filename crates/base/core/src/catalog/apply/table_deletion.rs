@@ -91,6 +91,7 @@ impl Catalog {
             self.end_tag(index, tag);
         }
         self.table_rows.remove(table);
+        self.last_writes.remove(table);
         self.tables_with_deletions.remove(table);
         self.row_cutoffs.remove(table);
         self.load_quality.remove(table);
@@ -100,6 +101,8 @@ impl Catalog {
             let settled = Some(index);
             self.mark_undone(load, Undone { settled, ..undone });
         }
+        // Only the entry that stands for removed dumps can be left.
+        self.replacements.remove(table);
         self.fence_replay();
         self.pending_undos.insert(id, index);
         self.defined = index;

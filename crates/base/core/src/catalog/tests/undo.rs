@@ -265,3 +265,67 @@ fn a_deleted_table_keeps_its_name_until_it_is_dropped() {
     assert_eq!(catalog.rows_of(&orders).rows, 0);
     assert_ne!(open(&mut world.log, "a").producer, load.producer);
 }
+
+impl World {
+    /// Loads `dumps` replacing dumps of 50 rows, `hours` apart, and moves the floor after each.
+    fn replace_repeatedly(&mut self, dumps: u64, hours: i64) {
+        for _ in 0..dumps {
+            self.log.catalog.stamp += hours * 3_600_000_000;
+            let load = open(&mut self.log, &format!("{:064}", self.chain));
+            self.take(&Vec::from_iter(
+                (1..=10).map(|sequence| (load.producer, sequence, 5, 0)),
+            ));
+            self.close(&load, 10);
+            let planned = self
+                .log
+                .catalog
+                .plan_replacement(&name("orders"), &[load.producer]);
+            let replace = PeopleOperation::Replace(Box::new(planned.expect("possible")));
+            assert!(!self.change(replace).is_refusal());
+            let to = LogIndex(self.log.index);
+            assert_eq!(self.log.apply(Command::AdvanceFloor { to }), Outcome::Done);
+        }
+    }
+}
+
+#[test]
+fn old_dumps_leave_the_catalog_and_an_added_file_stays_known() {
+    for (level, hours, dumps_kept) in [(7, 24, 400), (7, 1, 450), (6, 24, 450)] {
+        let mut world = World::new();
+        world.log.catalog.level = level;
+        let document = "table: orders\nkind: attributes\nidentifiers: {id: id}";
+        let orders = name("orders");
+        let history = world.log.catalog.tables.entry(orders.clone()).or_default();
+        history.set(
+            LogIndex(1),
+            crate::document::declared_tables(document).pop(),
+        );
+        let added = open(&mut world.log, "added");
+        world.take(&[(added.producer, 1, 3, 0)]);
+        world.close(&added, 1);
+        world.replace_repeatedly(450, hours);
+
+        let catalog = world.log.catalog.clone();
+        assert_eq!(catalog.producers.len() as u64, 1 + dumps_kept);
+        assert_eq!(catalog.producer_names.len(), catalog.producers.len());
+        assert_eq!(catalog.rows_of(&orders).rows, 3 + 50 * dumps_kept);
+        let is_trimmed = catalog
+            .producers
+            .values()
+            .all(|load| load.recorded.is_empty());
+        assert_eq!(is_trimmed, level == 7);
+        assert!(open(&mut world.log, "added").finished);
+        assert_eq!(open(&mut world.log, "new").producer, ProducerId(452));
+
+        for load in (452 - dumps_kept..452).map(ProducerId) {
+            assert!(!world.change(PeopleOperation::Retract { load }).is_refusal());
+        }
+        let first_kept = catalog.producers[&ProducerId(52)].first_index;
+        let expected = if dumps_kept == 400 {
+            seq(first_kept.0, 0)
+        } else {
+            0
+        };
+        assert_eq!(world.log.catalog.replaced_before(&orders, None), expected);
+    }
+}

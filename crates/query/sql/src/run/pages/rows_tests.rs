@@ -16,7 +16,7 @@ use tagma_core::journal::IDENTITIES;
 use tagma_core::schema::{Column, ColumnType, TableKind, TableSchema};
 
 use crate::run::properties::{PAGE_ROWS, ROW_GROUP_ROWS};
-use crate::run::{SectionFile, encode_run};
+use crate::run::{SectionFile, encode_run, merge_runs};
 use crate::test_world::{World, batch, block_on, name, options, row, table};
 
 const ROWS: usize = ROW_GROUP_ROWS + 300;
@@ -132,11 +132,23 @@ fn a_block_of_a_store_in_memory_is_cached_by_its_second_point_read() {
 #[test]
 fn few_rows_equal_those_of_the_general_reader() {
     let (world, mut random) = (World::new(), StdRng::seed_from_u64(3));
-    // Built-in tables have other encodings and another compression.
-    for table_name in ["events", IDENTITIES] {
+    // Built-in tables and superseded runs have other encodings and another compression.
+    for table_name in ["events", IDENTITIES, "history"] {
         let (table, rows) = random_table(&mut random, table_name);
         let run = encode_run(&table, &[rows], &options(table_name, usize::MAX));
-        let run = Arc::new(world.put(run.expect("a run")));
+        let mut run = world.put(run.expect("a run"));
+        if table_name == "history" {
+            run.superseded_at = Some(tagma_core::LogIndex(1));
+            let options = options("rewritten", usize::MAX);
+            let merged = block_on(merge_runs(
+                &table,
+                &[Arc::new(run)],
+                world.runtime.reader(),
+                &options,
+            ));
+            run = world.put(merged.expect("a run"));
+        }
+        let run = Arc::new(run);
         let file = || SectionFile::new(world.runtime.reader().clone(), Arc::clone(&run), 0);
         let all = block_on(all_rows(file()));
         let boundaries = (PAGE_ROWS..ROWS).step_by(PAGE_ROWS);

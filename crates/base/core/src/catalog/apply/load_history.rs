@@ -1,0 +1,101 @@
+//! Limits what the catalog keeps about old loads (ADR 131).
+//!
+//! The record of a file that added rows is never removed, because it prevents a second load of
+//! that file. A replacing dump may be loaded again anyway, so only its undo needs the record.
+
+use super::super::{
+    replacement::Replacement,
+    state::{Catalog, Producer, ProducerId},
+};
+use crate::{id::LogIndex, schema::Name, time::MICROS_PER_DAY};
+
+/// The level from which old loads are trimmed, and the last write to each table is recorded.
+const LOAD_HISTORY_LEVEL: u32 = 7;
+
+/// A table keeps this many dumps...
+const DUMPS_KEPT: usize = 400;
+
+/// ...and all that are younger than this.
+const DUMPS_KEPT_MICROS: i64 = 90 * MICROS_PER_DAY;
+
+impl Catalog {
+    /// Records that the current entry has rows of `table`.
+    pub(super) fn record_write(&mut self, table: &Name) {
+        if self.level >= LOAD_HISTORY_LEVEL {
+            self.last_writes.insert(table.clone(), self.stamp);
+        }
+    }
+
+    /// Removes old dumps, and the outcomes of the requests of loads that ended below the floor.
+    pub(super) fn trim_loads(&mut self) {
+        if self.level < LOAD_HISTORY_LEVEL {
+            return;
+        }
+        let mut ended = Vec::new();
+        for (id, producer) in &self.producers {
+            let load = producer.load.as_ref();
+            let has_ended = load.is_some_and(|load| load.finished || load.undone.is_some());
+            if has_ended && producer.last_index < self.floor && !producer.recorded.is_empty() {
+                ended.push(*id);
+            }
+        }
+        for id in ended {
+            if let Some(producer) = self.producers.get_mut(&id) {
+                producer.recorded = imbl::Vector::new();
+            }
+        }
+        for (table, dumps) in self.replacements.clone() {
+            let kept = self.remove_old_dumps(dumps);
+            self.replacements.insert(table, kept);
+        }
+    }
+
+    /// Returns the remaining replacements of a table. One without loads stands for the removed
+    /// ones: no undo lifts it, so their rows never come back.
+    fn remove_old_dumps(
+        &mut self,
+        mut dumps: imbl::Vector<(LogIndex, Replacement)>,
+    ) -> imbl::Vector<(LogIndex, Replacement)> {
+        let oldest = self.stamp.saturating_sub(DUMPS_KEPT_MICROS);
+        let is_old = |index: LogIndex| self.arrival_time(index).is_some_and(|at| at.0 < oldest);
+        let surplus = dumps.iter().take(dumps.len().saturating_sub(DUMPS_KEPT));
+        let count = surplus.take_while(|dump| is_old(dump.0)).count();
+        if count == 0 {
+            return dumps;
+        }
+        let mut kept = dumps.split_off(count);
+        let before = kept[0].1.before;
+        for id in dumps.iter().flat_map(|dump| &dump.1.loads) {
+            self.remove_replaced_load(*id, before);
+        }
+        if let Some((index, mut last)) = dumps.pop_back() {
+            last.loads.clear();
+            last.before = before;
+            kept.push_front((index, last));
+        }
+        kept
+    }
+
+    /// Removes a load unless it has rows from the `_seq` `before` on.
+    fn remove_replaced_load(&mut self, id: ProducerId, before: i64) {
+        let Some(Producer {
+            name,
+            rows,
+            load: Some(load),
+            ..
+        }) = self.producers.get(&id)
+        else {
+            return;
+        };
+        if load.rows_at.iter().flatten().any(|(_, end)| *end > before) {
+            return;
+        }
+        // Clients take the rows that no listed load has for the rows of streams.
+        if let Some(count) = self.table_rows.get_mut(&load.table) {
+            count.rows = count.rows.saturating_sub(*rows);
+        }
+        self.producer_names.remove(name);
+        self.producers.remove(&id);
+        self.forgotten_producers += 1;
+    }
+}
