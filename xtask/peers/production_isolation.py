@@ -22,14 +22,16 @@ from usage import repeating
 CURSORS = 20
 CURSOR_TABLES = ["events", "customers", "people"]
 # Shards join the rows of each person, and the coordinator joins those of different people.
+# Each build side is small, so that the queries do not end at a memory limit.
+WITH_PAYMENTS = (
+    "(SELECT a.oneid, a.amount + b.amount AS amount FROM events a JOIN {} b "
+    "ON a.oneid = b.oneid WHERE a.event = 'pay')"
+)
+WITH_CHURNED = "(SELECT a.ltv + b.ltv AS ltv FROM people a, {} b WHERE a.churned)"
 RUNAWAYS = [
-    "SELECT count(*) FROM events a JOIN events b ON a.oneid = b.oneid "
-    "JOIN events c ON a.oneid = c.oneid JOIN events d ON a.oneid = d.oneid "
-    "JOIN events e ON a.oneid = e.oneid "
-    "WHERE a.event = 'pay' AND b.event = 'pay' AND c.event = 'pay' AND d.event = 'pay' "
-    "AND a.amount + b.amount + c.amount + d.amount + e.amount < 0",
-    "SELECT count(*) FROM people a, people b, people c "
-    "WHERE a.churned AND b.churned AND a.ltv + b.ltv + c.ltv < 0",
+    "SELECT max(amount) FROM "
+    + WITH_PAYMENTS.format(WITH_PAYMENTS.format(WITH_PAYMENTS.format("events"))),
+    "SELECT max(ltv) FROM " + WITH_CHURNED.format(WITH_CHURNED.format("people")),
 ]
 LIVE_DOCUMENTS = """
 table: visits
