@@ -240,17 +240,11 @@ impl Checkpoint {
         let mut tables = source.tables;
         tables.retain(|table| !table.schema.kind.is_of_people());
         let mut copies = BTreeMap::new();
-        for TableManifest { schema, runs } in &mut tables {
-            for run in runs {
-                let key = run_key(
-                    (shard, epoch),
-                    &schema.name,
-                    source.flushed,
-                    Nonce::random(),
-                );
-                let key: &String = copies.entry(run.key.clone()).or_insert(key);
-                run.key.clone_from(key);
-            }
+        for run in tables.iter_mut().flat_map(|table| &mut table.runs) {
+            // The name stays, because it ends with the nonce in the object's header.
+            let name = run.key.rsplit('/').next().unwrap_or_default();
+            let copy = format!("{}/{epoch}/{name}", shard.object_prefix());
+            copies.insert(std::mem::replace(&mut run.key, copy.clone()), copy);
         }
         let manifest = ShardManifest {
             shard,

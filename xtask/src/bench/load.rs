@@ -91,6 +91,7 @@ pub(crate) fn measure_archive(subject: &Subject, scale: &Scale, report: &mut Rep
             cluster.stop()?;
         }
     }
+    println!("  rows/s of each run, with and without: {rates:.0?}");
     let [with, without] = rates.map(median);
     report.add(
         Figure::new(
