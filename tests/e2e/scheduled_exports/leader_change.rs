@@ -174,6 +174,7 @@ impl Nodes {
     }
 
     fn restart(&mut self, node: usize) -> Result<()> {
+        self.processes[node].kill()?;
         self.processes[node] = Process::start(&self.programs[node], None)?;
         Ok(())
     }

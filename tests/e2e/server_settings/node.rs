@@ -58,6 +58,7 @@ impl Node {
     }
 
     pub(super) fn restart(&mut self) -> Result<()> {
+        self.process.kill()?;
         self.process = Process::start(&self.program, None)?;
         Ok(())
     }

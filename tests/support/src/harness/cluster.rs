@@ -401,6 +401,8 @@ impl Member {
     }
 
     fn restart(&mut self, ground: &Ground) -> Result<()> {
+        // A process that still runs holds the lock of the data directory.
+        self.process.kill()?;
         self.process = ground.start(&self.program)?;
         Ok(())
     }
