@@ -10,7 +10,7 @@ use futures::stream::{BoxStream, StreamExt};
 use tagma_core::segment::Bound;
 use tagma_proto::admission::{Full, Gate, GateLimits, Place};
 
-use crate::{settings::AtOnce, sql_queue::SqlQueue};
+use crate::{settings::AtOnce, sql_queue::SqlQueue, write_memory::WriteMemory};
 
 /// Role of this node in metrics.
 const ROLE: &str = "coordinator";
@@ -30,6 +30,7 @@ pub(crate) struct Gates {
     pub(crate) exports: Gate,
     /// Requests that bring rows.
     pub(crate) loads: Gate,
+    pub(crate) write_memory: WriteMemory,
 }
 
 impl Gates {
@@ -37,7 +38,7 @@ impl Gates {
     ///
     /// Insights and those that wait are together fewer than counts at once: a count that reads rows
     /// passes with the former, and keeps no place from the latter.
-    pub(crate) fn new(set: &AtOnce, processors: usize) -> Self {
+    pub(crate) fn new(set: &AtOnce, processors: usize, write_bytes: usize) -> Self {
         let gate = |class, set: Option<NonZeroUsize>, usual: usize| {
             let at_once = set.map_or(usual, usize::from);
             let waiting = at_once.saturating_mul(4);
@@ -50,6 +51,7 @@ impl Gates {
             sql: SqlQueue::new(ROLE, sql),
             exports: gate("exports", set.exports, 8 * processors),
             loads: gate("loads", set.loads, LOADS),
+            write_memory: WriteMemory::new(write_bytes),
         }
     }
 

@@ -38,6 +38,7 @@ mod sql_queue;
 mod tasks;
 #[cfg(test)]
 mod testing;
+mod write_memory;
 
 pub use self::error::{Error, Result};
 pub use self::grpc::WorkerConnector;

@@ -65,8 +65,8 @@ pub(crate) fn health(is_store_up: bool, is_sick: bool) {
     metrics::gauge!("tagma_node_sick").set(f64::from(is_sick));
 }
 
-pub(crate) fn key_files_failing(is: bool) {
-    metrics::gauge!("tagma_key_files_failing").set(f64::from(is));
+pub(crate) fn key_files_failing(operation: &'static str, is: bool) {
+    metrics::gauge!("tagma_key_files_failing", "operation" => operation).set(f64::from(is));
 }
 
 pub(crate) fn read_only(is: bool) {
@@ -75,7 +75,7 @@ pub(crate) fn read_only(is: bool) {
 
 /// Exports the counters as 0, so that their first increment shows as a rate.
 pub(crate) fn register_counters() {
-    key_files_failing(false);
+    key_files_failing("write", false);
     let ingest = [
         INGEST_ROWS,
         INGEST_REJECTED_ROWS,

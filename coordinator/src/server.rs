@@ -107,7 +107,11 @@ impl Coordinator {
             committed_at_start: Arc::default(),
             sequencer: handle,
             room: Arc::new(room(&settings, &store)),
-            gates: Arc::new(Gates::new(&settings.at_once, processors())),
+            gates: Arc::new(Gates::new(
+                &settings.at_once,
+                processors(),
+                settings.write_bytes,
+            )),
             lists: Arc::new(lists),
             node: raft.settings().node_id,
             leaving: CancellationToken::new(),

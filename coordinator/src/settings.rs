@@ -62,6 +62,8 @@ pub struct Settings {
     pub journal_cache_bytes: usize,
     /// Bytes of static lists held in memory; the list used last is always kept.
     pub list_cache_bytes: usize,
+    /// Encoded bytes of the write requests in progress.
+    pub write_bytes: usize,
     /// Bytes that the leader may use for the recent keys of tables with `key_scope: table`.
     pub key_map_bytes: usize,
     /// Rows of such a table after which its keys are written to files.
@@ -215,6 +217,7 @@ impl Settings {
             sql: SqlLimits::default(),
             journal_cache_bytes: 256 << 20,
             list_cache_bytes: 512 << 20,
+            write_bytes: 512 << 20,
             key_map_bytes: 2 << 30,
             checkpoint_keys: 1 << 20,
             keep_free_bytes: 256 << 20,

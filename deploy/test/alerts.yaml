@@ -359,6 +359,15 @@ tests:
       - expr: *firing
         eval_time: 30m
         exp_samples: [{labels: '{alertname="TagmaKeyFilesFailing",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaCatalogLarge
+    interval: 1m
+    input_series:
+      - {series: 'tagma_catalog_bytes{tagma_cluster="bad",pod="a"}', values: 40000000+0x30}
+      - {series: 'tagma_catalog_bytes{tagma_cluster="good",pod="a"}', values: 30000000+0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaCatalogLarge",tagma_cluster="bad"}', value: 1}]
   - name: TagmaSendingHeld
     interval: 1m
     input_series:

@@ -23,18 +23,20 @@ use tagma_proto::{
         stream_response::Message as Answer, value::Kind,
     },
 };
+use tokio::sync::watch;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{
     convert::{error, invalid, status},
     forward::{Forwarder, forwarded, relayed},
-    guard::{FirstRequests, PerCaller, caller},
+    guard::{FirstRequests, PerCaller, WriteAdmission, caller},
     quality,
 };
 use crate::{
     error::Error,
     sequencer::{DeadRow, RawWrite, RowValue, SingleRow},
     service::{self, Caller, MergeProgress, MergeWait},
+    write_memory::WriteMemory,
 };
 
 /// Durability of every ack of a local store.
@@ -47,6 +49,7 @@ pub(super) struct Ingest {
     identity: PerCaller<service::IdentityService>,
     forwarder: Forwarder,
     writers: FirstRequests,
+    memory: WriteMemory,
 }
 
 impl Ingest {
@@ -58,6 +61,7 @@ impl Ingest {
             identity: PerCaller::new(context, service::IdentityService::new),
             forwarder: Forwarder::new(context),
             writers: FirstRequests::default(),
+            memory: context.gates.write_memory.clone(),
         }
     }
 }
@@ -92,8 +96,10 @@ impl Ingest {
         service: &service::IngestService,
         definitions: &service::CatalogService,
         request: WriteRequest,
+        admission: WriteAdmission,
     ) -> Result<WriteResponse, Status> {
-        let write = raw_write(request);
+        let mut write = raw_write(request);
+        write.reservation = Some(admission);
         definitions.widen_for(&write).await.map_err(status)?;
         let recorded = service.write(write).await;
         Ok(write_response(recorded.map_err(status)?))
@@ -229,7 +235,12 @@ impl IngestService for Ingest {
             }
             None => {
                 // The answer begins before the first message is here: some clients wait for it.
-                let opening = open_stream(service, definitions, request.into_inner());
+                let opening = open_stream(
+                    service,
+                    definitions,
+                    self.memory.clone(),
+                    request.into_inner(),
+                );
                 Box::pin(stream::once(opening).try_flatten())
             }
         };
@@ -286,7 +297,8 @@ impl IngestService for Ingest {
     ) -> Result<Response<WriteResponse>, Status> {
         let service = self.service.acting_for(caller(&request)?);
         let definitions = self.definitions.of(&request)?;
-        let here = |request| Self::take_write(&service, &definitions, request);
+        let admission: WriteAdmission = request.extensions().get().cloned().unwrap_or_default();
+        let here = |request| Self::take_write(&service, &definitions, request, admission.clone());
         let (caller, write) = (caller(&request)?, request.get_ref());
         let subject = [
             ("producer", &write.producer as _),
@@ -409,6 +421,7 @@ fn audited(messages: Streaming<StreamRequest>, caller: Arc<Caller>) -> Messages 
 async fn open_stream(
     service: service::IngestService,
     definitions: service::CatalogService,
+    memory: WriteMemory,
     mut messages: Messages,
 ) -> Result<Answers, Status> {
     let first = messages.try_next().await?.and_then(|first| first.message);
@@ -423,17 +436,23 @@ async fn open_stream(
             let message = "every message of a stream after the first must be `write`";
             return Err(Error::new(ErrorKind::Invalid, message));
         };
-        let own = WriteRequest {
+        Ok(WriteRequest {
             producer,
             epoch,
             ..write
-        };
-        Ok(raw_write(own))
+        })
     });
     let definitions = Arc::new(definitions);
-    let writes = writes.and_then(move |write: RawWrite| {
+    let in_progress = watch::Sender::new(());
+    let writes = writes.and_then(move |request: WriteRequest| {
         let definitions = Arc::clone(&definitions);
+        let memory = memory.clone();
+        let in_progress = in_progress.clone();
         async move {
+            let bytes = prost::Message::encoded_len(&request);
+            let reservation = memory.admit_next(bytes, &in_progress).await;
+            let mut write = raw_write(request);
+            write.reservation = Some(Arc::new(reservation));
             definitions.widen_for(&write).await?;
             Ok(write)
         }
@@ -487,6 +506,7 @@ fn raw_write(request: WriteRequest) -> RawWrite {
         position: request.position,
         people: None,
         letters: None,
+        reservation: None,
     }
 }
 

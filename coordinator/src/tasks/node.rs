@@ -15,7 +15,7 @@ use super::{
     archive::exit_when_fenced, journal_cache::evict_read_journal, placement::observe_workers,
     step_aside::watch_health,
 };
-use crate::service::{Context, NodeHost, archive, log_purge};
+use crate::service::{Context, NodeHost, archive, log_purge, prepare_tag_graph};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -41,6 +41,7 @@ pub(crate) fn spawn_node_tasks(
         health.await;
     });
     tasks.spawn(follow_key_files(context.clone(), stop.clone()));
+    tasks.spawn(follow_definitions(context.clone(), stop.clone()));
     tasks.spawn(measure_disks(context.clone(), stop.clone()));
     tasks.spawn(exit_when_fenced(context.clone(), stop.clone()));
     tasks.spawn(scrub_raft_files(context.clone(), stop.clone()));
@@ -79,6 +80,7 @@ async fn follow_key_files(context: Context, stop: CancellationToken) {
                     outcome = files.fetch(&context.store, published).await.and(outcome);
                 }
             }
+            crate::metrics::key_files_failing("download", outcome.is_err());
             if let Err(error) = outcome {
                 warn!(%error, "failed to update the local key files; retrying");
                 sleep(5 * SECOND).await;
@@ -86,6 +88,12 @@ async fn follow_key_files(context: Context, stop: CancellationToken) {
         }
     };
     stop.run_until_cancelled(follow).await;
+}
+
+async fn follow_definitions(context: Context, stop: CancellationToken) {
+    while stop.run_until_cancelled(sleep(SECOND)).await.is_some() {
+        stop.run_until_cancelled(prepare_tag_graph(&context)).await;
+    }
 }
 
 /// A step is never cancelled, so that the log's file is closed on return.

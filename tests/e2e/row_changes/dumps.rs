@@ -58,6 +58,7 @@ fn a_dump_taken_before_a_change_is_rejected_and_a_later_one_outlives_the_first()
     api.load("members", &["who=b k=2 points=21"])?;
     let rejected = format!("{:?}", replace(&api, "b,2,20\na,1,10\n", &early));
     ensure!(rejected.contains("could revert"), "{rejected}");
+    ensure!(replace(&api, "b,2,20\na,1,10\n", "2199-01-01T00:00:00Z").is_err());
     assert_eq!(points(&api)?, [(1, 10), (2, 21)]);
 
     let late = now()?;

@@ -4,6 +4,7 @@ mod api;
 mod dumps;
 mod erasure;
 mod failover;
+mod limits;
 mod model;
 mod random;
 mod rules;

@@ -11,6 +11,7 @@ pub(crate) mod kafka_double;
 #[cfg(feature = "kafka")]
 mod kafka_kills;
 mod killed_clients;
+mod memory;
 mod peers;
 mod python;
 mod rewinds;

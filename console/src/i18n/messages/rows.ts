@@ -23,7 +23,7 @@ export default {
   row_no_identifier: "客户标识列均为空",
   row_unusable_identifier: "客户标识无效：{problems}",
   reference_table_full:
-    "维表“{table}”将超过 {limit:number} 字节的上限，请导入到新表，或改用带客户标识的表{bytes:omit}",
+    "维表“{table}”将超过 {limit:number} 字节的上限，请用较小的全量文件替换该表，或改用带客户标识的表{bytes:omit}",
   reference_rows_too_large:
     "写入维表“{table}”的数据过大，请改用带客户标识的表{bytes:omit}{shards:omit}{limit:omit}",
   row_unversioned_deletion: "没有版本的删除记录不能重新处理，请重新发送",

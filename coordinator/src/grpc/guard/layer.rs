@@ -28,6 +28,7 @@ use super::{
     client_address::client_address,
     sign_ins::SignIns,
     upload_job::{is_marked, verify_mark, with_job_rights},
+    write_body::{WriteAdmission, WriteBody},
 };
 use crate::{
     backup::replay::{is_replay_pending, wait_for_replay},
@@ -134,7 +135,18 @@ where
                 let is_known = caller.principal().is_some();
                 is_known.then(|| guard.revoked(Arc::clone(&caller), header, is_job).boxed())
             };
-            let body = GuardedBody::request(Body::new(body), revoked());
+            let mut body = GuardedBody::request(Body::new(body), revoked());
+            if rule.is_some_and(|rule| rule.action() == "IngestService/Write") {
+                let admission = WriteAdmission::default();
+                parts.extensions.insert(Arc::clone(&admission));
+                body = Body::new(WriteBody {
+                    inner: body,
+                    memory: guard.context.gates.write_memory.clone(),
+                    caller: Arc::clone(&caller),
+                    admission,
+                    prefix: Vec::new(),
+                });
+            }
             let Ok(response) = inner.oneshot(Request::from_parts(parts, body)).await;
             let response = response.map(Body::new);
             if let Some(tags) = caller.take_tags() {

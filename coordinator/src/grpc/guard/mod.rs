@@ -11,6 +11,7 @@ mod per_caller;
 mod sign_ins;
 mod subjects;
 mod upload_job;
+mod write_body;
 
 pub(super) use self::audit_volume::FirstRequests;
 pub(super) use self::client_address::connected_client;
@@ -18,3 +19,4 @@ pub(super) use self::layer::{Port, guarded};
 pub(super) use self::per_caller::{PerCaller, caller};
 pub(super) use self::subjects::{note_subject, only_restricts};
 pub(super) use self::upload_job::for_upload_job;
+pub(super) use self::write_body::WriteAdmission;

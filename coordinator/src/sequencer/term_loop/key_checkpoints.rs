@@ -56,7 +56,7 @@ pub(super) enum KeyEvent {
 
 impl Drop for RunningFlush {
     fn drop(&mut self) {
-        metrics::key_files_failing(false);
+        metrics::key_files_failing("write", false);
     }
 }
 
@@ -180,7 +180,7 @@ async fn write(
             return None;
         }
         failure.get_or_init(|| error);
-        metrics::key_files_failing(true);
+        metrics::key_files_failing("write", true);
         sleep(RETRY).await;
     }
 }

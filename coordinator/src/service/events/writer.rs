@@ -208,6 +208,7 @@ impl Session {
             position: Some(position.to_string()),
             letters: None,
             people: None,
+            reservation: None,
         };
         self.is_in_doubt = true;
         let recorded = IngestService::new(context.clone()).write(write).await?;

@@ -178,6 +178,7 @@ impl Replay {
             position: None,
             people: None,
             letters: Some(letters),
+            reservation: None,
         };
         let parts = context.clone();
         let prepare = move || {

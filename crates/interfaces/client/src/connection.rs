@@ -20,6 +20,7 @@ use tagma_proto::{
     channel::{GrpcChannel, was_refused},
     from_status,
     pb::{
+        ingest::v1::{WriteRequest, WriteResponse},
         segment::v1::{
             self as segment, list_service_client::ListServiceClient,
             segment_service_client::SegmentServiceClient,
@@ -92,6 +93,14 @@ impl Connection {
         let limit = self.limit(Repeat::Freely);
         let answer = timeout(limit, asked).await;
         answer.unwrap_or_else(|_| Err(silence("the cluster", limit)))
+    }
+
+    /// Writes rows, but returns `queue_full` without a retry, so that the caller can slow down.
+    ///
+    /// # Errors
+    /// As for every call.
+    pub async fn try_write(&self, request: WriteRequest) -> Result<WriteResponse, RemoteError> {
+        self.unary(request, Repeat::UnlessFull).await
     }
 
     /// Makes or changes a kept list by all of the messages; repeated under the `request_id` of the
@@ -290,7 +299,7 @@ impl Connection {
 
     fn limit(&self, repeat: Repeat) -> Duration {
         let usual = match repeat {
-            Repeat::Freely => REQUEST_TIMEOUT,
+            Repeat::Freely | Repeat::UnlessFull => REQUEST_TIMEOUT,
             Repeat::IfUnavailable | Repeat::Never => RUN_TIMEOUT,
         };
         self.request_timeout.unwrap_or(usual)

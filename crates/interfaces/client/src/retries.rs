@@ -14,6 +14,8 @@ const HINTS_AT_ONCE: u32 = 3;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Repeat {
     Freely,
+    /// As `Freely`, but the caller handles `queue_full`.
+    UnlessFull,
     /// A read that may run long. It is not sent again after a timeout, which would only recur.
     IfUnavailable,
     Never,
@@ -36,10 +38,13 @@ pub(crate) fn reaction(error: &RemoteError, repeat: Repeat) -> Reaction {
         (ErrorKind::NotLeader, Some(address)) => Reaction::Redirect(address.clone()),
         // Nothing was done there, so that every call may be sent again.
         (ErrorKind::NotLeader, None) => Reaction::Again(hint),
+        _ if error.reason == Some(ErrorReason::QueueFull) && repeat == Repeat::UnlessFull => {
+            Reaction::GiveUp
+        }
         _ if error.reason == Some(ErrorReason::QueueFull) => Reaction::Again(hint),
         _ if error.reason == Some(ErrorReason::LoginThrottled) => Reaction::GiveUp,
         (ErrorKind::Unavailable, _) if repeat == Repeat::IfUnavailable => Reaction::Again(hint),
-        _ if repeat != Repeat::Freely => Reaction::GiveUp,
+        _ if !matches!(repeat, Repeat::Freely | Repeat::UnlessFull) => Reaction::GiveUp,
         (ErrorKind::Unavailable | ErrorKind::Timeout, _) => Reaction::Again(hint),
         (ErrorKind::Exhausted, _) if hint.is_some() => Reaction::Again(hint),
         _ => Reaction::GiveUp,

@@ -271,8 +271,15 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The leader of {{ $labels.tagma_cluster }} cannot write table-wide keys to disk, so keyed writes will stop."
+          summary: "A coordinator of {{ $labels.tagma_cluster }} cannot store table-wide keys, so keyed writes may stop."
           runbook: docs/operate/runbook.md#tagmakeyfilesfailing
+      - alert: TagmaCatalogLarge
+        expr: max by (tagma_cluster) (tagma_catalog_bytes) > 32 * 1024 * 1024
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The catalog of {{ $labels.tagma_cluster }} exceeds 32 MiB, which slows snapshots and restarts."
+          runbook: docs/operate/runbook.md#tagmacataloglarge
       - alert: TagmaSendingHeld
         expr: max by (tagma_cluster) (tagma_sending_held) == 1
         for: 5m

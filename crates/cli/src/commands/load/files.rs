@@ -355,7 +355,16 @@ pub(crate) async fn run(
 }
 
 fn parse_taken_at(text: &str) -> Result<i64, &'static str> {
+    // The source's clock may be five minutes ahead.
+    let latest = std::time::UNIX_EPOCH
+        .elapsed()
+        .unwrap_or_default()
+        .as_secs()
+        + 300;
     match parse_timestamp(text) {
+        Ok(TimestampText::Instant(micros)) if micros / 1_000_000 > latest.cast_signed() => {
+            Err("that time is in the future: check its offset from UTC")
+        }
         Ok(TimestampText::Instant(micros)) => Ok(micros),
         _ => Err("expected a timestamp with Z or an offset, such as 2026-06-30T02:00:00+08:00"),
     }

@@ -64,6 +64,7 @@ pub(crate) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite
         position: None,
         people: None,
         letters: None,
+        reservation: None,
     };
     PreparedWrite {
         account_type: None,

@@ -10,7 +10,7 @@ use arrow::{
 };
 use tagma_core::{
     ErrorKind, ErrorReason, Message,
-    catalog::{Catalog, ProducerId, ROW_CHANGES_LEVEL},
+    catalog::{Catalog, Producer, ProducerId, ROW_CHANGES_LEVEL},
     limits::{
         POSITION_BYTES_MAX, REFERENCE_BYTES_MAX, REFERENCE_COPIES_BYTES_MAX, ROWS_PER_ENTRY_MAX,
     },
@@ -274,14 +274,14 @@ impl<'a> Preparer<'a> {
                 limit = REFERENCE_COPIES_BYTES_MAX
             ));
         }
-        let stored = self.catalog.rows_of(&table.name).bytes;
+        let stored = reference_bytes(self.catalog, table, producer);
         // A repeated request gets its first answer.
         if !is_taken && stored + bytes > REFERENCE_BYTES_MAX {
             return exhausted(message!(
                 "reference_table_full",
                 "reference table `{table}` would have {bytes} bytes including all row versions, \
-                 but the limit is {limit} because every shard stores a copy: load into a new \
-                 table, or make it a keyed table, whose rows belong to people",
+                 but the limit is {limit} because every shard stores a copy: load a smaller dump \
+                 with --replace, or make it a keyed table, whose rows belong to people",
                 table = table.name,
                 bytes = stored + bytes,
                 limit = REFERENCE_BYTES_MAX
@@ -431,6 +431,43 @@ fn refuse_too_many(rows: usize) -> Result<()> {
     let message =
         format!("the request has {rows} rows, the limit is {most}: send smaller requests");
     Err(Error::new(ErrorKind::Invalid, message).because(ErrorReason::TooLarge))
+}
+
+/// The bytes of a reference table that count against its limit when `writer` adds rows. Replaced
+/// loads never count. A dump can be stored beside a full table, which it is about to replace.
+fn reference_bytes(catalog: &Catalog, table: &TableSchema, writer: Option<&Producer>) -> u64 {
+    let before = catalog.replaced_before(&table.name, None);
+    let attempt = writer.and_then(dump_attempt);
+    let mut streamed = catalog.rows_of(&table.name);
+    let mut current: u64 = 0;
+    let mut of_dump = 0;
+    for (id, load) in catalog.loads_of(&table.name) {
+        let producer = &catalog.producers[&id];
+        streamed.rows = streamed.rows.saturating_sub(producer.rows);
+        streamed.bytes = streamed.bytes.saturating_sub(load.stored_bytes);
+        let last = load.rows_at.as_ref().and_then(|rows| rows.back());
+        if last.is_none_or(|(_, end)| *end > before) {
+            current += load.stored_bytes;
+            if dump_attempt(producer) == attempt {
+                of_dump += load.stored_bytes;
+            }
+        }
+    }
+    // The table's total also includes the sizes of the files that were open before its first rows.
+    if streamed.rows > 0 {
+        current += streamed.bytes;
+    }
+    match attempt {
+        Some(_) => current.saturating_sub(REFERENCE_BYTES_MAX).max(of_dump),
+        None => current,
+    }
+}
+
+/// What the files of one replacing dump have in common. A load is named
+/// `load:TABLE:MAPPING:CONTENT`, and the loader appends `e` and this to the mapping's 64 digits.
+fn dump_attempt(producer: &Producer) -> Option<&str> {
+    let mapping = producer.name.strip_prefix("load:")?.split(':').nth(1)?;
+    mapping.get(64..)?.strip_prefix('e')
 }
 
 fn refuse_long_position(raw: &RawWrite) -> Result<()> {

@@ -42,6 +42,8 @@ pub struct RawWrite {
     pub letters: Option<ReplayedLetters>,
     /// The OneID of each row of the outcomes table; `None` for rows that name identifiers.
     pub people: Option<Vec<OneId>>,
+    /// Keeps its memory reserved while it is queued, even after the client has given up.
+    pub reservation: Option<Arc<dyn std::fmt::Debug + Send + Sync>>,
 }
 
 impl RawWrite {

@@ -100,7 +100,7 @@ struct Taken {
     rows: u64,
     last_row: u64,
     bytes: usize,
-    /// Since it was first sent.
+    /// Since it was first sent; the maximum if the cluster had no room for it.
     took: Duration,
 }
 
@@ -299,7 +299,7 @@ async fn write(
     chunk: Chunk,
     mut taken: watch::Receiver<u64>,
 ) -> Result<Taken, RemoteError> {
-    let done = Taken {
+    let mut done = Taken {
         sequence,
         rows: chunk.rows,
         last_row: chunk.first_row + chunk.rows - 1,
@@ -311,19 +311,23 @@ async fn write(
     let is_next = |taken: &u64| *taken + 1 >= sequence;
     loop {
         let was_next = is_next(&taken.borrow());
-        let error = match connection.write(request.clone()).await {
+        let error = match connection.try_write(request.clone()).await {
             Ok(_) => {
-                let took = begin.elapsed();
+                let took = begin.elapsed().max(done.took);
                 return Ok(Taken { took, ..done });
             }
             Err(error) => error,
         };
-        if error.reason == Some(ErrorReason::QueueFull) {
+        let is_full = error.reason == Some(ErrorReason::QueueFull);
+        if is_full {
+            done.took = Duration::MAX;
+        }
+        if is_full && was_next {
             // A load takes as long as the cluster needs.
             sleep(PAUSE).await;
             continue;
         }
-        let came_early = error.kind == ErrorKind::Conflict && !was_next;
+        let came_early = (is_full || error.kind == ErrorKind::Conflict) && !was_next;
         if !came_early || taken.wait_for(is_next).await.is_err() {
             return Err(error);
         }

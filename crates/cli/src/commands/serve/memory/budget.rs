@@ -162,6 +162,8 @@ impl Pools {
         settings.journal_cache_bytes = self.journal_cache;
         settings.list_cache_bytes = self.coordinator_lists;
         settings.key_map_bytes = self.budget / 4;
+        // A prepared write takes several times its encoded size.
+        settings.write_bytes = self.budget / 20;
     }
 }
 
