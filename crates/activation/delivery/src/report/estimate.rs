@@ -55,10 +55,15 @@ impl Estimate {
     pub(super) fn wilson(k: f64, n: f64, z: f64) -> Self {
         let (value, center) = (k / n, (k + z * z / 2.0) / (n + z * z));
         let radius = z * (k * (1.0 - value).max(0.0) + z * z / 4.0).sqrt() / (n + z * z);
+        // Wilson's bound is too tight after a single success or failure. The Poisson bound,
+        // `-ln(0.95) / n`, replaces it there (Brown, Cai and DasGupta, 2001).
+        let poisson = |count: f64| (count > 0.0 && count < 1.5).then(|| 0.0513 * count / n);
+        let low = center - radius;
+        let high = center + radius;
         Self {
             value,
-            low: center - radius,
-            high: center + radius,
+            low: poisson(k).map_or(low, |bound| low.min(bound)),
+            high: poisson(n - k).map_or(high, |bound| high.max(1.0 - bound)),
         }
     }
 }
@@ -302,6 +307,16 @@ pub(super) mod tests {
         let group = sample((0..1_000).map(|one| f64::from(one < 20) * 100.0));
         let found = revenue(&group, &sample([0.0; 50])).unwrap();
         assert!(found.value == 2.0 && found.low < 0.0, "{found:?}");
+    }
+
+    #[test]
+    fn one_order_in_a_small_holdout_shows_no_effect() {
+        // Without an effect, the only buyer is held out in 7 of 62 cases.
+        let held_out = sample((0..7).map(|one| f64::from(one == 0) * 239.0));
+        for metric in [Metric::Conversion, Metric::Revenue] {
+            let found = sample([0.0; 55]).minus(&held_out, metric, Z_95).unwrap();
+            assert!(found.estimate.high > 0.0, "{:?}", found.estimate);
+        }
     }
 
     #[test]
