@@ -256,6 +256,9 @@ async fn live(
     );
     let sweeps = supervisor.watch("disk cache", sweeps);
     tracker.spawn(stop.clone().run_until_cancelled_owned(sweeps));
+    let purges = Arc::clone(&service).follow_purges(answers.subscribe());
+    let purges = supervisor.watch("purges", purges);
+    tracker.spawn(stop.clone().run_until_cancelled_owned(purges));
     let heartbeats = Arc::new(Heartbeats {
         home,
         registration: registration.into(),

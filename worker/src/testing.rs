@@ -207,6 +207,7 @@ struct Known {
     oldest_kept: LogIndex,
     letters_expired: LogIndex,
     keep_objects: bool,
+    purge: LogIndex,
     /// Answers to give to the next commits instead of the truth; `true`: after taking it.
     lies: Vec<(bool, ErrorKind)>,
     /// The answer to tell after the next lie, instead of the newest.
@@ -302,6 +303,10 @@ impl FakeHome {
         self.change(|known| known.oldest_kept = LogIndex(oldest));
     }
 
+    pub(crate) fn finish_purge(&self) {
+        self.change(|known| known.purge = known.through);
+    }
+
     /// A backup begins or ends.
     pub(crate) fn keep_objects(&self, keep: bool) {
         self.change(|known| known.keep_objects = keep);
@@ -379,7 +384,7 @@ impl FakeHome {
             is_removed: false,
             flush_through: LogIndex::ZERO,
             sole_holder_since: LogIndex::ZERO,
-            purge: LogIndex::ZERO,
+            purge: known.purge,
             leader_silence: Some(Duration::ZERO),
         };
         drop(known);

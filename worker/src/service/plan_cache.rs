@@ -24,7 +24,7 @@ impl PlanCache {
 
     /// The plan, with the people of the lists that it names. Such a plan is not cached, because
     /// lists have their own memory limit.
-    pub(super) fn decode(&self, encoded: &[u8], lists: &HeldPeople) -> Result<Arc<ShardPlan>> {
+    pub(crate) fn decode(&self, encoded: &[u8], lists: &HeldPeople) -> Result<Arc<ShardPlan>> {
         if let Some(plan) = self.0.get(encoded) {
             return Ok(plan);
         }

@@ -285,3 +285,26 @@ async fn an_erasure_reaches_older_indexes_baselines_and_a_stream_under_way() {
     assert_eq!(last, Some(&id(PEOPLE - 2).get()));
     worker.shutdown().await;
 }
+
+#[tokio::test]
+async fn a_purge_drops_the_plans_of_a_worker_that_has_only_replicas() {
+    let world = World::new();
+    world.home.lend(shard_id(1), true);
+    let worker = world.start(world.settings());
+    let service = worker.service();
+    let query = read(20, vec![last_is("erased")], "");
+    let decoded = service.plans.decode(&query.plan, &service.people);
+    let plan = Arc::downgrade(&decoded.expect("a plan"));
+    world.home.served(shard_id(1), 2, 20).await;
+    assert_eq!(plan.strong_count(), 1);
+    world.home.finish_purge();
+    let mut beats = world.home.beats();
+    while plan.strong_count() > 0 {
+        assert!(
+            Instant::now() < query.address.deadline,
+            "it is still cached"
+        );
+        beats.changed().await.expect("a heartbeat");
+    }
+    worker.shutdown().await;
+}
