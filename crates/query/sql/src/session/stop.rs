@@ -146,7 +146,7 @@ impl Stop {
     }
 
     /// What to say at the end.
-    pub(super) fn late(&self) -> Late {
+    pub(crate) fn late(&self) -> Late {
         if self.0.eviction.is_cancelled() {
             return Late::Evicted;
         }
@@ -155,7 +155,7 @@ impl Stop {
     }
 
     /// Ends the query to free its memory, unless it has ended already.
-    pub(super) fn evict(&self) {
+    pub(crate) fn evict(&self) {
         if !self.is_over() {
             metrics::evicted();
             self.0.eviction.cancel();
@@ -169,7 +169,7 @@ impl Stop {
     }
 
     /// Completes when the query is evicted.
-    pub(super) async fn evicted(&self) {
+    pub(crate) async fn evicted(&self) {
         self.0.eviction.cancelled().await;
     }
 

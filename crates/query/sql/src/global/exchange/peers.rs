@@ -19,10 +19,15 @@ use futures::{StreamExt, TryStreamExt};
 use http::HeaderMap;
 use tagma_core::ErrorKind;
 use tokio::runtime::Handle;
+use tonic::{Code, Status};
 use url::Url;
 
 use crate::global::GatherError;
 use crate::metrics;
+use crate::session::Stop;
+
+/// The status with which a worker ends the call of a task that it has evicted.
+pub(super) const EVICTED: Code = Code::Aborted;
 
 /// A gRPC channel to a worker.
 pub type PeerChannel = BoxCloneSyncChannel;
@@ -98,9 +103,20 @@ impl WorkerChannel for StreamPerPartition {
         metrics: ExecutionPlanMetricsSet,
         context: &Arc<TaskContext>,
     ) -> Result<BoxStream<'static, Result<WorkerToCoordinatorMsg>>> {
-        self.0
-            .coordinator_channel(headers, request, messages, metrics, context)
-            .await
+        let stop = context.session_config().get_extension::<Stop>();
+        let call = self
+            .0
+            .coordinator_channel(headers, request, messages, metrics, context);
+        // The library reads this stream at all times, but ignores its errors until the last row.
+        let responses = call.await?.inspect_err(move |error| {
+            if let DataFusionError::External(source) = error
+                && source.downcast_ref::<Status>().map(Status::code) == Some(EVICTED)
+                && let Some(stop) = &stop
+            {
+                stop.evict();
+            }
+        });
+        Ok(responses.boxed())
     }
 
     async fn execute_task(

@@ -117,6 +117,7 @@ fn distributed_state(
     )?;
     options.optimizer.hash_join_single_partition_threshold = 0;
     options.optimizer.hash_join_single_partition_threshold_rows = 0;
+    config.set_extension(Arc::new(stop.clone()));
     config.set_distributed_worker_resolver(workers.clone());
     config.set_distributed_route_tasks_handler(workers);
     config.set_distributed_desired_task_count_handler(task_per_worker);

@@ -14,7 +14,8 @@ use datafusion_distributed::{
     WorkerPlanRewriteHandler, WorkerQueryContext, WorkerSessionBuilder,
 };
 use futures::future::BoxFuture;
-use http_body_util::{BodyExt, StreamBody};
+use futures::{StreamExt, TryFutureExt};
+use http_body_util::{BodyExt, BodyStream, StreamBody};
 use tokio_util::task::AbortOnDropHandle;
 use tonic::Status;
 use tonic::body::Body;
@@ -22,10 +23,12 @@ use tonic::codegen::Service;
 use tonic::server::NamedService;
 
 use super::headers;
-use super::peers::Peers;
+use super::peers::{EVICTED, Peers};
 use super::scan::{PARTITIONS, ScanCodec};
 use super::topology::PartReader;
-use crate::session::{SqlRuntime, SqlThreads, Stop, bounded, build_session, register_operators};
+use crate::session::{
+    Late, SqlRuntime, SqlThreads, Stop, bounded, build_session, register_operators,
+};
 use crate::tables::BATCH_ROWS;
 
 /// The call that delivers a task. Its request stream stays open until the query ends.
@@ -79,7 +82,8 @@ impl Service<http::Request<Body>> for ExchangeServer {
                 .sql()
                 .stop_after(headers::timeout(request.headers()));
             let request = request.map(|body| ending(body, StopOnDrop(stop.clone())));
-            Box::pin(STOP.scope(stop, server.call(request)))
+            let response = STOP.scope(stop.clone(), server.call(request));
+            Box::pin(response.map_ok(|response| response.map(|body| until_evicted(body, stop))))
         } else {
             server.call(request)
         };
@@ -115,6 +119,23 @@ fn ending(mut body: Body, guard: StopOnDrop) -> Body {
     Body::new(StreamBody::new(frames).map_frame(move |frame| {
         let _reading = &reading;
         frame
+    }))
+}
+
+/// The response to a task's call, which fails when the task is evicted. An unread task is never
+/// polled, so only the coordinator can free its memory, by ending the query.
+fn until_evicted(body: Body, stop: Stop) -> Body {
+    if tonic::codegen::Body::is_end_stream(&body) {
+        return body;
+    }
+    let task = stop.clone();
+    let frames = BodyStream::new(body).take_until(async move { task.evicted().await });
+    Body::new(StreamBody::new(frames).with_trailers(async move {
+        (stop.late() == Late::Evicted).then(|| {
+            let mut trailers = http::HeaderMap::new();
+            let status = Status::new(EVICTED, Late::Evicted.to_string());
+            status.add_header(&mut trailers).map(|()| trailers)
+        })
     }))
 }
 

@@ -2,11 +2,13 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use arrow::array::RecordBatch;
 use bytes::Bytes;
+use datafusion::execution::memory_pool::MemoryConsumer;
 use futures::{StreamExt, TryStreamExt, stream};
+use tagma_core::job::Workload;
 use tagma_core::{ErrorKind, ShardEpoch, ShardId};
 use tower::ServiceExt;
 
@@ -92,9 +94,15 @@ enum Ran {
     FellBack,
 }
 
-fn run(sql: &str, rows_min: usize, lost: Option<u16>) -> Result<(Vec<Vec<String>>, Ran), Error> {
+/// The coordinator and the workers of one query.
+struct Nodes {
+    coordinator: Arc<Coordinator>,
+    _servers: Arc<OnceLock<Vec<ExchangeServer>>>,
+    workers: Vec<World>,
+}
+
+fn start(world: &World, sql: &str, rows_min: usize, lost: Option<u16>) -> Nodes {
     let _ = tracing_subscriber::fmt().with_test_writer().try_init();
-    let world = World::new();
     let shards = Arc::new(Shards {
         cluster: cluster(&world.runtime, &people(), SHARDS, (sql, None)),
         parts: Mutex::default(),
@@ -130,10 +138,22 @@ fn run(sql: &str, rows_min: usize, lost: Option<u16>) -> Result<(Vec<Vec<String>
     };
     servers.get_or_init(|| worlds.iter().map(start).collect());
     let coordinator = Arc::new(Coordinator {
-        shards: Arc::clone(&shards),
+        shards,
         peers,
         rows_min,
     });
+    Nodes {
+        coordinator,
+        _servers: servers,
+        workers: worlds,
+    }
+}
+
+fn run(sql: &str, rows_min: usize, lost: Option<u16>) -> Result<(Vec<Vec<String>>, Ran), Error> {
+    let world = World::new();
+    let nodes = start(&world, sql, rows_min, lost);
+    let coordinator = Arc::clone(&nodes.coordinator);
+    let shards = &nodes.coordinator.shards;
     let batches: Vec<RecordBatch> = block_on(async {
         let stop = world.runtime.stop_after(Duration::from_secs(60));
         let answer = ask(&world.runtime, &shards.cluster.question, coordinator, stop).await?;
@@ -258,4 +278,39 @@ fn the_coordinator_takes_over_when_a_shard_is_lost() {
 fn rows_without_order_by_have_a_repeatable_order() {
     let rows = || run(SELF_JOIN, 0, None).expect("rows");
     assert_eq!(rows(), rows());
+}
+
+#[test]
+fn an_unread_query_that_one_worker_evicts_frees_the_memory_of_all() {
+    // Its result is larger than all buffers.
+    let sql = "SELECT a.price * 1.37 + b.price * c.price AS x, b.price * 1.73 + a.price * c.price \
+               AS y, c.price * 1.91 + a.price * b.price AS z FROM events a \
+               JOIN events b ON a.event = b.event JOIN events c ON b.event = c.event";
+    let world = World::new();
+    let nodes = start(&world, sql, 0, None);
+    let threads = SqlThreads::new(world.runtime.for_workload(Workload::AdHoc), 1).expect("threads");
+    let held = |worker: &World| worker.runtime.held_bytes().0;
+    block_on(async {
+        let stop = world.runtime.stop_after(Duration::MAX);
+        let question = &nodes.coordinator.shards.cluster.question;
+        let answer = ask(threads.sql(), question, nodes.coordinator.clone(), stop).await;
+        let answer = answer.expect("the first rows");
+        let unread = threads.ahead(answer.rows, answer.stop);
+        let busiest = nodes.workers.iter().max_by_key(|worker| held(worker));
+        let runtime = &busiest.expect("a worker").runtime;
+        // With both pools full, a task of any size is evicted.
+        let _full = [Workload::Batch, Workload::AdHoc].map(|workload| {
+            let own = runtime.for_workload(workload);
+            let memory = MemoryConsumer::new("other").register(own.memory_pool());
+            memory.grow(runtime.memory_bytes());
+            memory
+        });
+        let deadline = Instant::now() + Duration::from_secs(90);
+        while nodes.workers.iter().map(held).sum::<usize>() > 2 * runtime.memory_bytes() {
+            assert!(Instant::now() < deadline, "the workers still hold memory");
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        let error = unread.try_collect::<Vec<_>>().await.expect_err("evicted");
+        assert_eq!(error.kind(), ErrorKind::Exhausted, "{error}");
+    });
 }
