@@ -147,7 +147,7 @@ impl State {
             .values()
             .flat_map(TagState::retained_definitions);
         let tags = tags.filter(|tag| !tag.has_conditions() && tag.source.is_none());
-        let tags: Vec<_> = tags.collect();
+        let mut tags: Vec<_> = tags.collect();
         self.forget_outdated(
             catalog,
             &tags.iter().map(|tag| tag.executed_sql()).collect(),
@@ -155,6 +155,8 @@ impl State {
         let nothing = ApplyDocuments::default();
         let zone = catalog.cluster.as_ref().map_or("UTC", |info| &info.zone);
         let staged = StagedCatalog::new(catalog, &nothing, zone);
+        tags.retain(|tag| !self.planned.contains_key(tag.executed_sql()));
+        self.planned.extend(staged.simple_reads(sql, &tags).await);
         let mut presumed = BTreeMap::new();
         for tag in tags {
             let text = tag.executed_sql();

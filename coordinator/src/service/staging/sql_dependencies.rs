@@ -7,7 +7,7 @@ use tagma_core::{
     schema::{Name, TagDefinition},
     segment::Scope,
 };
-use tagma_sql::{SqlRuntime, analyse::summarize};
+use tagma_sql::{SqlRuntime, analyse::summarize, tables::PEOPLE};
 
 use super::staged::StagedCatalog;
 
@@ -18,12 +18,16 @@ pub(in crate::service) async fn sql_reads(
     staged: &StagedCatalog<'_>,
     tags: &[&TagDefinition],
 ) -> BTreeMap<Name, SqlReads> {
+    let simple = staged.simple_reads(sql, tags).await;
     let mut found = BTreeMap::new();
     for tag in tags {
         if tag.has_conditions() || tag.source.is_some() {
             continue;
         }
-        let reads = planned_reads(sql, staged, tag).await;
+        let reads = match simple.get(tag.executed_sql()) {
+            Some(reads) => Some(reads.clone()),
+            None => planned_reads(sql, staged, tag).await,
+        };
         let reads = reads.unwrap_or_else(|| presumed_reads(staged, tag));
         found.insert(tag.name.clone(), reads);
     }
@@ -36,7 +40,13 @@ pub(in crate::service) async fn planned_reads(
     staged: &StagedCatalog<'_>,
     tag: &TagDefinition,
 ) -> Option<SqlReads> {
-    let query = staged.query(sql, tag).await.ok()?;
+    // Declaring every tag for the SQL of every tag would take quadratic time.
+    let declared = if summarize(tag.executed_sql()).may_read(PEOPLE) {
+        staged.tag_names()
+    } else {
+        Vec::new()
+    };
+    let query = staged.query_over(sql, tag, declared).await.ok()?;
     let columns = query.reads_columns.iter();
     let columns =
         columns.filter_map(|(table, name)| Name::new(table).ok().zip(Name::new(name).ok()));

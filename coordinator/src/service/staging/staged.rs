@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tagma_core::{
     AsOf, Diagnostic, ErrorKind, Message, ToMessage,
     business_event::{BusinessEvent, EventView, Metric},
-    catalog::{ApplyDocuments, Catalog, LIVE_TAGS_LEVEL, RecordChange},
+    catalog::{ApplyDocuments, Catalog, LIVE_TAGS_LEVEL, RecordChange, SqlReads},
     message,
     schema::{
         Name, TableKind, TableSchema, TagDefinition, TagForm, TagSource, TemplateDefinition,
@@ -17,7 +17,7 @@ use tagma_sql::{
     SqlRuntime, SqlThreads, TagPart, TagSpec,
     analyse::{Reach, TagQuery, summarize},
     guard::check_text,
-    tag_run::check_tags_together,
+    tag_run::{check_tags_together, simple_reads},
 };
 
 use super::{
@@ -29,6 +29,9 @@ use crate::{
     error::{Error, Result},
     query::CatalogScope,
 };
+
+/// Fewer tags than this are planned one by one.
+const PLANNED_TOGETHER_MIN: usize = 64;
 
 /// The catalog with the documents on top.
 pub(in crate::service) struct StagedCatalog<'a> {
@@ -102,6 +105,27 @@ impl<'a> StagedCatalog<'a> {
             results.push(self.check_tag_with(sql, tag, warnings).await);
         }
         results
+    }
+
+    /// What the simple ones among many tags read, by their SQL. Requests wait for this, and full
+    /// plans of hundreds of tags take seconds.
+    pub(in crate::service) async fn simple_reads(
+        &self,
+        sql: &SqlRuntime,
+        tags: &[&TagDefinition],
+    ) -> BTreeMap<String, SqlReads> {
+        if tags.len() < PLANNED_TOGETHER_MIN {
+            return BTreeMap::new();
+        }
+        let specs = Vec::from_iter(
+            tags.iter()
+                .filter_map(|tag| TagSpec::of(tag, self.zone).ok()),
+        );
+        let reads = simple_reads(sql, &specs, &self.tables()).await;
+        let found = specs.into_iter().zip(reads);
+        found
+            .filter_map(|(spec, reads)| Some((spec.sql, reads?)))
+            .collect()
     }
 
     /// `known` has the warnings about SQL that has already been found valid.
@@ -205,7 +229,16 @@ impl<'a> StagedCatalog<'a> {
         sql: &SqlRuntime,
         tag: &TagDefinition,
     ) -> Result<TagQuery> {
-        let names = self.tag_names();
+        self.query_over(sql, tag, self.tag_names()).await
+    }
+
+    /// [`StagedCatalog::query`] if `people` has only the tags `names`.
+    pub(super) async fn query_over(
+        &self,
+        sql: &SqlRuntime,
+        tag: &TagDefinition,
+        names: Vec<String>,
+    ) -> Result<TagQuery> {
         let slots = names.iter().filter_map(|name| self.tag(name));
         let tags = slots.map(|slot| (slot.name, slot.kind)).collect();
         let spec = TagSpec::of(tag, self.zone);

@@ -12,6 +12,7 @@ use datafusion::execution::SessionState;
 use datafusion::logical_expr::LogicalPlan;
 use futures::{StreamExt, stream};
 use tagma_core::AsOf;
+use tagma_core::catalog::SqlReads;
 use tagma_core::schema::{Name, TableSchema, TagKind};
 use tagma_core::time::Zone;
 
@@ -105,10 +106,51 @@ pub async fn check_tags_together(
     valid.map(|one| one.map(|one| one.warnings)).collect()
 }
 
+/// What each tag reads, if it is one `SELECT` from one table; `None`: it needs [`check_tag`]. Stack
+/// as for [`super::run_tag`].
+#[tagma_macros::boxed]
+pub async fn simple_reads(
+    runtime: &SqlRuntime,
+    specs: &[TagSpec],
+    tables: &[TableSchema],
+) -> Vec<Option<SqlReads>> {
+    let quick = plan_in_sessions(runtime, specs, tables, false).await;
+    quick.into_iter().map(|one| one?.reads).collect()
+}
+
+/// Without an inner `SELECT`, no column is renamed or selected in vain, so no optimizer is needed.
+fn reads_of_one_select(written: &LogicalPlan) -> Option<SqlReads> {
+    let mut named = BTreeSet::<String>::new();
+    let mut sources = Vec::new();
+    let walked = written.apply_with_subqueries(|node| {
+        for expr in node.expressions() {
+            named.extend(expr.column_refs().into_iter().map(|one| one.name.clone()));
+        }
+        match node {
+            LogicalPlan::Filter(_) | LogicalPlan::Aggregate(_) | LogicalPlan::SubqueryAlias(_) => {}
+            other => sources.push(other.clone()),
+        }
+        Ok(TreeNodeRecursion::Continue)
+    });
+    walked.ok()?;
+    let [LogicalPlan::Projection(_), LogicalPlan::TableScan(scan)] = sources.as_slice() else {
+        return None;
+    };
+    let table = Name::new(scan.table_name.table()).ok()?;
+    named.retain(|name| scan.projected_schema.has_column_with_unqualified_name(name));
+    let columns = named.iter().filter_map(|name| Name::new(name).ok());
+    Some(SqlReads {
+        columns: columns.map(|column| (table.clone(), column)).collect(),
+        tables: BTreeSet::from([table]),
+        tags: BTreeSet::new(),
+    })
+}
+
 /// What the unoptimized plan of a tag shows.
 #[derive(Clone)]
 struct QuickOutline {
     outline: TagOutline,
+    reads: Option<SqlReads>,
     warnings: Vec<String>,
     /// Whether the optimizer has nothing to merge, so that a shared plan finds the same errors.
     is_flat: bool,
@@ -210,6 +252,7 @@ async fn quick_outline(state: &SessionState, spec: &TagSpec) -> Option<QuickOutl
     let shape = TagShape::of(&written);
     let is_short = spec.sql.len() <= VALIDATED_TOGETHER_SQL_BYTES_MAX;
     Some(QuickOutline {
+        reads: reads_of_one_select(&written),
         warnings: warnings(&spec.sql, &written),
         is_flat: is_short && shape.as_ref().is_some_and(|shape| shape.steps.len() == 1),
         is_valid: false,

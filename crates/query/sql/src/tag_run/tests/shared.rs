@@ -3,12 +3,12 @@
 use bytes::Bytes;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
-use tagma_core::schema::{TableKind, TagKind};
+use tagma_core::schema::{Name, TableKind, TagKind};
 use tagma_engine::section::{SectionBuilder, SectionFormat};
 
 use crate::tag_run::{
-    SectionTarget, SharedScanError, TagOutline, TagSpec, check_tags_together, outline_tags,
-    run_shared_scan, tag_section,
+    SectionTarget, SharedScanError, TagOutline, TagSpec, check_tag, check_tags_together,
+    outline_tags, run_shared_scan, simple_reads, tag_section,
 };
 use crate::test_world::{DAY, MARCH, Row, World, block_on, chain, name, row, table};
 
@@ -314,5 +314,27 @@ fn a_live_tag_omits_only_the_people_whose_value_does_not_fit() {
         let (section, _) =
             block_on(tag_section(&world.runtime, &spec, &shard, TARGET)).expect(value);
         assert_eq!((section.stats.rows, section.stats.unfit), (2, 1), "{value}");
+    }
+}
+
+#[test]
+fn simple_tags_read_the_columns_of_their_full_plans() {
+    let world = World::events(&[]);
+    let tables = [table("events", TableKind::Events)];
+    let mut specs = AGGREGATES.map(|tag| aggregate(&world, tag)).to_vec();
+    let nested = "WHERE oneid IN (SELECT oneid FROM events WHERE qty > 1)";
+    specs.push(aggregate(&world, (TagKind::Int, "count(*)", nested)));
+    let mut found = block_on(simple_reads(&world.runtime, &specs, &tables));
+    assert_eq!(found.pop(), Some(None));
+    for (spec, reads) in specs.iter().zip(found) {
+        let full = block_on(check_tag(&world.runtime, spec, &tables, Vec::new()));
+        let expected = full.expect("valid").reads_columns.into_iter();
+        let expected =
+            expected.filter_map(|(_, column)| Some((name("events"), Name::new(&column).ok()?)));
+        assert!(
+            reads.expect("simple").columns.into_iter().eq(expected),
+            "{}",
+            spec.sql
+        );
     }
 }
