@@ -7,22 +7,32 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::runner::Job;
-use crate::service::{Context, added_shards::grow};
+pub(super) use crate::service::added_shards::JOB;
+use crate::service::{
+    Context,
+    added_shards::{declare, grow},
+};
 
 /// The pause between attempts to read the current catalog.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// `configured` is the value of `--shards`, if it was given.
+/// `configured` is the value of `--shards`, if it was given. It is declared once per term, so that
+/// an operator can cancel it.
 #[tagma_macros::boxed]
-pub(super) async fn run(job: &Job, configured: Option<u16>) {
-    let wanted = |catalog: &Catalog| catalog.declared_shards.max(configured.unwrap_or(0));
-    let is_due = |catalog: &Catalog| {
-        catalog.level >= ADDED_SHARDS_LEVEL && wanted(catalog) > catalog.shard_count()
-    };
+pub(super) async fn run(job: &Job, mut configured: Option<u16>) {
     loop {
+        let flag = configured.unwrap_or(0);
+        let is_due = |catalog: &Catalog| {
+            catalog.level >= ADDED_SHARDS_LEVEL
+                && catalog.declared_shards.max(flag) > catalog.shard_count()
+        };
         let work = async {
-            let count = wanted(&job.context.catalog());
-            grow(&job.context, count).await
+            let catalog = job.context.catalog();
+            if flag > catalog.shard_count() + catalog.pending_shards() {
+                declare(&job.context, flag.into()).await?;
+            }
+            configured = None;
+            grow(&job.context, job.context.catalog().declared_shards).await
         };
         job.pass_when(&is_due, Box::pin(work)).await;
     }

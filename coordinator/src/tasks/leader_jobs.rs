@@ -72,9 +72,9 @@ pub(crate) fn leader_jobs(
         LeaderJob::periodic("dead_letter_expiry", letters.min(MINUTE), move |context| {
             periodic::expire_letters(context, letters)
         }),
-        // The journal is not truncated until it succeeds. Each failed attempt leaves copies.
-        LeaderJob::new("added_shards", move |job| added_shards::run(job, shards))
-            .with_backoff(SECOND, 5 * MINUTE),
+        // The journal is not truncated until it succeeds. Each failed attempt leaves manifests.
+        LeaderJob::new(added_shards::JOB, move |job| added_shards::run(job, shards))
+            .with_backoff(SECOND, MINUTE),
         // Privacy deadlines and access control still apply.
         LeaderJob::new("purges", privacy::purge).with_backoff(SECOND / 5, SECOND),
         LeaderJob::periodic("refusals", SECOND, periodic::store_refusals),

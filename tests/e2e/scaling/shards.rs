@@ -6,6 +6,8 @@ use std::thread;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use serde_json::Value;
+use tagma_proto::channel::connect;
+use tagma_proto::pb::cluster::v1::{ScaleRequest, cluster_service_client::ClusterServiceClient};
 use tagma_tests::harness::{Client, Cluster, Flags, Server, wait_until};
 
 use crate::cluster::restart_coordinator;
@@ -218,6 +220,44 @@ fn a_command_or_the_flag_adds_shards_and_new_people_fill_them() -> Result<()> {
     // This rewrites tag versions that have no values in the added shards.
     pair.run(&["privacy", "erase", "member:m33", "--yes", "--purge"])?;
     pair.record()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failing_addition_is_reported_and_can_be_canceled_despite_the_flag() -> Result<()> {
+    let mut server = Server::start_with(&["--shards=1", "--flush-interval=50ms"])?;
+    let client = server.client().clone();
+    let pair = Pair::new(&client)?;
+    wait_until("a flush", || {
+        let flushed = client.status()?["shards"][0]["flushed_index"].as_u64();
+        Ok(flushed.filter(|index| *index > 0).ok_or(String::new()))
+    })?;
+    // The new shard finds a file in the place of its directory.
+    let shards = server.data().join("objects/shard");
+    fs::write(shards.join("00002"), "")?;
+    server.set_flags(&["--shards=2"]);
+    server.restart()?;
+    let await_job = |state: &str| {
+        wait_until(state, || {
+            let status = client.status()?;
+            let mut jobs = status["jobs"].as_array().into_iter().flatten();
+            let found = jobs.any(|job| job["name"] == "added_shards" && job["state"] == state);
+            Ok(found.then_some(()).ok_or(status.to_string()))
+        })
+    };
+    await_job("failing")?;
+    let mut cluster = ClusterServiceClient::new(connect(client.endpoint())?);
+    let progress = cluster.scale(ScaleRequest::default()).await?.into_inner();
+    ensure!(
+        progress.pending_growth.contains("scale --shards 1`"),
+        "{progress:?}"
+    );
+    client.ask(&["cluster", "scale", "--shards=1"])?;
+    await_job("ok")?;
+    fs::remove_file(shards.join("00002"))?;
+    // A purge completes only when the journal is truncated.
+    pair.run(&["privacy", "erase", "member:m3", "--yes", "--purge"])?;
+    assert_eq!(people_by_shard(&client)?.len(), 1);
+    Ok(())
 }
 
 #[test]

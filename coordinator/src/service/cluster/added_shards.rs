@@ -10,17 +10,37 @@ use tagma_core::{
 use tagma_store::{Nonce, verify_object};
 use tracing::info;
 
-use super::{integrity::Integrity, status::ClusterService};
+use super::{
+    integrity::Integrity,
+    jobs::{JobState, JobStatuses},
+    status::ClusterService,
+};
 use crate::{error::Result, service::Context};
 
 /// Shards that are prepared concurrently. Each holds one run in memory.
 const CONCURRENT_SHARDS: usize = 4;
 
+/// The leader job that calls [`grow`].
+pub(crate) const JOB: &str = "added_shards";
+
+/// Describes the addition in progress. The job's error needs further permissions, so it is omitted.
+pub(super) fn progress(context: &Context, current: u16) -> String {
+    let state = JobStatuses::read(context).get(JOB).map(|job| job.state);
+    if state != Some(JobState::Failing) {
+        return "adding shards".to_owned();
+    }
+    format!(
+        "adding shards has failed and is being retried; meanwhile the journal grows and purges \
+         wait. See the error with `tagma cluster status`, or cancel with \
+         `tagma cluster scale --shards {current}`"
+    )
+}
+
 /// Declares the number of shards, unless that is done.
 ///
 /// # Errors
 /// Invalid for a number that is out of range; those of proposing.
-pub(super) async fn declare(context: &Context, count: u32) -> Result<()> {
+pub(crate) async fn declare(context: &Context, count: u32) -> Result<()> {
     let catalog = context.catalog();
     let count = catalog.check_shard_count(count)?;
     if count != catalog.shard_count() + catalog.pending_shards() {

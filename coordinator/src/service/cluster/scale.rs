@@ -61,7 +61,9 @@ impl ClusterService {
         let catalog = self.context.catalog();
         let raft = RaftView::new(&self.context.raft);
         let seen = self.context.served.seen(&catalog);
-        let pending_growth = missing_coordinator(&catalog, &raft.members)
+        let pending_growth = (catalog.pending_shards() > 0)
+            .then(|| added_shards::progress(&self.context, catalog.shard_count()))
+            .or_else(|| missing_coordinator(&catalog, &raft.members))
             .or_else(|| missing_worker(&catalog, &seen.live))
             .or_else(|| self.unsettled_shards(&catalog, &seen));
         Ok(ScaleProgress {
@@ -89,7 +91,7 @@ impl ClusterService {
     }
 
     fn unsettled_shards(&self, catalog: &Catalog, seen: &Seen) -> Option<String> {
-        if catalog.pending_shards() > 0 || !Placer::default().is_settled(catalog, seen) {
+        if !Placer::default().is_settled(catalog, seen) {
             return Some("waiting for shards to be placed".to_owned());
         }
         let are_served = catalog.shards.iter().all(|(shard, assignment)| {

@@ -129,9 +129,7 @@ fn pending(args: &ScaleArgs, progress: &ScaleResponse) -> Result<Option<String>,
             return Err(Failure::local(ErrorKind::Conflict, message));
         }
         if progress.pending_shards > 0 {
-            return Ok(Some(
-                "adding shards; `tagma cluster status` shows any failure".to_owned(),
-            ));
+            return Ok(Some(progress.pending_growth.clone()));
         }
     }
     let growth = args.wait.then_some(&progress.pending_growth);
