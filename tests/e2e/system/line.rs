@@ -47,10 +47,13 @@ pub(super) struct Members {
 impl Line {
     /// A line to `endpoint`, which is reached with the first call.
     pub(super) fn open(endpoint: &str) -> Result<Self> {
-        let runtime = Builder::new_current_thread().enable_all().build()?;
+        // The server closes a connection that does not answer its pings between calls.
+        let runtime = Builder::new_multi_thread()
+            .worker_threads(1)
+            .enable_all()
+            .build()?;
         let channel = {
             let _entered = runtime.enter();
-            // No keep-alive probes: the runtime runs only during calls, so they would time out.
             boxed(Endpoint::from_shared(endpoint.to_owned())?.connect_lazy())
         };
         Ok(Self { runtime, channel })
