@@ -12,7 +12,7 @@ use super::calls::ShardRead;
 use crate::lists::HeldPeople;
 
 /// A plan with more tags may have to load them for seconds.
-const CHEAP_TAGS_MAX: usize = 64;
+pub(super) const CHEAP_TAGS_MAX: usize = 64;
 
 /// A bound question at an index.
 #[derive(Debug, Clone)]

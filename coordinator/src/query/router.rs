@@ -7,6 +7,7 @@
 mod keys;
 mod members;
 mod models;
+mod one_shard;
 mod people;
 mod purge;
 
@@ -21,7 +22,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use futures::{StreamExt, future::try_join_all, stream};
+use futures::future::try_join_all;
 use tagma_core::{
     ErrorKind, ErrorReason, LogIndex, NodeId, OneId, ShardEpoch, ShardId, catalog::Catalog,
     insight::TallySpec,
@@ -32,7 +33,7 @@ use self::people::PeopleBatches;
 use super::{
     calls::{
         CollectedRows, CountAnswer, Leavers, Letters, PersonAnswer, Recent, RecentRow, RunTagsCall,
-        ShardCalls, ShardRead, SqlPartCall, SqlRows, TallyAnswer, UndoneLoad, Unsettled,
+        ShardCalls, ShardRead, TallyAnswer, UndoneLoad, Unsettled,
     },
     holders::{Group, Holders, hedged, homeless},
     request::Question,
@@ -171,12 +172,7 @@ impl Router {
     {
         let is_working = AtomicBool::new(question.is_expensive);
         let others = async {
-            while is_working.load(Relaxed)
-                && Instant::now() + LAST_HEDGE < attempts.deadline
-                && self.holders.served.live_workers().contains(&group.worker)
-            {
-                sleep(RETRY_PAUSE).await;
-            }
+            self.delay_hedge(&is_working, attempts, group.worker).await;
             let others = attempts.others(&self.holders, &group)?;
             let asked = others
                 .into_iter()
@@ -189,6 +185,16 @@ impl Router {
             Ok::<_, Error>(vec![answer?])
         };
         within(attempts.deadline, hedged(HEDGE_AFTER, first, others)).await
+    }
+
+    /// Waits while a live worker is computing an expensive query, until [`LAST_HEDGE`].
+    async fn delay_hedge(&self, is_working: &AtomicBool, attempts: &Attempts, worker: NodeId) {
+        while is_working.load(Relaxed)
+            && Instant::now() + LAST_HEDGE < attempts.deadline
+            && self.holders.served.live_workers().contains(&worker)
+        {
+            sleep(RETRY_PAUSE).await;
+        }
     }
 
     async fn ask_worker<T, F, R>(&self, question: &Question, group: Group, ask: &F) -> Result<T>
@@ -366,18 +372,6 @@ impl Router {
         self.holders.shards(index)
     }
 
-    /// Rows of one shard for a query over everybody; an error as the stream's only item.
-    #[tagma_macros::boxed]
-    pub(super) async fn sql_part(self, shard: ShardId, call: SqlPartCall) -> SqlRows {
-        let opened = self.ask(shard, call.index, |address, epoch| {
-            let (calls, call) = (self.calls.clone(), call.clone());
-            async move { calls.sql_part(&address, (shard, epoch), call).await }
-        });
-        opened
-            .await
-            .unwrap_or_else(|error| stream::iter([Err(error)]).boxed())
-    }
-
     /// A tag run over `shards`: (shard, pack key, encoded result), in their order. `done` is
     /// called after each.
     ///
@@ -434,30 +428,6 @@ impl Router {
                 return Err(failed);
             }
             sleep(RETRY_PAUSE).await;
-        }
-    }
-
-    /// Asks a holder of a shard, and another one where that one fails or is silent.
-    async fn ask<T, F, R>(&self, shard: ShardId, index: LogIndex, question: F) -> Result<T>
-    where
-        F: Fn(String, ShardEpoch) -> R,
-        R: Future<Output = Result<T>>,
-    {
-        let mut attempts = Attempts::new(index, DEADLINE);
-        loop {
-            let groups = attempts.groups(&self.holders, &[shard]).await?;
-            let group = only(groups, shard)?;
-            let other = async {
-                let others = attempts.others(&self.holders, &group)?;
-                let other = only(others, shard)?;
-                question(other.address, other.shards[0].1).await
-            };
-            let _call = self.holders.served.start_call(group.worker);
-            let first = question(group.address.clone(), group.shards[0].1);
-            match within(attempts.deadline, hedged(HEDGE_AFTER, first, other)).await {
-                Ok(answer) => return Ok(answer),
-                Err(error) => attempts.fail(&self.holders, &group, error)?,
-            }
         }
     }
 }

@@ -66,6 +66,7 @@ pub(crate) use self::ingest::loads::*;
 pub(crate) use self::ingest::quality::{EvaluatedLoad, QualityService};
 pub(crate) use self::ingest::undo::UndoProgress;
 pub(crate) use self::read::active_queries::{ActiveQueries, QueryId};
+pub(crate) use self::read::freshness::prepare_tag_graph;
 pub(crate) use self::read::point::ReadRequest;
 pub(crate) use self::read::sql::{CATALOG, SCHEMA, SqlQuery, SqlRows, SqlService};
 pub(crate) use self::read::sql::{POSTGRES, ParameterType, ScalarType, declare_postgres};

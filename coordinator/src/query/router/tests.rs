@@ -5,7 +5,7 @@ use arrow::{
     ipc::writer::StreamWriter,
 };
 use async_trait::async_trait;
-use futures::TryStreamExt;
+use futures::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
 use tagma_core::{
     AsOf,
@@ -14,13 +14,14 @@ use tagma_core::{
     job::ShardPlan,
     segment::{Predicate, RowPlan},
 };
+use tagma_sql::global::PartRef;
 use tokio::time::{advance, pause};
 
 use super::*;
 use crate::{
     lists::HeldPeople,
     query::{
-        calls::{MemberParts, MembersCall, PersonSets},
+        calls::{MemberParts, MembersCall, PersonSets, SqlPartCall, SqlRows},
         people_of,
     },
     served::Progress,
@@ -198,8 +199,14 @@ impl ShardCalls for Workers {
         unasked()
     }
 
-    async fn sql_part(&self, _: &str, _: (ShardId, ShardEpoch), _: SqlPartCall) -> Result<SqlRows> {
-        unasked()
+    async fn sql_part(
+        &self,
+        address: &str,
+        shard: (ShardId, ShardEpoch),
+        _: SqlPartCall,
+    ) -> Result<SqlRows> {
+        self.answer(address, &[shard]).await?;
+        Ok(stream::empty().boxed())
     }
 
     async fn scan_keys(
@@ -383,6 +390,32 @@ async fn an_expensive_query_is_hedged_only_when_heartbeats_stop() {
     question.is_expensive = true;
     let counted = world.router.count(&question).await.expect("hedged");
     assert_eq!(counted.population, 11);
+    assert!((crate::served::WORKER_SILENCE..DEADLINE).contains(&started.elapsed()));
+}
+
+#[tokio::test]
+async fn sql_over_hundreds_of_tags_is_hedged_only_when_heartbeats_stop() {
+    let started = Instant::now();
+    let world = World::new([Manner::Answers, Manner::Silent]).await;
+    let call = SqlPartCall {
+        cluster_id: String::new(),
+        index: LogIndex(5),
+        removed: LogIndex::ZERO,
+        question: Bytes::new(),
+        tag_manifests: vec!["tag/manifest".to_owned(); 800],
+        part: PartRef {
+            query: 0,
+            number: 0,
+            checksum: 0,
+            of_people: true,
+            reads_tags: BTreeSet::new(),
+            scalars: None,
+            people_aggregate: Bytes::new(),
+        },
+    };
+    let shard = world.router.shards(call.index)[1];
+    let mut rows = world.router.clone().sql_part(shard, call).await;
+    assert!(rows.next().await.is_none());
     assert!((crate::served::WORKER_SILENCE..DEADLINE).contains(&started.elapsed()));
 }
 

@@ -22,6 +22,9 @@ use crate::{clock::now_micros, service::Context};
 /// For this long after a send has checked, refreshes count as awaited. Sends check every second.
 const AWAITED_MICROS: i64 = 5_000_000;
 
+/// With fewer tags, a request hardly waits for their SQL to be planned.
+const PREPARED_TAGS_MIN: usize = 64;
+
 /// Shared by all requests of a coordinator. Each index is the last change of its value's inputs.
 #[derive(Default)]
 struct State {
@@ -46,6 +49,15 @@ pub(in crate::service) async fn tag_graph(
     let graph = Arc::new(RefreshGraph::new(catalog, &lineage));
     *state.graph.lock() = Some((changed, Arc::clone(&graph)));
     graph
+}
+
+/// Builds the current graph and lineage before a request needs them. That plans the SQL of every
+/// new tag, which would delay a node's first count, and its first load as the leader, by seconds.
+pub(crate) async fn prepare_tag_graph(context: &Context) {
+    let catalog = context.catalog();
+    if catalog.tags.len() >= PREPARED_TAGS_MIN {
+        tag_graph(context, &catalog).await;
+    }
 }
 
 /// The graph of a whole catalog, if it has a business event or a tag with `refresh: on_load`.

@@ -13,6 +13,7 @@ use arrow::compute::{concat_batches, filter_record_batch};
 use arrow::datatypes::SchemaRef;
 use arrow::error::ArrowError;
 use arrow::row::{Row, RowConverter, SortField};
+use datafusion::common::hash_utils::{RandomState, create_hashes};
 use datafusion::common::{DataFusionError, Result};
 use datafusion::execution::SendableRecordBatchStream;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryPool, MemoryReservation};
@@ -221,6 +222,9 @@ impl Versions {
     fn newest(&self, batch: &RecordBatch) -> Result<RecordBatch> {
         let columns = self.key_places.iter();
         let columns: Vec<ArrayRef> = columns.map(|at| Arc::clone(batch.column(*at))).collect();
+        if self.deletions.is_empty() && !may_repeat_a_key(numbers(batch, ONEID)?, &columns[1..])? {
+            return Ok(batch.clone());
+        }
         let keys = self.keys.convert_columns(&columns)?;
         let versions = match &self.versions {
             Some((converter, place)) => {
@@ -263,14 +267,28 @@ impl Versions {
                 }
             }
         }
-        if newest.len() == batch.num_rows() && self.deletions.is_empty() {
-            return Ok(batch.clone());
-        }
         for row in newest.into_values() {
             counts[row] = !is_deletion[row];
         }
         Ok(filter_record_batch(batch, &BooleanArray::from(counts))?)
     }
+}
+
+/// Whether two rows of one person have keys with the same hash. Most batches have none, and this
+/// costs a fraction of ranking their rows.
+fn may_repeat_a_key(oneids: &[i64], key: &[ArrayRef]) -> Result<bool> {
+    let mut hashes = vec![0; oneids.len()];
+    create_hashes(key, &RandomState::default(), &mut hashes)?;
+    let mut start = 0;
+    for person in oneids.chunk_by(|one, next| one == next) {
+        let own = &mut hashes[start..start + person.len()];
+        start += person.len();
+        own.sort_unstable();
+        if own.windows(2).any(|pair| pair[0] == pair[1]) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 fn numbers<'a>(batch: &'a RecordBatch, name: &str) -> Result<&'a [i64]> {
