@@ -15,7 +15,17 @@ import { useT as useConditionsT } from "@/conditions/texts";
 import { useT as useDeliveryT } from "@/features/deliveries/texts";
 import { useT as useFormT } from "@/features/delivery-form/texts";
 import { useCommon } from "@/i18n";
-import { api, cli, count, HOSTILE, languages, open, unique } from "./harness";
+import {
+  api,
+  cli,
+  clientOf,
+  count,
+  HOSTILE,
+  languages,
+  open,
+  startServer,
+  unique,
+} from "./harness";
 import { canvasOf } from "./harness/journey";
 import { countsIn, expectExact } from "./harness/people";
 
@@ -386,4 +396,18 @@ test("the server's objection is shown on its step", async () => {
   await panel.getByRole("textbox", { name: useDeliveryT.in("zh")("field.text") }).fill("Bye");
   await page.getByRole("alert").waitFor({ state: "detached" });
   expect(await card("2").getAttribute("data-problem")).toBeNull();
+});
+
+test("a new message has the only channel", async () => {
+  const server = await startServer({ flags: ["--shards", "1"] });
+  onTestFinished(server.stop);
+  const json = JSON.stringify({ channel: "only", kind: "sandbox" });
+  await clientOf(server, ChannelService).saveChannel({ json });
+  const tab = await open({ server, language: "en", path: paths.campaignEditor() });
+  const { add, panel, editor } = canvasOf(tab.page, "en");
+  await tab.settled();
+  await add("send");
+  const channel = panel.getByRole("combobox", { name: editor("channel") });
+  expect(await channel.inputValue()).toBe("only · Sandbox");
+  await panel.getByRole("textbox", { name: useDeliveryT.in("en")("field.text") }).fill("Hello");
 });

@@ -6,12 +6,14 @@ import { expect, onTestFinished, test } from "vitest";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { TagService } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { paths, withFragment } from "@/app/paths";
+import { useT as useSourcesT } from "@/features/sources/texts";
 import { useT } from "@/features/tag-builder/texts";
 import { useT as useDetailT } from "@/features/tag-detail/texts";
 import { useT as useTagsT } from "@/features/tags/texts";
 import { clientOf, cliOf, languages, open, startServer } from "./harness";
 import { builderOf } from "./harness/builder";
 import { pageNumbers } from "./harness/tags";
+import { chooseFile } from "./harness/uploads";
 
 const day = (ago: number) => new Date(Date.now() - ago * 86_400_000).toISOString().slice(0, 10);
 
@@ -62,6 +64,38 @@ test.each(languages)("an RFM audience needs no entry and follows a load (%s)", a
   await sell(["c1", "c2", "c3"].map((id) => `${id},${day(1)},1,10.50,paid`));
   await expect.poll(size, { timeout: 30_000 }).toBe("7");
   await expect.poll(() => tab.page.locator("[data-stale-tags]").count()).toBe(0);
+});
+
+test("the list of audiences follows the tag runs after an upload and its undo", async () => {
+  const { server, apply } = await shop();
+  const t = useSourcesT.in("en");
+  const aggregate = { table: "orders", function: "count" };
+  await apply(
+    { tag: "bought", aggregate, refresh: "on_load" },
+    { segment: "once", expr: "bought = 1" },
+  );
+  const version = async () => (await clientOf(server, TagService).list({})).tags[0]?.newest;
+  await expect.poll(version).toBeDefined();
+  const tab = await open({ server, language: "en", path: paths.upload() });
+  const { page } = tab;
+  const click = (name: string) => page.getByRole("button", { name, exact: true }).click();
+  const size = () =>
+    page.getByRole("row", { name: "once" }).locator("[data-count]").getAttribute("data-count");
+
+  const file = "new.csv";
+  const rows = `customer,at,quantity,amount,status\nc1,${day(1)},1,10.50,paid`;
+  await chooseFile(tab, t("drop.choose"), file, Buffer.from(rows));
+  await click(t("load.start"));
+  await page.getByText(t("report.done", { file })).waitFor();
+  await tab.visit(paths.audiences());
+  await expect.poll(size).toBe("10");
+
+  await tab.visit("/sources#tab=loads");
+  await click(t("undo.of", { file }));
+  await click(t("undo.confirm"));
+  await page.getByRole("cell", { name: t("loads.undone") }).waitFor();
+  await tab.visit(paths.audiences());
+  await expect.poll(size).toBe("11");
 });
 
 test.each(languages)("a stale tag says so wherever it is used (%s)", async (language) => {

@@ -2,6 +2,7 @@
 import { useSyncExternalStore } from "react";
 import { ClusterService } from "./gen/tagma/cluster/v1/cluster_service_pb";
 import { SegmentService } from "./gen/tagma/segment/v1/segment_service_pb";
+import { type Tag, TagService } from "./gen/tagma/tag/v1/tag_service_pb";
 import { call } from "./transport";
 
 export interface ReadPoint {
@@ -14,6 +15,8 @@ export interface ReadPoint {
 export type At = Pick<ReadPoint, "logIndex" | "asOfUnixUs">;
 
 const MAX_AGE_MS = 60_000;
+/** How often tags are polled while they are being refreshed. */
+export const BUSY_POLL_MS = 1000;
 
 /** Counts refreshes. It is part of every query key, so a refresh reloads every query. */
 let generation = 0;
@@ -24,7 +27,9 @@ let settled: Promise<ReadPoint> | undefined;
 let refreshedAt = Date.now();
 /** The newest write of this page that no read point has included yet. */
 let atLeast: bigint | undefined;
-let mayCount = true;
+/** The newest write of this page. */
+let lastWrite = 0n;
+let may = { count: true, browse: true };
 const listeners = new Set<() => void>();
 
 function subscribe(listener: () => void): () => void {
@@ -36,12 +41,12 @@ function notify(): void {
   for (const listener of listeners) listener();
 }
 
-export function setMayCount(permitted: boolean): void {
-  mayCount = permitted;
+export function setPermitted(permitted: typeof may): void {
+  may = permitted;
 }
 
 async function fetchPoint(): Promise<ReadPoint> {
-  if (!mayCount) {
+  if (!may.count) {
     const { servedLogIndex } = await call(ClusterService.method.status, {});
     const logIndex = atLeast !== undefined && atLeast > servedLogIndex ? atLeast : servedLogIndex;
     return { logIndex, asOfUnixUs: BigInt(Date.now()) * 1000n };
@@ -83,13 +88,53 @@ export async function ownWritesVisible(): Promise<void> {
   if (atLeast !== undefined) await readAt().catch(() => undefined);
 }
 
-/** Moves to the newest snapshot, which includes `logIndex` if one is given. */
-export function refresh(logIndex?: bigint): void {
-  if (typeof logIndex === "bigint" && logIndex > (atLeast ?? 0n)) atLeast = logIndex;
+function move(logIndex: bigint): void {
+  if (logIndex > (atLeast ?? 0n)) atLeast = logIndex;
   generation += 1;
   pending = undefined;
   refreshedAt = Date.now();
   notify();
+}
+
+/** Moves to the newest snapshot if one of the tags has a version that the current one lacks. */
+export function includeVersions(tags: Tag[]): void {
+  const published = tags.reduce(
+    (last, { newest }) => (newest && newest.logIndex > last ? newest.logIndex : last),
+    0n,
+  );
+  if (current && published > current.logIndex && published > (atLeast ?? 0n)) move(published);
+}
+
+/** Includes the tag runs that a write causes, until they end or a later write takes over. */
+async function followTags(write: bigint): Promise<void> {
+  // Without names, the first request lists all tags.
+  let names: string[] = [];
+  while (write === lastWrite) {
+    await readAt();
+    const { tags } = await call(TagService.method.list, { names });
+    includeVersions(tags);
+    // Under a stream of rows a tag is always due, so one run that read the write is enough.
+    names = tags
+      .filter(({ stale, newest }) => stale?.refreshing && (newest?.sourceLogIndex ?? 0n) < write)
+      .map(({ name }) => name);
+    if (names.length === 0) return;
+    await new Promise((resolve) => setTimeout(resolve, BUSY_POLL_MS));
+  }
+}
+
+/**
+ * Moves to the newest snapshot. Given the `logIndex` of a write, the snapshot includes it, and
+ * moves again when tags have been refreshed for it.
+ */
+export function refresh(logIndex?: bigint): void {
+  const write = typeof logIndex === "bigint" ? logIndex : 0n;
+  move(write);
+  if (write <= lastWrite || !may.browse) return;
+  lastWrite = write;
+  // If the runs cannot be followed, the next screen takes a new snapshot.
+  followTags(write).catch(() => {
+    refreshedAt = 0;
+  });
 }
 
 /** A new screen keeps a recent snapshot, so that a number matches the people that it opened. */

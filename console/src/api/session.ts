@@ -3,7 +3,7 @@ import { createContext, useContext } from "react";
 import { AuthService, type WhoAmIResponse } from "./gen/tagma/access/v1/access_service_pb";
 import { ClusterService } from "./gen/tagma/cluster/v1/cluster_service_pb";
 import { problemOf } from "./problem";
-import { setMayCount } from "./readPoint";
+import { setPermitted } from "./readPoint";
 import { call, request } from "./transport";
 
 /** The permissions of `docs/reference/security.md`. */
@@ -68,7 +68,7 @@ export async function fetchSession(): Promise<Session> {
   const has = (permission: Permission) => whoAmI?.permissions.includes(permission) ?? true;
   const can = (permission: Permission) =>
     has(permission) || (permission === "upload" && has("load"));
-  setMayCount(can("count"));
+  setPermitted({ count: can("count"), browse: can("browse") });
   const scope = whoAmI?.grant?.scope ?? "";
   return {
     authenticated: Boolean(whoAmI),

@@ -3,6 +3,7 @@ import type { ComponentProps } from "react";
 import { Canvas } from "@/features/campaigns/canvas/Canvas";
 import { allEdges, type Edge, END, ENTRY, type LinkedStep } from "@/features/campaigns/graph";
 import { type Look, useStepNames } from "@/features/campaigns/stepNames";
+import { useChannelOptions } from "@/features/deliveries/queries";
 import { AddMenu } from "./AddMenu";
 import {
   insert,
@@ -26,13 +27,15 @@ interface Props extends ComponentProps<typeof Canvas> {
 export function EditCanvas({ version, onSteps, ...canvas }: Props) {
   const { journey, onSelect } = canvas;
   const [t, names, { steps }] = [useT(), useStepNames(journey), journey];
+  const channels = useChannelOptions();
   function add(look: Look, edges: Edge[]) {
     const id = newId(
       look,
       version,
       steps.map((step) => step.id),
     );
-    const added = insert(steps, edges, { id, ...newStep(look, t("branch.name", { number: 1 })) });
+    const blank = newStep(look, t("branch.name", { number: 1 }), channels);
+    const added = insert(steps, edges, { id, ...blank });
     const step = added.find((each) => each.id === id);
     const messages = messagesBefore(added, id);
     const click = (messages.findLast(hasLink) ?? messages.at(-1))?.id;

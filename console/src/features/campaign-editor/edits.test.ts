@@ -195,3 +195,13 @@ test("branches keep their order, and a join is centred below its fork", () => {
   const x = (id: string) => cards.get(id)?.x;
   expect(["left", "fork", "join", "right"].map(x)).toEqual([140, 292, 292, 444]);
 });
+
+test("a new message starts with the only channel that suits it", () => {
+  const sms = { value: "sms", mode: "send", kind: { addressType: "phone" } };
+  const robot = { value: "robot", mode: "send", kind: { addressType: "staff" } };
+  const channels = [{ ...sms, value: "ads", mode: "sync" }, robot, sms];
+  expect(newStep("send", "", channels).send?.channel).toBe("sms");
+  expect(newStep("alert", "", channels).alert?.channel).toBe("robot");
+  expect(newStep("send", "", [sms, { ...sms, value: "other" }]).send?.channel).toBe("");
+  expect(newStep("alert", "", [sms]).alert?.channel).toBe("");
+});

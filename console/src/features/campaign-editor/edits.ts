@@ -20,12 +20,34 @@ import { withoutLayers } from "@/features/delivery-form/edits";
 
 export const STEPS_MAX = 50;
 
-/** `branchName` names the first branch in the user's language. */
-export function newStep(look: Look, branchName: string): Step {
+interface ChannelOption {
+  value: string;
+  mode: string;
+  kind?: { addressType: string };
+}
+
+/** The channels for a message. An alert can go to a webhook, but never to a customer's address. */
+export function channelsFor<C extends ChannelOption>(channels: C[], toStaff: boolean): C[] {
+  return channels.filter(
+    ({ mode, kind }) =>
+      mode === "send" &&
+      (toStaff
+        ? ["staff", "any"].includes(kind?.addressType ?? "")
+        : kind?.addressType !== "staff"),
+  );
+}
+
+/**
+ * `branchName` names the first branch in the user's language. A message starts with a channel if
+ * only one suits it.
+ */
+export function newStep(look: Look, branchName: string, channels: ChannelOption[] = []): Step {
+  const [first, second] = channelsFor(channels, look === "alert");
+  const channel = first && !second ? first.value : "";
   const steps: Record<Look, Step> = {
-    send: { send: { channel: "" } },
+    send: { send: { channel } },
     task: { task: { assignee: "", reason: "", due: "2d" } },
-    alert: { alert: { channel: "" } },
+    alert: { alert: { channel } },
     set_tag: { set_tag: { tag: "", value: "" } },
     wait: { wait: "3d" },
     wait_for: { wait_for: { table: "", timeout: "1d" } },

@@ -131,13 +131,11 @@ export function GoalRows({ goal }: { goal: Goal }) {
 export function GoalWords({ goal }: { goal: Goal | undefined }) {
   const [t, words] = [useT(), useWords()];
   if (!goal) return t("goal.none");
-  return t.rich("goal.words", {
-    rows: (
-      <>
-        <GoalRows goal={goal} />
-        <Definition event={goal.table} />
-      </>
-    ),
-    span: words.span(goal.within ?? DEFAULT_WINDOW),
-  });
+  const span = words.span(goal.within ?? DEFAULT_WINDOW);
+  return (
+    <>
+      {t.rich("goal.words", { rows: <GoalRows goal={goal} />, span })}
+      <Definition event={goal.table} />
+    </>
+  );
 }

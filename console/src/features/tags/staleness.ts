@@ -1,11 +1,11 @@
 // Follows tags while they are refreshed, so that a page shows their new values by itself.
 import { useEffect, useMemo } from "react";
-import { refresh, useReadPoint, useRpc } from "@/api";
+import { useReadPoint, useRpc } from "@/api";
 import type { Segment } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { type Tag, TagService } from "@/api/gen/tagma/tag/v1/tag_service_pb";
+import { BUSY_POLL_MS, includeVersions } from "@/api/readPoint";
 
-const BUSY_POLL_MS = 1000;
 const IDLE_POLL_MS = 4000;
 
 /** The names of the tags that an expression reads, also through saved audiences. */
@@ -41,13 +41,9 @@ export function useFollowedTags(names: string[]): Tag[] {
     const wanted = new Set(key.split(","));
     return data?.tags.filter(({ name }) => wanted.has(name)) ?? [];
   }, [data, key]);
-  const published = tags.reduce(
-    (last, { newest }) => (newest && newest.logIndex > last ? newest.logIndex : last),
-    0n,
-  );
-  const read = useReadPoint()?.logIndex;
+  const point = useReadPoint();
   useEffect(() => {
-    if (read !== undefined && published > read) refresh(published);
-  }, [published, read]);
+    if (point) includeVersions(tags);
+  }, [tags, point]);
   return tags;
 }

@@ -12,6 +12,7 @@ import { Preview } from "@/features/delivery-form/Preview";
 import { SpanInput } from "@/features/delivery-form/SpanInput";
 import { TagInput } from "@/features/delivery-form/TagInput";
 import { TemplateInput } from "@/features/delivery-form/TemplateInput";
+import { channelsFor } from "../edits";
 import { useT } from "../texts";
 import type { FormProps } from "./props";
 
@@ -25,14 +26,7 @@ function MessageForm<M extends Message>({
   const t = useT();
   const [previewing, setPreviewing] = useState(false);
   const { channel } = useChannel(value.channel);
-  // An alert can also go to a webhook, but never to a customer's own address.
-  const options = useChannelOptions().filter(
-    ({ mode, kind }) =>
-      mode === "send" &&
-      (toStaff
-        ? ["staff", "any"].includes(kind?.addressType ?? "")
-        : kind?.addressType !== "staff"),
-  );
+  const options = channelsFor(useChannelOptions(), toStaff);
   const audience =
     journey.audience ?? (journey.start.enters ? `segment('${journey.start.enters}')` : "TRUE");
   return (
