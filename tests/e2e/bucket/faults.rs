@@ -24,6 +24,8 @@ pub(crate) enum Fault {
     Error,
     /// 503 `SlowDown`, not carried out.
     SlowDown,
+    /// 403 `AccessDenied`, not carried out.
+    Denied,
     /// 409 `ConditionalRequestConflict`, not carried out: somebody else is at the key.
     Conflict,
     /// The answer's body is cut after so many bytes, and the connection with it.

@@ -42,6 +42,7 @@ impl Service {
             Fault::Cut => Err(Lost),
             Fault::Error => Ok(failed()),
             Fault::SlowDown => Ok(reply::error(StatusCode::SERVICE_UNAVAILABLE, "SlowDown")),
+            Fault::Denied => Ok(reply::error(StatusCode::FORBIDDEN, "AccessDenied")),
             Fault::Conflict => {
                 let code = "ConditionalRequestConflict";
                 Ok(reply::error(StatusCode::CONFLICT, code))

@@ -5,6 +5,7 @@ use anyhow::Result;
 use hyper::Method;
 use tagma_core::ErrorKind;
 use tagma_store::{BucketOptions, Credentials, Error, Store};
+use tagma_tests::harness::{Cluster, Flags};
 
 use super::site::{ATTEMPTS, LONG, SHORT, Site, options};
 
@@ -99,5 +100,22 @@ async fn credentials_that_are_wrong_are_said_to_be_and_never_shown() -> Result<(
         assert!(message.contains("AWS_SECRET_ACCESS_KEY"), "{message}");
         assert!(!message.contains(secret), "{message}");
     }
+    Ok(())
+}
+
+#[test]
+fn a_node_starts_although_its_first_probe_is_denied() -> Result<()> {
+    let bucket = BucketServer::start("tagma")?;
+    bucket.faults().next(&Method::PUT, [Fault::Denied]);
+    let flags = Flags {
+        coordinator: &[],
+        worker: &[],
+    };
+    let cluster = Cluster::start_adjusted((1, 1), flags, &|program| {
+        program.arguments.extend(bucket.flags());
+        program.variables.extend(BucketServer::variables());
+        program.set_flag("--store", "s3://tagma");
+    })?;
+    assert_eq!(cluster.client().count("TRUE")?, 0);
     Ok(())
 }
