@@ -277,14 +277,18 @@ impl CatalogService {
         let zone = self.context.cluster()?.zone;
         let nothing = ApplyDocuments::default();
         let before = StagedCatalog::new(catalog, &nothing, &zone);
+        let mut concerned = Vec::new();
         let tags = catalog.tags.values();
         for tag in tags.filter_map(|tag| tag.definitions.current()) {
             let is_concerned = changes_tables || tag.has_conditions();
             let mut checked = documents.tags.iter().chain(&documents.rederived_tags);
-            if !is_concerned || checked.any(|new| new.name == tag.name) {
-                continue;
+            if is_concerned && !checked.any(|new| new.name == tag.name) {
+                concerned.push(tag.clone());
             }
-            let Err(error) = staged.check_tag(self.context.sql.sql(), tag).await else {
+        }
+        let results = staged.check_tags(self.context.sql.sql(), &concerned).await;
+        for (tag, result) in concerned.iter().zip(results) {
+            let Err(error) = result else {
                 continue;
             };
             if before.check_tag(self.context.sql.sql(), tag).await.is_ok() {
