@@ -19,15 +19,12 @@ use futures::{StreamExt, TryStreamExt};
 use http::HeaderMap;
 use tagma_core::ErrorKind;
 use tokio::runtime::Handle;
-use tonic::{Code, Status};
 use url::Url;
 
+use super::server::is_eviction;
 use crate::global::GatherError;
 use crate::metrics;
 use crate::session::Stop;
-
-/// The status with which a worker ends the call of a task that it has evicted.
-pub(super) const EVICTED: Code = Code::Aborted;
 
 /// A gRPC channel to a worker.
 pub type PeerChannel = BoxCloneSyncChannel;
@@ -110,7 +107,7 @@ impl WorkerChannel for StreamPerPartition {
         // The library reads this stream at all times, but ignores its errors until the last row.
         let responses = call.await?.inspect_err(move |error| {
             if let DataFusionError::External(source) = error
-                && source.downcast_ref::<Status>().map(Status::code) == Some(EVICTED)
+                && is_eviction(source.as_ref())
                 && let Some(stop) = &stop
             {
                 stop.evict();

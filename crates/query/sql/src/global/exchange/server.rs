@@ -17,19 +17,22 @@ use futures::future::BoxFuture;
 use futures::{StreamExt, TryFutureExt};
 use http_body_util::{BodyExt, BodyStream, StreamBody};
 use tokio_util::task::AbortOnDropHandle;
-use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::Service;
 use tonic::server::NamedService;
+use tonic::{Code, Status};
 
 use super::headers;
-use super::peers::{EVICTED, Peers};
+use super::peers::Peers;
 use super::scan::{PARTITIONS, ScanCodec};
 use super::topology::PartReader;
 use crate::session::{
     Late, SqlRuntime, SqlThreads, Stop, bounded, build_session, register_operators,
 };
 use crate::tables::BATCH_ROWS;
+
+/// The status with which a worker ends the call of a task that it has evicted.
+const EVICTED: Code = Code::Aborted;
 
 /// The call that delivers a task. Its request stream stays open until the query ends.
 const TASK_CALL: &str = "/CoordinatorChannel";
@@ -182,4 +185,9 @@ impl WorkerPlanRewriteHandler for TaskLimits {
         };
         Ok(WorkerPlanRewriteEventResponse::new(plan))
     }
+}
+
+/// Whether a call to a worker ended because it evicted the task.
+pub(super) fn is_eviction(error: &(dyn std::error::Error + Send + Sync + 'static)) -> bool {
+    error.downcast_ref::<Status>().map(Status::code) == Some(EVICTED)
 }
