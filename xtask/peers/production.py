@@ -32,7 +32,6 @@ def main() -> None:
         def cluster(people: int, layout: Layout) -> Cluster:
             orders = session.events * people // session.people
             dataset = Orders(Path(session.data), people, orders, session.seed, is_wide=True)
-            dataset.generate()
             return Cluster(session, dataset, layout)
 
         reload = session.reload or session.selects("load")

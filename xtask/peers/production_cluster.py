@@ -3,7 +3,6 @@
 import os
 import shutil
 import signal
-import subprocess
 import time
 from collections import Counter
 from collections.abc import Iterator
@@ -26,6 +25,8 @@ VALUES = Path(__file__).parents[2] / "deploy/helm/tagma/values.yaml"
 GIB = 1024 * MIB
 # The caches of all workers share one disk with the store.
 DISK_CACHE_MAX = 3 * GIB
+# A larger file is deleted once it is loaded.
+KEPT_FILE_MAX = 512 * MIB
 PROGRESS_SECONDS = 30
 # Nodes that share a few cores would take each other for dead with the defaults.
 TIMEOUT_FLAGS = ["--election-timeout=2s", "--worker-timeout=10s"]
@@ -95,22 +96,21 @@ class Cluster(Server):
     def loaded(self, reload: bool) -> Iterator["Cluster"]:
         """Runs the cluster with all rows and tags, and reports its usage even after a failure."""
         heading(f"{self.name}: {self.dataset.people:,} people, {self.dataset.events:,} orders")
-        has_rows, has_tags = self.folder / "rows-loaded", self.folder / "tags-published"
-        if reload or not has_rows.exists():
+        has_tags = self.folder / "tags-published"
+        if reload or not self.folder.exists():
             shutil.rmtree(self.folder, ignore_errors=True)
             self.folder.mkdir()
         else:
-            print("  using the data of an earlier run; --reload loads it again")
+            print("  continuing with the data of an earlier run; --reload loads it again")
         self._configure()
         try:
-            with repeating(self._sample_memory, SAMPLE_SECONDS):
+            with repeating(self._sample_memory, SAMPLE_SECONDS), repeating(self._guard_disk, 1):
                 self._start()
-                if not has_rows.exists():
-                    self._load_rows()
-                    has_rows.touch()
                 if not has_tags.exists():
-                    with self.step("run of 800 tags"):
+                    self._load_rows()
+                    with self.step("definition of 800 tags"):
                         self.define(WIDE_TAGS)
+                    with self.step("run of 800 tags"):
                         self.run_tags(list(WIDE_TAGS))
                     has_tags.touch()
                 yield self
@@ -146,12 +146,10 @@ class Cluster(Server):
             flags += [f"--postgres={self.postgres}"] if number == 1 else []
             flags += [flag for flag in cleanup if "shard" not in flag]
             self.coordinators.append(self._node("coordinator", number, address, flags))
-        # An older binary has no disk cache.
-        has_cache = b"--disk-cache" in subprocess.check_output([self._program, "worker", "--help"])
         for number, address in enumerate(addresses[count:], 1):
             flags = [f"--name=worker-{number}", f"--coordinators={','.join(urls)}"]
             flags += [flag for flag in cleanup if "shard" in flag]
-            if has_cache and self._bucket:
+            if self._bucket:
                 flags.append(f"--disk-cache={layout.disk_cache_mib}MiB")
             self.workers.append(self._node("worker", number, address, flags))
 
@@ -215,16 +213,28 @@ class Cluster(Server):
         self.connect()
 
     def _load_rows(self) -> None:
+        """Skips the files that an earlier run has loaded. `tagma load` resumes a partial one."""
         for name, rows in self.dataset.rows().items():
+            is_loaded = self.folder / f"{name}-loaded"
+            if is_loaded.exists():
+                continue
+            file = self.dataset.generated(name)
             table = "customers" if name == "customers" else "events"
             flags = [f"--table={table}", "--id=crm_id", "--create", *LOAD_FLAGS[table]]
             flags += KEY_FLAGS if table == "events" else []
             with self.step(f"load of {rows:,} rows ({name})"):
-                output = self._command("load", str(self.dataset.file(name)), *flags)
+                output = self._command("load", str(file), *flags)
             verify("loaded rows", [[rows]], [[output["loads"][0]["rows"]]])
+            is_loaded.touch()
+            if file.stat().st_size > KEPT_FILE_MAX:
+                file.unlink()
         with self.step("flush and compaction"):
             time.sleep(FLUSH_SECONDS)
             self.wait_until_idle()
+
+    def queries(self) -> Counter[str]:
+        """The number of ad hoc queries in each state."""
+        return Counter(query["state"] for query in self._command("cluster", "queries")["queries"])
 
     def write_row(self, table: str, header: str, row: list[str]) -> None:
         # A file that was loaded before would be skipped, so an unused column makes each unique.
@@ -297,11 +307,15 @@ class Cluster(Server):
         self._peak_disk_bytes = max(self._peak_disk_bytes, disk)
         return disk
 
+    def _guard_disk(self) -> None:
+        if shutil.disk_usage(self.folder).free < 2 * GIB:
+            print("  stopping: the disk is almost full")
+            os.kill(os.getpid(), signal.SIGTERM)
+            # Ends this thread, because a second signal would interrupt the cleanup.
+            raise RuntimeError("the disk is almost full")
+
     def _print_progress(self) -> None:
         disk = self._sample_disk()
-        if shutil.disk_usage(self.folder).free < 2 * GIB:
-            print(f"  stopping: the cluster uses {disk / GIB:.1f} GiB, and the disk is almost full")
-            os.kill(os.getpid(), signal.SIGTERM)
         peaks = " ".join(str(each.step_peak_bytes // MIB) for each in self.processes)
         cpu = " ".join(f"{each.cpu_seconds():.0f}" for each in self.processes)
         try:

@@ -35,6 +35,20 @@ class Orders(Dataset):
             "updates": f"{keyed(changed)} WHERE i % {UPDATE_INTERVAL} = 0",
         }
 
+    def generated(self, table: str) -> Path:
+        """A table's file, which is written if it is missing."""
+        file = self.file(table)
+        if not file.exists():
+            print(f"    generating {file.name}")
+            file.parent.mkdir(parents=True, exist_ok=True)
+            partial = file.with_suffix(".partial")
+            with duckdb.connect() as connection:
+                connection.execute("SET enable_progress_bar = false")
+                sql = self.tables()[table]
+                connection.execute(f"COPY ({sql}) TO {literal(partial)} (FORMAT parquet)")
+            partial.rename(file)
+        return file
+
     def rows(self) -> dict[str, int]:
         updates = len(range(0, self.events, UPDATE_INTERVAL))
         return {"customers": self.people, "events": self.events, "updates": updates}
@@ -71,7 +85,9 @@ def statements(dataset: Orders) -> dict[str, str]:
     } | {name: next(iter(QUERIES[name].duckdb.values())) for name in COMPARED}
 
 
-def compute(queries: dict[str, str], folder: Path) -> dict[str, Any]:
+def compute(dataset: Orders, queries: dict[str, str], folder: Path) -> dict[str, Any]:
+    for table in dataset.tables():
+        dataset.generated(table)
     results = {}
     config = {"memory_limit": "6GiB", "temp_directory": str(folder / "spill")}
     with duckdb.connect(config=config) as connection:
@@ -89,7 +105,7 @@ class Answers:
     def __init__(self, dataset: Orders) -> None:
         queries = statements(dataset)
         folder = dataset.folder / f"answers-{zlib.crc32(str(queries).encode()):08x}"
-        self.rows = kept(folder, lambda: compute(queries, folder))
+        self.rows = kept(folder, lambda: compute(dataset, queries, folder))
         # By tag: its summary after a run, and its values in the TGI's target and in all.
         self.summaries = {tag: summary(tag, 0, None, None) for tag in AGGREGATE_TAGS}
         self.tgi_totals = {tag: [0, 0] for tag in AGGREGATE_TAGS}

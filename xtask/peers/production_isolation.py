@@ -181,6 +181,8 @@ def isolation(session: Session, cluster: Cluster) -> None:
             stack.enter_context(runaway(cluster, sql))
         with cluster.step("live reads and tag runs beside analysts"):
             disturbed = workload.measure(session.runs)
+        states = cluster.queries()
+        report("analysts' queries that are still open", states.total(), "queries", dict(states))
     report("failed tag runs, lookups and counts", workload.failures, "calls", {}, at_most=0)
     judged = cluster.dataset.people >= COMPARISON_SIZE
     for name, ms in disturbed.items():

@@ -5,6 +5,9 @@ import math
 import statistics
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+
+import grpc
 
 from production_cluster import GIB, Cluster, Layout
 from production_data import COMPARED, COUNTS, ORDER_COLUMNS, SAMPLE, TOTALS, verify
@@ -12,7 +15,7 @@ from queries import QUERIES, TARGET, sql
 from server import Client
 from session import Session, report
 from timing import Comparison, Contender, Result, race
-from usage import disk_bytes
+from usage import disk_bytes, wait_until
 from wide import WIDE_TAGS
 
 FULL_SIZE = 20_000_000
@@ -126,15 +129,34 @@ def failover(session: Session, cluster: Cluster) -> None:
     def assign(person: str) -> None:
         cluster.write_row("events", ORDER_COLUMNS, [key, person, *values])
 
-    outages = []
+    def has_moved() -> bool:
+        expr = f"EXISTS (SELECT 1 FROM events WHERE order_id = '{key}')"
+        try:
+            response = cluster.client.call("Contains", expr=expr, person=f"crm_id:C{other:09}")
+        except grpc.RpcError:
+            return False
+        return bool(response.contains)
+
+    def move(started: float) -> None:
+        """`tagma load` returns later than its write is served, because it reviews the table."""
+        with ThreadPoolExecutor() as threads:
+            load = threads.submit(assign, f"C{other:09}")
+            wait_until("the order has moved", lambda: has_moved() or load.done())
+            outages.append(time.perf_counter() - started)
+            load.result()
+        commands.append(time.perf_counter() - started)
+
+    outages: list[float] = []
+    commands: list[float] = []
     for _ in range(session.runs):
         with cluster.step("leader kill and restart"):
             leader = cluster.client.call("Status").leader - 1
+            cluster.connect((leader + 1) % len(cluster.coordinators))
+            verify("the order before its move", [[False]], [[has_moved()]])
             started = time.perf_counter()
             cluster.coordinators[leader].kill()
             try:
-                assign(f"C{other:09}")
-                outages.append(time.perf_counter() - started)
+                move(started)
                 cluster.coordinators[leader].start()
                 cluster.connect(leader)
                 verify("the order's person", [[oneid]], holders(cluster.client, 0)())
@@ -142,7 +164,8 @@ def failover(session: Session, cluster: Cluster) -> None:
                 assign(owner)
             cluster.connect()
     what = "from a leader kill until a keyed write can be queried"
-    report(what, max(outages), f"s, maximum of {len(outages)}", {}, at_most=10)
+    beside = {"s until `tagma load` returns": max(commands)}
+    report(what, max(outages), f"s, maximum of {len(outages)}", beside, at_most=10)
 
 
 def busiest_seconds(cluster: Cluster, what: str, work: Callable[[], object], times: int) -> float:

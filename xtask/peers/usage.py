@@ -10,7 +10,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from server import START_TIMEOUT_SECONDS, cpu_seconds, memory_bytes
+from server import START_TIMEOUT_SECONDS, memory_bytes
 
 SAMPLE_SECONDS = 0.05
 # A process is killed at this multiple of its limit, before it exhausts the machine's memory.
@@ -61,7 +61,8 @@ class Process:
     def cpu_seconds(self) -> float:
         if child := self.child:
             with suppress(OSError):
-                self._seconds = cpu_seconds(child.pid)
+                # The ID that `clock_getcpuclockid` returns. `/proc` has steps of 10 ms.
+                self._seconds = time.clock_gettime(~child.pid << 3 | 2)
         return self._earlier_seconds + self._seconds
 
     def unlinked_bytes(self) -> int:
