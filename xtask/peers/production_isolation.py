@@ -182,7 +182,8 @@ def isolation(session: Session, cluster: Cluster) -> None:
         with cluster.step("live reads and tag runs beside analysts"):
             disturbed = workload.measure(session.runs)
         states = cluster.queries()
-        report("analysts' queries that are still open", states.total(), "queries", dict(states))
+        what = "cursors that are still open"
+        report(what, states["suspended"], "cursors", dict(states), at_least=CURSORS)
     report("failed tag runs, lookups and counts", workload.failures, "calls", {}, at_most=0)
     judged = cluster.dataset.people >= COMPARISON_SIZE
     for name, ms in disturbed.items():

@@ -49,7 +49,9 @@ coordinator:
   shutdownDelaySeconds: 5
   terminationGracePeriodSeconds: 60
   # Further settings by flag name, such as `slow-query: 500ms`. See docs/reference/configuration.md.
-  config: {}
+  config:
+    # Allows 20 open cursors, which can hold 1 GiB. The server's default grows with the node's cores.
+    sql-at-once: 10
   extraEnv: []
   extraVolumes: []
   extraVolumeMounts: []
