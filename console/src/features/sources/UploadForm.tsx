@@ -26,6 +26,7 @@ import { acceptProposedZone } from "../timezone/TimezoneNotice";
 import { ColumnTagFields } from "./ColumnTagFields";
 import { offeredTags, tagDocuments } from "./columnTags";
 import { Destination, nameProblem } from "./Destination";
+import { followLoad } from "./followLoad";
 import { InvalidRows } from "./InvalidRows";
 import { MappingGrid } from "./MappingGrid";
 import {
@@ -177,7 +178,8 @@ export function UploadForm({ upload, onStarted, onDiscard }: Props) {
     const target = request && { ...request.target, allowDeletions };
     if (target?.create) await acceptProposedZone();
     const sent = { ...request, target, strict, tags: tags.documents };
-    await call(UploadService.method.loadUpload, sent);
+    const started = await call(UploadService.method.loadUpload, sent);
+    if (started.upload) followLoad(started.upload);
     await onStarted();
   }
   const start = useMutation({

@@ -2,7 +2,7 @@
 import { Button, Progress, Stack, Text } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useEffect, useState } from "react";
-import { call, problemOf, refresh } from "@/api";
+import { call, problemOf } from "@/api";
 import {
   type Upload,
   UploadService,
@@ -16,6 +16,7 @@ import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
 import { FileDrop } from "./FileDrop";
+import { followLoad } from "./followLoad";
 import { discard } from "./sendFile";
 import { useT } from "./texts";
 import { UploadForm } from "./UploadForm";
@@ -85,8 +86,8 @@ export function UploadPage() {
   const upload = isLost ? undefined : query.data?.upload;
   const report = upload?.report;
   useEffect(() => {
-    if (report) refresh(report.tagsLogIndex || report.logIndex);
-  }, [report]);
+    if (upload) followLoad(upload);
+  }, [upload]);
 
   const [chosen, setChosen] = useState<File>();
   function startOver(next?: File) {

@@ -6,7 +6,7 @@ import { isTransient, retryDelayMs } from "@/api/problem";
 /** With the growing delay, this outlasts about half a minute without a connection. */
 const RETRIES = 10;
 
-async function retried<R>(send: () => Promise<R>, signal: AbortSignal): Promise<R> {
+export async function retried<R>(send: () => Promise<R>, signal: AbortSignal): Promise<R> {
   for (let attempt = 0; ; attempt += 1) {
     try {
       return await send();
