@@ -5,9 +5,6 @@ import math
 import statistics
 import time
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
-
-import grpc
 
 from production_cluster import GIB, Cluster, Layout
 from production_data import COMPARED, COUNTS, ORDER_COLUMNS, SAMPLE, TOTALS, verify
@@ -15,7 +12,7 @@ from queries import QUERIES, TARGET, sql
 from server import Client
 from session import Session, report
 from timing import Comparison, Contender, Result, race
-from usage import disk_bytes, wait_until
+from usage import disk_bytes
 from wide import WIDE_TAGS
 
 FULL_SIZE = 20_000_000
@@ -39,14 +36,14 @@ def query(cluster: Cluster, name: str) -> None:
     verify(name, cluster.answers.rows[name], QUERIES[name].tagma(cluster.client, 0)())
 
 
-def answers(_: Session, cluster: Cluster) -> None:
+def answers(session: Session, cluster: Cluster) -> None:
     expected = cluster.answers
     for name in COMPARED:
-        with cluster.step(QUERIES[name].title):
+        with session.part(name), cluster.step(QUERIES[name].title):
             query(cluster, name)
-    with cluster.step("totals of the orders"):
+    with session.part("totals"), cluster.step("totals of the orders"):
         verify("totals", expected.rows["totals"], sql(TOTALS)(cluster.client, 0)())
-    with cluster.step(f"{SAMPLE} profiles with 800 tags"):
+    with session.part("profiles"), cluster.step(f"{SAMPLE} profiles with 800 tags"):
         for person in cluster.dataset.sample():
             tags = cluster.client.call("Profile", person=f"crm_id:C{person:09}").tags
             found = [[tag.name, tag.value] for tag in tags if tag.name in WIDE_TAGS]
@@ -131,23 +128,10 @@ def failover(session: Session, cluster: Cluster) -> None:
 
     def has_moved() -> bool:
         expr = f"EXISTS (SELECT 1 FROM events WHERE order_id = '{key}')"
-        try:
-            response = cluster.client.call("Contains", expr=expr, person=f"crm_id:C{other:09}")
-        except grpc.RpcError:
-            return False
+        response = cluster.client.call("Contains", expr=expr, person=f"crm_id:C{other:09}")
         return bool(response.contains)
 
-    def move(started: float) -> None:
-        """`tagma load` returns later than its write is served, because it reviews the table."""
-        with ThreadPoolExecutor() as threads:
-            load = threads.submit(assign, f"C{other:09}")
-            wait_until("the order has moved", lambda: has_moved() or load.done())
-            outages.append(time.perf_counter() - started)
-            load.result()
-        commands.append(time.perf_counter() - started)
-
     outages: list[float] = []
-    commands: list[float] = []
     for _ in range(session.runs):
         with cluster.step("leader kill and restart"):
             leader = cluster.client.call("Status").leader - 1
@@ -156,16 +140,18 @@ def failover(session: Session, cluster: Cluster) -> None:
             started = time.perf_counter()
             cluster.coordinators[leader].kill()
             try:
-                move(started)
+                assign(f"C{other:09}")
+                outages.append(time.perf_counter() - started)
+                cluster.catch_up()
+                verify("the order after its move", [[True]], [[has_moved()]])
                 cluster.coordinators[leader].start()
                 cluster.connect(leader)
                 verify("the order's person", [[oneid]], holders(cluster.client, 0)())
             finally:
                 assign(owner)
             cluster.connect()
-    what = "from a leader kill until a keyed write can be queried"
-    beside = {"s until `tagma load` returns": max(commands)}
-    report(what, max(outages), f"s, maximum of {len(outages)}", beside, at_most=10)
+    what = "from a leader kill until `tagma load` of a keyed row returns"
+    report(what, max(outages), f"s, maximum of {len(outages)}", {}, at_most=10)
 
 
 def busiest_seconds(cluster: Cluster, what: str, work: Callable[[], object], times: int) -> float:
