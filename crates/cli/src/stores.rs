@@ -9,22 +9,13 @@ use tokio::task::spawn_blocking;
 
 use crate::args::{BucketArgs, StorePlace};
 
-const PROBE_RETRIES: usize = 2;
-
 /// Opens the object store and proves that it can be trusted.
 ///
 /// # Errors
 /// Where it cannot be used.
 pub(crate) async fn open_store(place: StorePlace, bucket: &BucketArgs) -> Result<Store, Failure> {
     let store = reach_store(place.clone(), bucket).await?;
-    let mut probed = store.probe().await;
-    // MinIO can deny a valid put while other nodes create and delete their own probes.
-    for _ in 0..PROBE_RETRIES {
-        if matches!(probed, Err(tagma_store::Error::Refused { .. })) {
-            probed = store.probe().await;
-        }
-    }
-    probed.map_err(|error| unfit(&place, &error))?;
+    store.probe().await.map_err(|error| unfit(&place, &error))?;
     Ok(store)
 }
 

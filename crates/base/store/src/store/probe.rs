@@ -19,6 +19,10 @@ use crate::object::Nonce;
 /// Maximum retries of a request at start, where the likely cause of a failure is a wrong setting.
 const STARTUP_RETRIES: usize = 8;
 
+/// Retries of a denied probe. MinIO can deny a valid put while other nodes create and delete their
+/// own probes.
+const DENIED_RETRIES: usize = 2;
+
 /// The key that the health check looks for.
 const HEALTH_KEY: &str = "probe/health";
 
@@ -50,7 +54,14 @@ impl Probes {
         let Some((url, options)) = &self.bucket else {
             return probe(store.as_ref()).await.map(drop);
         };
-        let has_version = probe(bucket::open(url, options)?.as_ref()).await?;
+        let client = bucket::open(url, options)?;
+        let mut retries = DENIED_RETRIES;
+        let has_version = loop {
+            match probe(client.as_ref()).await {
+                Err(Error::Refused { .. }) if retries > 0 => retries -= 1,
+                result => break result?,
+            }
+        };
         if bucket::keeps_deleted_objects(url, options, has_version).await {
             self.keeps_versions.store(true, Relaxed);
             tracing::warn!(
