@@ -168,11 +168,10 @@ fn letters(server: &Server) -> Result<()> {
     assert_eq!(one["letters"].as_array().map(Vec::len), Some(1), "{one}");
     let none = client.ask(&["dead-letter", "list", "--source", "mixed.csv"])?;
     assert_eq!(none["letters"].as_array().map(Vec::len), Some(0), "{none}");
-    says(
-        &client.refused(&["dead-letter", "list", "--table", "visits"])?,
-        "not_found",
-        &["table `visits` does not exist"],
-    );
+    for command in ["dead-letter", "load"] {
+        let refused = client.refused(&[command, "list", "--table", "visits"])?;
+        says(&refused, "not_found", &["table `visits` does not exist"]);
+    }
 
     let out = server.folder().join("mend.ndjson");
     let name = out.to_string_lossy();

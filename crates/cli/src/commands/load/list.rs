@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 use tagma_client::{Connection, Failure};
-use tagma_core::schema::Name;
-use tagma_proto::pb::ingest::v1::Load;
+use tagma_core::{ErrorKind, schema::Name};
+use tagma_proto::pb::{catalog::v1::ListTablesRequest, ingest::v1::Load};
 
 use crate::{console::Console, output::Grid};
 
@@ -70,6 +70,20 @@ impl From<Load> for LoadAnswer {
     }
 }
 
+/// Fails if the table neither exists nor was deleted. A caller who cannot list tables passes.
+async fn check_table(name: &Name, connection: &Connection) -> Result<(), Failure> {
+    let request = ListTablesRequest { for_writing: true };
+    let Ok(listed) = connection.list_tables(request).await else {
+        return Ok(());
+    };
+    let mut tables = listed.tables.iter().chain(&listed.deleted_tables);
+    if tables.any(|table| table.name == name.as_str()) {
+        return Ok(());
+    }
+    let message = format!("table `{name}` does not exist; see `tagma table list`");
+    Err(Failure::local(ErrorKind::NotFound, message))
+}
+
 pub(crate) async fn run(
     args: &ListArgs,
     connection: &Connection,
@@ -82,6 +96,9 @@ pub(crate) async fn run(
     };
     let listed =
         tagma_load::list_loads(connection, args.table.as_ref(), args.before, limit).await?;
+    if let Some(table) = args.table.as_ref().filter(|_| listed.loads.is_empty()) {
+        check_table(table, connection).await?;
+    }
     let answer = Answer {
         loads: listed.loads.into_iter().map(LoadAnswer::from).collect(),
         next_before: (listed.next_before > 0).then_some(listed.next_before),
