@@ -23,6 +23,7 @@ export default {
   stream_not_undoable: "“{name}”（编号 {number}）是数据流，只有文件导入可以撤销",
   load_already_undone: "导入 {number}（{file}）已经撤销{index:omit}",
   load_incomplete: "导入 {number}（{file}）尚未完成，请重新上传该文件",
+  load_is_summary: "导入 {number} 是早期导入的汇总，已无法撤销",
   load_too_old: "导入 {number}（{file}）由旧版本完成，不支持此操作",
   events_not_replaceable:
     "数据表“{table}”只能追加，不能整表替换。请先为它指定主键，或转换为客户属性表{flag:omit}",

@@ -242,6 +242,10 @@ fn rows_of(catalog: &Catalog, load: ProducerId) -> Result<(String, Vec<(i64, i64
         );
         return Err(Error::new(ErrorKind::NotFound, message));
     };
+    // Loads are folded only after their dead letters have expired.
+    if !known.folded.is_empty() {
+        return Ok((known.file.clone(), Vec::new()));
+    }
     let Some(rows) = &known.rows_at else {
         let message = message!(
             "load_too_old",

@@ -424,8 +424,19 @@ impl IngestService {
                 && (filter.contents.is_empty() || filter.contents.contains(&info.content));
             is_wanted.then(|| Load::of(producer, producer.load_state(*id)))?
         });
-        let loads = Vec::from_iter(matching.by_ref().take(filter.limit.unwrap_or(usize::MAX)));
+        let mut loads = Vec::from_iter(matching.by_ref().take(filter.limit.unwrap_or(usize::MAX)));
         let has_more = filter.limit == Some(loads.len()) && matching.next().is_some();
+        // The loader looks up its files by content, without a table or pages.
+        let is_lookup = table.is_none() && filter.limit.is_none();
+        let tables = catalog.tables.keys().filter(|_| is_lookup);
+        for (id, info) in tables.filter_map(|table| catalog.load_summary(table)) {
+            let summary = &catalog.producers[&id];
+            for content in filter.contents.iter().filter(|key| info.has_folded(key)) {
+                let content = content.clone();
+                let load = Load::of(summary, summary.load_state(id));
+                loads.extend(load.map(|load| Load { content, ..load }));
+            }
+        }
         Ok(LoadPage {
             next_before: loads
                 .last()

@@ -36,6 +36,9 @@ pub struct LoadReport {
     pub index: u64,
     /// Whether the file had been loaded before: nothing was changed.
     pub already_loaded: bool,
+    /// Whether that earlier load is part of the table's summary, so that its counts are unknown.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub folded: bool,
     /// Reading it twice and sending it.
     pub seconds: f64,
     /// What is flagged against the load before; left out: nothing.

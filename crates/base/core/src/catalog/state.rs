@@ -482,6 +482,9 @@ pub struct LoadInfo {
     /// Set where it was undone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undone: Option<Undone>,
+    /// In the summary of a table's old loads, the fingerprints of their files.
+    #[serde(default, skip_serializing_if = "OrdSet::is_empty")]
+    pub folded: OrdSet<u64>,
 }
 
 /// A load as if it had never been.

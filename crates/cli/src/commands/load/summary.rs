@@ -113,6 +113,9 @@ pub(super) fn loaded_line(report: &LoadReport, mode: LoadMode) -> String {
     if index == 0 {
         return format!("{file}: 0 rows: nothing to load");
     }
+    if report.folded {
+        return format!("{file}: already loaded: nothing changed");
+    }
     if report.already_loaded {
         return format!("{file}: already loaded at index {index}: nothing changed ({counts})");
     }

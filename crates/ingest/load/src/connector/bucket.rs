@@ -11,7 +11,12 @@ use std::{
 
 use serde::Deserialize;
 use tagma_client::{Failure, Progress, thousands};
-use tagma_core::{Diagnostic, Message, catalog::Catalog, message, schema::Name};
+use tagma_core::{
+    Diagnostic, Message,
+    catalog::{Catalog, LoadInfo},
+    message,
+    schema::Name,
+};
 use tagma_proto::pb::ingest::v1::Load;
 use tagma_store::{BucketOptions, BucketUrl, Credentials, Patience};
 
@@ -142,7 +147,7 @@ impl BucketSource {
             let (identity, modified) = (identity(object), found.modified[&object.0]);
             let is_reset = (request.reloads_after.as_ref()).is_some_and(|url| identity.0 > *url);
             let is_modified = job.synced.map_or(self.replace, |at| modified > at);
-            let is_new = match (seen.get(&identity), loads.is_loaded.get(&identity)) {
+            let is_new = match (seen.get(&identity), loads.state_of(&identity)) {
                 (Some(known), _) => *known != modified,
                 (None, None) => true,
                 // Repeating a completed replacement would revert what was written since.
@@ -234,17 +239,25 @@ struct TableLoads {
     /// The content digests of the table's last replacement and of the source's last complete load,
     /// unless that one is pending.
     last_dumps: BTreeSet<String>,
+    /// The summary of the old loads, which are no longer listed.
+    summary: Option<LoadInfo>,
 }
 
 impl TableLoads {
+    /// The entry of `is_loaded` for a URL and size, or true if such a load was folded.
+    fn state_of(&self, object: &(String, u64)) -> Option<bool> {
+        match &self.summary {
+            Some(summary) if summary.has_folded_file(&object.0, object.1) => Some(true),
+            _ => self.is_loaded.get(object).copied(),
+        }
+    }
+
     /// An incomplete load of an earlier version of the same size, whose rows stay beside those of
     /// a complete load. `new` are the objects that are about to be loaded.
     fn superseded(&self, root: &str, new: &[(String, u64)]) -> Option<&Load> {
         self.partial.iter().find(|load| {
             let own = (load.file.clone(), load.file_bytes);
-            load.file.starts_with(root)
-                && self.is_loaded.get(&own) == Some(&true)
-                && !new.contains(&own)
+            load.file.starts_with(root) && self.state_of(&own) == Some(true) && !new.contains(&own)
         })
     }
 
@@ -281,6 +294,10 @@ impl TableLoads {
                 loads.partial.push(load);
             }
         }
+        // Read after the list, so that it has the loads that were folded meanwhile.
+        let latest = job.host.catalog();
+        let summary = latest.load_summary(&job.document.table);
+        loads.summary = summary.map(|(_, summary)| summary.clone());
         match last.1 {
             // The newest object may be that dump, which must still be completed.
             Some((content, true)) => loads.last_dumps.retain(|known| *known != content),
@@ -374,7 +391,7 @@ async fn load_object(
     {
         return Err(replaced(load));
     }
-    let is_known = loads.is_loaded.contains_key(&(url.clone(), *bytes))
+    let is_known = loads.state_of(&(url.clone(), *bytes)).is_some()
         || loads.partial.iter().any(|load| load.file == url);
     let mut copies = Copies::default();
     let copy = copies

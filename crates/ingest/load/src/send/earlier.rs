@@ -7,7 +7,10 @@
 use std::{collections::BTreeSet, path::Path};
 
 use tagma_client::{Connection, Failure, thousands};
-use tagma_core::schema::{CLEAR_COLUMN, ColumnType, Name, TableKind, TableSchema};
+use tagma_core::{
+    catalog::LoadInfo,
+    schema::{CLEAR_COLUMN, ColumnType, Name, TableKind, TableSchema},
+};
 use tagma_proto::pb::ingest::v1::{ListLoadsRequest, Load};
 
 use super::attempt::suffix;
@@ -34,11 +37,8 @@ impl EarlierLoads {
         table: &Name,
         scans: &[&Scan],
     ) -> Result<Self, Failure> {
-        let contents = scans
-            .iter()
-            .flat_map(|scan| [&scan.content].into_iter().chain(&scan.released));
         let request = ListLoadsRequest {
-            contents: contents.cloned().collect(),
+            contents: scans.iter().copied().flat_map(lookup_keys).collect(),
             ..ListLoadsRequest::default()
         };
         let mut loads = connection.list_loads(request).await?.loads;
@@ -53,8 +53,9 @@ impl EarlierLoads {
     /// this `mapping`, which then resumes or is already complete.
     pub(super) fn other_reading(&self, scan: &Scan, mapping: &str) -> Option<&Load> {
         let is_same = |load: &Load| load.content == scan.content && load.mapping == mapping;
+        let keys = lookup_keys(scan);
         let is_same_file = |load: &&Load| {
-            let has_content = load.content == scan.content || scan.released.contains(&load.content);
+            let has_content = keys.contains(&load.content);
             // The same file has no partition if it is named from within its directory.
             let partition = partition_path(Path::new(&load.file));
             let is_unknown = partition.is_empty() || scan.partition.is_empty();
@@ -63,6 +64,16 @@ impl EarlierLoads {
         let found = self.0.iter().find(is_same_file);
         found.filter(|_| !self.0.iter().any(is_same))
     }
+}
+
+/// The contents by which earlier loads of a file are listed. A folded load of a partition has that
+/// partition in its key. For the current digest, the server checks that key when the load opens.
+fn lookup_keys(scan: &Scan) -> Vec<String> {
+    let mut keys = vec![scan.content.clone()];
+    for content in &scan.released {
+        keys.extend([content.clone(), format!("{content}/{}", scan.partition)]);
+    }
+    keys
 }
 
 /// Whether detection has no say in how a file is read. Only then does another mapping show that
@@ -121,17 +132,28 @@ pub(super) async fn superseded(
     };
     let stale = skipped().find(|report| report.index < later.last_log_index);
     Ok(stale.map(|report| {
+        let remedy = if report.folded {
+            "export its rows again, in another order".to_owned()
+        } else {
+            format!(
+                "run `tagma load undo {}` and load it again",
+                report.producer
+            )
+        };
         format!(
             "warning: `{}` was not loaded again, although load {} (`{}`) may have changed or \
-             deleted its rows since. If it is the newer state, run `tagma load undo {}` and load \
-             it again; for full dumps, use --replace",
-            report.file, later.producer, later.file, report.producer
+             deleted its rows since. If it is the newer state, {remedy}; for full dumps, use \
+             --replace",
+            report.file, later.producer, later.file
         )
     }))
 }
 
 /// What to do about an earlier load that was read in another way.
 pub(super) fn advice(load: &Load) -> String {
+    if load.file == LoadInfo::SUMMARY_FILE {
+        return "its content was loaded by an old load, which can no longer be undone".to_owned();
+    }
     let state = if load.finished { "" } else { "partly " };
     format!(
         "its content was {state}loaded as load {0} ({1} rows from `{2}`), with other options or by \

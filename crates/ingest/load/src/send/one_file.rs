@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use tagma_client::{Failure, Progress, thousands};
 use tagma_core::{
     Diagnostic, ErrorKind,
+    catalog::LoadInfo,
     schema::{ColumnType, DELETED_COLUMN, TableKind},
 };
 use tagma_proto::pb::ingest::v1::{Load, OpenLoadRequest};
@@ -86,10 +87,20 @@ impl OneFile<'_> {
         if load.finished {
             self.pass().await;
             let again = format!("to load it again, run `tagma load undo {}`", load.producer);
-            let report = LoadReport {
-                advice: earlier.map(advice).or((!is_plain).then_some(again)),
-                ..self.report(&load, true, begin)
-            };
+            let mut report = self.report(&load, true, begin);
+            report.advice = earlier.map(advice).or((!is_plain).then_some(again));
+            if load.file == LoadInfo::SUMMARY_FILE {
+                // The summary's counts are those of all its files.
+                report = LoadReport {
+                    folded: true,
+                    advice: Some(advice(&load)),
+                    rows: 0,
+                    rejected: 0,
+                    suppressed: 0,
+                    created: 0,
+                    ..report
+                };
+            }
             return Ok(LoadedFile {
                 report,
                 wrong: Vec::new(),

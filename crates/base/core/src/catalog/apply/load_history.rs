@@ -1,6 +1,6 @@
 //! Limits what the catalog keeps about old loads (ADR 131).
 //!
-//! The record of a file that added rows is never removed, because it prevents a second load of
+//! The record of a file that added rows is only folded, because it prevents a second load of
 //! that file. A replacing dump may be loaded again anyway, so only its undo needs the record.
 
 use super::super::{
@@ -31,6 +31,7 @@ impl Catalog {
         if self.level < LOAD_HISTORY_LEVEL {
             return;
         }
+        self.fold_old_loads();
         let mut ended = Vec::new();
         for (id, producer) in &self.producers {
             let load = producer.load.as_ref();
@@ -93,6 +94,7 @@ impl Catalog {
         // Clients take the rows that no listed load has for the rows of streams.
         if let Some(count) = self.table_rows.get_mut(&load.table) {
             count.rows = count.rows.saturating_sub(*rows);
+            count.bytes = count.bytes.saturating_sub(load.stored_bytes);
         }
         self.producer_names.remove(name);
         self.producers.remove(&id);

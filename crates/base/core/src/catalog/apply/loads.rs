@@ -62,6 +62,9 @@ impl Catalog {
 
     pub(super) fn open_load(&mut self, open: &OpenLoad) -> Outcome {
         let name = format!("load:{}:{}:{}", open.table, open.mapping, open.content);
+        if let Some(id) = self.summary_of(&name, open) {
+            return Outcome::Load(self.producers[&id].load_state(id));
+        }
         let info = LoadInfo {
             table: open.table.clone(),
             file: open.file.clone(),
@@ -71,6 +74,7 @@ impl Catalog {
             rows_at: Some(imbl::Vector::new()),
             stored_bytes: 0,
             undone: None,
+            folded: imbl::OrdSet::new(),
         };
         let id = self.producer_id(&name, Some(info));
         let producer = self.producers.get_mut(&id).expect("just found or created");

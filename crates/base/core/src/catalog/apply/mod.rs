@@ -13,6 +13,7 @@ mod hashed_identifiers;
 mod jobs;
 mod lists;
 mod load_history;
+mod load_summary;
 mod loads;
 mod manual_tables;
 mod outcomes_table;

@@ -121,6 +121,14 @@ impl Catalog {
             );
             return refuse(ErrorKind::Conflict, message);
         }
+        if !load.folded.is_empty() {
+            let message = message!(
+                "load_is_summary",
+                "load {number} stands for old loads, which can no longer be undone",
+                number
+            );
+            return refuse(ErrorKind::Conflict, message);
+        }
         if load.rows_at.is_none() {
             let message = message!(
                 "load_too_old",
@@ -210,6 +218,7 @@ impl Catalog {
             return;
         };
         load.undone = Some(undone);
+        load.folded.clear();
         if let Some(count) = self.table_rows.get_mut(&load.table) {
             count.rows = count.rows.saturating_sub(producer.rows);
             count.bytes = count.bytes.saturating_sub(load.stored_bytes);

@@ -3,11 +3,15 @@
 use super::*;
 
 fn open(log: &mut Log, content: &str) -> LoadState {
+    open_as(log, content, "m", "")
+}
+
+fn open_as(log: &mut Log, content: &str, mapping: &str, directory: &str) -> LoadState {
     let open = OpenLoad {
         table: name("orders"),
-        mapping: "m".into(),
+        mapping: mapping.into(),
         content: content.into(),
-        file: format!("{content}.csv"),
+        file: format!("{directory}{content}.csv"),
         bytes: 1,
     };
     match log.apply(Command::OpenLoad(open)) {
@@ -276,6 +280,13 @@ impl World {
                 (1..=10).map(|sequence| (load.producer, sequence, 5, 0)),
             ));
             self.close(&load, 10);
+            let catalog = &mut self.log.catalog;
+            catalog.producers[&load.producer]
+                .load
+                .as_mut()
+                .expect("a load")
+                .stored_bytes = 1 << 20;
+            catalog.table_rows[&name("orders")].bytes += 1 << 20;
             let planned = self
                 .log
                 .catalog
@@ -309,6 +320,7 @@ fn old_dumps_leave_the_catalog_and_an_added_file_stays_known() {
         assert_eq!(catalog.producers.len() as u64, 1 + dumps_kept);
         assert_eq!(catalog.producer_names.len(), catalog.producers.len());
         assert_eq!(catalog.rows_of(&orders).rows, 3 + 50 * dumps_kept);
+        assert_eq!(catalog.rows_of(&orders).bytes >> 20, dumps_kept);
         let is_trimmed = catalog
             .producers
             .values()
@@ -328,4 +340,39 @@ fn old_dumps_leave_the_catalog_and_an_added_file_stays_known() {
         };
         assert_eq!(world.log.catalog.replaced_before(&orders, None), expected);
     }
+}
+
+#[test]
+fn old_loads_are_folded_and_their_files_stay_known() {
+    let mut world = World::new();
+    world.log.catalog.level = 7;
+    for number in 0..10_100 {
+        let load = open_as(&mut world.log, &number.to_string(), "m", "day=1/");
+        world.take(&[(load.producer, 1, 3, 0)]);
+        world.close(&load, 1);
+    }
+    for (days, records) in [(1, 10_100), (30, 10_001)] {
+        world.log.catalog.stamp += days * crate::time::MICROS_PER_DAY;
+        let to = LogIndex(world.log.index);
+        assert_eq!(world.log.apply(Command::AdvanceFloor { to }), Outcome::Done);
+        assert_eq!(world.log.catalog.producers.len(), records);
+    }
+    let again = open(&mut world.log, "7");
+    assert_eq!((again.finished, again.rows), (true, 300));
+    assert!(world.log.catalog.undoable(again.producer).is_err());
+    assert_eq!(again.producer, ProducerId(1));
+    assert_eq!(open(&mut world.log, "new").producer, ProducerId(10_101));
+    for (mapping, directory, is_known) in [
+        ("other", "copy/day=1/", true),
+        ("other", "", true),
+        ("other", "day=2/", false),
+        ("dump".repeat(20).as_str(), "day=1/", false),
+    ] {
+        let load = open_as(&mut world.log, "7", mapping, directory);
+        assert_eq!(load.finished, is_known, "{mapping} {directory}");
+    }
+    let summary = world.log.catalog.load_summary(&name("orders"));
+    let (_, summary) = summary.expect("a summary");
+    assert!(summary.has_folded_file("day=1/7.csv", 1));
+    assert!(!summary.has_folded_file("day=1/7.csv", 2));
 }
