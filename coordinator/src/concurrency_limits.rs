@@ -38,7 +38,12 @@ impl Gates {
     ///
     /// Insights and those that wait are together fewer than counts at once: a count that reads rows
     /// passes with the former, and keeps no place from the latter.
-    pub(crate) fn new(set: &AtOnce, processors: usize, write_bytes: usize) -> Self {
+    pub(crate) fn new(
+        set: &AtOnce,
+        processors: usize,
+        write_bytes: usize,
+        cursor_bytes: usize,
+    ) -> Self {
         let gate = |class, set: Option<NonZeroUsize>, usual: usize| {
             let at_once = set.map_or(usual, usize::from);
             let waiting = at_once.saturating_mul(4);
@@ -48,7 +53,7 @@ impl Gates {
         Self {
             counts: gate("counts", set.counts, 64 * processors),
             insights: gate("insights", set.insights, 4 * processors),
-            sql: SqlQueue::new(ROLE, sql),
+            sql: SqlQueue::new(ROLE, sql, set.sql.is_none().then_some(cursor_bytes)),
             exports: gate("exports", set.exports, 8 * processors),
             loads: gate("loads", set.loads, LOADS),
             write_memory: WriteMemory::new(write_bytes),

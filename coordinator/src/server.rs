@@ -111,6 +111,7 @@ impl Coordinator {
                 &settings.at_once,
                 processors(),
                 settings.write_bytes,
+                settings.cursor_bytes,
             )),
             lists: Arc::new(lists),
             node: raft.settings().node_id,

@@ -64,6 +64,8 @@ pub struct Settings {
     pub list_cache_bytes: usize,
     /// Encoded bytes of the write requests in progress.
     pub write_bytes: usize,
+    /// Bytes that unread SQL results may hold, unless `at_once` has a limit for SQL.
+    pub cursor_bytes: usize,
     /// Bytes that the leader may use for the recent keys of tables with `key_scope: table`.
     pub key_map_bytes: usize,
     /// Rows of such a table after which its keys are written to files.
@@ -218,6 +220,7 @@ impl Settings {
             journal_cache_bytes: 256 << 20,
             list_cache_bytes: 512 << 20,
             write_bytes: 512 << 20,
+            cursor_bytes: 1 << 30,
             key_map_bytes: 2 << 30,
             checkpoint_keys: 1 << 20,
             keep_free_bytes: 256 << 20,

@@ -40,6 +40,9 @@ const SUSPEND_AFTER: Duration = Duration::from_secs(1);
 /// Suspended queries for each permit. Each keeps its buffers and its calls to workers.
 const SUSPENDED_PER_PERMIT: usize = 2;
 
+/// The memory of a suspended query over a large table.
+const SUSPENDED_BYTES: usize = 50 << 20;
+
 /// Queued queries of one user for each permit.
 const QUEUED_PER_PERMIT: usize = 4;
 
@@ -70,6 +73,7 @@ pub(crate) struct QueryEntry {
 /// Admits queries up to a concurrency limit.
 pub(crate) struct SqlQueue {
     permits: usize,
+    suspended_max: usize,
     next_number: AtomicU32,
     /// Queued entries are in the order of their turns, and suspended ones oldest first.
     entries: Mutex<Vec<QueryEntry>>,
@@ -110,9 +114,16 @@ fn positions(entries: &[QueryEntry], state: QueryState) -> impl Iterator<Item = 
 }
 
 impl SqlQueue {
-    pub(crate) fn new(role: &'static str, permits: usize) -> Arc<Self> {
+    /// `cursor_bytes` also limits the suspended queries by their memory.
+    pub(crate) fn new(
+        role: &'static str,
+        permits: usize,
+        cursor_bytes: Option<usize>,
+    ) -> Arc<Self> {
+        let fitting = cursor_bytes.unwrap_or(usize::MAX) / SUSPENDED_BYTES;
         Arc::new(Self {
             permits,
+            suspended_max: permits.saturating_mul(SUSPENDED_PER_PERMIT).min(fitting),
             // An ID from before a restart must not cancel another query.
             next_number: AtomicU32::new(now_micros() as u32),
             entries: Mutex::default(),
@@ -199,7 +210,7 @@ impl SqlQueue {
     /// If too many queries are suspended, the oldest one of the user who has the most.
     fn displaced(&self, entries: &[QueryEntry]) -> Option<usize> {
         let suspended = counts(entries, QueryState::Suspended);
-        if suspended.values().sum::<usize>() <= self.permits.saturating_mul(SUSPENDED_PER_PERMIT) {
+        if suspended.values().sum::<usize>() <= self.suspended_max {
             return None;
         }
         positions(entries, QueryState::Suspended)
@@ -346,7 +357,7 @@ mod tests {
     #[test]
     fn one_user_can_fill_neither_the_permits_nor_the_queue() {
         for (user, running) in [("ann", 3), ("", 4)] {
-            let queue = SqlQueue::new("test", 4);
+            let queue = SqlQueue::new("test", 4, None);
             let flood = Vec::from_iter((0..100).filter_map(|_| queue.enqueue(user, "")));
             assert_eq!(flood.len(), running + 16);
             assert_eq!(flood.iter().filter(|one| is_running(one)).count(), running);
@@ -356,8 +367,19 @@ mod tests {
     }
 
     #[test]
+    fn memory_limits_the_cursors_of_a_node_with_many_cores() {
+        let queue = SqlQueue::new("test", 256, Some(1 << 30));
+        let tickets = Vec::from_iter((0..30).filter_map(|_| queue.enqueue("", "")));
+        for ticket in &tickets {
+            queue.move_to(ticket.number, QueryState::Suspended);
+        }
+        let open = tickets.iter().filter(|one| one.updates.borrow().is_ok());
+        assert_eq!(open.count(), 20);
+    }
+
+    #[test]
     fn users_take_turns() {
-        let queue = SqlQueue::new("test", 1);
+        let queue = SqlQueue::new("test", 1, None);
         let users = ["a", "a", "a", "a", "b", "b", "c"];
         let mut open = Vec::from(users.map(|user| (user, queue.enqueue(user, "").expect("room"))));
         let mut order = String::new();
@@ -369,7 +391,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn unread_results_block_no_query_and_the_user_with_most_loses_the_oldest() {
-        let queue = SqlQueue::new("test", 1);
+        let queue = SqlQueue::new("test", 1, None);
         let other = cursor(&queue, "bob").await;
         let oldest = cursor(&queue, "ann").await;
         let newest = cursor(&queue, "ann").await;
@@ -384,7 +406,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_suspended_query_waits_for_a_permit_longer_than_a_new_one() {
-        let queue = SqlQueue::new("test", 1);
+        let queue = SqlQueue::new("test", 1, None);
         let mut rest = cursor(&queue, "").await.try_collect::<Vec<_>>();
         let other = queue.enter("", "").await.expect("it is suspended");
         assert!(timeout(Duration::from_secs(60), &mut rest).await.is_err());
@@ -394,7 +416,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_query_that_computes_keeps_its_permit_until_it_is_dropped() {
-        let queue = SqlQueue::new("test", 1);
+        let queue = SqlQueue::new("test", 1, None);
         let ticket = queue.enter("", "").await.expect("it is free");
         let rows = ticket.suspendable(None, stream::pending::<Result<u32>>().boxed());
         assert!(queue.enter("", "").await.is_err());

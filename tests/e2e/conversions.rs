@@ -161,6 +161,21 @@ fn rename_and_delete(server: &Server, tag: &str) -> Result<()> {
 }
 
 #[test]
+fn the_plan_of_table_wide_keys_does_not_count_replaced_versions() -> Result<()> {
+    let server = Server::start()?;
+    let keyed = EVENTS.replace("kind: events", "kind: keyed\nkey: [order_no]");
+    let segment = "segment: big\nexpr: EXISTS (SELECT 1 FROM orders WHERE amount > 100)";
+    let documents = format!("identifier: member\n---\n{segment}\n---\n{keyed}");
+    apply(&server, &documents)?;
+    load(&server, "week2.csv", WEEK_2)?;
+    load(&server, "week3.csv", "a,2,2026-01-06,50,25,\n")?;
+    let path = write(&server, "new.yaml", &format!("{keyed}key_scope: table\n"))?;
+    let plan = server.client().ask(&["plan", "-f", &path])?;
+    assert_eq!(plan["segments"][0]["after"], 1, "{plan}");
+    Ok(())
+}
+
+#[test]
 fn a_document_that_omits_a_table_wide_key_scope_is_reported() -> Result<()> {
     let server = Server::start()?;
     let keyed = EVENTS.replace("kind: events", "kind: keyed\nkey: [order_no]");

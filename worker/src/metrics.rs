@@ -63,6 +63,10 @@ pub(crate) fn upkeep_failed(kind: ErrorKind) {
 
 pub(crate) fn tag_loaded(cached_bytes: usize) {
     metrics::counter!(TAG_LOADS).increment(1);
+    tag_cache(cached_bytes);
+}
+
+pub(crate) fn tag_cache(cached_bytes: usize) {
     metrics::gauge!(TAG_CACHE_BYTES).set(cached_bytes as f64);
 }
 

@@ -85,7 +85,11 @@ impl UploadCalls {
     }
 
     fn channel(&self) -> GrpcChannel {
-        let routes = || in_process_routes(public_routes(&self.context, None));
+        let routes = || {
+            let mut context = self.context.clone();
+            context.components_mut().serves_job = true;
+            in_process_routes(public_routes(&context, None))
+        };
         self.public.get_or_init(routes).clone()
     }
 

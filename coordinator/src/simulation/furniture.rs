@@ -74,7 +74,7 @@ impl Furniture {
             committed_at_start: Arc::default(),
             sequencer: handle,
             room: Arc::new(DiskSpace::new(Vec::new(), 0, |_| Ok(0))),
-            gates: Arc::new(Gates::new(&AtOnce::default(), 1, 0)),
+            gates: Arc::new(Gates::new(&AtOnce::default(), 1, 0, usize::MAX)),
             lists: Arc::new(Lists::new(store.clone(), directory.clone(), 0)),
             node: raft.settings().node_id,
             leaving: CancellationToken::new(),

@@ -50,7 +50,7 @@ coordinator:
   terminationGracePeriodSeconds: 60
   # Further settings by flag name, such as `slow-query: 500ms`. See docs/reference/configuration.md.
   config:
-    # Allows 20 open cursors, which can hold 1 GiB. The server's default grows with the node's cores.
+    # Allows 20 open cursors, which can hold 1 GiB. The server's default depends on the cores.
     sql-at-once: 10
   extraEnv: []
   extraVolumes: []

@@ -107,7 +107,9 @@ async fn run(
             sources.push((query.table, query.before));
         }
         let mut tables = Vec::new();
-        for (schema, before) in sources {
+        for (mut schema, before) in sources {
+            // The scope may have changed since the model was trained.
+            schema.key_scope = None;
             let mut at = snapshot.table(Arc::new(schema), zone)?;
             if is_about_people(at.schema.name.as_str()) {
                 at.retracted = Arc::default();

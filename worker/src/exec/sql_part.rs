@@ -43,7 +43,13 @@ pub async fn sql_part(
     row_scope: Option<OrdinalSet>,
     segments: Vec<OrdinalSet>,
 ) -> Result<PartStream> {
-    let asked = of.question;
+    let mut asked = of.question;
+    if !asked.has_scan_fallback {
+        // Version 0.3.0 plans every keyed table as one with keys per person.
+        for table in &mut asked.tables {
+            table.key_scope = None;
+        }
+    }
     let cluster_zone = time::zone(&asked.cluster_zone)?;
     let mut columns = Vec::with_capacity(asked.published.len());
     let sections = snapshot

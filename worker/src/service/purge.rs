@@ -50,6 +50,8 @@ impl Service {
             if purge > last {
                 last = purge;
                 self.drop_purged();
+                // The purge has replaced every tag version from before the erasure.
+                self.tags.clear();
             }
         }
     }

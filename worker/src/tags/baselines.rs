@@ -51,6 +51,10 @@ impl Baselines {
         Self(WeightedCache::new(bytes))
     }
 
+    pub(super) fn clear(&self) {
+        self.0.clear();
+    }
+
     pub(crate) fn get(
         &self,
         section: &Arc<TagSection>,

@@ -192,6 +192,16 @@ impl Tags {
         self.mapped.clear();
     }
 
+    /// Drops all values of tags. Queries load them again.
+    pub(crate) fn clear(&self) {
+        self.live.clear();
+        self.baselines.clear();
+        self.manifests.clear();
+        self.mapped.clear();
+        self.sections.clear();
+        metrics::tag_cache(self.sections.weight());
+    }
+
     /// The size of the cached sections.
     pub(crate) fn section_bytes(&self) -> usize {
         self.sections.weight()

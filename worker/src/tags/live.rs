@@ -166,7 +166,16 @@ fn tables_of(recipe: &LiveRecipe) -> (Vec<Arc<TableSchema>>, TableColumns) {
 }
 
 impl LiveTag {
-    fn new(key: LiveKey, recipe: LiveRecipe, last_read: LastRead) -> Self {
+    fn new(key: LiveKey, mut recipe: LiveRecipe, last_read: LastRead) -> Self {
+        // A scope may have changed since the run. Ranking rows per person is right under both.
+        let rules = recipe.rules.iter_mut();
+        let sources = rules.flat_map(|rules| &mut rules.conditions.rows.sources);
+        for table in sources
+            .map(|source| &mut source.table)
+            .chain(&mut recipe.tables)
+        {
+            table.key_scope = None;
+        }
         let (tables, columns) = tables_of(&recipe);
         Self {
             key,
@@ -407,6 +416,14 @@ impl LiveTags {
         let is_recent = |time: Instant| time.elapsed() < COUNTED_IDLE_MAX;
         tags.retain(|tag| tag.last_read().count.is_some_and(is_recent) && tag.is_loaded());
         tags
+    }
+
+    /// Drops the tags and rows of all shards.
+    pub(super) fn clear(&self) {
+        let shards = Vec::from_iter(self.tags.lock().keys().copied());
+        for shard in shards {
+            self.close(shard);
+        }
     }
 
     /// Drops everything of a shard that this worker no longer holds.

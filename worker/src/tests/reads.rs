@@ -286,6 +286,25 @@ async fn an_erasure_reaches_older_indexes_baselines_and_a_stream_under_way() {
     worker.shutdown().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_purge_drops_the_cached_sections() {
+    let world = World::new();
+    let worker = world.started().await;
+    let manifest = published(&world, &worker, 20).await;
+    let tags = &worker.service().tags;
+    let loaded = tags.section(&manifest, &name("last"), shard_id(1)).await;
+    let section = Arc::downgrade(&loaded.expect("readable").expect("a section"));
+    assert_eq!(section.strong_count(), 1);
+    world.home.finish_purge();
+    let deadline = Instant::now() + Duration::from_secs(60);
+    let mut beats = world.home.beats();
+    while section.strong_count() > 0 {
+        assert!(Instant::now() < deadline, "it is still cached");
+        beats.changed().await.expect("a heartbeat");
+    }
+    worker.shutdown().await;
+}
+
 #[tokio::test]
 async fn a_purge_drops_the_plans_of_a_worker_that_has_only_replicas() {
     let world = World::new();

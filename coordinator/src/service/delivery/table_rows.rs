@@ -63,6 +63,9 @@ impl PeopleReader {
         let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
         snapshot.within = sql_row_scope(&self.context, point).await?;
         snapshot.tables = tables;
+        for table in &mut snapshot.tables {
+            point.reset_unranked_scope(table);
+        }
         snapshot.published.clear();
         snapshot.manifests.clear();
         let query = (sql, point.zone.as_str(), None);

@@ -173,7 +173,20 @@ impl ReadPoint {
             zone: &self.cluster_zone,
         });
         let bound = bind_within(exprs, row_scope.as_ref(), self.as_of, &self.zone);
-        bound.map_err(|error| refused(&error))
+        let mut bound = bound.map_err(|error| refused(&error))?;
+        for source in &mut bound.rows.sources {
+            self.reset_unranked_scope(&mut source.table);
+        }
+        Ok(bound)
+    }
+
+    /// Shards trust that table-wide keys are ranked at the index. A planned or outdated schema for
+    /// which they are not is read with keys per person.
+    pub(in crate::service) fn reset_unranked_scope(&self, table: &mut TableSchema) {
+        let stored = self.whole.table_at(table.name.as_str(), self.index);
+        if table.has_table_keys() && !stored.is_some_and(|stored| table.shares_key_map(stored)) {
+            table.key_scope = None;
+        }
     }
 
     /// Marks the request as a reveal if values of these inputs, which its response is about to

@@ -5,6 +5,7 @@
 //! both sides from it makes their values comparable. A large range is sampled by person.
 
 use std::collections::{BTreeSet, HashMap};
+use std::time::Duration;
 
 use arrow::{
     array::{Array, AsArray, RecordBatch},
@@ -14,6 +15,7 @@ use arrow::{
 use tagma_client::{Connection, Failure};
 use tagma_core::schema::{ColumnType, KeyScope, Name, TableSchema};
 use tagma_proto::pb::{access::v1::WhoAmIRequest, catalog::v1::ListTablesRequest};
+use tokio::time::{Instant, timeout_at};
 
 use crate::{
     DuplicateRows, LoadReport,
@@ -31,6 +33,8 @@ const FILES_MAX: usize = 20;
 const ROWS_MAX: u64 = 200_000;
 const VALUES_MAX: u64 = 4_000_000;
 const QUERY_TIME_MAX_MS: u64 = 10_000;
+/// For all files, including the time in the queue of ad hoc SQL.
+const CHECK_SECONDS_MAX: u64 = 40;
 /// Rows from which a file alone shows that its key identifies rows.
 const CONVINCING_ROWS: u64 = 100;
 
@@ -135,6 +139,7 @@ pub(super) async fn find_duplicates(
         readable,
         files: suspects.len().clamp(1, FILES_MAX) as u64,
     };
+    let deadline = Instant::now() + Duration::from_secs(CHECK_SECONDS_MAX);
     for (position, file) in suspects.into_iter().enumerate() {
         if position == FILES_MAX {
             problem.get_or_insert(format!("a command checks at most {FILES_MAX} files"));
@@ -143,9 +148,11 @@ pub(super) async fn find_duplicates(
             continue;
         };
         if problem.is_none() {
-            match comparison.compare(file, report).await {
-                Ok(found) => report.duplicates = found,
-                Err(failure) => problem = Some(failure.to_string()),
+            let compared = timeout_at(deadline, comparison.compare(file, report)).await;
+            match compared {
+                Ok(Ok(found)) => report.duplicates = found,
+                Ok(Err(failure)) => problem = Some(failure.to_string()),
+                Err(_) => problem = Some(format!("the check took over {CHECK_SECONDS_MAX} s")),
             }
         }
         report.duplicates_unchecked.clone_from(&problem);

@@ -3,7 +3,9 @@
 use datafusion::common::DataFusionError;
 use tagma_core::{Diagnostic, ErrorKind};
 
-use crate::session::{BrokenOff, Late, kind_of, planning_diagnostic, reason_of, reworded};
+use crate::session::{
+    BrokenOff, Late, exhaustion_cause, kind_of, planning_diagnostic, reason_of, reworded,
+};
 use crate::{analyse, guard};
 
 /// Why a question is not answered; rows that came before are no answer.
@@ -88,7 +90,7 @@ impl Error {
     /// That of running.
     pub(super) fn running(source: DataFusionError) -> Self {
         match kind_of(&source) {
-            ErrorKind::Exhausted => Self::TooBig(source),
+            ErrorKind::Exhausted => Self::TooBig(exhaustion_cause(&source)),
             _ => Self::Execute(reworded(source)),
         }
     }

@@ -37,6 +37,17 @@ pub(crate) fn kind_of(error: &DataFusionError) -> ErrorKind {
     }
 }
 
+/// The innermost cause of an exhaustion. Each wrapper repeats its text, and a worker's message
+/// starts with the advice that the caller adds too.
+pub(crate) fn exhaustion_cause(error: &DataFusionError) -> DataFusionError {
+    let text = match find::<GatherError>(error) {
+        Some(remote) => remote.message.clone(),
+        None => error.find_root().strip_backtrace(),
+    };
+    let cause = text.rsplit("Resources exhausted: ").next();
+    DataFusionError::ResourcesExhausted(cause.unwrap_or_default().to_owned())
+}
+
 fn find<'a, E: std::error::Error + 'static>(
     error: &'a (dyn std::error::Error + 'static),
 ) -> Option<&'a E> {

@@ -47,7 +47,7 @@ mod variables;
 pub(crate) use self::bounded::bounded;
 pub use self::build::{CATALOG, SCHEMA};
 pub(crate) use self::build::{SessionSpec, build_session, planning_session, scan_context};
-pub(crate) use self::classify::kind_of;
+pub(crate) use self::classify::{exhaustion_cause, kind_of};
 pub(crate) use self::conversions::Conversion;
 pub(crate) use self::corrections::safe_to_simplify;
 pub(crate) use self::functions::{NOW_NAMES, TODAY_NAMES, TRAIN_MODEL};

@@ -12,7 +12,9 @@ use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use futures::{TryStreamExt, stream};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
-use tagma_core::schema::{TableKind, TableSchema};
+use tagma_core::id::RowSeq;
+use tagma_core::row_changes::{RowChange, RowSet};
+use tagma_core::schema::{KeyScope, TableKind, TableSchema};
 use tagma_core::{LogIndex, Ordinal};
 
 use super::departed::{Departed, Left};
@@ -246,4 +248,25 @@ fn a_reference_table_is_joined_by_its_newest_versions_and_has_no_people() {
         error.contains("must be the unchanged `oneid` column of a table"),
         "{error}"
     );
+}
+
+#[test]
+fn a_filter_on_any_column_does_not_revive_an_outranked_row() {
+    let version = |index: u64, qty: i64| Row {
+        day: Some(0),
+        qty: Some(qty),
+        ..row(1, index, "pay")
+    };
+    let mut schema = keyed(TableKind::Keyed, false);
+    schema.key_scope = Some(KeyScope::Table);
+    let mut change = RowChange::new(name("t"));
+    change.outranked = RowSet::of(&[RowSeq::new(LogIndex(1), 0).expect("valid").0]);
+    let rows = [version(1, 100), version(2, 5)];
+    for (index, expected) in [(1, vec![(1, 100)]), (2, vec![])] {
+        let mut world = World::new();
+        world.add(schema.clone(), index, &[], &[&rows[..1], &rows[1..]]);
+        world.tables[0].hidden.apply(LogIndex(2), &change);
+        let sql = "SELECT oneid, sum(qty) AS value FROM t WHERE qty > 50 GROUP BY oneid";
+        assert_eq!(world.ints(sql), expected, "index {index}");
+    }
 }

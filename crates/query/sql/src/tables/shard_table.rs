@@ -62,7 +62,14 @@ impl ShardTable {
         &self.at.schema
     }
 
+    /// Under table-wide keys, all versions of a key but one are hidden as outranked (ADR 78). Such
+    /// rows need no key, no merge and no ranking, and any filter can skip them.
     fn combine(&self) -> Combine {
+        let hidden = &self.at.hidden;
+        let is_plain = hidden.deletions().is_empty() && hidden.cutoff().is_none();
+        if self.at.schema.has_table_keys() && is_plain && self.rewind.is_none() {
+            return Combine::Each;
+        }
         Combine::of(&self.at.schema)
     }
 
@@ -184,9 +191,13 @@ impl TableProvider for ShardTable {
         &self,
         filters: &[&Expr],
     ) -> Result<Vec<TableProviderFilterPushDown>> {
-        let support = filters.iter().map(|filter| match self.may_skip_by(filter) {
-            true => TableProviderFilterPushDown::Inexact,
-            false => TableProviderFilterPushDown::Unsupported,
+        // Every node must make the same plan, so only `scan` may depend on the shard's rows.
+        let support = filters.iter().map(|filter| {
+            if self.at.schema.has_table_keys() || self.may_skip_by(filter) {
+                TableProviderFilterPushDown::Inexact
+            } else {
+                TableProviderFilterPushDown::Unsupported
+            }
         });
         Ok(support.collect())
     }

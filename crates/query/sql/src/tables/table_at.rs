@@ -23,7 +23,7 @@ use crate::run::{RunMeta, SectionMeta};
 /// Hot rows and runs may hold rows that are newer than the index; no row may be in two of them.
 #[derive(Debug, Clone)]
 pub struct TableAt {
-    /// The table.
+    /// The table. It may have table-wide keys only if the catalog has the same ones at `index`.
     pub schema: Arc<TableSchema>,
     /// The zone in which a date of the time column becomes an instant.
     pub zone: Zone,

@@ -6,7 +6,7 @@ use datafusion::common::DataFusionError;
 use tagma_core::schema::Name;
 use tagma_core::{Diagnostic, ErrorKind, OneId};
 
-use crate::session::{kind_of, planning_diagnostic, reworded, spelled};
+use crate::session::{exhaustion_cause, kind_of, planning_diagnostic, reworded, spelled};
 use crate::tables::PeopleError;
 use crate::{analyse, guard};
 
@@ -121,7 +121,10 @@ impl Error {
     pub(super) fn running(tag: &Name, source: DataFusionError) -> Self {
         let tag = tag.clone();
         match kind_of(&source) {
-            ErrorKind::Exhausted => Self::TooBig { tag, source },
+            ErrorKind::Exhausted => Self::TooBig {
+                tag,
+                source: exhaustion_cause(&source),
+            },
             _ => Self::Execute {
                 tag,
                 source: reworded(source),

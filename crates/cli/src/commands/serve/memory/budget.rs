@@ -164,6 +164,7 @@ impl Pools {
         settings.key_map_bytes = self.budget / 4;
         // A prepared write takes several times its encoded size.
         settings.write_bytes = self.budget / 20;
+        settings.cursor_bytes = self.budget / 2;
     }
 }
 

@@ -106,7 +106,8 @@ fn what_grows_too_big_is_refused() {
         };
         let error = within(tight, 500, sql).expect_err(sql);
         assert_eq!(error.0, ErrorKind::Exhausted, "{sql}: {}", error.1);
-        assert!(error.1.contains("--sql-memory"), "{sql}: {}", error.1);
+        let mentions = error.1.matches("--sql-memory").count();
+        assert_eq!(mentions, 1, "{sql}: {}", error.1);
     }
 }
 
