@@ -13,7 +13,8 @@ use tagma_core::{
 };
 use tagma_delivery::consent::Medium;
 use tagma_mapping::events::{
-    Host, SqlHost, TableRole, VALUES_MAX, table_role, value_changes, value_filters,
+    Host, SqlHost, TableRole, VALUES_MAX, may_change_values, table_role, value_changes,
+    value_filters,
 };
 use tokio::time::timeout;
 
@@ -146,6 +147,17 @@ async fn value_warnings(
     if earlier.is_none() || is_first || !context.caller.allows(Permission::Count) {
         return Ok(warnings);
     }
+    // A replacement also deletes the rows that its files lack.
+    let replacements = catalog.replacements.get(&table.name);
+    let replaced_at = replacements.and_then(|all| all.last()).map(|(at, _)| at.0);
+    let changed = if replaced_at > earlier {
+        u64::MAX
+    } else {
+        loaded
+    };
+    if !may_change_values(table, changed, None) {
+        return Ok(warnings);
+    }
     let view = context.view().await;
     let lineage = context.lineage_of(view.whole()).await;
     let filters = value_filters(catalog, lineage.summaries(), table);
@@ -173,9 +185,11 @@ async fn value_warnings(
     let old_table = before.point.named_table(table.name.as_str())?;
     columns.retain(|name| old_table.column(name.as_str()).is_some());
     for column in columns {
-        let old = SqlHost(&*before).values(&table.name, column).await?;
         let new = SqlHost(&*after).values(&table.name, column).await?;
-        warnings.extend(value_changes(table, column, &filters, &old, &new));
+        if may_change_values(table, changed, Some(&new)) {
+            let old = SqlHost(&*before).values(&table.name, column).await?;
+            warnings.extend(value_changes(table, column, &filters, &old, &new));
+        }
     }
     Ok(warnings)
 }

@@ -24,7 +24,7 @@ pub use self::properties::{FileColumn, PropertyRoles, catalogue_key};
 pub use self::propose::{Proposal, ProposalRequest, TableRole, propose, table_role};
 pub use self::questions::Question;
 pub use self::statuses::{StatusChoice, classify};
-pub use self::value_changes::{ValueFilter, value_changes, value_filters};
+pub use self::value_changes::{ValueFilter, may_change_values, value_changes, value_filters};
 
 #[cfg(test)]
 mod tests;

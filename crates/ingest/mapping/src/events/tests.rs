@@ -422,3 +422,16 @@ fn only_frequent_changes_of_a_filtered_column_are_reported() {
     assert_eq!(ids(&[("pay", 900), ("view", 50), ("test", 2)]), "");
     assert_eq!(ids(&[("pay", 450), ("view", 53)]), "");
 }
+
+#[test]
+fn a_load_that_cannot_add_or_lose_a_frequent_value_is_not_compared() {
+    let mut table = export("log").tables.remove(0);
+    table.kind = tagma_core::schema::TableKind::Keyed;
+    assert!(!may_change_values(&table, 9, None));
+    assert!(may_change_values(&table, 10, None));
+    let mut after = vec![(Some("pay".to_owned()), 10_000)];
+    assert!(!may_change_values(&table, 100, Some(&after)));
+    assert!(may_change_values(&table, 500, Some(&after)));
+    after.push((Some("Pay".to_owned()), 100));
+    assert!(may_change_values(&table, 100, Some(&after)));
+}

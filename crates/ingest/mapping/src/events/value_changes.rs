@@ -93,6 +93,18 @@ fn strings_in(expr: &Expr) -> BTreeSet<String> {
     strings.collect()
 }
 
+/// Whether [`value_changes`] can warn about a load that adds, updates or deletes at most `changed`
+/// rows. The column's values `after` the load, once they are known, rule out more loads.
+pub fn may_change_values(table: &TableSchema, changed: u64, after: Option<&ValueCounts>) -> bool {
+    let Some(after) = after.filter(|_| table.kind.has_key()) else {
+        return changed >= FREQUENT_ROWS;
+    };
+    let mut counts = after.iter().map(|(_, rows)| *rows);
+    let unchanged = counts.clone().sum::<u64>().saturating_sub(changed);
+    let may_lose = changed >= unchanged / FREQUENT_ONE_IN;
+    may_lose || counts.any(|rows| (FREQUENT_ROWS..=changed).contains(&rows))
+}
+
 /// The warnings about one column, from its values in the whole table before and after a load.
 pub fn value_changes(
     table: &TableSchema,
