@@ -135,11 +135,15 @@ impl Gather for ShardRows {
         let (router, call) = (self.router.clone(), self.call(part.clone()));
         let (runtime, context) = (self.runtime.clone(), self.context.clone());
         // Each opens by itself: nobody asks after it while rows of the shards before it are taken.
-        let opening = stream::iter(shards.clone()).map(move |shard| {
+        let open = move |shard: ShardId| {
             let opening = router.clone().sql_part(shard, call.clone());
             AbortOnDropHandle::new(runtime.spawn(context.clone().scope(opening)))
-        });
-        let opened = opening.buffered(SHARDS_AHEAD).map(|opened| {
+        };
+        let mut first = shards.clone();
+        let rest = first.split_off(opened_alone(part.is_full_scan, shards.len()));
+        let first = stream::iter(first).then(open.clone());
+        let rest = stream::iter(rest).map(open).buffered(SHARDS_AHEAD);
+        let opened = first.chain(rest).map(|opened| {
             let broken = |_| {
                 Error::new(
                     ErrorKind::Internal,
@@ -191,6 +195,13 @@ impl Gather for ShardRows {
             rows_min: EXCHANGE_ROWS_MIN,
         })
     }
+}
+
+/// How many shards are read before any is opened ahead. Most cursors stop in the first shard of a
+/// full scan, and each open shard holds its row groups. A few shards are all opened at the start,
+/// because an open shard does not need its index to stay readable.
+fn opened_alone(is_full_scan: bool, shards: usize) -> usize {
+    usize::from(is_full_scan && shards > SHARDS_AHEAD)
 }
 
 fn decoded(rows: Result<Bytes, Error>) -> Result<RecordBatch, GatherError> {

@@ -157,6 +157,7 @@ pub(super) fn part_of(request: pb::SqlPartRequest) -> Result<PartOf, Status> {
             checksum: request.checksum,
             // Known to whoever asks: here is one shard.
             of_people: true,
+            is_full_scan: false,
             reads_tags: BTreeSet::new(),
             scalars: answers,
             people_aggregate: request.people_aggregate,

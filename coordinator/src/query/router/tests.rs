@@ -408,6 +408,7 @@ async fn sql_over_hundreds_of_tags_is_hedged_only_when_heartbeats_stop() {
             number: 0,
             checksum: 0,
             of_people: true,
+            is_full_scan: false,
             reads_tags: BTreeSet::new(),
             scalars: None,
             people_aggregate: Bytes::new(),

@@ -28,6 +28,8 @@ pub struct PartRef {
     pub checksum: u32,
     /// Whether every shard has rows of its own; else all have the same, and one is to be asked.
     pub of_people: bool,
+    /// Whether it returns every row of a table, so that its reader sets the pace.
+    pub is_full_scan: bool,
     /// Tags whose values it reads.
     pub reads_tags: BTreeSet<String>,
     /// The answers of the subqueries, a column each.

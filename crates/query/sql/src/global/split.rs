@@ -114,6 +114,7 @@ impl Splitter {
             number: u32::try_from(number).unwrap_or(u32::MAX),
             checksum: crc32c::crc32c(plan.display_indent_schema().to_string().as_bytes()),
             of_people,
+            is_full_scan: is_full_scan(&plan),
             reads_tags: reads_tags(&plan)?,
             scalars: self.scalars.clone(),
             people_aggregate: aggregate.map(|own| own.encode()).unwrap_or_default(),
@@ -157,6 +158,15 @@ fn mixes(plan: &LogicalPlan) -> Result<bool> {
         Ok(going_on(found))
     })?;
     Ok(found)
+}
+
+fn is_full_scan(plan: &LogicalPlan) -> bool {
+    match plan {
+        LogicalPlan::Projection(projection) => is_full_scan(&projection.input),
+        LogicalPlan::SubqueryAlias(alias) => is_full_scan(&alias.input),
+        LogicalPlan::TableScan(scan) => scan.filters.is_empty(),
+        _ => false,
+    }
 }
 
 fn reads_tables(plan: &LogicalPlan) -> Result<bool> {

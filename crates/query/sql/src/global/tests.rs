@@ -4,6 +4,7 @@ mod cluster;
 mod corrections;
 mod dialects;
 mod exchange;
+mod full_scans;
 mod limits;
 mod names;
 mod pushdown;
