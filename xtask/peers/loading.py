@@ -44,7 +44,7 @@ def measure(session: Session) -> None:
         for name, value in figures.items():
             rounds[name].append(value)
     medians = {name: statistics.median(values) for name, values in rounds.items()}
-    report_load("events of known people", "events", ClickHouse.name, 0.4, medians, dataset)
+    report_load("events of known people", "events", ClickHouse.name, 0.5, medians, dataset)
     report_load("new people", "customers", BASELINE, 2, medians, dataset)
     costs = {name: value for name, value in medians.items() if name.endswith(("CPU s", "MiB"))}
     report("both loads, until idle", costs.pop(f"{TAGMA} CPU s"), "CPU seconds", costs)

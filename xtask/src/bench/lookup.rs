@@ -95,12 +95,12 @@ impl Comparison {
         }
         let [open, with_auth, text, prepared] = rates.map(median);
         report.add(
-            Figure::new(what, open / text, "times PostgreSQL's rate")
+            Figure::new(what, open / prepared, "times PostgreSQL's rate")
                 .target(Target::AtLeast(1.0))
                 .beside("Tagma, calls/s", open)
                 .beside("PostgreSQL, queries/s", text)
                 .beside("PostgreSQL with prepared statements, queries/s", prepared)
-                .beside("ratio to prepared statements", open / prepared),
+                .beside("ratio to unprepared statements", open / text),
         );
         let p99s = (0..self.runs).map(|_| self.driver.p99_ms(sides[0], read, open / 2.0));
         let p99 = median(p99s.collect::<Result<_>>()?);
