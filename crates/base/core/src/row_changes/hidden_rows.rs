@@ -7,6 +7,7 @@ use imbl::Vector;
 use serde::{Deserialize, Serialize};
 
 use super::{
+    indexed_rows::IndexedRows,
     row_cutoff::RowCutoff,
     row_set::{PackedRows, RowSet},
 };
@@ -70,14 +71,18 @@ pub struct HiddenRows {
 pub struct HiddenAt {
     /// Rows with a lower `_seq` are replaced.
     pub replaced_before: i64,
-    /// Rows that are outranked under a table-wide key.
-    pub outranked: RowSet,
+    outranked: Arc<IndexedRows>,
 }
 
 impl HiddenAt {
+    /// Rows that are outranked under a table-wide key.
+    pub fn outranked(&self) -> &RowSet {
+        &self.outranked.rows
+    }
+
     /// Whether no row is hidden.
     pub fn is_empty(&self) -> bool {
-        self.replaced_before == 0 && self.outranked.is_empty()
+        self.replaced_before == 0 && self.outranked().is_empty()
     }
 
     /// For each of `seqs`, whether the row is not hidden.
@@ -131,7 +136,7 @@ impl HiddenRows {
         }
         HiddenAt {
             replaced_before: self.replaced_before(index),
-            outranked,
+            outranked: Arc::new(IndexedRows::new(outranked)),
         }
     }
 

@@ -4,6 +4,7 @@
 //! changes on every shard, whichever person has the rows.
 
 mod hidden_rows;
+mod indexed_rows;
 mod key_scan;
 mod row_cutoff;
 mod row_set;

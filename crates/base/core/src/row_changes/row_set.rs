@@ -19,7 +19,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::{id::LogIndex, limits::ROW_BITS};
 
-const BITMAP_BITS: u32 = 12;
+pub(super) const BITMAP_BITS: u32 = 12;
 const BITMAP_ROWS: u64 = 1 << BITMAP_BITS;
 
 /// Each dump outranks nearly all rows of the previous one, so full bitmaps share their memory.
@@ -30,7 +30,7 @@ static FULL_BITMAP: LazyLock<Arc<[u64]>> =
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RowSet {
     /// The last word of a bitmap is never zero.
-    bitmaps: OrdMap<i64, Arc<[u64]>>,
+    pub(super) bitmaps: OrdMap<i64, Arc<[u64]>>,
 }
 
 /// Collects the values of a [`RowSet`] in any order.
@@ -247,7 +247,7 @@ fn set_bit(words: &mut Vec<u64>, bit: u64) {
     words[word] |= 1 << (bit % 64);
 }
 
-fn has_bit(words: &[u64], seq: i64) -> bool {
+pub(super) fn has_bit(words: &[u64], seq: i64) -> bool {
     let bit = seq.cast_unsigned() % BITMAP_ROWS;
     let word = words.get((bit / 64) as usize);
     word.is_some_and(|word| (word >> (bit % 64)) & 1 == 1)

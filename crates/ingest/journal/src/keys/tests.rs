@@ -154,7 +154,7 @@ fn batches_in_flight_and_rebuilds_outrank_exactly_the_rows_that_are_not_in_effec
             }
             in_flight.insert(chain, index);
             all.extend(rows);
-            let outranked = hidden.at(index).outranked;
+            let outranked = hidden.at(index).outranked().clone();
             let shown = all.iter().map(|row| row.seq);
             let shown: BTreeSet<i64> = shown.filter(|seq| !outranked.contains(*seq)).collect();
             assert_eq!(shown, in_effect(&all), "seed {seed}, batch {chain}");
