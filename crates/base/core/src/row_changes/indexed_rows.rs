@@ -3,25 +3,19 @@
 //! Rows are sorted by person, so nearly each is in another bitmap than the previous one. Searching
 //! the set's tree for it would take most of a scan's time.
 
-use std::{
-    collections::HashMap,
-    hash::{BuildHasherDefault, Hasher},
-    sync::{
-        Arc, OnceLock,
-        atomic::{AtomicUsize, Ordering},
-    },
+use std::sync::{
+    Arc, OnceLock,
+    atomic::{AtomicUsize, Ordering},
 };
 
 use super::row_set::{BITMAP_BITS, RowSet, has_bit};
-
-type Bitmaps = HashMap<i64, Arc<[u64]>, BuildHasherDefault<KeyHasher>>;
 
 /// A set that builds a hash index once it has had more lookups than it has bitmaps.
 #[derive(Debug, Default)]
 pub(super) struct IndexedRows {
     pub(super) rows: RowSet,
     lookups: AtomicUsize,
-    index: OnceLock<Bitmaps>,
+    index: OnceLock<BitmapIndex>,
 }
 
 impl IndexedRows {
@@ -42,14 +36,9 @@ impl IndexedRows {
         if self.lookups.fetch_add(lookups, Ordering::Relaxed) + lookups <= bitmaps.len() {
             return self.rows.contains_each(seqs);
         }
-        let index = self.index.get_or_init(|| {
-            let entries = bitmaps.iter();
-            entries
-                .map(|(key, words)| (*key, Arc::clone(words)))
-                .collect()
-        });
+        let index = self.index.get_or_init(|| BitmapIndex::of(&self.rows));
         // In a loop of their own, the cache misses on the bitmaps overlap.
-        let found = Vec::from_iter(seqs.iter().map(|seq| index.get(&(seq >> BITMAP_BITS))));
+        let found = Vec::from_iter(seqs.iter().map(|seq| index.get(seq >> BITMAP_BITS)));
         let found = found.into_iter().zip(seqs);
         found
             .map(|(words, seq)| words.is_some_and(|words| has_bit(words, *seq)))
@@ -57,23 +46,37 @@ impl IndexedRows {
     }
 }
 
-/// Multiplicative hashing. The keys are positions in the log, which no client chooses.
-#[derive(Default)]
-struct KeyHasher(u64);
+/// A hash table with linear probing. Its size is a power of two, and it is less than half full.
+#[derive(Debug)]
+struct BitmapIndex(Vec<Slot>);
 
-impl Hasher for KeyHasher {
-    fn write(&mut self, bytes: &[u8]) {
-        for byte in bytes {
-            self.write_u64(u64::from(*byte));
+type Slot = Option<(i64, Arc<[u64]>)>;
+
+impl BitmapIndex {
+    fn of(rows: &RowSet) -> Self {
+        let mut index = Self(vec![None; (2 * rows.bitmaps.len() + 2).next_power_of_two()]);
+        for (key, words) in &rows.bitmaps {
+            let position = index.position(*key);
+            index.0[position] = Some((*key, Arc::clone(words)));
         }
+        index
     }
 
-    fn write_u64(&mut self, key: u64) {
-        self.0 = (self.0 ^ key).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    fn get(&self, key: i64) -> Option<&[u64]> {
+        let (_, words) = self.0[self.position(key)].as_ref()?;
+        Some(&words[..])
     }
 
-    fn finish(&self) -> u64 {
-        self.0.rotate_left(26)
+    /// The slot that has `key`, or else a free one. Keys are log positions, which no client picks.
+    fn position(&self, key: i64) -> usize {
+        let slots = &self.0;
+        let hash = key.cast_unsigned().wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        let hash = (hash ^ (hash >> 32)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        let mut position = (hash >> (64 - slots.len().trailing_zeros())) as usize;
+        while slots[position].as_ref().is_some_and(|slot| slot.0 != key) {
+            position = (position + 1) & (slots.len() - 1);
+        }
+        position
     }
 }
 
