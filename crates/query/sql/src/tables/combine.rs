@@ -60,6 +60,8 @@ impl Combine {
         let rows = absent.clone().left_out(rows);
         let deletions = absent.deletions.clone();
         Ok(match self {
+            // The keys are table-wide, so every deletion marker is hidden as outranked.
+            Self::Each if absent.has_key => unexpired_versions(rows.boxed(), absent.cutoff.clone()),
             Self::Each if deletions.is_empty() => rows.boxed(),
             Self::Each => rows
                 .map(move |batch| -> Result<_> { Ok(without(&batch?, &deletions)?) })
@@ -88,6 +90,7 @@ pub(super) struct Absent {
     retracted: Arc<Retracted>,
     erased: Arc<Erased>,
     table: Name,
+    has_key: bool,
     hidden: HiddenAt,
     /// Deletion markers, which are present until rows are combined.
     pub(super) deletions: RowSet,
@@ -108,6 +111,7 @@ impl Absent {
             retracted: Arc::clone(&at.retracted),
             erased: Arc::clone(&at.erased),
             table: at.schema.name.clone(),
+            has_key: at.schema.kind.has_key(),
             hidden: at.hidden_at(),
             deletions: at.hidden.deletions().clone(),
             cutoff: at.hidden.cutoff().cloned(),

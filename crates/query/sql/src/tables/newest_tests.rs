@@ -13,14 +13,17 @@ use futures::{TryStreamExt, stream};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use tagma_core::id::RowSeq;
-use tagma_core::row_changes::{RowChange, RowSet};
+use tagma_core::row_changes::{CutoffMove, RowChange, RowCutoff, RowSet};
 use tagma_core::schema::{KeyScope, TableKind, TableSchema};
+use tagma_core::time::Zone;
 use tagma_core::{LogIndex, Ordinal};
 
 use super::departed::{Departed, Left};
 use super::newest::{VersionedKey, newest_of_key};
+use super::shard_table::ShardTable;
 use crate::run::sorted;
-use crate::test_world::{Row, World, batch, block_on, name, person, row, table};
+use crate::session::scan_context;
+use crate::test_world::{DAY, MARCH, Row, World, batch, block_on, name, person, row, table};
 
 const EVENTS: [&str; 3] = ["pay", "view", "cart"];
 
@@ -268,5 +271,63 @@ fn a_filter_on_any_column_does_not_revive_an_outranked_row() {
         world.tables[0].hidden.apply(LogIndex(2), &change);
         let sql = "SELECT oneid, sum(qty) AS value FROM t WHERE qty > 50 GROUP BY oneid";
         assert_eq!(world.ints(sql), expected, "index {index}");
+    }
+}
+
+#[test]
+fn table_wide_keys_omit_deleted_and_expired_rows_without_a_merge() {
+    let seq = |index| RowSeq::new(LogIndex(index), 0).expect("valid").0;
+    let version = |index: u64, key, at| Row {
+        day: Some(key),
+        qty: Some(1 << index),
+        at,
+        ..row(1, index, "pay")
+    };
+    let expired = Some(MARCH - 20 * DAY);
+    let rows = [
+        // A row without a time expires by its arrival.
+        version(1, 1, None),
+        version(2, 2, None),
+        version(3, 3, Some(MARCH)),
+        version(4, 4, Some(MARCH)),
+        version(5, 3, expired),
+        // The deletion marker.
+        version(6, 4, Some(MARCH)),
+    ];
+    let mut schema = keyed(TableKind::Keyed, false);
+    schema.key_scope = Some(KeyScope::Table);
+    let now = CutoffMove {
+        now_us: MARCH,
+        zone: Zone::UTC,
+        arrived_before: seq(2),
+        end_seq: seq(5),
+    };
+    let max_age = Some("10d".parse().expect("an age"));
+    let mut update = RowChange::new(name("t"));
+    update.cutoff = Some(RowCutoff::default().moved(&schema, max_age, now));
+    update.outranked = RowSet::of(&[seq(3)]);
+    let mut deletion = RowChange::new(name("t"));
+    deletion.outranked = RowSet::of(&[seq(4), seq(6)]);
+    deletion.deletions = RowSet::of(&[seq(6)]);
+    for (index, sum) in [(4, 4 + 8 + 16), (5, 4 + 16), (6, 4)] {
+        for hot in [0, 2] {
+            let mut world = World::new();
+            world.add(
+                schema.clone(),
+                index,
+                &rows[..hot],
+                &[&rows[hot..3], &rows[3..]],
+            );
+            world.tables[0].hidden.apply(LogIndex(5), &update);
+            world.tables[0].hidden.apply(LogIndex(6), &deletion);
+            for filter in ["", "WHERE qty < 32", "WHERE kind = 'pay'"] {
+                let sql = format!("SELECT oneid, sum(qty) AS value FROM t {filter} GROUP BY oneid");
+                assert_eq!(world.ints(&sql), [(1, sum)], "{sql} at {index}, {hot} hot");
+            }
+            let shard = ShardTable::new(world.tables[0].clone(), Zone::UTC);
+            let context = scan_context(&world.runtime);
+            let streams = block_on(async { shard.streams(&context, &[], &[]) });
+            assert!(streams.expect("readable").len() > 1, "the runs are merged");
+        }
     }
 }

@@ -65,9 +65,7 @@ impl ShardTable {
     /// Under table-wide keys, all versions of a key but one are hidden as outranked (ADR 78). Such
     /// rows need no key, no merge and no ranking, and any filter can skip them.
     fn combine(&self) -> Combine {
-        let hidden = &self.at.hidden;
-        let is_plain = hidden.deletions().is_empty() && hidden.cutoff().is_none();
-        if self.at.schema.has_table_keys() && is_plain && self.rewind.is_none() {
+        if self.at.schema.has_table_keys() && self.rewind.is_none() {
             return Combine::Each;
         }
         Combine::of(&self.at.schema)
@@ -116,14 +114,15 @@ impl ShardTable {
             need(IDS)?;
         }
         match self.combine() {
-            Combine::Newest(key) => {
-                key.needs().try_for_each(&mut need)?;
-                at.expiry_column().into_iter().try_for_each(&mut need)?;
-            }
+            Combine::Newest(key) => key.needs().try_for_each(&mut need)?,
             Combine::Latest if self.at.schema.column(CLEAR_COLUMN).is_some() => {
                 need(CLEAR_COLUMN)?;
             }
             Combine::Latest | Combine::Each => {}
+        }
+        if at.schema.kind.has_key() && at.hidden.cutoff().is_some() {
+            need(SEQ)?;
+            at.expiry_column().into_iter().try_for_each(&mut need)?;
         }
         for number in projection {
             need(&self.exposure.columns[*number].source)?;
