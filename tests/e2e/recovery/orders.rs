@@ -44,13 +44,18 @@ pub(super) struct Orders {
 pub(super) fn move_tickets(site: &Site) -> Result<()> {
     let client = site.cluster.client();
     let holder = UNIX_EPOCH.elapsed()?.as_micros();
-    let rows = String::from_iter((0..20).map(|key| format!("h{holder},{key}\n")));
+    let rows = String::from_iter((0..20).map(|key| format!("h{holder},{key},{holder}\n")));
     let path = site.cluster.folder().join("tickets.csv");
-    fs::write(&path, format!("holder,k\n{rows}"))?;
-    let load = "load --table=tickets --create --kind=keyed --id=holder --key=k".split(' ');
-    client.until_done(&Vec::from_iter(load.chain(path.to_str())))?;
-    let found = client.until_done(&["sql", "SELECT count(*) n FROM tickets", "--linearizable"])?;
-    ensure!(found["rows"][0]["n"] == 20, "{found}");
+    fs::write(&path, format!("holder,k,turn\n{rows}"))?;
+    let load = "load --table=tickets --create --kind=keyed --id=holder --key=k --type=turn=int";
+    client.until_done(&Vec::from_iter(load.split(' ').chain(path.to_str())))?;
+    // Version 0.3.0 plans a filter on a column outside the key differently.
+    let earlier = format!("WHERE turn < {holder}");
+    for (filter, expected) in [("", 20), ("WHERE turn > 0", 20), (earlier.as_str(), 0)] {
+        let sql = format!("SELECT count(*) n FROM tickets {filter}");
+        let found = client.until_done(&["sql", &sql, "--linearizable"])?;
+        ensure!(found["rows"][0]["n"] == expected, "{sql}: {found}");
+    }
     Ok(())
 }
 

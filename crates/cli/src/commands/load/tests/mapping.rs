@@ -1,6 +1,9 @@
 //! Which columns of a file are loaded, and when a file counts as already loaded.
 
+use tagma_core::catalog::LoadInfo;
+
 use super::bench::Bench;
+use crate::runner_tests::RunTagma;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn columns_can_be_excluded_and_renamed() {
@@ -68,4 +71,34 @@ async fn a_flag_that_confirms_detection_loads_nothing_again() {
         assert!(rest.contains("run `tagma load undo "), "{rest}");
     }
     assert_eq!(bench.loads().len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_folded_file_is_reported_without_the_counts_of_the_summary() {
+    let bench = Bench::new().await;
+    let file = bench.file("a.csv", "id,n\nx,1\n");
+    bench.loaded(&[&file]).await;
+    let fake = &bench.server.fake;
+    for known in fake.loads.lock().expect("not poisoned").values_mut() {
+        known.load.file = LoadInfo::SUMMARY_FILE.to_owned();
+        known.load.rows = 300;
+        known.load.rejected = 7;
+    }
+    let writes = fake.called("write");
+    for arguments in [&[file.as_str()][..], &[&file, "--null-value", "N/A"]] {
+        let rest = bench.loaded(arguments).await;
+        assert!(rest.contains("already loaded: nothing changed\n"), "{rest}");
+        assert!(rest.contains("can no longer be undone"), "{rest}");
+        assert!(!rest.contains("tagma load undo"), "{rest}");
+    }
+    let again = ["load", &file, "--table", "t", "--output", "json"];
+    let (code, data, rest) = bench.server.tagma(&again).await;
+    assert_eq!(code, 0, "{rest}");
+    for fields in [
+        r#""rows":0,"rejected":0,"created":0,"#,
+        r#""already_loaded":true,"folded":true,"#,
+    ] {
+        assert!(data.contains(fields), "{data}");
+    }
+    assert_eq!(fake.called("write"), writes);
 }
