@@ -1,4 +1,4 @@
-//! Generated customers, and the weights of `docs/guides/lookalikes.md` computed from their plain
+//! Generated customers, and the weights of `docs/reference/lookalikes.md` computed from their plain
 //! values.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,5 +1,5 @@
 //! Where ClickHouse means the same as Tagma. Each rule leaves out what one line of the table in
-//! `docs/guides/insights.md` explains, and nothing else: what is left must be equal.
+//! `docs/reference/insights.md` explains, and nothing else: what is left must be equal.
 
 use tagma_core::segment::PatternItem;
 use tagma_tests::oracle::order::Event;

@@ -289,7 +289,7 @@ class Client(BulkLookupMethods, DefinitionMethods, ExportMethods, ListMethods, L
 
         `tags`: those to look at, all without any. `against`: who is compared with; everybody,
         unless told otherwise, or with `against_rest` everybody who is not in the target. The
-        columns are explained in docs/guides/insights.md.
+        columns are explained in docs/reference/insights.md.
         """
         groups = (of if not isinstance(of, str) else insight.TagGroups(tag=of) for of in tags)
         request = insight.TgiRequest(

@@ -1,5 +1,5 @@
-//! The score formula of docs/guides/tag-health.md: what is wrong with a tag, and how many points it
-//! costs.
+//! The score formula of docs/reference/tag-health.md: what is wrong with a tag, and how many points
+//! it costs.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
 //! Insight into audiences: how people are spread over the values of tags, what sets an audience
 //! apart from others, and how audiences overlap. What the answers mean stands in
-//! `docs/guides/insights.md`.
+//! `docs/reference/insights.md`.
 //!
 //! [`Inquiry`] says what shards are to count ([`TallySpec`]) and takes what they have counted
 //! ([`Tally`], which adds up exactly) until every group of values is known: [`Counted`]. From those

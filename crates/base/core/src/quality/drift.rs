@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::{Message, schema::Name};
 
-/// A rule of `docs/guides/source-quality.md`.
+/// A rule of `docs/reference/source-quality.md`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DriftRule {
     /// Fewer than half or more than twice as many rows.

@@ -1,4 +1,4 @@
-//! The rules of drift. They are promises: `docs/guides/source-quality.md` tells each with its
+//! The rules of drift. They are promises: `docs/reference/source-quality.md` tells each with its
 //! figures.
 
 use std::collections::BTreeSet;

@@ -1,5 +1,5 @@
 //! The quality of sources: what a loaded file held, how its rows were judged, and how that differs
-//! from the file before (`docs/guides/source-quality.md`).
+//! from the file before (`docs/reference/source-quality.md`).
 //!
 //! Owns what is kept of a load, its bounds, and the rules of drift. Must never hold a value of an
 //! identifier: [`FileProfile::admitted`] takes them out before anything enters the log.

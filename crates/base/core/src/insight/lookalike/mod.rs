@@ -2,7 +2,7 @@
 //!
 //! [`Trainer`] counts the source audience and the rest by tag value. Naive Bayes weights follow
 //! from those counts, and `tagma-lookalike` fits boosted ones. Shards evaluate a [`Model`] and
-//! return [`Scores`]. `docs/guides/lookalikes.md` defines the results.
+//! return [`Scores`]. `docs/reference/lookalikes.md` defines the results.
 
 mod model;
 mod scores;

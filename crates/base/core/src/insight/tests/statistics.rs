@@ -1,5 +1,5 @@
 //! Figures of statsmodels 0.14 and scipy 1.16: `proportions_ztest`, `multipletests("fdr_bh")`; the
-//! interval by numpy, with the constant that docs/guides/insights.md names.
+//! interval by numpy, with the constant that docs/reference/insights.md names.
 
 use crate::insight::{Contrast, Part, adjusted};
 
