@@ -102,7 +102,7 @@ store:
   size: 100Gi
   storageClass: ""
 
-# Settings for every bucket in `store`, `backup` and `restore`. See docs/operate/object-store.md.
+# Settings for every bucket in `store`, `backup` and `restore`. See docs/reference/buckets.md.
 s3:
   region: ""
   endpoint: ""
