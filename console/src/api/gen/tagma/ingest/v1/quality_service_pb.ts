@@ -250,7 +250,7 @@ export type RefusedRows = Message<"tagma.ingest.v1.RefusedRows"> & {
   /**
    * Reason code: `fields`, `value`, `encoding`, `too_long`, `open_quote`, `not_an_object`,
    * `no_identifier`, `unusable_identifier`, `quarantined`, `no_key` or `other`.
-   * `docs/guides/source-quality.md` explains the codes.
+   * `docs/reference/source-quality.md` explains the codes.
    *
    * @generated from field: string reason = 1;
    */
@@ -453,7 +453,7 @@ export const IdentifierCoverageSchema: GenMessage<IdentifierCoverage> = /*@__PUR
 export type Drift = Message<"tagma.ingest.v1.Drift"> & {
   /**
    * Rule that flagged the difference: `rows`, `rejected`, `appeared`, `vanished`, `nulls`,
-   * `distinct`, `range` or `coverage`. `docs/guides/source-quality.md` gives the thresholds.
+   * `distinct`, `range` or `coverage`. `docs/reference/source-quality.md` gives the thresholds.
    *
    * @generated from field: string rule = 1;
    */

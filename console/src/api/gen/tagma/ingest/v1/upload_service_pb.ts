@@ -371,7 +371,7 @@ export const UploadFailureSchema: GenMessage<UploadFailure> = /*@__PURE__*/
 
 /**
  * Overrides for what is detected about a file. Each corresponds to a flag of `tagma load`; see
- * `docs/guides/loading.md`.
+ * `docs/reference/loading.md`.
  *
  * @generated from message tagma.ingest.v1.FileOptions
  */

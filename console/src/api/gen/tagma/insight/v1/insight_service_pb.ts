@@ -1520,8 +1520,8 @@ export const SuggestedValueSchema: GenMessage<SuggestedValue> = /*@__PURE__*/
  * Analyzes audiences: distributions, target group index (TGI), overlaps, funnels and retention.
  *
  * All calls are read-only and safe to retry. A request with the same `log_index` and
- * `as_of_unix_us` gives the same result. All counts are exact. `docs/guides/insights.md` explains
- * the derived statistics.
+ * `as_of_unix_us` gives the same result. All counts are exact. `docs/reference/insights.md`
+ * explains the derived statistics.
  *
  * @generated from service tagma.insight.v1.InsightService
  */

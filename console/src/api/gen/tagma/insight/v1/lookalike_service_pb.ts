@@ -486,7 +486,7 @@ export const SaveLookalikeResponseSchema: GenMessage<SaveLookalikeResponse> = /*
 
 /**
  * Finds the people who resemble a source audience. The same specification, log index and time give
- * the same model. `docs/guides/lookalikes.md` defines the weights and scores.
+ * the same model. `docs/reference/lookalikes.md` defines the weights and scores.
  *
  * @generated from service tagma.insight.v1.LookalikeService
  */

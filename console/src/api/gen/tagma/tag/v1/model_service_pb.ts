@@ -659,7 +659,8 @@ export const ContactShareSchema: GenMessage<ContactShare> = /*@__PURE__*/
  */
 export type ModelFeature = Message<"tagma.tag.v1.ModelFeature"> & {
   /**
-   * What it computes, such as `days_since_last`. `docs/guides/predictions.md` lists the measures.
+   * What it computes, such as `days_since_last`. `docs/reference/predictions.md` lists the
+   * measures.
    *
    * @generated from field: string measure = 1;
    */
@@ -1000,8 +1001,8 @@ export const ScoreReasonSchema: GenMessage<ScoreReason> = /*@__PURE__*/
 
 /**
  * Reports on the models of `predict`, `lifetime_value` and `uplift` tags. A tag run trains a model
- * and stores it with the version. `docs/guides/predictions.md` defines the figures. Each call fails
- * with `not_found` if the tag has no published model; `Tag.failing` then has the reason.
+ * and stores it with the version. `docs/reference/predictions.md` defines the figures. Each call
+ * fails with `not_found` if the tag has no published model; `Tag.failing` then has the reason.
  *
  * @generated from service tagma.tag.v1.ModelService
  */

@@ -165,7 +165,7 @@ export const TagHealthSchema: GenMessage<TagHealth> = /*@__PURE__*/
  */
 export type HealthFinding = Message<"tagma.tag.v1.HealthFinding"> & {
   /**
-   * Stable reason code, such as `stale`. docs/guides/tag-health.md lists the codes.
+   * Stable reason code, such as `stale`. docs/reference/tag-health.md lists the codes.
    *
    * @generated from field: string reason = 1;
    */
