@@ -1,12 +1,11 @@
 """The parts of `bench production`, except `isolation`."""
 
 import functools
-import math
 import statistics
 import time
 from collections.abc import Callable
 
-from production_cluster import GIB, Cluster, Layout
+from production_cluster import Cluster
 from production_data import COMPARED, COUNTS, ORDER_COLUMNS, SAMPLE, TOTALS, verify
 from queries import QUERIES, TARGET, sql
 from server import Client
@@ -171,12 +170,13 @@ def scaling(session: Session, cluster: Cluster) -> None:
         for worker in cluster.workers[count:]:
             worker.kill()
         cluster.wait_until_balanced()
-        query(cluster, "funnel")
+        # Any holder of a shard may serve a funnel, so one call does not warm all of them.
+        for _ in range(5 * cluster.layout.replication):
+            query(cluster, "funnel")
         cluster.wait_until_idle()
-        what = f"{session.runs} funnels on {count} workers"
-        funnels[count] = busiest_seconds(
-            cluster, what, lambda: query(cluster, "funnel"), session.runs
-        )
+        calls = 10 * session.runs
+        what = f"{calls} funnels on {count} workers"
+        funnels[count] = busiest_seconds(cluster, what, lambda: query(cluster, "funnel"), calls)
         what = f"run of 800 tags on {count} workers"
         runs[count] = busiest_seconds(cluster, what, lambda: cluster.run_tags(TAGS), 1)
     judged = cluster.dataset.people == COMPARISON_SIZE
@@ -186,28 +186,17 @@ def scaling(session: Session, cluster: Cluster) -> None:
             beside = {"CPU s": seconds[count], "single worker's CPU s": seconds[1]}
             share = seconds[count] / seconds[1]
             report(what, share, "of a single one's", beside, at_most=1.3 / count, judged=judged)
-    most = WORKER_COUNTS[0]
-    print_sizing(cluster, runs[most] * most, funnels[most] * most)
+    report_space(cluster)
 
 
-def print_sizing(cluster: Cluster, run_seconds: float, funnel_seconds: float) -> None:
-    """Scales the figures linearly, with as many people per worker as the chart has at full size."""
-    chart = Layout.of_chart()
-    sizes = [
-        cluster.stored_bytes("") - cluster.stored_bytes("tag") - cluster.stored_bytes("journal"),
-        cluster.stored_bytes(f"tag/{cluster.last_run}"),
-        max(disk_bytes(each.log.with_suffix("")) for each in cluster.coordinators),
-    ]
-    print(f"\nEvery row is extrapolated from {cluster.dataset.people:,} people.\n")
-    print(
-        f"| People | Workers of {chart.worker.memory_bytes // GIB} GiB | Shards "
-        "| Tag run, CPU s per worker | Funnel, CPU s per worker | Store without tags, GiB "
-        "| One version of the tags, GiB | Coordinator's disk, GiB |\n" + "| --: " * 8 + "|"
-    )
-    for people in (10**7, 10**8, 10**9):
-        factor = people / cluster.dataset.people
-        workers = max(math.ceil(people / FULL_SIZE * chart.worker.replicas), chart.worker.replicas)
-        cells = [f"{people:,}", str(workers), str(workers * chart.shards // chart.worker.replicas)]
-        cells += [f"{seconds * factor / workers:,.1f}" for seconds in (run_seconds, funnel_seconds)]
-        cells += [f"{size * factor / GIB:,.1f}" for size in sizes]
-        print(f"| {' | '.join(cells)} |")
+def report_space(cluster: Cluster) -> None:
+    """The figures from which the sizing table extrapolates disk space."""
+    short_lived = cluster.stored_bytes("tag") + cluster.stored_bytes("journal")
+    disks = (disk_bytes(each.log.with_suffix("")) for each in cluster.coordinators)
+    sizes = {
+        "store without tags and journal": cluster.stored_bytes("") - short_lived,
+        "one version of the tags": cluster.stored_bytes(f"tag/{cluster.last_run}"),
+        "a coordinator's disk": max(disks),
+    }
+    for what, size in sizes.items():
+        report(what, size / cluster.dataset.people, "bytes per person", {})
