@@ -125,6 +125,9 @@ pub struct Catalog {
     /// When each table last received rows, UTC microseconds; recorded from feature level 7.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub last_writes: OrdMap<Name, i64>,
+    /// By table, each range of [`LoadInfo::rows_at`] of its folded loads and removed dumps.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub old_load_rows: OrdMap<Name, Vector<(ProducerId, i64, i64)>>,
     /// The `_seq` behind the rows of the last batch.
     #[serde(default)]
     pub rows_end: i64,

@@ -44,7 +44,7 @@ impl Catalog {
             // must filter them, or require a permission.
             producer_names: _, load_counts: _, table_deletions: _, last_writes: _,
             views: _, last_changes: _, records: _, outcomes_table: _, input_changes: _,
-            requests: _, accounts: _, skipped: _, pins: _, reranked: _,
+            requests: _, accounts: _, skipped: _, pins: _, reranked: _, old_load_rows: _,
             // Identifier types and the state of people, which cannot be hidden.
             identifiers: _, implicit_identifiers: _, deleted_identifiers: _, people: _, rules: _,
             pending_merges: _, moved_portions: _, pending_unmerges: _, rows_moved: _,

@@ -159,10 +159,9 @@ pub fn build_change(
 fn undone_loads(change: &PeopleChange, catalog: &Catalog) -> Vec<u64> {
     match change {
         PeopleChange::Retract(load) => vec![load.0],
-        PeopleChange::DeleteTable(delete) => catalog
-            .loads_of(&delete.table)
-            .map(|(id, _)| id.0)
-            .collect(),
+        PeopleChange::DeleteTable(delete) => {
+            Vec::from_iter(catalog.load_ids(&delete.table).iter().map(|id| id.0))
+        }
         _ => Vec::new(),
     }
 }
@@ -320,10 +319,7 @@ fn retract(catalog: &Catalog, load: ProducerId, mut change: Option<RowChange>) -
 /// added to built-in tables.
 fn delete_table(catalog: &Catalog, delete: &DeleteTable, chain: u64) -> Result<Parts> {
     catalog.check_deletable(delete)?;
-    let loads = catalog.loads_of(&delete.table);
-    let rows = loads.flat_map(|(_, load)| load.rows_at.iter().flatten().copied());
-    let mut rows: Vec<(i64, i64)> = rows.collect();
-    rows.sort_unstable();
+    let rows = catalog.loaded_rows(&delete.table);
     let load = TableDeletion::id(chain);
     let section = SectionParts {
         retracted: Some(Retraction { load, rows }),

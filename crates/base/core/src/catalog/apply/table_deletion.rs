@@ -1,5 +1,7 @@
 //! Deleting a table: its definition, its loads and the identifier types that came with it.
 
+use std::collections::BTreeSet;
+
 use super::super::{
     command::ApplyDocuments,
     history::History,
@@ -65,6 +67,23 @@ impl Catalog {
         loads.filter(move |(_, load)| load.table == *table && load.undone.is_none())
     }
 
+    /// The `_seq` ranges of a table's loads, ascending. Includes the loads that are not listed.
+    pub fn loaded_rows(&self, table: &Name) -> Vec<(i64, i64)> {
+        let listed = self.loads_of(table).flat_map(|(_, load)| &load.rows_at);
+        let mut ranges: Vec<(i64, i64)> = listed.flatten().copied().collect();
+        let old = self.old_load_rows.get(table).into_iter().flatten();
+        ranges.extend(old.map(|(_, start, end)| (*start, *end)));
+        ranges.sort_unstable();
+        ranges
+    }
+
+    /// The IDs of the loads of [`Catalog::loaded_rows`].
+    pub fn load_ids(&self, table: &Name) -> BTreeSet<ProducerId> {
+        let listed = self.loads_of(table).map(|(id, _)| id);
+        let old = self.old_load_rows.get(table).into_iter().flatten();
+        listed.chain(old.map(|(id, ..)| *id)).collect()
+    }
+
     pub(super) fn delete_table(&mut self, index: LogIndex, id: ProducerId, delete: &DeleteTable) {
         let table = &delete.table;
         let Some(schema) = self.tables.get(table).and_then(History::current) else {
@@ -92,6 +111,7 @@ impl Catalog {
         }
         self.table_rows.remove(table);
         self.last_writes.remove(table);
+        self.old_load_rows.remove(table);
         self.tables_with_deletions.remove(table);
         self.row_cutoffs.remove(table);
         self.load_quality.remove(table);

@@ -321,6 +321,14 @@ fn old_dumps_leave_the_catalog_and_an_added_file_stays_known() {
         assert_eq!(catalog.producer_names.len(), catalog.producers.len());
         assert_eq!(catalog.rows_of(&orders).rows, 3 + 50 * dumps_kept);
         assert_eq!(catalog.rows_of(&orders).bytes >> 20, dumps_kept);
+        // Deleting the table retracts the rows of the removed dumps too.
+        assert_eq!(catalog.loaded_rows(&orders).len(), 451);
+        assert!(
+            catalog
+                .load_ids(&orders)
+                .into_iter()
+                .eq((1..=451).map(ProducerId))
+        );
         let is_trimmed = catalog
             .producers
             .values()
@@ -351,11 +359,14 @@ fn old_loads_are_folded_and_their_files_stay_known() {
         world.take(&[(load.producer, 1, 3, 0)]);
         world.close(&load, 1);
     }
+    let ranges = world.log.catalog.loaded_rows(&name("orders"));
+    assert_eq!(ranges.len(), 10_100);
     for (days, records) in [(1, 10_100), (30, 10_001)] {
         world.log.catalog.stamp += days * crate::time::MICROS_PER_DAY;
         let to = LogIndex(world.log.index);
         assert_eq!(world.log.apply(Command::AdvanceFloor { to }), Outcome::Done);
         assert_eq!(world.log.catalog.producers.len(), records);
+        assert_eq!(world.log.catalog.loaded_rows(&name("orders")), ranges);
     }
     let again = open(&mut world.log, "7");
     assert_eq!((again.finished, again.rows), (true, 300));
@@ -375,4 +386,6 @@ fn old_loads_are_folded_and_their_files_stay_known() {
     let (_, summary) = summary.expect("a summary");
     assert!(summary.has_folded_file("day=1/7.csv", 1));
     assert!(!summary.has_folded_file("day=1/7.csv", 2));
+    let ids = world.log.catalog.load_ids(&name("orders"));
+    assert!((1..=10_100).all(|id| ids.contains(&ProducerId(id))));
 }
