@@ -18,14 +18,14 @@ pub(super) fn summarise(done: &LoadOutcome, console: &mut Console) {
             false if load.index == 0 => "no rows",
             false => "loaded",
         };
-        grid.row([
-            load.file.clone(),
-            state.to_owned(),
-            load.rows.to_string(),
-            load.rejected.to_string(),
-            load.created.to_string(),
-            load.index.to_string(),
-        ]);
+        let figures = [load.rows, load.rejected, load.created, load.index];
+        let [rows, rejected, people, index] = if load.folded {
+            figures.map(|_| "-".to_owned())
+        } else {
+            figures.map(|figure| figure.to_string())
+        };
+        let file = load.file.clone();
+        grid.row([file, state.to_owned(), rows, rejected, people, index]);
     }
     for failed in &done.failed {
         let none = || "-".to_owned();

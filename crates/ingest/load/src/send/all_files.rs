@@ -85,8 +85,9 @@ impl Run<'_> {
         let sent = self.send(&planned, target).await?;
         self.settle().await?;
         self.done.quarantined = crate::Quarantined::by(connection, &self.done.loads).await?;
+        let scans: Vec<&Scan> = planned.iter().map(|(file, _)| &file.scan).collect();
         if self.options.mode == LoadMode::Add
-            && let Some(warning) = superseded(connection, table, &self.done.loads).await?
+            && let Some(warning) = superseded(connection, table, &scans, &self.done.loads).await?
         {
             self.tell(LoadEvent::Note(&warning));
         }

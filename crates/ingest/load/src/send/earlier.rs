@@ -116,6 +116,7 @@ pub(super) fn is_plain(scan: &Scan, table: &TableSchema, earlier: Option<&Load>)
 pub(super) async fn superseded(
     connection: &Connection,
     table: &TableSchema,
+    scans: &[&Scan],
     reports: &[LoadReport],
 ) -> Result<Option<String>, Failure> {
     let skipped = || reports.iter().filter(|report| report.already_loaded);
@@ -124,13 +125,30 @@ pub(super) async fn superseded(
     }
     let own: BTreeSet<u64> = reports.iter().map(|report| report.producer).collect();
     let listed = crate::table_loads(connection, &table.name).await?;
-    let others = listed.loads.iter().filter(|load| {
-        load.undone_log_index == 0 && load.rows > 0 && !own.contains(&load.producer)
-    });
+    // The order of folded loads is unknown, so any that the command does not name may be later.
+    let is_summary = |load: &Load| load.file == LoadInfo::SUMMARY_FILE;
+    let is_other = |load: &Load| {
+        !own.contains(&load.producer)
+            || (is_summary(load) && load.file_bytes > folded_bytes(scans, reports))
+    };
+    let loads = listed.loads.iter();
+    let others = loads.filter(|load| load.undone_log_index == 0 && load.rows > 0 && is_other(load));
     let Some(later) = others.max_by_key(|load| load.last_log_index) else {
         return Ok(None);
     };
-    let stale = skipped().find(|report| report.index < later.last_log_index);
+    let summary = listed
+        .loads
+        .iter()
+        .find(|load| is_summary(load) && load.undone_log_index == 0);
+    let folded_from = summary.map_or(0, |summary| summary.first_log_index);
+    let stale = skipped().find(|report| {
+        let earliest = if report.folded {
+            folded_from
+        } else {
+            report.index
+        };
+        earliest < later.last_log_index
+    });
     Ok(stale.map(|report| {
         let remedy = if report.folded {
             "export its rows again, in another order".to_owned()
@@ -147,6 +165,17 @@ pub(super) async fn superseded(
             report.file, later.producer, later.file
         )
     }))
+}
+
+/// The total size of the folded files among `scans`. Copies of a file are one load.
+fn folded_bytes(scans: &[&Scan], reports: &[LoadReport]) -> u64 {
+    let folded = reports.iter().filter(|report| report.folded);
+    let files: BTreeSet<&Path> = folded.map(|report| Path::new(&report.file)).collect();
+    let scans = scans
+        .iter()
+        .filter(|scan| files.contains(scan.file.as_path()));
+    let loads = BTreeSet::from_iter(scans.map(|scan| (&scan.content, &scan.partition, scan.bytes)));
+    loads.iter().map(|(.., bytes)| bytes).sum()
 }
 
 /// What to do about an earlier load that was read in another way.

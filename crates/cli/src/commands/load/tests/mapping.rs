@@ -1,6 +1,7 @@
 //! Which columns of a file are loaded, and when a file counts as already loaded.
 
 use tagma_core::catalog::LoadInfo;
+use tagma_proto::pb::ingest::v1::Load;
 
 use super::bench::Bench;
 use crate::runner_tests::RunTagma;
@@ -101,4 +102,43 @@ async fn a_folded_file_is_reported_without_the_counts_of_the_summary() {
         assert!(data.contains(fields), "{data}");
     }
     assert_eq!(fake.called("write"), writes);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_folded_file_gets_a_warning_if_other_folded_files_may_be_newer() {
+    let bench = Bench::new().await;
+    let first = bench.file("a.csv", "id,n\nx,1\n");
+    let second = bench.file("b.csv", "id,n\nx,2\n");
+    let command = [
+        "load",
+        "--table=t",
+        "--kind=attributes",
+        "--id=id",
+        "--create",
+    ];
+    let both = [&command[..], &[&first, &second]].concat();
+    assert_eq!(bench.server.tagma(&both).await.0, 0);
+    let loads = bench.loads();
+    let mut summary = loads[0].load.clone();
+    summary.file = LoadInfo::SUMMARY_FILE.to_owned();
+    summary.file_bytes += loads[1].load.file_bytes;
+    summary.first_log_index = 1;
+    summary.last_log_index = 2;
+    let fake = &bench.server.fake;
+    for known in fake.loads.lock().expect("not poisoned").values_mut() {
+        known.load = Load {
+            content: known.load.content.clone(),
+            ..summary.clone()
+        };
+    }
+    let (_, data, rest) = bench.server.tagma(&both).await;
+    assert!(!rest.contains("warning"), "{rest}");
+    let printed = format!("{data}{rest}");
+    let unknown = printed.split_whitespace().filter(|cell| *cell == "-");
+    assert_eq!(unknown.count(), 8, "{printed}");
+    let copy = bench.file("copy.csv", "id,n\nx,1\n");
+    for files in [&[first.as_str()][..], &[&first, &copy]] {
+        let (_, _, rest) = bench.server.tagma(&[&command[..], files].concat()).await;
+        assert!(rest.contains("was not loaded again"), "{rest}");
+    }
 }
