@@ -72,7 +72,7 @@ pub use self::rewrites::{ObjectReplacement, rewritten_manifest_key};
 pub use self::scaling::{AdmitCoordinator, ClusterSize, ScalingChange, pod_ordinal};
 pub use self::skipped::{Instead, SkipEntry, Skipped};
 pub use self::static_list::{Frozen, KeepList, KeptList, PartnerImport};
-pub use self::table_deletion::{DeleteTable, DropTable, TableDeletion};
+pub use self::table_deletion::{DeleteTable, DropTable, OldLoadRows, TableDeletion};
 pub use self::tag_reuse::{InputChanges, ReusedValues, TAG_REUSE_LEVEL};
 pub use self::worker::{Assignment, ShardPlacement, Worker, WorkerState};
 pub use self::{command::*, key_files::*, level::*, provenance::*, records::*, state::*};

@@ -23,7 +23,7 @@ use super::{
     scaling::ClusterSize,
     skipped::Skipped,
     static_list::KeptList,
-    table_deletion::TableDeletion,
+    table_deletion::{OldLoadRows, TableDeletion},
     tag_reuse::{InputChanges, ReusedValues},
     worker::{Assignment, Worker},
 };
@@ -127,7 +127,7 @@ pub struct Catalog {
     pub last_writes: OrdMap<Name, i64>,
     /// By table, each range of [`LoadInfo::rows_at`] of its folded loads and removed dumps.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
-    pub old_load_rows: OrdMap<Name, Vector<(ProducerId, i64, i64)>>,
+    pub old_load_rows: OrdMap<Name, OldLoadRows>,
     /// The `_seq` behind the rows of the last batch.
     #[serde(default)]
     pub rows_end: i64,

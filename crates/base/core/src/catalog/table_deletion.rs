@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use imbl::Vector;
 use serde::{Deserialize, Serialize};
 
 use super::state::{Catalog, ProducerId, Undone};
@@ -56,7 +57,14 @@ pub struct TableDeletion {
     pub tag_labels: BTreeMap<Name, Label>,
     /// Identifier types that were deleted with it.
     pub identifier_types: Vec<Name>,
+    /// What [`Catalog::old_load_rows`] had for it. Identity evidence from these rows is undone.
+    #[serde(default, skip_serializing_if = "Vector::is_empty")]
+    pub old_load_rows: OldLoadRows,
 }
+
+/// For each range of rows: its load, its first `_seq`, and the `_seq` after its last. These are
+/// tuples because field names would double their stored size.
+pub type OldLoadRows = Vector<(ProducerId, i64, i64)>;
 
 impl TableDeletion {
     /// The ID of the deletion that starts with this number of the chain.

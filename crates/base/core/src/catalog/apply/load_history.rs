@@ -96,11 +96,10 @@ impl Catalog {
             count.rows = count.rows.saturating_sub(*rows);
             count.bytes = count.bytes.saturating_sub(load.stored_bytes);
         }
-        let ranges = self.old_load_rows.entry(load.table.clone()).or_default();
-        let own = load.rows_at.iter().flatten();
-        ranges.extend(own.map(|(start, end)| (id, *start, *end)));
         self.producer_names.remove(name);
-        self.producers.remove(&id);
+        if let Some(mut load) = self.producers.remove(&id).and_then(|old| old.load) {
+            self.keep_old_rows(id, &mut load);
+        }
         self.forgotten_producers += 1;
     }
 }

@@ -101,9 +101,7 @@ impl Catalog {
         let mut old = self.producers.remove(&id).expect("it was just listed");
         self.producer_names.remove(&old.name);
         let mut load = old.load.take().expect("only loads are folded");
-        let ranges = self.old_load_rows.entry(load.table.clone()).or_default();
-        let own = load.rows_at.take().into_iter().flatten();
-        ranges.extend(own.map(|(start, end)| (id, start, end)));
+        self.keep_old_rows(id, &mut load);
         let fingerprints = fingerprints(&old, &load);
         let name = summary_name(&load.table);
         let Some(summary) = self.producer_names.get(&name).copied() else {

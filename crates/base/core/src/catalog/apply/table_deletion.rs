@@ -84,6 +84,13 @@ impl Catalog {
         listed.chain(old.map(|(id, ..)| *id)).collect()
     }
 
+    /// Takes the row ranges of a load that is no longer listed, for a deletion of its table.
+    pub(super) fn keep_old_rows(&mut self, id: ProducerId, load: &mut LoadInfo) {
+        let ranges = self.old_load_rows.entry(load.table.clone()).or_default();
+        let own = load.rows_at.take().into_iter().flatten();
+        ranges.extend(own.map(|(start, end)| (id, start, end)));
+    }
+
     pub(super) fn delete_table(&mut self, index: LogIndex, id: ProducerId, delete: &DeleteTable) {
         let table = &delete.table;
         let Some(schema) = self.tables.get(table).and_then(History::current) else {
@@ -99,6 +106,7 @@ impl Catalog {
             undone,
             tag_labels: delete.tag_labels.clone(),
             identifier_types: Vec::new(),
+            old_load_rows: self.old_load_rows.remove(table).unwrap_or_default(),
         };
         self.table_deletions.insert(id, deletion);
         // Earlier definitions go too: the rows will not be readable at any index.
@@ -111,7 +119,6 @@ impl Catalog {
         }
         self.table_rows.remove(table);
         self.last_writes.remove(table);
-        self.old_load_rows.remove(table);
         self.tables_with_deletions.remove(table);
         self.row_cutoffs.remove(table);
         self.load_quality.remove(table);

@@ -148,7 +148,12 @@ impl Catalog {
         let loads = self.producers.values().filter_map(|p| p.load.as_ref());
         let mut undone = loads.filter(|load| load.undone.is_some());
         let load = undone.find(|load| load.has(row));
-        load.and_then(|load| load.undone.as_ref())
+        load.and_then(|load| load.undone.as_ref()).or_else(|| {
+            let has_row = |(_, start, end): &(_, i64, i64)| (*start..*end).contains(&row.0);
+            let mut deletions = self.table_deletions.values();
+            let deletion = deletions.find(|one| one.old_load_rows.iter().any(has_row));
+            deletion.map(|deletion| &deletion.undone)
+        })
     }
 
     /// Whether the row was a load's, in a table or in the dead letters.

@@ -215,31 +215,33 @@ fn a_load_that_is_not_complete_is_undone_and_its_sender_fenced() {
     assert_eq!(world.log.catalog.rows_of(&name("orders")).rows, 0);
 }
 
+fn declare(world: &mut World) -> Outcome {
+    let text = "table: orders\nkind: reference\nkey: [id]";
+    let mut documents = crate::document::parse_documents(text, "t.yaml").expect("valid");
+    let crate::document::Document::Table(table) = documents.remove(0) else {
+        panic!("not a table");
+    };
+    let outcome = world.log.apply(Command::Apply(Box::new(ApplyDocuments {
+        chain: world.chain + 1,
+        tables: vec![table],
+        ..Default::default()
+    })));
+    world.chain += u64::from(!outcome.is_refusal());
+    outcome
+}
+
+fn delete(checked: LogIndex) -> PeopleOperation {
+    PeopleOperation::DeleteTable(Box::new(DeleteTable {
+        table: name("orders"),
+        checked,
+        tag_labels: Default::default(),
+        tags: Vec::new(),
+    }))
+}
+
 #[test]
 fn a_deleted_table_keeps_its_name_until_it_is_dropped() {
     let mut world = World::new();
-    let declare = |world: &mut World| {
-        let text = "table: orders\nkind: reference\nkey: [id]";
-        let mut documents = crate::document::parse_documents(text, "t.yaml").expect("valid");
-        let crate::document::Document::Table(table) = documents.remove(0) else {
-            panic!("not a table");
-        };
-        let outcome = world.log.apply(Command::Apply(Box::new(ApplyDocuments {
-            chain: world.chain + 1,
-            tables: vec![table],
-            ..Default::default()
-        })));
-        world.chain += u64::from(!outcome.is_refusal());
-        outcome
-    };
-    let delete = |checked| {
-        PeopleOperation::DeleteTable(Box::new(DeleteTable {
-            table: name("orders"),
-            checked,
-            tag_labels: Default::default(),
-            tags: Vec::new(),
-        }))
-    };
     let missing = world.change(delete(world.log.catalog.defined));
     assert_eq!(refusal(missing), ErrorKind::NotFound);
     assert!(!declare(&mut world).is_refusal());
@@ -388,4 +390,23 @@ fn old_loads_are_folded_and_their_files_stay_known() {
     assert!(!summary.has_folded_file("day=1/7.csv", 2));
     let ids = world.log.catalog.load_ids(&name("orders"));
     assert!((1..=10_100).all(|id| ids.contains(&ProducerId(id))));
+
+    // A deletion undoes the rows of folded and of listed loads.
+    let open = world.log.catalog.producers.iter();
+    let open = open.filter(|(_, one)| one.load.as_ref().is_some_and(|load| !load.finished));
+    for load in Vec::from_iter(open.map(|(id, _)| *id)) {
+        assert!(!world.change(PeopleOperation::Retract { load }).is_refusal());
+    }
+    assert!(!declare(&mut world).is_refusal());
+    let undone_at = |world: &World, row: i64| {
+        let undone = world.log.catalog.undone_with(crate::id::RowSeq(row));
+        undone.map(|undone| undone.index.0)
+    };
+    assert_eq!(undone_at(&world, ranges[7].0), None);
+    assert!(!world.change(delete(world.log.catalog.defined)).is_refusal());
+    for (start, end) in [ranges[7], ranges[10_099]] {
+        assert_eq!(undone_at(&world, start), Some(world.log.index));
+        assert_eq!(undone_at(&world, end), None);
+    }
+    assert!(world.log.catalog.loaded_rows(&name("orders")).is_empty());
 }
