@@ -15,12 +15,14 @@ pub enum BinOrder {
 #[derive(Debug, Default)]
 pub struct BinnedExamples {
     features: Vec<(Range<usize>, BinOrder)>,
-    /// The bins of all examples, each example's in ascending order.
+    /// The bins of all examples, each example's in ascending order. See also `omitted`.
     bins: Vec<u32>,
     /// Each example's part of `bins`.
     examples: Vec<Range<usize>>,
     /// The examples that have each bin.
     by_bin: Vec<Vec<u32>>,
+    /// By feature, a frequent bin. `bins` has it for a missing value, and not for its own examples.
+    omitted: Vec<Option<u32>>,
 }
 
 impl BinnedExamples {
@@ -49,6 +51,35 @@ impl BinnedExamples {
         }
         self.bins[start..].sort_unstable();
         self.examples.push(start..self.bins.len());
+    }
+
+    /// Speeds up training: the sums of a feature's most frequent bin are derived from the others.
+    /// Call it once, after the last example. No example may have two bins of one feature.
+    pub(crate) fn omit_frequent_bins(&mut self) {
+        let size = |bin: usize| self.by_bin[bin].len();
+        let frequent = |(bins, _): &(Range<usize>, BinOrder)| {
+            let missing = self.count() - bins.clone().map(size).sum::<usize>();
+            let bin = bins.clone().max_by_key(|bin| size(*bin))?;
+            (size(bin) > missing).then_some(bin as u32)
+        };
+        self.omitted = self.features.iter().map(frequent).collect();
+        let mut listed = Vec::new();
+        for example in &mut self.examples {
+            let mut own = self.bins[example.clone()].iter().copied().peekable();
+            let start = listed.len();
+            for ((bins, _), omitted) in self.features.iter().zip(&self.omitted) {
+                let bin = own.next_if(|bin| (*bin as usize) < bins.end);
+                listed.extend(bin.or(*omitted).filter(|_| bin != *omitted));
+            }
+            *example = start..listed.len();
+        }
+        self.bins = listed;
+    }
+
+    /// Each omitted bin, with all bins of its feature.
+    pub(super) fn omitted_bins(&self) -> impl Iterator<Item = (usize, &Range<usize>)> {
+        let features = self.omitted.iter().zip(&self.features);
+        features.filter_map(|(bin, (bins, _))| Some(((*bin)? as usize, bins)))
     }
 
     /// The number of bins of all features.

@@ -37,6 +37,40 @@ fn missing_values_join_the_side_that_they_resemble() {
 }
 
 #[test]
+fn omitting_frequent_bins_changes_no_tree() {
+    // A bin of 4 or more is a missing value. The frequent one is the first, an inner one, or none.
+    let row = |one: usize| {
+        let frequent = |bin: usize, other: usize| if one % 7 < 4 { bin } else { other };
+        [frequent(0, one % 5), frequent(2, one / 5 % 5), one / 3 % 9]
+    };
+    let is_positive = |[a, b, c]: [usize; 3]| (a == 0 && b != 3 && b != 4) || c == 3;
+    let labels = Vec::from_iter((0..1_000).map(row).map(is_positive));
+    let [plain, omitted] = [false, true].map(|omits| {
+        let mut examples = BinnedExamples::new([(4, BinOrder::Ordered); 3]);
+        for bins in (0..labels.len()).map(row) {
+            examples.push(bins.into_iter().enumerate().filter(|(_, bin)| *bin < 4));
+        }
+        if omits {
+            examples.omit_frequent_bins();
+            assert!(examples.omitted_bins().map(|(bin, _)| bin).eq([0, 6]));
+        }
+        let settings = Settings {
+            depth: 3,
+            ..ONE_TREE
+        };
+        let objective = Objective::Logistic(&labels);
+        boost(&examples, objective, &|_| false, &settings)
+            .trees
+            .remove(0)
+    });
+    assert_eq!(plain.splits.len(), 3);
+    assert_eq!(plain.splits, omitted.splits);
+    for (plain, omitted) in plain.values.iter().zip(omitted.values) {
+        assert_near(*plain, omitted, 1e-9);
+    }
+}
+
+#[test]
 fn every_leaf_takes_the_newton_step_of_its_own_examples() {
     let mut examples = BinnedExamples::new([(3, BinOrder::Ordered); 3]);
     let rows = Vec::from_iter((0..270).map(|one| [one % 3, one / 3 % 3, one / 9 % 3]));

@@ -162,6 +162,11 @@ impl TreeGrower<'_> {
                 bins[*bin as usize].include(own);
             }
         }
+        for histogram in &mut histograms {
+            for (bin, feature) in self.examples.omitted_bins() {
+                histogram.bins[bin] = histogram.split(feature)[1];
+            }
+        }
         histograms
     }
 

@@ -30,6 +30,7 @@ impl Binning {
                 )
             }));
         }
+        examples.omit_frequent_bins();
         Self {
             boundaries,
             examples,
