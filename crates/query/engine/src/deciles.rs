@@ -43,12 +43,17 @@ pub fn deciles(section: &TagSection, min: &Value, max: &Value) -> Result<Vec<Val
     for (list, (bucket, _)) in (0..).zip(&wanted) {
         lists[*bucket] = list;
     }
-    let mut collected = vec![Vec::new(); wanted.len()];
+    let (mut collected, mut kept) = (vec![Vec::new(); wanted.len()], Vec::new());
     each_chunk(section, |raws| {
+        // With skewed values, these buckets are large, and a branch would often be mispredicted.
+        let mut count = 0;
+        kept.resize(raws.len(), 0);
         for raw in raws {
-            if let Some(list) = collected.get_mut(usize::from(lists[bucket(*raw)])) {
-                list.push(*raw);
-            }
+            kept[count] = *raw;
+            count += usize::from(lists[bucket(*raw)] != u8::MAX);
+        }
+        for raw in &kept[..count] {
+            collected[usize::from(lists[bucket(*raw)])].push(*raw);
         }
     })?;
     let raws = wanted.iter().map(|(bucket, position)| {

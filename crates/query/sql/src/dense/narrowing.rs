@@ -78,7 +78,10 @@ impl PhysicalExpr for NarrowingCast {
         let bound = 10_u128.pow(self.digits.into());
         let fits = |row: usize, value: &i128| value.unsigned_abs() < bound || wide.is_null(row);
         let mut values = wide.values().iter().enumerate();
-        if !values.all(|(row, value)| fits(row, value)) {
+        // An upper bound of all magnitudes, without a branch per value.
+        let add = |all: i128, value: &i128| all | (value ^ (value >> 127));
+        let bits = wide.values().iter().fold(0, add);
+        if bits.unsigned_abs() + 1 >= bound && !values.all(|(row, value)| fits(row, value)) {
             return self.cast.evaluate(batch);
         }
         let narrow = wide.clone().with_data_type(self.cast.cast_type().clone());

@@ -3,7 +3,8 @@
 //! A profile looks into every section of a table, and most have no row of the person. The pages of
 //! `oneid` that were searched stay in memory, still encoded, so that such a section costs two
 //! binary searches. A page is much smaller than a checksummed block, so the other pages of its row
-//! group are read with it while the cache has room.
+//! group are read with it while the cache has room. Each further miss in a section also reads as
+//! many pages as are already known, so that a few requests index all of it.
 
 use std::ops::Range;
 use std::sync::OnceLock;
@@ -22,6 +23,9 @@ use super::oneids::OneIdPage;
 use super::rows::read_page;
 use crate::arrow_types::ONEID;
 use crate::run::{Bounds, RunMeta, SectionFile};
+
+/// The most pages of other row groups that one request reads ahead in a section.
+const PAGES_AHEAD_MAX: usize = 128;
 
 /// What has been read of the column `oneid` of one run.
 #[derive(Debug)]
@@ -71,7 +75,7 @@ impl PersonIndex {
     }
 
     /// Reads what [`Self::rows`] needs of the section in `file`. With `reads_ahead`, it also
-    /// reads the rest of those row groups.
+    /// reads the rest of those row groups, and after the first call others too.
     pub(in crate::run) async fn load(
         &self,
         file: &mut SectionFile,
@@ -105,15 +109,20 @@ impl PersonIndex {
     }
 }
 
-/// The unread pages in which the rows of `oneid` begin and end, or those of their row groups.
-fn missing_pages(pages: &[IndexedPage], oneid: i64, whole_groups: bool) -> Vec<&IndexedPage> {
+/// The unread pages in which the rows of `oneid` begin and end, and those to read ahead.
+fn missing_pages(pages: &[IndexedPage], oneid: i64, reads_ahead: bool) -> Vec<&IndexedPage> {
     let own = pages_with(pages, oneid);
-    let is_missing = |page: &&IndexedPage| {
+    let is_needed = |page: &&IndexedPage| {
         let mut ends = own.first().into_iter().chain(own.last());
-        ends.any(|end| end.chunk == page.chunk && (whole_groups || end.bytes == page.bytes))
-            && page.content.get().is_none()
+        ends.any(|end| end.chunk == page.chunk && (reads_ahead || end.bytes == page.bytes))
     };
-    pages.iter().filter(is_missing).collect()
+    let unread = pages.iter().filter(|page| page.content.get().is_none());
+    let (mut missing, others): (Vec<_>, Vec<_>) = unread.partition(is_needed);
+    if reads_ahead && !missing.is_empty() {
+        let known = pages.len() - missing.len() - others.len();
+        missing.extend(others.into_iter().take(known.min(PAGES_AHEAD_MAX)));
+    }
+    missing
 }
 
 /// The consecutive pages whose bounds include `oneid`.
@@ -201,6 +210,31 @@ mod tests {
                 reads_ahead.then_some(last..last + 1)
             );
         }
+    }
+
+    #[test]
+    fn each_miss_reads_ahead_as_many_pages_as_are_known() {
+        let page = |number: usize| IndexedPage {
+            oneids: Bounds {
+                min: number as i64,
+                max: number as i64,
+            },
+            first_row: number,
+            chunk: (number / 2, 0),
+            bytes: number as u64..number as u64 + 1,
+            content: OnceLock::new(),
+        };
+        let pages = Vec::from_iter((0..20).map(page));
+        let read = |oneid: i64| {
+            let missing = missing_pages(&pages, oneid, true);
+            let mark = |page: &IndexedPage| page.content.set(None).map(|()| page.first_row).ok();
+            Vec::from_iter(missing.into_iter().filter_map(mark))
+        };
+        assert_eq!(read(11), [10, 11]);
+        assert!(read(10).is_empty());
+        assert_eq!(read(18), [18, 19, 0, 1]);
+        assert_eq!(read(2), [2, 3, 4, 5, 6, 7, 8, 9]);
+        assert_eq!(missing_pages(&pages, 12, false).len(), 1);
     }
 
     #[test]

@@ -19,11 +19,22 @@ const LENGTHS: [usize; 9] = [1, 2, 32, 33, 34, 65, 257, 258, 1_000];
 
 /// A file with one delta-packed column, in pages of `page_rows`.
 fn file(values: Int64Array, is_nullable: bool, page_rows: usize) -> SerializedFileReader<Bytes> {
+    file_with_dictionary(values, is_nullable, page_rows, 0)
+}
+
+/// As [`file`], but its first pages are dictionary-encoded, up to `dictionary_bytes`.
+fn file_with_dictionary(
+    values: Int64Array,
+    is_nullable: bool,
+    page_rows: usize,
+    dictionary_bytes: usize,
+) -> SerializedFileReader<Bytes> {
     let column: ArrayRef = Arc::new(values);
     let batch = RecordBatch::try_from_iter_with_nullable([("n", column, is_nullable)]);
     let batch = batch.expect("a batch");
     let properties = WriterProperties::builder()
-        .set_dictionary_enabled(false)
+        .set_dictionary_enabled(dictionary_bytes > 0)
+        .set_dictionary_page_size_limit(dictionary_bytes.max(1))
         .set_write_batch_size(page_rows)
         .set_data_page_row_count_limit(page_rows)
         .set_encoding(Encoding::DELTA_BINARY_PACKED);
@@ -91,12 +102,16 @@ fn a_page_of_oneids_has_each_persons_rows() {
 #[test]
 fn a_chunk_is_read_in_pieces_of_any_size_across_its_pages() {
     let mut random = StdRng::seed_from_u64(3);
-    let expected = Vec::from_iter((0..2_001).map(|n| random.random::<i64>() >> (n / 32)));
-    for (page_rows, is_nullable) in LENGTHS.into_iter().flat_map(|n| [(n, false), (n, true)]) {
-        let file = file(expected.clone().into(), is_nullable, page_rows);
+    let mut expected = Vec::from_iter((0..2_001).map(|n| random.random::<i64>() >> (n / 32)));
+    expected[100..150].fill(7);
+    let kinds = |rows| [0, 8, 2_400].map(|bytes| [(rows, false, bytes), (rows, true, bytes)]);
+    for (page_rows, is_nullable, dictionary) in LENGTHS.into_iter().flat_map(kinds).flatten() {
+        let values = expected.clone().into();
+        let file = file_with_dictionary(values, is_nullable, page_rows, dictionary);
         let group = file.get_row_group(0).expect("a row group");
         let column = group.metadata().column(0);
         assert!(DeltaChunk::can_read(column));
+        assert_eq!(column.dictionary_page_offset().is_some(), dictionary > 0);
         let mut chunk = DeltaChunk::new(group.get_column_page_reader(0).expect("pages"), column);
         let mut found = Vec::new();
         while found.len() < expected.len() {

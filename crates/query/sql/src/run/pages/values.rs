@@ -186,7 +186,7 @@ pub(super) fn length_prefixed<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
 
 /// The values at `range` in Parquet's hybrid of run lengths and bit packing. With a `width` of one
 /// bit, it also returns the number of ones before them.
-fn hybrid_values(
+pub(super) fn hybrid_values(
     mut bytes: &[u8],
     width: usize,
     range: Range<usize>,
@@ -220,7 +220,11 @@ fn hybrid_values(
 
 /// Up to 32 bits from bit `offset` on, lowest first.
 fn bits(bytes: &[u8], offset: usize, width: usize) -> usize {
-    let bytes = bytes[offset / 8..].iter().take(5).rev();
-    let word = bytes.fold(0_u64, |word, byte| (word << 8) | u64::from(*byte));
+    let bytes = &bytes[offset / 8..];
+    let append = |word: u64, byte: &u8| (word << 8) | u64::from(*byte);
+    let word = match bytes.first_chunk() {
+        Some(word) => u64::from_le_bytes(*word),
+        None => bytes.iter().rev().fold(0, append),
+    };
     ((word >> (offset % 8)) & ((1_u64 << width) - 1)) as usize
 }
