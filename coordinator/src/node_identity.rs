@@ -10,7 +10,10 @@
 use std::{collections::BTreeSet, path::PathBuf, time::Duration};
 
 use futures::future::select_ok;
-use tagma_core::{ErrorKind, catalog::FEATURE_LEVEL};
+use tagma_core::{
+    ErrorKind,
+    catalog::{Catalog, FEATURE_LEVEL},
+};
 use tagma_store::{Nonce, ObjectKind, Store, decode_single, encode_single};
 use tracing::{info, warn};
 
@@ -204,6 +207,26 @@ pub(crate) async fn founded(store: &Store) -> Result<Option<String>> {
     };
     let (_, name) = decode_single(ObjectKind::Cluster, object, &key)?;
     Ok(Some(String::from_utf8_lossy(&name).into_owned()))
+}
+
+/// Rejects an empty store for a cluster that has rows, such as a mistyped `--store` or a missing
+/// mount. A store that is only damaged or unreachable passes, so that the cluster can be repaired.
+///
+/// # Errors
+/// Invalid for such a store.
+pub(crate) async fn check_store(store: &Store, catalog: &Catalog) -> Result<()> {
+    if catalog.table_rows.is_empty() || !matches!(founded(store).await, Ok(None)) {
+        return Ok(());
+    }
+    for prefix in ["journal", "shard"] {
+        let names = store.list_children(prefix).await;
+        if !names.is_ok_and(|names| names.is_empty()) {
+            return Ok(());
+        }
+    }
+    let message = "the store is empty, but the cluster in this data directory has rows: pass its \
+                   original --store, or use a new --data directory";
+    Err(Error::new(ErrorKind::Invalid, message))
 }
 
 /// Says in the store that there is a cluster, and replaces a corrupt marker; safe to repeat.

@@ -167,6 +167,24 @@ fn unreferenced_objects_are_verified_and_repaired(server: &mut Server, shop: &Sh
 }
 
 #[test]
+fn a_server_with_rows_does_not_start_on_an_empty_store() -> Result<()> {
+    let (mut server, shop) = Shop::on_server(3)?;
+    server.process().stop()?;
+    let (objects, own) = (server.data().join("objects"), server.folder().join("own"));
+    fs::rename(&objects, &own)?;
+    server.relaunch(None)?;
+    ensure!(!server.ready_or_ended()?, "it started");
+    let log = server.process().log();
+    ensure!(log.contains("the store is empty"), "{log}");
+    ensure!(files(&objects)?.is_empty(), "it wrote to the store");
+    fs::remove_dir_all(&objects)?;
+    fs::rename(own, objects)?;
+    server.restart()?;
+    assert_eq!(shop.client.count("TRUE")?, 3);
+    Ok(())
+}
+
+#[test]
 fn a_recovery_reuses_no_coupon_code() -> Result<()> {
     let (mut server, shop) = Shop::on_server(6)?;
     shop.channel("hook", "webhook", "")?;

@@ -103,7 +103,7 @@ async fn change(
     if changed.unknown > 0 {
         let unknown = thousands(changed.unknown);
         console.note(&format!(
-            "identifiers that no person has: {unknown}; the change applies to whoever gets them"
+            "identifiers that no person has: {unknown}; the change applies once a person has them"
         ));
     }
     Ok(())

@@ -29,8 +29,8 @@ const FOOTER_CACHE_BYTES: usize = 48 << 20;
 /// The cache of person indexes has one part in so many of the size of the block cache.
 const PERSON_INDEX_PARTS: usize = 4;
 
-/// The free space in that cache that reading ahead needs: the OneIDs of a few row groups.
-const PERSON_INDEX_SPARE_BYTES: usize = 1 << 20;
+/// The free space in that cache that reading ahead needs: what it may add for two sections.
+const PERSON_INDEX_SPARE_BYTES: usize = 4 << 20;
 
 /// The number of extents that point reads remember without caching them.
 const UNCACHED_KEYS: usize = 1_024;
