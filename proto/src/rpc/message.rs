@@ -5,7 +5,7 @@ use std::any::Any;
 use prost::Message;
 use tonic::{
     Status,
-    codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
+    codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
 };
 
 use super::Rule;
@@ -97,12 +97,6 @@ where
     Ok(AnyMessage(message))
 }
 
-/// tonic allocates a buffer for each direction of a call, of 8 KiB by default. Most unary messages
-/// fit in 1 KiB, which the allocator serves from its fast path.
-fn small_buffers() -> BufferSettings {
-    BufferSettings::new(1024, 32 * 1024)
-}
-
 /// Encodes any message, and decodes messages of one type.
 #[derive(Clone, Copy)]
 pub(super) struct AnyCodec(DecodeFn);
@@ -130,10 +124,6 @@ impl Encoder for AnyCodec {
         message.0.write_to(buffer);
         Ok(())
     }
-
-    fn buffer_settings(&self) -> BufferSettings {
-        small_buffers()
-    }
 }
 
 impl Decoder for AnyCodec {
@@ -144,9 +134,5 @@ impl Decoder for AnyCodec {
         // The gRPC specification assigns INTERNAL to a message that cannot be parsed.
         let decoded = (self.0)(buffer).map_err(|error| Status::internal(error.to_string()));
         decoded.map(Some)
-    }
-
-    fn buffer_settings(&self) -> BufferSettings {
-        small_buffers()
     }
 }

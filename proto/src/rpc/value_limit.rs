@@ -9,7 +9,7 @@ use prost::{
 };
 use tonic::{
     Status,
-    codec::{BufferSettings, Codec, DecodeBuf, Decoder},
+    codec::{Codec, DecodeBuf, Decoder},
 };
 
 use crate::MESSAGE_VALUES_MAX;
@@ -42,10 +42,6 @@ impl<D: Decoder<Error = Status>> Decoder for ValueLimit<D> {
     fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<D::Item>, Status> {
         check(buffer.chunk())?;
         self.0.decode(buffer)
-    }
-
-    fn buffer_settings(&self) -> BufferSettings {
-        self.0.buffer_settings()
     }
 }
 

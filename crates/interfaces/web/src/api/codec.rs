@@ -86,7 +86,7 @@ impl Codec {
         if self == Self::Proto || message.is_empty() {
             return Ok(message);
         }
-        let size = JsonSize::at_most(&message);
+        let size = JsonSize::of(&message);
         if size.values > MESSAGE_VALUES_MAX {
             return Err(Error::invalid(format!(
                 "a message can have at most {MESSAGE_VALUES_MAX} values: send them in several \
@@ -140,19 +140,6 @@ struct JsonSize {
 }
 
 impl JsonSize {
-    /// An upper bound for short text, which is much faster to compute. Otherwise exact.
-    fn at_most(json: &[u8]) -> Self {
-        let values = json.len();
-        if values <= MESSAGE_VALUES_MAX {
-            let is_opening = |byte: &&u8| matches!(byte, b'{' | b'[');
-            let depth = json.iter().filter(is_opening).count();
-            if depth <= JSON_DEPTH_MAX {
-                return Self { depth, values };
-            }
-        }
-        Self::of(json)
-    }
-
     fn of(json: &[u8]) -> Self {
         let (mut size, mut depth) = (Self::default(), 0_usize);
         let (mut is_in_string, mut is_escaped) = (false, false);
