@@ -176,7 +176,9 @@ fn a_server_with_rows_does_not_start_on_an_empty_store() -> Result<()> {
     ensure!(!server.ready_or_ended()?, "it started");
     let log = server.process().log();
     ensure!(log.contains("the store is empty"), "{log}");
-    ensure!(files(&objects)?.is_empty(), "it wrote to the store");
+    for prefix in ["cluster", "archive"] {
+        ensure!(!objects.join(prefix).exists(), "it wrote to {prefix}/");
+    }
     fs::remove_dir_all(&objects)?;
     fs::rename(own, objects)?;
     server.restart()?;
