@@ -157,7 +157,12 @@ impl Syncer {
 
 impl State {
     async fn load(engine: &Engine, id: &str, members: &Members) -> Result<Self> {
-        let progress = engine.load_delivery(id)?.progress;
+        let saved = engine.load_delivery(id)?.progress;
+        let mut progress = saved.clone();
+        if members.target.delivery == id {
+            // A withdrawal may be saved in the members, but not yet counted in the progress.
+            progress.sync.members = progress.sync.members.min(members.count());
+        }
         let record = engine.host.record(&progress_key(id));
         let writer = RecordWriter::new(progress_key(id), record.as_ref());
         let calls = match writer.objects().first() {
@@ -165,7 +170,7 @@ impl State {
             None => Vec::new(),
         };
         Ok(Self {
-            saved: progress.clone(),
+            saved,
             progress,
             run: None,
             calls: calls.into(),
