@@ -12,7 +12,7 @@ use std::{collections::BTreeSet, path::PathBuf, time::Duration};
 use futures::future::select_ok;
 use tagma_core::{
     ErrorKind,
-    catalog::{Catalog, FEATURE_LEVEL},
+    catalog::{Catalog, ClusterInfo, FEATURE_LEVEL},
 };
 use tagma_store::{Nonce, ObjectKind, Store, decode_single, encode_single};
 use tracing::{info, warn};
@@ -209,15 +209,36 @@ pub(crate) async fn founded(store: &Store) -> Result<Option<String>> {
     Ok(Some(String::from_utf8_lossy(&name).into_owned()))
 }
 
-/// Rejects an empty store for a cluster that has rows, such as a mistyped `--store` or a missing
-/// mount. A store that is only damaged or unreachable passes, so that the cluster can be repaired.
+/// Rejects a mistyped `--store` or a wrong mount: another cluster's store, whose objects garbage
+/// collection would delete, or an empty one for a cluster that has rows. A store that is only
+/// corrupt or unreachable passes, so that the cluster can be repaired.
 ///
 /// # Errors
 /// Invalid for such a store.
 pub(crate) async fn check_store(store: &Store, catalog: &Catalog) -> Result<()> {
-    if catalog.table_rows.is_empty() || !matches!(founded(store).await, Ok(None)) {
+    let Some(own) = &catalog.cluster else {
+        return Ok(());
+    };
+    match founded(store).await {
+        Ok(Some(owner)) => check_owner(store, &owner, own).await,
+        Ok(None) if !catalog.table_rows.is_empty() => check_not_empty(store).await,
+        _ => Ok(()),
+    }
+}
+
+/// Clusters often share the default name, so their identifier keys are compared too.
+async fn check_owner(store: &Store, owner: &str, own: &ClusterInfo) -> Result<()> {
+    let archived = tagma_archive::key_fingerprint(store, owner).await;
+    let has_other_key = matches!(archived, Ok(Some(key)) if key != own.key_fingerprint);
+    if owner == own.cluster_id && !has_other_key {
         return Ok(());
     }
+    let message = "the store belongs to another cluster than this data directory: pass the \
+                   --store with which the directory was created";
+    Err(Error::new(ErrorKind::Invalid, message))
+}
+
+async fn check_not_empty(store: &Store) -> Result<()> {
     for prefix in ["journal", "shard"] {
         let names = store.list_children(prefix).await;
         if !names.is_ok_and(|names| names.is_empty()) {

@@ -4,7 +4,7 @@ use std::fs;
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::Server;
+use tagma_tests::harness::{Server, wait_until};
 
 use super::files;
 use crate::deliveries::shop::{Shop, phone, text};
@@ -183,6 +183,32 @@ fn a_server_with_rows_does_not_start_on_an_empty_store() -> Result<()> {
     fs::rename(own, objects)?;
     server.restart()?;
     assert_eq!(shop.client.count("TRUE")?, 3);
+    Ok(())
+}
+
+#[test]
+fn a_server_does_not_start_on_the_store_of_another_cluster() -> Result<()> {
+    let (mut server, _shop) = Shop::on_server(3)?;
+    let (mut other, other_shop) = Shop::on_server(5)?;
+    let store = other.data().join("objects");
+    wait_until("the other cluster has an archive", || {
+        let archived = files(&store.join("archive")).is_ok_and(|files| !files.is_empty());
+        Ok(archived.then_some(()).ok_or("it has none".to_owned()))
+    })?;
+    server.process().kill()?;
+    other.process().stop()?;
+    let before = files(&store.join("archive"))?;
+    let objects = server.data().join("objects");
+    fs::remove_dir_all(&objects)?;
+    fs::rename(&store, &objects)?;
+    server.relaunch(None)?;
+    ensure!(!server.ready_or_ended()?, "it started");
+    let log = server.process().log();
+    ensure!(log.contains("belongs to another cluster"), "{log}");
+    fs::rename(&objects, &store)?;
+    assert_eq!(files(&store.join("archive"))?, before);
+    other.restart()?;
+    assert_eq!(other_shop.client.count("TRUE")?, 5);
     Ok(())
 }
 

@@ -22,5 +22,5 @@ pub use tagma_core::error::{ServiceError as Error, ServiceResult as Result};
 
 pub use self::archiver::{Archiver, Host, prune};
 pub use self::fence::{Fence, damaged_fences, fence, fences, is_fenced, repair_fences};
-pub use self::log::{LogEntry, apply, last_index, read};
+pub use self::log::{LogEntry, apply, key_fingerprint, last_index, read};
 pub use self::objects::key_part;

@@ -128,6 +128,19 @@ pub async fn last_index(store: &Store, cluster: &str) -> Result<Option<LogIndex>
     Ok(spans(store, cluster).await?.last().map(|span| span.through))
 }
 
+/// The fingerprint of a cluster's identifier key; `None` if no archived catalog has one.
+///
+/// # Errors
+/// Corrupt, naming the object; those of the store.
+pub async fn key_fingerprint(store: &Store, cluster: &str) -> Result<Option<String>> {
+    let spans = spans(store, cluster).await?;
+    let Some(base) = spans.iter().rfind(|span| span.after.is_none()) else {
+        return Ok(None);
+    };
+    let catalog = read_catalog(store, &base.key(cluster)).await?;
+    Ok(catalog.cluster.map(|info| info.key_fingerprint))
+}
+
 /// The last archived state of a cluster; `None` if it has no archive.
 ///
 /// # Errors
