@@ -51,8 +51,9 @@ pub(super) async fn list(connection: &Connection, console: &mut Console) -> Resu
     let mut grid = Grid::new(&["id", "user", "state", "started", "sql"]);
     for query in listed.queries {
         let line = Vec::from_iter(query.sql.split_whitespace()).join(" ");
-        let visible = line.chars().filter(|letter| !letter.is_control());
-        let sql = String::from_iter(visible.take(SQL_CHARS_MAX));
+        let mut visible = line.chars().filter(|letter| !letter.is_control());
+        let mut sql = String::from_iter(visible.by_ref().take(SQL_CHARS_MAX));
+        sql.extend(visible.next().map(|_| '…'));
         let started = print_timestamp(query.started_unix_us);
         grid.row([query.id, query.user, query.state, started, sql]);
     }
