@@ -53,7 +53,7 @@ pub(super) async fn run(
         let message = "the name of the --out file must end in .json or .html";
         return Err(Failure::Usage(message.to_owned()));
     }
-    let mut file = NewFile::create(path, args.overwrite.existing())?;
+    let mut file = NewFile::create_private(path, args.overwrite.existing())?;
     let exported = connection.export_person(request).await?;
     let written = file.write_all(exported.content.as_bytes());
     written.map_err(|error| Failure::file("cannot write", path, &error))?;

@@ -3,6 +3,7 @@
 use std::{
     fs::{self, File, OpenOptions},
     io::{self, Write},
+    os::unix::fs::{MetadataExt, OpenOptionsExt},
     path::{Path, PathBuf},
 };
 
@@ -52,6 +53,19 @@ impl NewFile {
     /// # Errors
     /// Where the directory cannot be written, or a file is there that may not be replaced.
     pub fn create(path: &Path, existing: Existing) -> Result<Self, Failure> {
+        Self::with_mode(path, existing, 0o666)
+    }
+
+    /// As [`Self::create`], for a file that only its owner may read.
+    ///
+    /// # Errors
+    /// As [`Self::create`].
+    pub fn create_private(path: &Path, existing: Existing) -> Result<Self, Failure> {
+        Self::with_mode(path, existing, 0o600)
+    }
+
+    /// The file gets no permission that the file which it replaces lacks.
+    fn with_mode(path: &Path, existing: Existing, mode: u32) -> Result<Self, Failure> {
         let Some(name) = path.file_name().filter(|_| !path.is_dir()) else {
             let message = format!("`{}` is a directory: specify a file name", path.display());
             return Err(Failure::invalid(message));
@@ -65,6 +79,7 @@ impl NewFile {
             .write(true)
             .create(true)
             .truncate(true)
+            .mode(fs::metadata(path).map_or(mode, |replaced| mode & replaced.mode()))
             .open(&partial);
         let file = file.map_err(|error| Failure::file("cannot write", path, &error))?;
         Ok(Self {
@@ -157,6 +172,18 @@ mod tests {
         }
         assert_eq!(fs::read(&path).expect("read"), b"old");
         assert_eq!(fs::read_dir(folder.path()).expect("listed").count(), 1);
+    }
+
+    #[test]
+    fn a_private_file_stays_private_when_it_is_replaced() {
+        let folder = tempfile::tempdir().expect("folder");
+        let path = folder.path().join("a.csv");
+        fs::write(&path, "old").expect("written");
+        for create in [NewFile::create_private, NewFile::create] {
+            let file = create(&path, Existing::REPLACED).expect("created");
+            file.publish().expect("published");
+            assert_eq!(fs::metadata(&path).expect("found").mode() & 0o777, 0o600);
+        }
     }
 
     #[test]
