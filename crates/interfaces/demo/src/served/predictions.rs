@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use futures::future::try_join;
 use tagma_client::{Connection, Failure};
 use tagma_core::{ErrorKind, time::print_date};
 use tagma_proto::pb::{catalog::v1::SourceFile, tag::v1::ListRequest};
@@ -49,22 +50,31 @@ pub(crate) async fn publish(
         }
         loaded => loaded?,
     }
-    let (tags, first) = (
-        connection.list_tags(ListRequest::default()),
-        PREDICTED_TAGS[0],
+    // A run trains its models in turn on one thread, so two runs use two cores.
+    let [potential, churn, sensitivity] = PREDICTED_TAGS.map(str::to_owned);
+    let notes = try_join(
+        Box::pin(run_with_past_version(connection, potential, start)),
+        run_tags(connection, vec![GROUP_TAG.to_owned(), churn, sensitivity]),
     );
-    let tags = tags.await?.tags;
-    if tags
-        .iter()
-        .any(|tag| tag.name == first && tag.newest.is_none())
-    {
-        run_tags_as_of(connection, vec![first.to_owned()], Some(morning_us(start))).await?;
-    }
-    let names = [GROUP_TAG].into_iter().chain(PREDICTED_TAGS);
-    for note in run_tags(connection, names.map(str::to_owned).collect()).await? {
-        report(&note);
+    let (first, others) = notes.await?;
+    for note in first.iter().chain(&others) {
+        report(note);
     }
     Ok(())
+}
+
+/// Runs a tag, after a run as of `day` if it has no version. Returns the notes of the last run.
+async fn run_with_past_version(
+    connection: &Connection,
+    name: String,
+    day: i32,
+) -> Result<Vec<String>, Failure> {
+    let tags = connection.list_tags(ListRequest::default()).await?.tags;
+    let tag = tags.iter().find(|tag| tag.name == name);
+    if tag.is_some_and(|tag| tag.newest.is_none()) {
+        run_tags_as_of(connection, vec![name.clone()], Some(morning_us(day))).await?;
+    }
+    run_tags(connection, vec![name]).await
 }
 
 /// The tags, and the example's profile templates with a section for them.
