@@ -1,14 +1,22 @@
 #!/bin/sh
 # Usage: release.sh VERSION COMMIT
 # Prints the path of a released binary, and first builds it from its commit if the cache lacks it.
+# The build reuses the dependencies that the tests have compiled.
 set -eu
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/tagma/releases/$1
 if [ ! -x "$cache/tagma" ]; then
+    cd "$(git rev-parse --show-toplevel)"
+    compiled=$(realpath "${CARGO_TARGET_DIR:-target}")
     mkdir -p "$cache/source"
-    git -C "$(git rev-parse --show-toplevel)" archive --output "$cache/source/all.tar" "$2"
+    git archive --output "$cache/source/all.tar" "$2"
     cd "$cache/source"
     tar -xf all.tar
-    cargo build --locked --bin tagma --target-dir target >&2
+    # DataFusion is compiled again unless `object_store` has the current features. The release
+    # does not use them, and they change no locked version.
+    sed -i.old '/^object_store/s/"aws"/"aws", "azure", "gcp"/' crates/store/Cargo.toml
+    # Without incremental compilation, the release's crates get other hashes than the current ones.
+    CARGO_INCREMENTAL=0 CARGO_BUILD_BUILD_DIR=$compiled \
+        cargo build --workspace --bin tagma --target-dir target >&2
     mv target/debug/tagma "$cache/tagma"
     rm -rf "$cache/source"
 fi
