@@ -35,6 +35,7 @@ mod settings;
 #[cfg(test)]
 mod simulation;
 mod sql_queue;
+mod store_check;
 mod tasks;
 #[cfg(test)]
 mod testing;

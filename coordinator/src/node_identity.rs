@@ -10,10 +10,7 @@
 use std::{collections::BTreeSet, path::PathBuf, time::Duration};
 
 use futures::future::select_ok;
-use tagma_core::{
-    ErrorKind,
-    catalog::{Catalog, ClusterInfo, FEATURE_LEVEL},
-};
+use tagma_core::{ErrorKind, catalog::FEATURE_LEVEL};
 use tagma_store::{Nonce, ObjectKind, Store, decode_single, encode_single};
 use tracing::{info, warn};
 
@@ -70,19 +67,21 @@ pub(crate) async fn take_seat(
         founder = false;
     }
     let (node, founds) = match founded(store).await? {
-        Some(cluster) if cluster != settings.cluster => {
-            let message = format!(
-                "the store belongs to cluster {cluster}: use a different --store or correct \
-                 --cluster"
-            );
-            return Err(Error::new(ErrorKind::Invalid, message));
-        }
+        Some(cluster) if cluster != settings.cluster => return Err(other_owner(&cluster)),
         None if founder => (settings.node, true),
         _ => (apply(settings, &seat, others).await?, false),
     };
     let taken = seat.take(&folder, node, founds);
     taken.map_err(|error| Error::wrap(error.kind(), &error))?;
     Ok(seat)
+}
+
+/// The error for a store whose marker names another cluster.
+pub(crate) fn other_owner(cluster: &str) -> Error {
+    let message = format!(
+        "the store belongs to cluster {cluster}: use a different --store or correct --cluster"
+    );
+    Error::new(ErrorKind::Invalid, message)
 }
 
 /// Whether the cluster confirms that it has removed this node ID and no longer needs its vote.
@@ -207,47 +206,6 @@ pub(crate) async fn founded(store: &Store) -> Result<Option<String>> {
     };
     let (_, name) = decode_single(ObjectKind::Cluster, object, &key)?;
     Ok(Some(String::from_utf8_lossy(&name).into_owned()))
-}
-
-/// Rejects a mistyped `--store` or a wrong mount: another cluster's store, whose objects garbage
-/// collection would delete, or an empty one for a cluster that has rows. A store that is only
-/// corrupt or unreachable passes, so that the cluster can be repaired.
-///
-/// # Errors
-/// Invalid for such a store.
-pub(crate) async fn check_store(store: &Store, catalog: &Catalog) -> Result<()> {
-    let Some(own) = &catalog.cluster else {
-        return Ok(());
-    };
-    match founded(store).await {
-        Ok(Some(owner)) => check_owner(store, &owner, own).await,
-        Ok(None) if !catalog.table_rows.is_empty() => check_not_empty(store).await,
-        _ => Ok(()),
-    }
-}
-
-/// Clusters often share the default name, so their identifier keys are compared too.
-async fn check_owner(store: &Store, owner: &str, own: &ClusterInfo) -> Result<()> {
-    let archived = tagma_archive::key_fingerprint(store, owner).await;
-    let has_other_key = matches!(archived, Ok(Some(key)) if key != own.key_fingerprint);
-    if owner == own.cluster_id && !has_other_key {
-        return Ok(());
-    }
-    let message = "the store belongs to another cluster than this data directory: pass the \
-                   --store with which the directory was created";
-    Err(Error::new(ErrorKind::Invalid, message))
-}
-
-async fn check_not_empty(store: &Store) -> Result<()> {
-    for prefix in ["journal", "shard"] {
-        let names = store.list_children(prefix).await;
-        if !names.is_ok_and(|names| names.is_empty()) {
-            return Ok(());
-        }
-    }
-    let message = "the store is empty, but the cluster in this data directory has rows: pass its \
-                   original --store, or use a new --data directory";
-    Err(Error::new(ErrorKind::Invalid, message))
 }
 
 /// Says in the store that there is a cluster, and replaces a corrupt marker; safe to repeat.

@@ -31,7 +31,7 @@ use crate::{
     journal::JournalCache,
     keys::KeyFiles,
     lists::Lists,
-    node_identity::{application, check_store, mark_founded, raft_folder, take_seat},
+    node_identity::{application, mark_founded, raft_folder, take_seat},
     proposal::propose,
     query::Router,
     raft::{Applied, NodeIdentity, RaftNode, RaftSettings},
@@ -48,6 +48,7 @@ use crate::{
         mixed_people, project, snapshots,
     },
     settings::Settings,
+    store_check::{check_store, check_store_key},
     tasks,
 };
 
@@ -75,11 +76,12 @@ impl Coordinator {
     ) -> Result<Self> {
         check(&settings)?;
         let settings = as_restored(settings, &store).await?;
+        check_store_key(&store, &settings.cluster, &key.fingerprint().to_string()).await?;
         let others: Arc<dyn AdmissionClient> = Arc::new(OverNetwork(settings.connector.clone()));
         let seat = take_seat(&settings, &store, others.as_ref()).await?;
         let raft = start_raft(&settings, &seat, &store).await?;
         check_key(&raft, &key)?;
-        check_store(&store, &raft.catalog()).await?;
+        check_store(&store, &seat, &raft.catalog()).await?;
         let start_access = |auth| Access::start(auth, &raft, &store, &key).map(Arc::new);
         let access = settings.auth.as_ref().map(start_access).transpose()?;
         let identity_dir = settings.data.join("identity");

@@ -204,7 +204,7 @@ fn a_server_does_not_start_on_the_store_of_another_cluster() -> Result<()> {
     server.relaunch(None)?;
     ensure!(!server.ready_or_ended()?, "it started");
     let log = server.process().log();
-    ensure!(log.contains("belongs to another cluster"), "{log}");
+    ensure!(log.contains("this cluster's own --store"), "{log}");
     fs::rename(&objects, &store)?;
     assert_eq!(files(&store.join("archive"))?, before);
     other.restart()?;
