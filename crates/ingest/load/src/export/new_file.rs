@@ -74,11 +74,12 @@ impl NewFile {
         let process = std::process::id();
         let name = format!(".{}.{process}.partial", name.to_string_lossy());
         let partial = path.with_file_name(name);
+        // A leftover of a process with the same ID would keep its own mode.
+        let _removed = fs::remove_file(&partial);
         let mut options = OpenOptions::new();
         let file = options
             .write(true)
-            .create(true)
-            .truncate(true)
+            .create_new(true)
             .mode(fs::metadata(path).map_or(mode, |replaced| mode & replaced.mode()))
             .open(&partial);
         let file = file.map_err(|error| Failure::file("cannot write", path, &error))?;
