@@ -14,7 +14,8 @@ if [ ! -x "$cache/tagma" ]; then
     # DataFusion is compiled again unless `object_store` has the current features. The release
     # does not use them, and they change no locked version.
     sed -i.old '/^object_store/s/"aws"/"aws", "azure", "gcp"/' crates/store/Cargo.toml
-    # Without incremental compilation, the release's crates get other hashes than the current ones.
+    # Another version gives the release's crates other artifacts than the current ones.
+    sed -i.old 's/^\(version = ".*\)"/\1+released"/' Cargo.toml
     CARGO_INCREMENTAL=0 CARGO_BUILD_BUILD_DIR=$compiled \
         cargo build --workspace --bin tagma --target-dir target >&2
     mv target/debug/tagma "$cache/tagma"
