@@ -18,7 +18,7 @@ use tagma_sql::{SqlRuntime, SqlRuntimeOptions, SqlThreads};
 use tagma_store::{Store, free_space};
 use tokio::{runtime::Handle, task::JoinSet};
 use tokio_util::sync::CancellationToken;
-use tracing::{info, warn};
+use tracing::{error, info, warn};
 
 use crate::{
     backup,
@@ -465,10 +465,12 @@ async fn create_cluster(context: Context, create: CreateCluster, stop: Cancellat
     loop {
         if let Some(cluster) = &context.catalog().cluster {
             if cluster.key_fingerprint != create.key_fingerprint {
-                warn!(
-                    "the identifier key does not match the cluster's key: lookups by identifier \
-                     will fail"
+                // As a leader, it would hash identifiers wrongly, maybe in another cluster's store.
+                error!(
+                    "the identifier key differs from the key of the cluster that this coordinator \
+                     has joined: start it again with that cluster's --key and --store"
                 );
+                std::process::exit(1);
             }
             if create.zone != "UTC" && create.zone != cluster.zone {
                 warn!(

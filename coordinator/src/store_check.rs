@@ -54,6 +54,6 @@ async fn check_not_empty(store: &Store) -> Result<()> {
         }
     }
     let message = "the store is empty, but this coordinator belongs to an existing cluster: pass \
-                   that cluster's --store, or start a new cluster in a new --data directory";
+                   that cluster's --store";
     Err(Error::new(ErrorKind::Invalid, message))
 }

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Client, Cluster, PATIENCE, wait_until};
+use tagma_tests::harness::{Client, Cluster, PATIENCE, Server, wait_until};
 
 use super::writer::Writer;
 
@@ -111,6 +111,34 @@ fn move_the_only_one(cluster: &mut Cluster) -> Result<()> {
         Ok(asked.map_err(|error| error.to_string()))
     })?;
     ensure!(voters(&left)? == [2]);
+    Ok(())
+}
+
+#[test]
+fn a_coordinator_joins_only_with_the_store_and_the_key_of_its_cluster() -> Result<()> {
+    let mut other = Server::start()?;
+    other.process().stop()?;
+    let path = |name: &str| other.data().join(name).display().to_string();
+    let mut cluster = Cluster::start(1, 1)?;
+    let url = cluster.start_another_coordinator()?;
+    cluster.kill_coordinator(2)?;
+    let correct = cluster.program("c2")?.clone();
+    let client = cluster.client().clone();
+    let adding = std::thread::spawn(move || change(&client, &["add-coordinator", &url]));
+    for (store, error) in [("empty", "store is empty"), ("objects", "has joined")] {
+        let program = cluster.program("c2")?;
+        program.set_flag("--store", &path(store));
+        program.set_flag("--key", &path("identity.key"));
+        cluster.restart("c2")?;
+        let process = cluster.process("c2")?;
+        ensure!(!process.wait()?.success());
+        ensure!(process.log().contains(error), "{}", process.log());
+    }
+    *cluster.program("c2")? = correct;
+    cluster.restart("c2")?;
+    adding.join().expect("the command does not panic")?;
+    cluster.wait_ready()?;
+    ensure!(voters(cluster.client())? == [1, 2]);
     Ok(())
 }
 
