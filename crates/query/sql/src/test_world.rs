@@ -209,7 +209,7 @@ pub(crate) struct World {
     pub(crate) people: FakePeople,
     pub(crate) as_of: i64,
     pub(crate) zone: Zone,
-    _spill: tempfile::TempDir,
+    pub(crate) spill: tempfile::TempDir,
 }
 
 impl World {
@@ -235,7 +235,7 @@ impl World {
             },
             as_of: MARCH + DAY / 2,
             zone: Zone::UTC,
-            _spill: spill,
+            spill,
         }
     }
 

@@ -65,7 +65,7 @@ fn world_of(kind: TableKind, index: u64, rows: &[Row]) -> World {
 fn with_memory(world: &World, memory_bytes: usize) -> SqlRuntime {
     let options = SqlRuntimeOptions {
         memory_bytes,
-        spill_dir: std::env::temp_dir(),
+        spill_dir: world.spill.path().join("limited"),
         spill_bytes: 0,
         cached_blocks: 64,
         time_limit: Duration::MAX,

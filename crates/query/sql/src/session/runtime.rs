@@ -107,8 +107,13 @@ fn remove_spill_files(directory: &Path) -> std::io::Result<()> {
             .to_string_lossy()
             .starts_with("datafusion-")
         {
-            for file in std::fs::read_dir(entry.path())? {
-                std::fs::remove_file(file?.path())?;
+            let removed = std::fs::read_dir(entry.path()).and_then(|mut files| {
+                files.try_for_each(|file| std::fs::remove_file(file?.path()))
+            });
+            match removed {
+                // An earlier runtime of this process deletes its own directory when it is dropped.
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
+                removed => removed?,
             }
         }
     }
@@ -238,5 +243,23 @@ impl SqlRuntime {
             memory_pool: memory.pool(self.workload, Some(stop.clone())),
             ..RuntimeEnv::clone(self.env())
         })
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn spill_files_are_removed_although_a_listed_directory_is_gone() {
+        let spill = tempfile::tempdir().expect("a directory");
+        let path = |name| spill.path().join(name);
+        std::os::unix::fs::symlink(path("missing"), path("datafusion-a")).expect("a link");
+        std::fs::create_dir(path("datafusion-b")).expect("a directory");
+        std::fs::write(path("datafusion-b/rows"), "rows").expect("a file");
+
+        remove_spill_files(spill.path()).expect("removes");
+
+        assert!(!path("datafusion-b/rows").exists());
     }
 }
