@@ -12,6 +12,8 @@ pub(super) struct Entry {
     pub(super) undecodable: Option<(String, Vec<u8>)>,
     /// The partition's clock after the message, if it has changed.
     pub(super) clock: Option<ChangeClock>,
+    /// The position of its change in the source's log, which is behind the clock in a repetition.
+    pub(super) source_position: String,
 }
 
 impl Entry {

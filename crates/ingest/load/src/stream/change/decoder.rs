@@ -42,6 +42,8 @@ pub(crate) struct ChangeDecoder {
     options: ChangeOptions,
     ignores_unknown: bool,
     clock: ChangeClock,
+    /// The source's log position of the message that is being decoded.
+    source_position: String,
     /// The last schema, and its columns.
     schema: (String, Fields),
     /// The types that the source gives its columns, by key.
@@ -60,6 +62,7 @@ impl ChangeDecoder {
             options,
             ignores_unknown,
             clock: ChangeClock::default(),
+            source_position: String::new(),
             schema: Default::default(),
             column_types: BTreeMap::new(),
             histories: BTreeMap::new(),
@@ -98,6 +101,7 @@ impl ChangeDecoder {
             let mut entry = Entry {
                 offset,
                 clock: Some(self.clock.clone()),
+                source_position: std::mem::take(&mut self.source_position),
                 ..Entry::default()
             };
             match decoded {
@@ -213,6 +217,7 @@ impl ChangeDecoder {
                 self.clock.advance_batch(origin, changes.time_ms, &position)
             },
         };
+        self.source_position = position;
         let mut rows = Vec::with_capacity(changes.rows.len());
         for change in &changes.rows {
             encoder.encode(change, &mut rows)?;

@@ -358,38 +358,83 @@ fn an_unavailable_value_is_never_stored_and_null_clears_an_attribute() {
     assert_eq!(found, json!([{"id": 1, "who": "a", "n": {"$clear": true}}]));
 }
 
-#[test]
-fn an_unchanged_value_follows_its_row_to_a_new_key() {
-    let row = |id: i64, note: &str| json!({"id": id, "who": "a", "note": note});
-    let marker = "__debezium_unavailable_value";
-    let changes = [
-        debezium("c", Value::Null, row(1, "long")),
-        debezium("u", Value::Null, row(1, marker)),
-        debezium("d", json!({"id": 1}), Value::Null),
-        debezium("c", Value::Null, row(2, marker)),
-        debezium("u", Value::Null, row(3, marker)),
-    ];
-    let messages = changes.iter().zip(0..).map(|(change, offset)| Message {
-        offset,
-        key: None,
-        value: Some(change.to_string().into_bytes()),
-    });
-    let mut stream = Stream::new(Envelope::Debezium, BY_TABLE);
-    let (mut entries, _) =
-        stream
-            .decoder
-            .decode(&stream.table, &stream.position, messages.collect());
+const OMITTED: &str = "__debezium_unavailable_value";
+
+/// Reads changes (LSN, operation, key, note) in fetches of `size` into an empty table. Returns the
+/// note of each row, and the number of warnings of each fetch.
+fn filled_notes(
+    table: TableSchema,
+    changes: &[(u32, &str, i64, &str)],
+    size: usize,
+) -> (Vec<Value>, Vec<usize>) {
+    let messages = changes
+        .iter()
+        .zip(0..)
+        .map(|(&(lsn, op, id, note), offset)| {
+            let mut change = match op {
+                "d" => debezium(op, json!({"id": id}), Value::Null),
+                _ => debezium(op, Value::Null, json!({"id": id, "who": "a", "note": note})),
+            };
+            change["source"]["lsn"] = json!(lsn);
+            let (key, value) = (None, Some(change.to_string().into_bytes()));
+            Message { offset, key, value }
+        });
+    let mut decoder = ChangeDecoder::new(options(Envelope::Debezium), false);
+    let (mut entries, _) = decoder.decode(&table, &Position::default(), messages.collect());
     let mut state = UnchangedState::default();
-    // The first fetch ends between the delete and its insert.
-    for (fetch, warnings) in entries.chunks_mut(3).zip([0, 1]) {
-        let values = UnchangedValues::find(&stream.table, fetch, &state).expect("some are missing");
-        assert_eq!(values.fill(fetch, None, &mut state).len(), warnings);
-    }
+    let warnings = Vec::from_iter(entries.chunks_mut(size).map(|fetch| {
+        let values = UnchangedValues::find(&table, fetch, &state).expect("some are missing");
+        values.fill(fetch, None, &mut state).len()
+    }));
     let rows = entries
         .iter()
         .map(|one| serde_json::from_slice::<Value>(&one.rows[0]));
-    let notes = Value::from_iter(rows.map(|row| row.expect("JSON")["note"].take()));
-    assert_eq!(notes, json!(["long", "long", null, "long", null]));
+    let notes = rows.map(|row| row.expect("JSON")["note"].take());
+    (notes.collect(), warnings)
+}
+
+#[test]
+fn an_unchanged_value_follows_its_row_to_a_new_key() {
+    let changes = [
+        (1, "c", 1, "long"),
+        (2, "u", 1, OMITTED),
+        (3, "d", 1, ""),
+        (3, "c", 2, OMITTED),
+        (4, "u", 3, OMITTED),
+    ];
+    // The first fetch ends between the delete and its insert.
+    let (notes, warnings) = filled_notes(table(BY_TABLE, ""), &changes, 3);
+    assert_eq!(json!(notes), json!(["long", "long", null, "long", null]));
+    assert_eq!(warnings, [0, 1]);
+}
+
+#[test]
+fn a_repeated_update_does_not_take_the_value_of_the_row_deleted_before_it() {
+    let changes = [
+        (1, "c", 1, "first"),
+        (2, "c", 2, "second"),
+        (3, "d", 1, ""),
+        (4, "u", 2, OMITTED),
+    ];
+    let (notes, _) = filled_notes(table(BY_TABLE, ""), &changes.repeat(2), 8);
+    assert_eq!([&notes[3], &notes[7]], ["second"; 2]);
+}
+
+#[test]
+fn a_repeated_key_change_does_not_take_the_value_of_another_row_with_either_key() {
+    let changes = [
+        (1, "c", 2, "earlier"),
+        (2, "d", 2, ""),
+        (3, "c", 1, "moved"),
+        (4, "d", 1, ""),
+        (4, "c", 2, OMITTED),
+        (5, "c", 1, "later"),
+    ];
+    let versioned = format!("{BY_TABLE}\nversion: _version");
+    for table in [table(&versioned, ", _version: text"), table(BY_TABLE, "")] {
+        let (notes, _) = filled_notes(table, &[&changes, &changes[3..]].concat(), 9);
+        assert_eq!([&notes[4], &notes[7]], ["moved"; 2]);
+    }
 }
 
 #[test]

@@ -3,7 +3,10 @@
 //! The value is in an earlier row of the same fetch, or else in the table. All changes of a key are
 //! in one partition, so the table is current once that partition's writes are committed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cmp::Ordering,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use arrow::{
     array::{AsArray, RecordBatch},
@@ -23,6 +26,7 @@ use super::{
     super::entry::Entry,
     event::{Object, quoted, text},
     letter::stored_parts,
+    options::takes_source_versions,
 };
 
 /// Stands for such a value in a decoded row.
@@ -37,7 +41,7 @@ type Key = Vec<String>;
 /// What a partition remembers from one fetch to the next.
 #[derive(Default)]
 pub(crate) struct UnchangedState {
-    /// The columns whose values updates have omitted.
+    /// The columns whose values updates have omitted, and the version that orders those values.
     columns: BTreeSet<Name>,
     /// The last change and the values of its row, if it is a delete: its insert may still follow.
     deleted: Option<(Entry, BTreeMap<Name, String>)>,
@@ -51,6 +55,8 @@ pub(crate) struct UnchangedValues<'a> {
     origins: BTreeMap<i64, Key>,
     /// The current values of those keys, as JSON.
     values: BTreeMap<Key, BTreeMap<Name, String>>,
+    /// The keys that this fetch has deleted so far. Their values may still move to a new key.
+    freed_keys: BTreeSet<Key>,
     /// The last change, if it is a delete, and its key.
     deleted: Option<(Entry, Key)>,
 }
@@ -65,13 +71,14 @@ impl<'a> UnchangedValues<'a> {
         let mut found = Self {
             table,
             columns: state.columns.clone(),
+            freed_keys: BTreeSet::new(),
             deleted: None,
             origins: BTreeMap::new(),
             values: BTreeMap::new(),
         };
         let mut previous: Option<(&Entry, &Vec<u8>)> = None;
         if let Some((entry, values)) = &state.deleted
-            && entries.iter().any(|next| next.clock == entry.clock)
+            && entries.iter().any(|next| is_same_change(entry, next))
             && let Some(row) = entry.rows.last()
         {
             previous = Some((entry, row));
@@ -88,8 +95,8 @@ impl<'a> UnchangedValues<'a> {
                 found
                     .columns
                     .extend(lacking.filter_map(|(key, _)| key_column(key)));
-                // A change of the key is a delete and an insert at one position of the log.
-                let before = before.filter(|(other, _)| other.clock == entry.clock);
+                found.columns.extend(version_column(table).cloned());
+                let before = before.filter(|(other, _)| is_same_change(other, entry));
                 let deleted = before
                     .map(|one| parsed(one.1))
                     .filter(|one| one.has(DELETED_COLUMN));
@@ -261,8 +268,16 @@ impl<'a> UnchangedValues<'a> {
             .get(&offset)
             .and_then(|key| self.values.get(key));
         let key = self.key(&row);
-        // If a change of the key is repeated, the value has already moved.
-        let sources = [origin, self.values.get(&key)];
+        let current = self.values.get(&key);
+        let order = version_column(self.table)
+            .and_then(|name| Some(row.get(name.as_str())?.cmp(current?.get(name)?.as_str())));
+        let is_outdated = order.is_some_and(Ordering::is_lt);
+        // If a change of the key is repeated, the value has already moved, and the old key may
+        // belong to another row. Without versions, a new key that is in use shows the repetition.
+        let mut sources = [current, origin];
+        if order.map_or(self.freed_keys.contains(&key), Ordering::is_gt) {
+            sources.reverse();
+        }
         let mut unknown = None;
         let mut own = BTreeMap::new();
         let mut members = Vec::new();
@@ -284,16 +299,28 @@ impl<'a> UnchangedValues<'a> {
             }
             members.push(format!("{}:{}", quoted(key), value.unwrap_or("null")));
         }
-        if let Some(known) = self
-            .values
-            .get_mut(&key)
-            .filter(|_| !row.has(DELETED_COLUMN))
-        {
+        if row.has(DELETED_COLUMN) {
+            self.freed_keys.insert(key);
+        } else if let Some(known) = self.values.get_mut(&key).filter(|_| !is_outdated) {
+            self.freed_keys.remove(&key);
             *known = own;
         }
         *bytes = format!("{{{}}}", members.join(",")).into_bytes();
-        unknown
+        unknown.filter(|_| !is_outdated)
     }
+}
+
+/// A change of the key is a delete and an insert at one position of the source's log.
+fn is_same_change(one: &Entry, other: &Entry) -> bool {
+    one.source_position == other.source_position
+}
+
+/// The column whose values follow the order of the source's log.
+fn version_column(table: &TableSchema) -> Option<&Name> {
+    table
+        .version
+        .as_ref()
+        .filter(|_| takes_source_versions(table))
 }
 
 /// A row that the decoder has written.
