@@ -71,6 +71,8 @@ pub async fn flush(upkeep: &mut Maintenance) -> Result<()> {
     }
     let mut next = checkpoint(&upkeep.checkpoint, epoch, &before, &runs);
     if known_bug("bug.claims_unflushed_rows") {
+        // As with a slow store. A local flush often ends before any row arrives.
+        tokio::time::sleep(std::time::Duration::from_millis(300)).await;
         next.manifest.flushed = upkeep.shard.state().applied;
     }
     let points = [
