@@ -48,7 +48,7 @@ use crate::{
         mixed_people, project, snapshots,
     },
     settings::Settings,
-    store_check::{check_store, check_store_key},
+    store_check::{check_key, check_store, check_store_key},
     tasks,
 };
 
@@ -76,11 +76,15 @@ impl Coordinator {
     ) -> Result<Self> {
         check(&settings)?;
         let settings = as_restored(settings, &store).await?;
-        check_store_key(&store, &settings.cluster, &key.fingerprint().to_string()).await?;
-        let others: Arc<dyn AdmissionClient> = Arc::new(OverNetwork(settings.connector.clone()));
+        let fingerprint = key.fingerprint().to_string();
+        check_store_key(&store, &settings.cluster, &fingerprint).await?;
+        let others: Arc<dyn AdmissionClient> = Arc::new(OverNetwork {
+            connector: settings.connector.clone(),
+            key_fingerprint: fingerprint.clone(),
+        });
         let seat = take_seat(&settings, &store, others.as_ref()).await?;
         let raft = start_raft(&settings, &seat, &store).await?;
-        check_key(&raft, &key)?;
+        check_key(&raft.catalog(), &fingerprint)?;
         check_store(&store, &seat, &raft.catalog()).await?;
         let start_access = |auth| Access::start(auth, &raft, &store, &key).map(Arc::new);
         let access = settings.auth.as_ref().map(start_access).transpose()?;
@@ -427,18 +431,6 @@ async fn start_raft(settings: &Settings, seat: &NodeIdentity, store: &Store) -> 
     Ok(node)
 }
 
-/// With another key nobody would be found by an identifier.
-fn check_key(raft: &RaftNode, key: &HashKey) -> Result<()> {
-    let catalog = raft.catalog();
-    let known = catalog.cluster.as_ref().map(|info| &info.key_fingerprint);
-    if known.is_none_or(|known| *known == key.fingerprint().to_string()) {
-        return Ok(());
-    }
-    let message = "the identifier key differs from the key that this cluster's identifiers were \
-                   hashed with: pass the original key file with --key";
-    Err(Error::new(ErrorKind::Invalid, message))
-}
-
 /// Time for all coordinators to hear who leads now: a few heartbeats.
 const NEWS_TIME: Duration = Duration::from_millis(300);
 
@@ -464,12 +456,9 @@ async fn create_cluster(context: Context, create: CreateCluster, stop: Cancellat
     let mut applied = context.raft.applied();
     loop {
         if let Some(cluster) = &context.catalog().cluster {
-            if cluster.key_fingerprint != create.key_fingerprint {
-                // As a leader, it would hash identifiers wrongly, maybe in another cluster's store.
-                error!(
-                    "the identifier key differs from the key of the cluster that this coordinator \
-                     has joined: start it again with that cluster's --key and --store"
-                );
+            if let Err(error) = check_key(&context.catalog(), &create.key_fingerprint) {
+                // A founder is not checked at admission. As a leader, it would hash wrongly.
+                error!("{error}");
                 std::process::exit(1);
             }
             if create.zone != "UTC" && create.zone != cluster.zone {

@@ -1,4 +1,4 @@
-//! Startup checks for a mistyped `--store` or a wrong mount. In another cluster's store, garbage
+//! Startup checks for a wrong `--store`, `--key` or mount. In another cluster's store, garbage
 //! collection would delete that cluster's objects.
 //!
 //! A store that is only corrupt or unreachable passes, so that the cluster can be repaired.
@@ -11,6 +11,17 @@ use crate::{
     node_identity::{founded, other_owner},
     raft::NodeIdentity,
 };
+
+/// Compares an identifier key with the cluster's, if the catalog has one yet.
+pub(crate) fn check_key(catalog: &Catalog, fingerprint: &str) -> Result<()> {
+    let cluster = catalog.cluster.as_ref();
+    if cluster.is_none_or(|cluster| cluster.key_fingerprint == fingerprint) {
+        return Ok(());
+    }
+    let message = "the identifier key differs from the key that this cluster's identifiers were \
+                   hashed with: pass the original key file with --key";
+    Err(Error::new(ErrorKind::Invalid, message))
+}
 
 /// Compares the identifier key with that of the store's archive, because clusters often share the
 /// default name. It needs no catalog, so it can run before the node joins a cluster.

@@ -20,12 +20,16 @@ use crate::{
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Asks over the network, each time anew: it is done seldom.
-pub(crate) struct OverNetwork(pub(crate) Connector);
+pub(crate) struct OverNetwork {
+    pub(crate) connector: Connector,
+    /// The fingerprint of this coordinator's identifier key.
+    pub(crate) key_fingerprint: String,
+}
 
 #[async_trait]
 impl AdmissionClient for OverNetwork {
     async fn ask(&self, address: &str, application: &JoinApplication) -> Result<Admission> {
-        let channel = self.0.connect(address).map_err(|wrong| {
+        let channel = self.connector.connect(address).map_err(|wrong| {
             let message = format!("invalid coordinator address {address}: {wrong}");
             Error::new(ErrorKind::Invalid, message)
         })?;
@@ -37,6 +41,7 @@ impl AdmissionClient for OverNetwork {
             feature_level: application.feature_level,
             ordinal: application.ordinal,
             assigned_node: application.assigned_node.unwrap_or(0),
+            key_fingerprint: self.key_fingerprint.clone(),
         });
         request.set_timeout(PATIENCE);
         let mut client = RegistryServiceClient::new(channel);

@@ -203,6 +203,10 @@ impl RegistryService for Registry {
                  directory",
             ));
         }
+        if !request.key_fingerprint.is_empty() {
+            let checked = self.coordinators.check_key(&request.key_fingerprint);
+            checked.map_err(status)?;
+        }
         let application = JoinApplication {
             cluster_id: request.cluster_id,
             node: request.node,

@@ -125,14 +125,18 @@ fn a_coordinator_joins_only_with_the_store_and_the_key_of_its_cluster() -> Resul
     let correct = cluster.program("c2")?.clone();
     let client = cluster.client().clone();
     let adding = std::thread::spawn(move || change(&client, &["add-coordinator", &url]));
-    for (store, error) in [("empty", "store is empty"), ("objects", "has joined")] {
+    for (store, error) in [("objects", "key differs"), ("empty", "store is empty")] {
         let program = cluster.program("c2")?;
+        program.clone_from(&correct);
         program.set_flag("--store", &path(store));
-        program.set_flag("--key", &path("identity.key"));
+        if store == "objects" {
+            program.set_flag("--key", &path("identity.key"));
+        }
         cluster.restart("c2")?;
         let process = cluster.process("c2")?;
         ensure!(!process.wait()?.success());
         ensure!(process.log().contains(error), "{}", process.log());
+        ensure!(!adding.is_finished() && voters(cluster.client())? == [1]);
     }
     *cluster.program("c2")? = correct;
     cluster.restart("c2")?;

@@ -175,6 +175,11 @@ impl CoordinatorService {
         }
     }
 
+    /// Rejects a joining coordinator that has another key, before its vote can be needed.
+    pub(crate) fn check_key(&self, fingerprint: &str) -> Result<()> {
+        crate::store_check::check_key(&self.context.catalog(), fingerprint)
+    }
+
     /// Answers a coordinator that looks for its place, and gives it the one that waits for it.
     ///
     /// # Errors
