@@ -26,12 +26,8 @@ impl Broker {
     pub(super) fn start(brokers: i32, topic: &'static str, partitions: i32) -> Result<Self> {
         let mock = MockCluster::new(brokers)?;
         mock.create_topic(topic, partitions, 1)?;
-        let mut config = ClientConfig::new();
-        config.set("bootstrap.servers", mock.bootstrap_servers());
-        // Nothing is sent twice, so that the offsets are known.
-        config.set("enable.idempotence", "true");
         Ok(Self {
-            producer: config.create()?,
+            producer: producer(&mock.bootstrap_servers())?,
             mock,
             topic,
             sent: (0..partitions).map(|partition| (partition, 0)).collect(),
@@ -46,6 +42,13 @@ impl Broker {
     /// The cluster, to do harm to it.
     pub(super) fn mock(&self) -> &MockCluster<'static, DefaultProducerContext> {
         &self.mock
+    }
+
+    /// Replaces the producer after a broker has gone down. Child processes inherit the mock's
+    /// sockets, so a connection that the mock has closed can stay open without a response.
+    pub(super) fn reconnect(&mut self) -> Result<()> {
+        self.producer = producer(&self.addresses())?;
+        Ok(())
     }
 
     /// Sends a message, or a tombstone.
@@ -68,4 +71,12 @@ impl Broker {
     pub(super) fn flush(&self) -> Result<()> {
         Ok(self.producer.flush(PATIENCE)?)
     }
+}
+
+fn producer(addresses: &str) -> Result<ThreadedProducer<DefaultProducerContext>> {
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", addresses);
+    // Nothing is sent twice, so that the offsets are known.
+    config.set("enable.idempotence", "true");
+    Ok(config.create()?)
 }

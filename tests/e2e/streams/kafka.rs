@@ -55,6 +55,7 @@ fn brokers_that_go_and_come_back_and_leaders_that_move_lose_nothing() -> Result<
     let mut source = start(&broker, server.client(), server.folder())?;
     let mut person = 0;
     let mut send = |broker: &mut Broker, count: u64| {
+        broker.reconnect()?;
         for _ in 0..count {
             broker.send((person % 2) as i32, Some(&message(person)))?;
             person += 1;
