@@ -360,6 +360,11 @@ fn an_unavailable_value_is_never_stored_and_null_clears_an_attribute() {
 
 const OMITTED: &str = "__debezium_unavailable_value";
 
+fn versioned_table() -> TableSchema {
+    let kind = format!("{BY_TABLE}\nversion: _version");
+    table(&kind, ", _version: text")
+}
+
 /// Reads changes (LSN, operation, key, note) in fetches of `size` into an empty table. Returns the
 /// note of each row, and the number of warnings of each fetch.
 fn filled_notes(
@@ -403,9 +408,12 @@ fn an_unchanged_value_follows_its_row_to_a_new_key() {
         (4, "u", 3, OMITTED),
     ];
     // The first fetch ends between the delete and its insert.
-    let (notes, warnings) = filled_notes(table(BY_TABLE, ""), &changes, 3);
+    let (notes, warnings) = filled_notes(versioned_table(), &changes, 3);
     assert_eq!(json!(notes), json!(["long", "long", null, "long", null]));
     assert_eq!(warnings, [0, 1]);
+    // Without versions, a repetition of the key change could not be recognized.
+    let unversioned = filled_notes(table(BY_TABLE, ""), &changes, 3);
+    assert_eq!(unversioned, (notes, vec![0, 2]));
 }
 
 #[test]
@@ -430,11 +438,8 @@ fn a_repeated_key_change_does_not_take_the_value_of_another_row_with_either_key(
         (4, "c", 2, OMITTED),
         (5, "c", 1, "later"),
     ];
-    let versioned = format!("{BY_TABLE}\nversion: _version");
-    for table in [table(&versioned, ", _version: text"), table(BY_TABLE, "")] {
-        let (notes, _) = filled_notes(table, &[&changes, &changes[3..]].concat(), 9);
-        assert_eq!([&notes[4], &notes[7]], ["moved"; 2]);
-    }
+    let (notes, _) = filled_notes(versioned_table(), &[&changes, &changes[3..]].concat(), 9);
+    assert_eq!([&notes[4], &notes[7]], ["moved"; 2]);
 }
 
 #[test]

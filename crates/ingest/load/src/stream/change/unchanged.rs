@@ -55,8 +55,8 @@ pub(crate) struct UnchangedValues<'a> {
     origins: BTreeMap<i64, Key>,
     /// The current values of those keys, as JSON.
     values: BTreeMap<Key, BTreeMap<Name, String>>,
-    /// The keys that this fetch has deleted so far. Their values may still move to a new key.
-    freed_keys: BTreeSet<Key>,
+    /// Whether a value has to move to a new key.
+    has_key_change: bool,
     /// The last change, if it is a delete, and its key.
     deleted: Option<(Entry, Key)>,
 }
@@ -71,7 +71,7 @@ impl<'a> UnchangedValues<'a> {
         let mut found = Self {
             table,
             columns: state.columns.clone(),
-            freed_keys: BTreeSet::new(),
+            has_key_change: false,
             deleted: None,
             origins: BTreeMap::new(),
             values: BTreeMap::new(),
@@ -100,8 +100,10 @@ impl<'a> UnchangedValues<'a> {
                 let deleted = before
                     .map(|one| parsed(one.1))
                     .filter(|one| one.has(DELETED_COLUMN));
-                found.values.entry(found.key(&row)).or_default();
+                let own_key = found.key(&row);
                 let key = found.key(&deleted.unwrap_or(row));
+                found.has_key_change |= key != own_key;
+                found.values.entry(own_key).or_default();
                 found.values.entry(key.clone()).or_default();
                 found.origins.insert(entry.offset, key);
             }
@@ -230,6 +232,12 @@ impl<'a> UnchangedValues<'a> {
         state: &mut UnchangedState,
     ) -> BTreeSet<String> {
         let mut warnings = BTreeSet::new();
+        if self.has_key_change && version_column(self.table).is_none() {
+            let warning = "a change of a primary key omits an unchanged large value; if the \
+                           source repeats it and reuses keys, the row can get another row's \
+                           value: give the table `version: _version`, or set REPLICA IDENTITY FULL";
+            warnings.insert(warning.to_owned());
+        }
         for entry in entries {
             let Some(row) = entry.rows.last_mut() else {
                 continue;
@@ -240,8 +248,8 @@ impl<'a> UnchangedValues<'a> {
             let problem = format!("an update omits the unchanged large value of column `{column}`");
             let Some(failure) = failure else {
                 warnings.insert(format!(
-                    "{problem}, and the table does not have it, so it is NULL: set REPLICA \
-                     IDENTITY FULL"
+                    "{problem}, and the table does not have it, so it is NULL unless a later \
+                     change has replaced the row: set REPLICA IDENTITY FULL"
                 ));
                 continue;
             };
@@ -273,11 +281,11 @@ impl<'a> UnchangedValues<'a> {
             .and_then(|name| Some(row.get(name.as_str())?.cmp(current?.get(name)?.as_str())));
         let is_outdated = order.is_some_and(Ordering::is_lt);
         // If a change of the key is repeated, the value has already moved, and the old key may
-        // belong to another row. Without versions, a new key that is in use shows the repetition.
-        let mut sources = [current, origin];
-        if order.map_or(self.freed_keys.contains(&key), Ordering::is_gt) {
-            sources.reverse();
-        }
+        // belong to another row.
+        let sources = [
+            origin.filter(|_| order.is_none_or(Ordering::is_gt)),
+            current,
+        ];
         let mut unknown = None;
         let mut own = BTreeMap::new();
         let mut members = Vec::new();
@@ -299,10 +307,11 @@ impl<'a> UnchangedValues<'a> {
             }
             members.push(format!("{}:{}", quoted(key), value.unwrap_or("null")));
         }
-        if row.has(DELETED_COLUMN) {
-            self.freed_keys.insert(key);
-        } else if let Some(known) = self.values.get_mut(&key).filter(|_| !is_outdated) {
-            self.freed_keys.remove(&key);
+        if let Some(known) = self
+            .values
+            .get_mut(&key)
+            .filter(|_| !is_outdated && !row.has(DELETED_COLUMN))
+        {
             *known = own;
         }
         *bytes = format!("{{{}}}", members.join(",")).into_bytes();
