@@ -1,6 +1,7 @@
 //! A Kafka cluster in this process: librdkafka's mock, and a producer of messages for it.
 
 use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
@@ -10,6 +11,13 @@ use rdkafka::producer::{BaseRecord, DefaultProducerContext, Producer, ThreadedPr
 
 /// How long messages may take to be taken by the brokers.
 const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Runs the tests with mock brokers one at a time. A process that another test is starting holds a
+/// copy of the listening socket, and the mock aborts if it cannot bind that port again.
+pub(super) fn exclusive() -> MutexGuard<'static, ()> {
+    static LOCK: Mutex<()> = Mutex::new(());
+    LOCK.lock().unwrap_or_else(PoisonError::into_inner)
+}
 
 /// A topic of a cluster of mock brokers, numbered from 1.
 pub(super) struct Broker {

@@ -4,7 +4,7 @@ use anyhow::Result;
 use serde_json::json;
 use tagma_tests::harness::{Server, wait_until};
 
-use super::broker::Broker;
+use super::broker::{Broker, exclusive};
 use super::source::{stands_at_the_end, start, totals, until_end};
 use super::visits::{declare, each_once, producer};
 
@@ -17,6 +17,7 @@ fn message(person: u64) -> String {
 
 #[test]
 fn messages_are_rows_dead_letters_or_nothing_each_once() -> Result<()> {
+    let _lock = exclusive();
     let server = Server::start()?;
     declare(&server)?;
     let mut broker = Broker::start(1, "visits", 2)?;
@@ -47,6 +48,7 @@ fn messages_are_rows_dead_letters_or_nothing_each_once() -> Result<()> {
 
 #[test]
 fn brokers_that_go_and_come_back_and_leaders_that_move_lose_nothing() -> Result<()> {
+    let _lock = exclusive();
     let server = Server::start()?;
     declare(&server)?;
     let mut broker = Broker::start(2, "moving", 2)?;

@@ -11,7 +11,7 @@ use serde_json::json;
 use tagma_tests::findings::{command, fresh_seed};
 use tagma_tests::harness::{Process, Server};
 
-use super::broker::Broker;
+use super::broker::{Broker, exclusive};
 use super::source::{stands_at_the_end, start, totals, until_end};
 use super::visits::{declare, each_once};
 
@@ -43,6 +43,7 @@ struct Sent {
 
 #[test]
 fn twenty_kills_of_source_and_server_take_each_message_once() -> Result<()> {
+    let _lock = exclusive();
     let seed = fresh_seed();
     let test = "twenty_kills_of_source_and_server_take_each_message_once";
     let command = command("e2e", test, seed);
