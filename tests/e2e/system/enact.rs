@@ -218,7 +218,7 @@ impl Site<'_> {
             // Spaces around the generated texts are part of them.
             "--no-detect",
         ];
-        let answer = self.client.ask(&arguments)?;
+        let answer = self.client.load_even_if_rejected(&arguments)?;
         let report = &answer["loads"][0];
         let number = |field: &str| {
             let number = report.get(field).and_then(Json::as_u64);
