@@ -28,6 +28,8 @@ PAGES = {
 }
 # A block with this command runs while the server is stopped.
 OFFLINE = "tagma cluster recover"
+# Placeholders for any number of flags.
+OTHER_FLAGS = {"…", "$S3_FLAGS", "$TLS"}
 
 
 @contextlib.contextmanager
@@ -87,7 +89,7 @@ def run_page(binary: Path, page: str, work: Path) -> None:
 
 def usage_error(binary: Path, line: str) -> str:
     """Checks the subcommands and flags without running the command."""
-    given = shlex.split(line, comments=True)[1:]
+    given = [word for word in shlex.split(line, comments=True)[1:] if word not in OTHER_FLAGS]
     arguments = itertools.takewhile(lambda word: word not in {">", "|", "&"}, given)
     command = [str(binary), *arguments, "--help"]
     result = subprocess.run(command, capture_output=True, encoding="utf-8", env={}, check=False)
@@ -96,7 +98,8 @@ def usage_error(binary: Path, line: str) -> str:
 
 def parse_guides(binary: Path) -> None:
     assert usage_error(binary, "tagma count TRUE --no-such-flag")
-    pages = [*ROOT.glob("docs/start/*.md"), *ROOT.glob("docs/guides/*.md")]
+    sections = ["start", "guides", "concepts", "operate"]
+    pages = [page for section in sections for page in ROOT.glob(f"docs/{section}/*.md")]
     text = "\n".join(page.read_text(encoding="utf-8") for page in pages).replace("\\\n", " ")
     lines = sorted(set(re.findall(r"(?m)^ *(tagma .*)", text)))
     problems = [f"{line}\n{error}" for line in lines if (error := usage_error(binary, line))]
