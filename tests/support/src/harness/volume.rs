@@ -15,8 +15,9 @@ use tempfile::TempDir;
 
 use super::wait::wait_until;
 
-/// Size of the disk; the file takes what is written.
-const BYTES: u64 = 4 << 30;
+/// Size of the sparse disk image. Chaos runs flush every second, and replaced manifests are kept
+/// for an hour, so a run of 45 minutes stores over 3 GiB.
+const BYTES: u64 = 8 << 30;
 
 /// Where disks lie if there is room: what a cut loses is the same, and six processes that share one
 /// disk do not spend the run waiting for each other's fsyncs.
