@@ -10,7 +10,7 @@
 //! in the entry: with the log index it becomes `_seq`), `_origin` Int64 and, where they are of
 //! people, `_ids` Binary ([`crate::groups::marks_of`]) beside their columns. Rows that move in keep
 //! their `_seq` and have it in the place of `_row`. From feature level 6, the columns of a large
-//! stream may be packed (`crates/ingest/cells/src/packed.rs`).
+//! stream may be packed (`crates/base/cells/src/packed.rs`).
 
 use std::borrow::Cow;
 

@@ -20,8 +20,8 @@ const FENCES: &[Fence] = &[
             "proto/",
             "*/grpc/",
             "coordinator/src/raft/network/",
-            "crates/interfaces/client/src/connection.rs",
-            "crates/interfaces/client/src/connection/",
+            "crates/clients/client/src/connection.rs",
+            "crates/clients/client/src/connection/",
             "crates/testing/fake-cluster/",
             "crates/base/transport/",
             "tests/",
@@ -122,7 +122,7 @@ mod tests {
             "proto/src/status.rs",
             "worker/src/grpc/x.rs",
             "coordinator/src/raft/network/client.rs",
-            "crates/interfaces/client/src/connection.rs",
+            "crates/clients/client/src/connection.rs",
             "tests/src/cluster.rs",
         ];
         let outside = [

@@ -27,7 +27,6 @@ pub(crate) fn kind_of(error: &DataFusionError) -> ErrorKind {
     }
     match error.find_root() {
         DataFusionError::ResourcesExhausted(_) => ErrorKind::Exhausted,
-        DataFusionError::ParquetError(_) => ErrorKind::Corrupt,
         DataFusionError::ObjectStore(_) | DataFusionError::IoError(_) => ErrorKind::Unavailable,
         DataFusionError::Internal(_)
         | DataFusionError::ExecutionJoin(_)
