@@ -98,6 +98,8 @@ pub(super) enum Origin {
     DataDirectory,
     /// The backup of a fixture.
     Backup,
+    /// The object store of a fixture, from whose archived log the coordinator is recovered.
+    Store,
 }
 
 impl Origin {
@@ -111,6 +113,14 @@ impl Origin {
                 // The scripts name the key for `backup restore`.
                 fs::create_dir(work.join("data"))?;
                 fs::copy(data.join("identity.key"), key)?;
+            }
+            Self::Store => {
+                Self::DataDirectory.prepare(work, data)?;
+                fs::remove_dir_all(data.join("coordinator"))?;
+                let store = data.join("objects");
+                let [store, key] = [&store, &key].map(|path| path.to_string_lossy());
+                let recover = ["cluster", "recover", "--store", &store, "--key", &key];
+                offline_client().ask(&[&recover[..], &["--yes"]].concat())?;
             }
             Self::Backup => {
                 let backup = work.join("backup");

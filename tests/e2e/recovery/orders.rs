@@ -1,4 +1,4 @@
-//! A shop whose correct answers follow from the number of loaded files. Version 0.3.0 accepts it.
+//! A shop whose correct answers follow from the number of loaded files.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -49,7 +49,6 @@ pub(super) fn move_tickets(site: &Site) -> Result<()> {
     fs::write(&path, format!("holder,k,turn\n{rows}"))?;
     let load = "load --table=tickets --create --kind=keyed --id=holder --key=k --type=turn=int";
     client.until_done(&Vec::from_iter(load.split(' ').chain(path.to_str())))?;
-    // Version 0.3.0 plans a filter on a column outside the key differently.
     let earlier = format!("WHERE turn < {holder}");
     for (filter, expected) in [("", 20), ("WHERE turn > 0", 20), (earlier.as_str(), 0)] {
         let sql = format!("SELECT count(*) n FROM tickets {filter}");

@@ -7,15 +7,15 @@ use std::thread;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use tagma_core::catalog::FEATURE_LEVEL;
-use tagma_tests::harness::{Server, binary, wait_until};
+use tagma_tests::harness::{Client, Flags, Server, binary, wait_until};
 
 use super::orders::{Orders, PEOPLE, move_tickets};
 use super::site::{Setup, Site};
 use crate::cluster::held_twice;
 
 /// The version and the commit of the last release, and its feature level.
-const RELEASE: [&str; 2] = ["0.3.0", "8301488df93b3e347dac3a5793dd0a983c085cba"];
-const RELEASE_LEVEL: u32 = 6;
+const RELEASE: [&str; 2] = ["0.4.0", "54a0c40f53eabd64430781de354442a71d4c6aa8"];
+const RELEASE_LEVEL: u32 = 7;
 
 const HOLD: &str = "--hold-feature-level";
 const KEY_FILES: &str = "--checkpoint-keys=10";
@@ -31,11 +31,10 @@ steps:
   - send: {channel: inbox, content: {text: Thank you}}
 ";
 
-/// This needs the new feature level.
-const NEW_DEFINITION: &str = "
+const PURCHASE: &str = "
 business_event: purchase
 kind: purchase
-sources: [{table: orders, amount: amount}]
+sources: [{table: orders, amount: amount, properties: {file: file}}]
 ";
 
 fn released_binary() -> Result<PathBuf> {
@@ -45,21 +44,30 @@ fn released_binary() -> Result<PathBuf> {
     Ok(String::from_utf8(output.stdout)?.trim().into())
 }
 
+/// Waits until the status has the highest level, and no level is pending.
+fn wait_for_highest_level(client: &Client) -> Result<()> {
+    wait_until("the level has risen", || {
+        let status = client.status()?;
+        let has_risen =
+            status["feature_level"] == FEATURE_LEVEL && status["pending_feature_level"].is_null();
+        Ok(has_risen.then_some(()).ok_or(status.to_string()))
+    })
+}
+
 #[test]
 fn a_new_cluster_starts_at_the_highest_level_despite_the_hold() -> Result<()> {
     let server = Server::start_with(&[HOLD])?;
-    wait_until("the level has risen", || {
-        let status = server.client().status()?;
-        Ok((status["feature_level"] == FEATURE_LEVEL)
-            .then_some(())
-            .ok_or(status.to_string()))
-    })
+    wait_for_highest_level(server.client())
 }
 
 #[test]
 fn a_cluster_under_load_rolls_forward_back_and_forward_and_is_finalized() -> Result<()> {
     let old = released_binary()?;
     let setup = Setup {
+        flags: Flags {
+            coordinator: &[HOLD, KEY_FILES],
+            worker: &[],
+        },
         binary: Some(&old),
         ..Setup::default()
     };
@@ -67,9 +75,15 @@ fn a_cluster_under_load_rolls_forward_back_and_forward_and_is_finalized() -> Res
         site.cluster.client().ask(&["cluster", "replicate", "2"])?;
         held_twice(site.cluster.client(), &[1, 2, 3])?;
         let shop = &Orders::define(site)?;
+        shop.apply(PURCHASE)?;
         shop.apply(JOURNEY)?;
         shop.run("campaign start thanks")?;
         shop.load(1)?;
+        move_tickets(site)?;
+        wait_until("the release has published key files", || {
+            let is_published = !site.s3.list("keys")?.is_empty();
+            Ok(is_published.then_some(()).ok_or("no object".to_owned()))
+        })?;
         let files = thread::scope(|scope| {
             let (running, stopped) = channel::<()>();
             let load = scope.spawn(move || -> Result<u64> {
@@ -111,49 +125,33 @@ fn roll_and_finalize(site: &mut Site, shop: &Orders, old: &Path) -> Result<()> {
         early.kind == "conflict" && early.message.contains("w3"),
         "{early:?}"
     );
-    // The workers plan this dialect differently.
-    let sql =
-        "SET dialect = postgres; SELECT sum(amount / 2)::int AS n FROM orders WHERE file = '1'";
-    let result = shop.client.ask(&["sql", sql])?;
-    ensure!(result["rows"][0]["n"] == 100, "{result}");
     roll(site, shop, &WORKERS, None)?;
-    let held = shop
-        .apply(NEW_DEFINITION)
-        .err()
-        .context("the level is not held")?;
-    ensure!(held.to_string().contains("finalize"), "{held}");
+    check_level_is_held(site)?;
     // As Helm does, which restarts both roles at the same time.
     roll(site, shop, &["c3", "w3", "c2", "w2", "c1", "w1"], Some(old))?;
     roll(site, shop, &WORKERS, None)?;
     roll(site, shop, &COORDINATORS, None)?;
-    ensure!(shop.client.status()?["pending_feature_level"] == FEATURE_LEVEL);
-    ensure!(site.metric("c1", "tagma_upgrade_pending")? > 0.0);
+    check_level_is_held(site)?;
     site.runbook("TagmaUpgradeNotFinalized", &[])?;
-    move_tickets(site)?;
-    shop.apply(NEW_DEFINITION).map(drop)
+    wait_for_highest_level(&shop.client)?;
+    move_tickets(site)
+}
+
+/// Checks a cluster whose nodes all run the current binary.
+fn check_level_is_held(site: &Site) -> Result<()> {
+    let status = site.cluster.client().status()?;
+    ensure!(status["feature_level"] == RELEASE_LEVEL, "{status}");
+    ensure!(status["pending_feature_level"] == FEATURE_LEVEL, "{status}");
+    ensure!(site.metric("c1", "tagma_upgrade_pending")? > 0.0);
+    Ok(())
 }
 
 /// Restarts the nodes one at a time, with the binary `old` or else with the current one.
 fn roll(site: &mut Site, shop: &Orders, nodes: &[&str], old: Option<&Path>) -> Result<()> {
     for node in nodes {
-        // As the upgrade notes advise: 0.3.0 does not wait for its messages in flight.
-        let is_released_coordinator = old.is_none() && COORDINATORS.contains(node);
-        if is_released_coordinator {
-            shop.run("campaign pause thanks")?;
-            #[allow(clippy::disallowed_methods, reason = "0.3.0 shows no calls in flight")]
-            thread::sleep(std::time::Duration::from_secs(2));
-        }
         site.cluster.process(node)?.stop()?;
-        if is_released_coordinator {
-            shop.run("campaign resume thanks")?;
-        }
         let program = site.cluster.program(node)?;
         program.set_binary(old.unwrap_or(&binary()?));
-        program.arguments.retain(|a| a != HOLD && a != KEY_FILES);
-        if is_released_coordinator {
-            program.arguments.push(HOLD.to_owned());
-            program.arguments.push(KEY_FILES.to_owned());
-        }
         site.cluster.restart(node)?;
         wait_until("the node is ready", || {
             Ok(site.is_ready(node).then_some(()).ok_or(node.to_string()))
@@ -161,13 +159,14 @@ fn roll(site: &mut Site, shop: &Orders, nodes: &[&str], old: Option<&Path>) -> R
         held_twice(&shop.client, &[1, 2, 3])?;
     }
     move_tickets(site)?;
-    ensure!(site.s3.list("keys")?.is_empty());
     shop.run("tag run --force")?;
     ensure!(
         shop.client
             .count("spent > 15 AND EXISTS (SELECT 1 FROM orders WHERE file = 1)")?
             == 5
     );
+    let large = "(SELECT metric(purchase.sales) FROM purchase WHERE file = 1) > 15";
+    ensure!(shop.client.count(large)? == 5);
     ensure!(shop.client.status()?["feature_level"] == RELEASE_LEVEL);
     shop.check(1).with_context(|| format!("after {nodes:?}"))
 }

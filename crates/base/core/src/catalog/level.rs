@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// The newest level that this version knows.
-pub const FEATURE_LEVEL: u32 = 7;
+pub const FEATURE_LEVEL: u32 = 8;
 
 /// The level from which business events and metrics may be defined. Workers must support it too,
 /// because an older one would ignore parts of the plans that read them.
@@ -324,7 +324,7 @@ mod tests {
 
     #[test]
     fn the_levels_of_releases_can_be_held_and_those_of_a_new_cluster_cannot() {
-        assert_eq!([1, 5, 6].map(is_level_of_earlier_release), [true; 3]);
+        assert_eq!([1, 5, 6, 7].map(is_level_of_earlier_release), [true; 4]);
         assert_eq!(
             [0, 3, FEATURE_LEVEL].map(is_level_of_earlier_release),
             [false; 3]
