@@ -1,8 +1,9 @@
 //! Some rows with the columns that questions read.
 
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
-use arrow::array::{Array, ArrayRef, Int64Array, RecordBatch};
+use arrow::array::{Array, ArrayRef, Int64Array, NullArray, RecordBatch};
+use arrow::datatypes::DataType;
 use tagma_cells::convert_column;
 use tagma_core::Value;
 use tagma_core::schema::{Name, TableSchema};
@@ -25,6 +26,7 @@ pub(super) struct RowBatch {
     /// The declared time.
     pub(super) time: Option<ArrayRef>,
     /// By place in `RowSource::columns`; those of a reference table are put in by the lookup.
+    /// Strings may be dictionary-coded, so read them through [`Cells`].
     pub(super) columns: Vec<ArrayRef>,
     /// By the same: whether all rows have one text; see [`RowBatch::is_uniform`].
     pub(super) uniform: OnceLock<Vec<bool>>,
@@ -45,6 +47,18 @@ impl RowBatch {
                 .collect::<Result<_, _>>()?,
             uniform: OnceLock::new(),
         })
+    }
+
+    /// Rows with `columns` columns that are not read. `zeros` stand for OneIDs and arrivals.
+    pub(super) fn placeholders(columns: usize, zeros: Int64Array) -> Self {
+        let unread: ArrayRef = Arc::new(NullArray::new(zeros.len()));
+        Self {
+            oneids: zeros.clone(),
+            seqs: zeros,
+            time: None,
+            columns: vec![unread; columns],
+            uniform: OnceLock::new(),
+        }
     }
 
     /// Whether a column has one text in all rows. A single row is not asked.
@@ -146,6 +160,7 @@ fn column_types(node: &Node) -> Vec<(usize, &Node)> {
 }
 
 /// A stored column with its declared type: rows that a later, wider schema has stored fit it.
+/// Strings keep their dictionary.
 pub(super) fn declared(
     table: &TableSchema,
     stored: &RecordBatch,
@@ -156,5 +171,8 @@ pub(super) fn declared(
     let column = table.column(name.as_str());
     let column = column.ok_or(Error::Shape("a column is not declared"))?;
     let data_type = column_data_type(column.column_type);
+    if data_type == DataType::Utf8 && matches!(array.data_type(), DataType::Dictionary(..)) {
+        return Ok(Arc::clone(array));
+    }
     Ok(convert_column(array, &data_type)?)
 }

@@ -4,11 +4,11 @@ use std::cmp::Ordering;
 
 use arrow::array::{
     Array, ArrayRef, AsArray, BooleanArray, Date32Array, Decimal128Array, Float64Array, Int64Array,
-    PrimitiveArray, StringArray, TimestampMicrosecondArray,
+    PrimitiveArray, StringArray, TimestampMicrosecondArray, TypedDictionaryArray,
 };
 use arrow::datatypes::{
-    ArrowPrimitiveType, DataType, Date32Type, Decimal128Type, Float64Type, Int64Type, TimeUnit,
-    TimestampMicrosecondType,
+    ArrowPrimitiveType, DataType, Date32Type, Decimal128Type, Float64Type, Int32Type, Int64Type,
+    TimeUnit, TimestampMicrosecondType,
 };
 use tagma_core::number::from_f64;
 use tagma_core::segment::scalar::EvalError;
@@ -41,13 +41,40 @@ pub(super) enum Cells<'a> {
     /// Read as decimals with nine digits after the point.
     Float(&'a Float64Array),
     Decimal(&'a Decimal128Array),
-    Text(&'a StringArray),
+    Text(Texts<'a>),
     Date(&'a Date32Array),
     Timestamp(&'a TimestampMicrosecondArray),
     /// Computed for the rows that were asked about.
     Computed(Vec<Kept>),
     /// Computed for all rows, without their scale.
     Numbers(Decimal128Array),
+}
+
+/// A column of strings. Each batch of one column can have either form.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Texts<'a> {
+    Plain(&'a StringArray),
+    Coded(TypedDictionaryArray<'a, Int32Type, StringArray>),
+}
+
+impl<'a> Texts<'a> {
+    #[inline]
+    pub(super) fn get(self, row: usize) -> Option<&'a str> {
+        let (strings, at) = match self {
+            Self::Plain(strings) => (strings, row),
+            Self::Coded(coded) if coded.keys().is_null(row) => return None,
+            Self::Coded(coded) => (coded.values(), coded.keys().value(row) as usize),
+        };
+        strings.is_valid(at).then(|| strings.value(at))
+    }
+
+    /// Whether each string satisfies `holds`; NULL for a NULL.
+    pub(super) fn test(self, holds: impl Fn(&str) -> bool) -> BooleanArray {
+        match self {
+            Self::Plain(strings) => BooleanArray::from_unary(strings, holds),
+            Self::Coded(coded) => BooleanArray::from_unary(coded, holds),
+        }
+    }
 }
 
 impl<'a> Cells<'a> {
@@ -57,7 +84,13 @@ impl<'a> Cells<'a> {
             DataType::Int64 => Self::Int(array.as_primitive::<Int64Type>()),
             DataType::Float64 => Self::Float(array.as_primitive::<Float64Type>()),
             DataType::Decimal128(..) => Self::Decimal(array.as_primitive::<Decimal128Type>()),
-            DataType::Utf8 => Self::Text(array.as_string::<i32>()),
+            DataType::Utf8 => Self::Text(Texts::Plain(array.as_string::<i32>())),
+            DataType::Dictionary(..) => {
+                let coded = array.as_dictionary_opt::<Int32Type>();
+                let coded = coded.and_then(|coded| coded.downcast_dict::<StringArray>());
+                let coded = coded.ok_or(Error::Shape("a dictionary has no strings"))?;
+                Self::Text(Texts::Coded(coded))
+            }
             DataType::Date32 => Self::Date(array.as_primitive::<Date32Type>()),
             DataType::Timestamp(TimeUnit::Microsecond, _) => {
                 Self::Timestamp(array.as_primitive::<TimestampMicrosecondType>())
@@ -76,11 +109,10 @@ impl<'a> Cells<'a> {
             Self::Int(array) => array.is_null(row),
             Self::Float(array) => array.is_null(row),
             Self::Decimal(array) => array.is_null(row),
-            Self::Text(array) => array.is_null(row),
             Self::Date(array) => array.is_null(row),
             Self::Timestamp(array) => array.is_null(row),
             Self::Numbers(array) => array.is_null(row),
-            Self::Computed(_) => false,
+            Self::Text(_) | Self::Computed(_) => false,
         };
         if is_null {
             return Ok(Cell::Null);
@@ -90,7 +122,7 @@ impl<'a> Cells<'a> {
             Self::Int(array) => Cell::Number(array.value(row).into()),
             Self::Float(array) => Cell::Number(decimal(array.value(row))?),
             Self::Decimal(array) => Cell::Number(array.value(row)),
-            Self::Text(array) => Cell::Text(array.value(row)),
+            Self::Text(texts) => texts.get(row).map_or(Cell::Null, Cell::Text),
             Self::Date(array) => Cell::Number(array.value(row).into()),
             Self::Timestamp(array) => Cell::Number(array.value(row).into()),
             Self::Numbers(array) => Cell::Number(array.value(row)),

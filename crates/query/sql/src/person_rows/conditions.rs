@@ -13,45 +13,8 @@ use super::error::Error;
 use super::span::Span;
 use super::uniform::{repeated, tested_column};
 
-/// The rows for which all `tests` are TRUE, and then all `checks`; a row whose check has no value
-/// is told to `fail`.
-pub(super) fn satisfying(
-    batch: &RowBatch,
-    (tests, checks): (&[Node], &[Node]),
-    fail: &mut dyn FnMut(usize, EvalError),
-) -> Result<Vec<u32>, Error> {
-    let mut rows = certain(batch, tests)?;
-    uncertain(batch, checks, &mut rows, fail);
-    Ok(rows)
-}
-
-/// The rows for which all conditions are TRUE that have no error for any row.
-pub(super) fn certain(batch: &RowBatch, tests: &[Node]) -> Result<Vec<u32>, Error> {
-    let mut mask: Option<BooleanArray> = None;
-    for test in tests {
-        let own = truth(batch, test)?;
-        // In sections of other events that is the first test.
-        if own.true_count() == 0 {
-            return Ok(Vec::new());
-        }
-        mask = Some(match mask {
-            Some(mask) => and_kleene(&mask, &own)?,
-            None => own,
-        });
-    }
-    Ok(match mask {
-        Some(mask) => {
-            let is_true = |row: &u32| mask.is_valid(*row as usize) && mask.value(*row as usize);
-            match mask.null_count() {
-                0 => mask.values().set_indices_u32().collect(),
-                _ => (0..mask.len() as u32).filter(is_true).collect(),
-            }
-        }
-        None => (0..batch.rows() as u32).collect(),
-    })
-}
-
-/// Keeps the rows for which all `checks` are TRUE.
+/// Keeps the rows for which all `checks` are TRUE. A row whose check has no value is reported to
+/// `fail`.
 pub(super) fn uncertain(
     batch: &RowBatch,
     checks: &[Node],
@@ -193,7 +156,7 @@ fn compared(
     }
     if let (Cells::Text(texts), Value::Text(constant)) = (Cells::of(array)?, constant) {
         let constant = constant.as_str();
-        let truth = BooleanArray::from_unary(texts, |text| match op {
+        let truth = texts.test(|text| match op {
             CompareOp::Eq => text == constant,
             CompareOp::NotEq => text != constant,
             CompareOp::Lt => text < constant,
@@ -203,8 +166,14 @@ fn compared(
         });
         return Ok(Some(truth));
     }
-    let span = Span::of(op, constant, value_type);
-    span.map_or(Ok(None), |span| numbers_where(array, |n| span.holds(n)))
+    let Some(span) = Span::of(op, constant, value_type) else {
+        return Ok(None);
+    };
+    match Cells::of(array)? {
+        Cells::Int(numbers) => Ok(Some(BooleanArray::from_unary(numbers, span.narrow()))),
+        Cells::Timestamp(times) => Ok(Some(BooleanArray::from_unary(times, span.narrow()))),
+        _ => numbers_where(array, |number| span.holds(number)),
+    }
 }
 
 /// Whether each number satisfies `holds`; `None` for columns without exact numbers.
@@ -240,7 +209,7 @@ fn listed(
             .collect();
         // The list is sorted, its texts by their bytes.
         let inside = |text: &str| constants.binary_search(&text).is_ok();
-        Some(BooleanArray::from_unary(texts, inside))
+        Some(texts.test(inside))
     } else {
         let mut constants = Vec::with_capacity(list.len());
         for value in list.iter().filter(|value| !value.is_null()) {
@@ -269,7 +238,7 @@ fn matched(batch: &RowBatch, node: &Node) -> Result<Option<BooleanArray>, Error>
             return Ok(None);
         };
         Ok(match Cells::of(column(batch, place)?)? {
-            Cells::Text(texts) => Some(BooleanArray::from_unary(texts, test)),
+            Cells::Text(texts) => Some(texts.test(test)),
             _ => None,
         })
     };

@@ -1,22 +1,54 @@
 //! A stream of rows in the order of OneIDs, taken person range by person range.
 
 use arrow::array::RecordBatch;
+use datafusion::execution::TaskContext;
+use datafusion::logical_expr::Expr;
 use futures::TryStreamExt;
+use tagma_core::schema::Name;
+use tagma_core::segment::{RowQuery, RowSource};
+use tagma_core::time::Zone;
 
+use super::dictionary_cache::CodeResults;
 use super::error::Error;
+use super::pruning::needed;
 use crate::arrow_types::ONEID;
 use crate::columns::numbers;
-use crate::tables::Counting;
+use crate::tables::{Counting, ShardTable, TableAt};
 
 /// Rows that come in, and those that wait for their people's turn.
-pub(super) struct Feed {
+pub(super) struct Feed<'p> {
     rows: Counting,
     open: Option<RecordBatch>,
+    pub(super) codes: CodeResults<'p>,
 }
 
-impl Feed {
+impl Feed<'_> {
     pub(super) fn new(rows: Counting) -> Self {
-        Self { rows, open: None }
+        Self {
+            rows,
+            open: None,
+            codes: CodeResults::default(),
+        }
+    }
+
+    /// Scans the rows of `at` that `queries` may need. `own` bounds the people whose rows will be
+    /// requested.
+    pub(super) fn scan(
+        context: &TaskContext,
+        source: &RowSource,
+        queries: &[&RowQuery],
+        at: TableAt,
+        own: Option<Expr>,
+    ) -> Result<Vec<Self>, Error> {
+        // A source has no queries if conditions exclude its branch of a business event.
+        if queries.is_empty() || !at.may_have_rows() {
+            return Ok(Vec::new());
+        }
+        let names = Vec::from_iter(source.stored_columns().map(Name::as_str));
+        let filters = Vec::from_iter(needed(source, queries).into_iter().chain(own));
+        let table = ShardTable::new(at, Zone::UTC).with_dictionaries();
+        let streams = table.streams(context, &names, &filters)?;
+        Ok(streams.into_iter().map(Self::new).collect())
     }
 
     /// Some more rows of people from `start` to before `end`; `None` where there are no more.

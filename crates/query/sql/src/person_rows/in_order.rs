@@ -18,8 +18,9 @@ use tagma_engine::eval::RowLeaves;
 use tagma_engine::timeline::{IndexedRows, Matcher, TiedRow, TimelineSearch, Workspace};
 
 use super::batch::RowBatch;
-use super::conditions::{certain, satisfying, uncertain};
+use super::conditions::uncertain;
 use super::error::Error;
+use super::filter::BatchFilter;
 use super::indexed::SourceIndex;
 use super::merged_timeline::{TimelineRow, add_in_order};
 use super::occurrences::Occurrences;
@@ -144,7 +145,7 @@ impl<'p> InOrder<'p> {
     /// Notes the rows of a batch; `places` are those of their people, `zone` is that of dates.
     pub(super) fn note(
         &mut self,
-        batch: &RowBatch,
+        filter: &mut BatchFilter<'_, 'p>,
         places: &[u32],
         zone: Zone,
         answers: &mut ChunkAnswers<'_>,
@@ -153,12 +154,14 @@ impl<'p> InOrder<'p> {
         let fail = &mut |row: usize, error: EvalError| {
             failed.entry(places[row] as usize).or_insert(error);
         };
-        let mut seen = satisfying(batch, (&self.query.tests, &self.query.checks), fail)?;
+        let batch = filter.batch;
+        let mut seen = filter.rows(&self.query.tests)?;
+        uncertain(batch, &self.query.checks, &mut seen, fail);
         let times = instants(batch, zone, &mut seen, fail)?;
         self.satisfied.clear();
         self.satisfied.resize(batch.rows(), 0);
         for (bit, condition) in &self.conditions {
-            let mut rows = certain(batch, &condition.tests)?;
+            let mut rows = filter.rows(&condition.tests)?;
             if !condition.checks.is_empty() {
                 rows.retain(|row| seen.binary_search(row).is_ok());
                 uncertain(batch, &condition.checks, &mut rows, fail);

@@ -1,17 +1,17 @@
 //! Splits the conditions of queries into what the timeline index decides and what needs columns.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
-use arrow::array::{ArrayRef, Int64Array, NullArray, StringArray};
+use arrow::array::StringArray;
 use tagma_core::ValueType;
 use tagma_core::schema::Name;
 use tagma_core::segment::{Aggregate, CompareOp, Node, NodeKind, RowFigure, RowQuery, RowSource};
 use tagma_engine::timeline::{RowFilter, TimeRange};
 
 use super::batch::RowBatch;
-use super::conditions::certain;
 use super::error::Error;
+use super::filter::certain;
 use super::in_order::ordered_conditions;
 use super::span::Span;
 use crate::run::{Bounds, EventCode, has_timeline};
@@ -247,16 +247,9 @@ pub(super) fn columns_of(node: &Node) -> Vec<usize> {
 
 /// One row of which only the event is known.
 fn row_of(source: &RowSource, event: Option<&str>) -> RowBatch {
-    let mut columns = vec![Arc::new(NullArray::new(1)) as ArrayRef; source.columns.len()];
+    let mut row = RowBatch::placeholders(source.columns.len(), vec![0_i64].into());
     if let Some(place) = place_of(source, source.table.event.as_ref()) {
-        columns[place] = Arc::new(StringArray::from(vec![event]));
+        row.columns[place] = Arc::new(StringArray::from(vec![event]));
     }
-    let zero = Int64Array::from(vec![0]);
-    RowBatch {
-        oneids: zero.clone(),
-        seqs: zero,
-        time: None,
-        columns,
-        uniform: OnceLock::new(),
-    }
+    row
 }

@@ -15,8 +15,8 @@ use tagma_core::segment::RowQuery;
 use tagma_engine::timeline::{Block, RowFilter};
 
 use super::batch::{RowBatch, declared};
-use super::conditions::certain;
 use super::error::Error;
+use super::filter::certain;
 use super::index_plan::IndexPlan;
 use super::reader::Range;
 use super::results::ChunkAnswers;
@@ -194,7 +194,7 @@ impl<'p> SourceIndex<'p> {
 }
 
 /// Keeps the rows that are also in `others`. Both ascend.
-pub(super) fn intersect(rows: &mut Vec<u32>, others: Vec<u32>) {
+fn intersect(rows: &mut Vec<u32>, others: Vec<u32>) {
     let mut others = others.into_iter().peekable();
     rows.retain(|row| {
         while others.next_if(|other| other < row).is_some() {}

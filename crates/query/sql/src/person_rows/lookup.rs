@@ -1,11 +1,18 @@
 //! JOIN and lookups: the newest rows of a reference table, found by their key.
+//!
+//! A dictionary-coded key is looked up once per code. A text column of the reference table is not
+//! copied: it is the dictionary of the rows that match it.
 
-use std::collections::HashMap;
+use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, RecordBatch, UInt32Array, new_empty_array, new_null_array};
+use arrow::array::{
+    Array, ArrayRef, AsArray, DictionaryArray, Int32Array, RecordBatch, new_empty_array,
+    new_null_array,
+};
 use arrow::compute::{cast, concat_batches, filter_record_batch, is_not_null, take};
-use arrow::datatypes::DataType;
+use arrow::datatypes::{DataType, Int32Type, Int64Type};
 use arrow::row::{RowConverter, SortField};
+use datafusion::common::HashMap;
 use datafusion::execution::TaskContext;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use futures::TryStreamExt;
@@ -14,6 +21,7 @@ use tagma_core::segment::{JoinedTable, RowColumn, RowSource};
 use tagma_core::time::Zone;
 
 use super::batch::{RowBatch, declared};
+use super::dictionary_cache::CodeResults;
 use super::error::Error;
 use super::reader::table;
 use crate::arrow_types::column_data_type;
@@ -30,13 +38,18 @@ struct Lookup {
     /// Columns of the table of people by which rows are looked up.
     own: Vec<Name>,
     types: Vec<DataType>,
-    converter: RowConverter,
-    /// Key → row.
-    rows: HashMap<Box<[u8]>, u32>,
+    rows: RowsByKey,
     /// By place in `RowSource::columns`; `None` for columns of other tables.
     columns: Vec<Option<ArrayRef>>,
     /// Held as long as the rows are.
     _memory: MemoryReservation,
+}
+
+/// The number of each key's row in a reference table.
+enum RowsByKey {
+    /// The key is one column of integers.
+    Integer(HashMap<i64, i32>),
+    Encoded(RowConverter, HashMap<Box<[u8]>, i32>),
 }
 
 impl Lookups {
@@ -62,6 +75,7 @@ impl Lookups {
         &self,
         source: &RowSource,
         stored: &RecordBatch,
+        codes: &mut CodeResults<'_>,
     ) -> Result<RowBatch, Error> {
         if self.0.is_empty() {
             return RowBatch::of(source, stored);
@@ -73,54 +87,103 @@ impl Lookups {
                 .own
                 .iter()
                 .map(|name| declared(&source.table, &stored, name));
-            let mut partners = self.partners(number, &keys.collect::<Result<Vec<_>, _>>()?)?;
+            let keys = keys.collect::<Result<Vec<_>, _>>()?;
+            let mut partners = self.partners(number, &keys, codes)?;
             if number == 0 && source.join.is_some() && partners.null_count() > 0 {
                 stored = filter_record_batch(&stored, &is_not_null(&partners)?)?;
-                partners = UInt32Array::from_iter_values(partners.iter().flatten());
+                partners = Int32Array::from_iter_values(partners.iter().flatten());
             }
             matches.push(partners);
         }
         let mut batch = RowBatch::of(source, &stored)?;
         let joins = usize::from(source.join.is_some());
-        for (place, column) in source.columns.iter().enumerate() {
-            let Some(values) = self.column(place) else {
-                continue;
-            };
-            let partners = &matches[column.lookup.map_or(0, |number| joins + number)];
-            let values = if values.is_empty() {
-                new_null_array(values.data_type(), partners.len())
-            } else {
-                take(values, partners, None)?
-            };
-            batch.columns.insert(place, values);
+        let columns = source.columns.iter().enumerate();
+        for (place, column) in columns.filter(|(_, column)| column.joined) {
+            let partners = matches.get(column.lookup.map_or(0, |number| joins + number));
+            let partners = partners.ok_or(Error::Shape("a column has no reference table"))?;
+            batch.columns.insert(place, self.values(place, partners)?);
         }
         Ok(batch)
     }
 
     /// For each key, the matching row of reference table `number`, or NULL.
-    pub(super) fn partners(&self, number: usize, keys: &[ArrayRef]) -> Result<UInt32Array, Error> {
+    pub(super) fn partners(
+        &self,
+        number: usize,
+        keys: &[ArrayRef],
+        codes: &mut CodeResults<'_>,
+    ) -> Result<Int32Array, Error> {
         let lookup = &self.0[number];
-        let keys = keys.iter().zip(&lookup.types);
-        // A value that the reference table's type cannot hold is null, and has no partner.
-        let keys = keys.map(|(key, data_type)| cast(key, data_type));
-        let keys = keys.collect::<Result<Vec<ArrayRef>, _>>()?;
-        let converted = lookup.converter.convert_columns(&keys)?;
-        let partners = converted.iter().enumerate().map(|(row, key)| {
-            let has_key = keys.iter().all(|key| key.is_valid(row));
-            lookup.rows.get(key.data()).copied().filter(|_| has_key)
-        });
-        Ok(partners.collect())
+        if let [key] = keys
+            && let Some(coded) = key.as_dictionary_opt::<Int32Type>()
+        {
+            let cache = codes.partners.entry(number).or_default();
+            let compute = || lookup.find(std::slice::from_ref(coded.values()));
+            if let Some(by_code) = cache.get_if_worthwhile(coded, &compute)? {
+                let partners = take(by_code, coded.keys(), None)?;
+                return Ok(partners.as_primitive::<Int32Type>().clone());
+            }
+        }
+        lookup.find(keys)
     }
 
-    /// The values of a column of the source in its reference table, if it belongs to one.
-    pub(super) fn column(&self, place: usize) -> Option<&ArrayRef> {
-        self.0
-            .iter()
-            .find_map(|lookup| lookup.columns.get(place)?.as_ref())
+    /// The source's column at `place`, which is of a reference table, for rows with `partners`.
+    pub(super) fn values(&self, place: usize, partners: &Int32Array) -> Result<ArrayRef, Error> {
+        let mut lookups = self.0.iter();
+        let values = lookups.find_map(|lookup| lookup.columns.get(place)?.as_ref());
+        let values = values.ok_or(Error::Shape("a column was not read"))?;
+        if values.is_empty() {
+            return Ok(new_null_array(values.data_type(), partners.len()));
+        }
+        if *values.data_type() != DataType::Utf8 {
+            return Ok(take(values, partners, None)?);
+        }
+        let coded = DictionaryArray::try_new(partners.clone(), Arc::clone(values))?;
+        Ok(Arc::new(coded))
+    }
+}
+
+impl RowsByKey {
+    fn new(keys: &[ArrayRef]) -> Result<Self, Error> {
+        if let [key] = keys
+            && let Some(integers) = key.as_primitive_opt::<Int64Type>()
+        {
+            let rows = integers.iter().zip(0_i32..);
+            let rows = rows.filter_map(|(key, row)| Some((key?, row)));
+            return Ok(Self::Integer(rows.collect()));
+        }
+        let types = keys.iter().map(|key| key.data_type().clone());
+        let converter = RowConverter::new(types.map(SortField::new).collect())?;
+        let encoded = converter.convert_columns(keys)?;
+        let encoded = encoded.iter().map(|key| Box::<[u8]>::from(key.data()));
+        let rows = encoded.zip(0_i32..).collect();
+        Ok(Self::Encoded(converter, rows))
     }
 }
 
 impl Lookup {
+    /// For each key, its row or NULL.
+    fn find(&self, keys: &[ArrayRef]) -> Result<Int32Array, Error> {
+        let keys = keys.iter().zip(&self.types);
+        // A value that the reference table's type cannot hold is null, and has no partner.
+        let keys = keys.map(|(key, data_type)| cast(key, data_type));
+        let keys = keys.collect::<Result<Vec<ArrayRef>, _>>()?;
+        match &self.rows {
+            RowsByKey::Integer(rows) => {
+                let integers = keys[0].as_primitive::<Int64Type>().iter();
+                Ok(integers.map(|key| rows.get(&key?).copied()).collect())
+            }
+            RowsByKey::Encoded(converter, rows) => {
+                let encoded = converter.convert_columns(&keys)?;
+                let partners = encoded.iter().enumerate().map(|(row, key)| {
+                    let has_key = keys.iter().all(|key| key.is_valid(row));
+                    rows.get(key.data()).copied().filter(|_| has_key)
+                });
+                Ok(partners.collect())
+            }
+        }
+    }
+
     /// `number` is the position among the source's lookups, or `None` for its JOIN.
     async fn load(
         context: &TaskContext,
@@ -151,24 +214,15 @@ impl Lookup {
             Some(all) => declared(&join.table, all, name),
             None => data_type(join, name).map(|data_type| new_empty_array(&data_type)),
         };
-        let types = key.clone().map(|name| data_type(join, name));
-        let types = types.collect::<Result<Vec<_>, _>>()?;
-        let fields = types.iter().cloned().map(SortField::new).collect();
-        let converter = RowConverter::new(fields)?;
-        let keys = converter.convert_columns(&key.map(read).collect::<Result<Vec<_>, _>>()?)?;
+        let keys = key.map(read).collect::<Result<Vec<_>, _>>()?;
         let columns = source.columns.iter().map(|column| {
             let joined = is_read(column).then(|| read(&column.name));
             joined.transpose()
         });
         Ok(Self {
             own: join.on.iter().map(|(own, _)| own.clone()).collect(),
-            types,
-            rows: keys
-                .iter()
-                .map(|key| Box::<[u8]>::from(key.data()))
-                .zip(0..)
-                .collect(),
-            converter,
+            types: keys.iter().map(|key| key.data_type().clone()).collect(),
+            rows: RowsByKey::new(&keys)?,
             columns: columns.collect::<Result<_, _>>()?,
             _memory: memory,
         })

@@ -40,7 +40,8 @@ pub(super) fn add_in_order(
     date_zones: &[Option<Zone>],
     search: &mut TimelineSearch,
 ) {
-    rows.sort_unstable();
+    // The rows of each section are already in order, and this sort only merges them.
+    rows.sort();
     if date_zones.iter().any(Option::is_some) {
         for person in rows.chunk_by_mut(|a, b| a.place == b.place) {
             place_dates(person, date_zones);

@@ -9,6 +9,7 @@
 //! ```
 //!
 //! Runs of event tables are read through their timeline index instead, where they can (`indexed`).
+//! Strings stay dictionary codes, by which conditions and lookups are evaluated (`filter`).
 //!
 //! So memory is that of one chunk of 65,536 people, whatever the table holds, and the answers go to
 //! the engine chunk by chunk. Conditions and arguments mean what they mean for tags: what the
@@ -17,7 +18,10 @@
 mod arithmetic;
 mod batch;
 mod cells;
+#[cfg(test)]
+mod coded_tests;
 mod conditions;
+mod dictionary_cache;
 mod distinct;
 mod edge;
 mod error;
@@ -26,6 +30,7 @@ mod events;
 mod extremes;
 mod feed;
 mod few_people;
+mod filter;
 mod in_order;
 mod index_plan;
 #[cfg(test)]

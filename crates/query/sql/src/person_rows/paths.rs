@@ -9,10 +9,10 @@ use tagma_core::segment::scalar::EvalError;
 use tagma_core::segment::{PathRule, RowFigure, RowPath, RowPlan, RowQuery};
 use tagma_core::time::Zone;
 
-use super::batch::RowBatch;
 use super::cells::Cell;
-use super::conditions::{certain, satisfying, uncertain};
+use super::conditions::uncertain;
 use super::error::Error;
+use super::filter::BatchFilter;
 use super::in_order::instants;
 use super::occurrences::Occurrences;
 use super::results::ChunkAnswers;
@@ -101,7 +101,7 @@ impl<'p> PathRows<'p> {
     /// Collects the rows of a batch. `places` are those of their people; `zone` is that of dates.
     pub(super) fn collect(
         &mut self,
-        batch: &RowBatch,
+        filter: &mut BatchFilter<'_, 'p>,
         places: &[u32],
         zone: Zone,
         answers: &mut ChunkAnswers<'_>,
@@ -114,9 +114,11 @@ impl<'p> PathRows<'p> {
                     .or_insert_with(|| error.clone());
             }
         };
-        let mut seen = satisfying(batch, (&self.query.tests, &self.query.checks), fail)?;
+        let batch = filter.batch;
+        let mut seen = filter.rows(&self.query.tests)?;
+        uncertain(batch, &self.query.checks, &mut seen, fail);
         let times = instants(batch, zone, &mut seen, fail)?;
-        let mut starts = certain(batch, &self.path.start.tests)?;
+        let mut starts = filter.rows(&self.path.start.tests)?;
         if !self.path.start.checks.is_empty() {
             starts.retain(|row| seen.binary_search(row).is_ok());
             uncertain(batch, &self.path.start.checks, &mut starts, fail);

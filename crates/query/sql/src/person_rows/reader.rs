@@ -6,7 +6,7 @@ use std::sync::Arc;
 use datafusion::execution::TaskContext;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::logical_expr::Expr;
-use tagma_core::schema::{Name, TableSchema};
+use tagma_core::schema::TableSchema;
 use tagma_core::segment::{RowFigure, RowPlan, RowQuery, RowSource};
 use tagma_core::time::{Zone, zone as zone_named};
 use tagma_core::{OneId, Ordinal, ShardId};
@@ -15,18 +15,17 @@ use tagma_engine::eval::RowLeaves;
 use tagma_engine::timeline::Workspace;
 
 use super::batch::RowBatch;
-use super::conditions::certain;
 use super::error::Error;
 use super::feed::Feed;
+use super::filter::BatchFilter;
 use super::in_order::{InOrder, SearchMemory, instants, join_parts};
 use super::index_plan::IndexPlan;
 use super::indexed::SourceIndex;
 use super::lookup::Lookups;
 use super::paths::{PathRows, join_paths};
-use super::pruning::needed;
 use super::results::ChunkAnswers;
 use crate::run::BlockReader;
-use crate::tables::{ShardTable, TableAt};
+use crate::tables::TableAt;
 
 /// Consecutive people of a shard.
 #[derive(Debug, Clone, Copy)]
@@ -70,7 +69,7 @@ pub(super) struct Reader<'p> {
     zone: Zone,
     index: Option<SourceIndex<'p>>,
     /// The rows that are not read through the index.
-    feeds: Vec<Feed>,
+    feeds: Vec<Feed<'p>>,
     lookups: Lookups,
 }
 
@@ -120,14 +119,7 @@ impl<'p> Reader<'p> {
             }
             index = Some(opened);
         }
-        let names: Vec<&str> = source.stored_columns().map(Name::as_str).collect();
-        let filters: Vec<Expr> = needed(source, &asked).into_iter().chain(own).collect();
-        // A source has no queries if conditions exclude its branch of a business event.
-        let streams = if at.may_have_rows() && !asked.is_empty() {
-            ShardTable::new(at, Zone::UTC).streams(context, &names, &filters)?
-        } else {
-            Vec::new()
-        };
+        let feeds = Feed::scan(context, source, &asked, at, own)?;
         Ok(Self {
             source,
             queries,
@@ -140,7 +132,7 @@ impl<'p> Reader<'p> {
             memory,
             zone,
             index,
-            feeds: streams.into_iter().map(Feed::new).collect(),
+            feeds,
             lookups,
         })
     }
@@ -158,12 +150,13 @@ impl<'p> Reader<'p> {
         let ops::Range { start, end } = range.oneids();
         for feed in &mut self.feeds {
             while let Some(stored) = feed.next(start, end).await? {
-                let batch = self.lookups.batch(self.source, &stored)?;
+                let batch = self.lookups.batch(self.source, &stored, &mut feed.codes)?;
+                let mut filter = BatchFilter::new(&batch, &mut feed.codes);
                 // Ranges are those of a chunk at most.
                 let places = batch.oneids.values().iter();
                 let places: Vec<u32> = places.map(|oneid| (oneid - start) as u32).collect();
                 for (number, query) in &self.queries {
-                    let mut rows = certain(&batch, &query.tests)?;
+                    let mut rows = filter.rows(&query.tests)?;
                     let timed = needs_instants(answers.plan, *number, self.source)
                         .then(|| with_instants(&batch, self.zone, &mut rows))
                         .transpose()?;
@@ -173,10 +166,10 @@ impl<'p> Reader<'p> {
                     people.for_each(|place| answers.met.insert(place));
                 }
                 for in_order in &mut self.in_order {
-                    in_order.note(&batch, &places, self.zone, answers)?;
+                    in_order.note(&mut filter, &places, self.zone, answers)?;
                 }
                 for path in &mut self.paths {
-                    path.collect(&batch, &places, self.zone, answers)?;
+                    path.collect(&mut filter, &places, self.zone, answers)?;
                 }
                 let collected: usize = self.paths.iter().map(PathRows::bytes).sum();
                 let noted = self.in_order.iter().map(InOrder::bytes);

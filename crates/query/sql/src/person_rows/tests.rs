@@ -91,7 +91,16 @@ pub(super) fn members_among(
     ordinals: u32,
     parts: u32,
 ) -> Result<Vec<u32>, Error> {
-    let plan = plan(world, text);
+    members_of_plan(world, &plan(world, text), ordinals, parts)
+}
+
+/// The same for a segment that is already bound.
+pub(super) fn members_of_plan(
+    world: &World,
+    plan: &Plan,
+    ordinals: u32,
+    parts: u32,
+) -> Result<Vec<u32>, Error> {
     let mut alive = LiveBitmap::new();
     alive
         .apply(LogIndex(1), Some(0..ordinals), [])
@@ -104,7 +113,7 @@ pub(super) fn members_among(
         ..rows(world)
     };
     let found = find_people_in_parts(&world.runtime, &rows, &plan.rows, people, leaves, parts);
-    let program = Program::compile(&plan, &[])?.with_rows(Arc::new(block_on(found)?))?;
+    let program = Program::compile(plan, &[])?.with_rows(Arc::new(block_on(found)?))?;
     let view = ShardView {
         shard: shard(),
         alive,

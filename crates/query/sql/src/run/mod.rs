@@ -16,6 +16,7 @@
 
 mod checks;
 mod column_chunk;
+mod compact_types;
 mod cursor;
 mod direct_pages;
 mod encode;
@@ -44,6 +45,7 @@ mod timeline_writer;
 mod verified;
 mod whole_people;
 
+pub(crate) use self::compact_types::with_compact_types;
 pub(crate) use self::encode::as_read;
 pub use self::encode::encode_run;
 pub use self::error::{Error, find};

@@ -5,13 +5,13 @@ use std::sync::{Arc, Mutex};
 
 use arrow::array::RecordBatch;
 use arrow::compute::concat_batches;
-use arrow::datatypes::{DECIMAL64_MAX_PRECISION, DataType, Field, FieldRef, Schema};
+use arrow::datatypes::DataType;
 use futures::TryStreamExt;
 use parquet::arrow::ProjectionMask;
-use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
 use parquet::arrow::async_reader::{ParquetRecordBatchStream, ParquetRecordBatchStreamBuilder};
 use parquet::errors::{ParquetError, Result as ParquetResult};
 
+use super::compact_types::with_compact_types;
 use super::error::Error;
 use super::meta::RunMeta;
 use super::section_file::SectionFile;
@@ -76,8 +76,7 @@ impl ColumnCursor {
         self.read(rows.start..rows.end.min(self.rows.end)).await
     }
 
-    /// Has columns that are stored with the given types returned in the form that is fastest to
-    /// decode: strings as a dictionary, and short decimals with 64 bits. Call it before reading.
+    /// Decodes `columns` as [`with_compact_types`] describes. Call it before reading.
     pub(crate) fn read_compactly(&mut self, columns: Vec<(String, DataType)>) {
         self.compact = columns;
     }
@@ -126,32 +125,4 @@ impl ColumnCursor {
         (self.batch, self.rows) = (None, row..row);
         Ok(Box::new(builder.with_offset(row).build()?))
     }
-}
-
-fn with_compact_types(
-    metadata: ArrowReaderMetadata,
-    columns: &[(String, DataType)],
-) -> ParquetResult<ArrowReaderMetadata> {
-    if columns.is_empty() {
-        return Ok(metadata);
-    }
-    let compact = |field: &FieldRef| {
-        let mut wanted = columns.iter();
-        let wanted = wanted.find(|(name, own)| name == field.name() && own == field.data_type());
-        let data_type = match wanted {
-            Some((_, DataType::Utf8)) => {
-                DataType::Dictionary(Box::new(DataType::Int32), Box::new(DataType::Utf8))
-            }
-            Some(&(_, DataType::Decimal128(digits, scale)))
-                if digits <= DECIMAL64_MAX_PRECISION =>
-            {
-                DataType::Decimal64(digits, scale)
-            }
-            _ => return Arc::clone(field),
-        };
-        Arc::new(Field::clone(field).with_data_type(data_type))
-    };
-    let fields = Vec::from_iter(metadata.schema().fields().iter().map(compact));
-    let options = ArrowReaderOptions::new().with_schema(Arc::new(Schema::new(fields)));
-    ArrowReaderMetadata::try_new(Arc::clone(metadata.metadata()), options)
 }

@@ -52,6 +52,8 @@ pub(super) struct StoredRows {
     pub(super) ranges: ColumnRanges,
     /// If set, exactly the rows of one event are returned.
     pub(super) only: Option<EventFilter>,
+    /// Whether sections may return dictionaries in the place of the schema's strings.
+    pub(super) keeps_dictionaries: bool,
 }
 
 impl StoredRows {
@@ -68,7 +70,16 @@ impl StoredRows {
             sections: needed_sections(at, events.as_ref(), &ranges),
             ranges,
             only: None,
+            keeps_dictionaries: false,
         })
+    }
+
+    /// The same rows, for a consumer of [`Self::parts`] that also reads dictionary-coded strings.
+    pub(super) fn with_dictionaries(self: Arc<Self>) -> Arc<Self> {
+        let mut rows = Arc::unwrap_or_clone(self);
+        // These filters read plain strings.
+        rows.keeps_dictionaries = rows.at.schema.outcome_filter.is_none() && rows.only.is_none();
+        Arc::new(rows)
     }
 
     /// Exactly those of the rows that pass `filter`.

@@ -22,7 +22,9 @@ use super::hot::visible_rows;
 use super::pages::needed_pages;
 use super::scan::StoredRows;
 use crate::arrow_types::{FROM, SEQ};
-use crate::run::{BlockReader, Error, Resorter, RunMeta, SectionFile, sort_columns};
+use crate::run::{
+    BlockReader, Error, Resorter, RunMeta, SectionFile, sort_columns, with_compact_types,
+};
 
 /// Larger row groups are not fetched ahead: no memory pool accounts for them.
 const READ_AHEAD_BYTES_MAX: i64 = 4 << 20;
@@ -114,6 +116,15 @@ impl SectionScan {
         let group_bytes: i64 = chunks.map(|(_, chunk)| chunk.compressed_size()).sum();
         let pages = needed_pages(&footer, &self.stored.ranges);
         let remaining = pages.row_groups.len().saturating_sub(1);
+        let texts = self.coded_columns(event.as_ref().map(|(name, _)| name.as_str()));
+        let footer = with_compact_types(footer, &texts).map_err(|error| self.failed(error))?;
+        for field in &mut fields {
+            if let Some((_, stored)) = footer.schema().column_with_name(field.name())
+                && matches!(stored.data_type(), DataType::Dictionary(..))
+            {
+                *field = Arc::new(Field::clone(field).with_data_type(stored.data_type().clone()));
+            }
+        }
         let mut builder = ParquetRecordBatchStreamBuilder::new_with_metadata(file, footer)
             .with_batch_size(self.batch_rows)
             .with_projection(mask)
@@ -133,6 +144,20 @@ impl SectionScan {
             remaining,
             reads_ahead: group_bytes <= READ_AHEAD_BYTES_MAX,
         })
+    }
+
+    /// The text columns that may be returned as dictionaries. A `constant` column is not read.
+    fn coded_columns(&self, constant: Option<&str>) -> Vec<(String, DataType)> {
+        // Sorting again would concatenate the dictionaries.
+        if !self.stored.keeps_dictionaries || self.resorter().is_some() {
+            return Vec::new();
+        }
+        let fields = self.schema.fields().iter();
+        fields
+            .filter(|field| *field.data_type() == DataType::Utf8)
+            .filter(|field| constant != Some(field.name().as_str()))
+            .map(|field| (field.name().clone(), DataType::Utf8))
+            .collect()
     }
 
     fn constant_event(&self) -> Option<(String, ArrayRef)> {
@@ -206,8 +231,7 @@ impl OpenSection {
         }
         let visible = visible_rows(&self.scan.stored.at, &batch);
         let visible = visible.map_err(|error| DataFusionError::External(Box::new(error)))?;
-        let columns = batch.columns()[..self.scan.schema.fields().len()].to_vec();
-        let batch = RecordBatch::try_new(Arc::clone(&self.scan.schema), columns)?;
+        let batch = batch.project(&Vec::from_iter(0..self.scan.schema.fields().len()))?;
         Ok(filter_record_batch(&batch, &visible)?)
     }
 

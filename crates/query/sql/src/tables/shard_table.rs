@@ -31,6 +31,7 @@ pub struct ShardTable {
     exposure: Exposure,
     row_scope: Option<Arc<OrdinalSet>>,
     rewind: Option<Rewind>,
+    keeps_dictionaries: bool,
 }
 
 impl ShardTable {
@@ -42,7 +43,15 @@ impl ShardTable {
             exposure,
             row_scope: None,
             rewind: None,
+            keeps_dictionaries: false,
         }
+    }
+
+    /// The same table, but any batch of [`Self::streams`] may have a text column as a dictionary
+    /// with `Int32` codes. Rows in memory and rows that must be merged keep plain strings.
+    pub(crate) fn with_dictionaries(mut self) -> Self {
+        self.keeps_dictionaries = true;
+        self
     }
 
     /// The same table with only these people's rows. A reference table stays whole.
@@ -150,7 +159,10 @@ impl ShardTable {
         let filters = filters.iter().filter(|filter| self.may_skip_by(filter));
         let filters: Vec<Expr> = filters.cloned().collect();
         let combine = self.combine();
-        let stored = StoredRows::new(&self.at, &self.exposure, &filters);
+        let mut stored = StoredRows::new(&self.at, &self.exposure, &filters);
+        if self.keeps_dictionaries && combine == Combine::Each {
+            stored = stored.with_dictionaries();
+        }
         let parts = match combine {
             Combine::Each => stored.parts(&stored.with_sort_columns(&columns)?, context)?,
             _ => vec![stored.merged(&columns, context)?],

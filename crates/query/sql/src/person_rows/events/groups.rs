@@ -14,10 +14,10 @@ use tagma_engine::chunk::{ChunkSet, join};
 use tagma_engine::eval;
 use tagma_engine::section::{DecodedChunk, TagSection};
 
-use super::dictionary_cache::{DictionaryCache, strings};
 use super::totals::evaluate;
 use crate::person_rows::batch::RowBatch;
 use crate::person_rows::cells::{Cell, Cells};
+use crate::person_rows::dictionary_cache::{DictionaryCache, strings};
 use crate::person_rows::error::Error;
 
 /// The series of rows without a value, which are all rows if there is no split.

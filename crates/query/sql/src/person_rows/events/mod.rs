@@ -4,12 +4,11 @@
 //! timeline index or scan ──▶ selected rows ──▶ period ──▶ group ──▶ one cell per period and group
 //! ```
 //!
-//! No step converts a time to a calendar: the request has the bounds of the periods. Indexed runs
-//! are filtered, looked up and grouped by the codes of their Parquet dictionaries, so each string
-//! is read once per row group. The branches of a business event add to the same cells.
+//! No step converts a time to a calendar: the request has the bounds of the periods. Runs are
+//! filtered, looked up and grouped by the codes of their Parquet dictionaries, so each string is
+//! read once per row group. The branches of a business event add to the same cells.
 
 mod aggregator;
-mod dictionary_cache;
 mod groups;
 mod periods;
 mod scan;

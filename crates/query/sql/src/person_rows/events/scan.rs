@@ -8,8 +8,6 @@ use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::logical_expr::Expr;
 use tagma_core::OneId;
 use tagma_core::insight::{EventSpec, EventTally};
-use tagma_core::schema::Name;
-use tagma_core::time::Zone;
 use tagma_engine::alive::AliveView;
 use tagma_engine::chunk::{CHUNK_ORDINALS, chunk_count, chunk_len, join};
 use tagma_engine::eval::Sections;
@@ -19,18 +17,18 @@ use super::groups::CodeCache;
 use super::slices::{IndexedSource, SectionCodes, SliceDecoder};
 use crate::person_rows::batch::RowBatch;
 use crate::person_rows::cells::Cells;
-use crate::person_rows::conditions::certain;
 use crate::person_rows::error::Error;
 use crate::person_rows::evaluate::ShardRows;
 use crate::person_rows::feed::Feed;
+use crate::person_rows::filter::BatchFilter;
 use crate::person_rows::index_plan::IndexPlan;
 use crate::person_rows::indexed::{IndexedSection, SourceIndex};
 use crate::person_rows::lookup::Lookups;
-use crate::person_rows::pruning::{needed, of_people};
+use crate::person_rows::pruning::of_people;
 use crate::person_rows::reader::{Range, table};
 use crate::run::{BlockReader, CURSOR_BATCH_ROWS, StoredBlock};
 use crate::session::{SqlRuntime, scan_context};
-use crate::tables::{ShardTable, TableAt};
+use crate::tables::TableAt;
 
 /// After this time, other tasks get a turn and the query can be cancelled.
 const YIELD_INTERVAL: Duration = Duration::from_millis(1);
@@ -39,7 +37,7 @@ const YIELD_INTERVAL: Duration = Duration::from_millis(1);
 struct Indexed<'p> {
     index: SourceIndex<'p>,
     /// By section.
-    codes: Vec<SectionCodes>,
+    codes: Vec<SectionCodes<'p>>,
     slices: SliceReader<'p>,
 }
 
@@ -54,7 +52,8 @@ struct SliceReader<'p> {
 /// The rows that are scanned.
 struct Scanned<'p> {
     input: &'p BranchInput<'p>,
-    feeds: Vec<Feed>,
+    feeds: Vec<Feed<'p>>,
+    series: CodeCache,
 }
 
 /// What the readers of one branch share.
@@ -188,7 +187,7 @@ impl<'p> Indexed<'p> {
         let mut codes = Vec::new();
         for section in &mut index.sections {
             section.columns.read_compactly(decoder.compact());
-            codes.push(decoder.new_codes());
+            codes.push(SectionCodes::default());
         }
         Ok(Some(Self {
             index,
@@ -211,7 +210,7 @@ impl<'p> Indexed<'p> {
     ) -> Result<(), Error> {
         for mut section in std::mem::take(&mut self.index.sections) {
             let section = &mut section;
-            let codes = &mut self.slices.decoder.new_codes();
+            let codes = &mut SectionCodes::default();
             for range in ranges {
                 if pass.aggregator.has_too_many() {
                     return Ok(());
@@ -238,12 +237,12 @@ impl<'p> Indexed<'p> {
     }
 }
 
-impl SliceReader<'_> {
+impl<'p> SliceReader<'p> {
     /// Reads the blocks of a chunk. They must be passed even if the chunk has no wanted people.
     async fn read_chunk(
         &mut self,
         section: &mut IndexedSection,
-        codes: &mut SectionCodes,
+        codes: &mut SectionCodes<'p>,
         (range, has_people): (Range, bool),
         pass: &mut Pass<'_>,
     ) -> Result<(), Error> {
@@ -264,7 +263,7 @@ impl SliceReader<'_> {
     async fn read(
         &self,
         section: &mut IndexedSection,
-        codes: &mut SectionCodes,
+        codes: &mut SectionCodes<'p>,
         stored: &StoredBlock,
         pass: &mut Pass<'_>,
     ) -> Result<(), Error> {
@@ -304,15 +303,12 @@ impl<'p> Scanned<'p> {
         at: TableAt,
         own: Option<Expr>,
     ) -> Result<Self, Error> {
-        let source = input.branch.source;
-        let names = Vec::from_iter(source.stored_columns().map(Name::as_str));
-        let filters = Vec::from_iter(needed(source, &[input.branch.query]).into_iter().chain(own));
-        let mut feeds = Vec::new();
-        if at.may_have_rows() {
-            let streams = ShardTable::new(at, Zone::UTC).streams(context, &names, &filters)?;
-            feeds.extend(streams.into_iter().map(Feed::new));
-        }
-        Ok(Self { input, feeds })
+        let branch = &input.branch;
+        Ok(Self {
+            input,
+            feeds: Feed::scan(context, branch.source, &[branch.query], at, own)?,
+            series: CodeCache::default(),
+        })
     }
 
     async fn read(&mut self, range: Range, pass: &mut Pass<'_>) -> Result<(), Error> {
@@ -320,8 +316,12 @@ impl<'p> Scanned<'p> {
         let branch = &self.input.branch;
         for feed in &mut self.feeds {
             while let Some(stored) = feed.next(start, end).await? {
-                let batch = self.input.lookups.batch(branch.source, &stored)?;
-                add_scanned(branch, &batch, start, &mut pass.aggregator)?;
+                let codes = &mut feed.codes;
+                let batch = self.input.lookups.batch(branch.source, &stored, codes)?;
+                let aggregator = &mut pass.aggregator;
+                // The tests compare the time with the range, so they leave no row without one.
+                aggregator.rows = BatchFilter::new(&batch, codes).rows(&branch.query.tests)?;
+                add_scanned(branch, &batch, start, &mut self.series, aggregator)?;
                 pass.pause().await?;
             }
         }
@@ -329,18 +329,16 @@ impl<'p> Scanned<'p> {
     }
 }
 
-/// Adds scanned rows of the chunk that starts at the OneID `start`.
+/// Adds the selected rows of a scanned batch of the chunk that starts at the OneID `start`.
 fn add_scanned(
     branch: &Branch<'_>,
     batch: &RowBatch,
     start: i64,
+    codes: &mut CodeCache,
     aggregator: &mut Aggregator<'_>,
 ) -> Result<(), Error> {
-    // The conditions compare the time with the range, so they leave no row without one.
-    aggregator.rows = certain(batch, &branch.query.tests)?;
     let oneids: &[i64] = batch.oneids.values();
     let position = |row: usize| (oneids[row] - start) as u16;
-    let codes = &mut CodeCache::new();
     match Cells::of(&batch.columns[branch.spec.time])? {
         Cells::Timestamp(times) => {
             aggregator.add(branch, batch, codes, position, |row| times.value(row))

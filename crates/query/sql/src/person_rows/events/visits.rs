@@ -137,10 +137,10 @@ impl Visits {
         for (row, visit) in visits {
             let start = self.keys.len();
             if let [Cells::Text(texts)] = columns.as_slice()
-                && texts.is_valid(row)
+                && let Some(text) = texts.get(row)
             {
                 // The lines of an order are usually adjacent, and then share their bytes.
-                let text = texts.value(row).as_bytes();
+                let text = text.as_bytes();
                 if text != key_bytes(&self.keys, previous) {
                     self.keys.extend_from_slice(text);
                     previous = key_of(start, self.keys.len())?;
