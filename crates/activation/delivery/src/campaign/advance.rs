@@ -171,7 +171,7 @@ impl Runner {
         let mut steps: BTreeMap<_, Vec<usize>> = BTreeMap::new();
         for index in indexes {
             let member = &self.roster.members()[index];
-            if matches!(member.phase, Phase::Waiting(_)) && member.tie.suspension().is_none() {
+            if matches!(member.phase, Phase::Waiting(_)) && member.suspension().is_none() {
                 let step = (member.version, member.step());
                 steps.entry(step).or_default().push(index);
             }
@@ -243,7 +243,7 @@ impl Runner {
                 let phase = time.map(|time| Phase::Waiting(time.max(now)));
                 if let Some(phase) = phase.filter(|&phase| phase < members[index].phase) {
                     let member = members[index].clone();
-                    changes.members.push((index, Member { phase, ..member }));
+                    changes.members.push((index, member.with_phase(phase)));
                 }
             }
         }

@@ -43,7 +43,7 @@ impl Runner {
         }
         // A suspended entry waits for its row, and not for the table.
         let members = self.roster.members();
-        covered.retain(|&(index, _)| members[index].tie.suspension().is_none());
+        covered.retain(|&(index, _)| members[index].suspension().is_none());
         let checked_at = self.now();
         for indexes in covered.chunks(MEMBERS_PER_COMMIT) {
             let mut changes = Changes::at(now);

@@ -301,7 +301,7 @@ impl Runner {
                         && member.entered_at < since
                         && spec.allows_reentry(now - member.entered_at);
                     let time = match spec.event_start() {
-                        _ if member.tie.has_moved() => continue,
+                        _ if member.has_moved() => continue,
                         _ if !is_over => i64::MAX,
                         Some(_) => member.event.time(),
                         None => continue,
@@ -326,6 +326,7 @@ impl Runner {
         let assignments = self.assign_groups(&oneids(&people)).await?;
         let (layers, stores_draws) = (&self.roster.layers, self.has_guards_level());
         let mut new_layers = HashSet::new();
+        let mut states = HashSet::new();
         for (newcomer, assignment) in people.into_iter().zip(assignments) {
             let mut layer = newcomer.layer;
             if !layers.contains(&layer) && !new_layers.contains(&layer) {
@@ -338,13 +339,14 @@ impl Runner {
             let mut member = Member::new(&self.run, newcomer.oneid, changes.time);
             (member.held_out, member.layer) = (assignment.held_out, layer.into());
             member.event = newcomer.event;
-            member.tie = newcomer.tie;
+            member.set_tie(newcomer.tie);
             if let Some(index) = newcomer.continues {
                 member.continue_from(&self.roster.members()[index]);
             }
             if stores_draws {
                 member.draws = assignment.draws;
             }
+            member.share_state(&mut states);
             let index = self.roster.members().len() + changes.members.len();
             changes.enter(index, member);
         }

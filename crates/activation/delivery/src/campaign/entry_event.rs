@@ -11,6 +11,9 @@
 //! | 1 | the number of messages |
 //! | 8 each | a message: ledger position (4), step number (2), is a fallback (1), is open (1) |
 //! | rest | a MessagePack array of the version's event properties, or nothing |
+//!
+//! In memory, the same allocation continues with the bytes of the row that the member follows, and
+//! their number (4 bytes). The journal stores that row in the member's `Tie`.
 
 use std::fmt;
 
@@ -31,7 +34,7 @@ const TEXT_BYTES_MAX: usize = 2_000;
 pub(super) type EntryKey = [u8; 8];
 pub(super) const NO_KEY: EntryKey = [0; 8];
 
-/// The event and the messages of one entry.
+/// The event, the messages and the row of one entry.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct EntryEvent(Box<[u8]>);
 
@@ -110,15 +113,45 @@ impl EntryEvent {
             let encoded = rmp_serde::to_vec(&properties);
             bytes.extend(encoded.expect("stored types have no fallible fields"));
         }
-        Self(bytes.into())
+        Self::join(&bytes, &[])
     }
 
+    fn join(stored: &[u8], row: &[u8]) -> Self {
+        if stored.is_empty() && row.is_empty() {
+            return Self::default();
+        }
+        let row_len = (row.len() as u32).to_le_bytes();
+        Self([stored, row, &row_len[..]].concat().into())
+    }
+
+    /// The bytes that the journal stores, and those of the row.
+    fn split(&self) -> (&[u8], &[u8]) {
+        let Some((both, row_len)) = self.0.split_last_chunk::<4>() else {
+            return Default::default();
+        };
+        both.split_at(both.len() - u32::from_le_bytes(*row_len) as usize)
+    }
+
+    fn stored(&self) -> &[u8] {
+        self.split().0
+    }
+
+    /// The bytes that were last given to [`Self::set_row`].
+    pub(super) fn row(&self) -> &[u8] {
+        self.split().1
+    }
+
+    pub(super) fn set_row(&mut self, row: &[u8]) {
+        *self = Self::join(self.stored(), row);
+    }
+
+    /// Whether the journal stores no bytes for it.
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.stored().is_empty()
     }
 
     fn field<const BYTES: usize>(&self, offset: usize) -> Option<&[u8; BYTES]> {
-        self.0.get(offset..)?.first_chunk()
+        self.stored().get(offset..)?.first_chunk()
     }
 
     /// The event's time, or the start of its day. `i64::MAX` without an event.
@@ -147,17 +180,20 @@ impl EntryEvent {
     }
 
     fn properties_start(&self) -> usize {
-        let count = self.0.get(MESSAGE_COUNT).copied().unwrap_or(0);
+        let count = self.stored().get(MESSAGE_COUNT).copied().unwrap_or(0);
         MESSAGES + usize::from(count) * MESSAGE_BYTES
     }
 
     fn has_properties(&self) -> bool {
-        self.0.len() > self.properties_start()
+        self.stored().len() > self.properties_start()
     }
 
     /// The properties that have a value. `names` are those of the member's version.
     pub(crate) fn properties(&self, names: &[String]) -> Vec<(String, Value)> {
-        let bytes = self.0.get(self.properties_start()..).unwrap_or_default();
+        let bytes = self
+            .stored()
+            .get(self.properties_start()..)
+            .unwrap_or_default();
         // No bytes: there are no properties, or they have been dropped.
         let values: Vec<Option<Property>> = rmp_serde::from_slice(bytes).unwrap_or_default();
         let pairs = names.iter().zip(values);
@@ -169,18 +205,19 @@ impl EntryEvent {
     pub(super) fn set_properties(&mut self, properties: &[Value]) {
         let encoded = Self::new(0, NO_KEY, &[], properties);
         self.drop_properties();
-        self.0 = [&self.0[..], &encoded.0[MESSAGES..]].concat().into();
+        let stored = [self.stored(), &encoded.stored()[MESSAGES..]].concat();
+        *self = Self::join(&stored, self.row());
     }
 
     pub(super) fn drop_properties(&mut self) {
         if self.has_properties() {
-            self.0 = self.0[..self.properties_start()].into();
+            *self = Self::join(&self.stored()[..self.properties_start()], self.row());
         }
     }
 
     /// The entry's messages, oldest first.
     pub(super) fn messages(&self) -> impl Iterator<Item = QueuedMessage> {
-        let bytes = self.0.get(MESSAGES..self.properties_start());
+        let bytes = self.stored().get(MESSAGES..self.properties_start());
         let messages = bytes.unwrap_or_default().chunks_exact(MESSAGE_BYTES);
         messages.map(|bytes| QueuedMessage {
             position: u32::from_le_bytes([bytes[0], bytes[1], bytes[2], bytes[3]]),
@@ -210,23 +247,24 @@ impl EntryEvent {
     /// Replaces the messages. An entry has at most two for each of 50 steps.
     pub(super) fn set_messages(&mut self, messages: &[QueuedMessage]) {
         if self.is_empty() {
-            *self = Self::new(i64::MAX, NO_KEY, &[], &[]);
+            let blank = Self::new(i64::MAX, NO_KEY, &[], &[]);
+            *self = Self::join(blank.stored(), self.row());
         }
-        let mut bytes = self.0[..MESSAGE_COUNT].to_vec();
+        let mut bytes = self.stored()[..MESSAGE_COUNT].to_vec();
         bytes.push(messages.len() as u8);
         for message in messages {
             bytes.extend(message.position.to_le_bytes());
             bytes.extend(message.step.to_le_bytes());
             bytes.extend([message.is_fallback, message.is_open].map(u8::from));
         }
-        bytes.extend(&self.0[self.properties_start()..]);
-        self.0 = bytes.into();
+        bytes.extend(&self.stored()[self.properties_start()..]);
+        *self = Self::join(&bytes, self.row());
     }
 }
 
 impl Serialize for EntryEvent {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_bytes(&self.0)
+        serializer.serialize_bytes(self.stored())
     }
 }
 
@@ -246,7 +284,7 @@ impl de::Visitor<'_> for BytesVisitor {
     }
 
     fn visit_bytes<E: de::Error>(self, bytes: &[u8]) -> Result<EntryEvent, E> {
-        let event = EntryEvent(bytes.into());
+        let event = EntryEvent::join(bytes, &[]);
         if !bytes.is_empty() && bytes.len() < event.properties_start() {
             return Err(E::invalid_length(bytes.len(), &self));
         }
@@ -281,6 +319,26 @@ mod tests {
         let decoded: EntryEvent = rmp_serde::from_slice(&expected.concat()).unwrap();
         assert_eq!(decoded, event);
         assert!(rmp_serde::from_slice::<EntryEvent>(&[0xc4, 2, 0, 0]).is_err());
+    }
+
+    #[test]
+    fn the_row_is_not_stored_and_outlasts_changes_of_the_event() {
+        let changes: [fn(&mut EntryEvent); 3] = [
+            |event| event.set_messages(&[MESSAGE]),
+            |event| event.set_properties(&[Value::Int(7)]),
+            EntryEvent::drop_properties,
+        ];
+        let mut plain = EntryEvent::default();
+        let mut with_row = EntryEvent::default();
+        with_row.set_row(b"row");
+        assert!(with_row.is_empty());
+        for change in changes {
+            change(&mut plain);
+            change(&mut with_row);
+            assert_eq!(with_row.row(), b"row");
+            let stored = rmp_serde::to_vec(&with_row).unwrap();
+            assert_eq!(stored, rmp_serde::to_vec(&plain).unwrap());
+        }
     }
 
     #[test]

@@ -55,6 +55,12 @@ impl Engine {
             index
         })
     }
+
+    /// Shares the members that a campaign's tasks have in memory, if any. Only a record that is
+    /// read afterwards may be loaded into them, because a journal cannot return to an older one.
+    pub(crate) async fn members_in_memory(&self, run: &Run) -> Journal<Member> {
+        self.entry_index(run).lock().await.journal.clone()
+    }
 }
 
 impl EntryIndex {

@@ -156,10 +156,10 @@ fn replace_erased(members: &Items<Member>, erased: &dyn ErasedPeople) -> BTreeMa
         if was_held {
             member.event.drop_properties();
             // Without its row, a suspended entry could never resume.
-            if member.tie.suspension().is_some() {
+            if member.suspension().is_some() {
                 member.phase = member.phase.max(Phase::Left);
             }
-            member.tie.row = None;
+            member.drop_row();
         }
         for draw in member.draws.iter_mut().filter(|one| erased.contains(**one)) {
             *draw = placeholders
@@ -170,7 +170,7 @@ fn replace_erased(members: &Items<Member>, erased: &dyn ErasedPeople) -> BTreeMa
         if let Some(&oneid) = own {
             (member.oneid, member.layer) = (oneid, String::new().into());
             member.event = member.event.erased();
-            member.tie = Default::default();
+            member.set_tie(Default::default());
             member.phase = member.phase.max(Phase::Left);
         }
         replaced.insert(index, member);

@@ -114,7 +114,7 @@ impl Engine {
             members
                 .items()
                 .iter()
-                .filter(|one| !one.tie.has_moved() && !is_placeholder(one.oneid))
+                .filter(|one| !one.has_moved() && !is_placeholder(one.oneid))
                 .map(|one| one.oneid),
         );
         for chunk in oneids.chunks(crate::READ_PEOPLE_MAX) {

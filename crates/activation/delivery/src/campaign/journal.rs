@@ -20,6 +20,12 @@ const OBJECT_ITEMS_MAX: usize = 20_000;
 /// Number of objects that are not full at which they are compacted.
 const SMALL_OBJECTS_MAX: usize = 24;
 
+/// What a journal can hold.
+pub(crate) trait JournalItem: Clone + DeserializeOwned + Send + Sync {
+    /// Lets the items that were read from one object share their equal parts.
+    fn share_memory(_items: &mut [(usize, Self)]) {}
+}
+
 /// The items of a record, and the objects that they were read from. Clones share their memory.
 #[derive(Debug, Clone)]
 pub(crate) struct Journal<T> {
@@ -71,7 +77,7 @@ pub(super) async fn write_object<T: Serialize + Sync>(
     host.put(bytes.into()).await
 }
 
-impl<T: Clone + DeserializeOwned + Send + Sync> Journal<T> {
+impl<T: JournalItem> Journal<T> {
     pub(crate) fn items(&self) -> &Items<T> {
         &self.items
     }
@@ -88,17 +94,6 @@ impl<T: Clone + DeserializeOwned + Send + Sync> Journal<T> {
         record: Option<&Record>,
         mut on_change: impl FnMut(usize, Option<&T>, &T) + Send,
     ) -> Result<()> {
-        let on_change = |index, old: Option<&T>, new: &mut T| on_change(index, old, new);
-        self.load_with_mut(host, record, on_change).await
-    }
-
-    /// Like `load_with`, and `on_change` may change how the new item is kept in memory.
-    pub(crate) async fn load_with_mut(
-        &mut self,
-        host: &dyn Host,
-        record: Option<&Record>,
-        mut on_change: impl FnMut(usize, Option<&T>, &mut T) + Send,
-    ) -> Result<()> {
         let mut objects: Vec<ObjectRef> = Vec::new();
         objects.extend(
             record
@@ -112,14 +107,15 @@ impl<T: Clone + DeserializeOwned + Send + Sync> Journal<T> {
         // A compacted object has the newest items of those that it replaces.
         self.objects.truncate(common);
         for object in objects.split_off(common) {
-            let pairs = read_object::<T>(host, &object).await?;
+            let mut pairs = read_object::<T>(host, &object).await?;
+            T::share_memory(&mut pairs);
             let indexes = pairs.iter().map(|pair| pair.0 as u32).collect();
-            for (index, mut item) in pairs {
+            for (index, item) in pairs {
                 if index > self.items.len() {
                     let problem = format!("the items before {index} are missing");
                     return Err(corrupt(&object, &problem));
                 }
-                on_change(index, self.items.get(index), &mut item);
+                on_change(index, self.items.get(index), &item);
                 self.items.set(index, item);
             }
             self.objects.push((object, indexes));

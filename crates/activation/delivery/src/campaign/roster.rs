@@ -1,9 +1,6 @@
 //! `Roster`: the members of one campaign, indexed by due time and by person.
 
-use std::{
-    collections::{BTreeMap, BTreeSet, HashSet, VecDeque},
-    sync::Arc,
-};
+use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
 
 use tagma_core::{OneId, catalog::Record};
 
@@ -29,10 +26,10 @@ pub(super) struct Roster {
     sending: BTreeSet<(u16, u32, u32)>,
     /// By the OneID at entry.
     pub(super) by_oneid: PersonIndex,
-    /// (hash of its row, member) of those who had one at entry.
-    by_row: BTreeSet<(u64, u32)>,
+    /// (low half of its row's hash, member) of those who had a row at entry.
+    by_row: BTreeSet<(u32, u32)>,
     /// The layers of all members.
-    pub(super) layers: HashSet<Arc<String>>,
+    pub(super) layers: HashSet<String>,
     /// The number of members by the clock hour of their entry.
     pub(super) entries_by_hour: BTreeMap<i64, u64>,
 }
@@ -61,15 +58,13 @@ impl Roster {
             layers,
             entries_by_hour,
         } = self;
-        let reindex = |index: usize, old: Option<&Member>, new: &mut Member| {
+        let reindex = |index: usize, old: Option<&Member>, new: &Member| {
             let index = index as u32;
-            if old.is_none() && new.tie.hash != 0 {
-                by_row.insert((new.tie.hash, index));
+            if old.is_none() && new.row_hash != 0 {
+                by_row.insert((new.row_hash as u32, index));
             }
-            match layers.get(&new.layer.to_string()) {
-                Some(known) if !known.is_empty() => new.layer.0 = Some(known.clone()),
-                Some(_) => {}
-                None => drop(layers.insert(new.layer.0.clone().unwrap_or_default())),
+            if !layers.contains(&*new.layer) {
+                layers.insert(new.layer.to_string());
             }
             match old.map(|old| (old.step, old.phase)) {
                 None => *entries_by_hour.entry(hour_of(new.entered_at)).or_default() += 1,
@@ -84,7 +79,7 @@ impl Roster {
                 sending.insert((new.step, position as u32, index));
             }
         };
-        journal.load_with_mut(host, Some(record), reindex).await?;
+        journal.load_with(host, Some(record), reindex).await?;
         let members = journal.items();
         by_oneid.catch_up(members.len(), |index| members[index].oneid);
         self.drop_moved();
@@ -143,10 +138,11 @@ impl Roster {
 
     /// The members whose row has this hash, oldest first.
     pub(super) fn members_of_row(&self, hash: u64) -> Vec<usize> {
-        let listed = self.by_row.range((hash, 0)..=(hash, u32::MAX));
+        let half = hash as u32;
+        let listed = self.by_row.range((half, 0)..=(half, u32::MAX));
         let listed = listed.map(|one| one.1 as usize);
         listed
-            .filter(|&index| self.members()[index].tie.hash == hash)
+            .filter(|&index| hash != 0 && self.members()[index].row_hash == hash)
             .collect()
     }
 

@@ -181,7 +181,7 @@ impl Changes {
         } else {
             Phase::Left
         };
-        self.members.push((index, Member { phase, ..member }));
+        self.members.push((index, member.with_phase(phase)));
     }
 }
 

@@ -8,12 +8,23 @@
 //! | `tasks/RUN` | | a journal of tasks |
 //! | `conversions/RUN` or `conversions/DELIVERY` | | a journal of the conversions that have rows |
 
-use std::{ops::Deref, sync::Arc};
+use std::{
+    collections::HashSet,
+    ops::{Deref, DerefMut},
+    sync::Arc,
+};
 
 use serde::{Deserialize, Serialize, Serializer, ser::SerializeSeq};
 use tagma_core::{OneId, catalog::Record};
 
-use super::{CampaignSpec, entry_event::EntryEvent, events::Tie, version::Version, waves::Waves};
+use super::{
+    CampaignSpec,
+    entry_event::EntryEvent,
+    events::{RowSource, Tie},
+    journal::JournalItem,
+    version::Version,
+    waves::Waves,
+};
 use crate::{Host, OutcomeRow, Result, codec::from_record};
 
 pub(super) const DOCUMENT_PREFIX: &str = "campaign/";
@@ -139,42 +150,99 @@ pub(crate) fn run_key(name: &str) -> String {
     format!("{RUN_PREFIX}{name}")
 }
 
-/// One entry of a person into a campaign. It is stored as an array of its fields.
+/// One entry of a person into a campaign.
+///
+/// A campaign can have millions, so a member owns only what differs between people, and shares its
+/// [`MemberState`] with the members who have the same one. It dereferences to that state, and the
+/// first change makes a copy of it.
 #[derive(Debug, Clone, Deserialize)]
+#[serde(from = "StoredMember")]
 pub(crate) struct Member {
     /// The OneID at entry, or a placeholder once the person is erased.
     pub(crate) oneid: OneId,
+    pub(crate) event: EntryEvent,
+    /// See [`Tie::hash`].
+    pub(super) row_hash: u64,
+    state: Arc<MemberState>,
+}
+
+/// What is usually equal for people who have entered together and taken the same steps.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(crate) struct MemberState {
     pub(crate) entered_at: i64,
     pub(crate) held_out: bool,
     /// The value of the layer tag at entry, or empty.
-    pub(crate) layer: Layer,
+    pub(crate) layer: Box<str>,
     /// The number of the current step, from 0.
     pub(super) step: u16,
     pub(super) phase: Phase,
-    /// The OneIDs whose draws decided `held_out`. Empty: `oneid` alone. Needs `GUARDS_LEVEL`.
-    #[serde(default)]
+    /// The OneIDs whose draws decided `held_out`. Empty: the member's OneID alone.
     pub(crate) draws: Box<[OneId]>,
-    /// The version that it entered. This field and the following ones need `JOURNEYS_LEVEL`.
-    #[serde(default = "first_version")]
+    /// The version that it entered.
     pub(crate) version: u16,
-    /// See [`Self::path`].
-    #[serde(default)]
+    /// See [`Member::path`].
     pub(super) path: u64,
+    /// Present while the member follows a row. [`EntryEvent::row`] has the rest of that row.
+    pub(super) row_source: Option<Box<RowSource>>,
+}
+
+/// A [`Member`] in the journal, as an array of these fields.
+#[derive(Deserialize)]
+struct StoredMember {
+    oneid: OneId,
+    entered_at: i64,
+    held_out: bool,
+    layer: Box<str>,
+    step: u16,
+    phase: Phase,
+    /// Needs `GUARDS_LEVEL`.
     #[serde(default)]
-    pub(crate) event: EntryEvent,
-    /// Its row. Needs `BUSINESS_EVENTS_LEVEL`.
+    draws: Box<[OneId]>,
+    /// This field and the following ones need `JOURNEYS_LEVEL`.
+    #[serde(default = "first_version")]
+    version: u16,
     #[serde(default)]
-    pub(super) tie: Tie,
+    path: u64,
+    #[serde(default)]
+    event: EntryEvent,
+    /// Needs `BUSINESS_EVENTS_LEVEL`.
+    #[serde(default)]
+    tie: Tie,
 }
 
 fn first_version() -> u16 {
     1
 }
 
-/// Omits trailing fields that have their defaults, so that older versions can read the array.
+impl From<StoredMember> for Member {
+    fn from(stored: StoredMember) -> Self {
+        let mut member = Self {
+            oneid: stored.oneid,
+            event: stored.event,
+            row_hash: 0,
+            state: Arc::new(MemberState {
+                entered_at: stored.entered_at,
+                held_out: stored.held_out,
+                layer: stored.layer,
+                step: stored.step,
+                phase: stored.phase,
+                draws: stored.draws,
+                version: stored.version,
+                path: stored.path,
+                row_source: None,
+            }),
+        };
+        member.set_tie(stored.tie);
+        member
+    }
+}
+
+/// Writes a `StoredMember`. Omits trailing fields that have their defaults, so that older versions
+/// can read the array.
 impl Serialize for Member {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let has_tie = self.tie != Tie::default();
+        let tie = self.tie();
+        let has_tie = tie != Tie::default();
         let has_journey = has_tie || self.version != 1 || self.path != 0 || !self.event.is_empty();
         let has_draws = has_journey || !self.draws.is_empty();
         let len = 6 + usize::from(has_draws) + 3 * usize::from(has_journey) + usize::from(has_tie);
@@ -194,33 +262,37 @@ impl Serialize for Member {
             fields.serialize_element(&self.event)?;
         }
         if has_tie {
-            fields.serialize_element(&self.tie)?;
+            fields.serialize_element(&tie)?;
         }
         fields.end()
     }
 }
 
-/// A value of the layer tag, which the members of a roster share.
-#[derive(Debug, Clone, Default, Deserialize)]
-#[serde(from = "String")]
-pub(crate) struct Layer(pub(super) Option<Arc<String>>);
+impl Deref for Member {
+    type Target = MemberState;
 
-impl From<String> for Layer {
-    fn from(text: String) -> Self {
-        Self((!text.is_empty()).then(|| Arc::new(text)))
+    fn deref(&self) -> &MemberState {
+        &self.state
     }
 }
 
-impl Deref for Layer {
-    type Target = str;
+impl DerefMut for Member {
+    fn deref_mut(&mut self) -> &mut MemberState {
+        Arc::make_mut(&mut self.state)
+    }
+}
 
-    fn deref(&self) -> &str {
-        self.0.as_ref().map_or("", |text| text.as_str())
+impl JournalItem for Member {
+    fn share_memory(items: &mut [(usize, Self)]) {
+        let mut states = HashSet::new();
+        for (_, member) in items {
+            member.share_state(&mut states);
+        }
     }
 }
 
 /// Where a member is within a step. Later variants are further along.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Phase {
     /// The step has not been taken yet.
@@ -241,17 +313,34 @@ impl Member {
         let first = run.versions.last().and_then(|one| one.slots.first());
         Self {
             oneid,
-            entered_at,
-            held_out: false,
-            layer: Layer::default(),
-            step: first.map_or(0, |slot| slot.number as u16),
-            phase: Phase::Ready,
-            draws: Box::default(),
-            version: run.version(),
-            path: 0,
             event: EntryEvent::default(),
-            tie: Tie::default(),
+            row_hash: 0,
+            state: Arc::new(MemberState {
+                entered_at,
+                held_out: false,
+                layer: Box::default(),
+                step: first.map_or(0, |slot| slot.number as u16),
+                phase: Phase::Ready,
+                draws: Box::default(),
+                version: run.version(),
+                path: 0,
+                row_source: None,
+            }),
         }
+    }
+
+    /// Uses the equal state among `states`, or adds its own to them.
+    pub(super) fn share_state(&mut self, states: &mut HashSet<Arc<MemberState>>) {
+        if let Some(state) = states.get(&self.state) {
+            self.state = Arc::clone(state);
+        } else {
+            states.insert(Arc::clone(&self.state));
+        }
+    }
+
+    pub(super) fn with_phase(mut self, phase: Phase) -> Self {
+        self.phase = phase;
+        self
     }
 
     /// The number of the current step, from 0.
@@ -271,5 +360,60 @@ impl Member {
 
     pub(super) fn is_active(&self) -> bool {
         !matches!(self.phase, Phase::Left | Phase::Merged)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A member who waits until `until`, with an event and the stored `tie`.
+    fn stored(until: u8, tie: &[u8]) -> Vec<u8> {
+        let parts = [
+            &b"\x9b\xcf\0\0\0\x01\0\0\0\x01\x05\xc2\xa1x\x01\x81\xa7waiting"[..],
+            &[until],
+            b"\x90\x01\x01\xc4\x1a",
+            &[7; 20],
+            b"\0\x91\x81\xa1i\x07",
+            tie,
+        ];
+        parts.concat()
+    }
+
+    const FOLLOWED: &[u8] = b"\x92\x2a\x94\x92\xa6orders\x92\xa3'a'\xa17\xcd\x01\x02\x03\xc0";
+    const SUSPENDED: &[u8] = b"\x92\x2a\x94\x92\xa6orders\x92\xa3'a'\xa17\xcd\x01\x02\x03\xa5ready";
+    const FINISHED: &[u8] = b"\x92\x2a\xc0";
+
+    fn decode(until: u8, tie: &[u8]) -> Member {
+        rmp_serde::from_slice(&stored(until, tie)).unwrap()
+    }
+
+    /// Never edit the bytes.
+    #[test]
+    fn the_stored_form_of_a_tie_does_not_change() {
+        for tie in [FOLLOWED, SUSPENDED, FINISHED] {
+            assert_eq!(rmp_serde::to_vec(&decode(9, tie)).unwrap(), stored(9, tie));
+        }
+        assert_eq!(decode(9, SUSPENDED).suspension(), Some(Phase::Ready));
+        let mut member = decode(9, FOLLOWED);
+        assert_eq!((member.row_hash, member.suspension()), (42, None));
+        member.drop_row();
+        assert_eq!(rmp_serde::to_vec(&member).unwrap(), stored(9, FINISHED));
+    }
+
+    #[test]
+    fn members_share_an_equal_state_until_one_changes() {
+        let members = [
+            decode(9, FOLLOWED),
+            decode(8, FOLLOWED),
+            decode(9, FOLLOWED),
+        ];
+        let mut items = Vec::from_iter(members.into_iter().enumerate());
+        Member::share_memory(&mut items);
+        assert!(Arc::ptr_eq(&items[0].1.state, &items[2].1.state));
+        items[0].1.phase = Phase::Left;
+        let phases = Vec::from_iter(items.iter().map(|item| item.1.phase));
+        assert_eq!(phases, [Phase::Left, Phase::Waiting(8), Phase::Waiting(9)]);
+        assert_eq!(size_of::<Member>(), 40);
     }
 }

@@ -125,8 +125,7 @@ impl<'a> Walk<'a> {
     }
 
     fn stay(&mut self, (index, member): Numbered, phase: Phase) {
-        let member = Member { phase, ..member };
-        self.changes.members.push((index, member));
+        self.changes.members.push((index, member.with_phase(phase)));
     }
 
     /// Reads the values of `fields`. Members who are gone leave.

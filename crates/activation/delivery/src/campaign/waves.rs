@@ -17,7 +17,7 @@ use super::{
     CampaignInfo, CampaignState, Start,
     documents::CampaignRecords,
     entry::Newcomer,
-    journal::{Journal, unchanged},
+    journal::{Journal, JournalItem, unchanged},
     runner::{Changes, Event, Runner},
     state::{Run, run_key},
 };
@@ -75,6 +75,8 @@ pub(super) enum HeldEntry {
     /// The person, the hash of the key, and the time of an event. Needs `JOURNEYS_LEVEL`.
     Event(OneId, u64, i64),
 }
+
+impl JournalItem for HeldEntry {}
 
 /// A batch of people who are about to enter.
 pub(super) struct Batch {

@@ -203,9 +203,9 @@ impl Engine {
         options: &ReportOptions,
     ) -> Result<Report> {
         let _one_at_a_time = self.campaigns.report.lock().await;
-        let (run, record) = self.reported_run(name)?;
+        let (run, members) = self.reported_members(name).await?;
         let mut tests = tests_of(&run);
-        let experiment = self.read_members(viewer, &run, &record, &mut tests).await?;
+        let experiment = self.read_members(viewer, &run, members, &mut tests).await?;
         let (mut messages, mut spending) = (Messages::default(), Spending::default());
         let mut tested_sends: BTreeMap<usize, Vec<SendResults>> = BTreeMap::new();
         for (number, (_, step)) in run.numbered_steps() {
@@ -277,15 +277,25 @@ impl Engine {
         Ok(rows)
     }
 
+    /// A campaign and its members. While it runs, they are not copied.
+    async fn reported_members(&self, name: &str) -> Result<(Run, Journal<Member>)> {
+        let (earlier, _) = self.reported_run(name)?;
+        let mut members = self.members_in_memory(&earlier).await;
+        let (run, record) = self.reported_run(name)?;
+        if run.id != earlier.id {
+            members = Journal::default();
+        }
+        members.load(&*self.host, Some(&record)).await?;
+        Ok((run, members))
+    }
+
     async fn read_members(
         &self,
         viewer: &str,
         run: &Run,
-        record: &Record,
+        members: Journal<Member>,
         tests: &mut BTreeMap<usize, Test<'_>>,
     ) -> Result<Experiment> {
-        let mut members = Journal::<Member>::default();
-        members.load(&*self.host, Some(record)).await?;
         let mut entries = Participations::default();
         let oneids = Vec::from_iter(members.items().iter().map(|member| member.oneid));
         let people = self.visible_people(viewer, &oneids).await?;

@@ -13,7 +13,7 @@ use tagma_core::OneId;
 use crate::{
     Engine, ErasedPeople, GoalRow, OutcomeRow, Result,
     campaign::{
-        journal::{Journal, unchanged},
+        journal::{Journal, JournalItem, unchanged},
         state::CONVERSIONS_PREFIX,
     },
     codec::put_record,
@@ -57,6 +57,8 @@ pub(super) struct Mark {
     time: i64,
     converted: bool,
 }
+
+impl JournalItem for Mark {}
 
 impl Engine {
     /// Replaces the OneIDs of erased people in the record `key`. Returns whether it had any.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use tagma_core::OneId;
 
-use crate::Author;
+use crate::{Author, campaign::journal::JournalItem};
 
 /// The outcomes with which a task can be completed.
 pub const TASK_OUTCOMES: [&str; 5] = ["reached", "booked", "no_answer", "declined", "dismissed"];
@@ -43,6 +43,8 @@ pub struct Task {
     /// When it was completed.
     pub completed: Option<i64>,
 }
+
+impl JournalItem for Task {}
 
 /// The caller who lists or completes tasks.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -34,7 +34,7 @@ impl Engine {
             let mut members = read_object::<Member>(host, object).await?;
             for (_, member) in &mut members {
                 member.event.drop_properties();
-                member.tie.row = None;
+                member.drop_row();
             }
             objects.push(write_object(host, &members).await?);
         }

@@ -43,7 +43,7 @@ pub(super) struct RowSweep {
 }
 
 fn is_followed(member: &Member) -> bool {
-    member.is_active() && member.tie.row.is_some()
+    member.is_active() && member.has_row()
 }
 
 impl Runner {
@@ -138,11 +138,11 @@ impl Runner {
         match verdict {
             Verdict::End(reason) => changes.exit((index, member), reason),
             Verdict::Move(_) => {
-                member.tie.hash = MOVED;
+                member.row_hash = MOVED;
                 changes.exit((index, member), reason::ROW_MOVED);
             }
-            Verdict::Suspend if old.tie.suspension().is_none() => {
-                member.tie.set_suspension(Some(old.phase));
+            Verdict::Suspend if old.suspension().is_none() => {
+                member.set_suspension(Some(old.phase));
                 member.phase = Phase::Waiting(changes.time + SUSPENSION);
                 changes.members.push((index, member));
             }
@@ -152,7 +152,7 @@ impl Runner {
             Verdict::Suspend | Verdict::Continue(None) => {}
             Verdict::Continue(Some(row)) => {
                 self.refresh(journey, &mut member, row.properties)?;
-                if member.event != old.event || member.tie != old.tie {
+                if member.event != old.event || member.suspension() != old.suspension() {
                     changes.members.push((index, member));
                 }
             }
@@ -168,9 +168,9 @@ impl Runner {
         mut values: Vec<Value>,
     ) -> Result<()> {
         let before = member.event.properties(journey.properties);
-        if let Some(phase) = member.tie.suspension() {
+        if let Some(phase) = member.suspension() {
             member.phase = phase;
-            member.tie.set_suspension(None);
+            member.set_suspension(None);
         } else {
             let dates = Vec::from_iter(
                 journey
@@ -223,9 +223,10 @@ impl Runner {
             }
             if is_followed(&member) && resumed.insert(index) {
                 // The undo may have gone unnoticed. Resuming reads the corrected values.
-                if let Some(own) = &mut member.tie.row {
+                if let Some(mut own) = member.followed_row() {
                     own.arrival = row.arrival;
                     own.suspended.get_or_insert(member.phase);
+                    member.set_row(own);
                 }
                 member.phase = Phase::Waiting(changes.time + SUSPENSION);
                 changes.members.push((index, member));
@@ -272,7 +273,7 @@ impl Runner {
                 .iter()
                 .zip(self.engine.host.survivors(&oneids).await?)
             {
-                let hash = members[index].tie.hash;
+                let hash = members[index].row_hash;
                 known.last.insert(hash, index);
                 if let Some(person) = person {
                     known.by_person.insert((hash, person), index);
@@ -318,7 +319,7 @@ fn successor(index: usize, member: &Member, row: &CurrentRow, is_gone: bool) -> 
     event.set_properties(&row.properties);
     Newcomer {
         event,
-        tie: member.tie.clone(),
+        tie: member.tie(),
         continues: Some(index),
         ..Newcomer::of(row.oneid)
     }

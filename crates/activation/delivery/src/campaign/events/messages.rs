@@ -40,7 +40,7 @@ pub(super) fn step_of_delivery(run: &Run, id: &str) -> Result<(u16, bool)> {
 fn drop_unneeded_properties(member: &mut Member) {
     if !member.is_active() && !member.event.has_open_message() {
         member.event.drop_properties();
-        member.tie.row = None;
+        member.drop_row();
     }
 }
 

@@ -19,6 +19,6 @@ mod watch;
 pub use self::queries::cancel_warning;
 pub(super) use self::queries::{check, first_position, goal_since, start_query};
 pub(crate) use self::step_events::{MessageEvent, StepEvents};
-pub(super) use self::tie::Tie;
+pub(super) use self::tie::{RowSource, Tie};
 pub(super) use self::waits::have_happened;
 pub(super) use self::watch::{EventState, POLL_INTERVAL};

@@ -47,12 +47,10 @@ impl Runner {
                 continue;
             }
             let mut old = members[index].clone();
-            let mut new = Member {
-                oneid: row.oneid,
-                ..old.clone()
-            };
+            let mut new = old.clone();
+            new.oneid = row.oneid;
             close_messages(&mut new.event);
-            old.tie.hash = MOVED;
+            old.row_hash = MOVED;
             let event = Event {
                 step: None,
                 reason: reason::RELOADED,
@@ -154,7 +152,10 @@ impl Runner {
                 found.map_or(Value::Null, |one| one.1.clone())
             });
             member.event.set_properties(&Vec::from_iter(values));
-            member.tie.row = Tie::of(&*self.engine.host, row).row;
+            member.set_tie(Tie {
+                hash: member.row_hash,
+                ..Tie::of(&*self.engine.host, row)
+            });
         }
         member
     }

@@ -16,7 +16,7 @@ use crate::{
 /// The hash of a member whose row has gone to another person.
 pub(super) const MOVED: u64 = u64::MAX;
 
-/// The row of an entry. The default means that it has none.
+/// The row of an entry, as the journal stores it. The default means that it has none.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::campaign) struct Tie {
     /// Recognizes the row in a later load, under any person. 0: nothing does.
@@ -34,6 +34,17 @@ pub(in crate::campaign) struct FollowedRow {
     line: u64,
     /// While its load is undone: the phase in which the entry resumes.
     pub(super) suspended: Option<Phase>,
+}
+
+/// The part of a [`FollowedRow`] that members can share.
+///
+/// The rest is in the bytes of the member's event: `arrival` (8), `line` (8), and the values of the
+/// key as MessagePack.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(in crate::campaign) struct RowSource {
+    /// As [`RowKey::source`].
+    name: Box<str>,
+    suspended: Option<Phase>,
 }
 
 /// What its row means for an entry now.
@@ -81,32 +92,88 @@ impl Tie {
             row: Some(Box::new(followed)),
         }
     }
+}
+
+impl Member {
+    pub(in crate::campaign) fn tie(&self) -> Tie {
+        Tie {
+            hash: self.row_hash,
+            row: self.followed_row().map(Box::new),
+        }
+    }
+
+    pub(in crate::campaign) fn set_tie(&mut self, tie: Tie) {
+        self.row_hash = tie.hash;
+        match tie.row {
+            Some(row) => self.set_row(*row),
+            None => self.drop_row(),
+        }
+    }
+
+    pub(super) fn has_row(&self) -> bool {
+        self.row_source.is_some()
+    }
+
+    pub(super) fn followed_row(&self) -> Option<FollowedRow> {
+        let source = self.row_source.as_ref()?;
+        let (arrival, rest) = self.event.row().split_first_chunk::<8>()?;
+        let (line, values) = rest.split_first_chunk::<8>()?;
+        Some(FollowedRow {
+            key: RowKey {
+                source: String::from(&*source.name),
+                values: rmp_serde::from_slice(values).expect("`set_row` has encoded the values"),
+            },
+            arrival: i64::from_le_bytes(*arrival),
+            line: u64::from_le_bytes(*line),
+            suspended: source.suspended,
+        })
+    }
+
+    pub(super) fn set_row(&mut self, row: FollowedRow) {
+        let values = rmp_serde::to_vec(&row.key.values).expect("strings can be encoded");
+        let parts = [
+            &row.arrival.to_le_bytes()[..],
+            &row.line.to_le_bytes()[..],
+            &values[..],
+        ];
+        self.event.set_row(&parts.concat());
+        self.row_source = Some(Box::new(RowSource {
+            name: row.key.source.into(),
+            suspended: row.suspended,
+        }));
+    }
+
+    /// Stops following the row. Its hash stays.
+    pub(in crate::campaign) fn drop_row(&mut self) {
+        if self.has_row() {
+            self.row_source = None;
+            self.event.set_row(&[]);
+        }
+    }
 
     pub(in crate::campaign) fn has_moved(&self) -> bool {
-        self.hash == MOVED
+        self.row_hash == MOVED
     }
 
     /// The phase in which the entry resumes, if it is suspended.
     pub(in crate::campaign) fn suspension(&self) -> Option<Phase> {
-        self.row.as_ref()?.suspended
+        self.row_source.as_ref()?.suspended
     }
 
     pub(super) fn set_suspension(&mut self, phase: Option<Phase>) {
-        if let Some(row) = &mut self.row {
-            row.suspended = phase;
+        if let Some(source) = &mut self.row_source {
+            source.suspended = phase;
         }
     }
-}
 
-impl Member {
     /// Takes the place in the journey of a member whose row this one has now.
     pub(in crate::campaign) fn continue_from(&mut self, other: &Self) {
         self.entered_at = other.entered_at;
         self.version = other.version;
         self.path = other.path;
         self.step = other.step;
-        self.phase = other.tie.suspension().unwrap_or(other.phase);
-        self.tie.set_suspension(None);
+        self.phase = other.suspension().unwrap_or(other.phase);
+        self.set_suspension(None);
     }
 }
 
@@ -130,7 +197,7 @@ pub(super) async fn verdicts(
     properties: &[String],
 ) -> Result<Vec<Verdict>> {
     let mut verdicts = vec![Verdict::Continue(None); members.len()];
-    let slots = Vec::from_iter((0..members.len()).filter(|&slot| members[slot].tie.row.is_some()));
+    let slots = Vec::from_iter((0..members.len()).filter(|&slot| members[slot].has_row()));
     let Some(mut query) = start_query(&run.spec).filter(|_| !slots.is_empty()) else {
         return Ok(verdicts);
     };
@@ -140,8 +207,8 @@ pub(super) async fn verdicts(
     let mut rows = Vec::new();
     for (&slot, mut oneids) in slots.iter().zip(host.aliases(&people).await?) {
         oneids.push(members[slot].oneid);
-        rows.extend(members[slot].tie.row.as_ref().map(|row| TiedRow {
-            key: row.key.clone(),
+        rows.extend(members[slot].followed_row().map(|row| TiedRow {
+            key: row.key,
             arrival: row.arrival,
             time: members[slot].since(),
             oneids,
@@ -156,7 +223,7 @@ pub(super) async fn verdicts(
             RowState::Present(row) if is_own(row.oneid) => Verdict::Continue(Some(row)),
             RowState::Present(row) => Verdict::Move(row),
             RowState::Undone => Verdict::Suspend,
-            RowState::Unknown if members[slot].tie.suspension().is_some() => Verdict::Suspend,
+            RowState::Unknown if members[slot].suspension().is_some() => Verdict::Suspend,
             RowState::Unknown => continue,
             _ if known_bug("bug.entries_ignore_their_rows") => continue,
             RowState::Cancelled => Verdict::End(reason::ROW_CANCELLED),
@@ -183,7 +250,8 @@ async fn end_at_goal(
     // By person and line: the slot, and the arrival and the time that a change must exceed.
     let mut changed = HashMap::new();
     for (slot, member) in members.iter().enumerate() {
-        if let (Verdict::Continue(Some(now)), Some(row)) = (&verdicts[slot], &member.tie.row)
+        if let Verdict::Continue(Some(now)) = &verdicts[slot]
+            && let Some(row) = member.followed_row()
             && now.arrival != row.arrival
         {
             let time = member.since() - i64::from(!now.matches);

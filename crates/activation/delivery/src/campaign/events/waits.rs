@@ -48,7 +48,7 @@ impl RowRule {
         let is_own_kind = self.own_row.is_some_and(|bit| event.matches(bit));
         // An entry from before ties has the time of its row, and not that of the change.
         let is_change = row.origin.as_ref().is_some_and(|origin| origin.is_change);
-        let own_time = if is_change && member.tie.row.is_none() {
+        let own_time = if is_change && !member.has_row() {
             member.entered_at
         } else {
             event.time()
