@@ -1,13 +1,15 @@
 //! A marketer uploads the next export, and staff read a customer's totals and orders.
 
+use std::{collections::BTreeMap, fmt::Write};
+
 use anyhow::{Context, Result};
 use tagma_proto::{
     channel::connect,
     pb::{
         ingest::v1::{ListLoadsRequest, UploadTarget, ingest_service_client::IngestServiceClient},
         profile::v1::{
-            PersonEventSummary, SpendGroup, SummarizePersonRequest, TimelineEntry, TimelineRequest,
-            profile_service_client::ProfileServiceClient,
+            PersonEventSummary, SpendGroup, SummarizePersonRequest, SummarizePersonResponse,
+            TimelineEntry, TimelineRequest, profile_service_client::ProfileServiceClient,
         },
     },
 };
@@ -61,14 +63,19 @@ fn signed<T>(session: &Session, message: T) -> Result<Request<T>> {
     Ok(request)
 }
 
-async fn summary(session: &Session, person: &str) -> Result<PersonEventSummary> {
+async fn summaries(session: &Session, person: &str) -> Result<SummarizePersonResponse> {
     let request = SummarizePersonRequest {
         person: person.to_owned(),
         at: None,
     };
     let mut client = ProfileServiceClient::new(connect(&session.endpoint)?);
     let response = client.summarize_person(signed(session, request)?).await?;
-    response.into_inner().events.pop().context("no event")
+    Ok(response.into_inner())
+}
+
+async fn summary(session: &Session, person: &str) -> Result<PersonEventSummary> {
+    let mut response = summaries(session, person).await?;
+    response.events.pop().context("no event")
 }
 
 /// Ann's timeline: each order's key, amount and classes of lines, or `row`.
@@ -229,5 +236,230 @@ async fn staff_see_the_orders_that_a_marketer_has_uploaded() -> Result<()> {
     );
     assert_eq!(groups(&ann.favourites), ["food=", "toys="]);
     assert_eq!(timeline(&staff, 50).await?[4], "A= counted,counted");
+    Ok(())
+}
+
+/// Each form of refunds, two sources, a lookup, dates, and keys and amounts of several types.
+const VARIED: &str = "
+identifier: member
+---
+{table: products, kind: reference, key: [code], columns: {code: int, category: text}}
+---
+table: lines
+kind: keyed
+key: [id]
+identifiers: {member: member}
+columns: {id: int, at: timestamp, number: text, sku: int, state: text, currency: text,
+  paid: 'decimal(12,2)', back: 'decimal(12,3)'}
+---
+table: receipts
+kind: events
+time: sold_on
+identifiers: {member: member}
+columns: {sold_on: date, till: text, receipt: int, item: text, cents: int}
+---
+table: returns
+kind: events
+time: returned_on
+identifiers: {member: member}
+columns: {returned_on: date, receipt: int, cents: int, state: text, kilos: float}
+---
+business_event: purchase
+kind: purchase
+sources:
+  - table: lines
+    time: at
+    occurrence: number
+    amount: paid
+    status: {value: state, counted: [done], pending: [unpaid], refunded: [returned]}
+    refunds: {column: back}
+    lookups: [{table: products, on: {sku: code}}]
+    properties: {category: products.category}
+  - table: receipts
+    where: cents > 0
+    occurrence: receipt
+    amount: cents * 0.01
+    refunds: {table: returns, occurrence: receipt, amount: cents * 0.01}
+    properties: {category: item}
+---
+business_event: till_sale
+kind: purchase
+sources:
+  - table: receipts
+    occurrence: [till, receipt]
+    amount: cents
+    refunds: {where: cents < 0}
+    properties: {category: item}
+---
+business_event: weighing
+sources:
+  - table: returns
+    amount: kilos
+    status: {value: state, counted: [weighed], cancelled: [faulty]}
+";
+
+/// `m0` has more orders than a summary or a timeline keeps in memory. `m5` has only a refund.
+fn load_varied(store: &Store) -> Result<()> {
+    // The cycles have coprime lengths, so that their values meet in many combinations.
+    let pick = |values: &'static str, row: usize| {
+        let values = Vec::from_iter(values.split(','));
+        values[row % values.len()]
+    };
+    let mut lines = "member,id,at,number,sku,state,currency,paid,back\n".to_owned();
+    let mut receipts = "member,sold_on,till,receipt,item,cents\n".to_owned();
+    for row in 0..240 {
+        let member = row % 4 + 1;
+        let at = pick(
+            "2026-01-31T15:59:59Z,2026-01-31T16:00:00Z,,2025-12-31T20:00:00Z,2026-04-02T01:00:00Z",
+            row,
+        );
+        let number = pick("1,2,,A,B,3,C,D,E,F,G,H,I", row);
+        let state = pick("done,done,unpaid,done,lost,returned,done", row);
+        let currency = pick("CNY,cny,,USD", if member == 1 { row / 4 } else { row % 3 });
+        let amounts = pick(
+            "10.50;,10.50;10.500,;,0;0,3.25;-0.125,7;0,7;,7;0,10.50;0",
+            row,
+        );
+        let amounts = amounts.replace(';', ",");
+        let sku = row % 11;
+        writeln!(
+            lines,
+            "m{member},{row},{at},{number},{sku},{state},{currency},{amounts}"
+        )?;
+        if row < 60 {
+            let day = pick("2026-02-01,2026-01-31,2026-05-01", row);
+            let key = pick("a;1,a;2,b;1,;1,a;", row).replace(';', ",");
+            let item = pick("c1,Tea,,tea,茶,cup,pot", row);
+            let cents = pick("700,700,-700,0,350,350,-100,700,1050,700,700", row);
+            writeln!(receipts, "m{member},{day},{key},{item},{cents}")?;
+        }
+    }
+    for row in 1_000..11_500 {
+        let at = format!("2026-0{}-01T00:00:00Z", row % 9 + 1);
+        writeln!(lines, "m0,{row},{at},W{row},{},done,CNY,0.10,", row % 11)?;
+    }
+    let products = "code,category\n0,c0\n1,c1\n2,c2\n3,c3\n4,c4\n5,c5\n6,C6\n7,c0\n8,\n";
+    let returns = "member,returned_on,receipt,cents,state,kilos
+m1,2025-11-01,1,300,weighed,2.5
+m1,2026-02-01,2,40,faulty,1e30
+m2,2026-07-01,99,-50,weighed,
+m3,2026-02-01,,25,weighed,1
+m5,2026-03-01,1,900,weighed,1
+";
+    let admin = &store.admin;
+    admin.ask(&["apply", "-f", &store.file("shop.yaml", VARIED)?])?;
+    for (table, rows) in [
+        ("products", products),
+        ("lines", lines.as_str()),
+        ("receipts", receipts.as_str()),
+        ("returns", returns),
+    ] {
+        admin.ask(&["load", &store.file("rows.csv", rows)?, "--table", table])?;
+    }
+    admin.ask(&["count", "TRUE", "--linearizable"]).map(drop)
+}
+
+/// The rows of `SELECT values FROM rest` as text, by OneID. NULL is `0`.
+fn by_person(session: &Session, values: &[&str], rest: &str) -> Result<BTreeMap<i64, Vec<String>>> {
+    let texts = values
+        .iter()
+        .map(|value| format!("coalesce(CAST({value} AS VARCHAR), '0')"));
+    let text = Vec::from_iter(texts).join(" || ' ' || ");
+    let sql = format!("SELECT CAST(oneid AS VARCHAR) AS person, {text} AS line FROM {rest}");
+    let result = session.ask(&["sql", &sql])?;
+    let mut people = BTreeMap::<i64, Vec<String>>::new();
+    for row in result["rows"].as_array().context("no rows")? {
+        let person = row["person"].as_str().context("no person")?.parse()?;
+        let line = row["line"].as_str().context("no line")?;
+        people.entry(person).or_default().push(line.to_owned());
+    }
+    Ok(people)
+}
+
+fn compare_with_views(session: &Session, people: &[(i64, &PersonEventSummary)]) -> Result<()> {
+    let event = &people[0].1.business_event;
+    let span = ["count(*)", "unix_micros(min(ts))", "unix_micros(max(ts))"];
+    let spans = by_person(
+        session,
+        &span,
+        &format!("{event}_occurrences GROUP BY oneid"),
+    )?;
+    let sums = ["sum(amount)", "sum(refund)", "sum(net_amount)"];
+    let sums = by_person(session, &sums, &format!("{event} GROUP BY oneid"))?;
+    let lines = "sum(CASE WHEN is_refund THEN 0 ELSE 1 END)";
+    let groups = |key: &str, rest: &str| {
+        let rest = format!("{event} WHERE {key} IS NOT NULL GROUP BY oneid, {key} {rest}");
+        by_person(session, &[key, "sum(net_amount)", lines], &rest)
+    };
+    let months = groups("to_char(ts, '%Y-%m')", "ORDER BY 2")?;
+    let ranked = format!(
+        "HAVING sum(net_amount) > 0 OR sum(refund) = 0 \
+         ORDER BY sum(net_amount) DESC, {lines} DESC, category"
+    );
+    let favourites = groups("category", &ranked)?;
+    let described = |groups: &[SpendGroup]| {
+        let describe = |one: &SpendGroup| format!("{} {} {}", one.value, one.net_amount, one.lines);
+        Vec::from_iter(groups.iter().map(describe))
+    };
+    for (oneid, found) in people {
+        let rows = |all: &BTreeMap<i64, Vec<String>>| all.get(oneid).cloned().unwrap_or_default();
+        let totals = |all| rows(all).pop().unwrap_or_else(|| "0 0 0".to_owned());
+        let first = found.first_unix_us.unwrap_or(0);
+        let last = found.last_unix_us.unwrap_or(0);
+        let span = format!("{} {first} {last}", found.occurrences);
+        assert_eq!(span, totals(&spans), "{found:?}");
+        let amounts = format!("{} {} {}", found.amount, found.refund, found.net_amount);
+        assert_eq!(amounts, totals(&sums), "{found:?}");
+        assert_eq!(described(&found.months), rows(&months), "{found:?}");
+        let mut best = rows(&favourites);
+        best.truncate(5);
+        assert_eq!(described(&found.favourites), best, "{found:?}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn summaries_agree_with_the_sql_views() -> Result<()> {
+    let store = Store::empty(&["--timezone", "Asia/Shanghai"])?;
+    let admin = &store.admin;
+    load_varied(&store)?;
+    let mut people = Vec::new();
+    for number in 0..6 {
+        people.push(summaries(admin, &format!("member:m{number}")).await?);
+    }
+    for event in 0..2 {
+        let found = Vec::from_iter(people.iter().map(|one| (one.oneid, &one.events[event])));
+        compare_with_views(admin, &found)?;
+    }
+    let excluded =
+        "lines WHERE state = 'lost' OR (state = 'done' AND \"at\" IS NULL) GROUP BY oneid";
+    let excluded = by_person(admin, &["count(*)"], excluded)?;
+    assert_eq!(excluded.len(), 4);
+    for (number, person) in people.iter().enumerate() {
+        let purchase = &person.events[0];
+        let expected = excluded
+            .get(&person.oneid)
+            .map_or("0", |rows| rows[0].as_str());
+        assert_eq!(purchase.excluded_lines.to_string(), expected);
+        assert_eq!(purchase.mixes_currencies, number == 1, "{purchase:?}");
+    }
+    // The cancelled line's 1e30 does not fit the amount's type.
+    assert_eq!(people[1].events[2].amount, "2.500000000");
+    let walk_in = &people[0].events[0];
+    assert_eq!(walk_in.occurrences, 10_500);
+    assert_eq!(walk_in.net_amount, "1050.000");
+    let refunded = &people[5].events[0];
+    assert_eq!(refunded.first_unix_us, None);
+    assert_eq!(refunded.net_amount, "-9.000");
+
+    let request = TimelineRequest {
+        person: "member:m0".to_owned(),
+        occurrences: true,
+        occurrences_only: true,
+        ..TimelineRequest::default()
+    };
+    let mut client = ProfileServiceClient::new(connect(&admin.endpoint)?);
+    let page = client.timeline(signed(admin, request)?).await?;
+    assert!(page.into_inner().entries.is_empty());
     Ok(())
 }

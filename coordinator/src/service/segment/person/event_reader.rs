@@ -1,19 +1,30 @@
 //! Reads one person's part of the business events, for summaries and timelines.
+//!
+//! Planning a statement takes far longer than reading a person's rows, so a branch of an event is
+//! read with one flat `SELECT`.
 
+use std::{collections::BTreeSet, time::Duration};
+
+use arrow::{array::RecordBatch, error::ArrowError};
+use futures::{StreamExt, stream::BoxStream};
 use tagma_core::{
     ErrorKind, OneId, Value,
-    business_event::{BusinessEvent, EventKind, EventRead, EventView, Expansion, Lines, expand},
+    business_event::{
+        Branch, BusinessEvent, EventKind, EventRead, EventView, Expansion, Lines, column, expand,
+    },
     job::Workload,
-    schema::TableSchema,
-    segment::BindError,
+    number::Decimal,
+    schema::{Column, Name, TableSchema},
+    segment::{BindError, CompareOp, Literal, Scalar},
 };
+use tagma_sql::values::cell;
 
 use crate::{
     error::{Error, Result},
     service::{
         Context,
         read::{
-            global_sql::SqlSnapshot,
+            global_sql::{SqlSnapshot, failed},
             internal_sql::{Row, select_unscoped},
             point::ReadPoint,
         },
@@ -33,6 +44,13 @@ impl<'a> EventReader<'a> {
         let at = (point.index, point.as_of);
         let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
         snapshot.workload = Workload::Serving;
+        // Each node that plans a statement first prepares every table and tag of the snapshot.
+        let events = point.catalog.business_events_at(point.index);
+        let tables = BTreeSet::from_iter(events.into_iter().flat_map(BusinessEvent::tables));
+        snapshot.tables.retain(|table| tables.contains(&table.name));
+        snapshot.views.clear();
+        snapshot.published.clear();
+        snapshot.manifests.clear();
         Self {
             point,
             snapshot,
@@ -61,10 +79,34 @@ impl<'a> EventReader<'a> {
         expand(event, &scope, &EventRead::new(columns, Lines::All)).map_err(|error| invalid(&error))
     }
 
-    /// `SELECT results FROM source` over the person's rows. `rest` continues the `WHERE` clause.
-    pub(super) async fn select(&self, results: &str, source: &str, rest: &str) -> Result<Vec<Row>> {
+    /// Batches of the person's lines in a branch, in any order. A row has the `columns` of the
+    /// expansion, and then the `extra` columns of the table. Dropping the stream ends the query.
+    pub(super) async fn lines(
+        &self,
+        branch: &Branch,
+        columns: &[Column],
+        extra: &[&str],
+    ) -> Result<BoxStream<'static, Result<Vec<Row>>>> {
+        // A `LIMIT` or a `UNION ALL` of the branches would add a sort by all columns to the plan.
+        let sql = of_person(branch.clone(), self.person).sql(columns, extra);
+        let query = (sql.as_str(), self.point.zone.as_str(), None);
+        let answer = self
+            .snapshot
+            .ask(self.context, query, Duration::MAX)
+            .await?;
+        let batches = answer.rows.then(|batch| async move {
+            // With millions of lines, the next batch is always ready.
+            tokio::task::yield_now().await;
+            let rows = rows_without_oneid(&batch.map_err(failed)?);
+            rows.map_err(|error| Error::wrap(ErrorKind::Internal, &error))
+        });
+        Ok(batches.boxed())
+    }
+
+    /// `SELECT results FROM view` over the person's rows.
+    pub(super) async fn select(&self, results: &str, view: &str) -> Result<Vec<Row>> {
         let person = self.person.get();
-        let sql = format!("SELECT {results} FROM {source} WHERE oneid = {person} {rest}");
+        let sql = format!("SELECT {results} FROM {view} WHERE oneid = {person}");
         select_unscoped(self.context, self.point, &self.snapshot, &sql).await
     }
 
@@ -76,6 +118,29 @@ impl<'a> EventReader<'a> {
             self.context.caller.note_reveal();
         }
     }
+}
+
+fn of_person(mut branch: Branch, person: OneId) -> Branch {
+    let mut conditions = vec![Scalar::Compare {
+        op: CompareOp::Eq,
+        left: Box::new(column(&name("oneid"))),
+        right: Box::new(Scalar::Literal(Literal::Int(person.get().into()))),
+    }];
+    conditions.extend(branch.rows.filter.take());
+    branch.rows.filter = Some(Scalar::And(conditions));
+    branch
+}
+
+fn rows_without_oneid(batch: &RecordBatch) -> std::result::Result<Vec<Row>, ArrowError> {
+    let mut rows = Vec::with_capacity(batch.num_rows());
+    for row in 0..batch.num_rows() {
+        let mut values = Vec::with_capacity(batch.num_columns());
+        for array in batch.columns().iter().skip(1) {
+            values.push(cell(array.as_ref(), row)?);
+        }
+        rows.push(values);
+    }
+    Ok(rows)
 }
 
 /// Whether the visible columns include raw identifiers.
@@ -97,6 +162,25 @@ pub(super) fn time_in(row: &[Value], column: usize) -> Option<i64> {
         Value::Timestamp(micros) => Some(*micros),
         _ => None,
     }
+}
+
+/// An amount of a row of [`EventReader::lines`]; `None` for NULL.
+pub(super) fn amount_in(row: &[Value], column: usize) -> Option<Decimal> {
+    match row.get(column)? {
+        Value::Int(number) => Decimal::new(*number, 0).ok(),
+        Value::Decimal { unscaled, scale } => Decimal::new(*unscaled, *scale).ok(),
+        _ => None,
+    }
+}
+
+/// The position of a column in the rows of [`EventReader::lines`].
+pub(super) fn position_of(columns: &[Column], name: &str) -> Option<usize> {
+    columns.iter().position(|one| one.name.as_str() == name)
+}
+
+/// The name of a column that the reader adds.
+pub(super) fn name(text: &str) -> Name {
+    Name::new(text).expect("it is a valid name")
 }
 
 fn invalid(error: &BindError) -> Error {

@@ -14,6 +14,7 @@ mod search;
 mod summary;
 mod templates;
 mod timeline;
+mod totals;
 
 pub(in crate::service) use self::contacts::{Contact, ContactSources};
 pub(crate) use self::lookup::{LookupQuery, PersonLookup};

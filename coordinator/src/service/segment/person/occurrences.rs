@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use futures::TryStreamExt;
 use tagma_core::{
     ErrorKind, Value,
     business_event::{
@@ -10,12 +11,11 @@ use tagma_core::{
     },
     number::Decimal,
     schema::{Column, ColumnType, Name},
-    sql_text::quoted,
     time::print_date,
 };
 use tagma_sql::person_rows::RowPosition;
 
-use super::event_reader::{EventReader, text_in, time_in};
+use super::event_reader::{EventReader, amount_in, name, position_of, text_in, time_in};
 use crate::error::{Error, Result};
 
 /// With more lines of one event, such as an account for all walk-in sales, they stay plain rows.
@@ -132,6 +132,7 @@ impl Occurrences {
     }
 }
 
+/// Stops reading once it has more than [`LINES_MAX`] lines.
 async fn read_lines(
     reader: &EventReader<'_>,
     event: &BusinessEvent,
@@ -153,22 +154,20 @@ async fn read_lines(
             column_type,
         });
     }
-    let results = Vec::from_iter(columns.iter().map(|column| quoted(&column.name)));
-    let results = format!("{}, {SEQUENCE}", results.join(", "));
-    let source = format!("({}) AS all_lines", branch.sql(&columns, &[SEQUENCE]));
-    let limit = format!("LIMIT {}", LINES_MAX + 1);
-    let rows = reader.select(&results, &source, &limit).await?;
+    let mut batches = reader.lines(&branch, &columns, &[SEQUENCE]).await?;
+    let mut rows = Vec::new();
+    while rows.len() <= LINES_MAX
+        && let Some(batch) = batches.try_next().await?
+    {
+        rows.extend(batch);
+    }
 
-    let place = |name: &str| {
-        columns
-            .iter()
-            .position(|column| column.name.as_str() == name)
-    };
+    let place = |name: &str| position_of(&columns, name);
     let properties = event.properties();
     let mut lines = Vec::new();
     for row in &rows {
         let text = |name: &str| text_in(row, place(name)?);
-        let number = |name: &str| text(name)?.parse::<Decimal>().ok();
+        let number = |name: &str| amount_in(row, place(name)?);
         let values = properties
             .iter()
             .filter_map(|name| Some((name.to_string(), text(name.as_str())?)));
@@ -217,8 +216,4 @@ fn sum(left: Option<Decimal>, right: Option<Decimal>) -> Result<Option<Decimal>>
             .map_err(|error| Error::wrap(error.kind(), &error)),
         None => Ok(left.or(right)),
     }
-}
-
-fn name(text: &str) -> Name {
-    Name::new(text).expect("it is a valid name")
 }

@@ -1,30 +1,35 @@
-//! One person's totals for each business event. They are read from the events' SQL views, so they
-//! agree with every other figure.
+//! One person's totals for each business event. The lines come from the same expansion as the
+//! events' SQL views, so the totals agree with every other figure.
 
+use futures::TryStreamExt;
 use tagma_core::{
-    AsOf, LogIndex, OneId,
-    business_event::{BusinessEvent, EventKind, NO_TIME, UNCLASSIFIED, columns::CLASS},
-    schema::Name,
+    AsOf, ErrorKind, LogIndex, OneId, Value,
+    business_event::{
+        Branch, BusinessEvent, EventKind, NO_TIME, UNCLASSIFIED, column,
+        columns::{AMOUNT, AMOUNTS, CLASS, IS_COUNTED, NET_AMOUNT, OCCURRENCE, REFUND, TS},
+    },
+    schema::{Column, ColumnType, Name},
+    segment::Scalar,
     sql_text::{count_in, quoted},
+    time::zone,
 };
-use tagma_mapping::events::PropertyRoles;
+use tagma_mapping::events::{PropertyRoles, currency_column};
 
 use super::{
     ProfileService,
-    event_reader::{EventReader, text_in, time_in},
+    event_reader::{EventReader, amount_in, name, position_of, text_in, time_in},
+    totals::{Line, Totals},
 };
 use crate::{
-    error::Result,
+    error::{Error, Result},
     service::{
         identity::lookup::{IdentityService, PersonName},
         read::{
-            event_notices::{CURRENCY, currency_lines},
+            event_notices::CURRENCY,
             point::{ReadPoint, ReadRequest},
         },
     },
 };
-
-const FAVOURITES_MAX: usize = 5;
 
 /// A person's totals at one index.
 pub(crate) struct PersonSummary {
@@ -75,17 +80,7 @@ impl ProfileService {
         let reader = EventReader::new(context, &point, oneid);
         let mut events = Vec::new();
         for event in reader.events() {
-            let mut summary = totals(&reader, event).await?;
-            if event.kind == EventKind::Purchase {
-                add_groups(&reader, event, &mut summary).await?;
-            }
-            if let Some(lines) = currency_lines(&point, event)? {
-                let lines = format!("({}) AS counted_lines", lines.sql());
-                let count = format!("count(DISTINCT nullif(upper({CURRENCY}), ''))");
-                let row = reader.select(&count, &lines, "").await?.concat();
-                summary.mixes_currencies = count_in(&row, 0) > 1;
-            }
-            events.push(summary);
+            events.push(event_summary(&reader, event).await?);
         }
         Ok(PersonSummary {
             oneid,
@@ -96,82 +91,93 @@ impl ProfileService {
     }
 }
 
-async fn totals(reader: &EventReader<'_>, event: &BusinessEvent) -> Result<EventSummary> {
-    let view = quoted(&event.occurrences_view());
-    let row = reader
-        .select("count(*), min(ts), max(ts)", &view, "")
-        .await?
-        .concat();
+async fn event_summary(reader: &EventReader<'_>, event: &BusinessEvent) -> Result<EventSummary> {
+    let mut favourite_property = None;
+    let mut month_zone = None;
+    if event.kind == EventKind::Purchase {
+        let roles = PropertyRoles::of(&reader.schema(event)?);
+        favourite_property = roles.category.or(roles.item);
+        let calendar = zone(&reader.point.zone);
+        let calendar = calendar.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        month_zone = event.has_amount().then_some(calendar);
+    }
+    let favourite = favourite_property.as_ref().map(Name::as_str);
+    let mut read = vec![TS, OCCURRENCE, CLASS, IS_COUNTED];
+    if event.has_amount() {
+        read.extend(AMOUNTS);
+    }
+    if let Some(property) = favourite {
+        reader.note_shown(event);
+        read.push(property);
+    }
+    let expansion = reader.all_lines(event, &read)?;
+    let mut totals = Totals::new(event.has_amount(), month_zone);
+    for mut branch in expansion.branches {
+        for value in AMOUNTS.into_iter().chain(favourite) {
+            compute_only_if_counted(&mut branch, value);
+        }
+        let mut columns = expansion.columns.clone();
+        let currency = currency_column(&branch.table, &event.sources[branch.source_number]);
+        if let Some(stored) = currency.filter(|_| !branch.is_refund) {
+            branch.columns.insert(name(CURRENCY), column(stored));
+            columns.push(Column {
+                name: name(CURRENCY),
+                column_type: ColumnType::Text,
+            });
+        }
+        let mut batches = reader.lines(&branch, &columns, &[]).await?;
+        while let Some(rows) = batches.try_next().await? {
+            for row in rows {
+                totals.add(line(&branch, &columns, favourite, &row))?;
+            }
+        }
+    }
+    let has_all_occurrences = totals.has_all_occurrences();
     let mut summary = EventSummary {
         event: event.name.to_string(),
         confirmed: event.confirmed,
-        occurrences: count_in(&row, 0),
-        first_us: time_in(&row, 1),
-        last_us: time_in(&row, 2),
-        ..EventSummary::default()
+        favourite_property,
+        ..totals.into_summary()
     };
-    if event.has_amount() {
-        // From the lines, which include the refunds that have no order.
-        let sums = "sum(amount), sum(refund), sum(net_amount)";
-        let row = reader
-            .select(sums, &quoted(&event.name), "")
-            .await?
-            .concat();
-        let sum = |column| text_in(&row, column).unwrap_or_else(|| "0".to_owned());
-        summary.amount = sum(0);
-        summary.refund = sum(1);
-        summary.net_amount = sum(2);
+    if !has_all_occurrences {
+        let view = quoted(&event.occurrences_view());
+        let row = reader.select("count(*), min(ts), max(ts)", &view).await?;
+        let row = row.concat();
+        summary.occurrences = count_in(&row, 0);
+        summary.first_us = time_in(&row, 1);
+        summary.last_us = time_in(&row, 2);
     }
-    let lines = format!(
-        "({}) AS all_lines",
-        reader.all_lines(event, &[CLASS])?.sql()
-    );
-    let excluded = format!("AND \"{CLASS}\" IN ('{UNCLASSIFIED}', '{NO_TIME}')");
-    let row = reader.select("count(*)", &lines, &excluded).await?.concat();
-    summary.excluded_lines = count_in(&row, 0);
     Ok(summary)
 }
 
-async fn add_groups(
-    reader: &EventReader<'_>,
-    event: &BusinessEvent,
-    summary: &mut EventSummary,
-) -> Result<()> {
-    if event.has_amount() {
-        summary.months = groups(reader, event, "to_char(ts, '%Y-%m')", "ORDER BY 1").await?;
-    }
-    let roles = PropertyRoles::of(&reader.schema(event)?);
-    summary.favourite_property = roles.category.or(roles.item);
-    if let Some(property) = &summary.favourite_property {
-        reader.note_shown(event);
-        let order = if event.has_amount() {
-            "HAVING sum(net_amount) > 0 OR sum(refund) = 0 ORDER BY 3 DESC, 2 DESC, 1"
-        } else {
-            "ORDER BY 2 DESC, 1"
+/// A line that does not count must not fail the summary, as an amount that overflows would.
+fn compute_only_if_counted(branch: &mut Branch, column_name: &str) {
+    let is_counted = branch.columns[&name(IS_COUNTED)].clone();
+    if let Some(value) = branch.columns.get_mut(&name(column_name))
+        && !matches!(value, Scalar::Literal(_))
+    {
+        *value = Scalar::Case {
+            branches: vec![(is_counted, value.clone())],
+            otherwise: None,
         };
-        let rest = format!("{order} LIMIT {FAVOURITES_MAX}");
-        summary.favourites = groups(reader, event, &quoted(property), &rest).await?;
     }
-    Ok(())
 }
 
-/// Groups lines by `key`. `rest` can sort by the key (1), the lines (2) and the net amount (3).
-async fn groups(
-    reader: &EventReader<'_>,
-    event: &BusinessEvent,
-    key: &str,
-    rest: &str,
-) -> Result<Vec<SpendGroup>> {
-    let mut results = format!("{key}, sum(CASE WHEN is_refund THEN 0 ELSE 1 END)");
-    if event.has_amount() {
-        results.push_str(", sum(net_amount)");
+/// `favourite` is the column by which favourites are grouped.
+fn line(branch: &Branch, columns: &[Column], favourite: Option<&str>, row: &[Value]) -> Line {
+    let text = |name: &str| text_in(row, position_of(columns, name)?);
+    let amount = |name: &str| amount_in(row, position_of(columns, name)?);
+    Line {
+        source_number: branch.source_number,
+        is_refund: branch.is_refund,
+        is_counted: text(IS_COUNTED).as_deref() == Some("true"),
+        is_excluded: matches!(text(CLASS).as_deref(), Some(UNCLASSIFIED | NO_TIME)),
+        at_us: position_of(columns, TS).and_then(|position| time_in(row, position)),
+        occurrence: text(OCCURRENCE),
+        amount: amount(AMOUNT),
+        refund: amount(REFUND),
+        net_amount: amount(NET_AMOUNT),
+        favourite: favourite.and_then(text),
+        currency: text(CURRENCY),
     }
-    let rest = format!("AND {key} IS NOT NULL GROUP BY 1 {rest}");
-    let rows = reader.select(&results, &quoted(&event.name), &rest).await?;
-    let groups = rows.iter().map(|row| SpendGroup {
-        value: text_in(row, 0).unwrap_or_default(),
-        lines: count_in(row, 1),
-        net_amount: text_in(row, 2).unwrap_or_default(),
-    });
-    Ok(groups.collect())
 }
