@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail};
 use tagma_core::known_bug::CLUSTER_BUGS;
 use tagma_tests::chaos::check::Violation;
 use tagma_tests::chaos::{Fault, Goals, Mix, Plan, SHORT, Settings, run};
-use tagma_tests::findings::{command, fresh_seed};
+use tagma_tests::findings::{command, test_seed};
 use tagma_tests::harness::{Network, Volume, has_crash_points};
 
 use crate::alone::alone;
@@ -96,7 +96,7 @@ fn every_known_bug_is_found() -> Result<()> {
             return Ok(());
         }
     }
-    let seed = fresh_seed();
+    let seed = test_seed();
     let command = command("chaos", "every_known_bug_is_found", seed);
     println!("repeat with: {command}");
     for known in &KNOWN {

@@ -4,11 +4,12 @@
 //! `cargo xtask chaos` runs this test by the plan of the long run, each time from another seed.
 
 use std::fs;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use tagma_tests::chaos::{Fault, Figures, Goals, LONG, Plan, SHORT, Settings, run};
-use tagma_tests::findings::{command, fresh_seed};
-use tagma_tests::harness::{Network, PATIENCE, Volume, has_crash_points};
+use tagma_tests::findings::{command, test_seed};
+use tagma_tests::harness::{Network, Volume, has_crash_points};
 
 use crate::alone::alone;
 use crate::bugs::lost_without_fsync;
@@ -16,6 +17,9 @@ use crate::bugs::lost_without_fsync;
 /// Processes that are killed at least, and power cuts.
 const KILLS: u64 = 60;
 const POWER_CUTS: u64 = 20;
+
+/// The cluster must come back within this time. This test has the machine to itself.
+const HEALING_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Names the file that the figures are written to.
 const FIGURES: &str = "TAGMA_CHAOS_FIGURES";
@@ -54,14 +58,14 @@ fn a_cluster_loses_nothing_whatever_dies() -> Result<()> {
     let faults = plan.mix.iter().copied();
     let faults = faults.filter(|(fault, _)| means.cuts_power || !fault.needs_volume());
     let mix: Vec<(Fault, usize)> = faults.collect();
-    let seed = fresh_seed();
+    let seed = test_seed();
     let test = "a_cluster_loses_nothing_whatever_dies";
     let command = variable + &command("chaos", test, seed);
     println!("repeat with: {command}");
     let settings = Settings {
         seed,
         plan: Plan { mix: &mix, ..plan },
-        patience: PATIENCE,
+        patience: HEALING_TIMEOUT,
         bug: None,
     };
     let repeat = || format!("repeat with: {command}");

@@ -3,7 +3,7 @@
 
 use anyhow::{Context, Result, ensure};
 use tagma_tests::chaos::{Fault, Goals, Mix, Plan, SHORT, Settings, run};
-use tagma_tests::findings::{command, fresh_seed};
+use tagma_tests::findings::{command, test_seed};
 use tagma_tests::harness::{Network, PATIENCE, Volume};
 
 use crate::alone::alone;
@@ -32,7 +32,7 @@ fn a_cluster_loses_nothing_in_a_minute_of_faults() -> Result<()> {
             return Ok(());
         }
     }
-    let seed = fresh_seed();
+    let seed = test_seed();
     let repeat = || {
         format!(
             "repeat with: {}",

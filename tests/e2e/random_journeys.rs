@@ -10,7 +10,7 @@ use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use serde_json::Value;
 use tagma_core::segment::{FunnelMode, FunnelRule};
 use tagma_core::time::print_timestamp;
-use tagma_tests::findings::{Named, command, fresh_seed};
+use tagma_tests::findings::{Named, command, test_seed};
 use tagma_tests::harness::{Client, Server};
 use tagma_tests::oracle::order::{Event, funnel_level, retained};
 
@@ -35,7 +35,7 @@ struct Row {
 
 #[test]
 fn random_funnels_and_retentions_are_those_of_the_oracle() -> Result<()> {
-    let seed = fresh_seed();
+    let seed = test_seed();
     let test = "random_funnels_and_retentions_are_those_of_the_oracle";
     let _named = Named::new(command("e2e", test, seed));
     let mut rng = StdRng::seed_from_u64(seed);

@@ -152,10 +152,13 @@ async fn no_query_differs_silently_from_duckdb() -> Result<()> {
     );
     assert_eq!(outcomes.get(&Outcome::Failed), None, "these seeds fail");
     let equal = outcomes.get(&Outcome::Equal).map_or(0, Vec::len);
-    // A few chosen seeds are not a sample.
+    // At least 90 % are compared. A small sample may fall short of that by about three standard
+    // deviations, each of which is 0.3 times the square root of its size.
+    let total = seeds.len();
+    let tolerance = if total < 1_000 { total.isqrt() } else { 0 };
     assert!(
-        seeds.len() < 1_000 || equal * 10 >= seeds.len() * 9,
-        "only {equal} queries ran"
+        (equal + tolerance) * 10 >= total * 9,
+        "only {equal} of {total} queries ran"
     );
     Ok(())
 }

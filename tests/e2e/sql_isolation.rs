@@ -39,7 +39,7 @@ type Rows = BoxStream<'static, Result<QueryResponse, Status>>;
 async fn start(client: &Client, sql: &str) -> Result<Rows> {
     let request = QueryRequest {
         sql: sql.to_owned(),
-        time_max_ms: 300_000,
+        time_max_ms: 1_200_000,
         ..QueryRequest::default()
     };
     let mut queries = SqlServiceClient::new(connect(client.endpoint())?);

@@ -12,7 +12,7 @@ use tagma_tests::{
 use crate::{
     cluster::Cluster,
     scope::{Moment, plan},
-    seeds::{Named, command, runs},
+    seeds::{Named, Run, command},
 };
 
 fn moment<'w>(world: &'w World, question: &Question) -> Moment<'w> {
@@ -200,34 +200,33 @@ fn has_constant(expr: &Expr) -> bool {
 #[test]
 fn random_errors_are_errors_and_branches_that_are_not_taken_do_no_harm() {
     let test = "random_errors_are_errors_and_branches_that_are_not_taken_do_no_harm";
-    for run in runs(300) {
-        let _named = Named::new(command(test, run.seed));
-        let mut asked = 0;
-        for number in 0..run.questions / 20 {
-            let seed = run.seed.wrapping_add(number);
-            let world = random_world(seed, WorldShape::SMALL);
-            let cluster = Cluster::new(&world, 3);
-            let mut generator = Generator::new(&world, seed, Coverage::default());
-            for _ in 0..20 {
-                let Some((question, expected)) = generator.failing_question() else {
-                    break;
-                };
-                asked += 1;
-                let expr = question.expr.normalized();
-                let found = plan(moment(&world, &question), &expr).map_err(|e| format!("{e:?}"));
-                let found = found.and_then(|plan| {
-                    let members = cluster.members(&plan, question.index);
-                    members.map_err(|error| format!("{error:?}"))
-                });
-                match (&found, &expected) {
-                    (Ok(found), Some(expected)) if found == expected => {}
-                    (Err(_), None) => {}
-                    // Who is in TRUE OR x is known without x.
-                    (Ok(_), None) if has_constant(&expr) => {}
-                    _ => panic!("{expr}\n  found {found:?}\n  the oracle {expected:?}"),
-                }
+    let run = Run::new(300);
+    let _named = Named::new(command(test, run.seed));
+    let mut asked = 0;
+    for number in 0..run.questions / 20 {
+        let seed = run.seed.wrapping_add(number);
+        let world = random_world(seed, WorldShape::SMALL);
+        let cluster = Cluster::new(&world, 3);
+        let mut generator = Generator::new(&world, seed, Coverage::default());
+        for _ in 0..20 {
+            let Some((question, expected)) = generator.failing_question() else {
+                break;
+            };
+            asked += 1;
+            let expr = question.expr.normalized();
+            let found = plan(moment(&world, &question), &expr).map_err(|e| format!("{e:?}"));
+            let found = found.and_then(|plan| {
+                let members = cluster.members(&plan, question.index);
+                members.map_err(|error| format!("{error:?}"))
+            });
+            match (&found, &expected) {
+                (Ok(found), Some(expected)) if found == expected => {}
+                (Err(_), None) => {}
+                // Who is in TRUE OR x is known without x.
+                (Ok(_), None) if has_constant(&expr) => {}
+                _ => panic!("{expr}\n  found {found:?}\n  the oracle {expected:?}"),
             }
         }
-        assert!(asked >= run.questions / 4, "only {asked} errors found");
     }
+    assert!(asked >= run.questions / 4, "only {asked} errors found");
 }

@@ -13,24 +13,23 @@ use tagma_tests::{
 use crate::{
     cluster::Cluster,
     scope::{Moment, plans},
-    seeds::{Named, command, runs},
+    seeds::{Named, Run, command},
 };
 
 /// Asks random questions over several shards.
 fn each_question(test: &str, ask: impl Fn(&World, &Cluster, &Question, &mut StdRng)) {
-    for run in runs(300) {
-        let _named = Named::new(command(test, run.seed));
-        let mut rng = StdRng::seed_from_u64(run.seed);
-        for number in 0..run.questions / 30 {
-            let seed = run.seed.wrapping_add(number);
-            let world = random_world(seed, WorldShape::SMALL);
-            let cluster = Cluster::new(&world, rng.random_range(1..=4));
-            let mut generator = Generator::new(&world, seed, Coverage::default());
-            for _ in 0..30 {
-                let mut question = generator.question();
-                question.expr = question.expr.normalize();
-                ask(&world, &cluster, &question, &mut rng);
-            }
+    let run = Run::new(300);
+    let _named = Named::new(command(test, run.seed));
+    let mut rng = StdRng::seed_from_u64(run.seed);
+    for number in 0..run.questions / 30 {
+        let seed = run.seed.wrapping_add(number);
+        let world = random_world(seed, WorldShape::SMALL);
+        let cluster = Cluster::new(&world, rng.random_range(1..=4));
+        let mut generator = Generator::new(&world, seed, Coverage::default());
+        for _ in 0..30 {
+            let mut question = generator.question();
+            question.expr = question.expr.normalize();
+            ask(&world, &cluster, &question, &mut rng);
         }
     }
 }

@@ -20,7 +20,7 @@ use tagma_tests::{
 use crate::{
     cluster::Cluster,
     scope::{Moment, plans},
-    seeds::{Named, command, runs},
+    seeds::{Named, Run, command},
 };
 
 type People = BTreeSet<OneId>;
@@ -36,18 +36,17 @@ struct Scene<'w> {
 
 /// Draws `questions` scenes of `audiences` audiences.
 fn each_scene(test: &str, audiences: usize, check: impl Fn(&Scene<'_>, &mut StdRng)) {
-    for run in runs(120) {
-        let _named = Named::new(command(test, run.seed));
-        let mut rng = StdRng::seed_from_u64(run.seed);
-        for number in 0..run.questions.div_ceil(12) {
-            let seed = run.seed.wrapping_add(number);
-            let world = random_world(seed, WorldShape::SMALL);
-            let clusters = [1, 3, 8].map(|shards| Cluster::new(&world, shards));
-            let mut generator = Generator::new(&world, seed, Coverage::default());
-            for _ in 0..12 {
-                let wanted = rng.random_range(2..=audiences);
-                check(&scene(&world, &clusters, &mut generator, wanted), &mut rng);
-            }
+    let run = Run::new(120);
+    let _named = Named::new(command(test, run.seed));
+    let mut rng = StdRng::seed_from_u64(run.seed);
+    for number in 0..run.questions.div_ceil(12) {
+        let seed = run.seed.wrapping_add(number);
+        let world = random_world(seed, WorldShape::SMALL);
+        let clusters = [1, 3, 8].map(|shards| Cluster::new(&world, shards));
+        let mut generator = Generator::new(&world, seed, Coverage::default());
+        for _ in 0..12 {
+            let wanted = rng.random_range(2..=audiences);
+            check(&scene(&world, &clusters, &mut generator, wanted), &mut rng);
         }
     }
 }

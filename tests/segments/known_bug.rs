@@ -4,7 +4,7 @@ use tagma_core::segment::{CompareOp, Expr, Literal, Scalar};
 
 use crate::{
     check::{Rewrite, Survey},
-    seeds::{command, runs},
+    seeds::{Run, command},
 };
 
 /// Questions within which each bug must show.
@@ -16,14 +16,12 @@ fn is_found(test: &str, rewrite: Rewrite) {
         rewrite,
         ..Survey::SMALL
     };
-    for mut run in runs(QUESTIONS) {
-        run.questions = QUESTIONS;
-        let command = command(test, run.seed);
-        match survey.ask(run) {
-            Ok(_) => panic!("the bug was not found\n  {command}"),
-            // As a wrong answer, not by a crash on the way.
-            Err(found) => assert!(found.is_wrong_answer(), "{found}\n  {command}"),
-        }
+    let run = Run::new(QUESTIONS);
+    let command = command(test, run.seed);
+    match survey.ask(run) {
+        Ok(_) => panic!("the bug was not found\n  {command}"),
+        // As a wrong answer, not by a crash on the way.
+        Err(found) => assert!(found.is_wrong_answer(), "{found}\n  {command}"),
     }
 }
 

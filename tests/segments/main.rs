@@ -2,7 +2,7 @@
 //! process.
 //!
 //! A test that finds a difference names the seed and the command that reproduces it, and the
-//! smallest expression that still differs. `TAGMA_SEED` replaces the fresh seeds of a run.
+//! smallest expression that still differs. `TAGMA_SEED` replaces the seed of a run.
 
 mod check;
 mod cluster;

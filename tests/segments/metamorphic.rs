@@ -11,44 +11,43 @@ use tagma_tests::generate::{Coverage, Generator, Question, WorldShape, random_wo
 use crate::{
     cluster::Cluster,
     scope::{Moment, plan},
-    seeds::{Named, command, runs},
+    seeds::{Named, Run, command},
 };
 
 type People = BTreeSet<OneId>;
 
 /// Draws pairs of questions and asks about both at the first's moment; `law` is given a way to ask.
 fn law(test: &str, law: impl Fn(&dyn Fn(Expr) -> People, Expr, Expr, People)) {
-    for run in runs(200) {
-        let _named = Named::new(command(test, run.seed));
-        for number in 0..run.questions / 20 {
-            let seed = run.seed.wrapping_add(number);
-            let world = random_world(seed, WorldShape::SMALL);
-            let cluster = Cluster::new(&world, 3);
-            let mut generator = Generator::new(&world, seed, Coverage::default());
-            for _ in 0..20 {
-                let first = generator.question();
-                let second = generator.question();
-                let Question {
-                    index, as_of, zone, ..
-                } = first;
-                // The second was drawn for another moment, where it may be an error now.
-                if world.audit(&second.expr, index, as_of, zone).is_err() {
-                    continue;
-                }
-                let moment = Moment {
-                    world: &world,
-                    index,
-                    as_of,
-                    zone,
-                };
-                let ask = |expr: Expr| {
-                    let plan = plan(moment, &expr.normalize());
-                    let members = cluster.members(&plan.expect("binds"), index);
-                    members.expect("evaluates")
-                };
-                let population = ask(Expr::All);
-                law(&ask, first.expr, second.expr, population);
+    let run = Run::new(200);
+    let _named = Named::new(command(test, run.seed));
+    for number in 0..run.questions / 20 {
+        let seed = run.seed.wrapping_add(number);
+        let world = random_world(seed, WorldShape::SMALL);
+        let cluster = Cluster::new(&world, 3);
+        let mut generator = Generator::new(&world, seed, Coverage::default());
+        for _ in 0..20 {
+            let first = generator.question();
+            let second = generator.question();
+            let Question {
+                index, as_of, zone, ..
+            } = first;
+            // The second was drawn for another moment, where it may be an error now.
+            if world.audit(&second.expr, index, as_of, zone).is_err() {
+                continue;
             }
+            let moment = Moment {
+                world: &world,
+                index,
+                as_of,
+                zone,
+            };
+            let ask = |expr: Expr| {
+                let plan = plan(moment, &expr.normalize());
+                let members = cluster.members(&plan.expect("binds"), index);
+                members.expect("evaluates")
+            };
+            let population = ask(Expr::All);
+            law(&ask, first.expr, second.expr, population);
         }
     }
 }

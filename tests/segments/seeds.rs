@@ -2,7 +2,7 @@
 
 use tagma_tests::findings;
 
-pub(crate) use tagma_tests::findings::{Named, Run, runs};
+pub(crate) use tagma_tests::findings::{Named, Run};
 
 /// The command that asks the same questions again.
 pub(crate) fn command(test: &str, seed: u64) -> String {

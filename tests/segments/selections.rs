@@ -17,7 +17,7 @@ use tagma_tests::{
 use crate::{
     cluster::Cluster,
     scope::{Moment, plan, plans},
-    seeds::{Named, command, runs},
+    seeds::{Named, Run, command},
 };
 
 /// Worlds of a run, and questions about each.
@@ -218,61 +218,58 @@ fn check(world: &World, cluster: &Cluster, question: &Question, rng: &mut StdRng
 fn people_chosen_by_rank_and_by_lot_equal_the_oracle() {
     let test = "people_chosen_by_rank_and_by_lot_equal_the_oracle";
     let chosen = Name::new("chosen").expect("a name");
-    for run in runs(360) {
-        let _named = Named::new(command(test, run.seed));
-        let mut rng = StdRng::seed_from_u64(run.seed);
-        let mut drawn = BTreeMap::new();
-        for number in 0..run.questions.div_ceil(QUESTIONS) {
-            let seed = run.seed.wrapping_add(number);
-            let mut world = random_world(seed, WorldShape::SMALL);
-            let questions: Vec<Question> = {
-                let mut generator = Generator::new(&world, seed, Coverage::default());
-                (0..QUESTIONS)
-                    .map(|_| generator.question_up_to(3))
-                    .collect()
+    let run = Run::new(360);
+    let _named = Named::new(command(test, run.seed));
+    let mut rng = StdRng::seed_from_u64(run.seed);
+    let mut drawn = BTreeMap::new();
+    for number in 0..run.questions.div_ceil(QUESTIONS) {
+        let seed = run.seed.wrapping_add(number);
+        let mut world = random_world(seed, WorldShape::SMALL);
+        let questions: Vec<Question> = {
+            let mut generator = Generator::new(&world, seed, Coverage::default());
+            (0..QUESTIONS)
+                .map(|_| generator.question_up_to(3))
+                .collect()
+        };
+        let clusters = [1, 3, 8].map(|shards| Cluster::new(&world, shards));
+        let metrics = metrics(&world);
+        for mut question in questions.iter().cloned() {
+            let Question {
+                index, as_of, zone, ..
+            } = question;
+            let saved = rng.random_range(0..4) == 0;
+            // A saved segment is evaluated in the default zone.
+            let zone = if saved { world.zone } else { zone };
+            // The others were drawn for other moments, where they may be errors now.
+            let fits = |expr: &Expr| world.audit(expr, index, as_of, zone).is_ok();
+            let sets = questions.iter().map(|other| other.expr.clone());
+            let mut chooser = Chooser {
+                rng: &mut rng,
+                sets: sets.filter(fits).collect(),
+                metrics: metrics.clone(),
+                drawn: &mut drawn,
             };
-            let clusters = [1, 3, 8].map(|shards| Cluster::new(&world, shards));
-            let metrics = metrics(&world);
-            for mut question in questions.iter().cloned() {
-                let Question {
-                    index, as_of, zone, ..
-                } = question;
-                let saved = rng.random_range(0..4) == 0;
-                // A saved segment is evaluated in the default zone.
-                let zone = if saved { world.zone } else { zone };
-                // The others were drawn for other moments, where they may be errors now.
-                let fits = |expr: &Expr| world.audit(expr, index, as_of, zone).is_ok();
-                let sets = questions.iter().map(|other| other.expr.clone());
-                let mut chooser = Chooser {
-                    rng: &mut rng,
-                    sets: sets.filter(fits).collect(),
-                    metrics: metrics.clone(),
-                    drawn: &mut drawn,
-                };
-                let moment = Moment {
-                    world: &world,
-                    index,
-                    as_of,
-                    zone,
-                };
-                question.expr = std::iter::repeat_with(|| chooser.set(2).normalize())
-                    .find(|expr| !folds_an_error(moment, expr))
-                    .expect("the iterator is endless");
-                if saved {
-                    let expr = std::mem::replace(&mut question.expr, Expr::Segment(chosen.clone()));
-                    let definition = SegmentDefinition { expr, zone: None };
-                    world.save_segment(chosen.clone(), LogIndex(0), Some(definition));
-                }
-                for cluster in &clusters {
-                    check(&world, cluster, &question, &mut rng);
-                }
+            let moment = Moment {
+                world: &world,
+                index,
+                as_of,
+                zone,
+            };
+            question.expr = std::iter::repeat_with(|| chooser.set(2).normalize())
+                .find(|expr| !folds_an_error(moment, expr))
+                .expect("the iterator is endless");
+            if saved {
+                let expr = std::mem::replace(&mut question.expr, Expr::Segment(chosen.clone()));
+                let definition = SegmentDefinition { expr, zone: None };
+                world.save_segment(chosen.clone(), LogIndex(0), Some(definition));
+            }
+            for cluster in &clusters {
+                check(&world, cluster, &question, &mut rng);
             }
         }
-        if run.questions >= 360 {
-            assert!(
-                drawn.len() == 3 && drawn.values().all(|n| *n >= 100),
-                "{drawn:?}"
-            );
-        }
     }
+    assert!(
+        drawn.len() == 3 && drawn.values().all(|n| *n >= 100),
+        "{drawn:?}"
+    );
 }

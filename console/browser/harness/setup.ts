@@ -17,6 +17,9 @@ declare module "vitest" {
 
 const DEMO_PEOPLE = "2000";
 
+/** Most of the installation is one run of all tags on every shard for each week of history. */
+const SMOKE_FLAGS = ["--demo-history-weeks", "3", "--shards", "1"];
+
 /** The customers of the store with the most visits. */
 async function storeScope(server: Server): Promise<string> {
   const sql =
@@ -62,6 +65,7 @@ export default async function setup(project: TestProject) {
   // For the webhook of `receiver.ts`.
   process.env.TAGMA_SECRET_WEBHOOK = `whsec_${randomBytes(32).toString("base64")}`;
   const flags = ["--demo", "--demo-people", DEMO_PEOPLE, "--channel-hosts", "127.0.0.1"];
+  if (project.name === "smoke") flags.push(...SMOKE_FLAGS);
   const { stop, ...server } = runningServer() ?? (await startServer({ auth: true, flags }));
   try {
     // Most tests expect a send to reach its whole audience.

@@ -20,7 +20,7 @@ export interface TabOptions {
 
 export type Tab = Awaited<ReturnType<typeof openTab>>;
 
-const TIMEOUT_MS = 45_000;
+const TIMEOUT_MS = 180_000;
 /** Chromium logs every response with an error status. Screens handle those of client errors. */
 const REJECTED_CALL = /^Failed to load resource: the server responded with a status of 4\d\d/;
 

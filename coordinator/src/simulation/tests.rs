@@ -31,7 +31,7 @@ const SEEDS_FOR_A_BUG: u64 = 100;
 #[test]
 fn no_seed_breaks_a_promise() {
     let given = variable("TAGMA_SEED");
-    let first = given.unwrap_or(1);
+    let first = given.or(variable("TAGMA_RUN_SEED")).unwrap_or(1);
     let count = variable("TAGMA_SEEDS").unwrap_or(if given.is_some() { 1 } else { SEEDS });
     let next = AtomicU64::new(first);
     let threads = thread::available_parallelism().map_or(1, NonZero::get);
@@ -114,7 +114,7 @@ fn run_all(next: &AtomicU64, end: u64) -> Result<Figures, String> {
 
 fn command(seed: u64) -> String {
     let test = "simulation::tests::no_seed_breaks_a_promise";
-    format!("TAGMA_SEED={seed} cargo xtask test unit -- {test}")
+    format!("TAGMA_SEED={seed} cargo xtask test unit long-unit -- {test}")
 }
 
 fn variable(name: &str) -> Option<u64> {

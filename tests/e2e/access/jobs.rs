@@ -1,10 +1,10 @@
 //! A job of the leader that always fails: who sees it, and what keeps working.
 
-use std::{process::Command, time::Duration};
+use std::process::Command;
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{binary, has_crash_points, wait_until, wait_within};
+use tagma_tests::harness::{binary, has_crash_points, wait_until};
 
 use super::store::Store;
 
@@ -48,7 +48,7 @@ fn a_job_that_always_fails_is_visible_and_stops_no_other() -> Result<()> {
         let counted = admin.ask(&["count", "TRUE"]);
         Ok(counted.map_err(|error| error.to_string()))
     })?;
-    let job = wait_within(Duration::from_secs(60), "a job is failing", || {
+    let job = wait_until("a job is failing", || {
         let status = admin.ask(&STATUS)?;
         Ok(failing_jobs(&status).pop().ok_or(status.to_string()))
     })?;

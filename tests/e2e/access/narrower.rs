@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use serde_json::Value;
 use tagma_core::access::Permission;
-use tagma_tests::findings::{Named, command, fresh_seed};
+use tagma_tests::findings::{Named, command, test_seed};
 
 use super::{
     marked::Shop,
@@ -186,7 +186,7 @@ impl Probe {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_narrower_grant_never_reveals_more() -> Result<()> {
-    let seed = fresh_seed();
+    let seed = test_seed();
     let _named = Named::new(command("e2e", "a_narrower_grant_never_reveals_more", seed));
     let (mut random, probe) = (StdRng::seed_from_u64(seed), Probe::open()?);
     let admin = probe.revealed(&Grant::of("admin", 3)).await?;

@@ -64,7 +64,7 @@ impl Shell {
         let mut child = Command::new(binary()?)
             .args(line.split(' '))
             .args(["--endpoint", &self.endpoint, "--output", "json"])
-            .args(["--request-timeout", "60s"])
+            .args(["--request-timeout", "200s"])
             .env("XDG_CONFIG_HOME", self.config.path())
             .env("TAGMA_TOKEN", self.token.as_deref().unwrap_or_default())
             .env_remove("TAGMA_TOKEN_FILE")

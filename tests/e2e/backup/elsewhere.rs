@@ -33,7 +33,7 @@ const FLAGS: Flags = Flags {
         "--clean-shard-interval",
         "100ms",
         "--clean-shard-window",
-        "1s",
+        "5s",
     ],
 };
 

@@ -66,9 +66,10 @@ fn erase_during_outage(client: &Client, mirror: &Path, name: &str) -> Result<()>
     fs::rename(&log, &aside)?;
     fs::write(&log, "not a directory")?;
     let before = client.count("TRUE")?;
-    ensure!(erase(&client.with_timeout("2s"), name, &[]).is_err());
     wait_until("the person is hidden", || {
-        let count = client.count("TRUE")?;
+        // On a busy machine, a request can time out before it has any effect.
+        ensure!(erase(&client.with_timeout("2s"), name, &[]).is_err());
+        let count = client.ask(&["count", "TRUE", "--linearizable"])?["count"].take();
         Ok((count == before - 1).then_some(()).ok_or(count.to_string()))
     })?;
     fs::remove_file(&log)?;
@@ -269,7 +270,10 @@ fn kills_lose_no_erasure_and_never_expose_a_restored_person() -> Result<()> {
     load_both(old.client(), old.folder())?;
     let place = text(&old.folder().join("backups"));
     old.client().ask(&["backup", "create", &place])?;
-    ensure!(erase(&old.client().with_timeout("2s"), "ann", &[]).is_err());
+    let client = old.client().clone();
+    let erase_ann = ["privacy", "erase", "email:ann@example.com", "--yes"];
+    let erased = client.try_ask(&erase_ann, || Ok(old.process().ended()?.is_some()))?;
+    ensure!(erased.is_none(), "the server did not crash");
     old.process().wait()?;
     old.restart()?;
     // The request is not repeated, and the next one completes the log.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, ensure};
 use rand::{Rng, SeedableRng, rngs::StdRng};
-use tagma_tests::findings::{command, fresh_seed};
+use tagma_tests::findings::{command, test_seed};
 
 use super::shop::Shop;
 use crate::streams::{
@@ -72,7 +72,7 @@ struct Scenario<'a, 'b> {
 
 #[test]
 fn tables_equal_a_randomly_changing_source() -> Result<()> {
-    let seed = fresh_seed();
+    let seed = test_seed();
     let test = "tables_equal_a_randomly_changing_source";
     println!("repeat with: {}", command("e2e", test, seed));
     Shop::with_each_database(&|shop| {

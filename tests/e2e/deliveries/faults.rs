@@ -10,6 +10,7 @@ use anyhow::{Result, ensure};
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use serde_json::Value;
 use tagma_fake_channels::FaultRates;
+use tagma_tests::findings::test_seed;
 use tagma_tests::harness::{Cluster, wait_until, wait_within};
 
 use super::shop::{Shop, TIERS, items, people, phone, text};
@@ -18,11 +19,6 @@ const PEOPLE: usize = 100_000;
 const KILLS: u64 = 20;
 const BATCH: u64 = 100;
 const CONCURRENCY: u64 = 4;
-
-pub(super) fn seed() -> Result<u64> {
-    let given = std::env::var("TAGMA_SEED").map(|seed| seed.parse());
-    Ok(given.unwrap_or_else(|_| Ok(rand::random()))?)
-}
 
 /// Makes a share of the double's calls time out, half of them after taking effect.
 fn inject_timeouts(shop: &Shop, seed: u64, share: f64) -> StdRng {
@@ -49,7 +45,7 @@ fn kill_leader(cluster: &mut Cluster, shop: &Shop) -> Result<()> {
 
 #[test]
 fn nobody_gets_a_message_twice_while_leaders_die() -> Result<()> {
-    let seed = seed()?;
+    let seed = test_seed();
     println!("TAGMA_SEED={seed}");
     let (mut cluster, shop) = Shop::on_cluster(PEOPLE)?;
     let outcome = send_through_kills(&mut cluster, &shop, seed);
@@ -134,7 +130,7 @@ fn check_outcomes(shop: &Shop, done: &Value, opted_out: &[String]) -> Result<Str
 
 #[test]
 fn a_synced_set_equals_its_segment_after_changes_merges_and_kills() -> Result<()> {
-    let seed = seed()?;
+    let seed = test_seed();
     println!("TAGMA_SEED={seed}");
     let (mut cluster, shop) = Shop::on_cluster(5_000)?;
     let outcome = sync_through_kills(&mut cluster, &shop, seed);

@@ -7,7 +7,7 @@ use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use serde_json::Value;
 use tagma_core::time::{MICROS_PER_DAY, print_date, print_timestamp};
 use tagma_tests::{
-    findings::{Named, command, fresh_seed},
+    findings::{Named, command, test_seed},
     harness::{Client, Peer, Server},
 };
 
@@ -480,7 +480,7 @@ fn random_analyses_equal_those_of_duckdb() -> Result<()> {
         println!("skipped: needs {}", Peer::NEEDS);
         return Ok(());
     };
-    let seed = fresh_seed();
+    let seed = test_seed();
     let test = "random_analyses_equal_those_of_duckdb";
     let _named = Named::new(command("e2e", test, seed));
     let random = &mut StdRng::seed_from_u64(seed);

@@ -9,7 +9,7 @@ use rand::{Rng, SeedableRng, rngs::StdRng};
 use serde_json::Value;
 use tagma_core::time::{MICROS_PER_DAY, print_timestamp};
 use tagma_tests::{
-    findings::{Named, command, fresh_seed},
+    findings::{Named, command, test_seed},
     harness::{Peer, Server, wait_until},
 };
 
@@ -257,7 +257,7 @@ fn every_feature_over_random_orders_equals_duckdb() -> Result<()> {
         println!("skipped: needs {}", Peer::NEEDS);
         return Ok(());
     };
-    let seed = fresh_seed();
+    let seed = test_seed();
     let _named = Named::new(command(
         "e2e",
         "every_feature_over_random_orders_equals_duckdb",

@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom;
 use rand::{Rng, SeedableRng};
-use tagma_tests::findings::{command, fresh_seed};
+use tagma_tests::findings::{command, test_seed};
 use tagma_tests::harness::Server;
 
 use super::oracle::{Act, Id, Oracle};
@@ -39,7 +39,7 @@ struct Life {
 
 #[test]
 fn lists_hold_whoever_their_entries_mean() -> Result<()> {
-    let seed = fresh_seed();
+    let seed = test_seed();
     let command = command("e2e", "lists_hold_whoever_their_entries_mean", seed);
     println!("repeat with: {command}");
     let shards = SHARDS.to_string();

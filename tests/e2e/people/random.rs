@@ -10,7 +10,7 @@ use rand::rngs::StdRng;
 use rand::seq::IteratorRandom;
 use rand::{Rng, SeedableRng};
 use serde_json::Value;
-use tagma_tests::findings::{command, fresh_seed};
+use tagma_tests::findings::{command, test_seed};
 use tagma_tests::harness::{Client, Cluster, Flags, Refused, wait_until};
 
 use super::oracle::{Act, Id, Oracle};
@@ -51,7 +51,7 @@ struct Settled {
 
 #[test]
 fn every_row_has_one_living_holder_at_every_index() -> Result<()> {
-    let seed = fresh_seed();
+    let seed = test_seed();
     let test = "every_row_has_one_living_holder_at_every_index";
     let command = command("e2e", test, seed);
     println!("repeat with: {command}");

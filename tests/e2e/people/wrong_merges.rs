@@ -11,7 +11,7 @@ use anyhow::{Context, Result, ensure};
 use rand::{Rng, SeedableRng, rngs::StdRng, seq::SliceRandom};
 use serde_json::{Value, json};
 use tagma_tests::{
-    findings::{command, fresh_seed},
+    findings::{command, test_seed},
     harness::{Server, has_crash_points, wait_until},
 };
 
@@ -131,7 +131,7 @@ fn separate_couples(seed: u64) -> Result<()> {
 
 #[test]
 fn separated_members_keep_their_own_rows() -> Result<()> {
-    let seed = fresh_seed();
+    let seed = test_seed();
     let repeat = command("e2e", "separated_members_keep_their_own_rows", seed);
     separate_couples(seed).with_context(|| format!("repeat with: {repeat}"))
 }
@@ -154,12 +154,11 @@ fn the_leader_completes_an_interrupted_unmerge() -> Result<()> {
     for row in rows {
         load(&server, "visits", VISITS, row)?;
     }
-    let unmerged =
-        server
-            .client()
-            .with_timeout("5s")
-            .attempt(&["identity", "unmerge", "member:bob"])?;
-    ensure!(unmerged.is_err(), "the server did not crash");
+    let client = server.client().clone();
+    let unmerge = ["identity", "unmerge", "member:bob"];
+    let unmerged = client.try_ask(&unmerge, || Ok(server.process().ended()?.is_some()))?;
+    ensure!(unmerged.is_none(), "the server did not crash");
+    server.process().wait()?;
     server.restart()?;
     let rows = rows.map(str::to_owned);
     wait_until("each member has their own rows", || {

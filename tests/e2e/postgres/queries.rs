@@ -166,6 +166,7 @@ async fn check_cancellation(server: &Server, address: SocketAddr, client: &Clien
     let limited = format!("SET statement_timeout = 50; {ENDLESS}");
     assert_eq!(sqlstate(client.simple_query(&limited).await)?, "57014");
     until_running(false)?;
+    client.batch_execute("SET statement_timeout = 0").await?;
 
     let mut leaving = RawClient::start(address)?;
     leaving.0.write_all(&query(ENDLESS))?;

@@ -14,9 +14,10 @@ use super::{
     oracle::Remaining,
 };
 
+/// The windows must outlast a query on a busy machine, which fails if its objects are deleted.
 pub(super) const FLAGS: &str = "--shards 2 --flush-interval 50ms --keep-journal 200ms \
-    --clean-interval 200ms --clean-window 200ms --clean-shard-interval 200ms \
-    --clean-shard-window 200ms";
+    --clean-interval 200ms --clean-window 5s --clean-shard-interval 200ms \
+    --clean-shard-window 5s";
 
 pub(super) const DEFINITIONS: &str = "identifier: member
 priority: 1

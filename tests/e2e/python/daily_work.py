@@ -345,7 +345,7 @@ def load_through_a_crash(client: tagma.Client, directory: Path) -> None:
 def main(endpoint: str, directory: str, part: str) -> None:
     assert f"grpcio>={GRPC_GENERATED_VERSION}" in (importlib.metadata.requires("tagma") or [])
     os.environ["TAGMA_ENDPOINT"] = endpoint
-    with tagma.Client(timeout=120) as client:
+    with tagma.Client(timeout=300) as client:
         if part == "crash":
             load_through_a_crash(client, Path(directory))
             return

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use rand::{Rng, SeedableRng, rngs::StdRng};
-use tagma_tests::findings::{Named, command, fresh_seed};
+use tagma_tests::findings::{Named, command, test_seed};
 
 use super::api::Api;
 use super::model::{Load, Model, Row, TABLES};
@@ -50,7 +50,7 @@ struct Run {
 
 #[test]
 fn random_row_changes_match_the_model_at_every_index() -> Result<()> {
-    let seed = fresh_seed();
+    let seed = test_seed();
     let test = "random_row_changes_match_the_model_at_every_index";
     let _named = Named::new(command("e2e", test, seed));
     let mut run = Run::start(seed)?;

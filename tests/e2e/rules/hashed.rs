@@ -8,7 +8,7 @@ use rand::{Rng, SeedableRng, rngs::StdRng};
 use ring::digest::{SHA256, digest};
 use serde_json::Value;
 use tagma_tests::{
-    findings::{command, fresh_seed},
+    findings::{command, test_seed},
     harness::{Server, has_crash_points},
 };
 
@@ -79,7 +79,7 @@ struct Pair {
 
 #[test]
 fn hashed_phone_numbers_give_the_same_people_and_tags() -> Result<()> {
-    let seed = fresh_seed();
+    let seed = test_seed();
     let name = "hashed_phone_numbers_give_the_same_people_and_tags";
     let repeat = format!("repeat with: {}", command("e2e", name, seed));
     // A server that declares the form late has people of both forms by then.

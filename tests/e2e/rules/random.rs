@@ -9,7 +9,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
-use tagma_tests::findings::{command, fresh_seed};
+use tagma_tests::findings::{command, test_seed};
 use tagma_tests::harness::{Client, Server};
 
 use super::preview::{FREE, Said, change, start};
@@ -29,7 +29,7 @@ const LINES: [&str; 5] = [
 
 #[test]
 fn people_are_as_if_the_rules_had_always_held() -> Result<()> {
-    let seed = fresh_seed();
+    let seed = test_seed();
     let command = command("e2e", "people_are_as_if_the_rules_had_always_held", seed);
     println!("repeat with: {command}");
     let lives = [1, 3, 8].map(|shards: u16| thread::spawn(move || live(shards, seed)));

@@ -17,7 +17,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use serde_json::Value;
-use tagma_tests::findings::{command, fresh_seed};
+use tagma_tests::findings::{command, test_seed};
 use tagma_tests::harness::{Client, Server};
 
 use crate::shop::{Expected, check, steps_of};
@@ -76,7 +76,7 @@ type Seen = (u64, u64);
 
 #[test]
 fn twenty_kills_at_random_instants_change_no_answer() -> Result<()> {
-    let seed = fresh_seed();
+    let seed = test_seed();
     let test = "twenty_kills_at_random_instants_change_no_answer";
     let command = command("e2e", test, seed);
     println!("repeat with: {command}");

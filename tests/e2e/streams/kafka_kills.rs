@@ -8,7 +8,7 @@ use anyhow::{Result, ensure};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use serde_json::json;
-use tagma_tests::findings::{command, fresh_seed};
+use tagma_tests::findings::test_seed;
 use tagma_tests::harness::{Process, Server};
 
 use super::broker::{Broker, exclusive};
@@ -44,9 +44,9 @@ struct Sent {
 #[test]
 fn twenty_kills_of_source_and_server_take_each_message_once() -> Result<()> {
     let _lock = exclusive();
-    let seed = fresh_seed();
+    let seed = test_seed();
     let test = "twenty_kills_of_source_and_server_take_each_message_once";
-    let command = command("e2e", test, seed);
+    let command = format!("TAGMA_SEED={seed} cargo xtask test kafka -- {test}");
     println!("repeat with: {command}");
     let mut server = Server::start_with(&SMALL)?;
     let outcome = live_through(&mut server, seed);

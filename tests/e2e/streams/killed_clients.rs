@@ -9,7 +9,7 @@ use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::ingest::v1::{ListProducersRequest, stream_response::Message};
-use tagma_tests::findings::{command, fresh_seed};
+use tagma_tests::findings::{command, test_seed};
 use tagma_tests::harness::Server;
 use tagma_tests::harness::open_channel;
 use tokio::{runtime::Runtime, sync::mpsc};
@@ -27,7 +27,7 @@ const REQUESTS_MAX: usize = 64;
 
 #[test]
 fn a_client_that_is_killed_at_random_sends_each_row_once() -> Result<()> {
-    let seed = fresh_seed();
+    let seed = test_seed();
     let test = "a_client_that_is_killed_at_random_sends_each_row_once";
     println!("repeat with: {}", command("e2e", test, seed));
     let server = Server::start()?;

@@ -6,7 +6,7 @@ use std::thread;
 
 use anyhow::{Result, anyhow};
 use rand::{Rng, SeedableRng, rngs::StdRng};
-use tagma_tests::findings::{Named, command, fresh_seed};
+use tagma_tests::findings::{Named, command, test_seed};
 use tagma_tests::generate::history::{History, HistoryShape};
 use tagma_tests::generate::{Coverage, DEPTH_MAX, Generator};
 use tagma_tests::harness::{Cluster, Flags};
@@ -47,7 +47,7 @@ const WORKER: &[&str] = &[
 
 #[test]
 fn random_questions_while_shards_move_and_processes_die() -> Result<()> {
-    let seed = fresh_seed();
+    let seed = test_seed();
     let test = "random_questions_while_shards_move_and_processes_die";
     let command = command("e2e", test, seed);
     let _named = Named::new(command.clone());

@@ -5,7 +5,7 @@ use std::thread;
 use anyhow::{Result, anyhow};
 use rand::{Rng, SeedableRng, rngs::StdRng, seq::IteratorRandom};
 use tagma_core::LogIndex;
-use tagma_tests::findings::{Named, command, fresh_seed};
+use tagma_tests::findings::{Named, command, test_seed};
 use tagma_tests::generate::history::{History, HistoryShape};
 use tagma_tests::generate::{Coverage, DEPTH_MAX, Generator, Question};
 use tagma_tests::harness::Server;
@@ -45,7 +45,7 @@ struct Survey<'h> {
 
 #[test]
 fn random_questions_over_the_whole_system() {
-    let seed = fresh_seed();
+    let seed = test_seed();
     let command = command("e2e", "random_questions_over_the_whole_system", seed);
     let _named = Named::new(command.clone());
     let history = History::draw(seed, SHAPE);

@@ -8,7 +8,7 @@ use std::thread::{self, JoinHandle};
 use anyhow::{Context, Result, anyhow, ensure};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
-use tagma_tests::findings::{command, fresh_seed};
+use tagma_tests::findings::{command, test_seed};
 use tagma_tests::harness::{Client, Server};
 
 use super::files::{DEFINITIONS, File, random_file};
@@ -21,7 +21,7 @@ const COMPARE: usize = 15;
 
 #[test]
 fn undone_files_leave_no_trace() -> Result<()> {
-    let seed = fresh_seed();
+    let seed = test_seed();
     let command = command("e2e", "undone_files_leave_no_trace", seed);
     println!("repeat with: {command}");
     let lives = [1, 3, 8].map(|shards: u16| thread::spawn(move || live(shards, seed)));

@@ -9,7 +9,7 @@ use tagma_core::segment::{
     FunnelMode::{self, Once, Reentry, StrictIncrease, StrictOrder},
     FunnelRule, SequencePattern,
 };
-use tagma_tests::findings::fresh_seed;
+use tagma_tests::findings::test_seed;
 use tagma_tests::harness::Peer;
 use tagma_tests::oracle::order::{Event, funnel_level, has_sequence};
 
@@ -60,7 +60,7 @@ fn clickhouse_finds_the_same_order_in_100_000_histories() -> Result<()> {
         println!("skipped: needs {}", Peer::NEEDS);
         return Ok(());
     };
-    let seed = fresh_seed();
+    let seed = test_seed();
     let test = "clickhouse_finds_the_same_order_in_100_000_histories";
     let _named = Named::new(command(test, seed));
     let mut rng = StdRng::seed_from_u64(seed);

@@ -9,7 +9,7 @@ use super::{
     draw::{self, CONDITIONS, NAMED, narrowed},
     engine,
 };
-use crate::seeds::{Named, Run, command, runs};
+use crate::seeds::{Named, Run, command};
 
 /// Histories that one question is asked about.
 const HISTORIES: u64 = 20;
@@ -19,34 +19,31 @@ const SOON: u64 = 10_000;
 
 #[test]
 fn the_engine_finds_what_trying_everything_finds() {
-    for run in runs(60_000) {
-        let test = "the_engine_finds_what_trying_everything_finds";
-        let _named = Named::new(command(test, run.seed));
-        each_pattern(run, |pattern, rows| {
-            let found = engine::has_sequence(pattern, rows);
-            let expected = has_sequence(pattern.items(), rows);
-            assert_eq!(found, expected, "{pattern} in {rows:?}");
-        });
-        each_funnel(run);
-    }
+    let run = Run::new(60_000);
+    let test = "the_engine_finds_what_trying_everything_finds";
+    let _named = Named::new(command(test, run.seed));
+    each_pattern(run, |pattern, rows| {
+        let found = engine::has_sequence(pattern, rows);
+        let expected = has_sequence(pattern.items(), rows);
+        assert_eq!(found, expected, "{pattern} in {rows:?}");
+    });
+    each_funnel(run);
 }
 
 /// The harness can fail: a bug that is put back on purpose is found.
 #[test]
 fn known_bug_a_time_without_its_end_is_found() {
-    for mut run in runs(SOON) {
-        run.questions = SOON;
-        let test = "known_bug_a_time_without_its_end_is_found";
-        let _named = Named::new(command(test, run.seed));
-        let mut differences = 0;
-        each_pattern(run, |pattern, rows| {
-            let text = pattern.to_string().replace("<=", "<");
-            let wrong = SequencePattern::parse(&text).expect("a pattern");
-            let found = engine::has_sequence(&wrong, rows);
-            differences += u64::from(found != has_sequence(pattern.items(), rows));
-        });
-        assert!(differences > 0, "the bug was not found");
-    }
+    let run = Run::new(SOON);
+    let test = "known_bug_a_time_without_its_end_is_found";
+    let _named = Named::new(command(test, run.seed));
+    let mut differences = 0;
+    each_pattern(run, |pattern, rows| {
+        let text = pattern.to_string().replace("<=", "<");
+        let wrong = SequencePattern::parse(&text).expect("a pattern");
+        let found = engine::has_sequence(&wrong, rows);
+        differences += u64::from(found != has_sequence(pattern.items(), rows));
+    });
+    assert!(differences > 0, "the bug was not found");
 }
 
 fn each_pattern(run: Run, mut compare: impl FnMut(&SequencePattern, &[Event])) {

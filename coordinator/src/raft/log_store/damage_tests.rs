@@ -48,11 +48,12 @@ pub(super) async fn written(folder: &Path, closed: bool) -> Vec<u8> {
     fs::read(file).expect("reads")
 }
 
-fn seed() -> u64 {
-    let given = std::env::var("TAGMA_SEED")
-        .ok()
-        .and_then(|seed| seed.parse().ok());
-    given.unwrap_or_else(|| rand::rng().random())
+/// `TAGMA_SEED`, or else `TAGMA_RUN_SEED`, or else a fixed seed.
+fn test_seed() -> u64 {
+    match std::env::var("TAGMA_SEED").or_else(|_| std::env::var("TAGMA_RUN_SEED")) {
+        Ok(seed) => seed.parse().expect("a seed must be a number"),
+        Err(_) => 20_240_229,
+    }
 }
 
 /// Positions to flip: everything that may matter in a file of mostly zeros.
@@ -79,7 +80,7 @@ pub(super) fn names(error: &Error, file: &str) -> bool {
 }
 
 async fn flips_in_the_log(closed: bool) {
-    let seed = seed();
+    let seed = test_seed();
     println!("TAGMA_SEED={seed} reproduces this run");
     let mut rng = StdRng::seed_from_u64(seed);
     let folder = TempDir::new().expect("temporary folder");

@@ -5,6 +5,7 @@
 use anyhow::{Context, Result, ensure};
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use tagma_core::time::print_timestamp;
+use tagma_tests::findings::test_seed;
 use tagma_tests::harness::{Server, has_crash_points, wait_until};
 
 use super::{
@@ -12,10 +13,7 @@ use super::{
     history::{Feed, History, Order, PEOPLE, csv},
     judge::{Judge, Message},
 };
-use crate::deliveries::{
-    faults::seed,
-    shop::{Shop, phone, text},
-};
+use crate::deliveries::shop::{Shop, phone, text};
 use crate::streams::kafka_double::KafkaDouble;
 
 const ROUNDS: usize = 16;
@@ -56,17 +54,17 @@ steps:
 
 #[test]
 fn change_capture_sends_the_right_messages() -> Result<()> {
-    simulate(Feed::Changes, seed()?, None)
+    simulate(Feed::Changes, test_seed(), None)
 }
 
 #[test]
 fn overlapping_exports_send_the_right_messages() -> Result<()> {
-    simulate(Feed::Exports, seed()?, None)
+    simulate(Feed::Exports, test_seed(), None)
 }
 
 #[test]
 fn full_dumps_send_the_right_messages() -> Result<()> {
-    simulate(Feed::Dumps, seed()?, None)
+    simulate(Feed::Dumps, test_seed(), None)
 }
 
 #[test]

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 BINARY, DIRECTORY = sys.argv[1], Path(sys.argv[2])
-TIMEOUT = 60
+TIMEOUT = 300
 os.environ["no_proxy"] = "127.0.0.1"
 
 

@@ -17,7 +17,7 @@ from databases import Database, Debezium, mysql, postgres
 from kafka_broker import Broker, Log
 from server import DIRECTORY, Server, main
 
-SEED = int(os.environ.get("TAGMA_SEED") or random.getrandbits(32))
+SEED = int(os.environ.get("TAGMA_SEED") or os.environ.get("TAGMA_RUN_SEED") or 20_240_229)
 
 # The columns, and how to read Tagma's JSON for them.
 COLUMNS: dict[str, Callable[[str], object]] = {

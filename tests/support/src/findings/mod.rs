@@ -8,5 +8,5 @@ mod seeds;
 mod shrink;
 
 pub use self::difference::Difference;
-pub use self::seeds::{Named, Run, command, fresh_seed, runs};
+pub use self::seeds::{Named, Run, command, test_seed};
 pub use self::shrink::smallest;

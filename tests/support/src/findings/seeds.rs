@@ -1,9 +1,16 @@
-//! Seeds of a run, and how to repeat it.
+//! The seed of a random test, and how to repeat the test.
+//!
+//! | Variable | Seed |
+//! | --- | --- |
+//! | `TAGMA_SEED` | Its value. A test of many seeds runs only this one |
+//! | `TAGMA_RUN_SEED`, which `cargo xtask test --all` draws | Its value. A test of many seeds starts there |
+//! | Neither | A constant, so that an unrelated change cannot fail on a new seed |
 
-/// The seed that every run tries first.
+use std::env;
+
 const FIXED: u64 = 20_240_229;
 
-/// The variable that replaces a run's seeds.
+/// The variable that replaces every seed.
 const VARIABLE: &str = "TAGMA_SEED";
 
 /// A seed and how many questions to ask from it.
@@ -15,30 +22,25 @@ pub struct Run {
     pub questions: u64,
 }
 
-/// A fifth of the questions from a fixed seed, then all from a fresh one; all from `TAGMA_SEED`
-/// alone where that is set.
-pub fn runs(questions: u64) -> Vec<Run> {
-    if let Some(seed) = given() {
-        return vec![Run { seed, questions }];
+impl Run {
+    /// A run of that many questions from [`test_seed`].
+    pub fn new(questions: u64) -> Self {
+        Self {
+            seed: test_seed(),
+            questions,
+        }
     }
-    let fixed = Run {
-        seed: FIXED,
-        questions: questions / 5,
-    };
-    let fresh = Run {
-        seed: rand::random(),
-        questions,
-    };
-    vec![fixed, fresh]
 }
 
-/// A fresh seed, or `TAGMA_SEED`.
-pub fn fresh_seed() -> u64 {
-    given().unwrap_or_else(rand::random)
-}
-
-fn given() -> Option<u64> {
-    std::env::var(VARIABLE).ok()?.parse().ok()
+/// `TAGMA_SEED`, or else `TAGMA_RUN_SEED`, or else a fixed seed.
+///
+/// # Panics
+/// The variable is not a number.
+pub fn test_seed() -> u64 {
+    match env::var(VARIABLE).or_else(|_| env::var("TAGMA_RUN_SEED")) {
+        Ok(seed) => seed.parse().expect("a seed must be a number"),
+        Err(_) => FIXED,
+    }
 }
 
 /// The command that asks the same questions again: test `test` of test binary `binary`.

@@ -1,6 +1,7 @@
 //! The generator keeps its promises: the same for a seed, wide, seldom degenerate.
 
 use super::*;
+use crate::findings::test_seed;
 
 #[test]
 fn a_seed_always_gives_the_same_world_and_questions() {
@@ -18,7 +19,7 @@ fn a_seed_always_gives_the_same_world_and_questions() {
 /// long.
 #[test]
 fn a_survey_of_a_thousand_shows_every_feature_and_is_seldom_degenerate() {
-    let seed: u64 = rand::random();
+    let seed = test_seed();
     let mut coverage = Coverage::default();
     for number in 0..80 {
         if coverage.asked >= 1_000 && coverage.below(33).is_empty() {

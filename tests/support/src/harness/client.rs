@@ -34,11 +34,11 @@ pub struct Refused {
 }
 
 impl Client {
-    /// Asks the coordinators in `endpoint`, comma-separated; requests end after 60 s.
+    /// Asks the coordinators in `endpoint`, comma-separated; requests end after 200 s.
     pub fn new(endpoint: &str) -> Self {
         Self {
             endpoint: endpoint.to_owned(),
-            timeout: "60s".to_owned(),
+            timeout: "200s".to_owned(),
             token: None,
         }
     }

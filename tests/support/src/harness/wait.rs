@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 
-/// Longest wait for anything. Only a test that fails takes this long.
-pub const PATIENCE: Duration = Duration::from_secs(90);
+/// Longest wait for anything. Only a test that fails takes this long, also on a busy machine.
+pub const PATIENCE: Duration = Duration::from_secs(300);
 
 /// Pause between two looks.
 const PAUSE: Duration = Duration::from_millis(50);

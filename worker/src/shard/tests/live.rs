@@ -193,7 +193,8 @@ fn empty_cache(history: &History, sql: &Sql) -> Tags {
 #[tokio::test]
 async fn live_values_are_those_of_a_run_at_every_index() {
     let variable = |name| std::env::var(name).ok()?.parse::<u64>().ok();
-    let first = variable("TAGMA_SEED").unwrap_or(0);
+    let first = variable("TAGMA_SEED").or(variable("TAGMA_RUN_SEED"));
+    let first = first.unwrap_or(0);
     for seed in first..first + variable("TAGMA_SEEDS").unwrap_or(SEEDS) {
         let mut case = Case::new(seed, |_| ()).await;
         assert_eq!(case.first_difference().await, None, "TAGMA_SEED={seed}");

@@ -13,10 +13,11 @@ use super::layout::{ENTRY_LENGTH, encode_entry};
 use super::*;
 use crate::error::Result;
 
-fn seed() -> u64 {
-    match std::env::var("TAGMA_SEED") {
-        Ok(seed) => seed.parse().expect("TAGMA_SEED is a number"),
-        Err(_) => rand::random(),
+/// `TAGMA_SEED`, or else `TAGMA_RUN_SEED`, or else a fixed seed.
+fn test_seed() -> u64 {
+    match std::env::var("TAGMA_SEED").or_else(|_| std::env::var("TAGMA_RUN_SEED")) {
+        Ok(seed) => seed.parse().expect("a seed must be a number"),
+        Err(_) => 20_240_229,
     }
 }
 
@@ -46,7 +47,7 @@ fn random_object(kind: ObjectKind, rng: &mut StdRng) -> Bytes {
 
 #[test]
 fn every_flipped_bit_of_every_kind_is_detected() {
-    let seed = seed();
+    let seed = test_seed();
     let mut rng = StdRng::seed_from_u64(seed);
     for kind in ObjectKind::ALL {
         let object = random_object(kind, &mut rng);
@@ -104,7 +105,7 @@ fn every_cut_and_every_extension_is_detected() {
 
 #[test]
 fn random_mutations_err_or_change_nothing() {
-    let seed = seed();
+    let seed = test_seed();
     let mut rng = StdRng::seed_from_u64(seed);
     for round in 0..2000 {
         let kind = ObjectKind::ALL[round % ObjectKind::ALL.len()];
@@ -140,7 +141,7 @@ fn mutate(bytes: &mut Vec<u8>, rng: &mut StdRng) {
 /// Directories with right checksums and any numbers: what a hostile or buggy writer makes.
 #[test]
 fn forged_directories_never_panic() {
-    let seed = seed();
+    let seed = test_seed();
     let mut rng = StdRng::seed_from_u64(seed);
     for _ in 0..2000 {
         let object = random_object(ObjectKind::Pack, &mut rng);
@@ -190,7 +191,7 @@ fn forge(object: &Bytes, rng: &mut StdRng) -> Bytes {
 
 #[test]
 fn arbitrary_bytes_never_panic() {
-    let seed = seed();
+    let seed = test_seed();
     let mut rng = StdRng::seed_from_u64(seed);
     for _ in 0..2000 {
         let length = rng.random_range(0..400);

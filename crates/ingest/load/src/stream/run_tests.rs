@@ -344,11 +344,9 @@ async fn live_through(seed: u64, accepts_gaps: bool) -> Result<(), String> {
 /// Tried on a known bug, a sequence that is taken whatever came before it: caught below.
 #[tokio::test(flavor = "multi_thread")]
 async fn lost_requests_lost_answers_and_killed_streams_change_nothing() {
-    let given = std::env::var("TAGMA_SEED").ok();
-    let seed = given.and_then(|text| text.parse().ok());
-    let seed: u64 = seed.unwrap_or_else(rand::random);
+    let seed = crate::testing::test_seed();
     let test = "lost_requests_lost_answers_and_killed_streams_change_nothing";
-    println!("repeat with: TAGMA_SEED={seed} cargo xtask test unit -- {test}");
+    println!("repeat with: TAGMA_SEED={seed} cargo xtask test unit long-unit -- {test}");
     live_through(seed, false)
         .await
         .unwrap_or_else(|wrong| panic!("seed {seed}: {wrong}"));

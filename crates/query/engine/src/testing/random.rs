@@ -41,12 +41,11 @@ impl Random {
     }
 }
 
-/// Runs `test` for `count` seeds, or for the one in `TAGMA_SEED`.
+/// Runs `test` for `count` seeds from `TAGMA_RUN_SEED` or 0, or for the one in `TAGMA_SEED`.
 pub(crate) fn for_seeds(count: u64, test: impl Fn(&mut Random)) {
-    let given = std::env::var("TAGMA_SEED")
-        .ok()
-        .and_then(|seed| seed.parse().ok());
-    let seeds = given.map_or(0..count, |seed: u64| seed..seed + 1);
+    let variable = |name| std::env::var(name).ok()?.parse::<u64>().ok();
+    let first = variable("TAGMA_RUN_SEED").unwrap_or(0);
+    let seeds = variable("TAGMA_SEED").map_or(first..first + count, |seed| seed..seed + 1);
     for seed in seeds {
         let told = TellSeed(seed);
         test(&mut Random::new(seed));
@@ -59,7 +58,8 @@ struct TellSeed(u64);
 impl Drop for TellSeed {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("again with: TAGMA_SEED={} cargo xtask test unit", self.0);
+            let seed = self.0;
+            eprintln!("again with: TAGMA_SEED={seed} cargo xtask test --all -p engine");
         }
     }
 }

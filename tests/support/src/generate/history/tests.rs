@@ -3,6 +3,7 @@
 use tagma_core::LogIndex;
 
 use super::*;
+use crate::findings::test_seed;
 
 const SHAPE: HistoryShape = HistoryShape {
     people: 200,
@@ -22,7 +23,7 @@ fn a_seed_always_gives_the_same_history() {
 
 #[test]
 fn steps_are_numbered_without_gaps_and_people_are_created_in_order() {
-    let seed: u64 = rand::random();
+    let seed = test_seed();
     let history = History::draw(seed, SHAPE);
     let mut next = LogIndex(1);
     for step in history.stages.iter().flatten() {
@@ -44,7 +45,7 @@ fn steps_are_numbered_without_gaps_and_people_are_created_in_order() {
 
 #[test]
 fn every_tag_that_runs_has_values_and_tags_have_several_versions() {
-    let seed: u64 = rand::random();
+    let seed = test_seed();
     let world = History::draw(seed, SHAPE).world;
     let mut versions = 0;
     for (name, tag) in &world.tags {

@@ -164,10 +164,11 @@ mod tests {
     use rand::{Rng, SeedableRng, rngs::StdRng};
 
     use super::*;
+    use crate::findings::test_seed;
 
     #[test]
     fn wide_arithmetic_agrees_with_128_bits_where_these_suffice() {
-        let seed = rand::random();
+        let seed = test_seed();
         let mut rng = StdRng::seed_from_u64(seed);
         for _ in 0..2_000 {
             let mut draw = || {

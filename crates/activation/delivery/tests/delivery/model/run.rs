@@ -428,7 +428,8 @@ fn seeds() -> std::ops::Range<u64> {
     let variable = |name| std::env::var(name).ok().map(|text| text.parse().unwrap());
     let first = variable("TAGMA_SEED");
     let count = variable("TAGMA_SEEDS").unwrap_or(first.map_or(SEEDS, |_| 1));
-    first.unwrap_or(0)..first.unwrap_or(0) + count
+    let first = first.or(variable("TAGMA_RUN_SEED")).unwrap_or(0);
+    first..first + count
 }
 
 #[test]
