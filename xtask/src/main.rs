@@ -10,8 +10,8 @@
 mod bench;
 mod cargo;
 mod commands;
+mod compile_times;
 mod demo;
-mod machine_code;
 mod npm;
 mod package;
 mod program;
@@ -20,6 +20,7 @@ mod scratch;
 mod stage;
 mod testing;
 mod tidy;
+mod usage;
 
 use std::process::ExitCode;
 

@@ -28,10 +28,16 @@ pub(crate) fn succeeds(program: &str, arguments: &[&str]) -> bool {
 }
 
 /// `npm <arguments>` in `console/`.
-pub(crate) fn stage(workspace: &Workspace, name: &str, arguments: &[&str]) -> Stage {
+pub(crate) fn command(workspace: &Workspace, arguments: &[&str]) -> Command {
     let mut command = Command::new("npm");
     command.args(arguments);
     command.current_dir(workspace.root().join("console"));
+    command
+}
+
+/// [`command`] as a stage.
+pub(crate) fn stage(workspace: &Workspace, name: &str, arguments: &[&str]) -> Stage {
+    let command = command(workspace, arguments);
     let shown = format!("npm --prefix console {}", arguments.join(" "));
     Stage::new(format!("console {name}"), command, shown)
 }

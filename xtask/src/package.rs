@@ -52,11 +52,6 @@ impl Package {
         }
     }
 
-    /// Its name in Cargo.toml.
-    pub(crate) fn name(&self) -> &str {
-        &self.name
-    }
-
     /// Selects its library and its tests. Its dependencies are those of a build of the workspace.
     pub(crate) fn flags(&self) -> Vec<&str> {
         let mut flags = self.selection();
@@ -112,7 +107,7 @@ mod tests {
         let packages = workspace.packages().iter();
         for package in packages.filter(|package| package.name != "xtask") {
             let found = features(&workspace, &package.selection(), "normal,build,dev");
-            builds.push((package.name(), found));
+            builds.push((package.name.as_str(), found));
         }
         for (name, found) in builds {
             let others: Vec<&String> = found.difference(&tests).collect();
@@ -138,7 +133,7 @@ mod tests {
         let find = |name| Package::find(&workspace, name).map_err(|error| error.to_string());
         let flags = find("delivery").expect("a crate").flags().join(" ");
         assert!(flags.ends_with("--package tagma-delivery --lib --test delivery"));
-        assert_eq!(find("tagma-core").expect("a crate").name(), "tagma-core");
+        assert_eq!(find("tagma-core").expect("a crate").name, "tagma-core");
         let error = find("cor").err().expect("misspelled");
         assert!(error.contains("no crate `cor`") && error.contains("core, "));
     }

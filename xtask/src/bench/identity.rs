@@ -15,6 +15,7 @@ pub(crate) fn measure(workspace: &Workspace, report: &mut Report) -> Result<()> 
     let bench = [
         "bench",
         "--locked",
+        "--profile=release",
         "-p",
         "tagma-identity",
         "--bench",

@@ -22,6 +22,8 @@ pub(crate) const SCRIPT: &str = "xtask/peers/compare.py";
 pub(crate) const PREDICT_SCRIPT: &str = "xtask/peers/predict.py";
 /// The script of `bench production`.
 pub(crate) const PRODUCTION_SCRIPT: &str = "xtask/peers/production.py";
+/// The script of `bench shop`.
+pub(crate) const SHOP_SCRIPT: &str = "xtask/peers/orders.py";
 
 /// The heading in `--help` of the flags that other benchmarks share.
 const SHARED_HEADING: &str = "Options of comparisons";
@@ -30,6 +32,10 @@ const SHARED_HEADING: &str = "Options of comparisons";
 const PEOPLE: f64 = 20_000_000.0;
 /// People with 800 tags, at full size.
 const TAG_PEOPLE: f64 = 1_000_000.0;
+/// Members of the shop, at full size.
+pub(crate) const SHOP_PEOPLE: f64 = 2_000_000.0;
+/// The largest `--scale` of the shop. That of all other benchmarks is 1.
+const SHOP_SCALE_MAX: f64 = 10.0;
 
 /// Values of `--only`. `table` selects the queries that follow it, and `800` every `800-…`.
 const PARTS: [&str; 31] = [
@@ -76,35 +82,54 @@ const PRODUCTION_PARTS: [&str; 6] = [
     "scaling",
 ];
 
+/// Values of `--only` for `shop`: its queries, and then its two definitions of a purchase.
+const SHOP_PARTS: [&str; 13] = [
+    "category",
+    "win-back",
+    "overview",
+    "weekly-sales",
+    "repurchase",
+    "retention",
+    "top-products",
+    "customer",
+    "rfm-tag",
+    "ten-tags",
+    "export",
+    "one-source",
+    "two-sources",
+];
+
 /// The flags of this benchmark. Others that compare two binaries share `--scale` and `--baseline`.
 #[derive(clap::Args, Default, PartialEq)]
 #[command(next_help_heading = "Options of `peers`")]
 pub(crate) struct Options {
-    /// Fraction of the full size, such as 0.1 for a quick round [default: 1]
-    #[arg(long, value_name = "FRACTION", value_parser = fraction, help_heading = SHARED_HEADING)]
+    /// Fraction of the full size, such as 0.1 for a quick round; `shop` accepts up to 10
+    /// [default: 1]
+    #[arg(long, value_name = "FRACTION", value_parser = positive, help_heading = SHARED_HEADING)]
     scale: Option<f64>,
     /// Parts to measure; `table` is all 16 queries, `800` all parts with 800 tags, `large` Tagma
     /// alone with five times the people, and `loading` repeated loads into empty systems. `load`
-    /// and those from `answers` on are the parts of `production` [default: everything except
-    /// `large` and `loading`]
+    /// and those from `answers` to `scaling` are the parts of `production`, and the rest those of
+    /// `shop` [default: everything except `large` and `loading`]
     #[arg(long, value_name = "PART,…", value_delimiter = ',',
-        value_parser = PossibleValuesParser::new(PARTS.into_iter().chain(PRODUCTION_PARTS)))]
+        value_parser = PossibleValuesParser::new(
+            PARTS.into_iter().chain(PRODUCTION_PARTS).chain(SHOP_PARTS)))]
     only: Vec<String>,
     /// Number of people with 800 tags [default: 1000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     tag_people: Option<u64>,
-    /// Memory budget of each server, such as 12GiB; also for `predict` [default: that of
-    /// `tagma up`, predict: 12GiB]
+    /// Memory budget of each server, such as 12GiB; also for `predict` and `shop` [default: that
+    /// of `tagma up`, predict: 12GiB]
     #[arg(long, value_name = "SIZE")]
     memory: Option<String>,
-    /// Measure only Tagma; also for `predict`
+    /// Measure only Tagma; also for `predict` and `shop`
     #[arg(long)]
     no_peers: bool,
     /// Earlier `tagma` binary to measure in the same run, with its own copy of the data
     #[arg(long, value_name = "FILE", help_heading = SHARED_HEADING)]
     baseline: Option<PathBuf>,
-    /// Discard the data that Tagma loaded in an earlier run, and load it again; also for `predict`
-    /// and `production`
+    /// Discard the data that Tagma loaded in an earlier run, and load it again; also for `predict`,
+    /// `production` and `shop`
     #[arg(long)]
     reload: bool,
 }
@@ -178,16 +203,40 @@ impl Options {
         Ok(())
     }
 
+    /// Rejects the options and parts that `shop` does not have.
+    pub(crate) fn check_shop(&self) -> Result<()> {
+        let is_part = |part: &String| SHOP_PARTS.contains(&part.as_str());
+        ensure!(
+            self.only.iter().all(is_part),
+            "the parts of `shop` are {}",
+            SHOP_PARTS.join(", ")
+        );
+        ensure!(
+            self.tag_people.is_none(),
+            "`shop` does not accept --tag-people"
+        );
+        self.check_scale(SHOP_SCALE_MAX)
+    }
+
+    /// Rejects a `--scale` above the benchmark's maximum.
+    pub(crate) fn check_scale(&self, max: f64) -> Result<()> {
+        ensure!(
+            self.scale.is_none_or(|scale| scale <= max),
+            "--scale must be at most {max} for this benchmark"
+        );
+        Ok(())
+    }
+
     /// A number of people or rows, multiplied by `--scale`.
     pub(crate) fn scaled(&self, people: f64) -> u64 {
         (people * self.scale.unwrap_or(1.0)).round().max(1.0) as u64
     }
 }
 
-fn fraction(text: &str) -> Result<f64, &'static str> {
+fn positive(text: &str) -> Result<f64, &'static str> {
     let number = text.parse::<f64>().ok();
-    let number = number.filter(|number| *number > 0.0 && *number <= 1.0);
-    number.ok_or("must be a number greater than 0 and at most 1")
+    let number = number.filter(|number| *number > 0.0);
+    number.ok_or("must be a number greater than 0")
 }
 
 impl<'a> Plan<'a> {
@@ -250,19 +299,34 @@ mod tests {
     use super::*;
     use crate::bench::report::Target;
 
+    fn at_scale(text: &str) -> Options {
+        Options {
+            scale: positive(text).ok(),
+            ..Options::default()
+        }
+    }
+
     #[test]
     fn the_scale_is_a_fraction_of_the_full_size() {
-        for text in ["0", "-1", "1.5", "NaN", "half"] {
-            assert!(fraction(text).is_err(), "{text}");
+        for text in ["0", "-1", "NaN", "half"] {
+            assert!(positive(text).is_err(), "{text}");
         }
-        let people = |text| {
-            let options = Options {
-                scale: fraction(text).ok(),
-                ..Options::default()
-            };
-            options.default_people()
-        };
+        let people = |text| at_scale(text).default_people();
         assert_eq!(["1", "0.1", "1e-9"].map(people), [20_000_000, 2_000_000, 1]);
+    }
+
+    #[test]
+    fn only_the_shop_can_exceed_its_full_size() {
+        let accepted = |text| {
+            let options = at_scale(text);
+            (
+                options.check_scale(1.0).is_ok(),
+                options.check_shop().is_ok(),
+            )
+        };
+        let expected = [(true, true), (false, true), (false, true), (false, false)];
+        assert_eq!(["1", "1.5", "10", "inf"].map(accepted), expected);
+        assert_eq!(at_scale("10").scaled(SHOP_PEOPLE), 20_000_000);
     }
 
     #[test]
@@ -272,10 +336,16 @@ mod tests {
                 only: vec![part.to_owned()],
                 ..Options::default()
             };
-            (options.fits_peers(), options.check_production().is_ok())
+            [
+                options.fits_peers(),
+                options.check_production().is_ok(),
+                options.check_shop().is_ok(),
+            ]
         };
-        let expected = [(true, false), (true, true), (false, true)];
-        assert_eq!(["funnel", "load", "scaling"].map(accepted), expected);
+        assert_eq!(accepted("funnel"), [true, false, false]);
+        assert_eq!(accepted("load"), [true, true, false]);
+        assert_eq!(accepted("scaling"), [false, true, false]);
+        assert_eq!(accepted("win-back"), [false, false, true]);
     }
 
     #[test]

@@ -18,8 +18,8 @@ pub(crate) struct Arguments {
     /// Benchmark to run
     #[arg(value_enum, default_value_t)]
     what: What,
-    /// Rows per loaded file [default: 3000000, changes: 20000000, live: 50000000, peers: 2.5 events
-    /// per person, postgres: 1000000]
+    /// Rows per loaded file [default: 3000000, changes: 20000000, live: 50000000, peers and shop:
+    /// 2.5 per person, postgres: 1000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
     rows: Option<u64>,
     /// Number of people [default: 2000000, changes: 200000, delivery: 5000000, console, erasure,
@@ -30,8 +30,9 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", default_value_t = 3,
         value_parser = clap::value_parser!(u32).range(1..=100))]
     runs: u32,
-    /// Timed calls per query; for `peers`, the maximum per round; for `delivery` and `journey`,
-    /// triggering events, of which at most 100 are sent; for `lookup`, per connection and round
+    /// Timed calls per query; for `peers` and `shop`, the maximum per round; for `delivery` and
+    /// `journey`, triggering events, of which at most 100 are sent; for `lookup`, per connection
+    /// and round
     #[arg(long, value_name = "N", default_value_t = 2_000,
         value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     calls: u32,
@@ -53,13 +54,16 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     /// Directory for generated and server data; must be empty or new, and is removed at the end,
-    /// except by `peers`, `predict` and `production` [default: target/bench, for these three:
-    /// target/bench-NAME]
+    /// except by `peers`, `predict`, `production` and `shop` [default: target/bench, for these
+    /// four: target/bench-NAME]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
     /// Existing `tagma` binary to measure instead of building one
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
+    /// Build incrementally and with symbols, for rounds of profiling. Do not publish its figures
+    #[arg(long, conflicts_with = "program")]
+    profiling: bool,
     #[command(flatten)]
     peers: peers::Options,
 }
@@ -96,6 +100,8 @@ enum What {
     Identity,
     /// Queries and tag runs compared with ClickHouse and DuckDB; needs Python, and installs them
     Peers,
+    /// The console's queries over keyed order lines, compared with ClickHouse and DuckDB
+    Shop,
     /// Training and scoring a predicted tag, compared with DuckDB and LightGBM, which it installs
     Predict,
     /// The Helm chart's cluster on an S3 server, with 800 tags; needs Python, and MinIO or
@@ -112,7 +118,7 @@ enum What {
     /// Time to read a million rows over the PostgreSQL protocol, compared with PostgreSQL
     Postgres,
     /// All benchmarks except `peers`, `predict`, `console`, `changes`, `erasure`, `undo`, `lookup`,
-    /// `postgres`, `production` and `live`
+    /// `postgres`, `production`, `shop` and `live`
     #[default]
     All,
 }
@@ -126,14 +132,14 @@ impl What {
         let is_separate = is_separate
             || matches!(
                 what,
-                Self::Live | Self::Predict | Self::Postgres | Self::Production
+                Self::Live | Self::Predict | Self::Postgres | Self::Production | Self::Shop
             );
         self == what || self == Self::All && !is_separate
     }
 
     /// Whether the benchmark accepts `--baseline` and `--scale`.
     fn has_baseline(self) -> bool {
-        matches!(self, Self::Peers | Self::Predict | Self::Undo)
+        matches!(self, Self::Peers | Self::Predict | Self::Shop | Self::Undo)
     }
 }
 
@@ -142,18 +148,25 @@ impl Arguments {
     fn program(&self, workspace: &Workspace) -> Result<PathBuf> {
         match &self.program {
             Some(program) => Ok(std::path::absolute(program)?),
-            None => build(workspace),
+            None => build(workspace, if self.profiling { "bench" } else { "release" }),
         }
     }
 
     /// Rejects flags that the benchmark would ignore, and a baseline that does not exist.
     fn check(&self) -> Result<()> {
+        if let Some(baseline) = self.peers.baseline() {
+            ensure!(baseline.is_file(), "cannot find {}", baseline.display());
+        }
+        if self.what == What::Shop {
+            return self.peers.check_shop();
+        }
+        self.peers.check_scale(1.0)?;
         if self.what == What::Production {
             return self.peers.check_production();
         }
         ensure!(
             self.peers.fits_peers(),
-            "--only names a part that requires `cargo xtask bench production`"
+            "--only names a part that requires `cargo xtask bench production` or `shop`"
         );
         ensure!(
             self.what == What::Peers
@@ -168,9 +181,6 @@ impl Arguments {
             "--baseline and --scale require a benchmark that compares binaries, such as `peers` \
              or `undo`; `live` accepts only --scale"
         );
-        if let Some(baseline) = self.peers.baseline() {
-            ensure!(baseline.is_file(), "cannot find {}", baseline.display());
-        }
         Ok(())
     }
 
@@ -218,7 +228,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         What::Erasure,
     ];
     arguments.check()?;
-    if has(What::Peers) || has(What::Predict) || has(What::Production) {
+    if has(What::Peers) || has(What::Predict) || has(What::Production) || has(What::Shop) {
         compare(&workspace, arguments, &mut report)?;
     }
     if with_cluster.into_iter().any(has) {
@@ -255,12 +265,16 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
 /// The comparison with the peers, which keeps its data between runs.
 fn compare(workspace: &Workspace, arguments: &Arguments, report: &mut Report) -> Result<()> {
     let options = &arguments.peers;
-    let people = arguments.people.unwrap_or(options.default_people());
+    let people = arguments.people.unwrap_or(match arguments.what {
+        What::Shop => options.scaled(peers::SHOP_PEOPLE),
+        _ => options.default_people(),
+    });
     let scale = arguments.scale(people * 5 / 2, people);
     let program = arguments.program(workspace)?;
     let (script, folder) = match arguments.what {
         What::Predict => (peers::PREDICT_SCRIPT, "target/bench-predict"),
         What::Production => (peers::PRODUCTION_SCRIPT, "target/bench-production"),
+        What::Shop => (peers::SHOP_SCRIPT, "target/bench-shop"),
         _ => (peers::SCRIPT, "target/bench-peers"),
     };
     let folder = arguments.folder(workspace, folder);
@@ -347,11 +361,12 @@ fn measure(
     Ok(())
 }
 
-/// The binary as users get it, without crash points; answers where it lies.
-fn build(workspace: &Workspace) -> Result<PathBuf> {
+/// Builds the binary without crash points, and returns its path. Both profiles have one directory.
+fn build(workspace: &Workspace, profile: &str) -> Result<PathBuf> {
     let arguments = [
         "build",
-        "--release",
+        "--profile",
+        profile,
         "--locked",
         "--package",
         "tagma-cli",

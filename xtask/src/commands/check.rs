@@ -3,6 +3,7 @@
 use anyhow::Result;
 
 use crate::cargo::{TEST_BUILD, Workspace};
+use crate::compile_times;
 use crate::package::Package;
 use crate::stage::Stage;
 
@@ -29,6 +30,9 @@ pub(super) fn lint(workspace: &Workspace, package: Option<&Package>) -> Result<(
         Some(package) => [package.flags(), vec!["--profile", "test"]].concat(),
         None => [TEST_BUILD, &["--all-targets"]].concat(),
     };
-    let arguments = [&["clippy"], selection.as_slice(), &["--", "-D", "warnings"]].concat();
-    Stage::cargo(workspace, "lints", &arguments).run()
+    let clippy = ["clippy", compile_times::FLAG];
+    let arguments = [&clippy, selection.as_slice(), &["--", "-D", "warnings"]].concat();
+    Stage::cargo(workspace, "lints", &arguments).run()?;
+    compile_times::report(workspace);
+    Ok(())
 }

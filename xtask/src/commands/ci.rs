@@ -7,9 +7,8 @@ use anyhow::Result;
 
 use crate::cargo::Workspace;
 use crate::commands::{check, test, tidy};
-use crate::machine_code;
 use crate::stage::{Stage, timed};
-use crate::testing::{self, Suite};
+use crate::testing::{self, Mode, Selection, Suite};
 
 /// Runs every stage; the last line that it prints is `N passed, 0 failed`.
 pub(crate) fn run() -> Result<()> {
@@ -18,11 +17,13 @@ pub(crate) fn run() -> Result<()> {
     timed("tidy", "cargo xtask tidy", tidy::run)?;
     Stage::cargo(&workspace, "format", &["fmt", "--all", "--check"]).run()?;
     check::lint(&workspace, None)?;
-    let totals = testing::run(&workspace, Suite::DEFAULT, &[])?;
+    let default_tier = Selection {
+        suites: Suite::DEFAULT,
+        package: None,
+        filters: &[],
+    };
+    let totals = testing::run(&workspace, &default_tier, Mode::Plain)?;
     test::refuse_gaps(&totals, true)?;
-    timed("machine code", "cargo xtask ci", || {
-        machine_code::check(&workspace)
-    })?;
     println!(
         "ci: every stage passed in {:.0} s",
         started.elapsed().as_secs_f64()

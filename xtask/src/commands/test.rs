@@ -5,7 +5,7 @@ use clap::ValueEnum;
 
 use crate::cargo::Workspace;
 use crate::package::Package;
-use crate::testing::{self, Suite, Totals};
+use crate::testing::{self, Mode, Selection, Suite, Totals};
 
 /// What `cargo xtask test` takes.
 #[derive(clap::Args)]
@@ -13,9 +13,13 @@ pub(crate) struct Arguments {
     /// Suites to run [default: unit e2e compatibility demo chaos-smoke chart console]
     #[arg(value_name = "SUITE")]
     suites: Vec<Suite>,
-    /// Run every suite
-    #[arg(long, conflicts_with = "suites")]
+    /// Run every suite, or the named ones, with fresh seeds. Tests that have passed in such a run
+    /// are not repeated until their programs or input files change
+    #[arg(long)]
     all: bool,
+    /// With --all: also run the tests that have passed before (also when the variable CI is set)
+    #[arg(long, requires = "all")]
+    no_reuse: bool,
     /// Build and run only the tests of this crate, e.g. `core` or `tagma-core`
     #[arg(short, long, value_name = "CRATE", conflicts_with = "suites")]
     package: Option<String>,
@@ -30,22 +34,32 @@ pub(crate) struct Arguments {
 /// Runs the tests and prints `N passed, M failed` as the last line.
 pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     let workspace = Workspace::locate()?;
-    let strict = arguments.no_skip || std::env::var_os("CI").is_some_and(|ci| !ci.is_empty());
-    let suites = if arguments.all {
-        Suite::value_variants()
-    } else if arguments.suites.is_empty() {
-        Suite::DEFAULT
+    let is_ci = std::env::var_os("CI").is_some_and(|ci| !ci.is_empty());
+    let mut suites = if !arguments.suites.is_empty() {
+        arguments.suites.clone()
+    } else if arguments.all {
+        Suite::value_variants().to_vec()
     } else {
-        &arguments.suites
+        Suite::DEFAULT.to_vec()
     };
-    let totals = match &arguments.package {
-        Some(name) => {
-            let package = Package::find(&workspace, name)?;
-            testing::run_package(&workspace, package, suites, &arguments.filters)?
-        }
-        None => testing::run(&workspace, suites, &arguments.filters)?,
+    suites.sort();
+    suites.dedup();
+    let name = arguments.package.as_deref();
+    let selection = Selection {
+        suites: &suites,
+        package: name
+            .map(|name| Package::find(&workspace, name))
+            .transpose()?,
+        filters: &arguments.filters,
     };
-    refuse_gaps(&totals, strict)?;
+    let mode = if arguments.all {
+        let reuse = !arguments.no_reuse && !is_ci;
+        Mode::All { reuse }
+    } else {
+        Mode::Plain
+    };
+    let totals = testing::run(&workspace, &selection, mode)?;
+    refuse_gaps(&totals, arguments.no_skip || is_ci)?;
     println!("{totals}");
     Ok(())
 }

@@ -15,17 +15,17 @@ use super::interrupt::Interrupt;
 use crate::scratch;
 
 /// Time for a server to be ready, and to end.
-const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_secs(300);
 
 /// How long a process of several stays away after it has died: long enough to see that the others
 /// do without it.
 const ABSENCE: Duration = Duration::from_secs(10);
 
 /// First of the ports that are tried: below those that systems give to outgoing connections, so
-/// that one stays free until its server listens.
-const PORT_FIRST: u32 = 12_000;
+/// that one stays free until its server listens, and above those of the test harness.
+const PORT_FIRST: u32 = 28_000;
 /// How many.
-const PORTS: u32 = 20_000;
+const PORTS: u32 = 4_000;
 
 /// How many ports this process has tried.
 static PORTS_TRIED: AtomicU32 = AtomicU32::new(0);

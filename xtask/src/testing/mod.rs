@@ -1,10 +1,19 @@
-//! The test runner behind `cargo xtask test`: suites, test programs, and their output.
+//! The test runner behind `cargo xtask test`.
+//!
+//! `runner` turns the chosen `suites` into tasks: each Rust test of the `programs`, and the
+//! `scripts` of the other suites. The `queue` runs each `task` in a process of its own, longest
+//! first by the recorded `times`. For `--all`, `passes` remembers what need not run again.
 
 mod output;
+mod passes;
 mod programs;
+mod queue;
 mod runner;
+mod scripts;
 mod suites;
+mod task;
+mod times;
 
 pub(crate) use self::output::Totals;
-pub(crate) use self::runner::{run, run_package};
+pub(crate) use self::runner::{Mode, Selection, run};
 pub(crate) use self::suites::Suite;

@@ -1,5 +1,4 @@
-//! Reads the output of test programs as it passes by: counts tests, notes the ignored and the
-//! skipped ones, and keeps what passing tests printed off the terminal.
+//! Reads the output of test programs: counts tests, and notes the ignored and the skipped ones.
 //!
 //! The programs run with `--show-output`, since a test that cannot run here says so by printing
 //! `skipped: needs …` and passing; without the flag that line would never be seen.
@@ -19,11 +18,16 @@ pub(crate) struct Totals {
     pub(crate) ignored_names: Vec<String>,
     /// The `skipped: …` lines that tests printed.
     pub(crate) skipped_lines: Vec<String>,
-    /// What failing tests printed. Repeated at the end, where a truncated CI log still shows it.
-    pub(crate) failure_lines: Vec<String>,
 }
 
 impl Totals {
+    /// What a process reported in the format of Rust's test harness.
+    pub(super) fn of_output(output: &str) -> Self {
+        let mut reader = Reader::default();
+        output.lines().for_each(|line| reader.line(line));
+        reader.totals
+    }
+
     /// Adds what other programs reported.
     pub(super) fn add(&mut self, other: Self) {
         self.passed += other.passed;
@@ -31,7 +35,6 @@ impl Totals {
         self.ignored += other.ignored;
         self.ignored_names.extend(other.ignored_names);
         self.skipped_lines.extend(other.skipped_lines);
-        self.failure_lines.extend(other.failure_lines);
     }
 }
 
@@ -43,59 +46,30 @@ impl fmt::Display for Totals {
 
 /// Takes the output line by line.
 #[derive(Debug, Default)]
-pub(crate) struct Watcher {
+struct Reader {
     totals: Totals,
-    section: Section,
+    /// Whether the lines are what tests printed, which follows the list of their results.
+    in_test_output: bool,
     /// Tests that the program at hand announced.
     announced: u64,
 }
 
-/// Where in the output of one test program we are.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Section {
-    /// One line a test.
-    #[default]
-    Tests,
-    /// What passing tests printed, then their names.
-    Successes,
-    /// What failing tests printed, then their names.
-    Failures,
-}
-
-impl Watcher {
-    /// Takes one line: prints it unless it is output of a test that passed.
-    pub(crate) fn line(&mut self, line: &str) {
-        if self.take(line.trim_end_matches('\r')) {
-            println!("{line}");
-        }
-    }
-
-    /// What was counted so far.
-    pub(crate) fn totals(self) -> Totals {
-        self.totals
-    }
-
-    /// Counts the line; says whether it is worth showing.
-    fn take(&mut self, line: &str) -> bool {
+impl Reader {
+    fn line(&mut self, line: &str) {
         let trimmed = line.trim();
         if trimmed.starts_with("skipped:") {
             self.totals.skipped_lines.push(trimmed.to_owned());
         }
         match line {
-            "successes:" => self.section = Section::Successes,
-            "failures:" => self.section = Section::Failures,
+            "successes:" | "failures:" => self.in_test_output = true,
             _ => self.take_count(line),
         }
-        if self.section == Section::Failures {
-            self.totals.failure_lines.push(line.to_owned());
-        }
-        self.section != Section::Successes
     }
 
     fn take_count(&mut self, line: &str) {
         if let Some(counts) = line.strip_prefix("test result: ") {
             self.take_result(counts);
-        } else if self.section == Section::Tests {
+        } else if !self.in_test_output {
             self.announced = announced(line).unwrap_or(self.announced);
             self.totals
                 .ignored_names
@@ -118,7 +92,7 @@ impl Watcher {
         if passed + failed + ignored + measured != self.announced {
             return;
         }
-        self.section = Section::Tests;
+        self.in_test_output = false;
         self.totals.passed += passed;
         self.totals.failed += failed;
         self.totals.ignored += ignored;
@@ -167,51 +141,12 @@ test result: ok. 2 passed; 0 failed; 1 ignored; 0 measured; 0 filtered out; fini
 running 5 tests
 test result: FAILED. 4 passed; 1 failed; 0 ignored; 0 measured; 0 filtered out; finished in 0s";
 
-    /// The totals of the output, and the lines of it that are shown.
-    fn watch(output: &str) -> (Totals, Vec<&str>) {
-        let mut watcher = Watcher::default();
-        let shown = output.lines().filter(|line| watcher.take(line)).collect();
-        (watcher.totals(), shown)
-    }
-
     #[test]
-    fn counts_are_added_over_programs() {
-        let (totals, _) = watch(OUTPUT);
+    fn counts_are_added_over_programs_without_those_that_tests_print() {
+        let totals = Totals::of_output(OUTPUT);
         assert_eq!((totals.passed, totals.failed, totals.ignored), (6, 1, 1));
         assert_eq!(totals.ignored_names, ["b::slow"]);
         assert_eq!(totals.skipped_lines, ["skipped: needs Linux"]);
         assert_eq!(totals.to_string(), "6 passed, 1 failed");
-    }
-
-    #[test]
-    fn output_of_passing_tests_is_neither_shown_nor_counted() {
-        let (_, shown) = watch(OUTPUT);
-        assert!(!shown.contains(&"seed 17"));
-        assert!(shown.contains(&"test a::works ... ok"));
-        assert_eq!(
-            shown
-                .iter()
-                .filter(|line| line.starts_with("test result"))
-                .count(),
-            2
-        );
-    }
-
-    #[test]
-    fn output_of_failing_tests_is_shown() {
-        let mut watcher = Watcher::default();
-        let lines = [
-            "successes:",
-            "noise",
-            "failures:",
-            "---- x stdout ----",
-            "left: 1",
-        ];
-        let shown: Vec<&str> = lines
-            .into_iter()
-            .filter(|line| watcher.take(line))
-            .collect();
-        assert_eq!(shown, ["failures:", "---- x stdout ----", "left: 1"]);
-        assert_eq!(watcher.totals().failure_lines, shown);
     }
 }

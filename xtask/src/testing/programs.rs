@@ -1,20 +1,26 @@
-//! Building the test programs, and listing their tests.
+//! Builds the test programs, and makes a task of each selected test in them.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use serde::Deserialize;
 
-use super::Suite;
+use super::suites::{SLOW_TESTS_PATH, slow_tests};
+use super::task::{Inputs, Task};
+use super::{Selection, Suite};
 use crate::cargo::{TEST_BUILD, Workspace};
-use crate::package::Package;
+use crate::compile_times;
 use crate::stage::Stage;
 
+/// The packages whose tests may run the `tagma` binary are below these directories.
+const BINARY_USERS: [&str; 3] = ["tests", "xtask", "crates/cli"];
+
 /// A compiled test program.
-pub(super) struct TestProgram {
+struct TestProgram {
     /// The name of its cargo target.
-    pub(super) name: String,
+    name: String,
     executable: PathBuf,
     /// The directory of its package, where cargo would run it.
     directory: PathBuf,
@@ -39,10 +45,60 @@ struct Profile {
     test: bool,
 }
 
+/// Builds what the selected Rust tests need, and returns their tasks.
+pub(super) fn tasks(workspace: &Workspace, selection: &Selection<'_>) -> Result<Vec<Task>> {
+    let programs = match selection.package {
+        Some(package) => compile(
+            workspace,
+            [vec!["test", "--no-run"], package.flags()].concat(),
+        )?,
+        None if selection.suites == [Suite::Chart] => Vec::new(),
+        None => build(workspace, selection.suites)?,
+    };
+    let filters = selection.filters;
+    let mut tasks = Vec::new();
+    let mut other_suites = BTreeSet::new();
+    for program in &programs {
+        let tests = program.tests()?;
+        check_slow_tests(&program.name, &tests)?;
+        for test in &tests {
+            let suite = Suite::of(&program.name, test);
+            let matches = filters.is_empty() || filters.iter().any(|part| test.contains(part));
+            if matches && selection.suites.contains(&suite) {
+                tasks.push(program.task(workspace, suite, test));
+            } else if matches {
+                other_suites.insert(suite.name());
+            }
+        }
+    }
+    if tasks.is_empty() && (selection.package.is_some() || !filters.is_empty()) {
+        ensure!(!other_suites.is_empty(), "no test matches");
+        let suites: Vec<String> = other_suites.into_iter().collect();
+        bail!(
+            "the matching tests are in other suites: {}; name those, or pass --all alone",
+            suites.join(", ")
+        );
+    }
+    Ok(tasks)
+}
+
+/// A slow test would otherwise return to the default tier when it is renamed.
+fn check_slow_tests(program: &str, tests: &[String]) -> Result<()> {
+    for (_, start) in slow_tests().filter(|(owner, _)| *owner == program) {
+        ensure!(
+            tests.iter().any(|test| test.starts_with(start)),
+            "no test of {program} starts with `{start}`: correct or remove that line of \
+             {SLOW_TESTS_PATH}"
+        );
+    }
+    Ok(())
+}
+
 /// Builds the `tagma` binary and the test programs that hold `suites`, and nothing else.
-pub(super) fn build(workspace: &Workspace, suites: &[Suite]) -> Result<Vec<TestProgram>> {
+fn build(workspace: &Workspace, suites: &[Suite]) -> Result<Vec<TestProgram>> {
     let mut arguments = [&["build"], TEST_BUILD, &["--bin", "tagma"]].concat();
-    if suites.contains(&Suite::Unit) {
+    let has_every_program = suites.iter().any(|suite| suite.spans_programs());
+    if has_every_program {
         arguments.push("--tests");
     } else {
         let programs = suites.iter().filter_map(|suite| suite.program());
@@ -51,23 +107,24 @@ pub(super) fn build(workspace: &Workspace, suites: &[Suite]) -> Result<Vec<TestP
     if suites.contains(&Suite::Kafka) {
         arguments.extend(["--features", "tagma-e2e/kafka"]);
     }
-    compile(workspace, arguments)
-}
-
-/// Builds the test programs of one crate, and nothing else.
-pub(super) fn build_package(workspace: &Workspace, package: &Package) -> Result<Vec<TestProgram>> {
-    compile(
-        workspace,
-        [vec!["test", "--no-run"], package.flags()].concat(),
-    )
+    let programs = compile(workspace, arguments)?;
+    if has_every_program {
+        for (name, _) in slow_tests() {
+            let exists = programs.iter().any(|program| program.name == name);
+            ensure!(exists, "{SLOW_TESTS_PATH} names the unknown program {name}");
+        }
+    }
+    Ok(programs)
 }
 
 fn compile(workspace: &Workspace, mut arguments: Vec<&str>) -> Result<Vec<TestProgram>> {
+    arguments.push(compile_times::FLAG);
     arguments.push("--message-format=json-render-diagnostics");
     let mut programs = Vec::new();
     Stage::cargo(workspace, "build", &arguments).run_watched(|line| {
         programs.extend(TestProgram::from_message(line));
     })?;
+    compile_times::report(workspace);
     programs.sort_by(|one, other| one.name.cmp(&other.name));
     Ok(programs)
 }
@@ -84,7 +141,7 @@ impl TestProgram {
     }
 
     /// The names of its tests.
-    pub(super) fn tests(&self) -> Result<Vec<String>> {
+    fn tests(&self) -> Result<Vec<String>> {
         let output = self.command().args(["--list", "--format=terse"]).output();
         let output = output.with_context(|| format!("cannot run {}", self.executable.display()))?;
         ensure!(
@@ -99,8 +156,32 @@ impl TestProgram {
         Ok(names.map(str::to_owned).collect())
     }
 
+    fn task(&self, workspace: &Workspace, suite: Suite, test: &str) -> Task {
+        let mut command = self.command();
+        command.args(["--show-output", "--exact", test]);
+        let is_below = |directory| self.directory.starts_with(workspace.root().join(directory));
+        let task = Task {
+            suite,
+            name: format!("{} {test}", self.name),
+            command,
+            rerun: format!("cargo xtask test {} -- {test}", suite.name()),
+            programs: vec![self.executable.clone()],
+            // These tests read the sources, or run the xtask that is built from them.
+            inputs: if is_below("xtask") {
+                Inputs::Sources
+            } else {
+                suite.inputs()
+            },
+            seed: None,
+        };
+        if BINARY_USERS.into_iter().any(is_below) {
+            return task.with_binary(workspace);
+        }
+        task
+    }
+
     /// A command that starts it as cargo would.
-    pub(super) fn command(&self) -> Command {
+    fn command(&self) -> Command {
         let mut command = Command::new(&self.executable);
         command.current_dir(&self.directory);
         command.env("CARGO_MANIFEST_DIR", &self.directory);

@@ -2,6 +2,8 @@
 
 use clap::ValueEnum;
 
+use super::task::Inputs;
+
 /// A named group of tests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub(crate) enum Suite {
@@ -21,6 +23,8 @@ pub(crate) enum Suite {
     Console,
     /// With --all: the longest end-to-end tests
     LongE2e,
+    /// With --all: the longest unit and property tests
+    LongUnit,
     /// With --all: more random expressions compared with the oracle
     MoreSegments,
     /// With --all: every journey and screen of the web console in Chromium
@@ -66,8 +70,7 @@ pub(crate) enum Suite {
     Lints,
 }
 
-/// Test program, start of the test's name, and its suite. The first match counts; all other tests
-/// are in [`Suite::Unit`].
+/// Test program, start of the test's name, and its suite. The first match counts.
 const MEMBERS: &[(&str, &str, Suite)] = &[
     ("e2e", "compatibility::", Suite::Compatibility),
     ("e2e", "streams::kafka", Suite::Kafka),
@@ -84,23 +87,8 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
     ("e2e", "predictions::", Suite::Predictions),
     ("e2e", "access::mcp::sdk::", Suite::Mcp),
     ("e2e", "python::stubs::", Suite::Stubs),
-    ("e2e", "python::reference::the_commands_", Suite::LongE2e),
-    ("e2e", "models::faults::", Suite::LongE2e),
-    ("e2e", "people::random::", Suite::LongE2e),
-    ("e2e", "privacy::faults::", Suite::LongE2e),
-    ("e2e", "privacy::markers::no_marker_", Suite::LongE2e),
-    ("e2e", "project_templates::clinic_", Suite::LongE2e),
-    ("e2e", "deliveries::event_goals::long_", Suite::LongE2e),
     ("e2e", "connectors::many_contacts::", Suite::ConnectorFaults),
     ("e2e", "web::wechat_sources::long_", Suite::ConnectorFaults),
-    ("e2e", "template_mapping::long_", Suite::LongE2e),
-    ("e2e", "rules::random::", Suite::LongE2e),
-    ("e2e", "scaling::shards::a_cluster_", Suite::LongE2e),
-    ("e2e", "scheduled_exports::leader_change::", Suite::LongE2e),
-    ("e2e", "served_demo::the_demo_ends_", Suite::LongE2e),
-    ("e2e", "single::crash_points::", Suite::LongE2e),
-    ("e2e", "system::moving::", Suite::LongE2e),
-    ("e2e", "", Suite::E2e),
     (
         "segments",
         "random::random_expressions_second",
@@ -120,6 +108,39 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
     ("chaos", "", Suite::Chaos),
 ];
 
+/// The file of [`slow_tests`].
+pub(super) const SLOW_TESTS_PATH: &str = "xtask/src/testing/slow_tests.txt";
+
+/// The test program and the start of the name of each test that is too slow for the default tier.
+pub(super) fn slow_tests() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let lines = include_str!("slow_tests.txt").lines();
+    let rules = lines.filter(|line| !line.is_empty() && !line.starts_with('#'));
+    rules.map(|line| line.split_once(' ').unwrap_or((line, "")))
+}
+
+/// What may run beside a test. The queue runs these groups one after the other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Company {
+    /// Any other test of this group.
+    Shared,
+    /// Tests that kill or pause the nodes of their cluster.
+    Faults,
+    /// Nothing: a starved cluster finds fewer bugs, and Kubernetes and cargo starve other tests.
+    Alone,
+}
+
+impl Company {
+    /// How many tests run at the same time.
+    pub(super) fn slots(self, cores: usize) -> usize {
+        match self {
+            // End-to-end tests wait for their servers about half of the time.
+            Self::Shared => 2 * cores,
+            Self::Faults => cores,
+            Self::Alone => 1,
+        }
+    }
+}
+
 impl Suite {
     /// What `cargo xtask test` runs without arguments.
     pub(crate) const DEFAULT: &[Self] = &[
@@ -134,21 +155,60 @@ impl Suite {
 
     /// The suite of a test of a program.
     pub(super) fn of(program: &str, test: &str) -> Self {
-        let found = MEMBERS
+        let matches = |owner: &str, start: &str| owner == program && test.starts_with(start);
+        let named = MEMBERS
             .iter()
-            .find(|(owner, start, _)| *owner == program && test.starts_with(start));
-        found.map_or(Self::Unit, |(.., suite)| *suite)
+            .find(|(owner, start, _)| matches(owner, start));
+        if let Some((.., suite)) = named {
+            return *suite;
+        }
+        let is_slow = slow_tests().any(|(owner, start)| matches(owner, start));
+        match (program, is_slow) {
+            ("e2e", false) => Self::E2e,
+            ("e2e", true) => Self::LongE2e,
+            (_, false) => Self::Unit,
+            (_, true) => Self::LongUnit,
+        }
     }
 
     /// The integration test program that holds the whole suite, if one does.
     pub(super) fn program(self) -> Option<&'static str> {
+        if matches!(self, Self::E2e | Self::LongE2e) {
+            return Some("e2e");
+        }
         let found = MEMBERS.iter().find(|(.., suite)| *suite == self);
         found.map(|(program, ..)| *program)
     }
 
+    /// Whether any test program can hold tests of the suite.
+    pub(super) fn spans_programs(self) -> bool {
+        matches!(self, Self::Unit | Self::LongUnit)
+    }
+
     /// Whether the suite consists of Rust tests, as opposed to running other tools.
     pub(super) fn has_rust_tests(self) -> bool {
-        self == Self::Unit || self.program().is_some()
+        self.spans_programs() || self.program().is_some()
+    }
+
+    pub(super) fn company(self) -> Company {
+        match self {
+            Self::ChaosSmoke | Self::Chaos | Self::KnownBugs | Self::Kubernetes => Company::Alone,
+            Self::Docs | Self::Lints => Company::Alone,
+            Self::DeliveryFaults | Self::ConnectorFaults | Self::Recovery => Company::Faults,
+            _ => Company::Shared,
+        }
+    }
+
+    /// The files that its Rust tests read. Only suites that are known to read no page of the
+    /// manual keep their passes when one changes.
+    pub(super) fn inputs(self) -> Inputs {
+        match self {
+            Self::ChaosSmoke | Self::Chaos | Self::KnownBugs => Inputs::Data,
+            Self::DeliveryFaults | Self::ConnectorFaults | Self::Uplift => Inputs::Data,
+            Self::MoreSegments | Self::Clickhouse | Self::Duckdb => Inputs::Data,
+            Self::Kafka | Self::Debezium | Self::Predictions => Inputs::Data,
+            _ => Inputs::Docs,
+        }
     }
 
     /// The name on the command line.
@@ -173,6 +233,10 @@ mod tests {
     fn no_rule_is_hidden_by_an_earlier_one() {
         for (program, start, suite) in MEMBERS {
             assert_eq!(Suite::of(program, start), *suite);
+        }
+        for (program, start) in slow_tests() {
+            let suite = Suite::of(program, start);
+            assert!(matches!(suite, Suite::LongE2e | Suite::LongUnit), "{start}");
         }
     }
 }

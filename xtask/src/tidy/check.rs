@@ -46,6 +46,7 @@ const MANIFEST_RULES: &[ManifestRule] = &[
 pub(crate) fn check_tree(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut sources = Vec::new();
+    let mut manifests = Vec::new();
     for (path, text) in tree.files() {
         if path.ends_with(".rs") {
             match SourceFile::parse(path, text) {
@@ -53,9 +54,16 @@ pub(crate) fn check_tree(tree: &Tree) -> Vec<Finding> {
                 Err(finding) => findings.push(finding),
             }
         } else if path.ends_with("Cargo.toml") {
-            findings.extend(check_manifest(path, text));
+            match Manifest::parse(path, text) {
+                Ok(manifest) => manifests.extend(manifest),
+                Err(finding) => findings.push(finding),
+            }
         }
     }
+    for manifest in &manifests {
+        findings.extend(MANIFEST_RULES.iter().flat_map(|(_, rule)| rule(manifest)));
+    }
+    findings.extend(rules::group_order::check(&manifests));
     mark_test_modules(&mut sources);
     for source in &sources {
         findings.extend(SOURCE_RULES.iter().flat_map(|(_, rule)| rule(source)));
@@ -70,17 +78,6 @@ pub(crate) fn check_tree(tree: &Tree) -> Vec<Finding> {
     let mut findings = excuse(findings, exceptions, &rule_names());
     findings.sort();
     findings
-}
-
-fn check_manifest(path: &str, text: &str) -> Vec<Finding> {
-    match Manifest::parse(path, text) {
-        Ok(None) => Vec::new(),
-        Ok(Some(manifest)) => MANIFEST_RULES
-            .iter()
-            .flat_map(|(_, rule)| rule(&manifest))
-            .collect(),
-        Err(finding) => vec![finding],
-    }
 }
 
 /// A file that another one declares under `#[cfg(test)]` is test code, and so are its children.
@@ -107,6 +104,7 @@ fn rule_names() -> Vec<&'static str> {
     sources
         .chain(manifests)
         .chain([rules::one_copy::RULE, rules::console_assets::RULE])
+        .chain([rules::group_order::RULE])
         .collect()
 }
 

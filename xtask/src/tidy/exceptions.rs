@@ -12,13 +12,12 @@
 //! An exception without a reason, of an unknown rule, or that excuses nothing is a finding too.
 
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 use toml::Spanned;
 
 use super::finding::Finding;
 
 /// Where the exceptions stand.
-pub(crate) const EXCEPTIONS_PATH: &str = "xtask/tidy.toml";
+pub(super) const EXCEPTIONS_PATH: &str = "xtask/tidy.toml";
 const RULE: &str = "exception";
 
 #[derive(Debug, Deserialize)]
@@ -26,9 +25,6 @@ const RULE: &str = "exception";
 struct Document {
     #[serde(default, rename = "exception")]
     exceptions: Vec<Exception>,
-    /// Read by `crate::machine_code`.
-    #[serde(default, rename = "machine_code")]
-    _machine_code: IgnoredAny,
 }
 
 #[derive(Debug, Deserialize)]

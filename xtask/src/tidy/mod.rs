@@ -16,7 +16,6 @@ mod test_code;
 mod tree;
 
 pub(crate) use check::check_tree;
-pub(crate) use exceptions::EXCEPTIONS_PATH;
 pub(crate) use rules::console_assets::{
     DIGEST_PATH as CONSOLE_DIGEST_PATH, digest as console_digest,
 };

@@ -11,6 +11,7 @@ pub(crate) mod fence;
 pub(crate) mod file_length;
 pub(crate) mod file_name;
 pub(crate) mod function_length;
+pub(crate) mod group_order;
 pub(crate) mod header;
 pub(crate) mod ignored_tests;
 pub(crate) mod index_file;
