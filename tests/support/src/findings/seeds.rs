@@ -3,7 +3,7 @@
 //! | Variable | Seed |
 //! | --- | --- |
 //! | `TAGMA_SEED` | Its value. A test of many seeds runs only this one |
-//! | `TAGMA_RUN_SEED`, which `cargo xtask test --all` draws | Its value. A test of many seeds starts there |
+//! | `TAGMA_RUN_SEED`, which `--all` draws | Its value. A test of many seeds starts there |
 //! | Neither | A constant, so that an unrelated change cannot fail on a new seed |
 
 use std::env;
