@@ -21,17 +21,6 @@ const QUERY: &str = "/api/tagma.sql.v1.SqlService/Query";
 /// Input beyond a limit must be rejected within this time.
 const DEADLINE: Duration = Duration::from_secs(5);
 
-/// On a busy machine, ad hoc SQL gets a tenth of the CPU time of other threads.
-const SQL_DEADLINE: Duration = Duration::from_secs(60);
-
-fn deadline(path: &str) -> Duration {
-    if path == QUERY {
-        SQL_DEADLINE
-    } else {
-        DEADLINE
-    }
-}
-
 const DOCUMENTS: &str = "
 {tag: n, source: m.n}
 ---
@@ -98,11 +87,11 @@ fn message(text: &str) -> Value {
 /// The body of the response to a call that must end before the deadline.
 async fn send(browser: &mut Browser, path: &str, kind: &str, body: Vec<u8>) -> Result<String> {
     let request = browser.post_request(path, kind).body(body);
-    Ok(browser.send(request.timeout(deadline(path))).await?.text())
+    Ok(browser.send(request.timeout(DEADLINE)).await?.text())
 }
 
 async fn rejects(browser: &mut Browser, path: &str, body: &Value, expected: &str) -> Result<()> {
-    let request = browser.json_request(path, body).timeout(deadline(path));
+    let request = browser.json_request(path, body).timeout(DEADLINE);
     let reply = browser.send(request).await.context(expected.to_owned())?;
     reply.fails(400, expected)
 }
