@@ -11,6 +11,7 @@ use super::predicate::ColumnRanges;
 use crate::run::Bounds;
 
 /// What is read of a section.
+#[derive(Default)]
 pub(super) struct Pages {
     pub(super) row_groups: Vec<usize>,
     /// Rows of those row groups; `None`: all.

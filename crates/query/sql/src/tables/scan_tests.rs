@@ -106,6 +106,28 @@ fn merged_rows_are_in_order_and_only_pages_without_a_match_are_skipped() {
 }
 
 #[test]
+fn a_scan_of_one_person_skips_the_runs_without_that_person() {
+    let one = |ordinal: u32| Row {
+        row: ordinal,
+        qty: Some(ordinal.into()),
+        ..row(ordinal, 1, "pay")
+    };
+    let odd = [1, 3, 5].map(one);
+    let even = [2, 4].map(one);
+    let mut world = World::new();
+    world.add(
+        table("t", TableKind::Events),
+        9,
+        &[],
+        &[&odd[..], &even[..]],
+    );
+    let of = |ordinal| col("oneid").eq(lit(person(ordinal).get()));
+    // The other rows of a page are left to the query's own filter.
+    assert_eq!(scanned(&world, of(3)), [1, 3, 5]);
+    assert_eq!(scanned(&world, of(4)), [2, 4]);
+}
+
+#[test]
 fn runs_of_consecutive_people_are_read_in_order_and_one_at_a_time() {
     // Each person has two rows, and one person is in two runs.
     let one = |number: u32| Row {

@@ -19,9 +19,9 @@ use parquet::errors::ParquetError;
 use tagma_cells::convert_column;
 
 use super::hot::visible_rows;
-use super::pages::needed_pages;
+use super::pages::{Pages, needed_pages};
 use super::scan::StoredRows;
-use crate::arrow_types::{FROM, SEQ};
+use crate::arrow_types::{FROM, ONEID, SEQ};
 use crate::run::{
     BlockReader, Error, Resorter, RunMeta, SectionFile, sort_columns, with_compact_types,
 };
@@ -114,7 +114,11 @@ impl SectionScan {
         let chunks = first_group.flat_map(|group| group.columns()).enumerate();
         let chunks = chunks.filter(|(column, _)| mask.leaf_included(*column));
         let group_bytes: i64 = chunks.map(|(_, chunk)| chunk.compressed_size()).sum();
-        let pages = needed_pages(&footer, &self.stored.ranges);
+        let pages = if self.lacks_person(&mut file).await? {
+            Pages::default()
+        } else {
+            needed_pages(&footer, &self.stored.ranges)
+        };
         let remaining = pages.row_groups.len().saturating_sub(1);
         let texts = self.coded_columns(event.as_ref().map(|(name, _)| name.as_str()));
         let footer = with_compact_types(footer, &texts).map_err(|error| self.failed(error))?;
@@ -144,6 +148,18 @@ impl SectionScan {
             remaining,
             reads_ahead: group_bytes <= READ_AHEAD_BYTES_MAX,
         })
+    }
+
+    /// Whether the scan is of one person, who has no row here. That holds for most sections of a
+    /// table with a run for each month, although their pages span the person's OneID.
+    async fn lacks_person(&self, file: &mut SectionFile) -> Result<bool> {
+        let oneids = self.stored.ranges.get(ONEID).copied();
+        let Some(person) = oneids.filter(|oneids| oneids.min == oneids.max) else {
+            return Ok(false);
+        };
+        let rows = file.person_rows(person.min).await;
+        let rows = rows.map_err(|error| self.failed(error))?;
+        Ok(rows.is_some_and(|rows| rows.is_empty()))
     }
 
     /// The text columns that may be returned as dictionaries. A `constant` column is not read.
