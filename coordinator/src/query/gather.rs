@@ -68,6 +68,11 @@ impl ShardRows {
         }
     }
 
+    /// Reads only `shard`, for a query that selects none of the other shards' people.
+    pub(crate) fn restrict_to(&mut self, shard: ShardId) {
+        self.shard = Some(shard);
+    }
+
     /// Computes from table scans the parts of `question` that a worker rejects.
     pub(crate) fn set_fallback(&mut self, fallback: ScanFallback, question: SqlQuestion) {
         self.fallback = Some(Arc::new((fallback, question)));
@@ -173,8 +178,8 @@ impl Gather for ShardRows {
     }
 
     fn topology(&self) -> Option<Topology> {
-        // Workers of different versions cannot exchange plans.
-        if self.fallback.is_some() {
+        // Workers of different versions cannot exchange plans, and an exchange reads all shards.
+        if self.fallback.is_some() || self.shard.is_some() {
             return None;
         }
         let groups = self.router.holders.exchange_groups(self.index)?;

@@ -298,7 +298,8 @@ sources:
     status: {value: state, counted: [weighed], cancelled: [faulty]}
 ";
 
-/// `m0` has more orders than a summary or a timeline keeps in memory. `m5` has only a refund.
+/// `m0` has more orders than a summary or a timeline keeps in memory, and `m6` more categories.
+/// `m5` has only a refund.
 fn load_varied(store: &Store) -> Result<()> {
     // The cycles have coprime lengths, so that their values meet in many combinations.
     let pick = |values: &'static str, row: usize| {
@@ -337,6 +338,12 @@ fn load_varied(store: &Store) -> Result<()> {
     for row in 1_000..11_500 {
         let at = format!("2026-0{}-01T00:00:00Z", row % 9 + 1);
         writeln!(lines, "m0,{row},{at},W{row},{},done,CNY,0.10,", row % 11)?;
+    }
+    for row in 0..10_100 {
+        // The first 50 items have a second line, after the limit has been reached.
+        let item = row % 10_050;
+        let cents = 100 + row % 3;
+        writeln!(receipts, "m6,2026-02-01,a,1,item{item},{cents}")?;
     }
     let products = "code,category\n0,c0\n1,c1\n2,c2\n3,c3\n4,c4\n5,c5\n6,C6\n7,c0\n8,\n";
     let returns = "member,returned_on,receipt,cents,state,kilos
@@ -387,8 +394,10 @@ fn compare_with_views(session: &Session, people: &[(i64, &PersonEventSummary)]) 
     let sums = ["sum(amount)", "sum(refund)", "sum(net_amount)"];
     let sums = by_person(session, &sums, &format!("{event} GROUP BY oneid"))?;
     let lines = "sum(CASE WHEN is_refund THEN 0 ELSE 1 END)";
+    let oneids = Vec::from_iter(people.iter().map(|(oneid, _)| oneid.to_string())).join(", ");
     let groups = |key: &str, rest: &str| {
-        let rest = format!("{event} WHERE {key} IS NOT NULL GROUP BY oneid, {key} {rest}");
+        let filter = format!("oneid IN ({oneids}) AND {key} IS NOT NULL");
+        let rest = format!("{event} WHERE {filter} GROUP BY oneid, {key} {rest}");
         by_person(session, &[key, "sum(net_amount)", lines], &rest)
     };
     let months = groups("to_char(ts, '%Y-%m')", "ORDER BY 2")?;
@@ -451,6 +460,10 @@ async fn summaries_agree_with_the_sql_views() -> Result<()> {
     let refunded = &people[5].events[0];
     assert_eq!(refunded.first_unix_us, None);
     assert_eq!(refunded.net_amount, "-9.000");
+    let favourites = &summaries(admin, "member:m6").await?.events[0].favourites;
+    let describe = |one: &SpendGroup| format!("{} {} {}", one.value, one.net_amount, one.lines);
+    let expected = [11, 14, 17, 2, 20].map(|item| format!("item{item} 2.040 2"));
+    assert_eq!(Vec::from_iter(favourites.iter().map(describe)), expected);
 
     let request = TimelineRequest {
         person: "member:m0".to_owned(),

@@ -11,16 +11,17 @@ use tagma_core::{
     AsOf,
     catalog::{Command, FEATURE_LEVEL, ShardPlacement},
     insight::Grouping,
-    job::ShardPlan,
+    job::{ShardPlan, SqlQuestion, Workload},
     segment::{Predicate, RowPlan},
 };
-use tagma_sql::global::PartRef;
+use tagma_sql::global::{Gather, PartRef};
 use tokio::time::{advance, pause};
 
 use super::*;
 use crate::{
     lists::HeldPeople,
     query::{
+        ShardRows,
         calls::{MemberParts, MembersCall, PersonSets, SqlPartCall, SqlRows},
         people_of,
     },
@@ -393,6 +394,46 @@ async fn an_expensive_query_is_hedged_only_when_heartbeats_stop() {
     assert!((crate::served::WORKER_SILENCE..DEADLINE).contains(&started.elapsed()));
 }
 
+fn part_of_people() -> PartRef {
+    PartRef {
+        query: 0,
+        number: 0,
+        checksum: 0,
+        of_people: true,
+        is_full_scan: false,
+        reads_tags: BTreeSet::new(),
+        scalars: None,
+        people_aggregate: Bytes::new(),
+    }
+}
+
+#[tokio::test]
+async fn sql_that_is_restricted_to_a_shard_reaches_no_other() {
+    let world = World::new([Manner::Answers; 2]).await;
+    let question = SqlQuestion {
+        sql: String::new(),
+        zone: String::new(),
+        cluster_zone: String::new(),
+        as_of: AsOf(0),
+        tables: Vec::new(),
+        published: Vec::new(),
+        tag: None,
+        within: None,
+        has_scan_fallback: false,
+        segments: Vec::new(),
+        comments: Default::default(),
+        workload: Workload::Serving,
+    };
+    let at = (String::new(), LogIndex(5));
+    let mut shards = ShardRows::new(world.router.clone(), at, &question, &[]);
+    assert!(shards.rows(part_of_people()).next().await.is_none());
+    assert_eq!(world.workers.asked(), asked(&[("a", &[1]), ("b", &[2])]));
+
+    shards.restrict_to(world.router.shards(LogIndex(5))[1]);
+    assert!(shards.rows(part_of_people()).next().await.is_none());
+    assert_eq!(world.workers.asked(), asked(&[("b", &[2])]));
+}
+
 #[tokio::test]
 async fn sql_over_hundreds_of_tags_is_hedged_only_when_heartbeats_stop() {
     let started = Instant::now();
@@ -403,16 +444,7 @@ async fn sql_over_hundreds_of_tags_is_hedged_only_when_heartbeats_stop() {
         removed: LogIndex::ZERO,
         question: Bytes::new(),
         tag_manifests: vec!["tag/manifest".to_owned(); 800],
-        part: PartRef {
-            query: 0,
-            number: 0,
-            checksum: 0,
-            of_people: true,
-            is_full_scan: false,
-            reads_tags: BTreeSet::new(),
-            scalars: None,
-            people_aggregate: Bytes::new(),
-        },
+        part: part_of_people(),
     };
     let shard = world.router.shards(call.index)[1];
     let mut rows = world.router.clone().sql_part(shard, call).await;

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use arrow::datatypes::SchemaRef;
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex,
+    AsOf, ErrorKind, LogIndex, ShardId,
     business_event::{BusinessEvent, Definitions},
     catalog::{Catalog, FEATURE_LEVEL},
     job::{SqlQuestion, SqlRowScope, Workload},
@@ -53,6 +53,8 @@ pub(in crate::service) struct SqlSnapshot {
     pub(in crate::service) manifests: Vec<String>,
     /// The only people whose rows are seen; `None`: all people.
     pub(in crate::service) within: Option<SqlRowScope>,
+    /// The only shard that is queried, if the SQL selects no other shard's people; `None`: all.
+    pub(in crate::service) shard: Option<ShardId>,
     /// Whose threads and memory its queries use.
     pub(in crate::service) workload: Workload,
     /// Whether a query adds to the usage counts of the tags that it names.
@@ -87,6 +89,7 @@ impl SqlSnapshot {
             manifests: manifests.collect(),
             published,
             within: None,
+            shard: None,
             workload: Workload::Batch,
             counts_usage: false,
             segments: Vec::new(),
@@ -133,6 +136,9 @@ impl SqlSnapshot {
         }
         let at = (self.cluster_id.clone(), self.index);
         let mut shards = ShardRows::new(context.router.clone(), at, &question, &self.manifests);
+        if let Some(shard) = self.shard {
+            shards.restrict_to(shard);
+        }
         if may_mix_versions(context) {
             let fallback = ScanFallback {
                 runtime: runtime.clone(),

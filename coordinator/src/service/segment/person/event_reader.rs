@@ -1,7 +1,7 @@
 //! Reads one person's part of the business events, for summaries and timelines.
 //!
 //! Planning a statement takes far longer than reading a person's rows, so a branch of an event is
-//! read with one flat `SELECT`.
+//! read with one flat `SELECT`, which only the person's shard receives.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -44,6 +44,7 @@ impl<'a> EventReader<'a> {
         let at = (point.index, point.as_of);
         let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
         snapshot.workload = Workload::Serving;
+        snapshot.shard = Some(person.shard());
         // Each node that plans a statement first prepares every table and tag of the snapshot.
         let events = point.catalog.business_events_at(point.index);
         let tables = BTreeSet::from_iter(events.into_iter().flat_map(BusinessEvent::tables));
@@ -103,10 +104,10 @@ impl<'a> EventReader<'a> {
         Ok(batches.boxed())
     }
 
-    /// `SELECT results FROM view` over the person's rows.
-    pub(super) async fn select(&self, results: &str, view: &str) -> Result<Vec<Row>> {
+    /// `SELECT results FROM view` over the person's rows. `rest` continues the `WHERE` clause.
+    pub(super) async fn select(&self, results: &str, view: &str, rest: &str) -> Result<Vec<Row>> {
         let person = self.person.get();
-        let sql = format!("SELECT {results} FROM {view} WHERE oneid = {person}");
+        let sql = format!("SELECT {results} FROM {view} WHERE oneid = {person} {rest}");
         select_unscoped(self.context, self.point, &self.snapshot, &sql).await
     }
 

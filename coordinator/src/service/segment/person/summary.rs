@@ -18,7 +18,7 @@ use tagma_mapping::events::{PropertyRoles, currency_column};
 use super::{
     ProfileService,
     event_reader::{EventReader, amount_in, name, position_of, text_in, time_in},
-    totals::{Line, Totals},
+    totals::{FAVOURITES_MAX, Line, Totals},
 };
 use crate::{
     error::{Error, Result},
@@ -133,6 +133,7 @@ async fn event_summary(reader: &EventReader<'_>, event: &BusinessEvent) -> Resul
         }
     }
     let has_all_occurrences = totals.has_all_occurrences();
+    let has_all_favourites = totals.has_all_favourites();
     let mut summary = EventSummary {
         event: event.name.to_string(),
         confirmed: event.confirmed,
@@ -141,13 +142,39 @@ async fn event_summary(reader: &EventReader<'_>, event: &BusinessEvent) -> Resul
     };
     if !has_all_occurrences {
         let view = quoted(&event.occurrences_view());
-        let row = reader.select("count(*), min(ts), max(ts)", &view).await?;
-        let row = row.concat();
+        let results = "count(*), min(ts), max(ts)";
+        let row = reader.select(results, &view, "").await?.concat();
         summary.occurrences = count_in(&row, 0);
         summary.first_us = time_in(&row, 1);
         summary.last_us = time_in(&row, 2);
     }
+    if !has_all_favourites && let Some(property) = &summary.favourite_property {
+        summary.favourites = favourites_in_sql(reader, event, property).await?;
+    }
     Ok(summary)
+}
+
+/// Ranks the values of `property` as [`Totals`] does, but within the memory limit of SQL.
+async fn favourites_in_sql(
+    reader: &EventReader<'_>,
+    event: &BusinessEvent,
+    property: &Name,
+) -> Result<Vec<SpendGroup>> {
+    let value = quoted(property);
+    let mut results = format!("{value}, count(CASE WHEN NOT is_refund THEN 1 END)");
+    let mut order = "ORDER BY 2 DESC, 1";
+    if event.has_amount() {
+        results.push_str(", sum(net_amount)");
+        order = "HAVING sum(net_amount) > 0 OR sum(refund) = 0 ORDER BY 3 DESC, 2 DESC, 1";
+    }
+    let rest = format!("AND {value} IS NOT NULL GROUP BY 1 {order} LIMIT {FAVOURITES_MAX}");
+    let rows = reader.select(&results, &quoted(&event.name), &rest).await?;
+    let groups = rows.iter().map(|row| SpendGroup {
+        value: text_in(row, 0).unwrap_or_default(),
+        lines: count_in(row, 1),
+        net_amount: text_in(row, 2).unwrap_or_default(),
+    });
+    Ok(groups.collect())
 }
 
 /// A line that does not count must not fail the summary, as an amount that overflows would.

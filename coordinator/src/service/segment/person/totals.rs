@@ -10,10 +10,14 @@ use tagma_core::{
 use super::summary::{EventSummary, SpendGroup};
 use crate::error::{Error, Result};
 
-const FAVOURITES_MAX: usize = 5;
+pub(super) const FAVOURITES_MAX: usize = 5;
 
-/// The keys of occurrences that are kept in memory. An account for all walk-in sales has more.
+/// The keys of occurrences that are kept in memory, and likewise the values for favourites. An
+/// account for all walk-in sales has more.
 const KEYS_MAX: usize = 10_000;
+
+/// The bytes of all those keys and values, which can be long.
+const KEY_BYTES_MAX: usize = 4 << 20;
 
 /// A line of the event's expansion, whether it counts or not. `None` is NULL.
 #[derive(Default)]
@@ -45,6 +49,8 @@ pub(super) struct Totals {
     favourites: BTreeMap<String, Sums>,
     /// The time of each occurrence's earliest line, by source and key.
     keyed: BTreeMap<(usize, String), i64>,
+    /// The bytes of the strings in `favourites` and `keyed`.
+    key_bytes: usize,
     /// The lines that are occurrences of their own.
     unkeyed: OccurrenceSpan,
     /// The first one, in upper case.
@@ -78,8 +84,12 @@ impl Totals {
             month.truncate("YYYY-MM".len());
             self.months.entry(month).or_default().include(&line)?;
         }
-        if let Some(value) = line.favourite.clone() {
-            self.favourites.entry(value).or_default().include(&line)?;
+        if let Some(value) = line.favourite.clone().filter(|_| self.has_all_favourites()) {
+            let sums = self.favourites.entry(value).or_insert_with_key(|value| {
+                self.key_bytes += value.len();
+                Sums::default()
+            });
+            sums.include(&line)?;
         }
         if line.is_refund {
             return Ok(());
@@ -92,7 +102,11 @@ impl Totals {
         match line.occurrence {
             None => self.unkeyed.include(at_us),
             Some(key) if self.has_all_occurrences() => {
-                let start = self.keyed.entry((line.source_number, key)).or_insert(at_us);
+                let entry = self.keyed.entry((line.source_number, key));
+                let start = entry.or_insert_with_key(|(_, key)| {
+                    self.key_bytes += key.len();
+                    at_us
+                });
                 *start = at_us.min(*start);
             }
             Some(_) => {}
@@ -101,9 +115,15 @@ impl Totals {
     }
 
     /// `false` after too many keys: the number of occurrences and their first and last time are
-    /// then incomplete. All other totals are always exact.
+    /// then incomplete.
     pub(super) fn has_all_occurrences(&self) -> bool {
-        self.keyed.len() <= KEYS_MAX
+        self.keyed.len() <= KEYS_MAX && self.key_bytes <= KEY_BYTES_MAX
+    }
+
+    /// `false` after too many values: the favourites are then incomplete. All totals that depend on
+    /// neither keys nor values are always exact.
+    pub(super) fn has_all_favourites(&self) -> bool {
+        self.favourites.len() <= KEYS_MAX && self.key_bytes <= KEY_BYTES_MAX
     }
 
     /// The totals, without the fields that describe the event.
@@ -373,6 +393,20 @@ mod tests {
         assert_eq!(totals.keyed.len(), 10_001);
         let favourites = totals.into_summary().favourites;
         assert_eq!(described(&favourites), ["food 1050.00 10500"]);
+    }
+
+    #[test]
+    fn sums_stay_exact_when_favourite_values_exceed_the_limits() {
+        for (width, kept) in [(5, 10_001), (1 << 15, 129)] {
+            let mut totals = Totals::new(true, None);
+            for number in 0..kept + 99 {
+                assert_eq!(totals.has_all_favourites(), number < kept);
+                let line = spent(&format!("{number:width$}"), ["1", "0", "1"]);
+                totals.add(line).expect("a valid line");
+            }
+            assert_eq!(totals.favourites.len(), kept);
+            assert_eq!(totals.into_summary().amount, (kept + 99).to_string());
+        }
     }
 
     #[test]
