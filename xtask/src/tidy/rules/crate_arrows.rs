@@ -18,6 +18,7 @@ const ARROWS: &[(&str, &str)] = &[
     ("store", "macros"),
     ("macros", ""),
     ("cache", ""),
+    ("fastant", ""),
     ("host", "core"),
     ("kafka", "macros"),
     ("identity", "core"),
