@@ -2,6 +2,8 @@
 //!
 //! When a build script runs again, Cargo recompiles the whole package. Development builds avoid
 //! that: the binary includes git's reflog at compile time, so a commit recompiles only `main.rs`.
+//!
+//! It also links development builds at a fixed address.
 
 use std::{
     env, fs,
@@ -21,6 +23,19 @@ fn main() {
     let commit = given.or_else(commit_from_git);
     let commit = commit.as_deref().unwrap_or("unknown commit");
     println!("cargo::rustc-env=TAGMA_BUILD_COMMIT={commit}");
+    link_at_fixed_address();
+}
+
+/// The tests start the binary thousands of times. At each start of a position-independent one, the
+/// loader rewrites every pointer in its static data. Optimized builds keep their random address.
+fn link_at_fixed_address() {
+    if is_dev() && env::var("TARGET").is_ok_and(|target| target.ends_with("-linux-gnu")) {
+        println!("cargo::rustc-link-arg-bins=-no-pie");
+    }
+}
+
+fn is_dev() -> bool {
+    env::var("PROFILE").is_ok_and(|profile| profile == "debug")
 }
 
 /// Returns `HEAD`, and arranges for the binary to be rebuilt when it changes.
@@ -29,8 +44,7 @@ fn commit_from_git() -> Option<String> {
     git(&["ls-files", "--error-unmatch", "Cargo.toml"])?;
     let head = git(&["rev-parse", "HEAD"])?;
     let reflog = git_path("logs/HEAD")?;
-    let is_dev = env::var("PROFILE").is_ok_and(|profile| profile == "debug");
-    if is_dev && newest_in_reflog(&reflog).as_ref() == Some(&head) {
+    if is_dev() && newest_in_reflog(&reflog).as_ref() == Some(&head) {
         println!("cargo::rustc-cfg=commit_from_reflog");
         let from_src = Path::new("..").join(reflog);
         println!("cargo::rustc-env=TAGMA_BUILD_REFLOG={}", from_src.display());
