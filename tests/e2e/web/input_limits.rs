@@ -7,7 +7,7 @@ use flate2::{Compression, write::GzEncoder};
 use prost::Message;
 use serde_json::{Value, json};
 use tagma_proto::pb::catalog::v1::{PlanRequest, SourceFile};
-use tagma_tests::harness::Server;
+use tagma_tests::harness::{CpuLimit, Server};
 
 use super::client::{Browser, COUNT, framed};
 use crate::uploads::api::{Files, rejection};
@@ -18,8 +18,8 @@ const PREVIEW: &str = "/api/tagma.delivery.v1.DeliveryService/PreviewMessage";
 const SAVE_CAMPAIGN: &str = "/api/tagma.delivery.v1.CampaignService/SaveCampaign";
 const QUERY: &str = "/api/tagma.sql.v1.SqlService/Query";
 
-/// Input beyond a limit must be rejected within this time.
-const DEADLINE: Duration = Duration::from_secs(5);
+/// The server must reject input beyond a limit within this CPU time.
+const CPU_TIME_MAX: Duration = Duration::from_secs(5);
 
 const DOCUMENTS: &str = "
 {tag: n, source: m.n}
@@ -28,6 +28,12 @@ const DOCUMENTS: &str = "
 ---
 {channel: sandbox, kind: sandbox, address: m.id}
 ";
+
+/// A browser whose requests fail if the server exceeds the CPU limit.
+struct Caller {
+    browser: Browser,
+    limit: CpuLimit,
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn input_beyond_a_limit_is_rejected_and_the_server_stays_up() -> Result<()> {
@@ -44,25 +50,27 @@ async fn input_beyond_a_limit_is_rejected_and_the_server_stays_up() -> Result<()
     let table = ["--table=m", "--kind=attributes", "--id=id", "--keep-ids"];
     let load = [&["load", &file, "--create"], &table[..]].concat();
     server.client().ask(&load)?;
-    let browser = &mut Browser::of(server.process())?;
-    browser.call(APPLY, files(DOCUMENTS)).await?;
+    let limit = CpuLimit::new(server.process(), CPU_TIME_MAX);
+    let browser = Browser::of(server.process())?;
+    let caller = &mut Caller { browser, limit };
+    caller.browser.call(APPLY, files(DOCUMENTS)).await?;
     server.client().ask(&["tag", "run"])?;
 
-    requests(browser).await?;
-    segments(&server, browser).await?;
-    sql(browser).await?;
-    documents(browser).await?;
-    templates(browser).await?;
-    uploads(&Files::new(server.client().endpoint(), None)?).await?;
+    requests(caller).await?;
+    segments(&server, caller).await?;
+    sql(caller).await?;
+    documents(caller).await?;
+    templates(caller).await?;
+    uploads(&Files::new(server.client().endpoint(), None)?, limit).await?;
 
     server.process().check_running()?;
-    let counted = browser.call(COUNT, json!({"expr": "n = 1"})).await?;
+    let counted = caller.browser.call(COUNT, json!({"expr": "n = 1"})).await?;
     assert_eq!(counted["count"], "1");
     let doubled = nested("(SELECT x * 2 AS x FROM ", "(SELECT n AS x FROM m)", ")", 3);
-    let doubled = query(browser, &format!("SELECT x FROM {doubled}")).await?;
+    let doubled = query(caller, &format!("SELECT x FROM {doubled}")).await?;
     assert!(doubled.contains(r#""text":"8""#), "{doubled}");
     let shown = message("{{ at | datetime }} {{ at[11:16] }} {{ (n * 1000) | money }}");
-    let shown = browser.call(PREVIEW, shown).await?;
+    let shown = caller.browser.call(PREVIEW, shown).await?;
     assert_eq!(shown["content"]["text"], "2027-03-05 14:30 14:30 1,000.00");
     Ok(())
 }
@@ -84,25 +92,27 @@ fn message(text: &str) -> Value {
     json!({"json": delivery.to_string()})
 }
 
-/// The body of the response to a call that must end before the deadline.
-async fn send(browser: &mut Browser, path: &str, kind: &str, body: Vec<u8>) -> Result<String> {
-    let request = browser.post_request(path, kind).body(body);
-    Ok(browser.send(request.timeout(DEADLINE)).await?.text())
+/// The body of the response to a call that must end within the CPU limit.
+async fn send(caller: &mut Caller, path: &str, kind: &str, body: Vec<u8>) -> Result<String> {
+    let request = caller.browser.post_request(path, kind).body(body);
+    let reply = caller.limit.run(caller.browser.send(request)).await??;
+    Ok(reply.text())
 }
 
-async fn rejects(browser: &mut Browser, path: &str, body: &Value, expected: &str) -> Result<()> {
-    let request = browser.json_request(path, body).timeout(DEADLINE);
-    let reply = browser.send(request).await.context(expected.to_owned())?;
+async fn rejects(caller: &mut Caller, path: &str, body: &Value, expected: &str) -> Result<()> {
+    let request = caller.browser.json_request(path, body);
+    let reply = caller.limit.run(caller.browser.send(request)).await;
+    let reply = reply.flatten().context(expected.to_owned())?;
     reply.fails(400, expected)
 }
 
-async fn query(browser: &mut Browser, sql: &str) -> Result<String> {
+async fn query(caller: &mut Caller, sql: &str) -> Result<String> {
     let request = json!({"sql": sql, "asText": true}).to_string();
     let body = framed(request.as_bytes());
-    send(browser, QUERY, "application/connect+json", body).await
+    send(caller, QUERY, "application/connect+json", body).await
 }
 
-async fn requests(browser: &mut Browser) -> Result<()> {
+async fn requests(caller: &mut Caller) -> Result<()> {
     let many = PlanRequest {
         files: vec![SourceFile::default(); 1_000_001],
         ..PlanRequest::default()
@@ -125,18 +135,18 @@ async fn requests(browser: &mut Browser) -> Result<()> {
             "1048576",
         ),
     ] {
-        let reply = send(browser, path, kind, body).await.context(expected)?;
+        let reply = send(caller, path, kind, body).await.context(expected)?;
         ensure!(reply.contains(expected), "{path}: {reply}");
     }
     Ok(())
 }
 
-async fn segments(server: &Server, browser: &mut Browser) -> Result<()> {
+async fn segments(server: &Server, caller: &mut Caller) -> Result<()> {
     let long = format!(
         "segment: long\nexpr: n > 0 OR 'b' = '{}'",
         "a".repeat(200_000)
     );
-    browser.call(APPLY, files(&long)).await?;
+    caller.browser.call(APPLY, files(&long)).await?;
     server.client().ask(&["count", "TRUE", "--linearizable"])?;
     let uses = numbered(30, |n| format!("segment('long') AND n = {n} OR "));
     for (expr, expected) in [
@@ -152,7 +162,7 @@ async fn segments(server: &Server, browser: &mut Browser) -> Result<()> {
             "at most 1024 bytes",
         ),
     ] {
-        rejects(browser, COUNT, &json!({"expr": expr}), expected).await?;
+        rejects(caller, COUNT, &json!({"expr": expr}), expected).await?;
     }
     for (count, link, expected) in [
         (30, "segment('s{}') OR NOT segment('s{}')", "10000 nodes"),
@@ -163,12 +173,12 @@ async fn segments(server: &Server, browser: &mut Browser) -> Result<()> {
             format!("---\nsegment: s{}\nexpr: {}\n", n + 1, link(n))
         });
         let all = files(&format!("segment: s0\nexpr: n = 1\n{links}"));
-        rejects(browser, APPLY, &all, expected).await?;
+        rejects(caller, APPLY, &all, expected).await?;
     }
     Ok(())
 }
 
-async fn sql(browser: &mut Browser) -> Result<()> {
+async fn sql(caller: &mut Caller) -> Result<()> {
     let arrays = nested("(SELECT array(n) AS n FROM ", "m", ") t", 28);
     let stars = nested("(SELECT *, * FROM ", "(SELECT 1)", ")", 2);
     let stars = stars.replace("*, *", &["*"; 50].join(", "));
@@ -193,14 +203,14 @@ async fn sql(browser: &mut Browser) -> Result<()> {
         (nested("cast(", "1", " AS)", 30), "too many steps"),
         (format!("1 FROM {stars}"), "invalid_argument"),
     ] {
-        let reply = query(browser, &format!("SELECT {rest}")).await;
+        let reply = query(caller, &format!("SELECT {rest}")).await;
         let reply = reply.context(expected)?;
         ensure!(reply.contains(expected), "{expected}: {reply}");
     }
     Ok(())
 }
 
-async fn documents(browser: &mut Browser) -> Result<()> {
+async fn documents(caller: &mut Caller) -> Result<()> {
     let pattern = |text: &str| format!("identifier: a\nblocked_patterns: ['{text}']");
     for (text, expected) in [
         (" ".repeat((4 << 20) + 1), "4194304 bytes"),
@@ -218,12 +228,12 @@ async fn documents(browser: &mut Browser) -> Result<()> {
             "at most 1024 bytes",
         ),
     ] {
-        rejects(browser, PLAN, &files(&text), expected).await?;
+        rejects(caller, PLAN, &files(&text), expected).await?;
     }
     Ok(())
 }
 
-async fn templates(browser: &mut Browser) -> Result<()> {
+async fn templates(caller: &mut Caller) -> Result<()> {
     let branches = format!("{{% if n %}}{}", "{% elif n %}".repeat(501));
     let doubled = format!("{{% set a = 1 %}}{}", "{% set a = [a, a] %}".repeat(60));
     let unreached = "{% if n > 1 %}{{ n | currency }}{% endif %}";
@@ -240,7 +250,7 @@ async fn templates(browser: &mut Browser) -> Result<()> {
         ("{{ 2 in [1] * 99999999 }}".to_owned(), "invalid operation"),
         (unreached.to_owned(), "unknown filter `currency`"),
     ] {
-        rejects(browser, PREVIEW, &message(&text), expected).await?;
+        rejects(caller, PREVIEW, &message(&text), expected).await?;
     }
     for step in [
         json!({"send": {"channel": "sandbox", "content": {"text": unreached}}}),
@@ -250,13 +260,13 @@ async fn templates(browser: &mut Browser) -> Result<()> {
             "campaign": "a", "audience": "TRUE", "start": {"once": true}, "steps": [step],
         });
         let (json, expected) = (campaign.to_string(), "unknown filter `currency`");
-        rejects(browser, APPLY, &files(&json), expected).await?;
-        rejects(browser, SAVE_CAMPAIGN, &json!({"json": json}), expected).await?;
+        rejects(caller, APPLY, &files(&json), expected).await?;
+        rejects(caller, SAVE_CAMPAIGN, &json!({"json": json}), expected).await?;
     }
     Ok(())
 }
 
-async fn uploads(files: &Files) -> Result<()> {
+async fn uploads(files: &Files, limit: CpuLimit) -> Result<()> {
     let mut member = GzEncoder::new(Vec::new(), Compression::best());
     member.write_all(&b"1\n".repeat(500_000))?;
     // 84 million rows.
@@ -273,7 +283,7 @@ async fn uploads(files: &Files) -> Result<()> {
         ("a.csv", wide.into(), "10,000"),
     ] {
         let id = files.stage(name, &bytes).await?;
-        let previewed = tokio::time::timeout(DEADLINE, files.preview(&id, None, None));
+        let previewed = limit.run(files.preview(&id, None, None));
         let (_, message) = rejection(previewed.await.context(name)?);
         ensure!(message.contains(expected), "{message}");
     }

@@ -8,8 +8,9 @@ use anyhow::{Result, bail};
 /// Longest wait for anything. Only a test that fails takes this long, also on a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(300);
 
-/// Pause between two looks.
-const PAUSE: Duration = Duration::from_millis(50);
+/// The pause between two polls grows with the wait, because most polls start a process.
+const PAUSE_MIN: Duration = Duration::from_millis(50);
+const PAUSE_MAX: Duration = Duration::from_millis(250);
 
 /// Looks until `look` finds something. `Ok(Err(why))` is "not yet"; `why` of the last look is
 /// part of the error.
@@ -32,14 +33,14 @@ pub fn wait_within<T>(
     what: &str,
     mut look: impl FnMut() -> Result<std::result::Result<T, String>>,
 ) -> Result<T> {
-    let deadline = Instant::now() + patience;
+    let started = Instant::now();
     loop {
         match look()? {
             Ok(found) => return Ok(found),
-            Err(why) if Instant::now() >= deadline => {
+            Err(why) if started.elapsed() >= patience => {
                 bail!("{what}: not within {patience:?}; at the last look: {why}")
             }
-            Err(_) => thread::park_timeout(PAUSE),
+            Err(_) => thread::park_timeout((started.elapsed() / 8).clamp(PAUSE_MIN, PAUSE_MAX)),
         }
     }
 }
