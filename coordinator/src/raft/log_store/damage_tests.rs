@@ -8,6 +8,7 @@ use rand::{Rng, SeedableRng};
 use tagma_core::catalog::Catalog;
 use tagma_core::error::chain;
 use tagma_core::{ErrorKind, LogIndex, Term};
+use tagma_store::test_seed;
 use tempfile::TempDir;
 
 use super::reopen_tests::entries;
@@ -46,14 +47,6 @@ pub(super) async fn written(folder: &Path, closed: bool) -> Vec<u8> {
         return fs::read(file).expect("reads");
     }
     fs::read(file).expect("reads")
-}
-
-/// `TAGMA_SEED`, or else `TAGMA_RUN_SEED`, or else a fixed seed.
-fn test_seed() -> u64 {
-    match std::env::var("TAGMA_SEED").or_else(|_| std::env::var("TAGMA_RUN_SEED")) {
-        Ok(seed) => seed.parse().expect("a seed must be a number"),
-        Err(_) => 20_240_229,
-    }
 }
 
 /// Positions to flip: everything that may matter in a file of mostly zeros.

@@ -24,6 +24,7 @@ mod free_space;
 mod health;
 pub mod object;
 pub mod record;
+mod seed;
 mod store;
 
 pub use bucket::{BucketOptions, BucketUrl, Credentials, Encryption, Patience, Provider, WrongUrl};
@@ -38,4 +39,5 @@ pub use object::{
     verify_section,
 };
 pub use record::{decode_single, encode_single};
+pub use seed::test_seed;
 pub use store::{Created, Store};

@@ -32,8 +32,6 @@ mod scratch;
 mod send;
 pub mod stream;
 mod table;
-#[cfg(test)]
-mod testing;
 pub mod upload;
 
 pub use self::error::LoadError;

@@ -6,9 +6,7 @@
 //! | `TAGMA_RUN_SEED`, which `--all` draws | Its value. A test of many seeds starts there |
 //! | Neither | A constant, so that an unrelated change cannot fail on a new seed |
 
-use std::env;
-
-const FIXED: u64 = 20_240_229;
+pub use tagma_store::test_seed;
 
 /// The variable that replaces every seed.
 const VARIABLE: &str = "TAGMA_SEED";
@@ -29,17 +27,6 @@ impl Run {
             seed: test_seed(),
             questions,
         }
-    }
-}
-
-/// `TAGMA_SEED`, or else `TAGMA_RUN_SEED`, or else a fixed seed.
-///
-/// # Panics
-/// The variable is not a number.
-pub fn test_seed() -> u64 {
-    match env::var(VARIABLE).or_else(|_| env::var("TAGMA_RUN_SEED")) {
-        Ok(seed) => seed.parse().expect("a seed must be a number"),
-        Err(_) => FIXED,
     }
 }
 

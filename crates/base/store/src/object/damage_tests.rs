@@ -12,14 +12,7 @@ use super::footer::{FOOTER_LENGTH, Footer};
 use super::layout::{ENTRY_LENGTH, encode_entry};
 use super::*;
 use crate::error::Result;
-
-/// `TAGMA_SEED`, or else `TAGMA_RUN_SEED`, or else a fixed seed.
-fn test_seed() -> u64 {
-    match std::env::var("TAGMA_SEED").or_else(|_| std::env::var("TAGMA_RUN_SEED")) {
-        Ok(seed) => seed.parse().expect("a seed must be a number"),
-        Err(_) => 20_240_229,
-    }
-}
+use crate::test_seed;
 
 type Sections = Vec<(u64, Bytes)>;
 

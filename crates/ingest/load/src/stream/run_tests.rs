@@ -344,7 +344,7 @@ async fn live_through(seed: u64, accepts_gaps: bool) -> Result<(), String> {
 /// Tried on a known bug, a sequence that is taken whatever came before it: caught below.
 #[tokio::test(flavor = "multi_thread")]
 async fn lost_requests_lost_answers_and_killed_streams_change_nothing() {
-    let seed = crate::testing::test_seed();
+    let seed = tagma_store::test_seed();
     let test = "lost_requests_lost_answers_and_killed_streams_change_nothing";
     println!("repeat with: TAGMA_SEED={seed} cargo xtask test unit long-unit -- {test}");
     live_through(seed, false)

@@ -112,7 +112,7 @@ mod tests {
 
     #[test]
     fn every_encoding_is_read_wherever_it_is_cut() {
-        let seed = crate::testing::test_seed();
+        let seed = tagma_store::test_seed();
         let text = "id,城市\n1,上海𠀀\r\n".repeat(50);
         let shift = SHIFT_JIS.encode("東京|表\n").0.into_owned();
         assert_eq!(

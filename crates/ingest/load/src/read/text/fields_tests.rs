@@ -87,7 +87,7 @@ fn an_escape_takes_meaning_away_but_not_from_nulls() {
 
 #[test]
 fn random_records_are_read_as_by_the_csv_crate() {
-    let seed = crate::testing::test_seed();
+    let seed = tagma_store::test_seed();
     let mut random = StdRng::seed_from_u64(seed);
     for _ in 0..5_000 {
         let length = random.random_range(1..12);

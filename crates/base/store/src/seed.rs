@@ -1,0 +1,16 @@
+//! The seed of random tests. It is beside the crash points because all its users link this crate.
+
+use std::env;
+
+const FIXED: u64 = 20_240_229;
+
+/// `TAGMA_SEED`, or else `TAGMA_RUN_SEED`, or else a fixed seed. Only tests call it.
+///
+/// # Panics
+/// The variable is not a number.
+pub fn test_seed() -> u64 {
+    match env::var("TAGMA_SEED").or_else(|_| env::var("TAGMA_RUN_SEED")) {
+        Ok(seed) => seed.parse().expect("a seed must be a number"),
+        Err(_) => FIXED,
+    }
+}
