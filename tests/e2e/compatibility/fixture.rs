@@ -36,7 +36,7 @@ pub(super) struct Fixture {
 }
 
 impl Fixture {
-    /// The fixtures of all releases, or the one that `TAGMA_FIXTURE` names; at least one.
+    /// The fixtures of all releases, oldest first, or the one that `TAGMA_FIXTURE` names.
     pub(super) fn all() -> Result<Vec<Self>> {
         if let Some(directory) = std::env::var_os(SELECTION) {
             let directory = std::path::absolute(directory)?;
@@ -48,7 +48,8 @@ impl Fixture {
             paths.push(entry?.path());
         }
         paths.retain(|path| path.is_dir());
-        paths.sort();
+        // `v10` follows `v9`.
+        paths.sort_by_key(|path| (path.as_os_str().len(), path.clone()));
         ensure!(!paths.is_empty(), "no fixture in {}", root.display());
         let fixtures = paths.into_iter().map(|directory| Self { directory });
         Ok(fixtures.collect())
@@ -90,7 +91,7 @@ impl Fixture {
 }
 
 /// What a server starts from.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Origin {
     /// Nothing: it creates a cluster.
     Empty,

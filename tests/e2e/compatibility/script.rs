@@ -182,7 +182,7 @@ impl<'a> ScriptRunner<'a> {
         let output = Command::new(std::path::absolute(binary()?)?)
             .args(arguments)
             .args(["--endpoint", self.server.client().endpoint()])
-            .args(["--output", "json", "--request-timeout", "60s"])
+            .args(["--output", "json", "--request-timeout", "200s"])
             .env_remove("TAGMA_FAILPOINTS")
             .envs(token.map(|token| ("TAGMA_TOKEN", token)))
             .env("XDG_CONFIG_HOME", self.work)

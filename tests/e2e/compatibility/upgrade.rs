@@ -6,29 +6,41 @@ use super::comparison::{HistoryEnd, differences};
 use super::fixture::{Fixture, Origin, QUERY_RESPONSES, WRITE_RESPONSES, describe_backup};
 use super::script::ScriptRunner;
 
+/// One test, because the replays of a fixture share its fixed ports.
 #[test]
-fn a_released_data_directory_gives_the_recorded_responses_and_accepts_writes() -> Result<()> {
-    check_all_fixtures(Origin::DataDirectory)
+fn the_newest_release_continues_from_its_data_directory_backup_and_store() -> Result<()> {
+    let newest = Fixture::all()?.pop().context("no fixture")?;
+    for origin in [Origin::DataDirectory, Origin::Backup, Origin::Store] {
+        check_fixture(&newest, origin)?;
+    }
+    Ok(())
 }
 
 #[test]
-fn a_released_backup_gives_the_recorded_responses_and_accepts_writes() -> Result<()> {
-    check_all_fixtures(Origin::Backup)
+fn older_releases_continue_from_their_data_directories() -> Result<()> {
+    check_older_fixtures(Origin::DataDirectory)
 }
 
 #[test]
-fn a_cluster_recovered_from_a_released_store_gives_the_recorded_responses() -> Result<()> {
-    check_all_fixtures(Origin::Store)
+fn older_releases_continue_from_their_backups_and_stores() -> Result<()> {
+    check_older_fixtures(Origin::Backup)?;
+    check_older_fixtures(Origin::Store)
 }
 
-fn check_all_fixtures(origin: Origin) -> Result<()> {
-    for fixture in Fixture::all()? {
-        check_fixture(&fixture, origin).with_context(|| fixture.directory.display().to_string())?;
+fn check_older_fixtures(origin: Origin) -> Result<()> {
+    for fixture in Fixture::all()?.iter().rev().skip(1) {
+        check_fixture(fixture, origin)?;
     }
     Ok(())
 }
 
 fn check_fixture(fixture: &Fixture, origin: Origin) -> Result<()> {
+    let directory = fixture.directory.display();
+    replay(fixture, origin).with_context(|| format!("{directory}, from {origin:?}"))
+}
+
+/// Starts a server from `origin`. It must give the recorded responses to queries and writes.
+fn replay(fixture: &Fixture, origin: Origin) -> Result<()> {
     let work = fixture.unpack()?;
     let work = work.path();
     // Releases below feature level 7 do not archive their log.

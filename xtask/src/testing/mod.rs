@@ -2,8 +2,10 @@
 //!
 //! `runner` turns the chosen `suites` into tasks: each Rust test of the `programs`, and the
 //! `scripts` of the other suites. The `queue` runs each `task` in a process of its own, longest
-//! first by the recorded `times`. For `--all`, `passes` remembers what need not run again.
+//! first by the recorded `times`, and fewer at a time under the `load` of other programs. For
+//! `--all`, `passes` remembers what need not run again.
 
+mod load;
 mod output;
 mod passes;
 mod programs;

@@ -15,7 +15,7 @@ use super::passes::{Fingerprints, Passes, Verdict};
 use super::suites::Company;
 use super::task::{Finished, Task};
 use super::times::Times;
-use super::{Suite, programs, queue, scripts};
+use super::{Suite, load, programs, queue, scripts};
 use crate::cargo::Workspace;
 use crate::package::Package;
 
@@ -109,7 +109,7 @@ fn run_tasks(
     }
     let cores = thread::available_parallelism().map_or(1, NonZero::get);
     for (company, tasks) in phases {
-        let slots = company.slots(cores);
+        let slots = company.slots(cores, load::busy_threads(cores));
         let count = tasks.len();
         println!(
             "==> {count} to run, {slots} at a time; output in {}",

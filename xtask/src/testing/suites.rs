@@ -11,7 +11,7 @@ pub(crate) enum Suite {
     Unit,
     /// End-to-end tests against real server processes
     E2e,
-    /// Data, backups and commands of released versions
+    /// Data and backups of the newest release, and the commands of all releases
     Compatibility,
     /// The clinic demo, at a small size
     Demo,
@@ -21,6 +21,8 @@ pub(crate) enum Suite {
     Chart,
     /// The web console: lints, types, unit tests, current assets, and a short run in Chromium
     Console,
+    /// With --all: data and backups of the releases before the newest
+    OlderReleases,
     /// With --all: the longest end-to-end tests
     LongE2e,
     /// With --all: the longest unit and property tests
@@ -72,6 +74,11 @@ pub(crate) enum Suite {
 
 /// Test program, start of the test's name, and its suite. The first match counts.
 const MEMBERS: &[(&str, &str, Suite)] = &[
+    (
+        "e2e",
+        "compatibility::upgrade::older_",
+        Suite::OlderReleases,
+    ),
     ("e2e", "compatibility::", Suite::Compatibility),
     ("e2e", "streams::kafka", Suite::Kafka),
     ("e2e", "deliveries::faults::", Suite::DeliveryFaults),
@@ -130,11 +137,12 @@ pub(super) enum Company {
 }
 
 impl Company {
-    /// How many tests run at the same time.
-    pub(super) fn slots(self, cores: usize) -> usize {
+    /// How many tests run at the same time, beside `busy` threads of other programs.
+    pub(super) fn slots(self, cores: usize, busy: usize) -> usize {
         match self {
-            // End-to-end tests wait for their servers about half of the time.
-            Self::Shared => 2 * cores,
+            // End-to-end tests wait for their servers about half of the time. A busy thread takes
+            // the place of a test, so that the servers' timeouts hold as on an idle machine.
+            Self::Shared => (2 * cores).saturating_sub(busy).max(1),
             Self::Faults => cores,
             Self::Alone => 1,
         }
@@ -227,6 +235,12 @@ mod tests {
         for (program, test) in [("e2e", "new::test"), ("segments", "new"), ("new", "test")] {
             assert!(Suite::DEFAULT.contains(&Suite::of(program, test)));
         }
+    }
+
+    #[test]
+    fn each_busy_thread_takes_the_place_of_a_test() {
+        let slots = [0, 1, 2, 9].map(|busy| Company::Shared.slots(2, busy));
+        assert_eq!(slots, [4, 3, 2, 1]);
     }
 
     #[test]
