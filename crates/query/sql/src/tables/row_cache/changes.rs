@@ -5,6 +5,7 @@ use std::ops::Range;
 use arrow::array::{Array, RecordBatch};
 use tagma_core::LogIndex;
 use tagma_core::id::RowSeq;
+use tagma_core::row_changes::RowSet;
 
 use super::cache::{RowCache, SectionReader};
 use super::packed::PackedColumn;
@@ -13,8 +14,8 @@ use crate::columns::numbers;
 use crate::person_rows::Error;
 use crate::tables::{Retracted, TableAt};
 
-/// The maximum number of outranked rows whose people are searched.
-const RERANKED_MAX: usize = 1 << 20;
+/// The maximum number of outranked rows whose people are searched. It counts those of all shards.
+const RERANKED_MAX: usize = 1 << 24;
 
 /// The bits of the filter before the search among outranked rows.
 const FILTER_BITS: usize = 1 << 16;
@@ -27,8 +28,7 @@ pub struct ChangedRows {
     /// Values of `_from`.
     moved: Range<i64>,
     undone: Retracted,
-    /// Ascending values of `_seq`.
-    reranked: Vec<i64>,
+    reranked: RowSet,
     /// By [`filter_bit`], whether a row may be in `reranked`; empty if that is.
     filter: Vec<u64>,
 }
@@ -38,14 +38,13 @@ impl ChangedRows {
     /// has replaced the table, or too many rows changed rank.
     pub fn between(at: &TableAt, after: LogIndex, through: LogIndex) -> Option<Self> {
         let reranked = at.hidden.reranked(after, through);
-        let reranked: Vec<i64> = reranked.iter().take(RERANKED_MAX).collect();
         let is_replaced = at.hidden.replaced_before(after) != at.hidden.replaced_before(through);
-        if is_replaced || reranked.len() == RERANKED_MAX {
+        if is_replaced || reranked.iter().nth(RERANKED_MAX).is_some() {
             return None;
         }
         let words = if reranked.is_empty() { 0 } else { FILTER_BITS };
         let mut filter = vec![0; words / 64];
-        for bit in reranked.iter().map(|seq| filter_bit(*seq)) {
+        for bit in reranked.iter().map(filter_bit) {
             filter[bit / 64] |= 1 << (bit % 64);
         }
         Some(Self {
@@ -65,11 +64,10 @@ impl ChangedRows {
     /// Whether one of them may be among rows with these inclusive bounds of `_seq` and `_from`.
     fn may_be_among(&self, (first, last): (i64, i64), from: Option<(i64, i64)>) -> bool {
         let meets = |range: &Range<i64>, (min, max)| min < range.end && range.start <= max;
-        let next = self.reranked.partition_point(|seq| *seq < first);
         meets(&self.arrived, (first, last))
             || from.is_some_and(|from| meets(&self.moved, from))
             || self.undone.overlaps(first, last)
-            || self.reranked.get(next).is_some_and(|seq| *seq <= last)
+            || self.reranked.overlaps(first, last)
     }
 
     #[inline]
@@ -79,7 +77,7 @@ impl ChangedRows {
         self.arrived.contains(&seq)
             || from.is_some_and(|from| self.moved.contains(&from))
             || self.undone.overlaps(seq, seq)
-            || (word >> (bit % 64) & 1 == 1 && self.reranked.binary_search(&seq).is_ok())
+            || (word >> (bit % 64) & 1 == 1 && self.reranked.contains(seq))
     }
 
     fn add_hot(&self, batch: &RecordBatch, oneids: &mut Vec<i64>) -> Result<(), Error> {
