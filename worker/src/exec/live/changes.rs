@@ -5,19 +5,29 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use tagma_core::id::RowSeq;
 use tagma_core::schema::{Name, TableSchema};
 use tagma_core::time::Zone;
 use tagma_core::{LogIndex, OneId, Ordinal};
+use tagma_sql::run::SectionMeta;
 use tagma_sql::tables::{ChangedRows, RowCache};
 
 use super::inputs::Step;
+use super::repeats::RowComparison;
 use super::rows::hot_oneids;
 use crate::exec::Result;
 use crate::exec::snapshot::Snapshot;
 use crate::tags::LiveState;
 
 /// If more than one person in this many has changed, a scan for all people is cheaper.
-const PEOPLE_SHARE: usize = 32;
+const PEOPLE_SHARE: usize = 8;
+
+/// Rows are compared for up to this many times the people that are computed one by one.
+const COMPARED_FACTOR: usize = 2;
+
+/// Rows are compared only if more than one person in this many has new ones. Exports repeat rows
+/// in bulk, and the few rows of a stream have usually changed.
+const COMPARED_SHARE: usize = 256;
 
 /// This many people are computed one by one in a shard of any size.
 const PEOPLE_MIN: usize = 4_096;
@@ -43,7 +53,7 @@ pub(super) fn changed_in_memory(
     through: LogIndex,
 ) -> Option<Vec<Ordinal>> {
     let state = &*snapshot.state;
-    if after < state.flushed.max(state.floor()) || state.retracted.has_between(after, through) {
+    if after < state.floor() || state.retracted.has_between(after, through) {
         return None;
     }
     let left = state.departed.left(after, through);
@@ -56,6 +66,9 @@ pub(super) fn changed_in_memory(
     }
     for table in tables {
         snapshot.check_not_deleted(table, after).ok()?;
+        if may_be_flushed(snapshot, table, after, through) {
+            return None;
+        }
         if let Some(hidden) = state.hidden.get(table)
             && (hidden.replaced_before(after) != hidden.replaced_before(through)
                 || !hidden.reranked(after, through).is_empty())
@@ -77,20 +90,50 @@ pub(super) fn changed_in_memory(
     Some(people)
 }
 
+/// Whether a run of `table` may have rows that arrived or moved in between two indexes.
+fn may_be_flushed(snapshot: &Snapshot, table: &Name, after: LogIndex, through: LogIndex) -> bool {
+    let state = &snapshot.state;
+    let Some(table) = state.tables.get(table).filter(|_| after < state.flushed) else {
+        return false;
+    };
+    let arrived = RowSeq::end_of(after).0..RowSeq::end_of(through).0;
+    let may_have = |section: &SectionMeta| {
+        (section.seq.max >= arrived.start && section.seq.min < arrived.end)
+            || section
+                .from
+                .is_some_and(|from| from.max > after.0.cast_signed())
+    };
+    table
+        .runs
+        .iter()
+        .flat_map(|run| &run.sections)
+        .any(may_have)
+}
+
+/// What the changed people of one table depend on, within one update.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct TableSearch {
+    table: Name,
+    start: LogIndex,
+    ignores_repeats: bool,
+}
+
 /// Finds the changes for the tags of one update. Each table is searched once per starting index.
 pub(super) struct ChangeFinder<'a> {
     snapshot: &'a Snapshot,
     cache: &'a RowCache,
+    steps: &'a [Step],
     limit: usize,
     /// `None`: any person may have changed.
-    by_table: BTreeMap<(Name, LogIndex), Option<Vec<Ordinal>>>,
+    by_table: BTreeMap<TableSearch, Option<Vec<Ordinal>>>,
 }
 
 impl<'a> ChangeFinder<'a> {
-    pub(super) fn new(snapshot: &'a Snapshot, cache: &'a RowCache) -> Self {
+    pub(super) fn new(snapshot: &'a Snapshot, cache: &'a RowCache, steps: &'a [Step]) -> Self {
         Self {
             snapshot,
             cache,
+            steps,
             limit: PEOPLE_MIN.max(snapshot.state.ordinals as usize / PEOPLE_SHARE),
             by_table: BTreeMap::new(),
         }
@@ -127,9 +170,15 @@ impl<'a> ChangeFinder<'a> {
             }
         }
         for table in &step.tables {
-            let key = (table.name.clone(), start.index);
+            let key = TableSearch {
+                table: table.name.clone(),
+                start: start.index,
+                ignores_repeats: !step.interleaves_tables,
+            };
             if !self.by_table.contains_key(&key) {
-                let found = self.of_table(table, after, through).await?;
+                let found = self
+                    .of_table(table, after, through, key.ignores_repeats)
+                    .await?;
                 self.by_table.insert(key.clone(), found);
             }
             match &self.by_table[&key] {
@@ -159,6 +208,7 @@ impl<'a> ChangeFinder<'a> {
         table: &Arc<TableSchema>,
         after: LogIndex,
         through: LogIndex,
+        ignores_repeats: bool,
     ) -> Result<Option<Vec<Ordinal>>> {
         let snapshot = self.snapshot;
         let mut at = snapshot.table_of_runs(Arc::clone(table), Zone::UTC)?;
@@ -172,9 +222,24 @@ impl<'a> ChangeFinder<'a> {
         };
         let hot = snapshot.hot_batches(&table.name, first, through);
         at.hot.extend(hot.cloned());
-        let Some(oneids) = self.cache.people_of(&at, &changed, self.limit).await? else {
+        let comparison = if ignores_repeats {
+            RowComparison::new(snapshot, self.steps, table, after, through)
+        } else {
+            None
+        };
+        let limit = if comparison.is_some() {
+            self.limit * COMPARED_FACTOR
+        } else {
+            self.limit
+        };
+        let Some(mut oneids) = self.cache.people_of(&at, &changed, limit).await? else {
             return Ok(None);
         };
+        if let Some(comparison) = comparison
+            && oneids.len() > snapshot.state.ordinals as usize / COMPARED_SHARE
+        {
+            oneids = Box::pin(comparison.changed(self.cache, &oneids)).await?;
+        }
         if !table.kind.is_of_people() {
             return Ok(oneids.is_empty().then(Vec::new));
         }

@@ -44,6 +44,8 @@ pub(super) struct Step {
     pub(super) tables: Vec<Arc<TableSchema>>,
     /// Whether it or a live input may have a value for a person without rows.
     pub(super) reads_people: bool,
+    /// Whether it or a live input may order the rows of different tables by their arrival.
+    pub(super) interleaves_tables: bool,
     /// Whether its run read the versions of its inputs that it has now.
     is_base_valid: bool,
     /// Its values, if they are already known at the index.
@@ -190,9 +192,13 @@ impl<'a> Schedule<'a> {
         is_base_valid: bool,
     ) -> Result<Step> {
         let (mut tables, mut reads_people) = (tag.tables.clone(), tag.reads_people);
+        // SQL cannot read the arrival, but a funnel breaks ties by it.
+        let of_people = tables.iter().filter(|table| table.kind.is_of_people());
+        let mut interleaves_tables = tag.recipe.rules.is_some() && of_people.count() > 1;
         for input in inputs.values() {
             if let Input::Live(step) = input {
                 reads_people |= self.steps[*step].reads_people;
+                interleaves_tables |= self.steps[*step].interleaves_tables;
                 tables.extend(self.steps[*step].tables.iter().cloned());
             }
         }
@@ -210,6 +216,7 @@ impl<'a> Schedule<'a> {
             inputs,
             tables,
             reads_people,
+            interleaves_tables,
             is_base_valid,
         };
         if step.current.is_some() {

@@ -2,14 +2,15 @@
 //!
 //! A request first tries `cached`, which evaluates nothing, and then `at_index`. There, `inputs`
 //! puts the tags and their inputs in dependency order, and `update` brings each to the index:
-//! `changes` finds the people, `rows` reads their rows, and `compute` evaluates the tag. The
-//! results are kept by `tags`.
+//! `changes` finds the people, `repeats` drops those whose rows were only repeated, `rows` reads
+//! the rows of the others, and `compute` evaluates the tag. The results are kept by `tags`.
 
 mod at_index;
 mod cached;
 mod changes;
 mod compute;
 mod inputs;
+mod repeats;
 mod rows;
 mod update;
 

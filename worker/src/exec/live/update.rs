@@ -37,7 +37,7 @@ pub(super) async fn update(
     let mut updater = Updater {
         snapshot: &snapshot,
         only: only.as_deref(),
-        changes: ChangeFinder::new(&snapshot, &cache),
+        changes: ChangeFinder::new(&snapshot, &cache, &steps),
         rows: RowReader::new(&snapshot, threads.sql(), &cache, &steps),
     };
     let (mut values, mut errors) = (Vec::with_capacity(steps.len()), Vec::new());

@@ -1,11 +1,13 @@
 //! Every kind of live tag through random histories of a shard: at every index, its values are those
 //! of a run at that index with the same `now()`.
 //!
-//! The histories have late rows, deletions, outranked and replaced rows, merges, unmerges, undos,
-//! erasures, expiry, clock ticks, new versions of inputs, flushes, compactions and restarts.
+//! The histories have late rows, deletions, repeated, outranked and replaced rows, merges,
+//! unmerges, undos, erasures, expiry, clock ticks, new versions of inputs, flushes, compactions and
+//! restarts.
 
 mod cached;
 mod history;
+mod repeats;
 mod runs;
 
 use std::collections::BTreeMap;
@@ -152,6 +154,9 @@ impl Case {
         self.run(1.0).await;
         for step in 1..=STEPS {
             self.history.change().await;
+            if self.history.random.random_bool(0.5) {
+                self.history.export().await;
+            }
             if self.history.random.random_bool(0.2) {
                 // A tick. The tags that are not run keep their `now()`, and get newer inputs.
                 self.history.now += DAY;

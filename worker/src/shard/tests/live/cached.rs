@@ -101,6 +101,22 @@ async fn a_lookup_updates_tags_only_if_its_person_has_changed() {
 }
 
 #[tokio::test]
+async fn a_lookup_needs_no_update_after_a_flush_without_new_rows_of_its_tables() {
+    let (mut case, mut slots) = Case::published().await;
+    slots.retain(|slot| slot.name.as_str() == "days_idle");
+    let first = case.order(0).await;
+    assert!(case.waits(&slots, first, ReadKind::Count).await);
+
+    case.history.export().await;
+    case.record_expected().await;
+    flush(&mut case.history.upkeep).await.expect("flushes");
+    assert!(case.history.upkeep.shard.state().flushed > LogIndex(first));
+    let people = person(0);
+    let lookup = ReadKind::Lookup(&people);
+    assert!(!case.waits(&slots, case.history.index, lookup).await);
+}
+
+#[tokio::test]
 async fn a_person_with_two_values_does_not_fail_the_lookups_of_others() {
     let one_value_per_order = |recipe: &mut LiveRecipe| {
         recipe.tag.sql = "SELECT oneid, amount AS value FROM orders WHERE amount = 70".to_owned();

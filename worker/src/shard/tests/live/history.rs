@@ -14,7 +14,7 @@ use super::super::moved_rows::{moved_to, person};
 use super::super::undone::{seq, tail_entry};
 use super::super::*;
 use crate::exec::{Collect, Leaver, Moving, Snapshot, collect_rows};
-use crate::testing::stream;
+use crate::testing::{order_stream, stream};
 
 /// The distance between entries. Flushes and compactions commit entries too.
 pub(super) const APART: u64 = 200;
@@ -60,6 +60,9 @@ pub(super) struct History {
     merged: Vec<(u32, u32)>,
     /// The `_seq` of the rows of `claims`.
     claims: Vec<i64>,
+    /// The rows of the last export of `claims`, and their `_seq`.
+    exported: Vec<Order>,
+    exported_seqs: Vec<i64>,
     cutoff: RowCutoff,
 }
 
@@ -81,6 +84,8 @@ impl History {
             erased: BTreeSet::new(),
             merged: Vec::new(),
             claims: Vec::new(),
+            exported: Vec::new(),
+            exported_seqs: Vec::new(),
             cutoff: RowCutoff::default(),
         }
     }
@@ -161,6 +166,44 @@ impl History {
             next_row += rows;
         }
         self.append(&parts).await;
+    }
+
+    /// Repeats the last export of `claims`, with a new row and a few changes.
+    pub(super) async fn export(&mut self) {
+        let Some(buyer) = self.any_person() else {
+            return;
+        };
+        let mut rows = self.exported.clone();
+        for row in &mut rows {
+            if !self.people[row.0 as usize] || self.random.random_bool(0.1) {
+                row.0 = buyer;
+            }
+            row.3 += i64::from(self.random.random_bool(0.1));
+        }
+        let what = EVENTS[self.random.random_range(0..EVENTS.len())];
+        rows.push((buyer, self.now + DAY, what, self.random.random_range(1..10)));
+        if self.random.random_bool(0.2) {
+            rows.reverse();
+        }
+        let outranked = self.exported_seqs.clone();
+        self.exported_seqs = self.outrank_claims(&rows, &outranked).await;
+        self.exported = rows;
+    }
+
+    /// Appends rows to `claims` that outrank others, and returns their `_seq`.
+    pub(super) async fn outrank_claims(&mut self, rows: &[Order], outranked: &[i64]) -> Vec<i64> {
+        let parts = SectionParts {
+            tables: vec![(name("claims"), order_stream(shard_id(1), 0, rows))],
+            row_changes: vec![RowChange {
+                outranked: RowSet::of(outranked),
+                ..RowChange::new(name("claims"))
+            }],
+            ..SectionParts::default()
+        };
+        self.append(&parts).await;
+        let seqs = Vec::from_iter((0..rows.len() as u32).map(|row| seq(self.index, row)));
+        self.claims.extend(&seqs);
+        seqs
     }
 
     /// Many rows have the same time. Some are late, and some are from tomorrow.
