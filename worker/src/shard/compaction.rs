@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tagma_core::LogIndex;
-use tagma_core::schema::{TableKind, TableSchema};
+use tagma_core::schema::TableSchema;
 use tagma_sql::run::{Partition, RunMerger, RunMeta, RunOptions};
 use tagma_sql::tables::is_superseded;
 use tagma_store::{Nonce, crash_point};
@@ -27,6 +27,7 @@ use super::flush::framed;
 use super::limits::UpkeepLimits;
 use super::maintenance::Maintenance;
 use super::manifest::{ShardManifest, run_key};
+use super::partition::has_months;
 use super::rewrite::{POINTS, keys, or_take_back, replace_runs};
 
 /// Level of a run that a merge ended at the maximum size. Such runs are not merged again, so every
@@ -173,7 +174,7 @@ fn choose(manifest: &ShardManifest, limits: &UpkeepLimits) -> Vec<Merge> {
         let runs = table.runs.iter().filter(can_be_merged);
         for run in runs.filter(|run| run.superseded_at.is_none()) {
             // The months of a converted table are merged.
-            let by_month = table.schema.kind == TableKind::Events;
+            let by_month = has_months(&table.schema);
             let group = (run.partition.filter(|_| by_month), run.level);
             levels.entry(group).or_default().push(run);
         }

@@ -24,10 +24,10 @@ use super::rewrite::or_take_back;
 use super::state::{HotRows, ShardState};
 
 /// Rows for one run.
-struct Part {
-    schema: TableSchema,
-    partition: Option<Partition>,
-    batches: Vec<RecordBatch>,
+pub(super) struct Part {
+    pub(super) schema: TableSchema,
+    pub(super) partition: Option<Partition>,
+    pub(super) batches: Vec<RecordBatch>,
 }
 
 /// A run ready to be put.
@@ -147,8 +147,8 @@ fn split_large(parts: Vec<Part>, state: &ShardState, threshold: u64) -> Result<V
             split.push(part);
             continue;
         }
-        let months = partition::split(&part.schema, &part.batches).map_err(run::Error::from)?;
-        for (partition, batches) in months {
+        let months = partition::split(&part.schema, &part.batches, threshold);
+        for (partition, batches) in months.map_err(run::Error::from)? {
             let schema = part.schema.clone();
             split.push(Part {
                 schema,
@@ -160,7 +160,8 @@ fn split_large(parts: Vec<Part>, state: &ShardState, threshold: u64) -> Result<V
     Ok(split)
 }
 
-fn encode_part(
+/// Encodes rows in any order as a run.
+pub(super) fn encode_part(
     owner: (ShardId, ShardEpoch),
     flushed: LogIndex,
     part: Part,

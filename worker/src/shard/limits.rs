@@ -28,7 +28,7 @@ const BULK_ROWS: usize = (RUNS_PER_LEVEL_MAX + 1) * FLUSH_ROWS;
 /// Bytes that are flushed during a bulk load; well below those at which coordinators pause writes.
 const BULK_BYTES: usize = 3 * FLUSH_BYTES;
 /// Time without an entry after which a bulk load counts as finished.
-const BULK_PAUSE: Duration = Duration::from_secs(2);
+pub(super) const BULK_PAUSE: Duration = Duration::from_secs(2);
 
 /// The compaction level of a flushed run of `rows` rows. A bulk run is not merged with small ones.
 pub(super) fn flush_level(rows: usize) -> u8 {
@@ -55,7 +55,8 @@ pub struct UpkeepLimits {
     pub bytes: usize,
     /// Age of the oldest entry in memory at which it is flushed, above 0.
     pub age: Duration,
-    /// Rows of a table of events in the shard from which on it is flushed by month.
+    /// Rows of a table of events in the shard from which on it is flushed by month. A table with
+    /// table-wide keys needs a quarter of them.
     pub partition_rows: u64,
     /// Rows of one event that earn a section of their own.
     pub section_rows: usize,
@@ -149,13 +150,17 @@ impl UpkeepLimits {
             && !self.awaits_bulk_run(unflushed, memory_bytes)
     }
 
+    /// Whether maintenance may wait during a bulk load. Thresholds below the defaults are exact.
+    pub(super) fn adapts_to_bulk_loads(&self) -> bool {
+        self.rows >= FLUSH_ROWS && self.bytes >= FLUSH_BYTES
+    }
+
     /// Whether rows arrive so fast that they fill a bulk run before they are too old. Writing that
-    /// run saves the compaction of several small ones. Thresholds below the defaults are exact.
+    /// run saves the compaction of several small ones.
     fn awaits_bulk_run(&self, unflushed: &Unflushed, memory_bytes: usize) -> bool {
         let by_rows = unflushed.rows as f64 / BULK_ROWS as f64;
         let filled = by_rows.max(unflushed.bytes as f64 / BULK_BYTES.min(memory_bytes) as f64);
-        self.rows >= FLUSH_ROWS
-            && self.bytes >= FLUSH_BYTES
+        self.adapts_to_bulk_loads()
             && unflushed.pause < BULK_PAUSE
             && filled < 1.0
             && unflushed.age.as_secs_f64() < filled * self.age.as_secs_f64()

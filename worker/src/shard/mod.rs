@@ -7,6 +7,7 @@
 //! all three go through [`Shard`]. A replica neither flushes nor merges: it takes the manifests
 //! that the owner puts. Readers take snapshots, which nothing disturbs.
 
+mod bulk_load;
 mod clean;
 mod commit;
 mod compaction;
@@ -23,6 +24,7 @@ mod open;
 mod partition;
 mod purge;
 mod purge_status;
+mod repartition;
 mod replaced;
 mod reread;
 mod retention;
@@ -37,6 +39,7 @@ mod tests;
 mod undone;
 mod unflushed_limit;
 
+pub use self::bulk_load::BulkLoad;
 pub use self::clean::{Dead, clean};
 pub use self::compaction::compact;
 pub use self::compaction_memory::CompactionMemory;
@@ -50,6 +53,7 @@ pub use self::manifest::{Checkpoint, Garbage, ShardManifest, TableManifest};
 pub use self::open::{open, read_checkpoint};
 pub use self::purge::{CheckedRuns, purge};
 pub use self::purge_status::{PurgeRecord, PurgeRequest, PurgeTarget};
+pub use self::repartition::{RepartitionProgress, repartition};
 pub use self::retention::{RemovalProgress, remove_expired, unexpired_letters};
 pub use self::schemas::{Schemas, built_in};
 pub use self::section::Section;

@@ -1,9 +1,10 @@
-//! Rows by calendar month, for large tables of events.
+//! Rows by calendar month, for large tables of events and those with table-wide keys (ADR 133).
 //!
 //! Owns when a table is partitioned and the month of a row (UTC). Rows without a time share the
-//! partition `None`.
+//! partition `None`. Under table-wide keys, so do the rows of months that are too small for a run.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use arrow::array::{Array, AsArray, RecordBatch, UInt32Array};
 use arrow::compute::take_record_batch;
@@ -14,19 +15,50 @@ use tagma_core::schema::{TableKind, TableSchema};
 use tagma_core::time::MICROS_PER_DAY;
 use tagma_sql::run::Partition;
 
-/// Rows of a table in a shard from which on it is flushed by month.
+/// Rows of a table of events in a shard from which on it is flushed by month.
 pub(super) const PARTITION_ROWS: u64 = 1_000_000;
+
+/// A table with table-wide keys is partitioned from the threshold divided by this. By default, that
+/// includes the first flush of a large load, which would otherwise be written twice.
+const KEYED_DIVISOR: u64 = 4;
+
+/// A month of such a table gets a run if it has the threshold's rows divided by this.
+const MONTH_DIVISOR: u64 = 1_024;
+
+/// The most months of such a table that are written at a time.
+const MONTHS_MAX: usize = 128;
+
+/// Whether a table keeps the runs of different months apart. Other tables combine the versions of
+/// a row when they are read, so a query cannot skip a month.
+pub(super) fn has_months(schema: &TableSchema) -> bool {
+    (schema.kind == TableKind::Events || schema.has_table_keys()) && schema.time.is_some()
+}
 
 /// Whether new rows of a table with `rows` rows are flushed by month.
 pub(super) fn by_month(schema: &TableSchema, rows: u64, threshold: u64) -> bool {
-    schema.kind == TableKind::Events && schema.time.is_some() && rows >= threshold
+    let divisor = if schema.has_table_keys() {
+        KEYED_DIVISOR
+    } else {
+        1
+    };
+    has_months(schema) && rows >= threshold / divisor
 }
 
-/// The rows of `batches` by month, in order within each.
+/// The rows that a month of a table with table-wide keys needs for a run of its own.
+pub(super) fn month_rows_min(threshold: u64) -> u64 {
+    (threshold / MONTH_DIVISOR).max(1)
+}
+
+/// The rows of `batches` by month, in order within each. `threshold` is as in [`by_month`].
 pub(super) fn split(
     schema: &TableSchema,
     batches: &[RecordBatch],
+    threshold: u64,
 ) -> Result<BTreeMap<Option<Partition>, Vec<RecordBatch>>, ArrowError> {
+    let large = schema
+        .has_table_keys()
+        .then(|| large_months(schema, batches, month_rows_min(threshold)));
+    let has_run = |month: &Partition| large.as_ref().is_none_or(|large| large.contains(month));
     let mut parts: BTreeMap<Option<Partition>, Vec<RecordBatch>> = BTreeMap::new();
     for batch in batches {
         let mut rows: BTreeMap<Option<Partition>, Vec<u32>> = BTreeMap::new();
@@ -34,8 +66,8 @@ pub(super) fn split(
         // Rows mostly come in the order of their times.
         for of_day in days(schema, batch).chunk_by(PartialEq::eq) {
             let next = first + of_day.len() as u32;
-            let of_month = rows.entry(of_day[0].and_then(month)).or_default();
-            of_month.extend(first..next);
+            let partition = of_day[0].and_then(month).filter(has_run);
+            rows.entry(partition).or_default().extend(first..next);
             first = next;
         }
         for (partition, rows) in rows {
@@ -47,6 +79,26 @@ pub(super) fn split(
         }
     }
     Ok(parts)
+}
+
+/// The months that have at least `min_rows` of the rows; the largest ones if there are too many.
+fn large_months(
+    schema: &TableSchema,
+    batches: &[RecordBatch],
+    min_rows: u64,
+) -> BTreeSet<Partition> {
+    let mut counts: BTreeMap<Partition, u64> = BTreeMap::new();
+    for batch in batches {
+        for of_day in days(schema, batch).chunk_by(PartialEq::eq) {
+            if let Some(partition) = of_day[0].and_then(month) {
+                *counts.entry(partition).or_default() += of_day.len() as u64;
+            }
+        }
+    }
+    let mut large = Vec::from_iter(counts.into_iter().filter(|(_, rows)| *rows >= min_rows));
+    large.sort_unstable_by_key(|(partition, rows)| Reverse((*rows, *partition)));
+    large.truncate(MONTHS_MAX);
+    large.into_iter().map(|(partition, _)| partition).collect()
 }
 
 /// The UTC day of each row.

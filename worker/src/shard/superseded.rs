@@ -1,7 +1,8 @@
 //! Splits a table's runs into current and superseded ones, which queries skip (ADR 79).
 //!
 //! Owns when a table is checked and when a split is worth its cost. No row is dropped. Superseded
-//! runs are not inputs of later splits, unless their rows may have come back.
+//! runs are not inputs of later splits, unless their rows may have come back. Under table-wide
+//! keys, each month is checked and split alone (ADR 133).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,17 +11,18 @@ use tagma_core::LogIndex;
 use tagma_core::schema::{Name, TableKind};
 use tagma_core::time::Zone;
 use tagma_sql::TableAt;
-use tagma_sql::run::{self, RunMeta};
+use tagma_sql::run::{self, Partition, RunMeta};
 use tagma_sql::tables::{SplitPart, is_superseded};
 
 use super::compaction::{Output, on_blocking_thread, write_runs};
 use super::error::Result;
 use super::maintenance::Maintenance;
 use super::manifest::{ShardManifest, TableManifest};
+use super::partition::has_months;
 use super::rewrite::{POINTS, keys, or_take_back, replace_runs};
 use crate::metrics;
 
-/// A table is checked when its current runs have grown by one part in this many.
+/// A partition is checked when its current runs have grown by one part in this many.
 const GROWTH_DIVISOR: u64 = 5;
 
 /// A split must move aside one row in this many.
@@ -44,14 +46,62 @@ pub struct SplitProgress(BTreeMap<Name, LastCheck>);
 
 #[derive(Debug, Default)]
 struct LastCheck {
-    /// The table's generation, the `_seq` below which a dump has replaced its rows, and its
-    /// ranking rule.
-    contents: (LogIndex, i64, String),
-    /// The rows in its current runs afterwards.
-    rows: u64,
+    contents: Contents,
+    /// The rows in the current runs of each partition afterwards.
+    rows: BTreeMap<Option<Partition>, u64>,
+    /// The rows of all shards that were outranked since every partition was checked.
+    outranked: u64,
+    /// The index up to which they are counted.
+    counted_through: LogIndex,
 }
 
-/// Takes the kind of converted tables into the manifest; whether there were any.
+/// What decides which of a table's rows are superseded, apart from the rows.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Contents {
+    generation: LogIndex,
+    /// The `_seq` below which a dump has replaced its rows.
+    replaced_before: i64,
+    ranking_rule: String,
+    has_table_keys: bool,
+}
+
+/// Runs of one table that are split together.
+struct SplitInput {
+    partition: Option<Partition>,
+    table: TableAt,
+}
+
+impl LastCheck {
+    /// Makes every partition due if rows may be superseded in one that has not grown: after a
+    /// conversion or a replacing dump, or because table-wide keys were deleted or changed month.
+    fn update(&mut self, manifest: &ShardManifest, table: &TableManifest, load: WriteLoad) {
+        let name = &table.schema.name;
+        let hidden = manifest.hidden_rows(name);
+        let contents = Contents {
+            generation: manifest.deleted.dropped_at(name.as_str()),
+            replaced_before: hidden.replaced_before(manifest.flushed),
+            ranking_rule: table.schema.ranking_rule(),
+            has_table_keys: table.schema.has_table_keys(),
+        };
+        if self.contents != contents {
+            *self = Self {
+                contents,
+                counted_through: manifest.flushed,
+                ..Self::default()
+            };
+        }
+        let enough = (self.rows.values().sum::<u64>() / GAIN_DIVISOR).max(1);
+        let outranked = hidden.reranked(self.counted_through, manifest.flushed);
+        self.outranked += outranked.iter().take(enough as usize).count() as u64;
+        self.counted_through = manifest.flushed;
+        if self.outranked >= enough && load == WriteLoad::Light {
+            self.outranked = 0;
+            self.rows.clear();
+        }
+    }
+}
+
+/// Takes the kind and key scope of converted tables into the manifest; whether there were any.
 pub async fn adopt_conversions(upkeep: &mut Maintenance) -> bool {
     let home = (&upkeep.home, upkeep.cluster_id.as_str());
     let applied = upkeep.shard.state().applied;
@@ -62,7 +112,8 @@ pub async fn adopt_conversions(upkeep: &mut Maintenance) -> bool {
     for table in &mut manifest.tables {
         let generation = manifest.deleted.dropped_at(table.schema.name.as_str());
         if let Some(declared) = upkeep.schemas.known(&table.schema.name, generation)
-            && table.schema.is_converted_by(&declared)
+            && (table.schema.is_converted_by(&declared)
+                || table.schema.has_table_keys() != declared.has_table_keys())
             && declared.covers(&table.schema)
         {
             // The next manifest stores it.
@@ -89,17 +140,35 @@ pub async fn split_superseded(
         if table.schema.kind == TableKind::Events {
             continue;
         }
-        let name = &table.schema.name;
-        let generation = manifest.deleted.dropped_at(name.as_str());
-        let replaced = manifest.hidden_rows(name).replaced_before(manifest.flushed);
-        let last = progress.0.entry(name.clone()).or_default();
-        let contents = (generation, replaced, table.schema.ranking_rule());
-        if last.contents != contents {
-            (last.contents, last.rows) = (contents, 0);
+        let last = progress.0.entry(table.schema.name.clone()).or_default();
+        last.update(manifest, table, load);
+        let due = due_partitions(upkeep, table, last, load).await?;
+        if !due.is_empty() {
+            return split(upkeep, due, last).await;
         }
-        let checked = &mut last.rows;
-        let rows: u64 = inputs(manifest, table).map(|run| run.rows).sum();
-        let is_revived = inputs(manifest, table).any(|run| run.superseded_at.is_some());
+    }
+    Ok(false)
+}
+
+/// Checks the partitions of `table` that are due, and returns those that are worth splitting.
+async fn due_partitions(
+    upkeep: &Maintenance,
+    table: &TableManifest,
+    last: &mut LastCheck,
+    load: WriteLoad,
+) -> Result<Vec<SplitInput>> {
+    let manifest = &upkeep.checkpoint.manifest;
+    let mut partitions: BTreeMap<Option<Partition>, Vec<&RunMeta>> = BTreeMap::new();
+    for run in inputs(manifest, table) {
+        let partition = run.partition.filter(|_| has_months(&table.schema));
+        partitions.entry(partition).or_default().push(run);
+    }
+    last.rows.retain(|known, _| partitions.contains_key(known));
+    let mut due = Vec::new();
+    for (partition, runs) in partitions {
+        let rows: u64 = runs.iter().map(|run| run.rows).sum();
+        let is_revived = runs.iter().any(|run| run.superseded_at.is_some());
+        let checked = last.rows.entry(partition).or_default();
         *checked = rows.min(*checked);
         let growth = match load {
             WriteLoad::Light => *checked / GROWTH_DIVISOR,
@@ -108,18 +177,14 @@ pub async fn split_superseded(
         if !is_revived && rows - *checked < growth.max(1) {
             continue;
         }
-        let table = flushed_table(manifest, table);
-        if !is_revived && !is_worth_splitting(upkeep, &table, rows).await? {
+        let table = flushed_table(manifest, table, &runs);
+        if is_revived || is_worth_splitting(upkeep, &table, rows).await? {
+            due.push(SplitInput { partition, table });
+        } else {
             *checked = rows;
-            continue;
         }
-        let Some(current) = split(upkeep, &table).await? else {
-            return Ok(false);
-        };
-        *checked = current;
-        return Ok(true);
     }
-    Ok(false)
+    Ok(due)
 }
 
 /// The runs that a query at the flushed index reads.
@@ -133,13 +198,13 @@ fn inputs<'a>(
     runs.filter(move |run| !is_superseded(&table.schema, run, retracted, &hidden, index))
 }
 
-fn flushed_table(manifest: &ShardManifest, table: &TableManifest) -> TableAt {
+fn flushed_table(manifest: &ShardManifest, table: &TableManifest, runs: &[&RunMeta]) -> TableAt {
     TableAt {
         schema: Arc::new(table.schema.clone()),
         zone: Zone::UTC,
         index: manifest.flushed,
         hot: Vec::new(),
-        runs: inputs(manifest, table).cloned().map(Arc::new).collect(),
+        runs: runs.iter().copied().cloned().map(Arc::new).collect(),
         departed: Arc::clone(&manifest.departed),
         retracted: Arc::clone(&manifest.retracted),
         erased: Arc::clone(&manifest.erased),
@@ -157,37 +222,52 @@ async fn is_worth_splitting(upkeep: &Maintenance, table: &TableAt, rows: u64) ->
     Ok(on_blocking_thread(upkeep, count).await? >= least.max(1))
 }
 
-/// Returns the number of current rows, or `None` if a flush became due while it waited for memory.
-async fn split(upkeep: &mut Maintenance, table: &TableAt) -> Result<Option<u64>> {
-    let bytes: u64 = table.runs.iter().map(|run| run.bytes).sum();
-    let run_bytes = bytes.min(upkeep.limits.run_bytes as u64);
-    let Some(_memory) = upkeep.reserve_memory(run_bytes).await else {
-        return Ok(None);
-    };
-    let mut put = Vec::new();
-    let outputs = write_parts(upkeep, table, &mut put).await;
-    let outputs = or_take_back(upkeep, &put, outputs).await?;
-    let rows = |is_current: bool| -> u64 {
-        let runs = outputs.iter();
-        let part = runs.filter(|run| run.superseded_at.is_none() == is_current);
-        part.map(|run| run.rows).sum()
-    };
-    let (current, superseded) = (rows(true), rows(false));
+/// Splits the partitions of one table under one manifest; whether it split any. It stops early if
+/// a flush becomes due while it waits for memory.
+async fn split(
+    upkeep: &mut Maintenance,
+    due: Vec<SplitInput>,
+    last: &mut LastCheck,
+) -> Result<bool> {
     let mut next = upkeep.checkpoint.clone();
-    replace_runs(&mut next, &table.schema, &table.runs, &outputs);
+    let mut done = Vec::with_capacity(due.len());
+    let mut put = Vec::new();
+    for input in due {
+        let bytes: u64 = input.table.runs.iter().map(|run| run.bytes).sum();
+        let run_bytes = bytes.min(upkeep.limits.run_bytes as u64);
+        let Some(_memory) = upkeep.reserve_memory(run_bytes).await else {
+            break;
+        };
+        let outputs = write_parts(upkeep, &input, &mut put).await;
+        let outputs = or_take_back(upkeep, &put, outputs).await?;
+        replace_runs(&mut next, &input.table.schema, &input.table.runs, &outputs);
+        done.push((input, outputs));
+    }
+    if done.is_empty() {
+        return Ok(false);
+    }
     upkeep.replace(next, POINTS).await?;
-    let name = table.schema.name.as_str();
-    upkeep.shard.rewritten(name, &keys(&table.runs), outputs);
-    metrics::superseded(superseded);
-    Ok(Some(current))
+    for (SplitInput { partition, table }, outputs) in done {
+        let rows = |is_current: bool| -> u64 {
+            let runs = outputs.iter();
+            let part = runs.filter(|run| run.superseded_at.is_none() == is_current);
+            part.map(|run| run.rows).sum()
+        };
+        last.rows.insert(partition, rows(true));
+        metrics::superseded(rows(false));
+        let name = table.schema.name.as_str();
+        upkeep.shard.rewritten(name, &keys(&table.runs), outputs);
+    }
+    Ok(true)
 }
 
 /// Writes one part after the other, so that only one run is in memory.
 async fn write_parts(
     upkeep: &Maintenance,
-    table: &TableAt,
+    input: &SplitInput,
     put: &mut Vec<String>,
 ) -> Result<Vec<RunMeta>> {
+    let table = &input.table;
     let mut outputs = Vec::new();
     for part in [SplitPart::Current, SplitPart::Superseded] {
         let (at, blocks) = (table.clone(), upkeep.blocks.clone());
@@ -196,7 +276,8 @@ async fn write_parts(
         let merger = on_blocking_thread(upkeep, open).await?;
         let output = Output {
             schema: &table.schema,
-            partition: None,
+            // Superseded runs are merged by chunk, whatever their months.
+            partition: input.partition.filter(|_| part == SplitPart::Current),
             level: 0,
             superseded_at: (part == SplitPart::Superseded).then_some(table.index),
         };

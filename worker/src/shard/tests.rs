@@ -22,6 +22,7 @@ mod expiry_model;
 mod keyed;
 mod live;
 mod memory;
+mod months;
 mod moved_rows;
 mod parting;
 mod replaced;

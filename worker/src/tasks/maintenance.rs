@@ -10,9 +10,9 @@ use tagma_core::backoff::Backoff;
 use crate::exec::keep_up_live;
 use crate::metrics;
 use crate::shard::{
-    CheckedRuns, Error, Maintenance, RemovalProgress, Shard, SplitProgress, WriteLoad,
-    adopt_conversions, clean, compact, drop_undone, expire_letters, flush, purge, remove_expired,
-    split_superseded,
+    BulkLoad, CheckedRuns, Error, Maintenance, RemovalProgress, RepartitionProgress, Shard,
+    SplitProgress, WriteLoad, adopt_conversions, clean, compact, drop_undone, expire_letters,
+    flush, purge, remove_expired, repartition, split_superseded,
 };
 use crate::tags::Tags;
 
@@ -22,14 +22,24 @@ const TICK: Duration = Duration::from_secs(1);
 const LIVE_PATIENCE: Duration = Duration::from_secs(5);
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(10));
 
+/// What the maintenance of a shard remembers between its rounds.
+#[derive(Default)]
+struct Progress {
+    splits: SplitProgress,
+    checked: CheckedRuns,
+    removals: RemovalProgress,
+    repartitions: RepartitionProgress,
+    bulk_load: BulkLoad,
+    /// Whether runs were added, or a table was converted, since the last compaction.
+    needs_compaction: bool,
+}
+
 /// Keeps the shard in shape until it is closed or lost; whether it was lost.
 pub(super) async fn keep_up(mut upkeep: Maintenance, tags: &Tags) -> bool {
     let closed = upkeep.shard.closed().clone();
     let mut news = upkeep.shard.news();
     let mut failures = 0;
-    let mut splits = SplitProgress::default();
-    let mut checked = CheckedRuns::default();
-    let mut removals = RemovalProgress::default();
+    let mut progress = Progress::default();
     let tick = upkeep.limits.age.min(TICK);
     loop {
         tokio::select! {
@@ -37,7 +47,7 @@ pub(super) async fn keep_up(mut upkeep: Maintenance, tags: &Tags) -> bool {
             changed = news.changed() => if changed.is_err() { return false },
             () = tokio::time::sleep(tick) => {}
         }
-        let error = match work(&mut upkeep, tags, &mut splits, &mut checked, &mut removals).await {
+        let error = match work(&mut upkeep, tags, &mut progress).await {
             Ok(()) => {
                 failures = 0;
                 continue;
@@ -71,13 +81,7 @@ pub(super) async fn keep_up_live_for_a_while(tags: &Tags, shard: &Shard) {
     }
 }
 
-async fn work(
-    upkeep: &mut Maintenance,
-    tags: &Tags,
-    splits: &mut SplitProgress,
-    checked: &mut CheckedRuns,
-    removals: &mut RemovalProgress,
-) -> Result<(), Error> {
+async fn work(upkeep: &mut Maintenance, tags: &Tags, progress: &mut Progress) -> Result<(), Error> {
     let flushes =
         upkeep.limits.reached(&upkeep.shard, Instant::now()) || upkeep.pins_overdue_journal();
     let since = upkeep.shard.unflushed_since();
@@ -90,10 +94,15 @@ async fn work(
         let start = Instant::now();
         flush(upkeep).await?;
         metrics::flushed(start.elapsed());
+        progress.bulk_load.record_flush(load, &upkeep.limits);
         // Before new rows lie in one run with old ones.
         keep_up_live_for_a_while(tags, &upkeep.shard).await;
     }
     if adopt_conversions(upkeep).await || flushes {
+        progress.needs_compaction = true;
+    }
+    let is_deferred = progress.bulk_load.defers(&upkeep.shard, Instant::now());
+    if !is_deferred && std::mem::take(&mut progress.needs_compaction) {
         let mut start = Instant::now();
         while compact(upkeep).await? {
             metrics::compacted(start.elapsed());
@@ -109,7 +118,7 @@ async fn work(
     if objects > 0 {
         tracing::info!(shard = %upkeep.shard.id(), objects, "deleted unreferenced objects");
     }
-    purge(upkeep, checked).await?;
+    purge(upkeep, &mut progress.checked).await?;
     let expired = upkeep.owned.borrow().letters_expired;
     if expire_letters(upkeep, expired).await? {
         tracing::info!(
@@ -121,15 +130,28 @@ async fn work(
     if drop_undone(upkeep).await? {
         tracing::info!(shard = %upkeep.shard.id(), "removed rows of undone loads");
     }
-    while remove_expired(upkeep, removals).await?
+    while remove_expired(upkeep, &mut progress.removals).await?
         && !upkeep.limits.reached(&upkeep.shard, Instant::now())
     {}
+    if is_deferred {
+        return Ok(());
+    }
     let mut start = Instant::now();
     while !upkeep.limits.reached(&upkeep.shard, start)
-        && split_superseded(upkeep, splits, load).await?
+        && repartition(upkeep, &mut progress.repartitions).await?
+    {
+        progress.needs_compaction = true;
+        metrics::compacted(start.elapsed());
+        start = Instant::now();
+    }
+    while !upkeep.limits.reached(&upkeep.shard, start)
+        && split_superseded(upkeep, &mut progress.splits, load).await?
     {
         metrics::compacted(start.elapsed());
         start = Instant::now();
+    }
+    if !upkeep.limits.reached(&upkeep.shard, start) {
+        progress.bulk_load.record_catch_up();
     }
     Ok(())
 }

@@ -183,7 +183,26 @@ impl RunMerger {
         Ok(None)
     }
 
-    /// Whether every row has been returned in a run.
+    /// The next merged rows, up to the batch with which they reach `bytes` in memory. Empty after
+    /// the last row. Not to be mixed with [`Self::next_run`].
+    ///
+    /// # Errors
+    /// As [`merge_runs`].
+    #[tagma_macros::boxed]
+    pub async fn next_batches(&mut self, bytes: usize) -> Result<Vec<RecordBatch>, Error> {
+        let mut batches = Vec::new();
+        let mut total = 0;
+        while let Some(batch) = self.next_batch().await? {
+            total += batch.get_array_memory_size();
+            batches.push(batch);
+            if total >= bytes {
+                break;
+            }
+        }
+        Ok(batches)
+    }
+
+    /// Whether every row has been returned.
     pub fn is_finished(&self) -> bool {
         self.pending.is_none() && self.merge.heap.is_empty() && self.unfiltered.rows() == 0
     }

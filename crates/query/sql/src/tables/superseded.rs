@@ -97,6 +97,9 @@ impl TableAt {
     /// As [`RunMerger::open`].
     #[tagma_macros::boxed]
     pub async fn count_superseded(&self, reader: &BlockReader) -> Result<u64, Error> {
+        if self.schema.has_table_keys() {
+            return self.count_absent(reader).await;
+        }
         let mut table = TableSchema::clone(&self.schema);
         table.event = None;
         let structural = Vec::from_iter(table.structural_columns().cloned());
@@ -109,6 +112,36 @@ impl TableAt {
         let (mut merger, mut rows) = (merger.await?, 0);
         while let Some(batch) = merger.next_batch().await? {
             rows += batch.num_rows() as u64;
+        }
+        Ok(rows)
+    }
+
+    /// Under table-wide keys every dominated row is also outranked, so no keys need comparing, and
+    /// a run in which no row can be absent is not read.
+    async fn count_absent(&self, reader: &BlockReader) -> Result<u64, Error> {
+        let mut narrow = TableSchema::clone(&self.schema);
+        narrow.event = None;
+        let time = self.schema.time.as_ref();
+        narrow.columns.retain(|column| Some(&column.name) == time);
+        let absent = Absent::of(self, None);
+        let hidden = self.hidden.at(self.index);
+        let has_lost_people = !self.departed.is_empty() || self.erased.hides_rows();
+        let mut rows = 0;
+        for run in &self.runs {
+            let may_have_absent = run.seq().is_some_and(|seq| {
+                seq.min < hidden.replaced_before
+                    || hidden.outranked().overlaps(seq.min, seq.max)
+                    || self.retracted.overlaps(seq.min, seq.max)
+            });
+            if !may_have_absent && !has_lost_people {
+                continue;
+            }
+            let alone = std::slice::from_ref(run);
+            let mut merger = RunMerger::open(&narrow, alone, reader, usize::MAX).await?;
+            while let Some(batch) = merger.next_batch().await? {
+                let stored = batch.num_rows();
+                rows += (stored - absent.staying(batch)?.num_rows()) as u64;
+            }
         }
         Ok(rows)
     }
