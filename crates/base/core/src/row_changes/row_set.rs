@@ -113,6 +113,31 @@ impl RowSet {
             .is_some_and(|value| value <= last)
     }
 
+    /// A subset that has at least the values from `first` to `last`, which must not be lower.
+    #[must_use]
+    pub fn around(&self, first: i64, last: i64) -> Self {
+        let keys = (first >> BITMAP_BITS)..=(last >> BITMAP_BITS);
+        let bitmaps = self.bitmaps.range(keys);
+        let bitmaps = bitmaps.map(|(key, words)| (*key, Arc::clone(words)));
+        Self {
+            bitmaps: bitmaps.collect(),
+        }
+    }
+
+    /// Whether [`Self::around`] would return the same for both sets.
+    pub fn equals_around(&self, other: &Self, first: i64, last: i64) -> bool {
+        let keys = (first >> BITMAP_BITS)..=(last >> BITMAP_BITS);
+        let own = self.bitmaps.range(keys.clone());
+        own.eq(other.bitmaps.range(keys))
+    }
+
+    /// The approximate memory of its bitmaps, including those that it shares with other sets.
+    pub fn memory_bytes(&self) -> usize {
+        let words = self.bitmaps.values().map(|words| words.len());
+        // A key, a pointer with a length, and two reference counts.
+        words.map(|words| (words + 5) * size_of::<u64>()).sum()
+    }
+
     /// The lowest and the highest value.
     pub(super) fn bounds(&self) -> Option<(i64, i64)> {
         let (low, low_words) = self.bitmaps.get_min()?;

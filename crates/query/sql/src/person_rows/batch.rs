@@ -21,7 +21,7 @@ use crate::columns::numbers;
 #[derive(Debug, Clone)]
 pub(super) struct RowBatch {
     pub(super) oneids: Int64Array,
-    /// Arrival.
+    /// Arrival. It has arbitrary values if no query depends on it, because `_seq` is not read then.
     pub(super) seqs: Int64Array,
     /// The declared time.
     pub(super) time: Option<ArrayRef>,
@@ -38,9 +38,10 @@ impl RowBatch {
         let table = &source.table;
         let time = source.time_column().map(|column| &column.name);
         let own = source.columns.iter().filter(|column| !column.joined);
+        let arrival = stored.column_by_name(SEQ).map_or(ONEID, |_| SEQ);
         Ok(Self {
             oneids: numbers(stored, ONEID)?.clone(),
-            seqs: numbers(stored, SEQ)?.clone(),
+            seqs: numbers(stored, arrival)?.clone(),
             time: time.map(|time| declared(table, stored, time)).transpose()?,
             columns: own
                 .map(|column| declared(table, stored, &column.name))

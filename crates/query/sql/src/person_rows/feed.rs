@@ -5,7 +5,7 @@ use datafusion::execution::TaskContext;
 use datafusion::logical_expr::Expr;
 use futures::TryStreamExt;
 use tagma_core::schema::Name;
-use tagma_core::segment::{RowQuery, RowSource};
+use tagma_core::segment::{RowFigure, RowQuery, RowSource};
 use tagma_core::time::Zone;
 
 use super::dictionary_cache::CodeResults;
@@ -44,9 +44,13 @@ impl Feed<'_> {
         if queries.is_empty() || !at.may_have_rows() {
             return Ok(Vec::new());
         }
-        let names = Vec::from_iter(source.stored_columns().map(Name::as_str));
+        let time = source.time_column().map(|column| &column.name);
+        let names = Vec::from_iter(source.stored_columns().chain(time).map(Name::as_str));
         let filters = Vec::from_iter(needed(source, queries).into_iter().chain(own));
-        let table = ShardTable::new(at, Zone::UTC).with_dictionaries();
+        let mut table = ShardTable::new(at, Zone::UTC).with_dictionaries();
+        if !queries.iter().any(|query| needs_arrival(&query.figure)) {
+            table = table.without_sort_columns();
+        }
         let streams = table.streams(context, &names, &filters)?;
         Ok(streams.into_iter().map(Self::new).collect())
     }
@@ -79,5 +83,17 @@ impl Feed<'_> {
                 return Ok(None);
             }
         }
+    }
+}
+
+/// Whether a figure depends on the order in which rows with the same time arrived.
+fn needs_arrival(figure: &RowFigure) -> bool {
+    match figure {
+        RowFigure::Exists => false,
+        RowFigure::Aggregate(aggregate, _) => aggregate.needs_time(),
+        RowFigure::Sequence(..)
+        | RowFigure::FunnelStep { .. }
+        | RowFigure::FunnelPart(_)
+        | RowFigure::PathStep(..) => true,
     }
 }

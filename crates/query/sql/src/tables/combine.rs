@@ -12,7 +12,7 @@ use datafusion::execution::memory_pool::MemoryPool;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
-use tagma_core::row_changes::{HiddenAt, RowCutoff, RowSet};
+use tagma_core::row_changes::{RowCutoff, RowSet};
 use tagma_core::schema::{Name, TableKind, TableSchema};
 use tagma_core::{LogIndex, OneId};
 use tagma_engine::OrdinalSet;
@@ -20,9 +20,9 @@ use tagma_engine::OrdinalSet;
 use super::departed::Departed;
 use super::erased::Erased;
 use super::expired::unexpired_versions;
+use super::hidden::HiddenSeqs;
 use super::latest::latest_per_column;
 use super::newest::{VersionedKey, newest_of_key};
-use super::retracted::Retracted;
 use super::table_at::TableAt;
 use crate::arrow_types::{ONEID, SEQ};
 use crate::columns;
@@ -86,12 +86,11 @@ fn without(batch: &RecordBatch, rows: &RowSet) -> Result<RecordBatch, ArrowError
 pub(super) struct Absent {
     /// Rows that are elsewhere from some index on.
     departed: Arc<Departed>,
-    /// Rows that are nobody's from some index on.
-    retracted: Arc<Retracted>,
     erased: Arc<Erased>,
     table: Name,
     has_key: bool,
-    hidden: HiddenAt,
+    /// `None` for the rows of a scan, which has omitted these already.
+    hidden: Option<HiddenSeqs>,
     /// Deletion markers, which are present until rows are combined.
     pub(super) deletions: RowSet,
     /// Expired rows, which a table with a key also has until then.
@@ -104,15 +103,23 @@ pub(super) struct Absent {
 }
 
 impl Absent {
+    /// For rows as they are stored.
     pub(super) fn of(at: &TableAt, row_scope: Option<Arc<OrdinalSet>>) -> Self {
+        Self {
+            hidden: Some(HiddenSeqs::of(at)),
+            ..Self::after_scan(at, row_scope)
+        }
+    }
+
+    /// For the rows that a scan returns.
+    pub(super) fn after_scan(at: &TableAt, row_scope: Option<Arc<OrdinalSet>>) -> Self {
         Self {
             row_scope,
             departed: Arc::clone(&at.departed),
-            retracted: Arc::clone(&at.retracted),
             erased: Arc::clone(&at.erased),
             table: at.schema.name.clone(),
             has_key: at.schema.kind.has_key(),
-            hidden: at.hidden_at(),
+            hidden: None,
             deletions: at.hidden.deletions().clone(),
             cutoff: at.hidden.cutoff().cloned(),
             time: at.schema.time.clone(),
@@ -121,9 +128,8 @@ impl Absent {
     }
 
     fn left_out(self, rows: SendableRecordBatchStream) -> SendableRecordBatchStream {
-        let has_all = self.departed.is_empty() && self.retracted.is_empty();
-        let has_all = has_all && !self.erased.hides_rows();
-        if has_all && self.hidden.is_empty() && self.row_scope.is_none() {
+        let has_all = self.departed.is_empty() && !self.erased.hides_rows();
+        if has_all && self.hidden.is_none() && self.row_scope.is_none() {
             return rows;
         }
         let schema = rows.schema();
@@ -145,16 +151,14 @@ impl Absent {
 
     pub(super) fn staying(&self, batch: RecordBatch) -> Result<RecordBatch, ArrowError> {
         let batch = self.erased.staying(self.table.as_str(), batch)?;
-        let mut somebodys = self.retracted.staying(self.in_scope(batch)?, self.index)?;
-        if !self.hidden.is_empty() {
-            let seqs = columns::numbers(&somebodys, SEQ)?.values();
-            let shown = BooleanArray::from(self.hidden.shows_each(seqs));
-            somebodys = filter_record_batch(&somebodys, &shown)?;
+        let mut batch = self.in_scope(batch)?;
+        if let Some(hidden) = &self.hidden {
+            batch = hidden.staying(batch)?;
         }
-        match self.departed.is_empty() {
-            // Its columns were not read.
-            true => Ok(somebodys),
-            false => self.departed.staying(somebodys, self.index),
+        // Its columns were not read.
+        if self.departed.is_empty() {
+            return Ok(batch);
         }
+        self.departed.staying(batch, self.index)
     }
 }

@@ -4,16 +4,18 @@ use arrow::array::{BooleanArray, RecordBatch};
 use arrow::compute::{and, concat_batches, filter_record_batch};
 use tagma_core::schema::TableSchema;
 
+use super::hidden::HiddenSeqs;
 use super::table_at::TableAt;
 use crate::arrow_types::{FROM, ONEID, SEQ, stored_schema};
 use crate::columns;
 use crate::run::{Bounds, Error, as_read, sort_columns, sorted};
 
-/// Stored columns `columns` of the visible hot rows within `oneids`, as `table` (the table's
-/// reading schema) has them, sorted as sections are; `None` where there are none.
+/// Stored columns `columns` of the visible hot rows within `oneids` that are not `hidden`, as
+/// `table` (the table's reading schema) has them, sorted as sections are; `None` without any.
 pub(super) fn visible_hot(
     at: &TableAt,
     table: &TableSchema,
+    hidden: &HiddenSeqs,
     columns: &[usize],
     oneids: Option<Bounds>,
 ) -> Result<Option<RecordBatch>, Error> {
@@ -42,7 +44,11 @@ pub(super) fn visible_hot(
     let Some(first) = visible.first() else {
         return Ok(None);
     };
-    let batch = sorted(table, &concat_batches(first.schema_ref(), &visible)?)?;
+    let batch = hidden.staying(concat_batches(first.schema_ref(), &visible)?)?;
+    if batch.num_rows() == 0 {
+        return Ok(None);
+    }
+    let batch = sorted(table, &batch)?;
     Ok(Some(batch.project(&Vec::from_iter(0..columns.len()))?))
 }
 

@@ -22,6 +22,9 @@ mod expired;
 mod expired_removal;
 mod exposure;
 mod feed;
+mod hidden;
+#[cfg(test)]
+mod hidden_tests;
 mod hot;
 mod integer_column;
 mod integer_scan;

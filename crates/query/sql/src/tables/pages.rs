@@ -11,11 +11,47 @@ use super::predicate::ColumnRanges;
 use crate::run::Bounds;
 
 /// What is read of a section.
-#[derive(Default)]
 pub(super) struct Pages {
     pub(super) row_groups: Vec<usize>,
     /// Rows of those row groups; `None`: all.
     pub(super) rows: Option<RowSelection>,
+    /// The same rows, by their ascending positions in the section.
+    pub(super) positions: Vec<Range<usize>>,
+}
+
+impl Pages {
+    /// Reads exactly `positions`, which ascend.
+    pub(super) fn of(footer: &ArrowReaderMetadata, positions: Vec<Range<usize>>) -> Self {
+        let mut row_groups = Vec::new();
+        let mut kept: Vec<Range<usize>> = Vec::new();
+        // The rows before the current group: in the section, and in `row_groups`.
+        let mut first = 0;
+        let mut total = 0;
+        for (group, meta) in footer.metadata().row_groups().iter().enumerate() {
+            let rows = meta.num_rows() as usize;
+            let end = first + rows;
+            let before = kept.len();
+            let later = &positions[positions.partition_point(|range| range.end <= first)..];
+            for range in later.iter().take_while(|range| range.start < end) {
+                let start = total + range.start.max(first) - first;
+                let stop = total + range.end.min(end) - first;
+                kept.extend((start < stop).then_some(start..stop));
+            }
+            if kept.len() > before {
+                row_groups.push(group);
+                total += rows;
+            }
+            first = end;
+        }
+        let is_partial = kept.iter().map(Range::len).sum::<usize>() < total;
+        let rows =
+            is_partial.then(|| RowSelection::from_consecutive_ranges(kept.into_iter(), total));
+        Self {
+            row_groups,
+            rows,
+            positions,
+        }
+    }
 }
 
 /// The pages that the column index does not rule out for `ranges`.
@@ -31,7 +67,8 @@ pub(super) fn needed_pages(footer: &ArrowReaderMetadata, ranges: &ColumnRanges) 
     });
     let columns: Vec<(usize, Bounds)> = columns.collect();
     let parquet = footer.metadata();
-    let (mut row_groups, mut kept, mut total) = (Vec::new(), Vec::new(), 0);
+    let mut positions = Vec::new();
+    let mut first = 0;
     for (group, meta) in parquet.row_groups().iter().enumerate() {
         let rows = meta.num_rows() as usize;
         let mut skipped = Vec::new();
@@ -40,21 +77,16 @@ pub(super) fn needed_pages(footer: &ArrowReaderMetadata, ranges: &ColumnRanges) 
         }
         skipped.sort_unstable_by_key(|range| range.start);
         skipped.push(rows..rows);
-        let (before, mut next) = (kept.len(), 0);
+        let mut next = 0;
         for range in skipped {
             if next < range.start {
-                kept.push(total + next..total + range.start);
+                positions.push(first + next..first + range.start);
             }
             next = next.max(range.end);
         }
-        if kept.len() > before {
-            row_groups.push(group);
-            total += rows;
-        }
+        first += rows;
     }
-    let is_partial = kept.iter().map(Range::len).sum::<usize>() < total;
-    let rows = is_partial.then(|| RowSelection::from_consecutive_ranges(kept.into_iter(), total));
-    Pages { row_groups, rows }
+    Pages::of(footer, positions)
 }
 
 /// The rows of the pages in which `column` has no value within `wanted`; `None` without an index.

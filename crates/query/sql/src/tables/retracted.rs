@@ -74,6 +74,11 @@ impl Retracted {
             .any(|undone| after < undone.at && undone.at <= through)
     }
 
+    /// The loads that are undone at `index`.
+    pub(super) fn undone_at(&self, index: LogIndex) -> impl Iterator<Item = &RetractedLoad> {
+        self.0.iter().filter(move |undone| undone.at <= index)
+    }
+
     /// A load that was undone.
     pub fn load(&self, load: ProducerId) -> Option<&RetractedLoad> {
         self.0.iter().find(|undone| undone.retraction.load == load)
@@ -84,8 +89,7 @@ impl Retracted {
     /// # Errors
     /// `SchemaError` where that column is missing.
     pub fn staying(&self, batch: RecordBatch, index: LogIndex) -> Result<RecordBatch, ArrowError> {
-        let undone = self.0.iter().filter(|undone| undone.at <= index);
-        let mut undone = undone.peekable();
+        let mut undone = self.undone_at(index).peekable();
         if undone.peek().is_none() {
             return Ok(batch);
         }

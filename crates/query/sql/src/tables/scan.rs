@@ -18,6 +18,7 @@ use tagma_core::schema::TableSchema;
 use super::event_filter::EventFilter;
 use super::exposure::Exposure;
 use super::feed::Feeds;
+use super::hidden::HiddenSeqs;
 use super::hot::visible_hot;
 use super::integer_column::is_integer;
 use super::integer_scan::{IntegerSection, integer_windows};
@@ -44,6 +45,8 @@ const WINDOWED_BATCH_ROWS_MIN: usize = 2_048;
 #[derive(Debug, Clone)]
 pub(super) struct StoredRows {
     pub(super) at: TableAt,
+    /// Rows that are omitted, although they are visible.
+    pub(super) hidden: HiddenSeqs,
     /// The table's reading schema.
     table: Arc<TableSchema>,
     /// Its stored columns.
@@ -65,6 +68,7 @@ impl StoredRows {
         let table = at.reading_schema();
         Arc::new(Self {
             at: at.clone(),
+            hidden: HiddenSeqs::of(at),
             schema: stored_schema(&table),
             table: Arc::new(table),
             sections: needed_sections(at, events.as_ref(), &ranges),
@@ -177,7 +181,7 @@ impl StoredRows {
             parts.push(if all_pass { rows } else { filtered(rows) });
         }
         let oneids = self.ranges.get(ONEID).copied();
-        let hot = visible_hot(&self.at, &self.table, &with_event, oneids);
+        let hot = visible_hot(&self.at, &self.table, &self.hidden, &with_event, oneids);
         if let Some(hot) = hot.map_err(|error| DataFusionError::External(Box::new(error)))? {
             let rows = hot.num_rows();
             let starts = (0..rows).step_by(BATCH_ROWS);
@@ -269,7 +273,9 @@ impl StoredRows {
         let mut opening = Vec::with_capacity(self.sections.len());
         for (run, section) in &self.sections {
             let meta = &run.sections[*section];
-            let is_whole = self.at.shows_all(meta) && (self.only.is_none() || meta.event.is_some());
+            let is_whole = self.at.shows_all(meta)
+                && !self.hidden.overlaps(meta.seq)
+                && (self.only.is_none() || meta.event.is_some());
             let scan = SectionScan {
                 stored: Arc::clone(&self),
                 run: Arc::clone(run),

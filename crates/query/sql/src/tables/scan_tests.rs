@@ -106,7 +106,7 @@ fn merged_rows_are_in_order_and_only_pages_without_a_match_are_skipped() {
 }
 
 #[test]
-fn a_scan_of_one_person_skips_the_runs_without_that_person() {
+fn a_scan_of_one_person_decodes_only_that_persons_rows() {
     let one = |ordinal: u32| Row {
         row: ordinal,
         qty: Some(ordinal.into()),
@@ -122,9 +122,8 @@ fn a_scan_of_one_person_skips_the_runs_without_that_person() {
         &[&odd[..], &even[..]],
     );
     let of = |ordinal| col("oneid").eq(lit(person(ordinal).get()));
-    // The other rows of a page are left to the query's own filter.
-    assert_eq!(scanned(&world, of(3)), [1, 3, 5]);
-    assert_eq!(scanned(&world, of(4)), [2, 4]);
+    assert_eq!(scanned(&world, of(3)), [3]);
+    assert_eq!(scanned(&world, of(4)), [4]);
 }
 
 #[test]

@@ -1,11 +1,11 @@
-//! Decodes the visible rows of one section.
+//! Decodes the visible rows of one section that are not hidden.
 //!
 //! The next row group is fetched while the current one is decoded, unless it is large. The event
 //! column of a section with a single event is not read.
 
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, RecordBatch, StringArray, new_null_array};
+use arrow::array::{ArrayRef, BooleanArray, RecordBatch, StringArray, new_null_array};
 use arrow::compute::{CastOptions, cast_with_options, filter_record_batch};
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
 use datafusion::common::runtime::SpawnedTask;
@@ -13,11 +13,14 @@ use datafusion::common::{DataFusionError, Result};
 use futures::future::BoxFuture;
 use futures::{FutureExt, Stream, StreamExt, TryStreamExt, stream};
 use parquet::arrow::ProjectionMask;
-use parquet::arrow::arrow_reader::{ParquetRecordBatchReader, RowSelectionPolicy};
+use parquet::arrow::arrow_reader::{
+    ArrowReaderMetadata, ParquetRecordBatchReader, RowSelectionPolicy,
+};
 use parquet::arrow::async_reader::{ParquetRecordBatchStream, ParquetRecordBatchStreamBuilder};
 use parquet::errors::ParquetError;
 use tagma_cells::convert_column;
 
+use super::hidden::SectionMask;
 use super::hot::visible_rows;
 use super::pages::{Pages, needed_pages};
 use super::scan::StoredRows;
@@ -50,6 +53,7 @@ struct OpenSection {
     /// The scan's columns, followed by those that decide which rows are visible.
     decoded: SchemaRef,
     is_all_visible: bool,
+    shown: SectionMask,
     /// The name of the event column and a full batch of it, if the section has a single event.
     event: Option<(String, ArrayRef)>,
     current: Option<ParquetRecordBatchReader>,
@@ -95,13 +99,16 @@ impl SectionScan {
     }
 
     async fn open(self, reader: BlockReader) -> Result<OpenSection> {
-        let mut file = SectionFile::new(reader, Arc::clone(&self.run), self.section);
+        let mut file = SectionFile::new(reader.clone(), Arc::clone(&self.run), self.section);
         let footer = file.metadata().await.map_err(|error| self.failed(error))?;
+        let pages = self.pages(&mut file, &footer).await?;
+        let shown = SectionMask::new(&self, &reader, pages.positions);
         let is_all_visible = self.stored.at.shows_all(&self.run.sections[self.section]);
         let mut fields = self.schema.fields().to_vec();
         let time = self.stored.at.expiry_column();
         for name in [SEQ, FROM].into_iter().chain(time) {
-            if !is_all_visible && self.schema.column_with_name(name).is_none() {
+            let is_needed = !is_all_visible || (name == SEQ && shown.needs_seq());
+            if is_needed && self.schema.column_with_name(name).is_none() {
                 fields.push(Arc::new(self.stored.schema.field_with_name(name)?.clone()));
             }
         }
@@ -114,11 +121,6 @@ impl SectionScan {
         let chunks = first_group.flat_map(|group| group.columns()).enumerate();
         let chunks = chunks.filter(|(column, _)| mask.leaf_included(*column));
         let group_bytes: i64 = chunks.map(|(_, chunk)| chunk.compressed_size()).sum();
-        let pages = if self.lacks_person(&mut file).await? {
-            Pages::default()
-        } else {
-            needed_pages(&footer, &self.stored.ranges)
-        };
         let remaining = pages.row_groups.len().saturating_sub(1);
         let texts = self.coded_columns(event.as_ref().map(|(name, _)| name.as_str()));
         let footer = with_compact_types(footer, &texts).map_err(|error| self.failed(error))?;
@@ -142,6 +144,7 @@ impl SectionScan {
             scan: self,
             decoded: Arc::new(Schema::new(fields)),
             is_all_visible,
+            shown,
             event,
             current: None,
             next: Some(fetch(Box::new(row_groups)).boxed()),
@@ -150,16 +153,18 @@ impl SectionScan {
         })
     }
 
-    /// Whether the scan is of one person, who has no row here. That holds for most sections of a
-    /// table with a run for each month, although their pages span the person's OneID.
-    async fn lacks_person(&self, file: &mut SectionFile) -> Result<bool> {
-        let oneids = self.stored.ranges.get(ONEID).copied();
-        let Some(person) = oneids.filter(|oneids| oneids.min == oneids.max) else {
-            return Ok(false);
-        };
-        let rows = file.person_rows(person.min).await;
-        let rows = rows.map_err(|error| self.failed(error))?;
-        Ok(rows.is_some_and(|rows| rows.is_empty()))
+    /// The rows to decode. One person's rows are found exactly: a page of each month's section
+    /// would cost far more than they do.
+    async fn pages(&self, file: &mut SectionFile, footer: &ArrowReaderMetadata) -> Result<Pages> {
+        let ranges = &self.stored.ranges;
+        let people = ranges.get(ONEID).copied();
+        if let Some(person) = people.filter(|people| people.min == people.max) {
+            let rows = file.person_rows(person.min).await;
+            if let Some(rows) = rows.map_err(|error| self.failed(error))? {
+                return Ok(Pages::of(footer, vec![rows]));
+            }
+        }
+        Ok(needed_pages(footer, ranges))
     }
 
     /// The text columns that may be returned as dictionaries. A `constant` column is not read.
@@ -237,18 +242,26 @@ impl OpenSection {
     }
 
     /// The scan's columns of the visible rows of `stored`.
-    fn visible(&self, stored: &RecordBatch) -> Result<RecordBatch> {
+    fn visible(&mut self, stored: &RecordBatch) -> Result<RecordBatch> {
         let fields = self.decoded.fields().iter();
         let columns = fields.map(|field| self.column(stored, field));
         let columns = columns.collect::<Result<Vec<_>>>()?;
         let batch = RecordBatch::try_new(Arc::clone(&self.decoded), columns)?;
-        if self.is_all_visible {
-            return Ok(batch);
+        let mut shown = self.shown.advance(&self.scan, &batch)?;
+        if !self.is_all_visible {
+            let visible = visible_rows(&self.scan.stored.at, &batch);
+            let visible = visible.map_err(|error| DataFusionError::External(Box::new(error)))?;
+            shown = Some(match &shown {
+                Some(shown) => shown & visible.values(),
+                None => visible.values().clone(),
+            });
         }
-        let visible = visible_rows(&self.scan.stored.at, &batch);
-        let visible = visible.map_err(|error| DataFusionError::External(Box::new(error)))?;
+        let Some(shown) = shown else {
+            return Ok(batch);
+        };
         let batch = batch.project(&Vec::from_iter(0..self.scan.schema.fields().len()))?;
-        Ok(filter_record_batch(&batch, &visible)?)
+        let shown = BooleanArray::new(shown, None);
+        Ok(filter_record_batch(&batch, &shown)?)
     }
 
     /// A column as the reader has it: another schema may have lacked it, or had another type.

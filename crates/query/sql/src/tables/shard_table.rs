@@ -32,6 +32,7 @@ pub struct ShardTable {
     row_scope: Option<Arc<OrdinalSet>>,
     rewind: Option<Rewind>,
     keeps_dictionaries: bool,
+    reads_sort_columns: bool,
 }
 
 impl ShardTable {
@@ -44,6 +45,7 @@ impl ShardTable {
             row_scope: None,
             rewind: None,
             keeps_dictionaries: false,
+            reads_sort_columns: true,
         }
     }
 
@@ -51,6 +53,12 @@ impl ShardTable {
     /// with `Int32` codes. Rows in memory and rows that must be merged keep plain strings.
     pub(crate) fn with_dictionaries(mut self) -> Self {
         self.keeps_dictionaries = true;
+        self
+    }
+
+    /// The same table, but [`Self::streams`] may lack `_seq` and the time unless they are named.
+    pub(crate) fn without_sort_columns(mut self) -> Self {
+        self.reads_sort_columns = false;
         self
     }
 
@@ -109,7 +117,9 @@ impl ShardTable {
         };
         need(ONEID)?;
         let at = &self.at;
-        if !at.departed.is_empty() || !at.retracted.is_empty() || !at.hidden.is_empty() {
+        // A table with a key either hides its deletion markers, or is merged by `_seq`.
+        let has_markers = !at.schema.kind.has_key() && !at.hidden.deletions().is_empty();
+        if !at.departed.is_empty() || has_markers {
             need(SEQ)?;
         }
         if !at.erased.unpurged().rows.is_empty() {
@@ -164,10 +174,11 @@ impl ShardTable {
             stored = stored.with_dictionaries();
         }
         let parts = match combine {
+            Combine::Each if !self.reads_sort_columns => stored.parts(&columns, context)?,
             Combine::Each => stored.parts(&stored.with_sort_columns(&columns)?, context)?,
             _ => vec![stored.merged(&columns, context)?],
         };
-        let absent = Absent::of(&self.at, self.row_scope.clone());
+        let absent = Absent::after_scan(&self.at, self.row_scope.clone());
         let counting = |rows| combine.counting(rows, &absent, context.memory_pool());
         parts.into_iter().map(counting).collect()
     }
@@ -230,7 +241,7 @@ impl TableProvider for ShardTable {
             table: self.at.schema.name.to_string(),
             stored: StoredRows::new(&self.at, &self.exposure, &filters),
             columns,
-            absent: Absent::of(&self.at, self.row_scope.clone()),
+            absent: Absent::after_scan(&self.at, self.row_scope.clone()),
             exposure: self.exposure.clone(),
             projection,
             combine: self.combine(),

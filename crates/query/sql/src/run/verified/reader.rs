@@ -8,12 +8,14 @@ use std::pin::pin;
 use std::slice::from_ref;
 use std::sync::Arc;
 
+use arrow::buffer::BooleanBuffer;
 use bytes::Bytes;
 use futures::FutureExt;
 use object_store::path::Path;
 use object_store::{ObjectStore, coalesce_ranges};
 use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 use tagma_cache::WeightedCache;
+use tagma_core::row_changes::RowSet;
 use tagma_store::DiskCache;
 
 use super::extents::{CacheKey, ENTRY_BYTES, ExtentCache};
@@ -25,6 +27,9 @@ use crate::session::ScanMeter;
 
 /// Bytes of decoded Parquet footers that are cached.
 const FOOTER_CACHE_BYTES: usize = 48 << 20;
+
+/// Bytes of row masks that are cached.
+const ROW_MASK_CACHE_BYTES: usize = 16 << 20;
 
 /// The cache of person indexes has one part in so many of the size of the block cache.
 const PERSON_INDEX_PARTS: usize = 4;
@@ -41,6 +46,17 @@ const CHECKS: u64 = u64::MAX;
 /// Returns the part of a run that fails its checksum.
 type DamageCheck<'a> = dyn Fn(&[u8]) -> Option<Range<u64>> + Sync + 'a;
 
+/// A section, and ranges of its rows.
+type RowMaskKey = (CacheKey, Vec<Range<usize>>);
+
+/// For some rows of a section, whether their `_seq` is outside a set.
+#[derive(Debug, Clone)]
+struct RowMask {
+    /// The part of the set that concerns the section.
+    excluded: RowSet,
+    kept: BooleanBuffer,
+}
+
 /// Reads runs from an object store; clones share the store and the caches.
 #[derive(Debug, Clone)]
 pub struct BlockReader {
@@ -50,6 +66,7 @@ pub struct BlockReader {
     /// By the number of their section.
     footers: Arc<WeightedCache<CacheKey, ArrowReaderMetadata>>,
     person_indexes: Arc<WeightedCache<CacheKey, Arc<PersonIndex>>>,
+    row_masks: Arc<WeightedCache<RowMaskKey, RowMask>>,
     /// The extents that point reads have recently read and not cached.
     uncached: Arc<WeightedCache<CacheKey, ()>>,
     is_for_point_reads: bool,
@@ -66,6 +83,7 @@ impl BlockReader {
             extents: Arc::new(ExtentCache::new(extent_bytes)),
             footers: Arc::new(WeightedCache::new(FOOTER_CACHE_BYTES)),
             person_indexes: Arc::new(WeightedCache::new(extent_bytes / PERSON_INDEX_PARTS)),
+            row_masks: Arc::new(WeightedCache::new(ROW_MASK_CACHE_BYTES)),
             uncached: Arc::new(WeightedCache::new(UNCACHED_KEYS)),
             is_for_point_reads: false,
             meter: None,
@@ -154,6 +172,41 @@ impl BlockReader {
         self.extents.evict(|(object, ..)| is_evicted(object));
         self.footers.evict(|(object, ..)| is_evicted(object));
         self.person_indexes.evict(|(object, ..)| is_evicted(object));
+        self.row_masks.evict(|((object, ..), _)| is_evicted(object));
+    }
+
+    /// For each of `rows` of a section, whether `excluded` lacks its `_seq`. `None` unless that was
+    /// cached for a set with the same values in the section's range, so it is never stale.
+    pub(crate) fn row_mask(
+        &self,
+        run: &RunMeta,
+        section: usize,
+        rows: &[Range<usize>],
+        excluded: &RowSet,
+    ) -> Option<BooleanBuffer> {
+        let key: RowMaskKey = (key(run, section as u64), rows.to_vec());
+        let mask = self.row_masks.get(&key)?;
+        let seq = run.sections[section].seq;
+        let is_valid = mask.excluded.equals_around(excluded, seq.min, seq.max);
+        is_valid.then_some(mask.kept)
+    }
+
+    /// Caches `kept` as the result of [`Self::row_mask`].
+    pub(crate) fn cache_row_mask(
+        &self,
+        run: &RunMeta,
+        section: usize,
+        rows: &[Range<usize>],
+        excluded: &RowSet,
+        kept: BooleanBuffer,
+    ) {
+        let seq = run.sections[section].seq;
+        let excluded = excluded.around(seq.min, seq.max);
+        let own = ENTRY_BYTES + size_of_val(rows) + kept.inner().capacity();
+        let bytes = own + excluded.memory_bytes();
+        let mask = RowMask { excluded, kept };
+        let key: RowMaskKey = (key(run, section as u64), rows.to_vec());
+        self.row_masks.insert(key, mask, bytes);
     }
 
     /// The sections of `run` that may have rows of a person, as far as is known without reading.
