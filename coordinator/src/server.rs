@@ -29,7 +29,7 @@ use crate::{
     health::HealthCheck,
     identity::{Checkpoints, Directory, follow_journal, stand_on_checkpoints},
     journal::JournalCache,
-    keys::KeyFiles,
+    keys::{KeyFiles, stored_object},
     lists::Lists,
     node_identity::{application, mark_founded, raft_folder, take_seat},
     proposal::propose,
@@ -89,7 +89,8 @@ impl Coordinator {
         let start_access = |auth| Access::start(auth, &raft, &store, &key).map(Arc::new);
         let access = settings.auth.as_ref().map(start_access).transpose()?;
         let identity_dir = settings.data.join("identity");
-        let checkpoints = Checkpoints::new(identity_dir, store.clone(), key.fingerprint());
+        let checkpoints = Checkpoints::new(identity_dir, store.clone(), key.fingerprint())
+            .with_links(settings.links_store_files);
         let base = match &raft.catalog().checkpoint {
             Some(published) => checkpoints.map_if_there(published).await?,
             None => None,
@@ -106,7 +107,7 @@ impl Coordinator {
         let served = Arc::new(Served::with_timeout(settings.worker_timeout));
         let clients = ShardClients::new(connector, raft.clone());
         let router = Router::new(raft.clone(), served.clone(), Arc::new(clients));
-        sequencer.enable_keys(&mut handle, router.clone(), key_files(&settings));
+        sequencer.enable_keys(&mut handle, router.clone(), key_files(&settings, &store));
         let context = Context::new(Components {
             router,
             sql: Arc::new(sql_threads(&settings, &store)?),
@@ -354,8 +355,11 @@ fn journal_cache(settings: &Settings, store: &Store) -> Arc<JournalCache> {
     Arc::new(JournalCache::with_capacity(store.clone(), capacity))
 }
 
-fn key_files(settings: &Settings) -> KeyFiles {
-    let directory = MapDirectory::new(settings.data.join("keys"));
+fn key_files(settings: &Settings, store: &Store) -> KeyFiles {
+    let mut directory = MapDirectory::new(settings.data.join("keys"));
+    if settings.links_store_files && store.folder().is_some() {
+        directory = directory.with_framing(stored_object);
+    }
     let space = KeySpace::new(directory, settings.checkpoint_keys, settings.key_map_bytes);
     KeyFiles::new(space)
 }

@@ -70,6 +70,9 @@ pub struct Settings {
     pub key_map_bytes: usize,
     /// Rows of such a table after which its keys are written to files.
     pub checkpoint_keys: usize,
+    /// Whether identity and key files are hard links to their objects, if the store is a directory
+    /// on the same file system. That halves their size, but neither can then repair the other.
+    pub links_store_files: bool,
     /// Bytes that are to stay free on the disks that it writes to: with less it only answers.
     pub keep_free_bytes: u64,
     /// Maximum size of an uploaded file, in bytes.
@@ -223,6 +226,7 @@ impl Settings {
             cursor_bytes: 1 << 30,
             key_map_bytes: 2 << 30,
             checkpoint_keys: 1 << 20,
+            links_store_files: false,
             keep_free_bytes: 256 << 20,
             upload_bytes: 256 << 20,
             at_once: AtOnce::default(),

@@ -28,7 +28,7 @@ MEMORY = "12GiB"
 # A little less than the peak, so that a run that cannot finish does not start.
 DISK_BYTES_PER_PERSON = 160
 CLEANUP_SECONDS = 20
-DISK_PARTS = {"both copies of the identity map": "identity", "rows": "shard", "tags": "tag"}
+DISK_PARTS = {"the identity map": "identity", "rows": "shard", "tags": "tag"}
 COUNTS = ["count", "city-age", "range"]
 TGIS = ["tgi", "tgi-8"]
 

@@ -277,13 +277,19 @@ class Server:
         return self.files("objects")
 
     def files(self, directory: str = "") -> dict[str, int]:
-        """The size of every file below a directory of the server's data, by relative path."""
+        """The size of every file below a directory of the server's data, by relative path.
+
+        Only the first name of a file with several hard links has a size.
+        """
         root = self.folder / "data" / directory
         sizes = {}
+        inodes: set[int] = set()
         for folder, _, files in os.walk(root):
             for path in (Path(folder) / file for file in files):
                 try:
-                    sizes[str(path.relative_to(root))] = path.stat().st_size
+                    stat = path.stat()
                 except FileNotFoundError:
                     continue
+                sizes[str(path.relative_to(root))] = 0 if stat.st_ino in inodes else stat.st_size
+                inodes.add(stat.st_ino)
         return sizes

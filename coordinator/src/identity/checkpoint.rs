@@ -9,7 +9,8 @@
 //! the published reference names.
 //!
 //! Each node also keeps the `checkpoint` object on its disk, so it can start and repair the store
-//! if the stored objects are damaged.
+//! if the stored objects are damaged. With [`Checkpoints::with_links`], a map file and its object
+//! are one file, which only a backup can repair.
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
@@ -20,12 +21,12 @@ use tagma_core::{
 };
 use tagma_identity::{
     Checkpoint, CheckpointFile, CheckpointFiles, IdentityMap, KeyFingerprint,
-    file::{read_map_file, receive_file},
+    file::{link_file, read_map_file, receive_file},
     remove_others, verify_file, write_checkpoint, write_purged_checkpoint,
 };
 use tagma_store::{Nonce, ObjectKind, Store, crash_point, decode_single, encode_single};
 use tokio::sync::Mutex;
-use tracing::info;
+use tracing::{debug, info};
 
 use super::{directory::Directory, prefixes::CheckpointPrefixes};
 use crate::{
@@ -46,6 +47,7 @@ pub(crate) struct Checkpoints {
     folder: PathBuf,
     store: Store,
     fingerprint: KeyFingerprint,
+    uses_links: bool,
     /// Files in the folder that are whole, by name. Held while files are written or removed: the
     /// two must not meet.
     whole: Arc<Mutex<BTreeMap<String, CheckpointFile>>>,
@@ -58,8 +60,14 @@ impl Checkpoints {
             folder,
             store,
             fingerprint,
+            uses_links: false,
             whole: Arc::default(),
         }
+    }
+
+    /// Whether to replace stored map files with hard links to their objects, where that works.
+    pub(crate) fn with_links(self, uses_links: bool) -> Self {
+        Self { uses_links, ..self }
     }
 
     /// Opens a published checkpoint: from this node's files where they are whole, else from the
@@ -294,18 +302,33 @@ impl Checkpoints {
         let object = encode_single(ObjectKind::IdentityMap, nonce, &bytes);
         let key = format!("{folder}/{}", file.name);
         self.store.create(&key, object, nonce).await?;
+        self.link(&key, file).await;
         Ok(())
+    }
+
+    /// Replaces a file with a link to the object `key`. If that fails, this node keeps its copy.
+    async fn link(&self, key: &str, file: &CheckpointFile) {
+        let Some(root) = self.store.folder().filter(|_| self.uses_links) else {
+            return;
+        };
+        let object = root.join(key);
+        let folder = self.folder.clone();
+        let file = file.clone();
+        if let Err(error) = on_disk(move || link_file(&folder, &file, &object)).await {
+            debug!(key, %error, "an identity map file is not linked to its object");
+        }
     }
 
     /// Makes sure that a file is on this node's disk, whole: from the store where it is not.
     async fn fetch(&self, stored: &str, file: &CheckpointFile) -> Result<()> {
+        let key = format!("{stored}/{}", file.name);
+        self.link(&key, file).await;
         let (folder, known) = (self.folder.clone(), file.clone());
         let checked = tokio::task::spawn_blocking(move || verify_file(&folder, &known)).await;
         let checked = checked.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
         if checked.is_ok() {
             return Ok(());
         }
-        let key = format!("{stored}/{}", file.name);
         let object = self.store.read(&key).await?;
         let (_, bytes) = decode_single(ObjectKind::IdentityMap, object, &key)?;
         let (folder, file) = (self.folder.clone(), file.clone());
@@ -339,4 +362,65 @@ pub(super) async fn on_disk<T: Send + 'static>(
     let done = tokio::task::spawn_blocking(work).await;
     let done = done.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
     done.map_err(|error| Error::wrap(error.kind(), &error))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{fs, os::unix::fs::MetadataExt};
+
+    use tagma_core::OneId;
+
+    use super::*;
+    use crate::{
+        identity::testing::{follower, hash},
+        testing::Alone,
+    };
+
+    #[tokio::test]
+    async fn map_files_are_linked_to_intact_objects_only() {
+        let node = Alone::start().await;
+        let root = node.folder.path();
+        let store = Store::open_local(&root.join("store")).expect("a store");
+        let index = node.raft.catalog().applied;
+        let map = follower(index);
+        let start = |name: &str, uses_links: bool| {
+            Checkpoints::new(root.join(name), store.clone(), map.key().fingerprint())
+                .with_links(uses_links)
+        };
+        let own = start("own", true);
+        own.make(&node.raft, map.snapshot()).await.expect("made");
+        let published = node.raft.catalog().checkpoint.clone().expect("published");
+        let mut stored = store.list("identity").await.expect("listed");
+        stored.retain(|(key, _)| key.contains("-forward-"));
+        let key = &stored[0].0;
+        let object = root.join("store").join(key);
+        let names = || fs::metadata(&object).expect("stored").nlink();
+        assert_eq!(names(), 2);
+
+        for (name, uses_links, expected) in [
+            ("own", true, 2),
+            ("other", false, 2),
+            ("other", true, 3),
+            ("empty", true, 4),
+        ] {
+            let opened = start(name, uses_links).open(&published).await;
+            let restarted = follower(index);
+            restarted.rebase(opened.expect("opens")).expect("rebased");
+            let found = restarted.person_at(hash(7), index).expect("readable");
+            assert_eq!(found.map(OneId::get), Some(1 << 32));
+            assert_eq!(names(), expected, "{name}");
+        }
+
+        // A replaced object is another file, so the old one is still a source for its repair.
+        let mut damaged = store.read(key).await.expect("read").to_vec();
+        damaged[100] ^= 1;
+        let written = store.write_file(key, damaged.into()).await;
+        written.expect("written");
+        start("own", true).open(&published).await.expect("opens");
+        assert_eq!(names(), 1);
+        let copy = own.local_copy(&published, key).await.expect("a copy");
+        store.write_file(key, copy).await.expect("repaired");
+        start("own", true).open(&published).await.expect("opens");
+        assert_eq!(names(), 2);
+    }
 }

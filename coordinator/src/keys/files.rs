@@ -112,7 +112,13 @@ impl KeyFiles {
             return Ok(file);
         }
         let directory = self.space.directory.clone();
-        let mut file = blocking(move || directory.open(id).map_err(disk_error)).await;
+        let root = store.folder().filter(|_| directory.has_framing());
+        let stored = root.map(|root| root.join(&key));
+        let open = move || {
+            let linked = stored.and_then(|object| directory.link(id, &object).ok());
+            linked.map_or_else(|| directory.open(id).map_err(disk_error), Ok)
+        };
+        let mut file = blocking(open).await;
         if file.is_err() {
             let object = store.read(&key).await?;
             let directory = self.space.directory.clone();
@@ -159,6 +165,11 @@ pub(super) fn encode(file: &MapFile) -> Result<Bytes> {
     Ok(object)
 }
 
+/// What [`encode`] returns for the file with this ID and contents.
+pub(crate) fn stored_object(id: u128, contents: &[u8]) -> Vec<u8> {
+    encode_single(ObjectKind::IdentityMap, Nonce(id.to_be_bytes()), contents).into()
+}
+
 fn disk_error(error: tagma_identity::file::Error) -> Error {
     Error::wrap(error.kind(), &error)
 }
@@ -169,4 +180,50 @@ pub(crate) async fn blocking<T: Send + 'static>(
 ) -> Result<T> {
     let done = tokio::task::spawn_blocking(work).await;
     done.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{fs, os::unix::fs::MetadataExt};
+
+    use tagma_identity::file::MapDirectory;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_key_file_and_its_object_are_one_file_until_both_are_removed() {
+        let root = tempfile::tempdir().expect("a directory");
+        let store = Store::open_local(&root.path().join("store")).expect("a store");
+        let directory = |name: &str| MapDirectory::new(root.path().join(name));
+        let own = directory("own").with_framing(stored_object);
+        let body = vec![7; 40_001];
+        let file = own.write(&body, 1).expect("written");
+        let id = file.id();
+        let key = format!("keys/0-{id:032x}");
+        let path = own.path_of(id);
+        let object = encode(&file).expect("intact");
+        let created = store.create_linked(&key, object, nonce(&file), &path).await;
+        created.expect("created");
+        let names = || {
+            let object = fs::metadata(root.path().join("store").join(&key));
+            object.expect("stored").nlink()
+        };
+        assert_eq!(names(), 2);
+
+        // The second node has a copy, which its restart with links replaces.
+        let nodes = [
+            (directory("other"), 2),
+            (directory("other").with_framing(stored_object), 3),
+        ];
+        for (node, expected) in nodes {
+            let files = KeyFiles::new(KeySpace::new(node, 1, 1));
+            let fetched = files.fetch_file(&store, key.clone()).await;
+            assert_eq!(fetched.expect("fetched").body(), &body[..]);
+            assert_eq!(names(), expected);
+        }
+        drop(file);
+        own.remove_unused(&[]).expect("removed");
+        directory("other").remove_unused(&[]).expect("removed");
+        assert_eq!(names(), 1);
+    }
 }

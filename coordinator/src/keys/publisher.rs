@@ -12,7 +12,7 @@ use tagma_core::{
     },
     schema::Name,
 };
-use tagma_identity::file::MapFile;
+use tagma_identity::file::{MapDirectory, MapFile};
 use tagma_journal::{KeyCheckpoint, KeyMap, KeyRebuild};
 use tagma_store::Store;
 
@@ -94,8 +94,11 @@ impl KeyPublisher<'_> {
             if published.objects.iter().any(|object| object.key == key) {
                 let local = self.files.fetch(self.store, published.clone()).await;
                 self.withdraw(&published.table).await?;
-                if let Ok(local) = local {
-                    self.publish(&published.table, &local).await?;
+                let Ok(local) = local else { continue };
+                match self.publish(&published.table, &local).await {
+                    // The file is damaged too, as a linked one is. The keys will be scanned again.
+                    Err(error) if error.kind() == ErrorKind::Corrupt => {}
+                    outcome => outcome?,
                 }
             }
         }
@@ -136,7 +139,9 @@ impl KeyPublisher<'_> {
         let mut uploads = Vec::new();
         for file in &checkpoint.files {
             let known = stored.iter().find(|one| file_id(&one.key) == file.id());
-            uploads.push(upload(self.store, file.clone(), known.cloned(), revision));
+            let directory = &*self.files.space.directory;
+            let known = known.cloned();
+            uploads.push(upload(self.store, directory, file.clone(), known, revision));
         }
         let uploads = stream::iter(uploads).buffered(CONCURRENT_FILES);
         let objects: Result<Vec<ObjectRef>> = uploads.try_collect().await;
@@ -178,6 +183,7 @@ impl KeyPublisher<'_> {
 /// Stores a file, unless the published checkpoint has it as the object `known`.
 async fn upload(
     store: &Store,
+    directory: &MapDirectory,
     file: Arc<MapFile>,
     known: Option<ObjectRef>,
     revision: u64,
@@ -187,8 +193,13 @@ async fn upload(
     }
     let nonce = nonce(&file);
     let key = format!("{KEYS_PREFIX}{revision:020}-{nonce}");
+    let path = directory.path_of(file.id());
     let object = blocking(move || encode(&file)).await?;
     let bytes = object.len() as u64;
-    store.create(&key, object, nonce).await?;
+    if directory.has_framing() {
+        store.create_linked(&key, object, nonce, &path).await?;
+    } else {
+        store.create(&key, object, nonce).await?;
+    }
     Ok(ObjectRef { key, bytes })
 }

@@ -28,6 +28,8 @@ mod create;
 mod create_tests;
 #[cfg(test)]
 mod faulty;
+#[cfg(test)]
+mod link_tests;
 mod probe;
 #[cfg(test)]
 mod tests;
@@ -43,6 +45,8 @@ pub struct Store {
     inner: Arc<dyn ObjectStore>,
     gather: Duration,
     folder: Option<Arc<PathBuf>>,
+    /// The same store as `inner`, if it is a directory.
+    local: Option<DurableLocal>,
     probes: Arc<probe::Probes>,
     disk_cache: Option<DiskCache>,
 }
@@ -65,6 +69,7 @@ impl Store {
         })?;
         Ok(Self {
             folder: Some(Arc::new(root.to_owned())),
+            local: Some(local.clone()),
             ..Self::new(Arc::new(local))
         })
     }
@@ -87,6 +92,7 @@ impl Store {
             inner,
             gather: GATHER_LOCAL,
             folder: None,
+            local: None,
             probes: Arc::default(),
             disk_cache: None,
         }
@@ -145,6 +151,30 @@ impl Store {
             cache.insert(key, 0, object, generation).await;
         }
         created
+    }
+
+    /// As [`Store::create`], but the object is a hard link to `file` if that has the same bytes and
+    /// is on the store's file system. The caller may remove `file`, but must never write to it.
+    ///
+    /// # Errors
+    /// As [`Store::create`].
+    #[tagma_macros::boxed]
+    pub async fn create_linked(
+        &self,
+        key: &str,
+        object: Bytes,
+        nonce: Nonce,
+        file: &Path,
+    ) -> Result<Created> {
+        let location = object_path(key)?;
+        let has_nonce = Header::decode(&object, key).is_ok_and(|header| header.nonce == nonce);
+        // If the link fails, the copy succeeds or reports why the object cannot be created.
+        if let Some(local) = self.local.as_ref().filter(|_| has_nonce)
+            && let Ok(true) = local.link(&location, file, object.clone()).await
+        {
+            return Ok(Created::Now);
+        }
+        self.create(key, object, nonce).await
     }
 
     /// Writes plain bytes under `key`, atomically replacing what is there. Only for files that

@@ -64,6 +64,20 @@ impl DurableLocal {
         self.volume.directories.root()
     }
 
+    /// Creates an object as a hard link to `file`, if that has exactly the bytes `expected`, and
+    /// returns whether it has.
+    pub(crate) async fn link(
+        &self,
+        location: &ObjectPath,
+        file: &Path,
+        expected: Bytes,
+    ) -> Result<bool> {
+        let destination = self.volume.file_of(location)?;
+        let volume = Arc::clone(&self.volume);
+        let file = file.to_owned();
+        spawn_blocking(move || publish::link(&volume, &file, &expected, &destination)).await?
+    }
+
     fn refuse_attributes(&self, attributes: &Attributes) -> Result<()> {
         if attributes.is_empty() {
             Ok(())

@@ -1,11 +1,11 @@
-//! The writing steps: put, copy, delete, each durable when it returns.
+//! The writing steps: put, link, copy, delete, each durable when it returns.
 //!
 //! Owns their order, which is what makes them safe; the module docs give the reasons. Blocks, so
 //! it runs on blocking threads only. Directories are opened before the step that they must
 //! witness: after that step nothing but an fsync may fail.
 
-use std::fs::{self, Metadata};
-use std::io;
+use std::fs::{self, File, Metadata};
+use std::io::{self, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::SystemTime;
@@ -49,6 +49,28 @@ pub(super) fn put(
     stage.write(payload.iter())?;
     crash_point("put.after_stage");
     publish(volume, stage, destination, mode)
+}
+
+/// Creates `destination` as a second name of the file `from`, which is outside the store. Returns
+/// false, and creates nothing, unless that file has exactly the bytes `expected`.
+pub(super) fn link(
+    volume: &Volume,
+    from: &Path,
+    expected: &[u8],
+    destination: &Path,
+) -> object_store::Result<bool> {
+    let path = volume.staging.link(from)?;
+    let mut file = File::open(path.as_path()).map_err(step("open", from))?;
+    let mut found = Vec::new();
+    file.read_to_end(&mut found).map_err(step("read", from))?;
+    if found != expected {
+        return Ok(false);
+    }
+    // An object's age counts from its creation.
+    file.set_modified(SystemTime::now())
+        .map_err(step("set the time of", from))?;
+    publish(volume, Stage { file, path }, destination, Mode::Create)?;
+    Ok(true)
 }
 
 /// Moves a completely written stage to `destination`.

@@ -187,6 +187,8 @@ async fn start_up(
     args.load.set(&mut settings);
     args.channels.set(&mut settings);
     args.coordinator_tuning.set(&mut settings);
+    // After a rollback, the previous version would take linked files for damaged ones.
+    settings.links_store_files = !settings.holds_feature_level;
     let coordinator = Coordinator::start(settings, store, key, connector).await;
     let coordinator = coordinator
         .map_err(|error| failed("the coordinator cannot start", error.kind(), &error))?;

@@ -1,7 +1,7 @@
 //! `CheckpointFiles`: the list of files that make one checkpoint; what the catalog publishes.
 
 use std::collections::BTreeSet;
-use std::fs::{self, File};
+use std::fs;
 use std::io::Read;
 use std::path::Path;
 
@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use tagma_core::LogIndex;
 
 use super::Error;
+use super::linked::open_content;
 use super::writer::{TEMPORARY, sync_directory};
 use crate::key::KeyFingerprint;
 
@@ -79,7 +80,12 @@ pub fn verify_file(dir: &Path, file: &CheckpointFile) -> Result<(), Error> {
             "not a valid identity map file name",
         ));
     }
-    let mut source = File::open(dir.join(&file.name)).map_err(Error::io(&file.name, "opening"))?;
+    verify_path(&dir.join(&file.name), file)
+}
+
+/// As [`verify_file`], for a file with any name.
+pub(super) fn verify_path(path: &Path, file: &CheckpointFile) -> Result<(), Error> {
+    let mut source = open_content(path).map_err(Error::io(&file.name, "opening"))?;
     let mut buffer = vec![0; 1 << 20];
     let (mut bytes, mut crc32c) = (0u64, 0u32);
     loop {

@@ -7,24 +7,28 @@
 
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 
-use memmap2::Mmap;
+use memmap2::{Mmap, MmapOptions};
 
-/// A read-only mapping of a whole file.
+/// A read-only mapping of a map file.
 #[derive(Debug)]
 pub(super) struct Mapping {
     map: Mmap,
 }
 
 impl Mapping {
-    /// Maps all of `file`, which must not be empty.
-    pub(super) fn new(file: &File) -> io::Result<Self> {
+    /// Maps `range`, which must be within `file` and must not be empty.
+    pub(super) fn new(file: &File, range: Range<u64>) -> io::Result<Self> {
+        let length = usize::try_from(range.end - range.start).map_err(io::Error::other)?;
+        let mut options = MmapOptions::new();
+        options.offset(range.start).len(length);
         // SAFETY: the mapping is read-only, and map files are never written or truncated after
-        // their rename (`writer.rs` is their only writer and works on temporary names), so the
+        // their rename (writers work on temporary names, and so does the object store), so the
         // bytes behind the slice do not change while it lives. A process outside that writes into
         // the data directory all the same changes bytes under checksums that are checked before
         // a page is used for the first time; no type with invalid bit patterns is read from them.
-        let map = unsafe { Mmap::map(file)? };
+        let map = unsafe { options.map(file)? };
         Ok(Self { map })
     }
 

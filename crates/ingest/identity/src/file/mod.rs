@@ -13,6 +13,7 @@ mod footer;
 mod forward;
 mod generation;
 mod key_file;
+mod linked;
 mod mapping;
 mod pages;
 mod purge;
@@ -28,8 +29,8 @@ pub use self::error::Error;
 pub use self::files::{CheckpointFile, CheckpointFiles, remove_others, verify_file};
 pub(crate) use self::generation::Generation;
 pub use self::key_file::{KeyFileError, create_key_file, load_key_file, write_key_file};
-pub use self::standalone::{MapDirectory, MapFile};
-pub use self::transfer::{read_map_file, receive_file};
+pub use self::standalone::{Framing, MapDirectory, MapFile};
+pub use self::transfer::{link_file, read_map_file, receive_file};
 pub use self::write::{write_checkpoint, write_purged_checkpoint};
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::Error;
 use super::checksum::masked_crc32c;
 use super::footer::{FOOTER_BYTES, Footer, PAGE_BYTES, Sealed};
+use super::linked::content_range;
 use super::mapping::Mapping;
 
 /// The body of a map file; every byte that leaves it has been verified once since it was opened.
@@ -25,17 +26,19 @@ pub(super) struct Pages {
 }
 
 impl Pages {
-    /// Maps `dir/name`, which must have `bytes` bytes; checks sizes, footer and page table.
+    /// Maps `dir/name`, which must have `bytes` bytes without a frame; checks sizes, footer and
+    /// page table.
     pub(super) fn open(dir: &Path, name: &str, bytes: u64) -> Result<Self, Error> {
         let damaged = |what| Error::corrupt(name, what);
         let file = File::open(dir.join(name)).map_err(Error::io(name, "opening"))?;
         let metadata = file
             .metadata()
             .map_err(Error::io(name, "reading the size of"))?;
-        if metadata.len() != bytes || bytes < FOOTER_BYTES as u64 {
+        let content = content_range(&file).map_err(Error::io(name, "reading"))?;
+        if content.end - content.start != bytes || bytes < FOOTER_BYTES as u64 {
             return Err(damaged("its size differs from the recorded size"));
         }
-        let mapping = Mapping::new(&file).map_err(Error::io(name, "mapping"))?;
+        let mapping = Mapping::new(&file, content).map_err(Error::io(name, "mapping"))?;
         let whole = mapping.bytes();
         let footer_at = whole.len().saturating_sub(FOOTER_BYTES);
         let sealed = Sealed::from_bytes(&whole[footer_at..], name)?;
@@ -113,7 +116,7 @@ impl Pages {
         Ok(&self.mapping.bytes()[offset..end])
     }
 
-    /// The whole file, unverified.
+    /// The whole map file, unverified.
     #[inline]
     pub(super) fn contents(&self) -> &[u8] {
         self.mapping.bytes()

@@ -1,23 +1,29 @@
 //! Map files whose body belongs to another crate, such as those of table-wide keys. They have the
 //! pages and the footer of the identity map's files, and are named by a random ID.
 
-use std::fs;
+use std::fs::{self, File};
 use std::io::ErrorKind::NotFound;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use tagma_core::LogIndex;
 
 use super::Error;
-use super::footer::{Footer, Kind, PAGE_BYTES};
+use super::checksum::masked_crc32c;
+use super::footer::{Footer, Kind, PAGE_BYTES, Sealed};
+use super::linked::{open_content, replace_with_link};
 use super::pages::Pages;
-use super::writer::{TEMPORARY, Writer};
+use super::writer::TEMPORARY;
 use crate::key::KeyFingerprint;
+
+/// Makes the stored object of a file from its ID and its contents.
+pub type Framing = fn(u128, &[u8]) -> Vec<u8>;
 
 /// A directory that contains only [`MapFile`]s.
 #[derive(Debug, Default)]
 pub struct MapDirectory {
     path: PathBuf,
+    framing: Option<Framing>,
     /// The IDs of the files that are open or being written.
     in_use: Mutex<Vec<Weak<u128>>>,
 }
@@ -32,13 +38,32 @@ pub struct MapFile {
 impl MapDirectory {
     /// The directory is created with its first file.
     pub fn new(path: PathBuf) -> Self {
-        let in_use = Mutex::default();
-        Self { path, in_use }
+        Self {
+            path,
+            ..Self::default()
+        }
+    }
+
+    /// Writes new files as stored objects, so that a store can link to them. A file is mapped as
+    /// soon as it is written, so replacing it with a link afterwards would free no space.
+    pub fn with_framing(mut self, framing: Framing) -> Self {
+        self.framing = Some(framing);
+        self
+    }
+
+    /// Whether its files are meant to be linked with their stored objects.
+    pub fn has_framing(&self) -> bool {
+        self.framing.is_some()
+    }
+
+    /// The path of a file.
+    pub fn path_of(&self, id: u128) -> PathBuf {
+        self.path.join(file_name(id))
     }
 
     /// Protects a file from removal until the result is dropped, and returns its name too.
     fn reserve(&self, id: u128) -> Result<(Arc<u128>, String), Error> {
-        let name = format!("{id:032x}");
+        let name = file_name(id);
         fs::create_dir_all(&self.path).map_err(Error::io(&name, "creating the directory of"))?;
         let id = Arc::new(id);
         let mut in_use = self.in_use.lock().unwrap_or_else(PoisonError::into_inner);
@@ -52,11 +77,7 @@ impl MapDirectory {
     /// [`Error::Io`].
     pub fn write(&self, body: &[u8], records: u64) -> Result<Arc<MapFile>, Error> {
         let (id, name) = self.reserve(rand::random())?;
-        let mut writer = Writer::create(&self.path, name)?;
-        for page in body.chunks(PAGE_BYTES) {
-            writer.write(page)?;
-        }
-        writer.finish(Footer {
+        let footer = Footer {
             kind: Kind::Standalone,
             partition: 0,
             partition_bits: 0,
@@ -66,8 +87,15 @@ impl MapDirectory {
             records,
             first: 0,
             last: 0,
-        })?;
-        self.open(*id)
+        };
+        let mut contents = with_footer(body, footer);
+        if let Some(framing) = self.framing {
+            contents = framing(*id, &contents);
+        }
+        let file = self.receive(*id, &contents)?;
+        let synced = File::open(self.path_of(*id)).and_then(|written| written.sync_all());
+        synced.map_err(Error::io(&name, "syncing"))?;
+        Ok(file)
     }
 
     /// Stores the [`MapFile::contents`] of another node's file.
@@ -76,12 +104,24 @@ impl MapDirectory {
     /// As [`MapDirectory::open`].
     pub fn receive(&self, id: u128, contents: &[u8]) -> Result<Arc<MapFile>, Error> {
         let (_reserved, name) = self.reserve(id)?;
-        let attempt: u64 = rand::random();
-        let temporary = self.path.join(format!("{name}.{attempt}{TEMPORARY}"));
+        let temporary = self.path.join(temporary_name(&name));
         let stored = fs::write(&temporary, contents);
         let stored = stored.and_then(|()| fs::rename(&temporary, self.path.join(&name)));
         stored.map_err(Error::io(&name, "writing"))?;
         self.open(id)
+    }
+
+    /// Replaces a file, or creates it, with a hard link to its stored `object`, and opens it.
+    ///
+    /// # Errors
+    /// [`Error::Corrupt`] if the object is damaged; [`Error::Io`], as for one on another file
+    /// system.
+    pub fn link(&self, id: u128, object: &Path) -> Result<Arc<MapFile>, Error> {
+        let (reserved, name) = self.reserve(id)?;
+        let temporary = temporary_name(&name);
+        let verify = || self.open_as(Arc::clone(&reserved), &temporary).map(drop);
+        replace_with_link(&self.path, &name, object, &temporary, verify)?;
+        self.open_as(reserved, &name)
     }
 
     /// Opens a file.
@@ -90,8 +130,12 @@ impl MapDirectory {
     /// [`Error::Corrupt`], [`Error::Io`].
     pub fn open(&self, id: u128) -> Result<Arc<MapFile>, Error> {
         let (id, name) = self.reserve(id)?;
-        let metadata = fs::metadata(self.path.join(&name)).map_err(Error::io(&name, "opening"))?;
-        let pages = Pages::open(&self.path, &name, metadata.len())?;
+        self.open_as(id, &name)
+    }
+
+    fn open_as(&self, id: Arc<u128>, name: &str) -> Result<Arc<MapFile>, Error> {
+        let content = open_content(&self.path.join(name)).map_err(Error::io(name, "opening"))?;
+        let pages = Pages::open(&self.path, name, content.limit())?;
         if pages.footer().fingerprint.0 != id.to_be_bytes() {
             return Err(pages.corrupt("it has the content of another file"));
         }
@@ -124,6 +168,27 @@ impl MapDirectory {
         }
         Ok(())
     }
+}
+
+fn file_name(id: u128) -> String {
+    format!("{id:032x}")
+}
+
+fn temporary_name(name: &str) -> String {
+    let attempt: u64 = rand::random();
+    format!("{name}.{attempt}{TEMPORARY}")
+}
+
+/// `body`, the checksums of its pages, and the footer.
+fn with_footer(body: &[u8], footer: Footer) -> Vec<u8> {
+    let checksums = body.chunks(PAGE_BYTES).map(masked_crc32c);
+    let table = Vec::from_iter(checksums.flat_map(u32::to_le_bytes));
+    let sealed = Sealed {
+        footer,
+        body_bytes: body.len() as u64,
+        table_checksum: masked_crc32c(&table),
+    };
+    [body, &table[..], &sealed.to_bytes()[..]].concat()
 }
 
 impl MapFile {

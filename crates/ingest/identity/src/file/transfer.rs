@@ -1,10 +1,11 @@
 //! Carrying a checkpoint to another node: whole files as bytes, durable and checked on arrival.
 
 use std::fs::{self, File};
-use std::io::Write;
+use std::io::{Read, Write};
 use std::path::Path;
 
-use super::files::is_map_file;
+use super::files::{PREFIX, SUFFIX, is_map_file, verify_path};
+use super::linked::{open_content, replace_with_link};
 use super::writer::{TEMPORARY, sync_directory};
 use super::{CheckpointFile, Error};
 
@@ -14,7 +15,12 @@ use super::{CheckpointFile, Error};
 /// [`Error::Corrupt`] for a name that is not a map file's, [`Error::Io`].
 pub fn read_map_file(dir: &Path, name: &str) -> Result<Vec<u8>, Error> {
     check_name(name)?;
-    fs::read(dir.join(name)).map_err(Error::io(name, "reading"))
+    let mut source = open_content(&dir.join(name)).map_err(Error::io(name, "reading"))?;
+    let mut bytes = Vec::with_capacity(source.limit() as usize);
+    source
+        .read_to_end(&mut bytes)
+        .map_err(Error::io(name, "reading"))?;
+    Ok(bytes)
 }
 
 /// Writes a downloaded map file into `dir`: checked against its list entry, fsynced, then named.
@@ -37,6 +43,19 @@ pub fn receive_file(dir: &Path, file: &CheckpointFile, bytes: &[u8]) -> Result<(
         .map_err(Error::io(name, "writing"))?;
     fs::rename(temporary, dir.join(name)).map_err(Error::io(name, "renaming"))?;
     sync_directory(dir)
+}
+
+/// Replaces a map file in `dir`, or creates it, with a hard link to its stored `object`. An object
+/// is verified before it is linked, but not if the file is that link already.
+///
+/// # Errors
+/// [`Error::Corrupt`] if the object is damaged; [`Error::Io`], as for one on another file system.
+pub fn link_file(dir: &Path, file: &CheckpointFile, object: &Path) -> Result<(), Error> {
+    check_name(&file.name)?;
+    let attempt: u64 = rand::random();
+    let temporary = format!("{PREFIX}link-{attempt}{SUFFIX}{TEMPORARY}");
+    let verify = || verify_path(&dir.join(&temporary), file);
+    replace_with_link(dir, &file.name, object, &temporary, verify)
 }
 
 fn check_name(name: &str) -> Result<(), Error> {
