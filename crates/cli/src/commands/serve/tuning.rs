@@ -19,6 +19,9 @@ pub(super) struct WorkerTuning {
     /// Maximum number of runs per level; one more triggers compaction
     #[arg(long, value_name = "N", hide = true)]
     compact_runs: Option<usize>,
+    /// Number of rows of one table in a shard from which it is stored by month
+    #[arg(long, value_name = "N", hide = true)]
+    partition_rows: Option<u64>,
 }
 
 impl WorkerTuning {
@@ -28,6 +31,7 @@ impl WorkerTuning {
         limits.rows = self.flush_rows.unwrap_or(limits.rows);
         limits.age = self.flush_interval.unwrap_or(limits.age);
         limits.runs_per_level = self.compact_runs.unwrap_or(limits.runs_per_level);
+        limits.partition_rows = self.partition_rows.unwrap_or(limits.partition_rows);
     }
 }
 
