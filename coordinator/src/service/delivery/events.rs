@@ -323,7 +323,8 @@ impl Selection {
         let (mut rows, mut end) = (Vec::new(), arrivals.end);
         while let Some(page) = pages.try_next().await? {
             rows.extend(page.into_iter().filter(|row| row.0.arrival < end));
-            if rows.len() > 2 * NEW_EVENTS_MAX {
+            // The surplus is small, because a decoded row takes several hundred bytes.
+            if rows.len() > NEW_EVENTS_MAX + NEW_EVENTS_MAX / 5 {
                 end = keep_first(&mut rows).unwrap_or(end);
             }
         }

@@ -16,7 +16,7 @@ use super::{
     variants::{ArmColumn, VariantEntries},
 };
 use crate::{
-    Engine, Error, Result,
+    Engine, Error, READ_PEOPLE_MAX, Result,
     campaign::{
         CampaignState, Step,
         journal::Journal,
@@ -297,20 +297,24 @@ impl Engine {
         tests: &mut BTreeMap<usize, Test<'_>>,
     ) -> Result<Experiment> {
         let mut entries = Participations::default();
-        let oneids = Vec::from_iter(members.items().iter().map(|member| member.oneid));
-        let people = self.visible_people(viewer, &oneids).await?;
-        for (member, person) in members.items().iter().zip(people) {
-            let Some(person) = person else { continue };
-            entries.add(&Participation {
-                person,
-                listed: member.oneid,
-                time: member.entered_at,
-                layer: &member.layer,
-                held_out: member.held_out,
-                draws: &member.draws,
-            });
-            for (&number, test) in tests.iter_mut() {
-                test.add(run, number, member, person);
+        let items = members.items();
+        for first in (0..items.len()).step_by(READ_PEOPLE_MAX) {
+            let chunk = items.iter_from(first).take(READ_PEOPLE_MAX);
+            let oneids = Vec::from_iter(chunk.map(|member| member.oneid));
+            let people = self.visible_people(viewer, &oneids).await?;
+            for (member, person) in items.iter_from(first).zip(people) {
+                let Some(person) = person else { continue };
+                entries.add(&Participation {
+                    person,
+                    listed: member.oneid,
+                    time: member.entered_at,
+                    layer: &member.layer,
+                    held_out: member.held_out,
+                    draws: &member.draws,
+                });
+                for (&number, test) in tests.iter_mut() {
+                    test.add(run, number, member, person);
+                }
             }
         }
         drop(members);
