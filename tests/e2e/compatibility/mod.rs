@@ -7,6 +7,7 @@ mod comparison;
 mod fixed_port;
 mod fixture;
 mod http;
+mod month_partitions;
 mod record;
 mod script;
 mod services;
