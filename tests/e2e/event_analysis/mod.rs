@@ -3,6 +3,7 @@
 mod duckdb;
 mod metrics;
 mod purchases;
+pub(crate) mod result_rows;
 
 use std::fs;
 

@@ -6,13 +6,13 @@ use std::{collections::BTreeMap, fmt::Write, fs, ops::Range};
 
 use anyhow::{Context, Result, ensure};
 use rand::{Rng, SeedableRng, rngs::StdRng};
-use serde_json::Value;
 use tagma_core::time::{MICROS_PER_DAY, print_timestamp};
 use tagma_tests::{
     findings::{Named, command, test_seed},
     harness::{Peer, Server, wait_until},
 };
 
+use super::result_rows::{compare, extract, normalized};
 use super::{load, write};
 
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/purchases");
@@ -34,8 +34,6 @@ const SOURCES: [(&str, Option<&str>); 3] = [
 ];
 
 const HEADER: &str = "card,login,line,number,happened,state,sku,paid,returned\n";
-
-type Rows = Vec<Vec<String>>;
 
 /// Both systems, with the same rows.
 struct Comparison<'a> {
@@ -108,50 +106,6 @@ fn add_order(
     Ok(())
 }
 
-/// Sorts rows, spells equal numbers alike, and drops rows whose last cell is empty or zero.
-fn normalized(mut rows: Rows) -> Rows {
-    for cell in rows.iter_mut().flatten() {
-        if let Ok(number) = cell.parse::<f64>() {
-            *cell = number.to_string();
-        }
-    }
-    rows.retain(|row| {
-        row.last()
-            .is_some_and(|cell| !cell.is_empty() && cell != "0")
-    });
-    rows.sort();
-    rows
-}
-
-/// Quotients may differ from the fifth decimal place on.
-fn is_same(found: &[String], expected: &[String]) -> bool {
-    let same = |(one, other): (&String, &String)| match (one.parse::<f64>(), other.parse::<f64>()) {
-        (Ok(one), Ok(other)) => (one - other).abs() < 1e-4,
-        _ => one == other,
-    };
-    found.len() == expected.len() && found.iter().zip(expected).all(same)
-}
-
-/// The rows of a response. `shape` is the path of an array or an object, then those of its cells.
-fn extract(response: &Value, shape: &str) -> Result<Rows> {
-    let mut paths = shape.split(' ');
-    let root = paths
-        .next()
-        .and_then(|path| response.pointer(path.trim_end_matches('/')));
-    let root = root.with_context(|| format!("no {shape} in {response}"))?;
-    let items = root
-        .as_array()
-        .map_or(std::slice::from_ref(root), Vec::as_slice);
-    let rows = items.iter().map(|item| {
-        Vec::from_iter(paths.clone().map(|path| match item.pointer(path) {
-            None | Some(Value::Null) => String::new(),
-            Some(Value::String(text)) => text.clone(),
-            Some(other) => other.to_string(),
-        }))
-    });
-    Ok(rows.collect())
-}
-
 impl Comparison<'_> {
     fn load(&mut self, table: &str, text: &str) -> Result<()> {
         load(&self.server, table, text)?;
@@ -190,20 +144,12 @@ impl Comparison<'_> {
         let Some((shape, sql)) = check.split_once('\n') else {
             return Ok(());
         };
-        let found = normalized(extract(&response, shape)?);
+        let found = extract(&response, shape)?;
         let expected = self.peer.ask(sql)?;
         let cells = |line: &str| Vec::from_iter(line.split('\t').map(str::to_owned));
         let expected = normalized(expected.lines().map(cells).collect());
         ensure!(!expected.is_empty(), "DuckDB has no rows to compare");
-        let mut pairs = found.iter().zip(&expected);
-        let first = pairs.find(|(found, expected)| !is_same(found, expected));
-        ensure!(
-            first.is_none() && found.len() == expected.len(),
-            "{} rows for DuckDB's {}; first difference: {first:?}",
-            found.len(),
-            expected.len()
-        );
-        Ok(())
+        compare(found, expected)
     }
 
     /// Runs all blocks of a file, and collects their differences.

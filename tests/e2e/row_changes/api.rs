@@ -9,6 +9,10 @@ use tagma_proto::pb::ingest::v1::{
     CloseLoadRequest, Load, OpenLoadRequest, ReplaceTableRequest, ReplaceTableResponse, Row, Value,
     WriteRequest, ingest_service_client::IngestServiceClient, value::Kind,
 };
+use tagma_proto::pb::profile::v1::{
+    PersonEventSummary, SummarizePersonRequest, profile_service_client::ProfileServiceClient,
+};
+use tagma_proto::pb::segment::v1::ReadAt;
 use tagma_tests::harness::Server;
 use tokio::runtime::Runtime;
 
@@ -28,6 +32,8 @@ const FLAGS: [&str; 10] = [
 
 pub(super) struct Api {
     pub(super) server: Server,
+    /// The number of rows in one write request.
+    pub(super) request_rows: usize,
     runtime: Runtime,
     loads: u64,
 }
@@ -50,8 +56,13 @@ fn row(text: &str) -> Row {
 
 impl Api {
     pub(super) fn start() -> Result<Self> {
+        Self::start_with(&FLAGS)
+    }
+
+    pub(super) fn start_with(flags: &[&str]) -> Result<Self> {
         Ok(Self {
-            server: Server::start_with(&FLAGS)?,
+            server: Server::start_with(flags)?,
+            request_rows: 3,
             runtime: Runtime::new()?,
             loads: 0,
         })
@@ -68,7 +79,7 @@ impl Api {
         Ok(())
     }
 
-    /// Loads rows in concurrent requests of three, so that several batches can be in flight.
+    /// Loads rows in concurrent requests, so that several batches can be in flight.
     pub(super) fn load<S: AsRef<str>>(&mut self, table: &str, rows: &[S]) -> Result<Load> {
         self.loads += 1;
         let open = OpenLoadRequest {
@@ -85,13 +96,13 @@ impl Api {
                 producer, epoch, ..
             } = load.context("a load")?;
             let mut writes = Vec::new();
-            for (sequence, part) in (1..).zip(rows.chunks(3)) {
+            for (sequence, part) in (1..).zip(rows.chunks(self.request_rows)) {
                 let request = WriteRequest {
                     producer,
                     epoch,
                     sequence,
                     table: table.to_owned(),
-                    first_row: 3 * sequence - 2,
+                    first_row: self.request_rows as u64 * (sequence - 1) + 1,
                     rows: part.iter().map(|text| row(text.as_ref())).collect(),
                     ..WriteRequest::default()
                 };
@@ -147,6 +158,22 @@ impl Api {
             self.ask(&restore).map(drop)
         })?;
         Ok(())
+    }
+
+    /// A person's totals for the only business event.
+    pub(super) fn summary(&self, oneid: i64, index: u64) -> Result<PersonEventSummary> {
+        let request = SummarizePersonRequest {
+            person: format!("oneid:{oneid}"),
+            at: Some(ReadAt {
+                log_index: Some(index),
+                ..ReadAt::default()
+            }),
+        };
+        self.runtime.block_on(async {
+            let mut profiles = ProfileServiceClient::new(connect(self.server.client().endpoint())?);
+            let mut response = profiles.summarize_person(request).await?.into_inner();
+            response.events.pop().context("an event")
+        })
     }
 
     /// The index of the last entry.

@@ -6,5 +6,6 @@ mod erasure;
 mod failover;
 mod limits;
 mod model;
+mod purchases;
 mod random;
 mod rules;
