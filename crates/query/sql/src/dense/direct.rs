@@ -68,6 +68,7 @@ impl DirectCall {
         };
         let is_ordered = (is_number || is_time) && *field.data_type() == data_type;
         let function = match (call.fun().name(), field.data_type()) {
+            _ if call.is_distinct() => return None,
             ("count", DataType::Int64) => Function::Count,
             ("sum", DataType::Decimal128(..)) if is_number => Function::Sum,
             ("min", _) if is_ordered => Function::Min,

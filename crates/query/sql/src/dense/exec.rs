@@ -276,6 +276,7 @@ impl GroupedWindow {
         let mut yielded = Instant::now();
         for batch in batches {
             self.window.update_ranked(start, batch, oneids.len())?;
+            reserve(memory, self.window.bytes() + bytes)?;
             if yielded.elapsed() >= YIELD_INTERVAL {
                 tokio::task::yield_now().await;
                 yielded = Instant::now();

@@ -8,18 +8,27 @@
 //! Aggregates with the same filter form a *selection*. A selection's arguments are evaluated only
 //! on its rows, and its accumulators hold only the people who have such rows. The most common
 //! aggregates need no groups if none has a filter: see `direct`.
+//!
+//! Distinct counts and row numbers work on one person's rows at a time, so their scans are merged:
+//! see `distinct` and `row_number`.
 
 mod direct;
+mod distinct;
 mod exec;
 mod expressions;
 mod flags;
 mod narrowing;
+mod person_order;
+#[cfg(test)]
+mod person_tests;
 mod program;
 mod router;
+mod row_number;
 mod rule;
 mod spread;
 #[cfg(test)]
 mod tests;
 mod window;
 
+pub(crate) use self::distinct::is_compared_as_bytes;
 pub(crate) use self::rule::DenseAggregation;

@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use arrow::datatypes::{DataType, Schema};
 use datafusion::common::{HashMap, Result, ScalarValue};
+use datafusion::logical_expr::GroupsAccumulator;
 use datafusion::physical_expr::aggregate::AggregateFunctionExpr;
 use datafusion::physical_expr::expressions::{CaseExpr, Literal};
 use datafusion::physical_expr::projection::ProjectionExpr;
 use datafusion::physical_expr::{conjunction_opt, split_conjunction};
 
 use super::direct::DirectCall;
+use super::distinct::DistinctCounts;
 use super::expressions::{Evaluator, Expression, has_lambda, substituted};
 use super::router::Router;
 
@@ -116,6 +118,15 @@ pub(super) struct Aggregate {
     /// The position of its argument among those of the selection.
     pub(super) argument: usize,
     pub(super) unmatched: Unmatched,
+}
+
+impl Aggregate {
+    pub(super) fn accumulator(&self) -> Result<Box<dyn GroupsAccumulator>> {
+        if self.function.is_distinct() {
+            return Ok(Box::<DistinctCounts>::default());
+        }
+        self.function.create_groups_accumulator()
+    }
 }
 
 /// The aggregates that have the same filter.

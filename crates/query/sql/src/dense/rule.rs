@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use arrow::datatypes::DataType;
+use arrow::datatypes::{DataType, Schema};
 use datafusion::common::Result;
 use datafusion::common::config::ConfigOptions;
 use datafusion::common::tree_node::{Transformed, TreeNode};
@@ -14,17 +14,18 @@ use datafusion::physical_plan::aggregates::{AggregateExec, AggregateMode};
 use datafusion::physical_plan::coop::CooperativeExec;
 use datafusion::physical_plan::filter::FilterExec;
 use datafusion::physical_plan::projection::ProjectionExec;
-use datafusion::physical_plan::{ChildrenPropertiesMode, ExecutionPlan, ReplaceChildrenOptions};
+use datafusion::physical_plan::{ChildrenPropertiesMode, ReplaceChildrenOptions};
 
+use super::distinct::is_compared_as_bytes;
 use super::exec::DenseAggregateExec;
 use super::expressions::{Expression, column_index, has_lambda, node_count, substituted};
 use super::flags::FlagAggregateExec;
 use super::narrowing::with_narrowing_casts;
+use super::person_order::{Plan, is_oneid, merged_by_person, partial_phase, rowwise_input};
 use super::program::{Call, Program};
+use super::row_number::RowNumberExec;
 use super::spread::is_spreadable;
 use crate::tables::{ShardScanExec, WindowSize};
-
-type Plan = Arc<dyn ExecutionPlan>;
 
 /// Aggregates that ignore NULL arguments and have a fixed number of values per person.
 const FUNCTIONS: &str = "avg bit_and bit_or bit_xor bool_and bool_or count max min sum";
@@ -43,9 +44,10 @@ const WINDOW_BYTES_MAX: usize = 64 << 20;
 const WINDOW_PEOPLE_MIN: usize = 64;
 const WINDOW_PEOPLE_MAX: usize = 32_768;
 
-/// Replaces an aggregation by `oneid` over filters and projections of a table scan. An aggregation
-/// without groups keeps its operator, but its scan is not merged either. An aggregation by
-/// booleans on a shard becomes a [`FlagAggregateExec`].
+/// Replaces an aggregation by `oneid` over filters, projections and lookups of table scans. An
+/// aggregation without groups keeps its operator, but its scan is not merged either. On a shard, an
+/// aggregation by booleans becomes a [`FlagAggregateExec`], and a row number by `oneid` a
+/// [`RowNumberExec`].
 ///
 /// It must be the last rule: no other rule knows what the order of such a scan means.
 #[derive(Debug)]
@@ -65,18 +67,26 @@ impl DenseAggregation {
 
     fn rewrite(&self, plan: &Plan) -> Result<Option<Plan>> {
         let Some(aggregate) = plan.downcast_ref::<AggregateExec>() else {
-            return Ok(None);
+            return Ok(RowNumberExec::new(plan)?.map(|numbered| Arc::new(numbered) as Plan));
         };
         let functions = aggregate.aggr_expr();
-        if *aggregate.mode() != AggregateMode::Single
-            || aggregate.limit_options().is_some()
-            || !functions.iter().all(|function| is_supported(function))
-        {
+        if aggregate.limit_options().is_some() {
+            return Ok(None);
+        }
+        let is_single = *aggregate.mode() == AggregateMode::Single;
+        if functions.iter().any(|function| function.is_distinct()) {
+            let first = if is_single {
+                Some(aggregate)
+            } else {
+                partial_phase(aggregate)
+            };
+            return first.map_or(Ok(None), |first| self.by_person(plan, first));
+        }
+        if !is_single || !functions.iter().all(|function| is_supported(function)) {
             return Ok(None);
         }
         let keeps_order = functions.iter().any(|function| depends_on_order(function));
-        let groups = aggregate.group_expr();
-        if groups.is_true_no_grouping() && !keeps_order {
+        if aggregate.group_expr().is_true_no_grouping() && !keeps_order {
             let input = in_windows(aggregate.input(), WindowSize(WINDOW_PEOPLE_MAX as u32))?;
             return input.map(|input| with_input(plan, input)).transpose();
         }
@@ -86,6 +96,19 @@ impl DenseAggregation {
         {
             return Ok(Some(Arc::new(by_flags)));
         }
+        self.by_person(plan, aggregate)
+    }
+
+    /// The replacement of the aggregation `plan`, whose first or only phase is `aggregate`.
+    fn by_person(&self, plan: &Plan, aggregate: &AggregateExec) -> Result<Option<Plan>> {
+        let functions = aggregate.aggr_expr();
+        let schema = aggregate.input().schema();
+        let mut all = functions.iter();
+        if !all.all(|function| is_supported(function) || is_distinct_count(function, &schema)) {
+            return Ok(None);
+        }
+        let keeps_order = functions.iter().any(|function| depends_on_order(function));
+        let groups = aggregate.group_expr();
         let ([(key, _)], false) = (groups.expr(), groups.has_grouping_set()) else {
             return Ok(None);
         };
@@ -115,7 +138,7 @@ impl DenseAggregation {
         let size = WindowSize(people.clamp(WINDOW_PEOPLE_MIN, WINDOW_PEOPLE_MAX) as u32);
         let unmerged = in_windows(input, size)?.filter(|_| !keeps_order);
         Ok(Some(Arc::new(DenseAggregateExec {
-            input: unmerged.unwrap_or_else(|| Arc::clone(input)),
+            input: unmerged.unwrap_or_else(|| merged_by_person(input, key)),
             program: Arc::new(program),
             size,
             properties: Arc::clone(plan.properties()),
@@ -158,9 +181,23 @@ fn is_supported(function: &AggregateFunctionExpr) -> bool {
         && function.groups_accumulator_supported()
 }
 
-/// The minimum and maximum of floats depend on the order in which NaN, 0.0 and -0.0 arrive.
+fn is_distinct_count(function: &AggregateFunctionExpr, input: &Schema) -> bool {
+    let arguments = function.expressions();
+    let [argument] = arguments.as_slice() else {
+        return false;
+    };
+    function.fun().name() == "count"
+        && function.is_distinct()
+        && function.order_bys().is_empty()
+        && argument
+            .data_type(input)
+            .is_ok_and(|found| is_compared_as_bytes(&found))
+}
+
+/// The minimum and maximum of floats depend on the order in which NaN, 0.0 and -0.0 arrive. A
+/// distinct count needs the rows of a person to be adjacent.
 fn depends_on_order(function: &AggregateFunctionExpr) -> bool {
-    function.field().data_type().is_floating()
+    function.field().data_type().is_floating() || function.is_distinct()
 }
 
 /// `plan`, if it only adds common subexpressions of which one is a condition. Those are put back
@@ -190,31 +227,6 @@ fn fits_inlined(calls: &[Call], projection: &ProjectionExec) -> bool {
     let expressions = calls.iter().flat_map(Call::expressions);
     let nodes = expressions.map(|expression| node_count(expression, &sizes));
     nodes.sum::<usize>() <= INLINED_NODES_MAX
-}
-
-/// The input of `plan`, if `plan` maps or filters each row by itself and keeps their order.
-fn rowwise_input(plan: &Plan) -> Option<&Plan> {
-    let is_rowwise =
-        plan.is::<FilterExec>() || plan.is::<ProjectionExec>() || plan.is::<CooperativeExec>();
-    let input = plan.children().first().copied();
-    input.filter(|_| is_rowwise && plan.fetch().is_none())
-}
-
-/// Whether column `column` of `plan` is the `oneid` of a table scan under rowwise operators.
-fn is_oneid(plan: &Plan, column: usize) -> bool {
-    if let Some(scan) = plan.downcast_ref::<ShardScanExec>() {
-        return scan.oneid_column() == Some(column);
-    }
-    let mut source = Some(column);
-    if let Some(projection) = plan.downcast_ref::<ProjectionExec>() {
-        source = column_index(&projection.expr()[column].expr);
-    } else if let Some(filter) = plan.downcast_ref::<FilterExec>()
-        && let Some(columns) = filter.projection()
-    {
-        source = Some(columns[column]);
-    }
-    let below = rowwise_input(plan).zip(source);
-    below.is_some_and(|(input, column)| is_oneid(input, column))
 }
 
 /// `plan` over a scan in windows of `size`, if it is a table scan under rowwise operators.

@@ -28,7 +28,7 @@ use crate::test_world::{DAY, MARCH, Row, World, block_on, row, shard, table};
 const EVENTS: [&str; 4] = ["pay", "view", "cart", "refund"];
 
 /// Rows of a few heavy users, of many neighbors, and of people who are far apart.
-fn random_rows(random: &mut StdRng, count: usize) -> Vec<Row> {
+pub(super) fn random_rows(random: &mut StdRng, count: usize) -> Vec<Row> {
     let prices = [0.0, -0.0, 1.5, -2.25, 1e9];
     let one = |number: usize| {
         let people = [3, 3_000, 3_000, 150_000][random.random_range(0..4)];
@@ -55,14 +55,14 @@ fn random_rows(random: &mut StdRng, count: usize) -> Vec<Row> {
 }
 
 /// Table `t`, with hot rows and three runs, read at `index`.
-fn world_of(kind: TableKind, index: u64, rows: &[Row]) -> World {
+pub(super) fn world_of(kind: TableKind, index: u64, rows: &[Row]) -> World {
     let mut world = World::new();
     let parts: Vec<&[Row]> = rows.chunks(rows.len().div_ceil(4)).collect();
     world.add(table("t", kind), index, parts[0], &parts[1..]);
     world
 }
 
-fn with_memory(world: &World, memory_bytes: usize) -> SqlRuntime {
+pub(super) fn with_memory(world: &World, memory_bytes: usize) -> SqlRuntime {
     let options = SqlRuntimeOptions {
         memory_bytes,
         spill_dir: world.spill.path().join("limited"),
@@ -75,7 +75,7 @@ fn with_memory(world: &World, memory_bytes: usize) -> SqlRuntime {
 }
 
 /// The physical plan as text, and the result.
-fn run(world: &World, sql: &str, is_dense: bool) -> (String, Result<RecordBatch>) {
+pub(super) fn run(world: &World, sql: &str, is_dense: bool) -> (String, Result<RecordBatch>) {
     let spec = SessionSpec {
         shard: shard(),
         as_of: AsOf(world.as_of),
@@ -107,7 +107,7 @@ fn run(world: &World, sql: &str, is_dense: bool) -> (String, Result<RecordBatch>
 }
 
 /// Compares both operators, including the order of rows; returns the plan with the rule.
-fn assert_same(world: &World, sql: &str) -> String {
+pub(super) fn assert_same(world: &World, sql: &str) -> String {
     let (plan, dense) = run(world, sql, true);
     let (general_plan, general) = run(world, sql, false);
     assert!(!general_plan.contains("Dense"), "{general_plan}");
@@ -121,7 +121,7 @@ fn assert_same(world: &World, sql: &str) -> String {
     plan
 }
 
-fn by_person(aggregates: &[String], rest: &str) -> String {
+pub(super) fn by_person(aggregates: &[String], rest: &str) -> String {
     let named = aggregates.iter().enumerate();
     let named: Vec<String> = named.map(|(n, one)| format!("{one} AS a{n}")).collect();
     let named = named.join(", ");
@@ -234,6 +234,11 @@ fn other_shapes_keep_their_order_or_their_operator() {
         ),
         (
             "SELECT oneid, count(DISTINCT qty), count(*) FROM t GROUP BY oneid",
+            true,
+            true,
+        ),
+        (
+            "SELECT oneid, count(DISTINCT price), count(*) FROM t GROUP BY oneid",
             false,
             true,
         ),

@@ -14,7 +14,7 @@ use datafusion::common::Result;
 use datafusion::common::cast::as_boolean_array;
 use datafusion::logical_expr::{EmitTo, GroupsAccumulator};
 
-use super::program::{Program, Selection, Unmatched};
+use super::program::{Aggregate, Program, Selection, Unmatched};
 use super::spread::{with_nulls, with_zeros};
 use crate::tables::WindowSize;
 
@@ -76,7 +76,7 @@ impl Window {
         let mut groups = Vec::with_capacity(program.selections.len());
         for selection in &program.selections {
             let aggregates = selection.aggregates.iter();
-            let accumulators = aggregates.map(|one| one.function.create_groups_accumulator());
+            let accumulators = aggregates.map(Aggregate::accumulator);
             groups.push(Groups {
                 slots: vec![0; size],
                 offsets: Vec::new(),

@@ -12,6 +12,7 @@ use datafusion::logical_expr::{
 };
 
 use crate::arrow_types::ONEID;
+use crate::dense::is_compared_as_bytes;
 use crate::tables::PEOPLE;
 
 /// The aggregates that the dense operator computes. One other would slow down the whole scan.
@@ -174,8 +175,12 @@ fn per_person_aggregates(aggregate: &Aggregate) -> Option<Vec<(String, Aggregate
 fn is_shared(call: &AggregateFunction, schema: &DFSchema) -> bool {
     let (name, params) = (call.func.name(), &call.params);
     let is_primitive = |arg: &Expr| arg.get_type(schema).is_ok_and(|found| found.is_primitive());
+    let is_counted = |arg: &Expr| {
+        arg.get_type(schema)
+            .is_ok_and(|own| is_compared_as_bytes(&own))
+    };
     SHARED_AGGREGATES.contains(&name)
-        && !params.distinct
+        && (!params.distinct || (name == "count" && params.args.iter().all(is_counted)))
         && params.order_by.is_empty()
         && params.null_treatment.is_none()
         && params.args.len() == 1

@@ -7,7 +7,8 @@ use tagma_core::schema::{TableKind, TagDefinition};
 
 use super::order_lines::{values_of, worlds};
 use crate::analyse::{summarize, summarize_tag};
-use crate::test_world::{name, table};
+use crate::tag_run::outline_tags;
+use crate::test_world::{block_on, name, table};
 
 /// Its filter has the text that ends the declaration of a view.
 const SOURCE: &str = r#"table: events, occurrence: qty, amount: amount, properties: {price: price},
@@ -93,6 +94,22 @@ fn rfm_is_net_unless_it_names_the_paid_amount() {
         fixed.expect("valid"),
         tag(1, &rfm("monetary: 130")).expect("valid")
     );
+}
+
+#[test]
+fn counts_of_occurrences_and_days_share_a_scan() {
+    let [(world, _), _] = worlds();
+    let specs = ["count", "count, days: 90", "count_days"].map(|keys| {
+        let form = format!("kind: int\naggregate: {{table: purchase, function: {keys}}}");
+        let tag = tag(1, &form).expect(keys);
+        world.spec(tag.kind, tag.executed_sql())
+    });
+    let tables = [table("events", TableKind::Events)];
+    let no_tags = |_: &_| Vec::new();
+    let outlines = block_on(outline_tags(&world.runtime, &specs, &tables, &no_tags));
+    for (spec, outline) in specs.iter().zip(outlines) {
+        assert!(outline.expect("valid").scan.is_some(), "{}", spec.sql);
+    }
 }
 
 #[test]

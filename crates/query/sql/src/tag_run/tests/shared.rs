@@ -23,7 +23,7 @@ const MONEY: TagKind = TagKind::Decimal {
 };
 
 /// Kind, value and the rest of the query after `FROM events`, before `GROUP BY oneid`.
-const AGGREGATES: [(TagKind, &str, &str); 14] = [
+const AGGREGATES: [(TagKind, &str, &str); 16] = [
     (TagKind::Int, "count(*)", ""),
     (TagKind::Int, "count(*)", "WHERE kind = 'pay'"),
     (TagKind::Int, "count(*) FILTER (WHERE kind = 'pay')", ""),
@@ -34,6 +34,12 @@ const AGGREGATES: [(TagKind, &str, &str); 14] = [
         "WHERE kind IN ('pay', 'view')",
     ),
     (TagKind::Int, "count(*)", "WHERE kind = 'none'"),
+    (TagKind::Int, "count(DISTINCT kind)", ""),
+    (
+        TagKind::Int,
+        "count(DISTINCT qty) + count(*) - count(qty)",
+        "WHERE kind = 'pay'",
+    ),
     (TagKind::Int, "7", "WHERE qty = 1"),
     (
         TagKind::Int,
@@ -235,7 +241,8 @@ fn an_outline_finds_the_clock_and_what_cannot_share_a_scan() {
         ("count(*)", "WHERE ts < CURRENT_TIMESTAMP", true, true),
         ("count(*)", "WHERE day < current_date", true, true),
         ("days_between(max(ts), today())", "", true, true),
-        ("count(DISTINCT qty)", "WHERE ts < @as_of", true, false),
+        ("count(DISTINCT qty)", "WHERE ts < @as_of", true, true),
+        ("count(DISTINCT price)", "", false, false),
         ("first_value(qty ORDER BY ts)", "", false, false),
         (
             "max(age)",

@@ -1,0 +1,141 @@
+//! Distinct counts and row numbers by person against DataFusion's own operators.
+
+use rand::SeedableRng;
+use rand::rngs::StdRng;
+use tagma_core::ErrorKind;
+use tagma_core::schema::TableKind;
+
+use super::tests::{assert_same, by_person, random_rows, run, with_memory, world_of};
+use crate::session::kind_of;
+use crate::test_world::{Row, World, row};
+
+/// The number of orders, as tag forms count it.
+const ORDERS: &str = "count(DISTINCT kind) + count(*) - count(kind)";
+
+/// The view of a business event with a lookup.
+const LINES: &str = "SELECT t.oneid, t.kind, t.amount, products.category FROM t \
+    LEFT JOIN (VALUES (1, 'a'), (2, 'b'), (3, 'a')) products(sku, category) \
+    ON t.qty = products.sku";
+
+fn random_world(seed: u64) -> World {
+    let rows = random_rows(&mut StdRng::seed_from_u64(seed), 10_000);
+    world_of(TableKind::Events, 90, &rows)
+}
+
+/// Three people, of whom the second has `rows` different quantities, each of them twice.
+fn large_person(rows: u32) -> World {
+    let one = |number: u32| Row {
+        row: number,
+        qty: Some(i64::from(number * 7_919 % rows)),
+        ..row(2, 1, "pay")
+    };
+    let mut all = Vec::from_iter((0..2 * rows).map(one));
+    all.extend([row(1, 2, "pay"), row(3, 3, "pay")]);
+    world_of(TableKind::Events, 9, &all)
+}
+
+#[test]
+fn distinct_counts_equal_those_of_the_general_operator() {
+    let world = random_world(21);
+    let unfiltered = "count(*); count(DISTINCT kind); count(DISTINCT qty); count(DISTINCT amount); \
+        count(DISTINCT ts); count(DISTINCT CAST(ts AS DATE)); sum(amount)";
+    let filtered = "count(DISTINCT kind) FILTER (WHERE qty > 0); count(*); \
+        count(DISTINCT day) FILTER (WHERE kind = 'pay'); \
+        count(DISTINCT day) FILTER (WHERE kind = 'unknown'); \
+        count(DISTINCT CASE WHEN amount > 0 THEN qty END)";
+    for calls in [unfiltered, filtered] {
+        let calls = Vec::from_iter(calls.split("; ").map(str::to_owned));
+        for rest in ["", "WHERE qty <> 1"] {
+            let plan = assert_same(&world, &by_person(&calls, rest));
+            assert!(plan.contains("DenseAggregateExec"), "{plan}");
+            assert!(plan.contains("windows=None"), "{plan}");
+        }
+    }
+    let of_no_rows = by_person(&[ORDERS.to_owned()], "WHERE kind = 'unknown'");
+    let (_, rows) = run(&world, &of_no_rows, true);
+    assert_eq!(rows.expect("runs").num_rows(), 0);
+}
+
+#[test]
+fn orders_are_counted_over_lookups_and_several_sources() {
+    let world = random_world(22);
+    let receipts = "SELECT oneid, 'shop' AS kind, amount, 'c' AS category FROM t WHERE qty = 0";
+    for lines in [LINES.to_owned(), format!("{LINES} UNION ALL {receipts}")] {
+        for order in ["", "ORDER BY oneid", "ORDER BY oneid DESC"] {
+            let sql = format!(
+                "SELECT oneid, {ORDERS} AS n, count(DISTINCT category) AS c, sum(amount) AS m \
+                 FROM ({lines}) lines GROUP BY oneid {order}"
+            );
+            // Without an order, only the totals can be compared.
+            let totals = format!("SELECT count(*), sum(n * c), sum(m) FROM ({sql}) totals");
+            let plan = assert_same(&world, if order.is_empty() { &totals } else { &sql });
+            assert!(
+                plan.contains("DenseAggregateExec") || order.ends_with("DESC"),
+                "{plan}"
+            );
+        }
+    }
+}
+
+#[test]
+fn the_rows_of_one_person_may_span_batches() {
+    let world = large_person(10_000);
+    let counts = ["count(DISTINCT qty)", "count(*)"].map(str::to_owned);
+    let plan = assert_same(&world, &by_person(&counts, ""));
+    assert!(plan.contains("DenseAggregateExec"), "{plan}");
+    let ranked = "SELECT oneid, qty, row_number() OVER (PARTITION BY oneid ORDER BY qty DESC) \
+        FROM t";
+    let plan = assert_same(&world, ranked);
+    assert!(plan.contains("RowNumberExec: sort_keys=1"), "{plan}");
+}
+
+#[test]
+fn the_values_of_one_person_count_against_the_memory_pool() {
+    let mut world = large_person(5_000);
+    world.runtime = with_memory(&world, 4 << 20);
+    for (length, fits) in [(1, true), (1_000, false)] {
+        let text = format!("repeat('x', {length}) || CAST(qty AS TEXT)");
+        let count = by_person(&[format!("count(DISTINCT {text})"), "count(*)".into()], "");
+        let ranked = format!(
+            "SELECT code, row_number() OVER (PARTITION BY oneid ORDER BY code) \
+             FROM (SELECT oneid, {text} AS code FROM t) codes"
+        );
+        for sql in [count, ranked] {
+            let failure = run(&world, &sql, true).1.err().map(|error| kind_of(&error));
+            assert_eq!(failure, (!fits).then_some(ErrorKind::Exhausted), "{sql}");
+            assert_eq!(world.runtime.held_bytes().0, 0);
+        }
+    }
+}
+
+#[test]
+fn row_numbers_equal_those_of_the_general_operator() {
+    let world = random_world(23);
+    // The SQL of a `preference` tag.
+    let preferred = |lines: &str| {
+        format!(
+            "SELECT oneid, choice, place FROM (SELECT oneid, choice, row_number() OVER \
+             (PARTITION BY oneid ORDER BY score DESC, choice) AS place FROM (SELECT oneid, \
+             category AS choice, coalesce(sum(amount), 0) AS score FROM ({lines}) lines \
+             GROUP BY oneid, category) scored) ranked WHERE place <= 2 ORDER BY oneid, place"
+        )
+    };
+    let plan = assert_same(&world, &preferred(LINES));
+    assert!(plan.contains("RowNumberExec: sort_keys=2"), "{plan}");
+    assert_same(&world, &preferred(&format!("{LINES} UNION ALL {LINES}")));
+    let window = |call: &str, by: &str, rest: &str| {
+        let call = format!("{call} OVER (PARTITION BY {by} ORDER BY ts) AS n");
+        format!("SELECT {by}, ts, {call} FROM t {rest} ORDER BY {by}, n")
+    };
+    for (call, by, is_replaced) in [
+        ("row_number()", "oneid", true),
+        ("rank()", "oneid", false),
+        ("row_number()", "qty", false),
+    ] {
+        let plan = assert_same(&world, &window(call, by, ""));
+        assert_eq!(plan.contains("RowNumberExec"), is_replaced, "{plan}");
+    }
+    let of_no_rows = window("row_number()", "oneid", "WHERE kind = 'unknown'");
+    let (_, rows) = run(&world, &of_no_rows, true);
+    assert_eq!(rows.expect("runs").num_rows(), 0);
+}
