@@ -8,7 +8,7 @@ use arrow::compute::concat_batches;
 use arrow::datatypes::SchemaRef;
 use datafusion::common::DataFusionError;
 use datafusion::execution::SendableRecordBatchStream;
-use datafusion::logical_expr::LogicalPlan;
+use datafusion::logical_expr::{LogicalPlan, Subquery};
 use datafusion::physical_plan::execute_stream;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use datafusion::prelude::SessionContext;
@@ -16,6 +16,7 @@ use futures::stream::{self, BoxStream};
 use futures::{StreamExt, TryStreamExt};
 use tagma_core::ErrorKind;
 
+use super::combined::{FIRST_COMBINED_QUERY, position_in};
 use super::error::Error;
 use super::exchange::{Prefetch, Topology, distribute, needs_exchange};
 use super::gather::{Gather, GatherError};
@@ -69,7 +70,9 @@ pub async fn ask(
     };
     let query = stop.within(asking.plan()).await??;
     let (schema, warnings) = (query.columns, query.warnings);
-    let rows = stop.within(asking.rows(query.plan)).await??;
+    let rows = stop
+        .within(asking.rows(query.plan, query.combined))
+        .await??;
     let told = Arc::clone(&schema);
     let rows = in_time(rows, stop.clone()).map(move |rows| as_told(&told, rows?));
     let rows = rows.boxed();
@@ -82,16 +85,59 @@ pub async fn ask(
 }
 
 impl Asking {
-    async fn rows(&self, plan: LogicalPlan) -> Result<SendableRecordBatchStream, Error> {
+    async fn rows(
+        &self,
+        plan: LogicalPlan,
+        combined: Vec<LogicalPlan>,
+    ) -> Result<SendableRecordBatchStream, Error> {
         let mut answers = Vec::new();
         let asked = subqueries(&plan).map_err(Error::planning)?;
-        for (query, subquery) in (1..).zip(asked) {
+        let known = self.combined_values(&asked, combined).await?;
+        for ((query, subquery), known) in (1..).zip(asked).zip(known) {
             let subplan = Arc::unwrap_or_clone(subquery.subquery);
-            answers.push(value_of(self.run(subplan, query, None).await?).await?);
+            answers.push(match known {
+                Some(value) => value,
+                None => self.single_row(subplan, query).await?.swap_remove(0),
+            });
         }
         let scalars = row_of(answers).map_err(Error::planning)?;
         let plan = answered(plan, scalars.as_ref()).map_err(Error::planning)?;
         self.run(plan, 0, scalars).await
+    }
+
+    /// The values of those of `asked` that a `combined` query returns. One that fails returns none:
+    /// an older worker rejects it, and any other error recurs in the subquery that causes it.
+    async fn combined_values(
+        &self,
+        asked: &[Subquery],
+        combined: Vec<LogicalPlan>,
+    ) -> Result<Vec<Option<ArrayRef>>, Error> {
+        let mut values: Vec<Option<ArrayRef>> = vec![None; asked.len()];
+        for (query, plan) in (FIRST_COMBINED_QUERY..).zip(combined) {
+            let positions = Vec::from_iter(asked.iter().map(|own| position_in(&plan, own)));
+            if positions.iter().flatten().count() < 2 {
+                continue;
+            }
+            let row = match self.single_row(plan, query).await {
+                Ok(row) => row,
+                Err(error) if self.stop.is_over() => return Err(error),
+                Err(error) => {
+                    tracing::debug!(%error, "combined subqueries failed; running them separately");
+                    continue;
+                }
+            };
+            for (value, position) in values.iter_mut().zip(positions) {
+                if let Some(position) = position {
+                    *value = Some(Arc::clone(&row[position]));
+                }
+            }
+        }
+        Ok(values)
+    }
+
+    /// Runs a subquery, number `query`, and returns the columns of its row.
+    async fn single_row(&self, plan: LogicalPlan, query: u32) -> Result<Vec<ArrayRef>, Error> {
+        only_row(self.run(plan, query, None).await?).await
     }
 
     async fn plan(&self) -> Result<PlannedQuery, Error> {
@@ -195,8 +241,8 @@ async fn after_first_batch(
     Ok(Box::pin(RecordBatchStreamAdapter::new(schema, rows)))
 }
 
-/// The one value of a subquery; null where it has no row.
-async fn value_of(rows: SendableRecordBatchStream) -> Result<ArrayRef, Error> {
+/// The columns of a subquery's one row; NULLs if it has none.
+async fn only_row(rows: SendableRecordBatchStream) -> Result<Vec<ArrayRef>, Error> {
     let schema = rows.schema();
     let mut batches = Vec::new();
     let mut count = 0;
@@ -209,10 +255,13 @@ async fn value_of(rows: SendableRecordBatchStream) -> Result<ArrayRef, Error> {
         batches.push(batch);
     }
     if count == 0 {
-        return Ok(new_null_array(schema.field(0).data_type(), 1));
+        let fields = schema.fields().iter();
+        return Ok(fields
+            .map(|field| new_null_array(field.data_type(), 1))
+            .collect());
     }
     let row = concat_batches(&schema, &batches).map_err(|e| Error::running(e.into()))?;
-    Ok(Arc::clone(row.column(0)))
+    Ok(row.columns().to_vec())
 }
 
 /// Rows under the schema that was announced.

@@ -21,6 +21,7 @@ use super::exchange::Topology;
 #[derive(Debug, Clone, PartialEq)]
 pub struct PartRef {
     /// 0: the question itself, else which of the subqueries that are answered before it, from 1.
+    /// Queries that combine several subqueries are numbered from 2²⁴.
     pub query: u32,
     /// Which part of its plan.
     pub number: u32,

@@ -15,6 +15,7 @@
 //! only that plan is serialized (`exchange`).
 
 mod columns;
+mod combined;
 mod empty_population;
 mod error;
 mod exchange;

@@ -4,13 +4,15 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use datafusion::common::DataFusionError;
+use datafusion::logical_expr::LogicalPlan;
 use datafusion::physical_plan::execute_stream;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 
+use super::combined::FIRST_COMBINED_QUERY;
 use super::error::Error;
 use super::gather::PartRef;
-use super::plan::{optimised, physical, uncorrected};
+use super::plan::{PlannedQuery, physical, planned, uncorrected};
 use super::pushdown::{TagAggregate, with_filtered_scans};
 use super::query::Question;
 use super::scalars::{answered, subqueries};
@@ -53,8 +55,8 @@ pub async fn answer_part(
     let planning = on_deep_stack(async move {
         let context = build_session(&runtime, &session, &stop);
         let context = context.map_err(Error::planning)?;
-        let plan = optimised(&context, &question).await;
-        let mut found = plan.and_then(|plan| find(plan, &part).map_err(Error::planning));
+        let query = planned(&context, &question).await;
+        let mut found = query.and_then(|own| find_in_query(own, &part).map_err(Error::planning));
         if !matches!(found, Ok(Some(_)))
             && let Some(plan) = uncorrected(&context, &question).await
             && let Ok(Some(earlier)) = find(plan, &part)
@@ -71,11 +73,17 @@ pub async fn answer_part(
     Ok(rows.map(|batch| batch.map_err(Error::running)).boxed())
 }
 
+/// As [`find`], also among the combined subqueries.
+fn find_in_query(query: PlannedQuery, wanted: &PartRef) -> Result<Option<Part>, DataFusionError> {
+    let Some(number) = wanted.query.checked_sub(FIRST_COMBINED_QUERY) else {
+        return find(query.plan, wanted);
+    };
+    let combined = query.combined.into_iter().nth(number as usize);
+    combined.map_or(Ok(None), |plan| part_of(plan, wanted))
+}
+
 /// The part that `wanted` names, if it says the same here.
-pub(super) fn find(
-    plan: datafusion::logical_expr::LogicalPlan,
-    wanted: &PartRef,
-) -> Result<Option<Part>, DataFusionError> {
+pub(super) fn find(plan: LogicalPlan, wanted: &PartRef) -> Result<Option<Part>, DataFusionError> {
     let plan = match wanted.query.checked_sub(1) {
         None => answered(plan, wanted.scalars.as_ref())?,
         Some(number) => match subqueries(&plan)?.into_iter().nth(number as usize) {
@@ -83,6 +91,11 @@ pub(super) fn find(
             None => return Ok(None),
         },
     };
+    part_of(plan, wanted)
+}
+
+/// The part `wanted` of `plan`, which is the plan of its query.
+fn part_of(plan: LogicalPlan, wanted: &PartRef) -> Result<Option<Part>, DataFusionError> {
     let mut splitter = Splitter {
         query: wanted.query,
         scalars: wanted.scalars.clone(),

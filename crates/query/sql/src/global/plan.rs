@@ -13,6 +13,7 @@ use datafusion::prelude::SessionContext;
 use datafusion::sql::parser::Statement;
 
 use super::columns::{columns_of, table_columns};
+use super::combined::combined_subqueries;
 use super::error::Error;
 use super::ordered::ordered;
 use super::query::Question;
@@ -33,6 +34,8 @@ pub(super) async fn optimised(
 /// An optimised plan, and what a client learns about it before the rows.
 pub(super) struct PlannedQuery {
     pub(super) plan: LogicalPlan,
+    /// The optimized plans that each compute several of its scalar subqueries.
+    pub(super) combined: Vec<LogicalPlan>,
     pub(super) columns: SchemaRef,
     pub(super) warnings: Vec<String>,
 }
@@ -59,12 +62,17 @@ pub(super) async fn planned(
     if let Some(types) = &mut postgres_types {
         written = as_postgres(context, written, types).map_err(Error::planning)?;
     }
+    let combined = combined_subqueries(&written).map_err(Error::planning)?;
     let optimised = optimise(context, written, question.tag.is_some());
     let optimised = optimised.map_err(Error::planning)?;
     check_times(&optimised)?;
+    let combined = combined
+        .into_iter()
+        .filter_map(|plan| optimise(context, plan, false).ok());
     Ok(PlannedQuery {
         columns: columns_of(&optimised, &postgres_types.unwrap_or_default()),
         plan: optimised,
+        combined: combined.collect(),
         warnings,
     })
 }

@@ -1,6 +1,7 @@
 //! Questions over several shards: the same answers however people are spread.
 
 mod cluster;
+mod combined;
 mod corrections;
 mod dialects;
 mod exchange;
