@@ -36,7 +36,9 @@ use super::time_literals::TimeLiterals;
 use super::types::LocalTypes;
 use super::variables::Variables;
 use crate::dense::DenseAggregation;
-use crate::tables::{BATCH_ROWS, PEOPLE, PeopleSource, PeopleTable, ShardTable, TableAt};
+use crate::tables::{
+    BATCH_ROWS, PEOPLE, PeopleSource, PeopleTable, ShardTable, TableAt, TimeBoundsRule,
+};
 
 /// The one catalog; tools write it before the name of a table.
 pub const CATALOG: &str = "tagma";
@@ -89,6 +91,7 @@ fn session(
     let state = SessionStateBuilder::new()
         .with_config(config)
         .with_runtime_env(env)
+        .with_physical_optimizer_rule(Arc::new(TimeBoundsRule))
         .with_physical_optimizer_rule(Arc::new(dense))
         .with_execution_props(execution_props(spec))
         .with_analyzer_rule(Arc::new(TimeLiterals))

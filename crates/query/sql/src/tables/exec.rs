@@ -1,7 +1,7 @@
 //! `ShardScanExec`: the leaf of a plan that reads a table of a shard.
 //!
 //! Owns what the scan promises: one partition, ordered by (oneid, ts), unless its consumer
-//! has requested windows of ordinals instead.
+//! has requested windows of ordinals, or only the bounds of its times, instead.
 
 use std::fmt;
 use std::sync::Arc;
@@ -24,9 +24,10 @@ use futures::TryStreamExt;
 
 use super::combine::{Absent, Combine};
 use super::event_filter::EventFilter;
-use super::exposure::{Exposure, TS};
+use super::exposure::{Exposure, How, TS};
 use super::rewind::Rewind;
 use super::scan::StoredRows;
+use super::time_bounds::SeenTimes;
 use super::windows::WindowSize;
 use crate::arrow_types::ONEID;
 
@@ -57,6 +58,8 @@ pub(crate) struct ShardScanExec {
     scan: Arc<ShardScan>,
     /// If set, rows are ordered only by their window of this size.
     windows: Option<WindowSize>,
+    /// If set, rows have no order, and those between these times may be skipped.
+    seen: Option<Arc<SeenTimes>>,
     properties: Arc<PlanProperties>,
 }
 
@@ -67,6 +70,7 @@ impl ShardScanExec {
         Ok(Self {
             scan: Arc::new(scan),
             windows: None,
+            seen: None,
             properties: properties(EquivalenceProperties::new_with_orderings(schema, ordering)),
         })
     }
@@ -104,8 +108,25 @@ impl ShardScanExec {
         Self {
             scan: Arc::clone(&self.scan),
             windows: Some(size).filter(|_| self.scan.combine == Combine::Each),
+            seen: None,
             properties: properties(EquivalenceProperties::new(self.schema())),
         }
+    }
+
+    /// A scan that may skip rows whose `column` is between the `seen` times. `None` unless that is
+    /// the table's time, and there are sections to skip.
+    pub(super) fn beyond(&self, column: usize, seen: &Arc<SeenTimes>) -> Option<Self> {
+        let scan = &self.scan;
+        let exposed = &scan.exposure.columns[scan.projection[column]];
+        let is_time = scan.exposure.time.as_ref() == Some(&exposed.source);
+        let is_stored_time = is_time && exposed.how != How::Midnight;
+        let is_plain = scan.combine == Combine::Each && scan.rewind.is_none();
+        (is_stored_time && is_plain && scan.stored.section_count() > 2).then(|| Self {
+            scan: Arc::clone(scan),
+            windows: None,
+            seen: Some(Arc::clone(seen)),
+            properties: properties(EquivalenceProperties::new(self.schema())),
+        })
     }
 }
 
@@ -192,9 +213,10 @@ impl ExecutionPlan for ShardScanExec {
             )));
         }
         let (stored, columns) = (&self.scan.stored, &self.scan.columns);
-        let mut rows = match self.windows {
-            Some(size) => stored.in_windows(columns, size, &context)?,
-            None => stored.merged(columns, &context)?,
+        let mut rows = match (&self.seen, self.windows) {
+            (Some(seen), _) => stored.beyond(columns, seen, &context)?,
+            (None, Some(size)) => stored.in_windows(columns, size, &context)?,
+            (None, None) => stored.merged(columns, &context)?,
         };
         if let Some(rewind) = &self.scan.rewind {
             rows = rewind.apply(rows);

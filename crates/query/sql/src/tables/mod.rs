@@ -54,6 +54,9 @@ mod table_at;
 mod tag_array;
 #[cfg(test)]
 mod tests;
+mod time_bounds;
+#[cfg(test)]
+mod time_bounds_tests;
 mod windows;
 
 pub(crate) use self::combine::Counting;
@@ -77,4 +80,5 @@ pub use self::superseded::{SplitPart, is_superseded};
 pub use self::table_at::TableAt;
 pub(crate) use self::tag_array::raw_array;
 pub use self::tag_array::tag_array;
+pub(crate) use self::time_bounds::TimeBoundsRule;
 pub(crate) use self::windows::WindowSize;

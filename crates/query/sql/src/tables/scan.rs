@@ -28,6 +28,7 @@ use super::predicate::{ColumnRanges, column_ranges, events_wanted};
 use super::section_rows::SectionScan;
 use super::sections::{Section, needed_sections};
 use super::table_at::TableAt;
+use super::time_bounds::SeenTimes;
 use super::windows::{WindowSize, by_window};
 use crate::arrow_types::{ONEID, stored_schema};
 use crate::run::{BlockReader, sort_columns};
@@ -235,6 +236,25 @@ impl StoredRows {
         }
         streams.extend(hot);
         streams
+    }
+
+    /// The number of sections that are read.
+    pub(super) fn section_count(&self) -> usize {
+        self.sections.len()
+    }
+
+    /// At least the rows that are not between the `seen` times, in no order.
+    pub(super) fn beyond(
+        self: &Arc<Self>,
+        columns: &[usize],
+        seen: &Arc<SeenTimes>,
+        context: &TaskContext,
+    ) -> Result<SendableRecordBatchStream> {
+        let times = self.sections.iter().map(|(run, at)| run.sections[*at].time);
+        // The hot rows come last.
+        let parts = times.chain([None]).zip(self.parts(columns, context)?);
+        let rows = Arc::clone(seen).uncovered(parts.collect()).flatten();
+        Ok(with_schema(&self.projected(columns)?, rows))
     }
 
     /// All rows, ordered only by their window of `size`.
