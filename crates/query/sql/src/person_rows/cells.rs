@@ -25,7 +25,7 @@ pub(super) enum Cell<'a> {
 }
 
 /// A value that is kept. Texts are ordered by their bytes.
-#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Kept {
     #[default]
     Null,

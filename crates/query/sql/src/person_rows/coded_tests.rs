@@ -402,6 +402,36 @@ fn a_few_people_have_the_same_counts() {
 }
 
 #[test]
+fn a_query_with_lookups_has_the_same_members_in_parts() {
+    let shop = Shop::new();
+    let text = "(SELECT count(DISTINCT category) FROM purchase) = 2";
+    let found = members_of_plan(&shop.world, &shop.plan(text), PEOPLE, 2).expect(text);
+    let mut categories = BTreeMap::<u32, BTreeSet<i64>>::new();
+    for line in shop.lines.iter().filter(|line| line.counts()) {
+        let own = categories.entry(line.ordinal).or_default();
+        own.extend(line.category());
+    }
+    categories.retain(|_, own| own.len() == 2);
+    assert_eq!(found, Vec::from_iter(categories.into_keys()));
+}
+
+#[test]
+fn runs_outside_a_recent_range_are_not_read() {
+    let mut shop = Shop::new();
+    // It has the lines up to 05:33:19, and now is 12:00.
+    Arc::make_mut(&mut shop.world.tables[0].runs[0]).key = "missing".to_owned();
+    let recent = shop.orders(&|line| line.number >= 6 * 3_600 && line.category() == Some(1));
+    let expected = Vec::from_iter(recent.into_keys());
+    for range in [
+        "ts >= now() - INTERVAL '6 hours' AND ts < today() + INTERVAL '1 day'",
+        "now() - INTERVAL '6 hours' <= ts",
+    ] {
+        let count = count_of(&format!("category = 'c1' AND {range}"));
+        assert_eq!(shop.members(&format!("{count} >= 1")), expected, "{range}");
+    }
+}
+
+#[test]
 fn lines_stay_without_any_product() {
     let mut shop = Shop::new();
     shop.world.tables[1].hot.clear();

@@ -1,36 +1,25 @@
 //! How many different values people have.
 
-use std::collections::HashSet;
-
-use super::cells::{Cell, Kept};
-
-/// Bytes of an entry of the set, about.
-const ENTRY_BYTES: usize = 56;
+use super::cells::Cell;
+use super::occurrences::Occurrences;
 
 /// The values met, by person.
 #[derive(Debug)]
 pub(super) struct Distinct {
     counts: Vec<u64>,
-    met: HashSet<(u32, Kept)>,
-    heap_bytes: usize,
+    met: Box<Occurrences>,
 }
 
 impl Distinct {
     pub(super) fn new(people: usize) -> Self {
         Self {
             counts: vec![0; people],
-            met: HashSet::new(),
-            heap_bytes: 0,
+            met: Box::default(),
         }
     }
 
     pub(super) fn add(&mut self, place: u32, cell: Cell<'_>) {
-        let value = cell.keep();
-        let bytes = value.heap_bytes();
-        if self.met.insert((place, value)) {
-            self.counts[place as usize] += 1;
-            self.heap_bytes += bytes;
-        }
+        self.counts[place as usize] += u64::from(self.met.insert(place, cell));
     }
 
     pub(super) fn count(&self, place: usize) -> u64 {
@@ -38,6 +27,31 @@ impl Distinct {
     }
 
     pub(super) fn bytes(&self) -> usize {
-        self.counts.len() * size_of::<u64>() + self.met.capacity() * ENTRY_BYTES + self.heap_bytes
+        self.counts.len() * size_of::<u64>() + self.met.bytes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn people_with_few_and_with_many_values_count_each_once() {
+        let mut numbers = Distinct::new(50);
+        let mut texts = Distinct::new(50);
+        let mut expected = vec![BTreeSet::new(); 50];
+        for step in 0..5_000_u32 {
+            let place = step * 7 % 50;
+            let value = step / 50 * 13 % (place + 1);
+            numbers.add(place, Cell::Number(value.into()));
+            texts.add(place, Cell::Text(&"x".repeat(value as usize)));
+            expected[place as usize].insert(value);
+        }
+        for (place, values) in expected.iter().enumerate() {
+            let found = [numbers.count(place), texts.count(place)];
+            assert_eq!(found, [values.len() as u64; 2], "person {place}");
+        }
     }
 }

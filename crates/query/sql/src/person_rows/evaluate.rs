@@ -28,6 +28,9 @@ use crate::tables::TableAt;
 /// After this time, other tasks get a turn and the query can be cancelled.
 const YIELD_INTERVAL: Duration = Duration::from_millis(1);
 
+/// Each part of a query loads its reference tables, so a query with more rows there is not divided.
+const PART_REFERENCE_ROWS_MAX: u64 = 16_384;
+
 /// A shard at an index, with the tables that a plan asks about.
 #[derive(Debug, Clone)]
 pub struct ShardRows {
@@ -71,18 +74,26 @@ pub async fn find_people_in_parts(
     parts: u32,
 ) -> Result<RowLeaves, Error> {
     let parts = parts.min(chunk_count(rows.ordinals));
-    // Each part would load the reference table.
-    let has_join = plan
-        .sources
-        .iter()
-        .any(|source| source.references().next().is_some());
-    if parts > 1 && !has_join {
+    if parts > 1 && reference_rows(rows, plan) <= PART_REFERENCE_ROWS_MAX {
         match find_in_tasks(runtime, rows, plan, people, leaves.clone(), parts).await {
             Err(error) if error.kind() == ErrorKind::Exhausted => {}
             found => return found,
         }
     }
     find_people(runtime, rows, plan, people, leaves).await
+}
+
+/// The stored rows that the JOINs and lookups of `plan` read.
+fn reference_rows(rows: &ShardRows, plan: &RowPlan) -> u64 {
+    let mut total = 0;
+    for join in plan.sources.iter().flat_map(|source| source.references()) {
+        let mut tables = rows.tables.iter();
+        if let Some(at) = tables.find(|at| at.schema.name == join.table.name) {
+            let hot: usize = at.hot.iter().map(|batch| batch.num_rows()).sum();
+            total += hot as u64 + at.runs_to_read().map(|run| run.rows).sum::<u64>();
+        }
+    }
+    total
 }
 
 /// After an error, it returns only when the other tasks have released their memory.

@@ -1,21 +1,27 @@
 //! Selects the rows of a batch by tests, the conditions that have no error for any row.
 //!
 //! A test that several queries share is evaluated once per batch. A test of one dictionary-coded
-//! column is evaluated once per code.
+//! column is evaluated once per code. Most batches are of one month, so their earliest and latest
+//! times decide most comparisons of a timestamp.
 
 use std::collections::BTreeMap;
 
-use arrow::array::{Array, ArrayRef, AsArray, DictionaryArray, new_null_array};
+use arrow::array::{
+    Array, ArrayRef, AsArray, DictionaryArray, TimestampMicrosecondArray, new_null_array,
+};
 use arrow::buffer::BooleanBuffer;
 use arrow::compute::concat;
-use arrow::datatypes::Int32Type;
-use tagma_core::segment::Node;
+use arrow::datatypes::{Int32Type, TimestampMicrosecondType};
+use tagma_core::ValueType;
+use tagma_core::segment::{Node, NodeKind};
 
 use super::batch::RowBatch;
 use super::conditions::truth;
 use super::dictionary_cache::CodeResults;
 use super::error::Error;
 use super::index_plan::columns_of;
+use super::span::Span;
+use crate::run::Bounds;
 
 /// A batch, with the tests that have been evaluated for it.
 pub(super) struct BatchFilter<'b, 'p> {
@@ -23,6 +29,8 @@ pub(super) struct BatchFilter<'b, 'p> {
     codes: &'b mut CodeResults<'p>,
     /// By test, the rows for which it is TRUE.
     passed: BTreeMap<&'p Node, BooleanBuffer>,
+    /// By place, the result of [`time_bounds`] for the columns that have been compared.
+    times: BTreeMap<usize, Option<Bounds>>,
 }
 
 /// The rows for which all `tests` are TRUE, for a batch that shares nothing with others.
@@ -38,6 +46,7 @@ impl<'b, 'p> BatchFilter<'b, 'p> {
             batch,
             codes,
             passed: BTreeMap::new(),
+            times: BTreeMap::new(),
         }
     }
 
@@ -72,6 +81,11 @@ impl<'b, 'p> BatchFilter<'b, 'p> {
 
     fn evaluate(&mut self, test: &'p Node) -> Result<BooleanBuffer, Error> {
         let batch = self.batch;
+        match self.common_result(test) {
+            Some(true) => return Ok(BooleanBuffer::new_set(batch.rows())),
+            Some(false) => return Ok(BooleanBuffer::new_unset(batch.rows())),
+            None => {}
+        }
         if let Some((place, column)) = coded_column(batch, test) {
             let cache = self.codes.passes.entry(test).or_default();
             let compute = || passing_codes(test, place, column.values());
@@ -81,6 +95,40 @@ impl<'b, 'p> BatchFilter<'b, 'p> {
         }
         passing(batch, test)
     }
+
+    /// The result of a comparison of a timestamp with a constant, if it is the same for all rows.
+    fn common_result(&mut self, test: &Node) -> Option<bool> {
+        let NodeKind::Compare { op, left, right } = &test.kind else {
+            return None;
+        };
+        let (NodeKind::Column(place), NodeKind::Literal(value)) = (&left.kind, &right.kind) else {
+            return None;
+        };
+        let batch = self.batch;
+        let column = batch.columns.get(*place)?;
+        let times = column.as_primitive_opt::<TimestampMicrosecondType>()?;
+        let span = Span::of(*op, value, ValueType::Timestamp)?;
+        let bounds = self.times.entry(*place);
+        let bounds = (*bounds.or_insert_with(|| time_bounds(times)))?;
+        let first = i128::from(bounds.min);
+        let last = i128::from(bounds.max);
+        if span.low <= first && last <= span.high {
+            return Some(!span.outside);
+        }
+        (last < span.low || span.high < first).then_some(span.outside)
+    }
+}
+
+/// The earliest and the latest time; `None` if there is none, or a row lacks one.
+fn time_bounds(times: &TimestampMicrosecondArray) -> Option<Bounds> {
+    if times.null_count() > 0 {
+        return None;
+    }
+    let each = times.values().iter().map(|time| Bounds {
+        min: *time,
+        max: *time,
+    });
+    each.reduce(Bounds::union)
 }
 
 /// The only column that a test reads, with its place, if it is dictionary-coded.
@@ -123,5 +171,52 @@ fn by_code(column: &DictionaryArray<Int32Type>, passes: &BooleanBuffer) -> Boole
         Some(valid) if passes.value(null) => &passed | &!valid.inner(),
         Some(valid) => &passed & valid.inner(),
         None => passed,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use tagma_core::Value;
+    use tagma_core::segment::CompareOp;
+
+    use super::*;
+
+    #[test]
+    fn times_are_compared_as_row_by_row_on_either_side_of_their_bounds() {
+        use CompareOp::{Eq, Gt, GtEq, Lt, LtEq, NotEq};
+        let operand = |kind: NodeKind| {
+            let value_type = ValueType::Timestamp;
+            Box::new(Node { value_type, kind })
+        };
+        let columns: [[Option<i64>; 3]; 3] = [
+            [Some(4), Some(2), Some(3)],
+            [Some(3); 3],
+            [Some(4), None, Some(2)],
+        ];
+        for times in columns {
+            let mut batch = RowBatch::placeholders(1, vec![0_i64; 3].into());
+            batch.columns[0] = Arc::new(TimestampMicrosecondArray::from(times.to_vec()));
+            let ops = [Eq, NotEq, Lt, LtEq, Gt, GtEq];
+            for (constant, op) in (1..=5_i64).flat_map(|constant| ops.map(|op| (constant, op))) {
+                let test = Node {
+                    value_type: ValueType::Bool,
+                    kind: NodeKind::Compare {
+                        op,
+                        left: operand(NodeKind::Column(0)),
+                        right: operand(NodeKind::Literal(Value::Timestamp(constant))),
+                    },
+                };
+                let holds = |time: i64| op.holds(time.cmp(&constant));
+                let expected = (0..3_u32).filter(|row| times[*row as usize].is_some_and(holds));
+                let found = certain(&batch, &[test]).expect("a test");
+                assert_eq!(
+                    found,
+                    Vec::from_iter(expected),
+                    "{times:?} {op:?} {constant}"
+                );
+            }
+        }
     }
 }

@@ -279,7 +279,7 @@ pub(super) fn join_parts(mut parts: Vec<&mut InOrder<'_>>) {
             let mut rows = Vec::new();
             for part in funnel.iter_mut() {
                 part.occurrences = Occurrences::default();
-                rows.extend(part.merged.replace(Vec::new()).unwrap_or_default());
+                rows.push(part.merged.replace(Vec::new()).unwrap_or_default());
             }
             add_in_order(rows, &date_zones, &mut funnel[0].search);
         } else if let [first, others @ ..] = funnel {

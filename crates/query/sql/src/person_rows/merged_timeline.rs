@@ -9,7 +9,7 @@ use tagma_engine::timeline::TimelineSearch;
 const BATCH_ROWS: usize = 4_096;
 
 /// A row or an occurrence. The field order is the sort order.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct TimelineRow {
     pub(super) place: u32,
     pub(super) time: i64,
@@ -33,15 +33,36 @@ impl TimelineRow {
     }
 }
 
+/// The rows of all `parts` in order. They come from a section for each month, which a counting sort
+/// by person handles faster than a merge. A person's few rows are then sorted.
+fn in_order(parts: Vec<Vec<TimelineRow>>) -> Vec<TimelineRow> {
+    let places = || parts.iter().flatten().map(|row| row.place as usize);
+    // First the start of each person's rows, and their end once they are placed.
+    let mut cursors = vec![0_usize; places().max().unwrap_or(0) + 2];
+    places().for_each(|place| cursors[place + 1] += 1);
+    for place in 1..cursors.len() {
+        cursors[place] += cursors[place - 1];
+    }
+    let mut rows = vec![TimelineRow::default(); cursors[cursors.len() - 1]];
+    for row in parts.into_iter().flatten() {
+        let cursor = &mut cursors[row.place as usize];
+        rows[*cursor] = row;
+        *cursor += 1;
+    }
+    for person in rows.chunk_by_mut(|a, b| a.place == b.place) {
+        person.sort_unstable();
+    }
+    rows
+}
+
 /// Sorts rows and adds them to `search`. `date_zones` has, for each part whose dates are to be
 /// placed among timestamps, their time zone.
 pub(super) fn add_in_order(
-    mut rows: Vec<TimelineRow>,
+    parts: Vec<Vec<TimelineRow>>,
     date_zones: &[Option<Zone>],
     search: &mut TimelineSearch,
 ) {
-    // The rows of each section are already in order, and this sort only merges them.
-    rows.sort();
+    let mut rows = in_order(parts);
     if date_zones.iter().any(Option::is_some) {
         for person in rows.chunk_by_mut(|a, b| a.place == b.place) {
             place_dates(person, date_zones);
@@ -87,4 +108,26 @@ fn predecessor(day: &[TimelineRow], step: u32) -> Option<i64> {
     later
         .and_then(|end| last_earlier(&day[..end]))
         .or_else(|| last_earlier(day))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rows_of_several_parts_are_sorted_as_by_comparisons() {
+        let row = |number: u32| TimelineRow {
+            place: number * 7_919 % 300 * 200,
+            time: i64::from(number * 31 % 5),
+            part: number % 2,
+            arrival: -i64::from(number),
+            conditions: 1,
+        };
+        let parts =
+            [0..700_u32, 700..701, 701..2_000].map(|numbers| Vec::from_iter(numbers.map(row)));
+        let mut expected = parts.concat();
+        expected.sort();
+        assert_eq!(in_order(parts.into()), expected);
+        assert!(in_order(vec![Vec::new()]).is_empty());
+    }
 }

@@ -37,6 +37,8 @@ pub(super) struct Occurrences {
     map: HashMap<Box<[u8]>, u32>,
     map_key_bytes: usize,
     count: u32,
+    /// The buffer of [`Self::insert`].
+    encoded: Vec<u8>,
 }
 
 #[derive(Debug)]
@@ -77,6 +79,19 @@ impl Occurrences {
             numbers.push(number);
         }
         Ok(numbers)
+    }
+
+    /// Treats each value of a person as an occurrence, and returns whether this one is new. NULL is
+    /// not a value.
+    pub(super) fn insert(&mut self, place: u32, value: Cell<'_>) -> bool {
+        let mut encoded = std::mem::take(&mut self.encoded);
+        encoded.clear();
+        encoded.extend(place.to_le_bytes());
+        let is_new = encode_cell(value, &mut encoded)
+            && self.find_or_add(place as usize, &encoded) == self.count;
+        self.count += u32::from(is_new);
+        self.encoded = encoded;
+        is_new
     }
 
     /// The number of a person's key. A new key gets the number `self.count`.
@@ -172,15 +187,24 @@ fn list(listed: &[ListedOccurrence], newest: u32) -> impl Iterator<Item = &Liste
 /// Appends the key of a row. Returns false if a part of it is NULL.
 fn encode(columns: &[Cells<'_>], row: usize, encoded: &mut Vec<u8>) -> Result<bool, Error> {
     for column in columns {
-        match column.cell(row).map_err(Error::Row)? {
-            Cell::Null => return Ok(false),
-            Cell::Number(number) => encoded.extend(number.to_le_bytes()),
-            Cell::Text(text) => {
-                encoded.extend(text.as_bytes());
-                // UTF-8 never has this byte.
-                encoded.push(0xff);
-            }
+        if !encode_cell(column.cell(row).map_err(Error::Row)?, encoded) {
+            return Ok(false);
         }
     }
     Ok(true)
+}
+
+/// Appends a part of a key. Returns false if it is NULL.
+#[inline]
+fn encode_cell(cell: Cell<'_>, encoded: &mut Vec<u8>) -> bool {
+    match cell {
+        Cell::Null => return false,
+        Cell::Number(number) => encoded.extend(number.to_le_bytes()),
+        Cell::Text(text) => {
+            encoded.extend(text.as_bytes());
+            // UTF-8 never has this byte.
+            encoded.push(0xff);
+        }
+    }
+    true
 }

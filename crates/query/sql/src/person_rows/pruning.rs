@@ -74,20 +74,24 @@ pub(super) fn of_people(oneids: &Range<i64>) -> Expr {
 /// The condition over stored columns, or a weaker one; `None` where it bounds nothing.
 fn expr(source: &RowSource, test: &Node) -> Option<Expr> {
     match &test.kind {
-        NodeKind::Compare { op, left, right } => match (&left.kind, &right.kind) {
-            (NodeKind::Column(place), NodeKind::Literal(value)) => {
-                let (column, constant) = sides(source, *place, value)?;
-                Some(match op {
-                    CompareOp::Eq => column.eq(constant),
-                    CompareOp::Lt => column.lt(constant),
-                    CompareOp::LtEq => column.lt_eq(constant),
-                    CompareOp::Gt => column.gt(constant),
-                    CompareOp::GtEq => column.gt_eq(constant),
-                    CompareOp::NotEq => return None,
-                })
-            }
-            _ => None,
-        },
+        NodeKind::Compare { op, left, right } => {
+            let (place, op, value) = match (&left.kind, &right.kind) {
+                (NodeKind::Column(place), NodeKind::Literal(value)) => (*place, *op, value),
+                (NodeKind::Literal(value), NodeKind::Column(place)) => {
+                    (*place, op.mirrored(), value)
+                }
+                _ => return None,
+            };
+            let (column, constant) = sides(source, place, value)?;
+            Some(match op {
+                CompareOp::Eq => column.eq(constant),
+                CompareOp::Lt => column.lt(constant),
+                CompareOp::LtEq => column.lt_eq(constant),
+                CompareOp::Gt => column.gt(constant),
+                CompareOp::GtEq => column.gt_eq(constant),
+                CompareOp::NotEq => return None,
+            })
+        }
         NodeKind::Between {
             value,
             low,
