@@ -10,6 +10,7 @@ use tagma_core::{
     time::zone,
 };
 use tagma_identity::{HashKey, file::MapDirectory};
+use tagma_insight::history::copy_backfilled_trends;
 use tagma_journal::KeySpace;
 use tagma_load::upload::Uploads;
 use tagma_privacy::PrivacyState;
@@ -38,7 +39,7 @@ use crate::{
     sequencer::Sequencer,
     served::Served,
     service::{
-        AdmissionClient, Components, Context,
+        AdmissionClient, Components, Context, NodeHost,
         access::{create_first_admin, start_oidc_grace},
         archive,
         authn::Access,
@@ -207,6 +208,17 @@ impl Coordinator {
         }
         backup::replay::wait_for_replay(&self.context.raft).await;
         Ok(())
+    }
+
+    /// Adds the backfilled days of another cluster's trends to those of this one. Both coordinators
+    /// must be leaders.
+    ///
+    /// # Errors
+    /// Those of the two stores and of the log.
+    pub async fn copy_trends_from(&self, source: &Self) -> Result<()> {
+        let from = NodeHost::new(source.context.clone());
+        let to = NodeHost::new(self.context.clone());
+        copy_backfilled_trends(&from, &to).await
     }
 
     /// Sends away who follows this node, and lets another coordinator lead where this one does,

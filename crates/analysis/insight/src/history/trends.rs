@@ -28,7 +28,7 @@ use crate::{
 };
 
 /// Days for which figures are retained.
-const DAYS_MAX: i32 = 400;
+pub(super) const DAYS_MAX: i32 = 400;
 
 /// Values of a tag that are recorded per day.
 const GROUPS_MAX: usize = 50;
@@ -256,13 +256,17 @@ async fn size_of(point: &dyn Snapshot, expr: &Expr) -> Result<u64> {
 async fn segment_figures(point: &dyn Snapshot, name: &Name) -> Result<Figures> {
     point.note("segment", name.as_str());
     let people = size_of(point, &Expr::Segment(name.clone())).await?;
-    let saved = point.catalog().segment_at(name.as_str(), point.index());
-    let source = saved.map(|saved| with_versions(point, &saved.expr, point.index()));
-    let definition = digest(&source.unwrap_or_default());
     Ok(Figures {
-        definition,
+        definition: segment_digest(point, name),
         ..Figures::of_size(people)
     })
+}
+
+/// The digest of how a segment is computed.
+pub(super) fn segment_digest(point: &dyn Snapshot, name: &Name) -> String {
+    let saved = point.catalog().segment_at(name.as_str(), point.index());
+    let source = saved.map(|saved| with_versions(point, &saved.expr, point.index()));
+    digest(&source.unwrap_or_default())
 }
 
 /// The text of a condition, followed by the version of each business event that it reads.
