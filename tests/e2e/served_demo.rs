@@ -6,7 +6,12 @@ use anyhow::{Context, Result};
 use serde_json::Value;
 use tagma_tests::harness::{Server, wait_until};
 
-const DEMO: [&str; 3] = ["--demo", "--demo-people=2000", "--demo-history-weeks=3"];
+const DEMO: [&str; 4] = [
+    "--demo",
+    "--demo-people=2000",
+    "--demo-history-weeks=3",
+    "--http=127.0.0.1:0",
+];
 
 /// Waits until the server's log has `text` that many times.
 fn wait_for(server: &mut Server, text: &str, times: usize) -> Result<()> {
@@ -22,6 +27,90 @@ fn wait_for(server: &mut Server, text: &str, times: usize) -> Result<()> {
 fn visitors(server: &Server, condition: &str) -> Result<u64> {
     let expr = format!("EXISTS (SELECT 1 FROM visits WHERE {condition})");
     server.client().count(&expr)
+}
+
+/// The name and state of each background step, as the console receives them.
+fn steps(server: &mut Server) -> Result<Vec<String>> {
+    let log = server.process().log();
+    let (_, rest) = log.rsplit_once("\nconsole: ").context("no console")?;
+    let url = format!("{}/auth/session", rest.lines().next().unwrap_or_default());
+    let body = tokio::runtime::Runtime::new()?.block_on(async {
+        let client = reqwest::Client::builder().no_proxy().build()?;
+        client.get(url).send().await?.bytes().await
+    })?;
+    let session: Value = serde_json::from_slice(&body)?;
+    let steps = session["demoSteps"].as_array().context("no steps")?;
+    let text = |step: &Value| format!("{} {}", step["name"], step["state"]).replace('"', "");
+    Ok(steps.iter().map(text).collect())
+}
+
+/// Figures of today, which the background steps must not change.
+fn figures(server: &Server) -> Result<Vec<u64>> {
+    let expressions = [
+        "TRUE",
+        "lifecycle = '活跃'",
+        "previous(lifecycle) = '活跃'",
+        "lifetime_value > 5000",
+        "recency <= 7",
+    ];
+    let counts = expressions.map(|expr| server.client().count(expr));
+    counts.into_iter().collect()
+}
+
+/// Checks that the person whom the console lists first, by OneID, has purchases.
+fn check_first_customer(server: &Server) -> Result<()> {
+    let sql = "SELECT lifetime_value IS NOT NULL AS has_bought FROM people ORDER BY oneid LIMIT 1";
+    let answer = server.client().ask(&["sql", sql])?;
+    assert_eq!(answer["rows"][0]["has_bought"], true, "{answer}");
+    Ok(())
+}
+
+/// Installs the demo despite two interruptions, a failing step and a user's deletion.
+fn install_with_obstacles(server: &mut Server) -> Result<()> {
+    wait_for(server, "(part 2 of 4)", 1)?;
+    // A file in the place of its directory fails the replay of the history.
+    let scratch = server.data().join("demo-history");
+    fs::write(&scratch, "")?;
+    server.relaunch(None)?;
+    wait_for(server, "demo: adding the campaigns", 1)?;
+    assert!(server.process().log().contains("\nready: "));
+    let at_opening = figures(server)?;
+    assert!(at_opening.iter().all(|count| *count > 0), "{at_opening:?}");
+    check_first_customer(server)?;
+    let delete = ["segment", "delete", "bring_a_friend", "--yes"];
+    server.client().ask(&delete)?;
+
+    wait_for(server, "training the demo's predicted tags", 1)?;
+    wait_for(server, "demo: incomplete", 1)?;
+    let expected = [
+        "campaigns done",
+        "dashboards done",
+        "history failed",
+        "models done",
+        "change done",
+    ];
+    assert_eq!(steps(server)?, expected);
+    assert_eq!(figures(server)?, at_opening);
+
+    fs::remove_file(&scratch)?;
+    server.relaunch(None)?;
+    wait_for(server, "(week 2 of 3)", 1)?;
+    assert_eq!(figures(server)?, at_opening);
+    server.restart()?;
+    wait_for(server, "demo: complete", 1)?;
+    assert_eq!(figures(server)?, at_opening);
+    assert!(!scratch.exists());
+    let segments = server.client().ask(&["segment", "list"])?.to_string();
+    assert!(!segments.contains("bring_a_friend"), "{segments}");
+    // This segment reads a business event, whose version is a log index of each cluster.
+    let trend = server.client().ask(&["trend", "segment", "keep_at_risk"])?;
+    let points = trend["points"].as_array().context("points")?;
+    assert_eq!(points.len(), 4, "{trend}");
+    assert!(
+        points.iter().all(|point| point["redefined"] != true),
+        "{trend}"
+    );
+    Ok(())
 }
 
 fn loads(server: &Server) -> Result<Value> {
@@ -174,11 +263,7 @@ fn check_predictions(server: &Server) -> Result<()> {
 #[test]
 fn the_demo_ends_yesterday_and_is_loaded_once_even_if_it_was_interrupted() -> Result<()> {
     let mut server = Server::launch_with(&DEMO, None)?;
-    wait_for(&mut server, "(week 2 of 3)", 1)?;
-    server.relaunch(None)?;
-    wait_for(&mut server, "training the demo's predicted tags", 1)?;
-    wait_for(&mut server, "running the demo campaigns", 1)?;
-    wait_for(&mut server, "ready: ", 1)?;
+    install_with_obstacles(&mut server)?;
 
     assert!(visitors(&server, "ts >= now() - INTERVAL '7 days'")? > 0);
     assert_eq!(visitors(&server, "ts >= now()")?, 0);
@@ -199,8 +284,9 @@ fn the_demo_ends_yesterday_and_is_loaded_once_even_if_it_was_interrupted() -> Re
     assert_eq!((count, files.len()), (25, 25), "{before}");
 
     server.set_flags(&["--demo", "--demo-people", "5000"]);
+    let completions = server.process().log().matches("demo: complete").count();
     server.relaunch(None)?;
-    wait_for(&mut server, "ready: ", 2)?;
+    wait_for(&mut server, "demo: complete", completions + 1)?;
     assert_eq!(loads(&server)?, before);
     Ok(())
 }

@@ -65,6 +65,8 @@ export default async function setup(project: TestProject) {
   // For the webhook of `receiver.ts`.
   process.env.TAGMA_SECRET_WEBHOOK = `whsec_${randomBytes(32).toString("base64")}`;
   const flags = ["--demo", "--demo-people", DEMO_PEOPLE, "--channel-hosts", "127.0.0.1"];
+  // The tests read the campaigns, the models and every week's tag versions.
+  flags.push("--demo-wait");
   if (project.name === "smoke") flags.push(...SMOKE_FLAGS);
   const { stop, ...server } = runningServer() ?? (await startServer({ auth: true, flags }));
   try {

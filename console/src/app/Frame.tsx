@@ -1,8 +1,10 @@
 // The frame around every screen: sidebar, search and the people panel.
 import { Burger } from "@mantine/core";
 import { useHotkeys } from "@mantine/hooks";
+import { useQuery } from "@tanstack/react-query";
 import { CatchBoundary, Outlet } from "@tanstack/react-router";
 import { lazy, Suspense, useEffect, useRef, useState } from "react";
+import { fetchState } from "@/features/sign-in/server";
 import { Logo } from "@/ui/Logo";
 import classes from "./Frame.module.css";
 import { closePeople, useOpenedPeople, usePathname } from "./navigation";
@@ -12,6 +14,19 @@ import { useT } from "./texts";
 
 const Search = lazy(() => import("./Search"));
 const PeoplePanel = lazy(() => import("@/features/people-panel/PeoplePanel"));
+const DemoProgress = lazy(() => import("@/features/demo/DemoProgress"));
+
+function InstallingDemo() {
+  const steps = useQuery({ queryKey: ["sign-in"], queryFn: fetchState }).data?.demoSteps;
+  if (!steps) return null;
+  return (
+    <CatchBoundary getResetKey={() => "demo"} errorComponent={() => null}>
+      <Suspense>
+        <DemoProgress initial={steps} />
+      </Suspense>
+    </CatchBoundary>
+  );
+}
 
 function OpenedPeople() {
   const opened = useOpenedPeople();
@@ -67,6 +82,7 @@ export function Frame() {
       </header>
       <Sidebar onSearch={() => setSearching(true)} />
       <main ref={main} tabIndex={-1} className={classes.main}>
+        <InstallingDemo />
         <Outlet />
       </main>
       <OpenedPeople />

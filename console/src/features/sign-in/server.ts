@@ -9,6 +9,15 @@ export interface SignInState {
   actor: string;
   /** The manual's site, if the operator has named one. */
   manualUrl?: string;
+  /** What `tagma up --demo` adds in the background since the server started, in order. */
+  demoSteps?: DemoStep[];
+}
+
+export interface DemoStep {
+  name: "campaigns" | "dashboards" | "history" | "models" | "change";
+  state: "waiting" | "running" | "done" | "skipped" | "failed";
+  /** Why it was skipped or has failed. */
+  error?: string;
 }
 
 async function post(path: string, body: object = {}): Promise<{ signedIn: boolean }> {
@@ -17,7 +26,7 @@ async function post(path: string, body: object = {}): Promise<{ signedIn: boolea
   return await (await plainRequest(`/auth/${path}`, init)).json();
 }
 
-async function readState(): Promise<SignInState> {
+export async function readState(): Promise<SignInState> {
   return await (await plainRequest("/auth/session")).json();
 }
 

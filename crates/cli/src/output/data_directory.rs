@@ -53,6 +53,18 @@ impl DataDirectory {
         })
     }
 
+    /// Removes the directory `name` in it, if there is one.
+    ///
+    /// # Errors
+    /// Those of the file system.
+    pub(crate) fn remove(&self, name: &str) -> Result<(), Failure> {
+        let path = self.path.join(name);
+        if !path.is_dir() {
+            return Ok(());
+        }
+        fs::remove_dir_all(&path).map_err(|error| Failure::file("cannot remove", &path, &error))
+    }
+
     pub(crate) fn path(&self) -> &Path {
         &self.path
     }

@@ -9,7 +9,7 @@ use futures::future::{try_join_all, try_join3};
 use tagma_client::{Connection, Failure, request_id};
 use tagma_core::{ErrorKind, time::print_timestamp};
 use tagma_proto::pb::{
-    catalog::v1::{ApplyRequest, SourceFile},
+    catalog::v1::SourceFile,
     delivery::v1::{
         Campaign, ConsentColumn, ControlCampaignRequest, CreateDeliveryRequest, GetCampaignRequest,
         GetDeliveryRequest, GetReportRequest, ListDeliveriesRequest, PeopleNumber,
@@ -19,7 +19,7 @@ use tagma_proto::pb::{
 };
 
 use crate::{
-    install::load,
+    install::{apply, has_table, load},
     journeys,
     random::{Purpose, Random},
     served::documents::json_documents,
@@ -75,21 +75,18 @@ pub(crate) async fn run(
     root: &Path,
     report: &mut dyn FnMut(&str),
 ) -> Result<bool, Failure> {
-    let file = SourceFile {
-        name: "campaigns/clinic.yaml".to_owned(),
-        text: DOCUMENTS.to_owned(),
-    };
-    let request = ApplyRequest {
-        files: vec![file],
-        request_id: request_id(),
-        ..ApplyRequest::default()
-    };
-    match connection.apply(request).await.map_err(Failure::from) {
-        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-            report(&format!("skipping the demo campaigns: {error}"));
-            return Ok(false);
+    if !has_table(connection, TABLE).await? {
+        let file = SourceFile {
+            name: "campaigns/clinic.yaml".to_owned(),
+            text: DOCUMENTS.to_owned(),
+        };
+        match apply(connection, vec![file]).await {
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+                report(&format!("skipping the demo campaigns: {error}"));
+                return Ok(false);
+            }
+            applied => applied?,
         }
-        applied => connection.wait_served(applied?.log_index).await?,
     }
     bind_consent(connection).await?;
     report("running the demo campaigns with simulated responses");
@@ -160,7 +157,7 @@ pub(crate) async fn load_rows(
     load(connection, table, root, vec![name.into()]).await
 }
 
-/// A campaign, unless it has a problem.
+/// A campaign, unless it has a problem or a user has paused it.
 pub(crate) async fn state(connection: &Connection, name: &str) -> Result<Campaign, Failure> {
     let request = GetCampaignRequest {
         name: name.to_owned(),
@@ -170,6 +167,10 @@ pub(crate) async fn state(connection: &Connection, name: &str) -> Result<Campaig
     if !campaign.problem.is_empty() {
         let what = format!("cannot run the demo campaign `{name}`");
         return Err(Failure::internal(&what, campaign.problem));
+    }
+    if campaign.state == "paused" {
+        let message = format!("the demo campaign `{name}` was paused");
+        return Err(Failure::local(ErrorKind::Conflict, message));
     }
     Ok(campaign)
 }
@@ -228,8 +229,12 @@ async fn deliver(connection: &Connection, json: String) -> Result<[String; 2], F
         let found = connection.get_delivery(GetDeliveryRequest { id: id.clone() });
         let delivery = found.await?.delivery.unwrap_or_default();
         if delivery.state == "paused" {
-            let what = format!("cannot run the demo delivery `{}`", delivery.title);
-            return Err(Failure::internal(&what, delivery.problem));
+            let (title, problem) = (&delivery.title, &delivery.problem);
+            let message = format!("the demo delivery `{title}` was paused. {problem}");
+            return Err(Failure::local(
+                ErrorKind::Conflict,
+                message.trim_end().to_owned(),
+            ));
         }
         if delivery.finished_unix_us.is_none() {
             continue;

@@ -16,6 +16,7 @@ use tagma_proto::pb::{
     catalog::v1::{ApplyRequest, ListIdentifierTypesRequest, ListTablesRequest, SourceFile},
     tag::v1::RunRequest,
 };
+use tempfile::TempDir;
 
 use crate::{
     FileFormat, Settings, campaigns, generate,
@@ -64,7 +65,7 @@ pub async fn require_empty(connection: &Connection) -> Result<(), Failure> {
     Err(Failure::local(ErrorKind::Conflict, message))
 }
 
-/// Installs the example, and returns once its tags can be queried. `report` gets a line for each
+/// Installs the whole example, with the tag versions of every week. `report` gets a line for each
 /// step. Repeating it with the same settings completes an interrupted installation.
 ///
 /// # Errors
@@ -75,25 +76,63 @@ pub async fn install(
     settings: Settings,
     report: &mut dyn FnMut(&str),
 ) -> Result<(), Failure> {
-    let unusable = |error| Failure::file("cannot use", &std::env::temp_dir(), &error);
-    let directory = tempfile::tempdir().map_err(unusable)?;
-    let (root, people) = (directory.path(), thousands(settings.people.into()));
+    let directory = generate_files(settings, report).await?;
+    let root = directory.path();
+    Box::pin(define(connection, settings.today, root)).await?;
+    Box::pin(history::replay(connection, settings, root, report)).await?;
+    Box::pin(history::load_present(connection, settings, root, report)).await?;
+    apply(connection, predictions::files(settings.today).into()).await?;
+    Box::pin(predictions::train(connection, settings.today, root, report)).await?;
+    let has_campaigns = Box::pin(campaigns::run(connection, settings.seed, root, report)).await?;
+    Box::pin(save_examples(connection, has_campaigns, report)).await?;
+    documents::start_refreshing(connection).await
+}
+
+/// A directory for files to load, which is removed when it is dropped.
+pub(crate) fn temporary_directory() -> Result<TempDir, Failure> {
+    tempfile::tempdir().map_err(|error| Failure::file("cannot use", &std::env::temp_dir(), &error))
+}
+
+/// Writes the files of all sources.
+pub(crate) async fn generate_files(
+    settings: Settings,
+    report: &mut dyn FnMut(&str),
+) -> Result<TempDir, Failure> {
+    let directory = temporary_directory()?;
+    let people = thousands(settings.people.into());
     report(&format!("generating demo data for {people} people"));
-    generate(settings, FileFormat::Csv, root, false, &Progress::hidden()).await?;
-    documents::define(connection, settings.today).await?;
+    let progress = Progress::hidden();
+    generate(
+        settings,
+        FileFormat::Csv,
+        directory.path(),
+        false,
+        &progress,
+    )
+    .await?;
+    Ok(directory)
+}
+
+/// Applies the definitions, and loads the reference tables from `root`.
+pub(crate) async fn define(
+    connection: &Connection,
+    today: i32,
+    root: &Path,
+) -> Result<(), Failure> {
+    documents::define(connection, today).await?;
     for table in REFERENCE_TABLES {
         let name = PathBuf::from(format!("reference/{table}.csv"));
         load(connection, table, root, vec![name]).await?;
     }
-    Box::pin(history::replay(connection, settings, root, report)).await?;
-    Box::pin(predictions::publish(
-        connection,
-        settings.today,
-        root,
-        report,
-    ))
-    .await?;
-    let has_campaigns = Box::pin(campaigns::run(connection, settings.seed, root, report)).await?;
+    Ok(())
+}
+
+/// Saves the partner audience, the analyses and the dashboards.
+pub(crate) async fn save_examples(
+    connection: &Connection,
+    has_campaigns: bool,
+    report: &mut dyn FnMut(&str),
+) -> Result<(), Failure> {
     report("saving the demo's partner audience, analyses and dashboards");
     match partner::import(connection).await {
         Err(error) if error.kind() == ErrorKind::PermissionDenied => {
@@ -101,7 +140,14 @@ pub async fn install(
         }
         imported => imported?,
     }
-    documents::complete(connection, has_campaigns).await
+    documents::save_views(connection, has_campaigns).await
+}
+
+/// Whether the cluster has a table. A step that is repeated does not apply the file that defines
+/// the table again, because a user may have changed the file's other documents.
+pub(crate) async fn has_table(connection: &Connection, name: &str) -> Result<bool, Failure> {
+    let tables = connection.list_tables(ListTablesRequest { for_writing: true });
+    Ok(tables.await?.tables.iter().any(|table| table.name == name))
 }
 
 /// Whether the cluster has the source tables of the clinic example.

@@ -17,7 +17,7 @@ use tagma_proto::pb::{
 
 use crate::{
     campaigns::{self, POLL_INTERVAL, Responders, count, identified, load_rows},
-    install::apply,
+    install::{apply, has_table},
     random::{Purpose, Random, mix},
     served::documents::json_documents,
 };
@@ -84,11 +84,13 @@ pub(crate) async fn run(
         };
         connection.set_coupon_value(request).await?;
     }
-    let file = SourceFile {
-        name: "campaigns/journeys.yaml".to_owned(),
-        text: DOCUMENTS.to_owned(),
-    };
-    apply(connection, vec![file]).await?;
+    if !has_table(connection, BOOKINGS).await? {
+        let file = SourceFile {
+            name: "campaigns/journeys.yaml".to_owned(),
+            text: DOCUMENTS.to_owned(),
+        };
+        apply(connection, vec![file]).await?;
+    }
     save_messages(connection).await?;
     // One after the other, because they share the inbox.
     let birthday = campaigns::send(connection, BIRTHDAY_JOURNEY).await?;

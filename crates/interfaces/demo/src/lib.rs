@@ -15,6 +15,7 @@
 //! | `block` | people by the thousand, ready to be written |
 //! | `generate` | all blocks, written in order |
 //! | `install` | the example in a cluster: definitions, rows and tags |
+//! | `stages` | the same in parts, for a server that opens before all of it is there |
 //! | `served` | its weekly history, predictions, editable documents, partner audience and change |
 //! | `campaigns` | campaigns and sends on a sandbox channel, with simulated responses |
 //! | `journeys` | two journeys with coupons, and simulated clicks |
@@ -46,6 +47,7 @@ mod simulation;
 mod source;
 mod sources;
 mod spelling;
+mod stages;
 mod tables;
 mod tag_catalog;
 mod template;
@@ -59,6 +61,9 @@ pub use self::noise::{NoiseCounts, Share};
 pub use self::plan::{Dataset, Settings};
 pub use self::score::{Pairs, Score, score};
 pub use self::served::propose_change;
+pub use self::stages::{
+    install_campaigns, install_dashboards, install_history, install_models, install_present,
+};
 pub use self::tables::FileFormat;
 pub use self::tag_catalog::grow_tags;
 pub use self::template::{Project, ProjectTemplate, SampleTable};

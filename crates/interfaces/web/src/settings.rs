@@ -3,7 +3,9 @@
 use std::str::FromStr;
 
 use http::Uri;
+use serde_json::Value;
 use tagma_auth::OidcClient;
+use tokio::sync::watch;
 
 /// How the HTTP port is reached, and how browsers sign in.
 #[derive(Debug, Default)]
@@ -24,6 +26,8 @@ pub struct Settings {
     pub hosts: Vec<String>,
     /// The manual's site, without a final slash. The console links to its guides.
     pub manual_url: Option<String>,
+    /// The steps of the demo that run in the background, for the console to show. Null: none.
+    pub demo_steps: Option<watch::Receiver<Value>>,
 }
 
 /// The authorization server of `/mcp`.

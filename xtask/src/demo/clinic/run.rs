@@ -133,11 +133,27 @@ fn wait_ready(server: &mut Server, client: &Client) -> Result<()> {
 fn serve(settings: &Settings, summary: &Summary) -> Result<()> {
     let people = settings.people.min(SERVED_PEOPLE_MAX);
     println!("\n==> start again for your own queries, with data that ends yesterday");
-    let mut server = start(settings)?;
-    let client = Client::new(&settings.program, server.endpoint(), settings.folder);
-    let client = client.until(settings.interrupt);
-    wait_ready(&mut server, &client)?;
-    client.ask(&["demo", "load", "--people", &people.to_string()])?;
+    let count = people.to_string();
+    let mut server = match settings.processes {
+        Processes::One => {
+            let flags = ["--demo", "--demo-people", count.as_str()];
+            let mut server = Server::start_with(&settings.program, settings.folder, &flags)?;
+            // The server answers queries while it is still loading, so only this line will do.
+            let log = settings.folder.join("server.log");
+            let is_ready = |text: String| text.lines().any(|line| line.starts_with("ready: "));
+            server.wait_until(|_| fs::read_to_string(&log).is_ok_and(is_ready))?;
+            println!("  campaigns, history and models follow: the web console shows the progress");
+            server
+        }
+        Processes::Cluster => {
+            let mut server = start(settings)?;
+            let client = Client::new(&settings.program, server.endpoint(), settings.folder);
+            let client = client.until(settings.interrupt);
+            wait_ready(&mut server, &client)?;
+            client.ask(&["demo", "load", "--people", &count])?;
+            server
+        }
+    };
     let text = summary.serving(&settings.program, server.endpoint(), people);
     println!("\n{text}");
     server.serve(settings.interrupt)

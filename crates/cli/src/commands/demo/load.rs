@@ -24,7 +24,7 @@ pub(crate) const HISTORY_WEEKS_DEFAULT: u32 = 13;
 ///
 /// Applies the example's definitions, loads its generated sources week by week, computes its tags
 /// and trends, and runs its campaigns on a sandbox channel.
-/// `tagma up --demo` starts a server and does the same.
+/// `tagma up --demo --demo-wait` starts a server and does the same.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct DemoLoadArgs {

@@ -6,6 +6,7 @@ use tagma_client::Failure;
 use tagma_proto::channel::Routes;
 use tagma_transport::ServerTls;
 use tagma_web::{PublicUrl, Settings};
+use tokio::sync::watch;
 
 use super::{
     auth::AuthArgs,
@@ -86,6 +87,7 @@ impl HttpPortArgs {
             public_url: self.http_url.clone(),
             hosts: self.http_hosts.clone(),
             manual_url: self.manual_url.clone(),
+            demo_steps: None,
         };
         let listener = match self.http {
             Some(HttpAddress::Off) => None,
@@ -152,6 +154,12 @@ impl HttpPort {
         let has_tls = self.settings.has_tls;
         let scheme = if has_tls { "https" } else { "http" };
         format!("{scheme}://{address}")
+    }
+
+    /// Lets the console show the steps of the demo that run in the background.
+    pub(super) fn with_demo_steps(mut self, steps: watch::Receiver<serde_json::Value>) -> Self {
+        self.settings.demo_steps = Some(steps);
+        self
     }
 
     /// Starts serving. `routes` must be the services for clients only.

@@ -22,6 +22,7 @@ mod project_templates;
 mod shard_manifests;
 mod shards;
 pub(crate) mod signals;
+mod single_process;
 mod sql_limits;
 mod status;
 mod telemetry;

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use tagma_client::Failure;
 use tokio::time::sleep;
 
@@ -148,6 +148,23 @@ impl Process {
         ready_line: &str,
         console: &mut Console,
     ) -> Result<(), Failure> {
+        let nothing = async |_: &mut Console| {};
+        self.run_with(roles, ready, ready_line, console, nothing)
+            .await
+    }
+
+    /// As [`Self::run`], and runs `background` after the ready line. A signal drops it.
+    ///
+    /// # Errors
+    /// The error of `ready`.
+    pub(super) async fn run_with(
+        &mut self,
+        roles: Roles,
+        ready: impl Future<Output = Result<(), Failure>>,
+        ready_line: &str,
+        console: &mut Console,
+        background: impl AsyncFnOnce(&mut Console),
+    ) -> Result<(), Failure> {
         let (status, health) = (&self.status, &self.grpc_health);
         status.set_started(roles);
         let report = async {
@@ -157,10 +174,8 @@ impl Process {
             status.set_has_served();
             health.set_serving(status.serving().is_ok()).await;
             console.note(ready_line);
-            loop {
-                sleep(HEALTH_INTERVAL).await;
-                health.set_serving(status.serving().is_ok()).await;
-            }
+            let working = Box::pin(background(&mut *console));
+            join(follow_health(status, health), working).await.0
         };
         let failure = self.signals.interrupt(report).await;
         console.note("stopping");
@@ -187,5 +202,13 @@ impl Process {
     /// Exports the remaining trace spans.
     pub(super) async fn finish(self) {
         self.telemetry.shutdown().await;
+    }
+}
+
+/// Keeps the gRPC health service current, and never returns.
+async fn follow_health(status: &Status, health: &Health) -> Failure {
+    loop {
+        sleep(HEALTH_INTERVAL).await;
+        health.set_serving(status.serving().is_ok()).await;
     }
 }

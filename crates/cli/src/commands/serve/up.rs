@@ -1,20 +1,15 @@
 //! `tagma up`: coordinator and worker in one process.
 
-use std::{
-    net::SocketAddr,
-    path::PathBuf,
-    sync::{Arc, OnceLock},
-};
+use std::{net::SocketAddr, path::PathBuf};
 
 use tagma_client::Failure;
-use tagma_coordinator::{Coordinator, WorkerConnector};
-use tagma_proto::channel::{GrpcChannel, in_process, in_process_routes};
-use tagma_worker::{GrpcCoordinatorClient, Worker, WorkerHandle, shard_service};
+use tagma_coordinator::Coordinator;
+use tagma_worker::WorkerHandle;
 
 use super::{
     channels::ChannelArgs,
     client_port::ClientPortArgs,
-    demo::DemoArgs,
+    demo::{Demo, DemoArgs, DemoProgress, ScratchCluster},
     disk_cache::DiskCacheArgs,
     grpc::Listener,
     http_port::with_console_line,
@@ -26,6 +21,7 @@ use super::{
     process::{Process, ProcessArgs},
     project_templates::BuiltInTemplates,
     shards::ShardArgs,
+    single_process::start_roles,
     sql_limits::SqlLimitArgs,
     status::Roles,
     tuning::{CoordinatorTuning, WorkerTuning},
@@ -118,7 +114,9 @@ pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Fail
     let mut process = Process::start(&args.process, "up", &instance, Some(args.metrics)).await?;
     let listener = args.clients.configure(listener)?;
     let postgres = args.clients.bind_postgres(&listener).await?;
+    let progress = DemoProgress::new();
     let http = args.clients.bind_http(&listener).await?;
+    let http = http.map(|port| port.with_demo_steps(progress.subscribe()));
     let line = format!(
         "ready: {} (metrics: {}/metrics), data in {}",
         listener.url(),
@@ -139,14 +137,26 @@ pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Fail
     let mut running = vec![process.serve(listener, routes)];
     running.extend(process.serve_http(http, coordinator.public_routes()));
     running.extend(postgres.map(|port| process.serve_postgres(port, coordinator.public_routes())));
+    let pools = process.memory.shared_pools();
+    let demo = Demo {
+        args: &args.demo_args,
+        coordinator: &coordinator,
+        data: &data,
+        admin_token_file: args.clients.admin_token_file(),
+        scratch: ScratchCluster::new(&data, args.key.as_deref(), &args.timezone, pools),
+        progress,
+    };
     let ready = async {
         let ready = coordinator.ready().await;
         ready.map_err(|error| failed("the cluster did not become ready", error.kind(), &error))?;
-        let (demo, token_file) = (&args.demo_args, args.clients.admin_token_file());
-        Box::pin(demo.install(&coordinator, data.path(), token_file, shows_progress)).await
+        Box::pin(demo.open(shows_progress)).await
     };
+    let background = async |console: &mut Console| Box::pin(demo.finish(console)).await;
     let roles = Roles::Both(coordinator.health(), worker.health());
-    let outcome = process.run(roles, ready, &line, console).await;
+    let outcome = process
+        .run_with(roles, ready, &line, console, background)
+        .await;
+    demo.scratch.stop().await;
     process.drain(coordinator.hand_over(), running).await;
     worker.shutdown().await;
     let closed = coordinator.shutdown().await;
@@ -167,12 +177,6 @@ async fn start_up(
     let store = open_store(place, &args.bucket).await?;
     let cached_store = args.cache.attach(store.clone(), data.path())?;
     let key = key::of_single(args.key.as_deref(), data.path())?;
-    let worker_line: Arc<OnceLock<GrpcChannel>> = Arc::default();
-    let line = worker_line.clone();
-    let connector: WorkerConnector = Arc::new(move |_| {
-        let line = line.get().cloned();
-        line.ok_or_else(|| "the worker has not started".to_owned())
-    });
     let mut settings = tagma_coordinator::Settings {
         shards: args.shards.shards,
         zone: args.timezone.clone(),
@@ -189,21 +193,9 @@ async fn start_up(
     args.coordinator_tuning.set(&mut settings);
     // After a rollback, the previous version would take linked files for damaged ones.
     settings.links_store_files = !settings.holds_feature_level;
-    let coordinator = Coordinator::start(settings, store, key, connector).await;
-    let coordinator = coordinator
-        .map_err(|error| failed("the coordinator cannot start", error.kind(), &error))?;
-    let internal = in_process_routes(coordinator.internal_routes());
-    let home = Arc::new(GrpcCoordinatorClient::new(vec![internal]));
-    let mut settings = tagma_worker::Settings::new("local", &url, data.path().join("spill"));
-    settings.shared_sql = Some(coordinator.sql().clone());
-    pools.set_worker(&mut settings);
-    args.shard_keep.set(args.sql.time(), &mut settings);
-    args.worker_tuning.set(&mut settings);
-    let worker = Worker::start(settings, cached_store, home)
-        .map_err(|error| failed("the worker cannot start", error.kind(), &error))?;
-    let line = in_process(shard_service(&worker));
-    worker_line
-        .set(line)
-        .unwrap_or_else(|_| unreachable!("set once, here"));
-    Ok((coordinator, worker))
+    let mut worker = tagma_worker::Settings::new("local", &url, data.path().join("spill"));
+    pools.set_worker(&mut worker);
+    args.shard_keep.set(args.sql.time(), &mut worker);
+    args.worker_tuning.set(&mut worker);
+    Box::pin(start_roles(settings, store, key, worker, cached_store)).await
 }

@@ -3,7 +3,9 @@
 
 use tagma_client::{Connection, Failure, request_id};
 use tagma_core::{document::yaml_to_json, time::print_date};
-use tagma_proto::pb::catalog::v1::{ApplyRequest, DocumentEdit, GetDocumentsRequest, SourceFile};
+use tagma_proto::pb::catalog::v1::{
+    ApplyRequest, Document, DocumentEdit, GetDocumentsRequest, SourceFile,
+};
 
 use crate::install::{DEFINITIONS, apply};
 
@@ -37,16 +39,43 @@ pub(crate) async fn define(connection: &Connection, today: i32) -> Result<(), Fa
     for file in example(|name| name == "segments.yaml") {
         create_editable(connection, "segment", &file.text).await?;
     }
-    apply(connection, example(|name| name == "templates.yaml")).await
+    apply(connection, vec![templates()]).await
 }
 
-/// Saves the analyses and dashboards, and lets the tags follow their data from now on.
-pub(crate) async fn complete(connection: &Connection, has_campaigns: bool) -> Result<(), Failure> {
+/// The example's profile templates.
+pub(super) fn templates() -> SourceFile {
+    example(|name| name == "templates.yaml").remove(0)
+}
+
+/// Whether the example's profile templates all exist, and were last changed together.
+pub(crate) async fn are_templates_unchanged(connection: &Connection) -> Result<bool, Failure> {
+    let existing = list(connection, "template").await?;
+    let mut revisions = Vec::new();
+    for json in json_documents(&templates().text)? {
+        let keys: serde_json::Value = serde_json::from_str(&json).unwrap_or_default();
+        let Some(known) = existing.iter().find(|known| keys["template"] == known.name) else {
+            return Ok(false);
+        };
+        revisions.push(known.revision);
+    }
+    Ok(revisions.windows(2).all(|pair| pair[0] == pair[1]))
+}
+
+/// Saves the analyses and dashboards.
+pub(crate) async fn save_views(
+    connection: &Connection,
+    has_campaigns: bool,
+) -> Result<(), Failure> {
     for text in VIEWS {
         let lines = text.lines();
         let lines = lines.filter(|line| has_campaigns || !line.contains("- {campaign: "));
         create_editable(connection, "view", &Vec::from_iter(lines).join("\n")).await?;
     }
+    Ok(())
+}
+
+/// Lets the tags follow their data from now on.
+pub(crate) async fn start_refreshing(connection: &Connection) -> Result<(), Failure> {
     apply(connection, refreshing_tag_files()).await
 }
 
@@ -102,7 +131,7 @@ fn tag_files() -> Vec<SourceFile> {
     files
 }
 
-pub(super) fn example(is_wanted: fn(&str) -> bool) -> Vec<SourceFile> {
+fn example(is_wanted: fn(&str) -> bool) -> Vec<SourceFile> {
     let files = DEFINITIONS.iter().filter(|(name, _)| is_wanted(name));
     Vec::from_iter(files.map(|(name, text)| SourceFile {
         name: format!("clinic/{name}"),
@@ -110,14 +139,18 @@ pub(super) fn example(is_wanted: fn(&str) -> bool) -> Vec<SourceFile> {
     }))
 }
 
-/// Creates those documents of one kind that an interrupted installation has not created.
-async fn create_editable(connection: &Connection, kind: &str, text: &str) -> Result<(), Failure> {
+async fn list(connection: &Connection, kind: &str) -> Result<Vec<Document>, Failure> {
     let request = GetDocumentsRequest {
         kind: kind.to_owned(),
         metadata_only: true,
         ..GetDocumentsRequest::default()
     };
-    let existing = connection.get_documents(request).await?.documents;
+    Ok(connection.get_documents(request).await?.documents)
+}
+
+/// Creates those documents of one kind that an interrupted installation has not created.
+async fn create_editable(connection: &Connection, kind: &str, text: &str) -> Result<(), Failure> {
+    let existing = list(connection, kind).await?;
     let mut edits = Vec::new();
     for json in json_documents(text)? {
         let keys: serde_json::Value = serde_json::from_str(&json).unwrap_or_default();

@@ -7,10 +7,10 @@ use tagma_client::{Connection, Failure};
 use tagma_core::time::print_date;
 use tagma_proto::pb::{
     insight::v1::{RecordTrendsRequest, TrendRequest},
-    tag::v1::ListRequest,
+    tag::v1::{ListRequest, Tag},
 };
 
-use super::documents::{OUTDATED_TAG, live_tag_files};
+use super::documents::{LIVE_TAGS, OUTDATED_TAG, live_tag_files};
 use crate::{
     Settings,
     calendar::{AHEAD_SECONDS, local_seconds},
@@ -27,8 +27,11 @@ const TREND_DAYS: u32 = 400;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Loads the generated files below `root`, and leaves the tags current. Repeating it continues
-/// after the last recorded week.
+/// The neglected tags whose findings need an old version, and their input.
+const FIRST_WEEK_TAGS: [&str; 3] = [OUTDATED_TAG, "trial_voucher", "first_touch_on"];
+
+/// Loads the past weeks from the generated files below `root`, with a run of all tags and a point
+/// of the trends for each. Repeating it continues after the last recorded week.
 pub(crate) async fn replay(
     connection: &Connection,
     settings: Settings,
@@ -44,19 +47,80 @@ pub(crate) async fn replay(
             print_date(last_day),
             week + 1
         ));
-        for source in Source::ALL {
-            let name = format!("{}/{}.csv", source.table(), parts.name(source, week));
-            // A small demo can have a week without rows.
-            if root.join(&name).exists() {
-                load(connection, source.table(), root, vec![name.into()]).await?;
-            }
-        }
+        load_week(connection, parts, week, root).await?;
         let as_of_unix_us = Some(morning_us(last_day + 1));
         run_tags(connection, week == 0, as_of_unix_us).await?;
         let request = RecordTrendsRequest { as_of_unix_us };
         let log_index = connection.record_trends(request).await?.log_index;
         connection.wait_served(log_index).await?;
     }
+    Ok(())
+}
+
+/// As [`replay`], but runs only the lifecycle and its inputs, and records no trends.
+pub(crate) async fn replay_lifecycle(
+    connection: &Connection,
+    settings: Settings,
+    root: &Path,
+    report: &mut dyn FnMut(&str),
+) -> Result<(), Failure> {
+    let parts = Parts::new(settings);
+    let weeks = parts.past_weeks();
+    let newest = lifecycle(connection).await?.and_then(|tag| tag.newest);
+    let computed_weeks = newest.map_or(0, |newest| newest.version as usize);
+    for week in computed_weeks..weeks {
+        let last_day = parts.last_day(week);
+        report(&format!(
+            "loading the demo until {} (part {} of {})",
+            print_date(last_day),
+            week + 1,
+            weeks + 1
+        ));
+        load_week(connection, parts, week, root).await?;
+        let mut names = Vec::from(LIVE_TAGS.map(str::to_owned));
+        if week == 0 {
+            names.extend(FIRST_WEEK_TAGS.map(str::to_owned));
+        }
+        run_tags_as_of(connection, names, Some(morning_us(last_day + 1))).await?;
+    }
+    Ok(())
+}
+
+/// Whether [`load_present`] has made the lifecycle live, which it does after the last load.
+pub(crate) async fn is_lifecycle_live(connection: &Connection) -> Result<bool, Failure> {
+    Ok(lifecycle(connection).await?.is_some_and(|tag| tag.live))
+}
+
+async fn lifecycle(connection: &Connection) -> Result<Option<Tag>, Failure> {
+    let tags = connection.list_tags(ListRequest::default()).await?.tags;
+    Ok(tags.into_iter().find(|tag| tag.name == "lifecycle"))
+}
+
+async fn load_week(
+    connection: &Connection,
+    parts: Parts,
+    week: usize,
+    root: &Path,
+) -> Result<(), Failure> {
+    for source in Source::ALL {
+        let name = format!("{}/{}.csv", source.table(), parts.name(source, week));
+        // A small demo can have a week without rows.
+        if root.join(&name).exists() {
+            load(connection, source.table(), root, vec![name.into()]).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Loads the files after the past weeks, and leaves the tags current.
+pub(crate) async fn load_present(
+    connection: &Connection,
+    settings: Settings,
+    root: &Path,
+    report: &mut dyn FnMut(&str),
+) -> Result<(), Failure> {
+    let parts = Parts::new(settings);
+    let weeks = parts.past_weeks();
     for source in Source::ALL {
         let table = source.table();
         report(&format!("loading the demo table {table}"));

@@ -7,15 +7,15 @@ use tagma_client::{Connection, Failure};
 use tagma_core::{ErrorKind, time::print_date};
 use tagma_proto::pb::{catalog::v1::SourceFile, tag::v1::ListRequest};
 
-use super::{documents::example, history::morning_us};
+use super::{documents::templates, history::morning_us};
 use crate::{
     campaigns::{count, identified, load_rows},
-    install::{apply, run_tags, run_tags_as_of},
+    install::{run_tags, run_tags_as_of},
 };
 
 const PREDICTIONS: &str = include_str!("../../templates/clinic/predictions.yaml");
 const EXPERIMENT: &str = include_str!("../../served/experiment.yaml");
-const TABLE: &str = "offer_experiment";
+pub(crate) const TABLE: &str = "offer_experiment";
 const GROUP_TAG: &str = "offer_group";
 const PREDICTED_TAGS: [&str; 3] = [
     "predicted_potential",
@@ -34,8 +34,8 @@ const GROUPS: [(&str, &str, [u32; 2]); 2] = [
     ("control", "NOT sample(percent => 50, seed => 23)", [14, 9]),
 ];
 
-/// Defines and computes the predicted tags. `root` is a directory for the experiment's file.
-pub(crate) async fn publish(
+/// Computes the predicted tags of [`files`]. `root` is a directory for the experiment's file.
+pub(crate) async fn train(
     connection: &Connection,
     today: i32,
     root: &Path,
@@ -43,7 +43,6 @@ pub(crate) async fn publish(
 ) -> Result<(), Failure> {
     report("training the demo's predicted tags");
     let start = today - DAYS_AGO;
-    apply(connection, files(start)).await?;
     match Box::pin(load_experiment(connection, start, root)).await {
         Err(error) if error.kind() == ErrorKind::PermissionDenied => {
             report(&format!("skipping the demo's experiment: {error}"));
@@ -77,25 +76,23 @@ async fn run_with_past_version(
     run_tags(connection, vec![name]).await
 }
 
-/// The tags, and the example's profile templates with a section for them.
-pub(super) fn files(start: i32) -> Vec<SourceFile> {
+/// The example's profile templates with a section for the predicted tags, and those tags.
+pub(crate) fn files(today: i32) -> [SourceFile; 2] {
     let tags = PREDICTED_TAGS.join(", ");
-    let mut files = example(|name| name == "templates.yaml");
-    for file in &mut files {
-        for next in [
-            "她是谁 | Customer details\n    tags: [gender, age_band, city, skin",
-            "从哪里来",
-        ] {
-            let section = format!("预测 | Predictions\n    tags: [{tags}]\n  - heading: {next}");
-            file.text = file.text.replace(next, &section);
-        }
+    let mut templates = templates();
+    for next in [
+        "她是谁 | Customer details\n    tags: [gender, age_band, city, skin",
+        "从哪里来",
+    ] {
+        let section = format!("预测 | Predictions\n    tags: [{tags}]\n  - heading: {next}");
+        templates.text = templates.text.replace(next, &section);
     }
-    let experiment = EXPERIMENT.replace("EXPERIMENT_START", &print_date(start));
-    files.push(SourceFile {
+    let experiment = EXPERIMENT.replace("EXPERIMENT_START", &print_date(today - DAYS_AGO));
+    let predictions = SourceFile {
         name: "clinic/tags/predictions.yaml".to_owned(),
         text: format!("{PREDICTIONS}---\n{experiment}"),
-    });
-    files
+    };
+    [templates, predictions]
 }
 
 /// Divides the people who were known before `start`, and simulates their conversions. Like the

@@ -117,6 +117,20 @@ async fn activity_is_steady_and_related_treatments_go_together() {
     assert!(lift("热玛吉", "祛痘调理") < 1.0);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_members_who_are_loaded_first_have_purchases() {
+    let files = Files::generate(0).await;
+    let visits = files.of("visits").remove(0).1;
+    let members = files.of("crm_members").remove(0).1;
+    for member in &members[..20] {
+        let own = visits
+            .iter()
+            .filter(|row| row["crm_id"] == member["crm_id"]);
+        let purchases = own.filter(|row| row["event"] == "treatment").count();
+        assert!(purchases >= 3, "{member:?}");
+    }
+}
+
 #[test]
 fn the_documents_are_valid_and_the_change_moves_one_threshold() {
     let example = |wanted| DEFINITIONS.iter().find(|file| file.0 == wanted).unwrap().1;

@@ -4,6 +4,7 @@ use crate::{
     block::BlockOutput,
     calendar::{day_of, local_seconds, opening_second},
     history::Episode,
+    identifiers::State,
     person::Person,
     persona::{CHANNELS, SKINS},
     places::CITIES,
@@ -129,7 +130,17 @@ fn write_row(
         Cell::Text(if profile.consents { "是" } else { "否" }),
         Cell::Time(changed),
     ];
-    out.tables.push(Source::Crm, part, changed, &cells);
+    // OneIDs follow the order of the first file, and the console lists people by OneID. So the
+    // regular customers come first, the most recent one at the top.
+    let is_shown_first = person.dataset.is_served() && is_regular_customer(person, dump);
+    let position = if is_shown_first { -changed } else { changed };
+    out.tables.push(Source::Crm, part, position, &cells);
+}
+
+/// Whether `visits` has at least three purchases until a dump under the member's own number.
+fn is_regular_customer(person: &Person, dump: i32) -> bool {
+    let number = person.ids.held(Slot::VisitCrm);
+    number.is_some_and(|held| held.state == State::Intact) && sales(person, dump).count() >= 3
 }
 
 /// What was paid until a dump, in 1/100 yuan, and the day of the last change.

@@ -43,6 +43,7 @@ impl Browser<'_> {
             is_signed_in = !checked.as_ref().is_err_and(is_rejection);
             actor = checked.ok().map(|caller| caller.actor);
         }
+        let is_admitted = !self.settings.has_authentication || actor.is_some();
         let mut state = json!({
             "authentication": self.settings.has_authentication,
             "oidc": self.settings.oidc.is_some(),
@@ -51,6 +52,12 @@ impl Browser<'_> {
         });
         if let Some(url) = &self.settings.manual_url {
             state["manualUrl"] = json!(url);
+        }
+        if is_admitted && let Some(steps) = &self.settings.demo_steps {
+            let steps = steps.borrow().clone();
+            if !steps.is_null() {
+                state["demoSteps"] = steps;
+            }
         }
         response::json(&state)
     }
