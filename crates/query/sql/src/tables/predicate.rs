@@ -6,7 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use arrow::datatypes::DataType;
+use arrow::array::{AsArray, BooleanArray, RecordBatch};
+use arrow::compute::{cast, filter_record_batch};
+use arrow::datatypes::{DataType, Int64Type};
+use arrow::error::ArrowError;
 use datafusion::common::ScalarValue;
 use datafusion::logical_expr::expr::InList;
 use datafusion::logical_expr::{BinaryExpr, Expr, Operator};
@@ -73,6 +76,19 @@ fn text(expr: &Expr) -> Option<String> {
 pub(super) fn column_ranges(filters: &[Expr], exposure: &Exposure) -> ColumnRanges {
     let each = filters.iter().map(|filter| ranges_of(filter, exposure));
     each.fold(ColumnRanges::new(), intersection)
+}
+
+/// The rows of `batch` whose column `time`, a date or a timestamp, is within `bounds`.
+pub(super) fn rows_within(
+    batch: &RecordBatch,
+    time: &str,
+    bounds: Bounds,
+) -> Result<RecordBatch, ArrowError> {
+    let times = batch.column(batch.schema_ref().index_of(time)?);
+    let times = cast(times, &DataType::Int64)?;
+    let is_within = |time: i64| (bounds.min..=bounds.max).contains(&time);
+    let within = BooleanArray::from_unary(times.as_primitive::<Int64Type>(), is_within);
+    filter_record_batch(batch, &within)
 }
 
 fn ranges_of(filter: &Expr, exposure: &Exposure) -> ColumnRanges {

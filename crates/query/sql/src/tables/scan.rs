@@ -24,7 +24,7 @@ use super::integer_column::is_integer;
 use super::integer_scan::{IntegerSection, integer_windows};
 use super::merge::merge;
 use super::outcome_filter::{FILTER_COLUMNS, shown_rows};
-use super::predicate::{ColumnRanges, column_ranges, events_wanted};
+use super::predicate::{ColumnRanges, column_ranges, events_wanted, rows_within};
 use super::section_rows::SectionScan;
 use super::sections::{Section, needed_sections};
 use super::table_at::TableAt;
@@ -203,9 +203,26 @@ impl StoredRows {
         if parts.len() == 1 {
             return Ok(parts.remove(0));
         }
+        let parts = Vec::from_iter(parts.into_iter().map(|rows| self.in_time_range(rows)));
         let feeds = Feeds::new(parts, context.memory_pool());
         let rows = merge(feeds, Arc::clone(&self.table));
         Ok(with_schema(&self.projected(&columns)?, rows))
+    }
+
+    /// `rows` without those outside the wanted times, which then need not be merged. Pages cannot
+    /// be skipped by time, because rows are sorted by person.
+    fn in_time_range(&self, rows: SendableRecordBatchStream) -> SendableRecordBatchStream {
+        let time = self.table.time.as_ref();
+        let range = time.and_then(|time| self.ranges.get_key_value(time.as_str()));
+        let Some((time, &bounds)) = range else {
+            return rows;
+        };
+        let time = time.clone();
+        let schema = rows.schema();
+        // A consumer skips empty batches without yielding.
+        let within = make_cooperative(rows)
+            .map(move |batch| -> Result<_> { Ok(rows_within(&batch?, &time, bounds)?) });
+        with_schema(&schema, within)
     }
 
     /// Concatenates the `parts` of sections whose people follow each other, as after a load of new

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use arrow::compute::concat_batches;
+use datafusion::common::ScalarValue;
 use datafusion::logical_expr::{Expr, col, lit};
 use futures::TryStreamExt;
 use object_store::ObjectStore;
@@ -70,7 +71,7 @@ fn merged_rows_are_in_order_and_only_pages_without_a_match_are_skipped() {
     assert!(scanned(&world, lit(true)) == all);
 
     let oneid = |ordinal| lit(person(ordinal).get());
-    let day = |day| lit(datafusion::common::ScalarValue::Date32(Some(day)));
+    let day = |day| lit(ScalarValue::Date32(Some(day)));
     type Matches = fn(&Row) -> bool;
     let cases: [(Expr, Matches); 5] = [
         (col("oneid").eq(oneid(39_999)), |row| row.ordinal == 39_999),
@@ -103,6 +104,31 @@ fn merged_rows_are_in_order_and_only_pages_without_a_match_are_skipped() {
     }
     let either = col("oneid").eq(oneid(7)).or(col("day").eq(day(30_000)));
     assert!(scanned(&world, either) == all);
+}
+
+#[test]
+fn rows_outside_the_wanted_times_are_not_merged() {
+    let one = |number: u32| Row {
+        row: number,
+        qty: Some(number.into()),
+        at: (number != 12).then(|| MARCH + i64::from(number % 10)),
+        ..row(number * 7 % 5, 1, "pay")
+    };
+    let mut rows: Vec<Row> = (0..60).map(one).collect();
+    let mut world = World::new();
+    let runs = [&rows[10..30], &rows[30..]];
+    world.add(table("t", TableKind::Events), 9, &rows[..10], &runs);
+    let time = |offset: i64| {
+        let zone = Some("UTC".into());
+        lit(ScalarValue::TimestampMicrosecond(
+            Some(MARCH + offset),
+            zone,
+        ))
+    };
+    let found = scanned(&world, col("ts").gt_eq(time(2)).and(col("ts").lt(time(8))));
+    rows.retain(|row| (Some(MARCH + 2)..Some(MARCH + 8)).contains(&row.at));
+    rows.sort_by_key(|row| (row.ordinal, row.at, row.qty));
+    assert_eq!(found, Vec::from_iter(rows.iter().filter_map(|row| row.qty)));
 }
 
 #[test]
