@@ -22,6 +22,7 @@ TIMEOUT_SECONDS = 300
 PAGES = {
     "README.md": ".",
     "README.zh-CN.md": ".",
+    "docs/guides/purchases.md": "docs/examples/shop",
     "docs/start/data-engineer.md": "docs/examples/shop",
     "docs/start/service-developer.md": ".",
     "docs/start/sre.md": ".",
