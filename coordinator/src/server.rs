@@ -5,7 +5,7 @@ use std::{path::Path, sync::Arc, time::Duration};
 use tagma_client::Connection;
 use tagma_core::{
     ErrorKind,
-    catalog::{Command, CreateCluster},
+    catalog::{Command, CreateCluster, is_level_of_earlier_release},
     limits::SHARDS_DEFAULT,
     time::zone,
 };
@@ -90,8 +90,11 @@ impl Coordinator {
         let start_access = |auth| Access::start(auth, &raft, &store, &key).map(Arc::new);
         let access = settings.auth.as_ref().map(start_access).transpose()?;
         let identity_dir = settings.data.join("identity");
-        let checkpoints = Checkpoints::new(identity_dir, store.clone(), key.fingerprint())
-            .with_links(settings.links_store_files);
+        // Until the level rises, the previous version may open this directory again.
+        let links =
+            settings.links_store_files && !is_level_of_earlier_release(raft.catalog().level);
+        let checkpoints =
+            Checkpoints::new(identity_dir, store.clone(), key.fingerprint()).with_links(links);
         let base = match &raft.catalog().checkpoint {
             Some(published) => checkpoints.map_if_there(published).await?,
             None => None,
@@ -108,7 +111,8 @@ impl Coordinator {
         let served = Arc::new(Served::with_timeout(settings.worker_timeout));
         let clients = ShardClients::new(connector, raft.clone());
         let router = Router::new(raft.clone(), served.clone(), Arc::new(clients));
-        sequencer.enable_keys(&mut handle, router.clone(), key_files(&settings, &store));
+        let keys = key_files(&settings, links && store.folder().is_some());
+        sequencer.enable_keys(&mut handle, router.clone(), keys);
         let context = Context::new(Components {
             router,
             sql: Arc::new(sql_threads(&settings, &store)?),
@@ -367,9 +371,9 @@ fn journal_cache(settings: &Settings, store: &Store) -> Arc<JournalCache> {
     Arc::new(JournalCache::with_capacity(store.clone(), capacity))
 }
 
-fn key_files(settings: &Settings, store: &Store) -> KeyFiles {
+fn key_files(settings: &Settings, uses_links: bool) -> KeyFiles {
     let mut directory = MapDirectory::new(settings.data.join("keys"));
-    if settings.links_store_files && store.folder().is_some() {
+    if uses_links {
         directory = directory.with_framing(stored_object);
     }
     let space = KeySpace::new(directory, settings.checkpoint_keys, settings.key_map_bytes);
