@@ -104,7 +104,8 @@ fn due_runs(
 }
 
 /// Stores the rows of `runs` by month, as a series of flushes would, and adds the keys to `put`.
-/// Returns `None`, and stores nothing, if they fit into memory and no month is large enough.
+/// Returns `None`, and stores nothing, if no month is large enough among the first rows. Every step
+/// therefore moves rows into a month, and never just cuts up what a compaction would merge again.
 async fn write_months(
     upkeep: &Maintenance,
     schema: &TableSchema,
@@ -120,7 +121,7 @@ async fn write_months(
         let encoded;
         (merger, encoded) = encode_next(upkeep, schema, merger).await?;
         let has_month = encoded.iter().any(|run| run.meta.partition.is_some());
-        if !has_month && outputs.is_empty() && merger.is_finished() {
+        if !has_month && outputs.is_empty() {
             return Ok(None);
         }
         crash_point("compaction.after_merge");

@@ -1,15 +1,18 @@
 //! A table with table-wide keys is stored by month, and no result depends on that.
 
+use arrow::array::{ArrayRef, Int64Array, StringArray, TimestampMicrosecondArray};
+use tagma_core::journal::{Departure, ErasedData};
 use tagma_core::row_changes::{RowChange, RowSet};
 use tagma_core::schema::{KeyScope, TableKind, TableSchema};
 use tagma_core::time::{MICROS_PER_DAY, Zone};
 use tagma_sql::run::RunMeta;
 
 use super::keyed::Sql;
+use super::moved_rows::{collected, moved_to, person};
 use super::undone::{retraction, seq, tail_entry};
 use super::*;
 use crate::exec::Snapshot;
-use crate::testing::order_stream;
+use crate::testing::{ids, order_stream, stream};
 
 /// The distance between entries, which leaves indexes for the commits of manifests.
 const STEP: u64 = 50;
@@ -63,8 +66,8 @@ impl Shop {
             world,
         };
         shop.restart(partition_rows).await;
-        let person = entry(shard_id(1), STEP, (0, 1), &[], &[]);
-        shop.append(person).await;
+        let people = entry(shard_id(1), STEP, (0, 2), &[], &[]);
+        shop.append(people).await;
         shop
     }
 
@@ -102,6 +105,24 @@ impl Shop {
         let parts = SectionParts {
             tables,
             row_changes: vec![change],
+            ..SectionParts::default()
+        };
+        self.append(tail_entry(self.index + STEP, &parts)).await;
+        self.index
+    }
+
+    /// Adds orders without a time, of the amounts -1, -2 and so on. Returns the entry's index.
+    async fn load_undated(&mut self, count: usize) -> u64 {
+        let times = TimestampMicrosecondArray::new_null(count).with_timezone("UTC");
+        let amounts = Int64Array::from_iter_values((1..=count as i64).map(|number| -number));
+        let columns: Vec<(&str, ArrayRef)> = vec![
+            ("oneid", ids(shard_id(1), std::iter::repeat_n(0, count))),
+            ("paid_at", Arc::new(times)),
+            ("what", Arc::new(StringArray::from(vec!["pay"; count]))),
+            ("amount", Arc::new(amounts)),
+        ];
+        let parts = SectionParts {
+            tables: vec![(name("orders"), stream(0, columns))],
             ..SectionParts::default()
         };
         self.append(tail_entry(self.index + STEP, &parts)).await;
@@ -267,6 +288,71 @@ async fn scattered_times_share_one_run_that_is_not_rewritten() {
     shop.maintain().await;
     assert_eq!(shop.current_runs(), runs);
     assert_eq!(shop.sum(ALL, index).await, 0xff_ffff - 600 * 601 / 2);
+}
+
+#[tokio::test]
+async fn orders_without_a_time_count_only_in_queries_without_a_window() {
+    let mut shop = Shop::new(SMALL).await;
+    shop.load(&quarter(), &[]).await;
+    let index = shop.load_undated(3).await;
+    shop.maintain().await;
+    assert_eq!(shop.months(), [(0, 3), (1, 8), (2, 8), (3, 8)]);
+    assert_eq!(shop.sum(ALL, index).await, 0xff_ffff - 6);
+    assert_eq!(shop.sum(SINCE_MARCH, index).await, 0xff_0000);
+}
+
+#[tokio::test]
+async fn a_run_without_times_is_not_rewritten_even_if_it_does_not_fit_into_memory() {
+    let mut shop = Shop::new(SMALL).await;
+    // More rows than a merge returns at a time.
+    shop.load_undated(9_000).await;
+    flush(&mut shop.upkeep).await.expect("flushes");
+    let runs = shop.current_runs();
+    shop.upkeep.limits.run_bytes = 2;
+    for is_due in [true, false] {
+        let step = repartition(&mut shop.upkeep, &mut shop.repartitions).await;
+        assert_eq!(step.expect("repartitions"), is_due);
+        assert_eq!(shop.current_runs(), runs);
+    }
+}
+
+#[tokio::test]
+async fn orders_of_all_months_follow_a_merge_and_vanish_with_an_erasure() {
+    let mut shop = Shop::new(SMALL).await;
+    let mut rows = quarter();
+    for row in rows.iter_mut().step_by(2) {
+        row.0 = 1;
+    }
+    let first = shop.load(&rows, &[]).await;
+    shop.maintain().await;
+    let moving = collected(&shop.world, &shop.upkeep.shard, first, &[1]).await;
+    let people = PeopleMoves {
+        left: vec![Departure::of_all(1)],
+        ..PeopleMoves::default()
+    };
+    let merged = first + STEP;
+    shop.append(moved_to(merged, &moving, 0, people)).await;
+    shop.maintain().await;
+    assert_eq!(shop.months(), [(1, 8), (2, 8), (3, 8)]);
+    let of_survivor = format!("{SINCE_MARCH} HAVING count(*) = 8");
+    for (index, recent) in [(first, 0), (merged, 0xff_0000)] {
+        assert_eq!(shop.sum(&of_survivor, index).await, recent, "index {index}");
+        assert_eq!(shop.sum(ALL, index).await, 0xff_ffff, "index {index}");
+    }
+
+    let erased = ErasedData {
+        people: RowSet::of(&[person(0).get()]),
+        rows: RowSet::default(),
+    };
+    let parts = SectionParts {
+        erased: Some(erased),
+        ..SectionParts::default()
+    };
+    shop.append(tail_entry(merged + STEP, &parts)).await;
+    shop.restart(SMALL).await;
+    shop.maintain().await;
+    assert!(shop.current_runs().is_empty());
+    assert_eq!(shop.sum(ALL, shop.index).await, 0);
 }
 
 #[tokio::test]
