@@ -238,7 +238,12 @@ impl<'a> ChangeFinder<'a> {
         if let Some(comparison) = comparison
             && oneids.len() > snapshot.state.ordinals as usize / COMPARED_SHARE
         {
+            let oldest = changed.reranked_before(comparison.first_seq);
+            let Some(corrected) = self.cache.people_of(&at, &oldest, limit).await? else {
+                return Ok(None);
+            };
             oneids = Box::pin(comparison.changed(self.cache, &oneids)).await?;
+            oneids.extend(corrected);
         }
         if !table.kind.is_of_people() {
             return Ok(oneids.is_empty().then(Vec::new));

@@ -2,7 +2,7 @@
 //!
 //! A repeated row is stored and outranks its original, like any other. A person is unchanged if
 //! their stored rows are equal at both indexes, in every column that is read and in the order of
-//! arrival, which breaks ties. Rows that arrived before all changed ones are not compared.
+//! arrival, which breaks ties. Only the rows from some `_seq` on are compared.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -35,14 +35,18 @@ const ORIGIN: &str = HIDDEN_COLUMNS[3];
 /// The number of people whose rows are in memory at a time.
 const BATCH_PEOPLE: usize = 32_768;
 
+/// The oldest rows that changed rank, one in this many, are not compared, and their people count as
+/// changed. Otherwise one correction of an old order would make the comparison read all later runs.
+const OLDEST_SHARE: usize = 128;
+
 /// Compares people's rows in one table at two indexes.
 pub(super) struct RowComparison<'a> {
     snapshot: &'a Snapshot,
     table: &'a Arc<TableSchema>,
     after: LogIndex,
     through: LogIndex,
-    /// No row with a lower `_seq` has arrived or changed its rank in between.
-    first_seq: i64,
+    /// No row with a lower `_seq` has arrived in between, and few have changed their rank.
+    pub(super) first_seq: i64,
     columns: Vec<Column>,
 }
 
@@ -75,7 +79,8 @@ impl<'a> RowComparison<'a> {
             return None;
         }
         let reranked = state.hidden.get(&table.name)?.reranked(after, through);
-        let first_reranked = reranked.iter().next()?;
+        let skipped = reranked.iter().count() / OLDEST_SHARE;
+        let first_reranked = reranked.iter().nth(skipped)?;
         Some(Self {
             snapshot,
             table,
@@ -86,7 +91,8 @@ impl<'a> RowComparison<'a> {
         })
     }
 
-    /// Those of `people` (ascending OneIDs) whose rows may differ, apart from rows that moved away.
+    /// Those of `people` (ascending OneIDs) whose rows may differ, apart from rows that moved away
+    /// and those below `first_seq` that changed their rank.
     pub(super) async fn changed(&self, cache: &RowCache, people: &[i64]) -> Result<Vec<i64>> {
         let mut fields = Vec::with_capacity(self.columns.len());
         for column in &self.columns {

@@ -32,6 +32,12 @@ struct Shop {
 
 impl Shop {
     async fn new() -> Self {
+        let mut shop = Self::before_run().await;
+        shop.case.run(1.0).await;
+        shop
+    }
+
+    async fn before_run() -> Self {
         let marked = |recipe: &mut LiveRecipe| {
             let sql = "SELECT oneid, max(amount) + 1000 AS value FROM claims GROUP BY oneid";
             recipe.tag.sql = sql.to_owned();
@@ -55,7 +61,6 @@ impl Shop {
             exported: Vec::new(),
         };
         shop.export(&FIRST_EXPORT).await;
-        shop.case.run(1.0).await;
         shop
     }
 
@@ -74,7 +79,7 @@ impl Shop {
     }
 
     /// The people who were computed again, by their number, with their maximum amount.
-    async fn recomputed(&self) -> Vec<(u32, i64)> {
+    async fn recomputed(&self) -> Vec<(u32, i128)> {
         let case = &self.case;
         let tag = name("top_claim");
         let defined = case.catalog.tags.iter().find(|one| one.name == tag);
@@ -111,6 +116,19 @@ async fn a_person_whose_rows_are_repeated_in_their_order_is_not_computed_again()
         let expected = [(1, 30), (2, 20), (3, 10), (4, 20)];
         assert_eq!(shop.recomputed().await, expected, "{flushes} flushes");
     }
+}
+
+#[tokio::test]
+async fn the_removal_of_a_row_that_is_older_than_the_compared_ones_changes_its_person() {
+    let mut shop = Shop::before_run().await;
+    shop.flush().await;
+    let old_refund = std::mem::take(&mut shop.exported)[1];
+    let repeated: Vec<Order> = vec![(1, 0, "gift", 5); 200];
+    shop.export(&repeated).await;
+    shop.case.run(1.0).await;
+    shop.exported.push(old_refund);
+    shop.export(&repeated).await;
+    assert_eq!(shop.recomputed().await, [(0, 10)]);
 }
 
 #[tokio::test]

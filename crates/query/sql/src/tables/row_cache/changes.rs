@@ -42,18 +42,27 @@ impl ChangedRows {
         if is_replaced || reranked.iter().nth(RERANKED_MAX).is_some() {
             return None;
         }
-        let words = if reranked.is_empty() { 0 } else { FILTER_BITS };
-        let mut filter = vec![0; words / 64];
-        for bit in reranked.iter().map(filter_bit) {
-            filter[bit / 64] |= 1 << (bit % 64);
-        }
         Some(Self {
             arrived: RowSeq::end_of(after).0..RowSeq::end_of(through).0,
             moved: after.0.cast_signed() + 1..through.0.cast_signed() + 1,
             undone: at.retracted.between(after, through),
+            filter: filter_of(&reranked),
             reranked,
-            filter,
         })
+    }
+
+    /// Only those that changed rank and have a `_seq` below `end`.
+    #[must_use]
+    pub fn reranked_before(&self, end: i64) -> Self {
+        let older = Vec::from_iter(self.reranked.iter().take_while(|seq| *seq < end));
+        let reranked = RowSet::of(&older);
+        Self {
+            arrived: 0..0,
+            moved: 0..0,
+            undone: Retracted::default(),
+            filter: filter_of(&reranked),
+            reranked,
+        }
     }
 
     /// Whether some of them may have been there at the first index.
@@ -125,6 +134,15 @@ impl ChangedRows {
         }
         Ok(())
     }
+}
+
+fn filter_of(rows: &RowSet) -> Vec<u64> {
+    let bits = if rows.is_empty() { 0 } else { FILTER_BITS };
+    let mut filter = vec![0_u64; bits / 64];
+    for bit in rows.iter().map(filter_bit) {
+        filter[bit / 64] |= 1 << (bit % 64);
+    }
+    filter
 }
 
 #[inline]
