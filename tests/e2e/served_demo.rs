@@ -77,7 +77,7 @@ fn install_with_obstacles(server: &mut Server) -> Result<()> {
     let at_opening = figures(server)?;
     assert!(at_opening.iter().all(|count| *count > 0), "{at_opening:?}");
     check_first_customer(server)?;
-    let delete = ["segment", "delete", "bring_a_friend", "--yes"];
+    let delete = ["segment", "delete", "platform_to_wecom", "--yes"];
     server.client().ask(&delete)?;
 
     wait_for(server, "training the demo's predicted tags", 1)?;
@@ -101,7 +101,7 @@ fn install_with_obstacles(server: &mut Server) -> Result<()> {
     assert_eq!(figures(server)?, at_opening);
     assert!(!scratch.exists());
     let segments = server.client().ask(&["segment", "list"])?.to_string();
-    assert!(!segments.contains("bring_a_friend"), "{segments}");
+    assert!(!segments.contains("platform_to_wecom"), "{segments}");
     // This segment reads a business event, whose version is a log index of each cluster.
     let trend = server.client().ask(&["trend", "segment", "keep_at_risk"])?;
     let points = trend["points"].as_array().context("points")?;

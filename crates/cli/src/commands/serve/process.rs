@@ -149,8 +149,7 @@ impl Process {
         console: &mut Console,
     ) -> Result<(), Failure> {
         let nothing = async |_: &mut Console| {};
-        self.run_with(roles, ready, ready_line, console, nothing)
-            .await
+        Box::pin(self.run_with(roles, ready, ready_line, console, nothing)).await
     }
 
     /// As [`Self::run`], and runs `background` after the ready line. A signal drops it.

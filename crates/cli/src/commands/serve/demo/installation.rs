@@ -130,7 +130,7 @@ impl Demo<'_> {
             let label = step.label();
             console.note(&format!("demo: adding the {label} in the background"));
             self.progress.set(step, &StepState::Running);
-            let mut state = StepState::after(Box::pin(self.run(step, &marker)).await);
+            let mut state = StepState::after(step, Box::pin(self.run(step, &marker)).await);
             if !matches!(state, StepState::Failed(_)) {
                 marker.pending.retain(|pending| *pending != step);
                 if let Err(error) = marker.write(self.data.path()) {

@@ -23,7 +23,7 @@ pub(super) enum StepState {
 
 impl StepState {
     /// The state of a step that has ended.
-    pub(super) fn after(outcome: Result<(), Failure>) -> Self {
+    pub(super) fn after(step: Step, outcome: Result<(), Failure>) -> Self {
         let Err(failure) = outcome else {
             return Self::Done;
         };
@@ -33,7 +33,8 @@ impl StepState {
             ErrorKind::Invalid | ErrorKind::NotFound => matches!(failure, Failure::Remote(_)),
             _ => false,
         };
-        if is_rejected {
+        // The history is computed in a cluster of its own, which no user can change.
+        if is_rejected && step != Step::History {
             Self::Skipped(failure.to_string())
         } else {
             Self::Failed(failure.to_string())
@@ -93,17 +94,20 @@ mod tests {
 
     #[test]
     fn a_step_is_repeated_unless_it_conflicts_with_a_users_change() {
-        assert_eq!(StepState::after(Ok(())), StepState::Done);
+        let after = |outcome| StepState::after(Step::Campaigns, outcome);
+        assert_eq!(after(Ok(())), StepState::Done);
         let paused = Failure::local(ErrorKind::Conflict, "paused");
         let skipped = StepState::Skipped("paused".to_owned());
-        assert_eq!(StepState::after(Err(paused)), skipped);
+        assert_eq!(after(Err(paused.clone())), skipped);
+        let history = StepState::after(Step::History, Err(paused));
+        assert_eq!(history, StepState::Failed("paused".to_owned()));
         let missing = io::Error::from(io::ErrorKind::NotFound);
         for failure in [
             Failure::file("cannot use", Path::new("tmp"), &missing),
             Failure::local(ErrorKind::Timeout, "late"),
         ] {
             let failed = StepState::Failed(failure.to_string());
-            assert_eq!(StepState::after(Err(failure)), failed);
+            assert_eq!(after(Err(failure)), failed);
         }
     }
 }
