@@ -90,6 +90,16 @@ fn the_rows_of_one_person_may_span_batches() {
 }
 
 #[test]
+fn row_numbers_continue_after_a_person_who_is_too_large_to_sort_in_place() {
+    // The second person has 8 MB. The first is returned before that is known.
+    let world = large_person(10_000);
+    let ranked = "SELECT oneid, code, row_number() OVER (PARTITION BY oneid ORDER BY code DESC) \
+        FROM (SELECT oneid, CAST(qty AS TEXT) || repeat('x', 400) AS code FROM t) codes";
+    let plan = assert_same(&world, ranked);
+    assert!(plan.contains("RowNumberExec: sort_keys=1"), "{plan}");
+}
+
+#[test]
 fn the_values_of_one_person_count_against_the_memory_pool() {
     let mut world = large_person(5_000);
     world.runtime = with_memory(&world, 4 << 20);

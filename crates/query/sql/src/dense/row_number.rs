@@ -2,10 +2,11 @@
 //!
 //! DataFusion sorts the whole input and keeps a state per partition, which for a few rows per
 //! person costs far more than the numbering. Here, input that is ordered by `oneid` is sorted one
-//! person at a time, and a counter numbers the rows.
+//! person at a time, and a counter numbers the rows. From a person with too many rows for that
+//! on, DataFusion sorts the rest of the input, and spills if it must.
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use arrow::array::{AsArray, Int64Array, RecordBatch, UInt64Array};
 use arrow::compute::{LexicographicalComparator, concat_batches, take_record_batch};
@@ -14,15 +15,16 @@ use datafusion::common::Result;
 use datafusion::common::tree_node::{TreeNode, TreeNodeRecursion};
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
-use datafusion::physical_expr::PhysicalSortExpr;
+use datafusion::physical_expr::LexOrdering;
 use datafusion::physical_expr::window::StandardWindowExpr;
 use datafusion::physical_plan::sorts::sort::SortExec;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
+use datafusion::physical_plan::streaming::{PartitionStream, StreamingTableExec};
 use datafusion::physical_plan::windows::{BoundedWindowAggExec, WindowUDFExpr};
 use datafusion::physical_plan::{
     DisplayAs, DisplayFormatType, ExecutionPlan, InputOrderMode, PhysicalExpr, PlanProperties,
 };
-use futures::stream::Fuse;
+use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt, stream};
 
 use super::expressions::column_index;
@@ -33,14 +35,19 @@ use crate::tables::{ShardScanExec, slice_bytes};
 /// Rows that are being sorted exist as input, concatenated and sorted.
 const SORTED_COPIES: usize = 3;
 
+/// The most memory that is reserved for such rows, which cannot be spilled.
+const RESERVED_BYTES_MAX: usize = 16 << 20;
+
+type Batches = BoxStream<'static, Result<RecordBatch>>;
+
 /// Appends the row number to its input, in which the rows of a person are adjacent.
 #[derive(Debug, Clone)]
 pub(super) struct RowNumberExec {
     input: Plan,
     /// The position of `oneid` in the input.
     key: usize,
-    /// The order within a person; empty if the input has it already.
-    order: Vec<PhysicalSortExpr>,
+    /// `oneid`, and then the order within a person; `None` if the input has it already.
+    order: Option<LexOrdering>,
     /// Those of the window operator that it replaces.
     properties: Arc<PlanProperties>,
 }
@@ -61,11 +68,11 @@ impl RowNumberExec {
         let mut numbered = Self {
             input: Arc::clone(window.input()),
             key,
-            order: Vec::new(),
+            order: None,
             properties: Arc::clone(plan.properties()),
         };
         if let Some(sort) = window.input().downcast_ref::<SortExec>()
-            && let [first, rest @ ..] = &sort.expr()[..]
+            && let [first, ..] = &sort.expr()[..]
             && column_index(&first.expr) == Some(key)
             && sort.fetch().is_none()
             && partition_count(sort.input()) == 1
@@ -73,7 +80,7 @@ impl RowNumberExec {
             let known = sort.input().properties().equivalence_properties();
             if known.ordering_satisfy([first.clone()])? {
                 numbered.input = Arc::clone(sort.input());
-                numbered.order = rest.to_vec();
+                numbered.order = Some(sort.expr().clone());
             }
         }
         Ok(Some(numbered))
@@ -102,7 +109,8 @@ fn numbered_key(window: &BoundedWindowAggExec) -> Option<usize> {
 
 impl DisplayAs for RowNumberExec {
     fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "RowNumberExec: sort_keys={}", self.order.len())
+        let keys = self.order.as_ref().map_or(0, |order| order.len() - 1);
+        write!(f, "RowNumberExec: sort_keys={keys}")
     }
 }
 
@@ -139,9 +147,11 @@ impl ExecutionPlan for RowNumberExec {
         partition: usize,
         context: Arc<TaskContext>,
     ) -> Result<SendableRecordBatchStream> {
+        let input = self.input.execute(partition, Arc::clone(&context))?;
         let numbering = Numbering {
             memory: MemoryConsumer::new("row_number by oneid").register(context.memory_pool()),
-            input: self.input.execute(partition, context)?.fuse(),
+            context,
+            input: input.fuse().boxed(),
             input_schema: self.input.schema(),
             schema: self.schema(),
             key: self.key,
@@ -162,11 +172,12 @@ impl ExecutionPlan for RowNumberExec {
 
 /// One execution of the operator.
 struct Numbering {
-    input: Fuse<SendableRecordBatchStream>,
+    context: Arc<TaskContext>,
+    input: Batches,
     input_schema: SchemaRef,
     schema: SchemaRef,
     key: usize,
-    order: Vec<PhysicalSortExpr>,
+    order: Option<LexOrdering>,
     /// The rows of `unsorted_person`, who may have more in the next batch.
     unsorted: Vec<RecordBatch>,
     unsorted_person: Option<i64>,
@@ -200,15 +211,20 @@ impl Numbering {
 
     /// More rows in their final order.
     async fn next_sorted(&mut self) -> Result<Option<RecordBatch>> {
-        if self.order.is_empty() {
+        let Some(order) = self.order.clone() else {
             return self.input.try_next().await;
-        }
+        };
         while let Some(batch) = self.input.try_next().await? {
+            let bytes = self.memory.size() + SORTED_COPIES * slice_bytes(&batch);
+            if bytes > RESERVED_BYTES_MAX || self.memory.try_resize(bytes).is_err() {
+                self.unsorted.push(batch);
+                self.sort_remaining_input(order)?;
+                return self.input.try_next().await;
+            }
             let people = oneids(&batch, self.key);
             let Some(last) = people.iter().next_back() else {
                 continue;
             };
-            self.memory.try_grow(SORTED_COPIES * slice_bytes(&batch))?;
             let other = people.iter().rposition(|person| person != last);
             let complete = other.map_or(0, |row| row + 1);
             let rest = batch.slice(complete, batch.num_rows() - complete);
@@ -217,7 +233,7 @@ impl Numbering {
                 continue;
             }
             self.unsorted.push(batch.slice(0, complete));
-            let sorted = self.take_sorted()?;
+            let sorted = self.take_sorted(&order)?;
             self.memory.try_resize(SORTED_COPIES * slice_bytes(&rest))?;
             self.unsorted.push(rest);
             self.unsorted_person = last;
@@ -225,28 +241,69 @@ impl Numbering {
                 return Ok(sorted);
             }
         }
-        self.take_sorted()
+        self.take_sorted(&order)
+    }
+
+    /// Replaces the input by DataFusion's sort of all rows that have not been returned.
+    fn sort_remaining_input(&mut self, order: LexOrdering) -> Result<()> {
+        let unsorted: Vec<Result<RecordBatch>> = self.unsorted.drain(..).map(Ok).collect();
+        let unread = std::mem::replace(&mut self.input, stream::empty().boxed());
+        let rows: Arc<dyn PartitionStream> = Arc::new(RemainingRows {
+            schema: Arc::clone(&self.input_schema),
+            batches: Mutex::new(Some(stream::iter(unsorted).chain(unread).boxed())),
+        });
+        let schema = Arc::clone(&self.input_schema);
+        let no_order: Vec<LexOrdering> = Vec::new();
+        let source = StreamingTableExec::try_new(schema, vec![rows], None, no_order, false, None)?;
+        let sort = SortExec::new(order, Arc::new(source));
+        self.input = sort.execute(0, Arc::clone(&self.context))?.fuse().boxed();
+        self.order = None;
+        self.memory.free();
+        Ok(())
     }
 
     /// Takes the unsorted rows, if there are any. Equal rows of a person keep their order.
-    fn take_sorted(&mut self) -> Result<Option<RecordBatch>> {
+    fn take_sorted(&mut self, order: &LexOrdering) -> Result<Option<RecordBatch>> {
         let unsorted = std::mem::take(&mut self.unsorted);
         if unsorted.iter().all(|batch| batch.num_rows() == 0) {
             return Ok(None);
         }
         let rows = concat_batches(&self.input_schema, &unsorted)?;
-        let keys = self
-            .order
-            .iter()
-            .map(|key| key.evaluate_to_sort_column(&rows));
+        let keys = order.iter().skip(1);
+        let keys = keys.map(|key| key.evaluate_to_sort_column(&rows));
         let comparator = LexicographicalComparator::try_new(&keys.collect::<Result<Vec<_>>>()?)?;
         let people = Vec::from_iter(oneids(&rows, self.key));
-        let mut order = Vec::from_iter(0..rows.num_rows());
-        for person in order.chunk_by_mut(|left, right| people[*left] == people[*right]) {
+        let mut indexes = Vec::from_iter(0..rows.num_rows());
+        for person in indexes.chunk_by_mut(|left, right| people[*left] == people[*right]) {
             person.sort_by(|left, right| comparator.compare(*left, *right));
         }
-        let order = UInt64Array::from_iter_values(order.into_iter().map(|row| row as u64));
-        Ok(Some(take_record_batch(&rows, &order)?))
+        let indexes = UInt64Array::from_iter_values(indexes.into_iter().map(|row| row as u64));
+        Ok(Some(take_record_batch(&rows, &indexes)?))
+    }
+}
+
+/// The rest of a running stream as the input of a plan, which reads it once.
+struct RemainingRows {
+    schema: SchemaRef,
+    batches: Mutex<Option<Batches>>,
+}
+
+impl fmt::Debug for RemainingRows {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("RemainingRows")
+    }
+}
+
+impl PartitionStream for RemainingRows {
+    fn schema(&self) -> &SchemaRef {
+        &self.schema
+    }
+
+    fn execute(&self, _context: Arc<TaskContext>) -> SendableRecordBatchStream {
+        let mut unread = self.batches.lock().unwrap_or_else(PoisonError::into_inner);
+        let batches = unread.take().expect("the plan is executed once");
+        let schema = Arc::clone(&self.schema);
+        Box::pin(RecordBatchStreamAdapter::new(schema, batches))
     }
 }
 
