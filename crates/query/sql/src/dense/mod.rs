@@ -31,4 +31,4 @@ mod tests;
 mod window;
 
 pub(crate) use self::distinct::is_compared_as_bytes;
-pub(crate) use self::rule::DenseAggregation;
+pub(crate) use self::rule::{DenseAggregation, without_merges};

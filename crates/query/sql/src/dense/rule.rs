@@ -11,10 +11,13 @@ use datafusion::physical_expr::aggregate::AggregateFunctionExpr;
 use datafusion::physical_expr::expressions::{CaseExpr, Column};
 use datafusion::physical_optimizer::PhysicalOptimizerRule;
 use datafusion::physical_plan::aggregates::{AggregateExec, AggregateMode};
+use datafusion::physical_plan::coalesce_partitions::CoalescePartitionsExec;
 use datafusion::physical_plan::coop::CooperativeExec;
 use datafusion::physical_plan::filter::FilterExec;
+use datafusion::physical_plan::joins::HashJoinExec;
 use datafusion::physical_plan::projection::ProjectionExec;
-use datafusion::physical_plan::{ChildrenPropertiesMode, ReplaceChildrenOptions};
+use datafusion::physical_plan::union::UnionExec;
+use datafusion::physical_plan::{ChildrenPropertiesMode, InputOrderMode, ReplaceChildrenOptions};
 
 use super::distinct::is_compared_as_bytes;
 use super::exec::DenseAggregateExec;
@@ -45,8 +48,8 @@ const WINDOW_PEOPLE_MIN: usize = 64;
 const WINDOW_PEOPLE_MAX: usize = 32_768;
 
 /// Replaces an aggregation by `oneid` over filters, projections and lookups of table scans. An
-/// aggregation without groups keeps its operator, but its scan is not merged either. On a shard, an
-/// aggregation by booleans becomes a [`FlagAggregateExec`], and a row number by `oneid` a
+/// aggregation without groups keeps its operator, but its scans are not merged either. On a shard,
+/// an aggregation by booleans becomes a [`FlagAggregateExec`], and a row number by `oneid` a
 /// [`RowNumberExec`].
 ///
 /// It must be the last rule: no other rule knows what the order of such a scan means.
@@ -73,6 +76,9 @@ impl DenseAggregation {
         if aggregate.limit_options().is_some() {
             return Ok(None);
         }
+        if aggregate.group_expr().is_true_no_grouping() {
+            return without_merges(plan);
+        }
         let is_single = *aggregate.mode() == AggregateMode::Single;
         if functions.iter().any(|function| function.is_distinct()) {
             let first = if is_single {
@@ -84,11 +90,6 @@ impl DenseAggregation {
         }
         if !is_single || !functions.iter().all(|function| is_supported(function)) {
             return Ok(None);
-        }
-        let keeps_order = functions.iter().any(|function| depends_on_order(function));
-        if aggregate.group_expr().is_true_no_grouping() && !keeps_order {
-            let input = in_windows(aggregate.input(), WindowSize(WINDOW_PEOPLE_MAX as u32))?;
-            return input.map(|input| with_input(plan, input)).transpose();
         }
         // A plan that reads a shard's table is never serialized for other workers.
         if let Some(by_flags) = FlagAggregateExec::new(aggregate)
@@ -172,11 +173,15 @@ impl PhysicalOptimizerRule for DenseAggregation {
     }
 }
 
-fn is_supported(function: &AggregateFunctionExpr) -> bool {
+/// Whether `function` is one of [`FUNCTIONS`], without `ORDER BY`.
+fn is_listed(function: &AggregateFunctionExpr) -> bool {
     let name = function.fun().name();
-    FUNCTIONS.split(' ').any(|supported| supported == name)
+    FUNCTIONS.split(' ').any(|listed| listed == name) && function.order_bys().is_empty()
+}
+
+fn is_supported(function: &AggregateFunctionExpr) -> bool {
+    is_listed(function)
         && !function.is_distinct()
-        && function.order_bys().is_empty()
         && is_spreadable(function.field().data_type())
         && function.groups_accumulator_supported()
 }
@@ -229,6 +234,43 @@ fn fits_inlined(calls: &[Call], projection: &ProjectionExec) -> bool {
     nodes.sum::<usize>() <= INLINED_NODES_MAX
 }
 
+/// A plan with the same rows as `plan` in any order, whose scans are not merged by person. `None`
+/// if each of its scans is below an operator that needs their order.
+pub(crate) fn without_merges(plan: &Plan) -> Result<Option<Plan>> {
+    if let Some(unmerged) = in_windows(plan, WindowSize(WINDOW_PEOPLE_MAX as u32))? {
+        return Ok(Some(unmerged));
+    }
+    if !ignores_order(plan) {
+        return Ok(None);
+    }
+    let mut inputs: Vec<Plan> = plan.children().into_iter().cloned().collect();
+    let mut is_changed = false;
+    for input in &mut inputs {
+        if let Some(unmerged) = without_merges(input)? {
+            *input = unmerged;
+            is_changed = true;
+        }
+    }
+    is_changed.then(|| with_inputs(plan, inputs)).transpose()
+}
+
+/// Whether the order of its inputs affects only the order of the rows of `plan`.
+fn ignores_order(plan: &Plan) -> bool {
+    if let Some(aggregate) = plan.downcast_ref::<AggregateExec>() {
+        let schema = plan.schema();
+        let mut types = schema.fields().iter().map(|field| field.data_type());
+        let mut functions = aggregate.aggr_expr().iter();
+        // An aggregation that uses the order of its input does not hold all its groups.
+        return *aggregate.input_order_mode() == InputOrderMode::Linear
+            && aggregate.limit_options().is_none()
+            && functions.all(|function| is_listed(function))
+            && !types.any(DataType::is_floating);
+    }
+    let combines_inputs =
+        plan.is::<HashJoinExec>() || plan.is::<UnionExec>() || plan.is::<CoalescePartitionsExec>();
+    rowwise_input(plan).is_some() || (combines_inputs && plan.fetch().is_none())
+}
+
 /// `plan` over a scan in windows of `size`, if it is a table scan under rowwise operators.
 fn in_windows(plan: &Plan, size: WindowSize) -> Result<Option<Plan>> {
     if let Some(scan) = plan.downcast_ref::<ShardScanExec>() {
@@ -246,10 +288,12 @@ fn in_windows(plan: &Plan, size: WindowSize) -> Result<Option<Plan>> {
         return Ok(Some(Arc::new(CooperativeExec::new(scan))));
     }
     let input = in_windows(input, size)?;
-    input.map(|input| with_input(plan, input)).transpose()
+    input
+        .map(|input| with_inputs(plan, vec![input]))
+        .transpose()
 }
 
-fn with_input(plan: &Plan, input: Plan) -> Result<Plan> {
+fn with_inputs(plan: &Plan, inputs: Vec<Plan>) -> Result<Plan> {
     let options = ReplaceChildrenOptions::new(ChildrenPropertiesMode::Recompute);
-    Arc::clone(plan).replace_children(vec![input], options)
+    Arc::clone(plan).replace_children(inputs, options)
 }

@@ -260,6 +260,29 @@ fn other_shapes_keep_their_order_or_their_operator() {
 }
 
 #[test]
+fn scans_below_an_ungrouped_aggregate_are_merged_only_if_their_order_matters() {
+    let rows = random_rows(&mut StdRng::seed_from_u64(14), 3_000);
+    let world = world_of(TableKind::Events, 90, &rows);
+    let lines = "(SELECT t.amount, products.category FROM t \
+        LEFT JOIN (VALUES (1, 'a'), (2, 'b')) products(sku, category) ON t.qty = products.sku)";
+    let both = "(SELECT qty FROM t WHERE kind = 'pay' UNION ALL SELECT qty FROM t WHERE qty > 2)";
+    let by_qty = "(SELECT qty, sum(amount) AS total FROM t GROUP BY qty)";
+    let by_oneid = "(SELECT oneid, max(kind) AS own FROM t GROUP BY oneid)";
+    for (columns, from, is_merged) in [
+        ("sum(amount), count(category), min(category)", lines, false),
+        ("count(DISTINCT category), count(*)", lines, false),
+        ("sum(qty), count(*)", both, false),
+        ("max(total), count(*)", by_qty, false),
+        ("count(own)", by_oneid, true),
+        ("min(price), count(*)", "t", true),
+        ("sum(qty)", "(SELECT qty FROM t LIMIT 99)", true),
+    ] {
+        let plan = assert_same(&world, &format!("SELECT {columns} FROM {from} AS q"));
+        assert_eq!(plan.contains("windows=None"), is_merged, "{plan}");
+    }
+}
+
+#[test]
 fn columns_named_like_common_subexpressions_do_not_grow_the_plan() {
     let rows = random_rows(&mut StdRng::seed_from_u64(6), 100);
     let world = world_of(TableKind::Events, 1_000, &rows);

@@ -12,7 +12,8 @@ use futures::stream::BoxStream;
 use super::combined::FIRST_COMBINED_QUERY;
 use super::error::Error;
 use super::gather::PartRef;
-use super::plan::{PlannedQuery, physical, planned, uncorrected};
+use super::ordered::is_sorted;
+use super::plan::{PlannedQuery, physical, physical_for_sorted, planned, uncorrected};
 use super::pushdown::{TagAggregate, with_filtered_scans};
 use super::query::Question;
 use super::scalars::{answered, subqueries};
@@ -56,6 +57,7 @@ pub async fn answer_part(
         let context = build_session(&runtime, &session, &stop);
         let context = context.map_err(Error::planning)?;
         let query = planned(&context, &question).await;
+        let has_order = query.as_ref().is_ok_and(|own| is_sorted(&own.plan));
         let mut found = query.and_then(|own| find_in_query(own, &part).map_err(Error::planning));
         if !matches!(found, Ok(Some(_)))
             && let Some(plan) = uncorrected(&context, &question).await
@@ -65,7 +67,11 @@ pub async fn answer_part(
         }
         let found = found?.ok_or(Error::OtherVersion)?;
         let plan = with_filtered_scans(found.plan, &shard, &stop).map_err(Error::running)?;
-        let plan = physical(&context, plan, &stop).await;
+        let plan = if has_order {
+            physical_for_sorted(&context, plan, &stop).await
+        } else {
+            physical(&context, plan, &stop).await
+        };
         let rows = execute_stream(plan.map_err(Error::planning)?, context.task_ctx());
         rows.map_err(Error::running)
     });

@@ -19,6 +19,7 @@ use super::ordered::ordered;
 use super::query::Question;
 use crate::analyse::{check_lists, check_times, reach, warnings};
 use crate::arrow_types::ONEID;
+use crate::dense::without_merges;
 use crate::guard::{read_ad_hoc_query, read_query};
 use crate::session::postgres::{compare_by_length, subtypes};
 use crate::session::{Stop, bounded, stopping, written_plan};
@@ -147,6 +148,31 @@ pub(super) async fn physical(
     plan: LogicalPlan,
     stop: &Stop,
 ) -> DataFusionResult<Arc<dyn ExecutionPlan>> {
+    bounded(unbounded(context, plan, stop).await?, stop)
+}
+
+/// As [`physical`], for a shard's part of a query with `ORDER BY`. That order is total, so the
+/// order of the part's groups cannot reach the result, and their scans need no merge.
+pub(super) async fn physical_for_sorted(
+    context: &SessionContext,
+    plan: LogicalPlan,
+    stop: &Stop,
+) -> DataFusionResult<Arc<dyn ExecutionPlan>> {
+    // Another part may itself promise an order.
+    let is_aggregate = matches!(plan, LogicalPlan::Aggregate(_));
+    let mut plan = unbounded(context, plan, stop).await?;
+    if is_aggregate && let Some(unmerged) = without_merges(&plan)? {
+        plan = unmerged;
+    }
+    bounded(plan, stop)
+}
+
+/// The physical plan, before [`bounded`] wraps its operators.
+async fn unbounded(
+    context: &SessionContext,
+    plan: LogicalPlan,
+    stop: &Stop,
+) -> DataFusionResult<Arc<dyn ExecutionPlan>> {
     limit_batch_size(context, plan.schema().fields().len());
     let mut state = context.state();
     let (plan, planner) = (stopping(plan, stop)?, Arc::clone(state.query_planner()));
@@ -172,7 +198,7 @@ pub(super) async fn physical(
         state = builder.with_physical_optimizer_rules(rules).build();
         planned = planner.create_physical_plan(&plan, &state).await;
     }
-    bounded(planned?, stop)
+    planned
 }
 
 /// Shortens the batches of a result with many columns. Several batches per shard are in transit,
