@@ -58,7 +58,9 @@ fn distinct_counts_equal_those_of_the_general_operator() {
 
 #[test]
 fn orders_are_counted_over_lookups_and_several_sources() {
-    let world = random_world(22);
+    let mut world = random_world(22);
+    // DataFusion's operator, the reference, keeps two hash sets for every person.
+    world.runtime = with_memory(&world, 512 << 20);
     let receipts = "SELECT oneid, 'shop' AS kind, amount, 'c' AS category FROM t WHERE qty = 0";
     for lines in [LINES.to_owned(), format!("{LINES} UNION ALL {receipts}")] {
         for order in ["", "ORDER BY oneid", "ORDER BY oneid DESC"] {
