@@ -80,6 +80,23 @@ fn orders_are_counted_over_lookups_and_several_sources() {
 }
 
 #[test]
+fn sums_over_several_sources_equal_those_of_the_general_operator() {
+    let world = random_world(24);
+    let receipts = "SELECT oneid, 'shop' AS kind, amount, 'c' AS category FROM t WHERE qty = 0";
+    for calls in [
+        "sum(amount) AS m, count(*) AS n",
+        "sum(amount) FILTER (WHERE category = 'a') AS m, count(kind) AS n",
+    ] {
+        let sql = format!(
+            "SELECT oneid, {calls} FROM ({LINES} UNION ALL {receipts}) lines \
+             GROUP BY oneid ORDER BY oneid"
+        );
+        let plan = assert_same(&world, &sql);
+        assert!(plan.contains("DenseAggregateExec"), "{plan}");
+    }
+}
+
+#[test]
 fn the_rows_of_one_person_may_span_batches() {
     let world = large_person(10_000);
     let counts = ["count(DISTINCT qty)", "count(*)"].map(str::to_owned);

@@ -47,7 +47,7 @@ const WINDOW_BYTES_MAX: usize = 64 << 20;
 const WINDOW_PEOPLE_MIN: usize = 64;
 const WINDOW_PEOPLE_MAX: usize = 32_768;
 
-/// Replaces an aggregation by `oneid` over filters, projections and lookups of table scans. An
+/// Replaces an aggregation by `oneid` over filters, projections, lookups and unions of scans. An
 /// aggregation without groups keeps its operator, but its scans are not merged either. On a shard,
 /// an aggregation by booleans becomes a [`FlagAggregateExec`], and a row number by `oneid` a
 /// [`RowNumberExec`].
@@ -79,16 +79,14 @@ impl DenseAggregation {
         if aggregate.group_expr().is_true_no_grouping() {
             return without_merges(plan);
         }
-        let is_single = *aggregate.mode() == AggregateMode::Single;
-        if functions.iter().any(|function| function.is_distinct()) {
-            let first = if is_single {
-                Some(aggregate)
-            } else {
-                partial_phase(aggregate)
-            };
+        if *aggregate.mode() != AggregateMode::Single {
+            let first = partial_phase(aggregate);
             return first.map_or(Ok(None), |first| self.by_person(plan, first));
         }
-        if !is_single || !functions.iter().all(|function| is_supported(function)) {
+        if functions.iter().any(|function| function.is_distinct()) {
+            return self.by_person(plan, aggregate);
+        }
+        if !functions.iter().all(|function| is_supported(function)) {
             return Ok(None);
         }
         // A plan that reads a shard's table is never serialized for other workers.
