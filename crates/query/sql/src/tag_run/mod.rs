@@ -19,6 +19,7 @@ mod section;
 mod shape;
 mod shared_plan;
 mod shared_scan;
+mod source;
 #[cfg(test)]
 mod tests;
 mod values;

@@ -21,6 +21,7 @@ use super::error::Error;
 use super::job::{TagPart, TagSpec};
 use super::shape::TagShape;
 use super::shared_plan::shared_plan;
+use super::source::RowSource;
 use crate::analyse::{Reach, check_written, summarize_query, warnings};
 use crate::global::Question;
 use crate::guard::read_query;
@@ -42,7 +43,7 @@ const VALIDATED_TOGETHER_SQL_BYTES_MAX: usize = 4_096;
 /// Tags with equal keys can share a scan: see [`super::run_shared_scan`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ScanKey {
-    table: String,
+    source: String,
     zone: String,
     is_grouped: bool,
 }
@@ -251,10 +252,12 @@ async fn quick_outline(state: &SessionState, spec: &TagSpec) -> Option<QuickOutl
     }
     let shape = TagShape::of(&written);
     let is_short = spec.sql.len() <= VALIDATED_TOGETHER_SQL_BYTES_MAX;
+    let is_flat =
+        |shape: &TagShape| shape.steps.len() == 1 && matches!(shape.source, RowSource::Table(..));
     Some(QuickOutline {
         reads: reads_of_one_select(&written),
         warnings: warnings(&spec.sql, &written),
-        is_flat: is_short && shape.as_ref().is_some_and(|shape| shape.steps.len() == 1),
+        is_flat: is_short && shape.as_ref().is_some_and(is_flat),
         is_valid: false,
         outline: TagOutline {
             reach: Reach::Person,
@@ -262,7 +265,7 @@ async fn quick_outline(state: &SessionState, spec: &TagSpec) -> Option<QuickOutl
             reads_tags: None,
             reads_clock,
             scan: shape.map(|shape| ScanKey {
-                table: shape.scan.table_name.table().to_owned(),
+                source: shape.source.key(),
                 zone: spec.zone.name().to_owned(),
                 is_grouped: shape.aggregates.is_some(),
             }),

@@ -3,6 +3,9 @@
 //! Such a plan is a chain: one table scan, filters, at most one `GROUP BY oneid`, and then filters
 //! and projections. Column names are unique at every node, so qualifiers and aliases are dropped.
 //! One projection below the grouping, such as the view of a business event, is substituted.
+//! A view with lookups or several branches takes the place of the table: see `source`.
+
+use std::sync::Arc;
 
 use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{DFSchema, Result};
@@ -11,6 +14,7 @@ use datafusion::logical_expr::{
     Aggregate, Expr, ExprSchemable, LogicalPlan, Projection, TableScan, ident,
 };
 
+use super::source::RowSource;
 use crate::arrow_types::ONEID;
 use crate::dense::is_compared_as_bytes;
 use crate::tables::PEOPLE;
@@ -23,8 +27,8 @@ const SUBSTITUTIONS_MAX: usize = 32;
 
 /// The parts of a tag's plan.
 pub(super) struct TagShape {
-    pub(super) scan: TableScan,
-    /// The conditions on the table's rows.
+    pub(super) source: RowSource,
+    /// The conditions on the source's rows.
     pub(super) conditions: Vec<Expr>,
     /// The aggregates by the names of their columns; `None`: there is no `GROUP BY`.
     pub(super) aggregates: Option<Vec<(String, AggregateFunction)>>,
@@ -64,7 +68,9 @@ impl TagShape {
                     &aggregate.input
                 }
                 LogicalPlan::Aggregate(aggregate) => {
-                    let view = filtered_view(&aggregate.input, &mut view_conditions)?;
+                    let Some(view) = filtered_view(&aggregate.input, &mut view_conditions) else {
+                        return Self::over_view(aggregate, steps);
+                    };
                     aggregates = Some(aggregates_over_view(aggregate, view)?);
                     &view.input
                 }
@@ -75,9 +81,25 @@ impl TagShape {
         let (scan, mut conditions) = filtered_scan(node)?;
         conditions.extend(view_conditions);
         Some(Self {
-            scan: scan.clone(),
+            source: RowSource::Table(
+                scan.table_name.table().to_owned(),
+                Arc::new(LogicalPlan::TableScan(scan.clone())),
+            ),
             conditions,
             aggregates,
+            steps,
+        })
+    }
+
+    /// The parts of an aggregation of a [`RowSource::View`]. `steps` has the last step first.
+    fn over_view(aggregate: &Aggregate, mut steps: Vec<LogicalStep>) -> Option<Self> {
+        let mut conditions = Vec::new();
+        let source = RowSource::of_view(&aggregate.input, &mut conditions)?;
+        steps.reverse();
+        Some(Self {
+            source,
+            conditions,
+            aggregates: Some(per_person_aggregates(aggregate)?),
             steps,
         })
     }
@@ -92,7 +114,8 @@ fn is_filtered_scan(plan: &LogicalPlan) -> bool {
     }
 }
 
-fn filtered_scan(plan: &LogicalPlan) -> Option<(&TableScan, Vec<Expr>)> {
+/// The table scan that `plan` filters, and the conditions.
+pub(super) fn filtered_scan(plan: &LogicalPlan) -> Option<(&TableScan, Vec<Expr>)> {
     match plan {
         LogicalPlan::TableScan(scan) => {
             let is_whole = scan.filters.is_empty() && scan.fetch.is_none();
@@ -188,7 +211,7 @@ fn is_shared(call: &AggregateFunction, schema: &DFSchema) -> bool {
 }
 
 /// The expression without aliases and qualifiers; `None` if it needs more than the current row.
-fn unqualified(expr: &Expr) -> Option<Expr> {
+pub(super) fn unqualified(expr: &Expr) -> Option<Expr> {
     let mut is_supported = true;
     let rewritten: Result<Transformed<Expr>> = expr.clone().transform_up(|part| {
         Ok(match part {

@@ -1,4 +1,4 @@
-//! One query for several tags that read the same table.
+//! One query for several tags that read the same table or view.
 //!
 //! Tags without `GROUP BY` share a scan of their columns. Per-person aggregates share one
 //! aggregation, in which each tag's `WHERE` becomes the `FILTER` of its aggregates. The logical
@@ -13,7 +13,7 @@ use datafusion::functions_aggregate::bool_and_or::bool_or_udaf;
 use datafusion::logical_expr::expr::AggregateFunction;
 use datafusion::logical_expr::utils::{conjunction, disjunction, split_conjunction_owned};
 use datafusion::logical_expr::{
-    Aggregate, Expr, LogicalPlan, LogicalPlanBuilder, TableScan, ident, lit,
+    Aggregate, Expr, LogicalPlan, LogicalPlanBuilder, Sort, ident, lit,
 };
 use datafusion::optimizer::simplify_expressions::ExprSimplifier;
 use datafusion::physical_plan::ExecutionPlan;
@@ -21,6 +21,7 @@ use datafusion::physical_plan::ExecutionPlan;
 use super::job::TagSpec;
 use super::row_steps::{RowSteps, simplified, simplifier};
 use super::shape::{LogicalStep, TagShape};
+use super::source::RowSource;
 use crate::analyse::{VALUE, check_type, check_written};
 use crate::arrow_types::ONEID;
 use crate::guard::read_query;
@@ -84,15 +85,17 @@ fn shared_query(
     let Some(first) = shapes.first() else {
         return internal_err!("a shared scan needs a tag");
     };
-    let (scan, is_grouped) = (first.scan.clone(), first.aggregates.is_some());
-    let is_alike = |shape: &TagShape| {
-        shape.scan.table_name.table() == scan.table_name.table()
-            && shape.aggregates.is_some() == is_grouped
-    };
-    if !shapes.iter().all(is_alike) {
-        return internal_err!("the tags of a shared scan must have the same scan key");
+    let mut source = first.source.clone();
+    let is_grouped = first.aggregates.is_some();
+    for shape in shapes.iter() {
+        if shape.aggregates.is_some() != is_grouped {
+            return internal_err!("the tags of a shared scan must have the same scan key");
+        }
+        source.add_columns(&shape.source)?;
     }
-    let schema = DFSchema::try_from(Arc::clone(scan.projected_schema.inner()))?;
+    let is_table = matches!(source, RowSource::Table(..));
+    let scan = source.into_plan()?;
+    let schema = DFSchema::try_from(Arc::clone(scan.schema().inner()))?;
     let mut rows = RowExpressions {
         simplifier: simplifier(state, Arc::new(schema.clone())),
         schema,
@@ -102,11 +105,20 @@ fn shared_query(
         shape.conditions = rows.conjuncts(std::mem::take(&mut shape.conditions))?;
     }
     let predicate = take_scan_predicate(shapes);
-    if is_grouped {
-        shared_aggregation(state, scan, predicate, shapes, &mut rows)
-    } else {
-        shared_columns(state, scan, predicate, shapes)
+    if !is_grouped {
+        return shared_columns(state, scan, predicate, shapes);
     }
+    let (aggregation, columns) = shared_aggregation(state, scan, predicate, shapes, &mut rows)?;
+    if is_table {
+        return Ok((aggregation, columns));
+    }
+    // Unions and joins need not keep the order of their scans.
+    let ordered = Sort {
+        expr: vec![ident(ONEID).sort(true, false)],
+        input: Arc::new(aggregation),
+        fetch: None,
+    };
+    Ok((LogicalPlan::Sort(ordered), columns))
 }
 
 /// Simplifies expressions over the table's rows, each distinct one once.
@@ -164,11 +176,11 @@ fn column_names<'a>(exprs: impl IntoIterator<Item = &'a Expr>) -> BTreeSet<Strin
 }
 
 fn scan_of(
-    scan: TableScan,
+    scan: LogicalPlan,
     predicate: Option<Expr>,
     columns: &BTreeSet<String>,
 ) -> Result<LogicalPlanBuilder> {
-    let mut plan = LogicalPlanBuilder::from(LogicalPlan::TableScan(scan));
+    let mut plan = LogicalPlanBuilder::from(scan);
     if let Some(predicate) = predicate {
         plan = plan.filter(predicate)?;
     }
@@ -177,7 +189,7 @@ fn scan_of(
 
 fn shared_columns(
     state: &SessionState,
-    scan: TableScan,
+    scan: LogicalPlan,
     predicate: Option<Expr>,
     shapes: &mut [TagShape],
 ) -> Result<(LogicalPlan, Vec<TagColumns>)> {
@@ -226,7 +238,7 @@ impl AggregateColumns {
 
 fn shared_aggregation(
     state: &SessionState,
-    scan: TableScan,
+    scan: LogicalPlan,
     predicate: Option<Expr>,
     shapes: &mut [TagShape],
     rows: &mut RowExpressions,

@@ -99,11 +99,14 @@ fn rfm_is_net_unless_it_names_the_paid_amount() {
 #[test]
 fn counts_of_occurrences_and_days_share_a_scan() {
     let [(world, _), _] = worlds();
-    let specs = ["count", "count, days: 90", "count_days"].map(|keys| {
-        let form = format!("kind: int\naggregate: {{table: purchase, function: {keys}}}");
-        let tag = tag(1, &form).expect(keys);
-        world.spec(tag.kind, tag.executed_sql())
+    let specs = [1, 2].map(|sources| {
+        ["count", "count, days: 90", "count_days"].map(|keys| {
+            let form = format!("kind: int\naggregate: {{table: purchase, function: {keys}}}");
+            let tag = tag(sources, &form).expect(keys);
+            world.spec(tag.kind, tag.executed_sql())
+        })
     });
+    let specs = specs.concat();
     let tables = [table("events", TableKind::Events)];
     let no_tags = |_: &_| Vec::new();
     let outlines = block_on(outline_tags(&world.runtime, &specs, &tables, &no_tags));

@@ -205,6 +205,55 @@ fn a_shared_scan_writes_the_sections_of_separate_runs() {
     }
 }
 
+/// A tag over a view with `oneid` and `columns` of each branch.
+fn over_branches(world: &World, branches: &[&str], columns: &str, query: [&str; 2]) -> TagSpec {
+    let select = |rest: &&str| format!("SELECT events.oneid, {columns} FROM events {rest}");
+    let view = Vec::from_iter(branches.iter().map(select)).join(" UNION ALL ");
+    let [value, rest] = query;
+    let sql = format!("SELECT oneid, {value} AS value FROM ({view}) v {rest} GROUP BY oneid");
+    world.spec(TagKind::Int, &sql)
+}
+
+#[test]
+fn views_with_the_same_branches_share_a_scan() {
+    let world = world();
+    let joined = "LEFT JOIN profile ON events.oneid = profile.oneid WHERE profile.qty > 2";
+    let three = ["WHERE qty > 4", "WHERE qty < 6", "WHERE kind = 'pay'"];
+    for branches in [&three[..], &[joined][..]] {
+        let specs = [
+            ("events.kind AS k", ["count(DISTINCT k)", ""]),
+            ("events.qty + 1 AS n", ["max(n)", "WHERE n < 7"]),
+            ("events.kind AS k", ["count(*)", "WHERE k = 'pay'"]),
+        ];
+        let specs = specs.map(|(columns, query)| over_branches(&world, branches, columns, query));
+        let keys = outlines(&world, &specs);
+        let is_shared = |one: &TagOutline| one.scan.is_some() && one.scan == keys[0].scan;
+        assert!(keys.iter().all(is_shared), "{keys:?}");
+        let expected = specs.iter().map(|spec| by_value(&world, spec));
+        let expected = Vec::from_iter(expected.map(|section| section.expect("valid")));
+        // With and without the distinct count.
+        for first in [0, 1] {
+            let found = shared(&world, &specs[first..], usize::MAX);
+            let found = found.unwrap_or_else(|e| panic!("{branches:?}: {}", chain(&e)));
+            assert!(found == expected[first..], "{branches:?} from {first}");
+        }
+    }
+}
+
+#[test]
+fn views_with_other_rows_or_other_columns_of_one_name_are_not_combined() {
+    let world = world();
+    let tag =
+        |rest: &str, columns: &str| over_branches(&world, &["", rest], columns, ["max(n)", ""]);
+    let first = tag("WHERE qty > 4", "qty AS n");
+    let other_rows = [first.clone(), tag("WHERE qty > 5", "qty AS n")];
+    let keys = outlines(&world, &other_rows);
+    assert_ne!(keys[0].scan, keys[1].scan);
+    assert!(shared(&world, &other_rows, usize::MAX).is_err());
+    let other_column = [first, tag("WHERE qty > 4", "qty + 1 AS n")];
+    assert!(shared(&world, &other_column, usize::MAX).is_err());
+}
+
 #[test]
 fn a_columnar_section_has_the_values_and_errors_of_single_values() {
     let world = world();
