@@ -58,11 +58,13 @@ pub(super) fn tasks(workspace: &Workspace, selection: &Selection<'_>) -> Result<
     let filters = selection.filters;
     let mut tasks = Vec::new();
     let mut other_suites = BTreeSet::new();
+    let mut unused_filters = Vec::from_iter(filters);
     for program in &programs {
         let tests = program.tests()?;
         check_slow_tests(&program.name, &tests)?;
         for test in &tests {
             let suite = Suite::of(&program.name, test);
+            unused_filters.retain(|part| !test.contains(part.as_str()));
             let matches = filters.is_empty() || filters.iter().any(|part| test.contains(part));
             if matches && selection.suites.contains(&suite) {
                 tasks.push(program.task(workspace, suite, test));
@@ -71,13 +73,19 @@ pub(super) fn tasks(workspace: &Workspace, selection: &Selection<'_>) -> Result<
             }
         }
     }
-    if tasks.is_empty() && (selection.package.is_some() || !filters.is_empty()) {
-        ensure!(!other_suites.is_empty(), "no test matches");
-        let suites: Vec<String> = other_suites.into_iter().collect();
+    if let Some(filter) = unused_filters.first() {
         bail!(
-            "the matching tests are in other suites: {}; name those, or pass --all alone",
-            suites.join(", ")
+            "no test of these suites has `{filter}` in its name; a filter is a part of \
+             `module::test`, without the program's name"
         );
+    }
+    let suites = Vec::from_iter(other_suites).join(", ");
+    if tasks.is_empty() && (selection.package.is_some() || !filters.is_empty()) {
+        ensure!(!suites.is_empty(), "no test matches");
+        bail!("the matching tests are in other suites: {suites}; name those, or pass --all alone");
+    }
+    if !filters.is_empty() && !suites.is_empty() {
+        println!("note: more tests match in suites that do not run: {suites}");
     }
     Ok(tasks)
 }

@@ -54,7 +54,7 @@ pub(crate) fn run(workspace: &Workspace, selection: &Selection<'_>, mode: Mode) 
     let given_seed = std::env::var(RUN_SEED).ok().map(|seed| seed.parse());
     let given_seed = given_seed
         .transpose()
-        .context("TAGMA_RUN_SEED must be a 32-bit number")?;
+        .context("TAGMA_RUN_SEED must be a number from 0 to 4294967295")?;
     let mut skipped = Totals::default();
     let mut tasks = programs::tasks(workspace, selection)?;
     if selection.package.is_none() && selection.filters.is_empty() {
