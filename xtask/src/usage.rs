@@ -34,7 +34,7 @@ impl fmt::Display for Usage {
     }
 }
 
-#[cfg(all(test, unix))]
+#[cfg(all(test, target_os = "linux"))]
 mod tests {
     use std::process::Command;
 
@@ -42,11 +42,13 @@ mod tests {
 
     #[test]
     fn the_cpu_time_includes_a_grandchild() {
-        // The limit kills the inner shell after one CPU second, however busy the machine is.
-        let script = "sh -c 'ulimit -t 1; while :; do :; done'; exit 3";
+        // The inner shell spins until its user and system time add up to 100 ticks of 10 ms.
+        // `ulimit -t` would not do: it samples the time, and can end a process early.
+        let script = "sh -c 'while read -r stat </proc/$$/stat; set -- $stat; \
+            [ $((${14} + ${15})) -lt 100 ]; do :; done'; exit 3";
         let child = Command::new("sh").args(["-c", script]).spawn();
         let (status, usage) = wait(child.expect("sh runs"), Instant::now()).expect("it exits");
         assert_eq!(status.code(), Some(3));
-        assert!(usage.cpu >= Duration::from_millis(900), "{usage}");
+        assert!(usage.cpu >= Duration::from_secs(1), "{usage}");
     }
 }
