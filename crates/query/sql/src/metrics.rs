@@ -12,6 +12,8 @@ pub const LATE_SECONDS: &str = "tagma_sql_late_seconds";
 pub const MEMORY_BYTES: &str = "tagma_sql_memory_bytes";
 /// Bytes that they hold on disk.
 pub const SPILL_BYTES: &str = "tagma_sql_spill_bytes";
+/// Bytes of decoded columns that are cached.
+pub const COLUMN_CACHE_BYTES: &str = "tagma_sql_column_cache_bytes";
 /// Large queries that were considered for the workers, by `outcome`.
 pub const DISTRIBUTED: &str = "tagma_sql_distributed_total";
 /// Rows that this node received from workers for SQL.
@@ -56,6 +58,11 @@ impl Drop for Running {
     }
 }
 
+/// A process can have several caches, so each reports its change.
+pub(crate) fn column_cache_changed(before: usize, after: usize) {
+    metrics::gauge!(COLUMN_CACHE_BYTES).increment(after as f64 - before as f64);
+}
+
 pub(crate) fn held((memory, spill): (usize, u64)) {
     metrics::gauge!(MEMORY_BYTES).set(memory as f64);
     metrics::gauge!(SPILL_BYTES).set(spill as f64);
@@ -75,6 +82,7 @@ mod tests {
             (RECEIVED_ROWS, "_total"),
             (MEMORY_BYTES, "_bytes"),
             (SPILL_BYTES, "_bytes"),
+            (COLUMN_CACHE_BYTES, "_bytes"),
         ];
         for (name, end) in names {
             assert!(

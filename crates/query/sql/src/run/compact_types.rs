@@ -2,7 +2,13 @@
 
 use std::sync::Arc;
 
-use arrow::datatypes::{DECIMAL64_MAX_PRECISION, DataType, Field, FieldRef, Schema};
+use arrow::array::{Array, ArrayRef, AsArray};
+use arrow::compute::take;
+use arrow::datatypes::{
+    DECIMAL64_MAX_PRECISION, DataType, Decimal64Type, Decimal128Type, Field, FieldRef, Int32Type,
+    Schema,
+};
+use arrow::error::ArrowError;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
 use parquet::basic::Encoding;
 use parquet::errors::Result;
@@ -35,6 +41,26 @@ pub(crate) fn with_compact_types(
     let fields = Vec::from_iter(footer.schema().fields().iter().enumerate().map(compact));
     let options = ArrowReaderOptions::new().with_schema(Arc::new(Schema::new(fields)));
     ArrowReaderMetadata::try_new(Arc::clone(footer.metadata()), options)
+}
+
+/// The stored type of a column that may have been decoded compactly.
+pub(crate) fn plain_type(data_type: &DataType) -> DataType {
+    match data_type {
+        DataType::Dictionary(..) => DataType::Utf8,
+        DataType::Decimal64(digits, scale) => DataType::Decimal128(*digits, *scale),
+        other => other.clone(),
+    }
+}
+
+/// A column with its stored type, or `None` if it has that already.
+pub(crate) fn widened(column: &dyn Array) -> Result<Option<ArrayRef>, ArrowError> {
+    if let Some(coded) = column.as_dictionary_opt::<Int32Type>() {
+        return take(coded.values(), coded.keys(), None).map(Some);
+    }
+    Ok(column.as_primitive_opt::<Decimal64Type>().map(|short| {
+        let wide = short.unary::<_, Decimal128Type>(i128::from);
+        Arc::new(wide.with_data_type(plain_type(column.data_type()))) as ArrayRef
+    }))
 }
 
 /// False if the column has outgrown a dictionary, as order numbers do. Parquet would then build a

@@ -15,6 +15,7 @@
 //! or all others; each is sorted by (oneid, time, _seq), see [`sort_columns`].
 
 mod checks;
+mod column_cache;
 mod column_chunk;
 mod compact_types;
 mod cursor;
@@ -45,7 +46,8 @@ mod timeline_writer;
 mod verified;
 mod whole_people;
 
-pub(crate) use self::compact_types::with_compact_types;
+pub(crate) use self::column_cache::{ColumnCache, GroupKey, Need};
+pub(crate) use self::compact_types::{plain_type, widened, with_compact_types};
 pub(crate) use self::encode::as_read;
 pub use self::encode::encode_run;
 pub use self::error::{Error, find};

@@ -139,6 +139,12 @@ impl SqlMemory {
         self.production.reserved() + self.ad_hoc_used()
     }
 
+    /// The bytes that a cache may borrow. A quarter of the limit stays free, so that queries can
+    /// grow until the cache notices.
+    pub(super) fn idle(&self) -> usize {
+        (self.limit - self.limit / 4).saturating_sub(self.used())
+    }
+
     /// The bytes that ad hoc queries hold and production needs.
     pub(super) fn excess(&self) -> usize {
         let limit = self.ad_hoc_limit();

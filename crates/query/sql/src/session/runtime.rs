@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use datafusion::common::DataFusionError;
 use datafusion::execution::memory_pool::MemoryLimit;
@@ -14,7 +14,7 @@ use super::memory::SqlMemory;
 use super::stop::Stop;
 use super::stores::no_stores;
 use crate::metrics;
-use crate::run::BlockReader;
+use crate::run::{BlockReader, ColumnCache};
 
 /// How often the workloads are rebalanced, and so how long an ad hoc query has to release memory.
 const BALANCE_INTERVAL: Duration = Duration::from_millis(500);
@@ -80,6 +80,13 @@ impl Resources {
         Ok(resources)
     }
 
+    /// A reader that keeps decoded columns in the memory that queries do not use.
+    fn reader(&self, store: Arc<dyn ObjectStore>, cached_blocks: usize) -> BlockReader {
+        let memory = Arc::clone(&self.memory);
+        let columns = ColumnCache::new(move || memory.idle());
+        BlockReader::new(store, cached_blocks).with_column_cache(columns)
+    }
+
     /// Each side may use what the other leaves, but ad hoc SQL at most half.
     fn divide_spill_space(&self) {
         for (own, other, most) in [
@@ -133,11 +140,11 @@ impl SqlRuntime {
         store: Arc<dyn ObjectStore>,
     ) -> Result<Self, DataFusionError> {
         remove_spill_files(&options.spill_dir)?;
-        let reader = BlockReader::new(store, options.cached_blocks);
+        let resources = Arc::new(Resources::new(options)?);
         Ok(Self {
-            resources: Arc::new(Resources::new(options)?),
+            reader: resources.reader(store, options.cached_blocks),
+            resources,
             workload: Workload::Batch,
-            reader,
             time_limit: options.time_limit,
         })
     }
@@ -146,7 +153,7 @@ impl SqlRuntime {
     /// own: what the queries of both hold counts together.
     pub fn beside(&self, store: Arc<dyn ObjectStore>, cached_blocks: usize) -> Self {
         Self {
-            reader: BlockReader::new(store, cached_blocks),
+            reader: self.resources.reader(store, cached_blocks),
             ..self.clone()
         }
     }
@@ -165,7 +172,7 @@ impl SqlRuntime {
 
     /// Takes memory and spill space back from ad hoc SQL as other work grows. Never returns.
     pub(super) async fn balance(self) {
-        let memory = &self.resources.memory;
+        let (memory, mut reported) = (&self.resources.memory, 0);
         loop {
             let had_excess = memory.excess() > 0;
             tokio::time::sleep(BALANCE_INTERVAL).await;
@@ -173,6 +180,11 @@ impl SqlRuntime {
                 memory.reclaim();
             }
             memory.evict_unread();
+            if let Some(columns) = self.reader.column_cache() {
+                columns.trim(Instant::now());
+                let before = std::mem::replace(&mut reported, columns.bytes());
+                metrics::column_cache_changed(before, reported);
+            }
             self.resources.divide_spill_space();
         }
     }

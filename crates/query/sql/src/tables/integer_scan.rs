@@ -20,7 +20,7 @@ use parquet::arrow::async_reader::AsyncFileReader;
 use parquet::errors::ParquetError;
 
 use super::integer_column::{ChunkReader, ColumnBuffer, stored_position};
-use super::pages::needed_pages;
+use super::pages::{GroupPages, needed_pages};
 use super::section_rows::SectionScan;
 use super::windows::WindowSize;
 use crate::arrow_types::ONEID;
@@ -64,18 +64,18 @@ impl IntegerSection {
         let positions: Option<Vec<usize>> = fields
             .map(|field| stored_position(&footer, field))
             .collect();
-        let mut pages = needed_pages(&footer, &scan.stored.ranges);
-        let (Some(positions), None) = (positions, pages.rows) else {
+        let groups = needed_pages(&footer, &scan.stored.ranges).groups;
+        let is_whole = !groups.iter().any(GroupPages::is_partial);
+        let Some(positions) = positions.filter(|_| is_whole) else {
             return Ok(None);
         };
-        pages.row_groups.reverse();
         Ok(Some(Self {
             key: scan.schema.index_of(ONEID)?,
             scan,
             reader,
             footer,
             positions,
-            row_groups: pages.row_groups,
+            row_groups: groups.iter().rev().map(|pages| pages.group).collect(),
             prefetch: None,
             chunks: Vec::new(),
             undecoded: 0,

@@ -43,6 +43,9 @@ mod predicate;
 mod retracted;
 mod rewind;
 mod row_cache;
+mod row_group;
+#[cfg(test)]
+mod row_group_tests;
 mod scan;
 #[cfg(test)]
 mod scan_tests;

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use arrow::datatypes::DataType;
-use parquet::arrow::arrow_reader::{ArrowReaderMetadata, RowSelection};
+use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 use parquet::file::metadata::ParquetMetaData;
 use parquet::file::page_index::column_index::ColumnIndexMetaData;
 
@@ -12,45 +12,56 @@ use crate::run::Bounds;
 
 /// What is read of a section.
 pub(super) struct Pages {
-    pub(super) row_groups: Vec<usize>,
-    /// Rows of those row groups; `None`: all.
-    pub(super) rows: Option<RowSelection>,
+    pub(super) groups: Vec<GroupPages>,
     /// The same rows, by their ascending positions in the section.
     pub(super) positions: Vec<Range<usize>>,
+}
+
+/// What is read of a row group.
+pub(super) struct GroupPages {
+    pub(super) group: usize,
+    /// At least one range, and none is empty. They ascend.
+    pub(super) rows: Vec<Range<usize>>,
+    /// The rows that the group has.
+    pub(super) total: usize,
+}
+
+impl GroupPages {
+    pub(super) fn needed_rows(&self) -> usize {
+        self.rows.iter().map(Range::len).sum()
+    }
+
+    pub(super) fn is_partial(&self) -> bool {
+        self.needed_rows() < self.total
+    }
+
+    /// All rows of the same group.
+    pub(super) fn whole(&self) -> Self {
+        Self {
+            rows: Vec::from_iter(std::iter::once(0..self.total)),
+            ..*self
+        }
+    }
 }
 
 impl Pages {
     /// Reads exactly `positions`, which ascend.
     pub(super) fn of(footer: &ArrowReaderMetadata, positions: Vec<Range<usize>>) -> Self {
-        let mut row_groups = Vec::new();
-        let mut kept: Vec<Range<usize>> = Vec::new();
-        // The rows before the current group: in the section, and in `row_groups`.
+        let mut groups = Vec::new();
         let mut first = 0;
-        let mut total = 0;
         for (group, meta) in footer.metadata().row_groups().iter().enumerate() {
-            let rows = meta.num_rows() as usize;
-            let end = first + rows;
-            let before = kept.len();
+            let total = meta.num_rows() as usize;
+            let end = first + total;
             let later = &positions[positions.partition_point(|range| range.end <= first)..];
-            for range in later.iter().take_while(|range| range.start < end) {
-                let start = total + range.start.max(first) - first;
-                let stop = total + range.end.min(end) - first;
-                kept.extend((start < stop).then_some(start..stop));
-            }
-            if kept.len() > before {
-                row_groups.push(group);
-                total += rows;
+            let rows = later.iter().take_while(|range| range.start < end);
+            let rows = rows.map(|own| own.start.max(first) - first..own.end.min(end) - first);
+            let rows = Vec::from_iter(rows.filter(|rows| !rows.is_empty()));
+            if !rows.is_empty() {
+                groups.push(GroupPages { group, rows, total });
             }
             first = end;
         }
-        let is_partial = kept.iter().map(Range::len).sum::<usize>() < total;
-        let rows =
-            is_partial.then(|| RowSelection::from_consecutive_ranges(kept.into_iter(), total));
-        Self {
-            row_groups,
-            rows,
-            positions,
-        }
+        Self { groups, positions }
     }
 }
 

@@ -56,7 +56,8 @@ pub(super) struct StoredRows {
     pub(super) ranges: ColumnRanges,
     /// If set, exactly the rows of one event are returned.
     pub(super) only: Option<EventFilter>,
-    /// Whether sections may return dictionaries in the place of the schema's strings.
+    /// Whether sections may return dictionaries in the place of the schema's strings, and decimals
+    /// with 64 bits.
     pub(super) keeps_dictionaries: bool,
 }
 
@@ -79,7 +80,7 @@ impl StoredRows {
         })
     }
 
-    /// The same rows, for a consumer of [`Self::parts`] that also reads dictionary-coded strings.
+    /// The same rows, for a consumer of [`Self::parts`] that also reads the compact types.
     pub(super) fn with_dictionaries(self: Arc<Self>) -> Arc<Self> {
         let mut rows = Arc::unwrap_or_clone(self);
         // These filters read plain strings.

@@ -4,38 +4,38 @@
 //! column of a section with a single event is not read.
 
 use std::sync::Arc;
+use std::vec;
 
-use arrow::array::{ArrayRef, BooleanArray, RecordBatch, StringArray, new_null_array};
+use arrow::array::{
+    ArrayRef, BooleanArray, MutableArrayData, RecordBatch, StringArray, make_array, new_null_array,
+};
 use arrow::compute::{CastOptions, cast_with_options, filter_record_batch};
-use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
+use arrow::datatypes::{DataType, Field, FieldRef, Schema, SchemaRef};
+use arrow::error::ArrowError;
 use datafusion::common::runtime::SpawnedTask;
 use datafusion::common::{DataFusionError, Result};
 use futures::future::BoxFuture;
 use futures::{FutureExt, Stream, StreamExt, TryStreamExt, stream};
-use parquet::arrow::ProjectionMask;
-use parquet::arrow::arrow_reader::{
-    ArrowReaderMetadata, ParquetRecordBatchReader, RowSelectionPolicy,
-};
-use parquet::arrow::async_reader::{ParquetRecordBatchStream, ParquetRecordBatchStreamBuilder};
+use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 use parquet::errors::ParquetError;
+use parquet::file::metadata::ColumnChunkMetaData;
 use tagma_cells::convert_column;
+use tagma_core::journal::BUILT_IN;
 
 use super::hidden::SectionMask;
 use super::hot::visible_rows;
-use super::pages::{Pages, needed_pages};
+use super::pages::{GroupPages, Pages, needed_pages};
+use super::row_group::{GroupRows, SectionColumns};
 use super::scan::StoredRows;
 use crate::arrow_types::{FROM, ONEID, SEQ};
 use crate::run::{
-    BlockReader, Error, Resorter, RunMeta, SectionFile, sort_columns, with_compact_types,
+    BlockReader, Error, Resorter, RunMeta, SectionFile, plain_type, sort_columns, widened,
 };
 
 /// Larger row groups are not fetched ahead: no memory pool accounts for them.
 const READ_AHEAD_BYTES_MAX: i64 = 4 << 20;
 
-type RowGroups = Box<ParquetRecordBatchStream<SectionFile>>;
-
-/// A fetched row group, and the stream that has the following ones.
-type Fetched = Result<(Option<ParquetRecordBatchReader>, RowGroups), ParquetError>;
+type Opening = BoxFuture<'static, Result<GroupRows, ParquetError>>;
 
 /// A scan of one section.
 pub(super) struct SectionScan {
@@ -50,16 +50,22 @@ pub(super) struct SectionScan {
 /// A section that is being decoded.
 struct OpenSection {
     scan: SectionScan,
-    /// The scan's columns, followed by those that decide which rows are visible.
+    /// The scan's columns, followed by those that decide which rows are visible. They have the
+    /// types of the last batch, which may be compact.
     decoded: SchemaRef,
+    /// For each of them, its declared type, and its place among `columns` if it is read.
+    sources: Vec<(FieldRef, Option<usize>)>,
     is_all_visible: bool,
+    /// Whether the consumer reads compact types.
+    stays_compact: bool,
     shown: SectionMask,
     /// The name of the event column and a full batch of it, if the section has a single event.
     event: Option<(String, ArrayRef)>,
-    current: Option<ParquetRecordBatchReader>,
-    next: Option<BoxFuture<'static, Fetched>>,
-    /// Row groups after the next one.
-    remaining: usize,
+    columns: Arc<SectionColumns>,
+    current: Option<GroupRows>,
+    next: Option<Opening>,
+    /// The row groups after the next one.
+    remaining: vec::IntoIter<GroupPages>,
     reads_ahead: bool,
 }
 
@@ -113,44 +119,56 @@ impl SectionScan {
             }
         }
         let event = self.constant_event();
-        let read = fields.iter().map(|field| field.name());
-        let read = read.filter(|name| event.as_ref().is_none_or(|(event, _)| event != *name));
-        let read = read.filter_map(|name| Some(footer.schema().column_with_name(name)?.0));
-        let mask = ProjectionMask::roots(footer.parquet_schema(), read);
+        let position = |field: &FieldRef| {
+            let is_constant = event.as_ref().is_some_and(|(name, _)| name == field.name());
+            let (position, _) = footer.schema().column_with_name(field.name())?;
+            (!is_constant).then_some(position)
+        };
+        let mut positions = Vec::from_iter(fields.iter().filter_map(position));
+        positions.sort_unstable();
+        let place = |field: &FieldRef| positions.binary_search(&position(field)?).ok();
+        let sources = Vec::from_iter(fields.iter().map(|own| (Arc::clone(own), place(own))));
         let first_group = footer.metadata().row_groups().iter().take(1);
-        let chunks = first_group.flat_map(|group| group.columns()).enumerate();
-        let chunks = chunks.filter(|(column, _)| mask.leaf_included(*column));
-        let group_bytes: i64 = chunks.map(|(_, chunk)| chunk.compressed_size()).sum();
-        let remaining = pages.row_groups.len().saturating_sub(1);
-        let texts = self.coded_columns(event.as_ref().map(|(name, _)| name.as_str()));
-        let footer = with_compact_types(footer, &texts).map_err(|error| self.failed(error))?;
-        for field in &mut fields {
-            if let Some((_, stored)) = footer.schema().column_with_name(field.name())
-                && matches!(stored.data_type(), DataType::Dictionary(..))
-            {
-                *field = Arc::new(Field::clone(field).with_data_type(stored.data_type().clone()));
-            }
-        }
-        let mut builder = ParquetRecordBatchStreamBuilder::new_with_metadata(file, footer)
-            .with_batch_size(self.batch_rows)
-            .with_projection(mask)
-            .with_row_groups(pages.row_groups)
-            .with_row_selection_policy(RowSelectionPolicy::Selectors);
-        if let Some(rows) = pages.rows {
-            builder = builder.with_row_selection(rows);
-        }
-        let row_groups = builder.build().map_err(|error| self.failed(error))?;
+        let chunks = first_group.flat_map(|group| positions.iter().map(|at| group.column(*at)));
+        let group_bytes: i64 = chunks.map(ColumnChunkMetaData::compressed_size).sum();
+        // Sorting again would concatenate the dictionaries.
+        let stays_compact = self.stored.keeps_dictionaries && self.resorter().is_none();
+        let cache = reader.column_cache().filter(|_| self.is_cached()).cloned();
+        let columns = Arc::new(SectionColumns {
+            reader,
+            table: self.stored.at.schema.name.clone(),
+            run: Arc::clone(&self.run),
+            section: self.section,
+            footer,
+            positions,
+            is_compact: stays_compact || cache.is_some(),
+            cache,
+            batch_rows: self.batch_rows,
+        });
+        let mut remaining = pages.groups.into_iter();
+        let open = |pages| Arc::clone(&columns).open(pages).boxed();
         Ok(OpenSection {
             scan: self,
             decoded: Arc::new(Schema::new(fields)),
+            sources,
             is_all_visible,
+            stays_compact,
             shown,
             event,
             current: None,
-            next: Some(fetch(Box::new(row_groups)).boxed()),
+            next: remaining.next().map(open),
+            columns,
             remaining,
             reads_ahead: group_bytes <= READ_AHEAD_BYTES_MAX,
         })
+    }
+
+    /// Whether decoded columns are kept. Tables without a key are mostly read through their timeline
+    /// index or by a nightly run, and then decoding in batches is faster.
+    fn is_cached(&self) -> bool {
+        let table = &self.stored.at.schema;
+        let is_reread = table.kind.has_key() || self.stored.keeps_dictionaries;
+        is_reread && !BUILT_IN.contains(&table.name.as_str())
     }
 
     /// The rows to decode. One person's rows are found exactly: a page of each month's section
@@ -165,20 +183,6 @@ impl SectionScan {
             }
         }
         Ok(needed_pages(footer, ranges))
-    }
-
-    /// The text columns that may be returned as dictionaries. A `constant` column is not read.
-    fn coded_columns(&self, constant: Option<&str>) -> Vec<(String, DataType)> {
-        // Sorting again would concatenate the dictionaries.
-        if !self.stored.keeps_dictionaries || self.resorter().is_some() {
-            return Vec::new();
-        }
-        let fields = self.schema.fields().iter();
-        fields
-            .filter(|field| *field.data_type() == DataType::Utf8)
-            .filter(|field| constant != Some(field.name().as_str()))
-            .map(|field| (field.name().clone(), DataType::Utf8))
-            .collect()
     }
 
     fn constant_event(&self) -> Option<(String, ArrayRef)> {
@@ -204,14 +208,9 @@ impl SectionScan {
     }
 }
 
-async fn fetch(mut row_groups: RowGroups) -> Fetched {
-    let reader = row_groups.next_row_group().await?;
-    Ok((reader, row_groups))
-}
-
-/// Starts to fetch the next row group now. Dropping the future cancels it.
-fn read_ahead(row_groups: RowGroups) -> BoxFuture<'static, Fetched> {
-    let task = SpawnedTask::spawn(fetch(row_groups));
+/// Starts to open the next row group now. Dropping the future cancels it.
+fn read_ahead(opening: Opening) -> Opening {
+    let task = SpawnedTask::spawn(opening);
     let cancelled = |error| ParquetError::External(Box::new(error));
     async move { task.join_unwind().await.map_err(cancelled)? }.boxed()
 }
@@ -219,34 +218,29 @@ fn read_ahead(row_groups: RowGroups) -> BoxFuture<'static, Fetched> {
 impl OpenSection {
     async fn next_batch(&mut self) -> Result<Option<RecordBatch>> {
         loop {
-            if let Some(batch) = self.current.as_mut().and_then(Iterator::next) {
-                let batch = batch.map_err(|error| self.scan.failed(error.into()))?;
-                return self.visible(&batch).map(Some);
+            if let Some(current) = &mut self.current
+                && let Some(stored) = current.next().map_err(|error| self.scan.failed(error))?
+            {
+                return self.visible(&stored).map(Some);
             }
             self.current = None;
             let Some(next) = self.next.take() else {
                 return Ok(None);
             };
-            let fetched = next.await;
-            let (reader, row_groups) = fetched.map_err(|error| self.scan.failed(error))?;
-            self.current = reader;
-            if self.remaining > 0 {
-                self.remaining -= 1;
-                self.next = Some(if self.reads_ahead {
-                    read_ahead(row_groups)
-                } else {
-                    fetch(row_groups).boxed()
+            self.current = Some(next.await.map_err(|error| self.scan.failed(error))?);
+            if let Some(pages) = self.remaining.next() {
+                let opening = Arc::clone(&self.columns).open(pages).boxed();
+                self.next = Some(match self.reads_ahead {
+                    true => read_ahead(opening),
+                    false => opening,
                 });
             }
         }
     }
 
     /// The scan's columns of the visible rows of `stored`.
-    fn visible(&mut self, stored: &RecordBatch) -> Result<RecordBatch> {
-        let fields = self.decoded.fields().iter();
-        let columns = fields.map(|field| self.column(stored, field));
-        let columns = columns.collect::<Result<Vec<_>>>()?;
-        let batch = RecordBatch::try_new(Arc::clone(&self.decoded), columns)?;
+    fn visible(&mut self, stored: &[ArrayRef]) -> Result<RecordBatch> {
+        let mut batch = self.declared(stored)?;
         let mut shown = self.shown.advance(&self.scan, &batch)?;
         if !self.is_all_visible {
             let visible = visible_rows(&self.scan.stored.at, &batch);
@@ -256,32 +250,73 @@ impl OpenSection {
                 None => visible.values().clone(),
             });
         }
-        let Some(shown) = shown else {
+        let rows = batch.num_rows();
+        if let Some(shown) = shown {
+            let own = batch.project(&Vec::from_iter(0..self.scan.schema.fields().len()))?;
+            batch = filter_record_batch(&own, &BooleanArray::new(shown, None))?;
+        }
+        if self.stays_compact || self.columns.cache.is_none() {
             return Ok(batch);
+        }
+        let is_slice = batch.num_rows() == rows;
+        let plain = |column: &ArrayRef| match widened(column)? {
+            Some(wide) => Ok(wide),
+            None if is_slice => copied(column),
+            None => Ok(Arc::clone(column)),
         };
-        let batch = batch.project(&Vec::from_iter(0..self.scan.schema.fields().len()))?;
-        let shown = BooleanArray::new(shown, None);
-        Ok(filter_record_batch(&batch, &shown)?)
+        let columns: Result<_, ArrowError> = batch.columns().iter().map(plain).collect();
+        Ok(RecordBatch::try_new(
+            Arc::clone(&self.scan.schema),
+            columns?,
+        )?)
     }
 
-    /// A column as the reader has it: another schema may have lacked it, or had another type.
-    fn column(&self, stored: &RecordBatch, field: &Field) -> Result<ArrayRef> {
-        if let Some((name, event)) = &self.event
-            && name == field.name()
-        {
-            return Ok(event.slice(0, stored.num_rows()));
-        }
-        let strict = CastOptions {
-            safe: false,
-            ..CastOptions::default()
+    /// All decoded columns, each with its declared type or the compact form of that.
+    fn declared(&mut self, stored: &[ArrayRef]) -> Result<RecordBatch> {
+        let rows = stored.first().map_or(0, |column| column.len());
+        let column = |(field, place): &(FieldRef, Option<usize>)| match place {
+            Some(place) => converted(&stored[*place], field.data_type()),
+            None => Ok(match &self.event {
+                Some((name, event)) if name == field.name() => event.slice(0, rows),
+                _ => new_null_array(field.data_type(), rows),
+            }),
         };
-        Ok(match stored.column_by_name(field.name()) {
-            Some(column) if column.data_type() == field.data_type() => Arc::clone(column),
-            Some(column) if [column.data_type(), field.data_type()].contains(&&DataType::Utf8) => {
-                convert_column(column, field.data_type())?
-            }
-            Some(column) => cast_with_options(column, field.data_type(), &strict)?,
-            None => new_null_array(field.data_type(), stored.num_rows()),
-        })
+        let columns = self
+            .sources
+            .iter()
+            .map(column)
+            .collect::<Result<Vec<_>>>()?;
+        let fields = self.decoded.fields().iter().zip(&columns);
+        if (fields.clone()).any(|(field, column)| field.data_type() != column.data_type()) {
+            let fields = fields.map(|(field, column)| {
+                Field::clone(field).with_data_type(column.data_type().clone())
+            });
+            self.decoded = Arc::new(Schema::new(Vec::from_iter(fields)));
+        }
+        Ok(RecordBatch::try_new(Arc::clone(&self.decoded), columns)?)
     }
+}
+
+/// A column as the reader has it: another schema may have stored it with another type.
+fn converted(column: &ArrayRef, declared: &DataType) -> Result<ArrayRef> {
+    if plain_type(column.data_type()) == *declared {
+        return Ok(Arc::clone(column));
+    }
+    let column = widened(column)?.unwrap_or_else(|| Arc::clone(column));
+    if [column.data_type(), declared].contains(&&DataType::Utf8) {
+        return Ok(convert_column(&column, declared)?);
+    }
+    let strict = CastOptions {
+        safe: false,
+        ..CastOptions::default()
+    };
+    Ok(cast_with_options(&column, declared, &strict)?)
+}
+
+/// DataFusion's operators would account for all of a cached column with each slice of it.
+fn copied(slice: &ArrayRef) -> Result<ArrayRef, ArrowError> {
+    let data = slice.to_data();
+    let mut copy = MutableArrayData::new(vec![&data], false, data.len());
+    copy.try_extend(0, 0, data.len())?;
+    Ok(make_array(copy.freeze()))
 }

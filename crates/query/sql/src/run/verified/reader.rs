@@ -20,6 +20,7 @@ use tagma_store::DiskCache;
 
 use super::extents::{CacheKey, ENTRY_BYTES, ExtentCache};
 use crate::run::checks::{BLOCK_BYTES, check_of};
+use crate::run::column_cache::ColumnCache;
 use crate::run::error::Error;
 use crate::run::meta::RunMeta;
 use crate::run::pages::PersonIndex;
@@ -67,6 +68,7 @@ pub struct BlockReader {
     footers: Arc<WeightedCache<CacheKey, ArrowReaderMetadata>>,
     person_indexes: Arc<WeightedCache<CacheKey, Arc<PersonIndex>>>,
     row_masks: Arc<WeightedCache<RowMaskKey, RowMask>>,
+    columns: Option<Arc<ColumnCache>>,
     /// The extents that point reads have recently read and not cached.
     uncached: Arc<WeightedCache<CacheKey, ()>>,
     is_for_point_reads: bool,
@@ -84,10 +86,22 @@ impl BlockReader {
             footers: Arc::new(WeightedCache::new(FOOTER_CACHE_BYTES)),
             person_indexes: Arc::new(WeightedCache::new(extent_bytes / PERSON_INDEX_PARTS)),
             row_masks: Arc::new(WeightedCache::new(ROW_MASK_CACHE_BYTES)),
+            columns: None,
             uncached: Arc::new(WeightedCache::new(UNCACHED_KEYS)),
             is_for_point_reads: false,
             meter: None,
         }
+    }
+
+    /// The same reader, whose scans can keep decoded columns in `columns`.
+    pub(crate) fn with_column_cache(mut self, columns: ColumnCache) -> Self {
+        self.columns = Some(Arc::new(columns));
+        self
+    }
+
+    /// Its cache of decoded columns.
+    pub(crate) fn column_cache(&self) -> Option<&Arc<ColumnCache>> {
+        self.columns.as_ref()
     }
 
     /// Reads through `disk` what is not in memory.
@@ -167,12 +181,15 @@ impl BlockReader {
             .collect())
     }
 
-    /// Removes the objects whose keys `is_evicted` selects from the caches.
+    /// Removes the objects whose keys `is_evicted` selects from the caches, and all decoded columns.
     pub fn evict(&self, is_evicted: &dyn Fn(&str) -> bool) {
         self.extents.evict(|(object, ..)| is_evicted(object));
         self.footers.evict(|(object, ..)| is_evicted(object));
         self.person_indexes.evict(|(object, ..)| is_evicted(object));
         self.row_masks.evict(|((object, ..), _)| is_evicted(object));
+        if let Some(columns) = &self.columns {
+            columns.clear();
+        }
     }
 
     /// For each of `rows` of a section, whether `excluded` lacks its `_seq`. `None` unless that was

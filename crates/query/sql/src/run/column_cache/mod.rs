@@ -1,0 +1,8 @@
+//! Keeps the decoded columns of row groups in the SQL memory that no query uses (ADR 134).
+
+mod cache;
+mod dictionary;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use self::cache::{ColumnCache, GroupKey, Need};

@@ -1,0 +1,133 @@
+//! What the cache of decoded columns admits, evicts and shares.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+
+use arrow::array::{ArrayRef, AsArray, DictionaryArray, Int64Array, StringArray};
+use arrow::datatypes::Int32Type;
+
+use super::cache::{IDLE_MAX, PARTIAL_READS, PROTECTED};
+use super::{ColumnCache, GroupKey, Need};
+
+/// The bytes of a column of `numbers`.
+const COLUMN: usize = 80_000;
+
+fn key(group: usize) -> GroupKey {
+    GroupKey {
+        object: "run".to_owned(),
+        run: 0,
+        section: 0,
+        group,
+    }
+}
+
+fn insert(cache: &ColumnCache, group: usize, array: ArrayRef, now: Instant) -> ArrayRef {
+    cache.insert((&key(group), 0), ("lines", "sku"), array, now)
+}
+
+fn cached(cache: &ColumnCache, group: usize, now: Instant) -> Option<ArrayRef> {
+    cache.get(&key(group), &[0], now).remove(0)
+}
+
+/// Reads row groups as a scan does, and returns those that were cached.
+fn scan(cache: &ColumnCache, groups: std::ops::Range<usize>, start: Instant) -> Vec<usize> {
+    let mut hits = Vec::new();
+    for group in groups {
+        let now = start + Duration::from_millis(group as u64);
+        if cached(cache, group, now).is_some() {
+            hits.push(group);
+        } else if cache.admits(&key(group), COLUMN, Need::Most, now) {
+            let numbers = Int64Array::from_iter_values(0..10_000);
+            insert(cache, group, Arc::new(numbers), now);
+        }
+    }
+    hits
+}
+
+fn coded(texts: &[Option<&str>], repeats: usize) -> ArrayRef {
+    let texts = texts.iter().copied().cycle().take(texts.len() * repeats);
+    Arc::new(DictionaryArray::<Int32Type>::from_iter(texts))
+}
+
+fn texts(column: &ArrayRef) -> Vec<Option<&str>> {
+    let coded = column.as_dictionary::<Int32Type>();
+    let texts = coded.downcast_dict::<StringArray>().expect("strings");
+    texts.into_iter().collect()
+}
+
+fn dictionary(column: &ArrayRef) -> &ArrayRef {
+    column.as_dictionary::<Int32Type>().values()
+}
+
+#[test]
+fn a_scan_that_exceeds_the_cache_keeps_a_part_until_other_columns_are_needed() {
+    let (cache, start) = (ColumnCache::new(|| 7 * COLUMN / 2), Instant::now());
+    assert_eq!(scan(&cache, 0..10, start), [0; 0]);
+    assert_eq!(scan(&cache, 0..10, start + 2 * PROTECTED), [0, 1, 2]);
+    assert_eq!(scan(&cache, 20..22, start + 4 * PROTECTED), [0; 0]);
+    assert_eq!(scan(&cache, 20..22, start + 4 * PROTECTED), [20, 21]);
+    assert_eq!(scan(&cache, 0..3, start + 4 * PROTECTED), [2]);
+}
+
+#[test]
+fn columns_give_way_to_queries_and_expire() {
+    let limit = Arc::new(AtomicUsize::new(10 * COLUMN));
+    let free = Arc::clone(&limit);
+    let cache = ColumnCache::new(move || free.load(Ordering::Relaxed));
+    let start = Instant::now();
+    scan(&cache, 0..5, start);
+    limit.store(5 * COLUMN / 2, Ordering::Relaxed);
+    cache.trim(start);
+    assert!(cache.bytes() <= 5 * COLUMN / 2);
+    assert_eq!(scan(&cache, 0..5, start), [3, 4]);
+    cache.trim(start + 2 * IDLE_MAX);
+    assert_eq!(cache.bytes(), 0);
+}
+
+#[test]
+fn reads_of_few_rows_are_admitted_after_some_misses_and_evict_nothing() {
+    let (cache, start) = (ColumnCache::new(|| 5 * COLUMN / 2), Instant::now());
+    let admits = |now| cache.admits(&key(9), COLUMN, Need::Few, now);
+    assert!((1..PARTIAL_READS).all(|_| !admits(start)));
+    assert!(admits(start));
+    scan(&cache, 0..2, start);
+    let later = start + 2 * PROTECTED;
+    assert!((0..2 * PARTIAL_READS).all(|_| !admits(later)));
+    assert_eq!(scan(&cache, 0..2, later), [0, 1]);
+}
+
+#[test]
+fn row_groups_share_a_growing_dictionary_and_keep_their_texts() {
+    let (cache, now) = (ColumnCache::new(|| usize::MAX), Instant::now());
+    let columns = [
+        coded(&[Some("tea"), None, Some("rice")], 10),
+        coded(&[Some("salt"), Some("rice"), Some("")], 10),
+        coded(&[None], 10),
+        coded(&[Some("rice"), Some("tea")], 1),
+        // These do not repeat.
+        coded(&[Some("E1"), Some("E2")], 1),
+    ];
+    for (group, column) in columns.iter().enumerate() {
+        let returned = insert(&cache, group, Arc::clone(column), now);
+        assert_eq!(texts(&returned), texts(column));
+    }
+    let first = cached(&cache, 0, now).expect("cached");
+    assert_eq!(dictionary(&first).len(), 4);
+    for (group, column) in columns.iter().enumerate() {
+        let found = cached(&cache, group, now).expect("cached");
+        assert_eq!(texts(&found), texts(column));
+        let is_shared = Arc::ptr_eq(dictionary(&found), dictionary(&first));
+        assert_eq!(is_shared, group < 4, "{group}");
+    }
+}
+
+#[test]
+fn no_string_outlives_a_purge() {
+    let (cache, now) = (ColumnCache::new(|| usize::MAX), Instant::now());
+    insert(&cache, 0, coded(&[Some("erased"), Some("kept")], 10), now);
+    cache.clear();
+    assert!(cached(&cache, 0, now).is_none());
+    let rewritten = insert(&cache, 1, coded(&[Some("kept")], 10), now);
+    assert_eq!(dictionary(&rewritten).len(), 1);
+}

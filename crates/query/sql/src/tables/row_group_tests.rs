@@ -1,0 +1,113 @@
+//! Scans give the same rows whichever of their columns are cached.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use arrow::array::{Array, AsArray, RecordBatch};
+use arrow::compute::cast;
+use arrow::datatypes::{DataType, Decimal128Type};
+use datafusion::logical_expr::{Expr, col, lit};
+use futures::{StreamExt, TryStreamExt, stream};
+use tagma_core::schema::{KeyScope, TableKind};
+use tagma_core::time::Zone;
+
+use super::shard_table::ShardTable;
+use crate::columns::numbers;
+use crate::session::scan_context;
+use crate::test_world::{Row, World, block_on, name, person, row, table};
+
+/// Each person has three rows, and `qty` is the number of a row.
+const ROWS: i64 = 36_000;
+
+/// A row's `qty`, `kind` and `amount`.
+type Line = (i64, Option<String>, Option<i128>);
+
+fn kind(number: i64) -> Option<&'static str> {
+    // Only the second run has the last text.
+    let kinds = [None, Some("paid"), Some(""), Some("void")];
+    kinds[(number % (3 + number % 2)) as usize]
+}
+
+fn amount(number: i64) -> Option<i128> {
+    (number % 5 != 0).then_some(i128::from(number) * 7 - 900)
+}
+
+fn world() -> World {
+    let rows = (0..ROWS).map(|number| Row {
+        row: number as u32 % 1_000,
+        qty: Some(number),
+        event: kind(number),
+        amount: amount(number),
+        ..row(number as u32 / 3, 1 + number as u64 / 1_000, "")
+    });
+    let (even, odd): (Vec<Row>, Vec<Row>) = rows.partition(|own| own.row % 2 == 0);
+    let mut schema = table("t", TableKind::Keyed);
+    schema.key = vec![name("qty")];
+    schema.key_scope = Some(KeyScope::Table);
+    let mut world = World::new();
+    world.add(schema, 99, &[], &[&even, &odd]);
+    world
+}
+
+fn scan(world: &World, is_compact: bool, names: &[&str], filters: &[Expr]) -> Vec<RecordBatch> {
+    let mut table = ShardTable::new(world.tables[0].clone(), Zone::UTC);
+    if is_compact {
+        table = table.with_dictionaries();
+    }
+    let streams = table.streams(&scan_context(&world.runtime), names, filters);
+    let rows = stream::iter(streams.expect("opens")).flatten();
+    block_on(rows.try_collect()).expect("reads")
+}
+
+fn assert_lines(world: &World, is_compact: bool, people: &Range<u32>) {
+    let last = person(people.end - 1).get();
+    let filter = col("oneid").between(lit(person(people.start).get()), lit(last));
+    let mut found: BTreeSet<Line> = BTreeSet::new();
+    for batch in scan(world, is_compact, &["amount", "qty", "kind"], &[filter]) {
+        assert_eq!(*batch["kind"].data_type() != DataType::Utf8, is_compact);
+        let kinds = cast(&batch["kind"], &DataType::Utf8).expect("texts");
+        let amounts = cast(&batch["amount"], &DataType::Decimal128(12, 2)).expect("decimals");
+        let kinds = kinds.as_string::<i32>().iter();
+        let rest = kinds.zip(amounts.as_primitive::<Decimal128Type>());
+        let numbers = numbers(&batch, "qty").expect("a column").values();
+        for (number, (kind, amount)) in numbers.iter().zip(rest) {
+            assert!(found.insert((*number, kind.map(str::to_owned), amount)));
+        }
+    }
+    let wanted = 3 * i64::from(people.start)..3 * i64::from(people.end);
+    found.retain(|line| wanted.contains(&line.0));
+    let line = |number| (number, kind(number).map(str::to_owned), amount(number));
+    assert!(found.into_iter().eq(wanted.map(line)), "{people:?}");
+}
+
+fn cached_bytes(world: &World) -> usize {
+    let cache = world.runtime.reader().column_cache();
+    cache.expect("a runtime has one").bytes()
+}
+
+#[test]
+fn cached_and_decoded_columns_line_up() {
+    for is_compact in [false, true] {
+        for people in [0..12_000, 11_500..12_000, 7_000..7_001] {
+            let world = world();
+            assert_lines(&world, is_compact, &people);
+            world.runtime.reader().evict(&|_| true);
+            assert_eq!(cached_bytes(&world), 0);
+            scan(&world, !is_compact, &["qty"], &[]);
+            let with_one_column = cached_bytes(&world);
+            // Reads of a few rows cache the other columns at their third miss.
+            for _ in 0..4 {
+                assert_lines(&world, is_compact, &people);
+            }
+            assert!(cached_bytes(&world) > with_one_column);
+        }
+    }
+}
+
+#[test]
+fn a_plain_batch_does_not_hold_its_cached_column() {
+    let world = world();
+    for batch in scan(&world, false, &["qty"], &[]) {
+        assert!(batch["qty"].get_buffer_memory_size() <= 9 * batch.num_rows() + 128);
+    }
+}
