@@ -22,7 +22,8 @@ pub(super) struct GroupPages {
     pub(super) group: usize,
     /// At least one range, and none is empty. They ascend.
     pub(super) rows: Vec<Range<usize>>,
-    /// The rows that the group has.
+    /// The rows of the section before the group, and those of the group.
+    pub(super) first: usize,
     pub(super) total: usize,
 }
 
@@ -57,7 +58,12 @@ impl Pages {
             let rows = rows.map(|own| own.start.max(first) - first..own.end.min(end) - first);
             let rows = Vec::from_iter(rows.filter(|rows| !rows.is_empty()));
             if !rows.is_empty() {
-                groups.push(GroupPages { group, rows, total });
+                groups.push(GroupPages {
+                    group,
+                    rows,
+                    first,
+                    total,
+                });
             }
             first = end;
         }

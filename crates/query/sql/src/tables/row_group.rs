@@ -58,28 +58,52 @@ impl SectionColumns {
             Some(cache) => self.cached(cache, &pages).await?,
             None => vec![None; self.positions.len()],
         };
-        let mut decoder = None;
+        let (mut ranges, mut decoder) = (VecDeque::from(pages.rows.clone()), None);
         if whole.iter().any(Option::is_none) {
-            // A decoded batch can span several ranges, which a slice cannot.
-            if pages.rows.len() > 1 {
-                whole.fill(None);
+            if let Some(few) = self.few_rows(&whole, &pages).await? {
+                whole = few.into_iter().map(Some).collect();
+                ranges[0] = 0..pages.needed_rows();
+            } else {
+                // A decoded batch can span several ranges, which a slice cannot.
+                if ranges.len() > 1 {
+                    whole.fill(None);
+                }
+                let (missing, footer) = (self.missing(&whole), self.typed_footer()?);
+                let opening = self.decoder(footer, missing, &pages, self.batch_rows);
+                decoder = opening.await?;
             }
-            let (missing, footer) = (self.missing(&whole), self.typed_footer()?);
-            decoder = self
-                .decoder(footer, missing, &pages, self.batch_rows)
-                .await?;
         }
-        let is_empty = decoder.is_none() && whole.iter().any(Option::is_none);
         Ok(GroupRows {
             whole,
-            ranges: if is_empty {
-                VecDeque::new()
-            } else {
-                pages.rows.into()
-            },
+            ranges,
             decoder,
             batch_rows: self.batch_rows,
         })
+    }
+
+    /// The needed rows of all columns, if they are so few that no decoder is worth building.
+    async fn few_rows(
+        &self,
+        whole: &[Option<ArrayRef>],
+        pages: &GroupPages,
+    ) -> Result<Option<Vec<ArrayRef>>> {
+        let ([rows], true) = (pages.rows.as_slice(), pages.is_partial()) else {
+            return Ok(None);
+        };
+        let name = |position: usize| self.footer.schema().field(position).name().as_str();
+        let names = Vec::from_iter(self.missing(whole).into_iter().map(name));
+        let (start, mut file) = (pages.first + rows.start, self.file());
+        let Some(batch) = file
+            .few_rows(start..start + rows.len(), Some(&names))
+            .await?
+        else {
+            return Ok(None);
+        };
+        Ok(zipped(whole, rows.clone(), batch.into_parts().1))
+    }
+
+    fn file(&self) -> SectionFile {
+        SectionFile::new(self.reader.clone(), Arc::clone(&self.run), self.section)
     }
 
     /// The cached columns, after the missing ones have been added if the cache admits them.
@@ -146,9 +170,8 @@ impl SectionColumns {
         pages: &GroupPages,
         batch_rows: usize,
     ) -> Result<Option<ParquetRecordBatchReader>> {
-        let file = SectionFile::new(self.reader.clone(), Arc::clone(&self.run), self.section);
         let mask = ProjectionMask::roots(footer.parquet_schema(), positions);
-        let mut builder = ParquetRecordBatchStreamBuilder::new_with_metadata(file, footer)
+        let mut builder = ParquetRecordBatchStreamBuilder::new_with_metadata(self.file(), footer)
             .with_batch_size(batch_rows)
             .with_projection(mask)
             .with_row_groups(vec![pages.group])
@@ -197,11 +220,24 @@ impl GroupRows {
         if rows < first.len() {
             self.ranges.push_front(first.start + rows..first.end);
         }
-        let mut decoded = decoded.into_iter();
-        let column = |whole: &Option<ArrayRef>| match whole {
-            Some(whole) => Some(whole.slice(first.start, rows)),
-            None => decoded.next(),
-        };
-        Ok(self.whole.iter().map(column).collect())
+        Ok(zipped(
+            &self.whole,
+            first.start..first.start + rows,
+            decoded,
+        ))
     }
+}
+
+/// These `rows` of the columns in `whole`, and the `decoded` ones in the place of the others.
+fn zipped(
+    whole: &[Option<ArrayRef>],
+    rows: Range<usize>,
+    decoded: Vec<ArrayRef>,
+) -> Option<Vec<ArrayRef>> {
+    let mut decoded = decoded.into_iter();
+    let column = |whole: &Option<ArrayRef>| match whole {
+        Some(whole) => Some(whole.slice(rows.start, rows.len())),
+        None => decoded.next(),
+    };
+    whole.iter().map(column).collect()
 }

@@ -64,7 +64,9 @@ fn assert_lines(world: &World, is_compact: bool, people: &Range<u32>) {
     let filter = col("oneid").between(lit(person(people.start).get()), lit(last));
     let mut found: BTreeSet<Line> = BTreeSet::new();
     for batch in scan(world, is_compact, &["amount", "qty", "kind"], &[filter]) {
-        assert_eq!(*batch["kind"].data_type() != DataType::Utf8, is_compact);
+        let is_coded = *batch["kind"].data_type() != DataType::Utf8;
+        // A few rows are read without their dictionary.
+        assert!(is_coded == is_compact || (is_compact && people.len() == 1));
         let kinds = cast(&batch["kind"], &DataType::Utf8).expect("texts");
         let amounts = cast(&batch["amount"], &DataType::Decimal128(12, 2)).expect("decimals");
         let kinds = kinds.as_string::<i32>().iter();
