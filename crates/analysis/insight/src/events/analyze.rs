@@ -133,9 +133,17 @@ pub async fn analyze(
             });
         }
     }
+    let all = match metrics.first() {
+        Some(first) => first.all.clone(),
+        None => builder.series(&plan.outputs[0], SeriesKind::All)?,
+    };
+    let groups = match metrics.first() {
+        Some(first) => first.groups.clone(),
+        None => builder.groups(&plan.outputs[0])?,
+    };
     Ok(EventAnalysis {
-        all: builder.series(&plan.outputs[0], SeriesKind::All)?,
-        groups: builder.groups(&plan.outputs[0])?,
+        all,
+        groups,
         metrics,
         coverage,
         range: ranges.pop().expect("the requested range is the last"),

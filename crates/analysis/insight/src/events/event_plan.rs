@@ -116,6 +116,14 @@ fn reads_refunds(measure: &Measure) -> bool {
     matches!(measure.read().lines, Lines::WithRefunds)
 }
 
+fn counts_occurrences(measure: &Measure) -> bool {
+    match measure.aggregate {
+        EventAggregate::Occurrences => true,
+        EventAggregate::People { at_least } => at_least > 1,
+        EventAggregate::Sum(_) | EventAggregate::Distinct(_) => false,
+    }
+}
+
 impl Selection {
     /// The pass, and the operand of each measure.
     fn pass(
@@ -143,7 +151,16 @@ impl Selection {
         };
         let rows = window.restrict(&self.rows);
         let names = point.names();
-        let branches = bind_branches(&rows, &values, lines, &*names, point.as_of(), point.zone());
+        let by_occurrence = self.measures.iter().any(counts_occurrences);
+        let branches = bind_branches(
+            &rows,
+            &values,
+            lines,
+            by_occurrence,
+            &*names,
+            point.as_of(),
+            point.zone(),
+        );
         let branches = branches.map_err(bind_error)?;
         let has_key = branches
             .iter()

@@ -82,11 +82,31 @@ impl Operand {
 }
 
 impl Output {
+    /// The result in cell `at`. `cells` has the series of each operand, with `width` cells a layer.
+    fn point(&self, cells: &[&[EventCell]], width: usize, at: usize) -> Result<Point> {
+        let read = |number: usize| self.operands[number].1.read(cells[number], width, at);
+        let unscaled = (0..cells.len()).map(|number| read(number).0);
+        let value = self.value(unscaled).map_err(|_| {
+            let problem = message!(
+                "events_overflow",
+                "the result cannot be computed exactly: it has more than 38 digits"
+            );
+            Error::new(ErrorKind::Invalid, problem)
+        })?;
+        Ok(Point {
+            value,
+            rows: read(0).1,
+        })
+    }
+
     /// The result from the unscaled number of each operand.
-    fn value(&self, unscaled: &[i128]) -> std::result::Result<Option<String>, NumberError> {
+    fn value(
+        &self,
+        unscaled: impl Iterator<Item = i128>,
+    ) -> std::result::Result<Option<String>, NumberError> {
         let mut numbers = Vec::new();
-        for (number, (_, operand)) in unscaled.iter().zip(&self.operands) {
-            numbers.push(Decimal::new(*number, operand.scale())?);
+        for (number, (_, operand)) in unscaled.zip(&self.operands) {
+            numbers.push(Decimal::new(number, operand.scale())?);
         }
         let Some(metric) = &self.metric else {
             let result = match numbers[..] {
@@ -126,7 +146,10 @@ impl SeriesBuilder<'_> {
 
     pub(super) fn series(&self, output: &Output, kind: SeriesKind) -> Result<Series> {
         let periods: usize = self.ranges.iter().map(|range| range.periods.len()).sum();
-        let point = |at: usize| self.point(output, &kind, periods + self.ranges.len(), at);
+        let width = periods + self.ranges.len();
+        let operands = output.operands.iter();
+        let cells = Vec::from_iter(operands.map(|(pass, _)| self.tallies[*pass].series(&kind)));
+        let point = |at: usize| output.point(&cells, width, at);
         let mut ranges = Vec::new();
         let mut start = 0;
         for (number, range) in self.ranges.iter().enumerate() {
@@ -149,24 +172,6 @@ impl SeriesBuilder<'_> {
             kind,
             current: ranges.pop().unwrap_or_default(),
             previous: ranges.pop(),
-        })
-    }
-
-    fn point(&self, output: &Output, kind: &SeriesKind, width: usize, at: usize) -> Result<Point> {
-        let read = |&(pass, operand): &(usize, Operand)| {
-            operand.read(self.tallies[pass].series(kind), width, at)
-        };
-        let (numbers, rows): (Vec<_>, Vec<_>) = output.operands.iter().map(read).unzip();
-        let value = output.value(&numbers).map_err(|_| {
-            let problem = message!(
-                "events_overflow",
-                "the result cannot be computed exactly: it has more than 38 digits"
-            );
-            Error::new(ErrorKind::Invalid, problem)
-        })?;
-        Ok(Point {
-            value,
-            rows: rows[0],
         })
     }
 

@@ -78,6 +78,7 @@ fn branches_with(point: &dyn Snapshot, event: &Name, column: &Name) -> Result<Ve
         &all_rows(event),
         &values,
         Lines::WithRefunds,
+        true,
         &*names,
         point.as_of(),
         point.zone(),

@@ -461,7 +461,15 @@ fn an_analysis_counts_the_orders_of_each_category() {
         name: name("category"),
     })];
     let as_of = AsOf(shop.world.as_of);
-    let branches = bind_branches(&lines, &split, Lines::Counted, &shop.scope(), as_of, "UTC");
+    let branches = bind_branches(
+        &lines,
+        &split,
+        Lines::Counted,
+        true,
+        &shop.scope(),
+        as_of,
+        "UTC",
+    );
     let mut branch = branches.expect("binds").remove(0);
     let NodeKind::Column(place) = branch.values[0].kind else {
         panic!("not a column");

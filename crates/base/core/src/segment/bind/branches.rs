@@ -20,7 +20,7 @@ use crate::{
 /// The selected lines of one source or refund table.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BoundBranch {
-    /// One source and one `EXISTS` query, which has the key of occurrences if there is one.
+    /// One source and one `EXISTS` query, with the key of occurrences if that was requested.
     pub rows: RowPlan,
     /// The position of the date or timestamp among the source's columns.
     pub time: usize,
@@ -31,7 +31,8 @@ pub struct BoundBranch {
 }
 
 /// Binds `rows` of a business event, and `values` over its columns. Branches that the filter
-/// excludes are omitted, but at least one is returned.
+/// excludes are omitted, but at least one is returned. The keys of occurrences are read only if
+/// `by_occurrence` is set.
 ///
 /// # Errors
 /// [`BindError`], also if `rows` does not name a business event.
@@ -39,6 +40,7 @@ pub fn bind_branches(
     rows: &Rows,
     values: &[Scalar],
     lines: Lines,
+    by_occurrence: bool,
     scope: &dyn Scope,
     as_of: AsOf,
     zone: &str,
@@ -58,7 +60,7 @@ pub fn bind_branches(
         let values = values.iter().map(|value| binder.value(value, None));
         let values = values.collect::<Result<_, _>>()?;
         let query = binder.query(branch.source, rows, &call)?;
-        let query = binder.close_branch(&branch, query, true)?;
+        let query = binder.close_branch(&branch, query, by_occurrence)?;
         let time = binder
             .rows
             .own_column(branch.source, &branch.expanded.time)?;
