@@ -26,7 +26,7 @@ pub(super) struct RowBatch {
     /// The declared time.
     pub(super) time: Option<ArrayRef>,
     /// By place in `RowSource::columns`; those of a reference table are put in by the lookup.
-    /// Strings may be dictionary-coded, so read them through [`Cells`].
+    /// Strings may be dictionary-coded and decimals of 64 bits, so read them through [`Cells`].
     pub(super) columns: Vec<ArrayRef>,
     /// By the same: whether all rows have one text; see [`RowBatch::is_uniform`].
     pub(super) uniform: OnceLock<Vec<bool>>,
@@ -134,7 +134,7 @@ impl RowBatch {
         if arithmetic::is_worthwhile(self, rows)
             && let Some(numbers) = arithmetic::numbers(self, node)
         {
-            return Ok(Cells::Numbers(numbers));
+            return Ok(numbers);
         }
         let mut values = vec![Kept::Null; self.rows()];
         for row in rows.iter().map(|row| *row as usize) {
@@ -161,7 +161,7 @@ fn column_types(node: &Node) -> Vec<(usize, &Node)> {
 }
 
 /// A stored column with its declared type: rows that a later, wider schema has stored fit it.
-/// Strings keep their dictionary.
+/// Strings keep their dictionary, and decimals their 64 bits.
 pub(super) fn declared(
     table: &TableSchema,
     stored: &RecordBatch,
@@ -172,8 +172,13 @@ pub(super) fn declared(
     let column = table.column(name.as_str());
     let column = column.ok_or(Error::Shape("a column is not declared"))?;
     let data_type = column_data_type(column.column_type);
-    if data_type == DataType::Utf8 && matches!(array.data_type(), DataType::Dictionary(..)) {
-        return Ok(Arc::clone(array));
+    match (array.data_type(), &data_type) {
+        (DataType::Dictionary(..), DataType::Utf8) => Ok(Arc::clone(array)),
+        (DataType::Decimal64(digits, scale), DataType::Decimal128(digits_max, wanted))
+            if digits <= digits_max && scale == wanted =>
+        {
+            Ok(Arc::clone(array))
+        }
+        _ => Ok(convert_column(array, &data_type)?),
     }
-    Ok(convert_column(array, &data_type)?)
 }

@@ -6,9 +6,10 @@ use arrow::array::{
     Array, ArrayRef, AsArray, BooleanArray, Date32Array, Decimal128Array, Float64Array, Int64Array,
     PrimitiveArray, StringArray, TimestampMicrosecondArray, TypedDictionaryArray,
 };
+use arrow::buffer::NullBuffer;
 use arrow::datatypes::{
-    ArrowPrimitiveType, DataType, Date32Type, Decimal128Type, Float64Type, Int32Type, Int64Type,
-    TimeUnit, TimestampMicrosecondType,
+    ArrowPrimitiveType, DataType, Date32Type, Decimal64Type, Decimal128Type, Float64Type,
+    Int32Type, Int64Type, TimeUnit, TimestampMicrosecondType,
 };
 use tagma_core::number::from_f64;
 use tagma_core::segment::scalar::EvalError;
@@ -48,6 +49,73 @@ pub(super) enum Cells<'a> {
     Computed(Vec<Kept>),
     /// Computed for all rows, without their scale.
     Numbers(Decimal128Array),
+    /// Stored decimals or computed numbers that fit into 64 bits, without their scale.
+    Narrow(Int64Array),
+}
+
+/// A value as two words: a string of at most 15 bytes, or a number of at most 64 bits. The highest
+/// byte is the length of the string, or tells what else it is.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+pub(super) struct InlineKey {
+    pub(super) low: u64,
+    pub(super) high: u64,
+}
+
+impl InlineKey {
+    const NUMBER: u64 = 16 << 56;
+    /// Stands for any value that does not fit.
+    pub(super) const LONG: Self = Self {
+        low: 0,
+        high: 17 << 56,
+    };
+    pub(super) const NULL: Self = Self {
+        low: 0,
+        high: 18 << 56,
+    };
+
+    #[inline]
+    pub(super) fn of(cell: Cell<'_>) -> Self {
+        match cell {
+            Cell::Null => Self::NULL,
+            Cell::Number(number) => i64::try_from(number).map_or(Self::LONG, Self::of_number),
+            Cell::Text(text) => Self::of_text(text.as_bytes(), 0, text.len()),
+        }
+    }
+
+    #[inline]
+    pub(super) fn of_number(number: i64) -> Self {
+        Self {
+            low: number.cast_unsigned(),
+            high: Self::NUMBER,
+        }
+    }
+
+    /// The string of `length` bytes at `start` of `data`.
+    #[inline]
+    pub(super) fn of_text(data: &[u8], start: usize, length: usize) -> Self {
+        if length > 15 {
+            return Self::LONG;
+        }
+        let bytes = match data[start..].first_chunk::<16>() {
+            Some(bytes) => *bytes,
+            None => {
+                let mut bytes = [0; 16];
+                bytes[..length].copy_from_slice(&data[start..start + length]);
+                bytes
+            }
+        };
+        let text = u128::from_le_bytes(bytes) & !(u128::MAX << (8 * length));
+        Self {
+            low: text as u64,
+            high: (text >> 64) as u64 | ((length as u64) << 56),
+        }
+    }
+
+    /// Whether it has a value, so that equal keys have equal values.
+    #[inline]
+    pub(super) fn is_value(self) -> bool {
+        self.high < Self::LONG.high
+    }
 }
 
 /// A column of strings. Each batch of one column can have either form.
@@ -84,6 +152,9 @@ impl<'a> Cells<'a> {
             DataType::Int64 => Self::Int(array.as_primitive::<Int64Type>()),
             DataType::Float64 => Self::Float(array.as_primitive::<Float64Type>()),
             DataType::Decimal128(..) => Self::Decimal(array.as_primitive::<Decimal128Type>()),
+            DataType::Decimal64(..) => {
+                Self::Narrow(array.as_primitive::<Decimal64Type>().reinterpret_cast())
+            }
             DataType::Utf8 => Self::Text(Texts::Plain(array.as_string::<i32>())),
             DataType::Dictionary(..) => {
                 let coded = array.as_dictionary_opt::<Int32Type>();
@@ -99,6 +170,27 @@ impl<'a> Cells<'a> {
         })
     }
 
+    /// The values of all rows, if they are numbers of 64 bits. That of a NULL is arbitrary.
+    pub(super) fn narrow(&self) -> Option<&[i64]> {
+        match self {
+            Self::Int(array) => Some(&array.values()[..]),
+            Self::Timestamp(array) => Some(&array.values()[..]),
+            Self::Narrow(array) => Some(&array.values()[..]),
+            _ => None,
+        }
+    }
+
+    /// Which values of [`Self::narrow`] are NULL, if any is.
+    pub(super) fn nulls(&self) -> Option<&NullBuffer> {
+        let nulls = match self {
+            Self::Int(array) => array.nulls(),
+            Self::Timestamp(array) => array.nulls(),
+            Self::Narrow(array) => array.nulls(),
+            _ => None,
+        };
+        nulls.filter(|nulls| nulls.null_count() > 0)
+    }
+
     /// The value in a row.
     ///
     /// # Errors
@@ -112,6 +204,7 @@ impl<'a> Cells<'a> {
             Self::Date(array) => array.is_null(row),
             Self::Timestamp(array) => array.is_null(row),
             Self::Numbers(array) => array.is_null(row),
+            Self::Narrow(array) => array.is_null(row),
             Self::Text(_) | Self::Computed(_) => false,
         };
         if is_null {
@@ -126,6 +219,7 @@ impl<'a> Cells<'a> {
             Self::Date(array) => Cell::Number(array.value(row).into()),
             Self::Timestamp(array) => Cell::Number(array.value(row).into()),
             Self::Numbers(array) => Cell::Number(array.value(row)),
+            Self::Narrow(array) => Cell::Number(array.value(row).into()),
             Self::Computed(values) => values.get(row).map_or(Cell::Null, Kept::cell),
         })
     }
@@ -143,6 +237,7 @@ impl<'a> Cells<'a> {
             Self::Int(array) => each_number(array, rows, take),
             Self::Decimal(array) => each_number(array, rows, take),
             Self::Numbers(array) => each_number(array, rows, take),
+            Self::Narrow(array) => each_number(array, rows, take),
             Self::Date(array) => each_number(array, rows, take),
             Self::Timestamp(array) => each_number(array, rows, take),
             _ => rows.for_each(|row| match self.cell(row) {

@@ -1,6 +1,7 @@
 //! Which rows satisfy a question's conditions: columns at a time where that is possible.
 
 use arrow::array::{Array, ArrayRef, AsArray, BooleanArray};
+use arrow::buffer::{BooleanBuffer, Buffer};
 use arrow::compute::{and_kleene, is_not_null, is_null, not, or_kleene};
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::segment::{CompareOp, LikePattern, Node, NodeKind};
@@ -169,11 +170,26 @@ fn compared(
     let Some(span) = Span::of(op, constant, value_type) else {
         return Ok(None);
     };
-    match Cells::of(array)? {
-        Cells::Int(numbers) => Ok(Some(BooleanArray::from_unary(numbers, span.narrow()))),
-        Cells::Timestamp(times) => Ok(Some(BooleanArray::from_unary(times, span.narrow()))),
-        _ => numbers_where(array, |number| span.holds(number)),
-    }
+    let cells = Cells::of(array)?;
+    let Some(numbers) = cells.narrow() else {
+        return numbers_where(array, |number| span.holds(number));
+    };
+    let truths = mask_where(numbers, span.narrow());
+    Ok(Some(BooleanArray::new(truths, cells.nulls().cloned())))
+}
+
+/// Whether each value satisfies `holds`.
+#[inline]
+pub(super) fn mask_where<T: Copy>(values: &[T], holds: impl Fn(T) -> bool) -> BooleanBuffer {
+    let (groups, rest) = values.as_chunks::<8>();
+    let byte = |group: &[T]| {
+        let reversed = group.iter().rev();
+        reversed.fold(0_u8, |bits, value| bits * 2 + u8::from(holds(*value)))
+    };
+    let mut bytes = Vec::with_capacity(groups.len() + 1);
+    bytes.extend(groups.iter().map(|group| byte(group.as_slice())));
+    bytes.push(byte(rest));
+    BooleanBuffer::new(Buffer::from_vec(bytes), 0, values.len())
 }
 
 /// Whether each number satisfies `holds`; `None` for columns without exact numbers.
@@ -189,6 +205,7 @@ fn numbers_where(
         }
         Cells::Date(array) => Some(BooleanArray::from_unary(array, |value| holds(value.into()))),
         Cells::Decimal(array) => Some(BooleanArray::from_unary(array, holds)),
+        Cells::Narrow(array) => Some(BooleanArray::from_unary(&array, |own| holds(own.into()))),
         Cells::Float(_) | Cells::Text(_) | Cells::Computed(_) | Cells::Numbers(_) => None,
     })
 }

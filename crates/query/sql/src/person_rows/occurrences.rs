@@ -1,28 +1,34 @@
 //! Numbers the occurrences of a business event among the rows of one range of people.
 //!
-//! A person's rows are adjacent in each section, and most people have few occurrences. A key is
-//! therefore compared with a short list of its person's keys, which is in the processor's cache.
-//! The lists last for the whole range, because the lines of an order can be in several sections.
+//! The lines of an order are usually adjacent, so only the first of such a run is looked up. Each
+//! person has a list of keys with a Bloom filter of one word, which shows most keys to be new
+//! without a comparison. The lists last for the whole range, because the lines of an order can be
+//! in several sections.
 
+use std::hash::BuildHasher;
 use std::ops::Range;
 
+use arrow::array::Array;
 use datafusion::common::HashMap;
 use tagma_core::segment::OccurrenceKey;
 
 use super::batch::RowBatch;
-use super::cells::{Cell, Cells};
+use super::cells::{Cell, Cells, InlineKey, Texts};
 use super::error::Error;
 
 /// The keys of a person with more occurrences move to a hash map.
-const LISTED_MAX: usize = 16;
+const LISTED_MAX: u16 = 24;
 
-/// Ends a list.
-const END: u32 = u32::MAX;
+/// The position of the empty entry that ends every list.
+const END: u32 = 0;
 
 /// Replaces the list of a person whose keys are in the map.
-const IN_MAP: u32 = u32::MAX - 1;
+const IN_MAP: u32 = u32::MAX;
 
-/// Approximate bytes of an entry of the map, without its key.
+/// The runs of so many rows stay in the first-level cache.
+const BLOCK_ROWS: usize = 256;
+
+/// Approximate bytes of an entry of the map.
 const ENTRY_BYTES: usize = 40;
 
 /// The occurrences seen so far. They are numbered from 0, in the order of their first rows.
@@ -30,28 +36,33 @@ const ENTRY_BYTES: usize = 40;
 pub(super) struct Occurrences {
     /// By place of the person, the position of the newest occurrence in `listed`.
     newest: Vec<u32>,
+    /// An occurrence's position is its number plus one.
     listed: Vec<ListedOccurrence>,
-    /// The encoded keys of `listed`: the person, the source and the key's columns.
-    keys: Vec<u8>,
-    /// The numbers of people with many occurrences, by encoded key.
-    map: HashMap<Box<[u8]>, u32>,
-    map_key_bytes: usize,
+    /// The encoded keys that are not inline, and where each of them is.
+    long_bytes: Vec<u8>,
+    long_keys: Vec<Range<usize>>,
+    /// For people with many occurrences, a list for each key without its position in `long_keys`.
+    map: HashMap<(u32, InlineKey), u32>,
     count: u32,
-    /// The buffer of [`Self::insert`].
+    /// The key that is being looked up, if it is not inline.
     encoded: Vec<u8>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy, Default)]
 struct ListedOccurrence {
-    /// In [`Occurrences::keys`].
-    key: Range<usize>,
-    number: u32,
-    /// The position of the same person's previous occurrence.
+    /// A long key has its hash in the low word, and adds its position in `long_keys` to the other.
+    key: InlineKey,
+    /// The Bloom filter of the list that starts here.
+    filter: u64,
+    /// The position of the next entry of the list.
     previous: u32,
+    source: u16,
+    /// That of the list that starts here.
+    length: u16,
 }
 
 impl Occurrences {
-    /// The number of each of `rows`. `places` has the person of every row of the batch.
+    /// The number of each of `rows`. `places` has the person of each of them, by row of the batch.
     pub(super) fn number(
         &mut self,
         key: &OccurrenceKey,
@@ -59,80 +70,14 @@ impl Occurrences {
         rows: &[u32],
         places: &[u32],
     ) -> Result<Vec<u32>, Error> {
-        let columns = key.columns.iter().map(|place| {
-            let column = batch.columns.get(*place);
-            Cells::of(column.ok_or(Error::Shape("a column was not read"))?)
-        });
-        let columns = columns.collect::<Result<Vec<_>, _>>()?;
-        let mut numbers = Vec::with_capacity(rows.len());
-        let mut encoded: Vec<u8> = Vec::new();
-        for row in rows.iter().map(|row| *row as usize) {
-            encoded.clear();
-            encoded.extend(places[row].to_le_bytes());
-            encoded.extend((key.source as u32).to_le_bytes());
-            let number = if encode(&columns, row, &mut encoded)? {
-                self.find_or_add(places[row] as usize, &encoded)
-            } else {
-                self.count
-            };
-            self.count += u32::from(number == self.count);
-            numbers.push(number);
+        let mut numbers = vec![u32::MAX; rows.len()];
+        self.each_run(key, batch, rows, places, |at, number| numbers[at] = number)?;
+        let mut of_run = 0;
+        for number in &mut numbers {
+            of_run = if *number == u32::MAX { of_run } else { *number };
+            *number = of_run;
         }
         Ok(numbers)
-    }
-
-    /// Treats each value of a person as an occurrence, and returns whether this one is new. NULL is
-    /// not a value.
-    pub(super) fn insert(&mut self, place: u32, value: Cell<'_>) -> bool {
-        let mut encoded = std::mem::take(&mut self.encoded);
-        encoded.clear();
-        encoded.extend(place.to_le_bytes());
-        let is_new = encode_cell(value, &mut encoded)
-            && self.find_or_add(place as usize, &encoded) == self.count;
-        self.count += u32::from(is_new);
-        self.encoded = encoded;
-        is_new
-    }
-
-    /// The number of a person's key. A new key gets the number `self.count`.
-    fn find_or_add(&mut self, place: usize, key: &[u8]) -> u32 {
-        if self.newest.len() <= place {
-            self.newest.resize(place + 1, END);
-        }
-        let newest = self.newest[place];
-        let mut length = 0;
-        for known in list(&self.listed, newest) {
-            if self.keys[known.key.clone()] == *key {
-                return known.number;
-            }
-            length += 1;
-        }
-        if newest == IN_MAP || length == LISTED_MAX {
-            return self.find_or_add_in_map(place, key);
-        }
-        self.newest[place] = self.listed.len() as u32;
-        self.listed.push(ListedOccurrence {
-            key: self.keys.len()..self.keys.len() + key.len(),
-            number: self.count,
-            previous: newest,
-        });
-        self.keys.extend_from_slice(key);
-        self.count
-    }
-
-    fn find_or_add_in_map(&mut self, place: usize, key: &[u8]) -> u32 {
-        let newest = std::mem::replace(&mut self.newest[place], IN_MAP);
-        for known in list(&self.listed, newest) {
-            self.map_key_bytes += known.key.len();
-            let moved = Box::<[u8]>::from(&self.keys[known.key.clone()]);
-            self.map.insert(moved, known.number);
-        }
-        if let Some(number) = self.map.get(key) {
-            return *number;
-        }
-        self.map_key_bytes += key.len();
-        self.map.insert(key.into(), self.count);
-        self.count
     }
 
     /// Keeps only the first row of each new occurrence.
@@ -143,13 +88,15 @@ impl Occurrences {
         rows: &mut Vec<u32>,
         places: &[u32],
     ) -> Result<(), Error> {
-        let mut next = self.count;
-        let mut numbers = self.number(key, batch, rows, places)?.into_iter();
-        rows.retain(|_| {
-            let is_new = numbers.next() == Some(next);
-            next += u32::from(is_new);
-            is_new
-        });
+        let first = self.count;
+        let mut kept: Vec<u32> = Vec::with_capacity(rows.len());
+        let all = rows.as_slice();
+        self.each_run(key, batch, all, places, |at, number| {
+            if number == first + kept.len() as u32 {
+                kept.push(all[at]);
+            }
+        })?;
+        *rows = kept;
         Ok(())
     }
 
@@ -169,29 +116,254 @@ impl Occurrences {
         Ok((first..self.count).collect())
     }
 
+    /// Treats each value of a person as an occurrence, and returns whether this one is new. NULL is
+    /// not a value.
+    pub(super) fn insert(&mut self, place: u32, value: Cell<'_>) -> bool {
+        let mut key = InlineKey::of(value);
+        if !key.is_value() {
+            self.encoded.clear();
+            if !encode_cell(value, &mut self.encoded) {
+                return false;
+            }
+            key = self.long_key();
+        }
+        let next = self.count;
+        self.find_or_add(place, 0, key) == next
+    }
+
     pub(super) fn bytes(&self) -> usize {
         self.newest.capacity() * size_of::<u32>()
             + self.listed.capacity() * size_of::<ListedOccurrence>()
-            + self.keys.capacity()
+            + self.long_bytes.capacity()
+            + self.long_keys.capacity() * size_of::<Range<usize>>()
             + self.map.capacity() * ENTRY_BYTES
-            + self.map_key_bytes
     }
-}
 
-/// A person's occurrences, from the one at `newest` back. [`END`] and [`IN_MAP`] have none.
-fn list(listed: &[ListedOccurrence], newest: u32) -> impl Iterator<Item = &ListedOccurrence> {
-    let first = listed.get(newest as usize);
-    std::iter::successors(first, move |known| listed.get(known.previous as usize))
-}
+    /// Calls `found` with the position in `rows` and the number of each row, except for some that
+    /// have the number of the row before them.
+    fn each_run(
+        &mut self,
+        key: &OccurrenceKey,
+        batch: &RowBatch,
+        rows: &[u32],
+        places: &[u32],
+        mut found: impl FnMut(usize, u32),
+    ) -> Result<(), Error> {
+        let columns = key.columns.iter().map(|place| {
+            let column = batch.columns.get(*place);
+            Cells::of(column.ok_or(Error::Shape("a column was not read"))?)
+        });
+        let columns = columns.collect::<Result<Vec<_>, _>>()?;
+        let source = u16::try_from(key.source);
+        let source = source.map_err(|_| Error::Shape("an event has too many sources"))?;
+        if let Some(last) = rows.last() {
+            self.make_place(places[*last as usize]);
+        }
+        for (block, rows) in rows.chunks(BLOCK_ROWS).enumerate() {
+            for run in runs(&columns, rows, places) {
+                let at = run.at as usize;
+                let number = if run.key.is_value() {
+                    self.find_or_add(run.place, source, run.key)
+                } else {
+                    self.number_of_other(&columns, rows[at] as usize, run.place, source)?
+                };
+                found(block * BLOCK_ROWS + at, number);
+            }
+        }
+        Ok(())
+    }
 
-/// Appends the key of a row. Returns false if a part of it is NULL.
-fn encode(columns: &[Cells<'_>], row: usize, encoded: &mut Vec<u8>) -> Result<bool, Error> {
-    for column in columns {
-        if !encode_cell(column.cell(row).map_err(Error::Row)?, encoded) {
-            return Ok(false);
+    /// The number of a row whose key is long or has a NULL.
+    fn number_of_other(
+        &mut self,
+        columns: &[Cells<'_>],
+        row: usize,
+        place: u32,
+        source: u16,
+    ) -> Result<u32, Error> {
+        self.encoded.clear();
+        for column in columns {
+            if !encode_cell(column.cell(row).map_err(Error::Row)?, &mut self.encoded) {
+                self.count += 1;
+                return Ok(self.count - 1);
+            }
+        }
+        let key = self.long_key();
+        Ok(self.find_or_add(place, source, key))
+    }
+
+    /// The key that stands for `encoded`.
+    fn long_key(&self) -> InlineKey {
+        InlineKey {
+            low: self.map.hasher().hash_one(self.encoded.as_slice()),
+            ..InlineKey::LONG
         }
     }
-    Ok(true)
+
+    #[inline]
+    fn make_place(&mut self, place: u32) {
+        if self.newest.len() <= place as usize {
+            let people = (place as usize + 1).next_power_of_two();
+            self.newest.resize(people, END);
+        }
+    }
+
+    /// The number of a person's key. A new key gets the next number.
+    #[inline(always)]
+    fn find_or_add(&mut self, place: u32, source: u16, key: InlineKey) -> u32 {
+        self.make_place(place);
+        if self.listed.len() <= self.count as usize {
+            // The end of the lists, and occurrences without a key.
+            let entries = self.count as usize + 1;
+            self.listed.resize(entries, ListedOccurrence::default());
+        }
+        let previous = self.newest[place as usize];
+        let list = self.listed.get(previous as usize).copied();
+        let Some(list) = list.filter(|list| list.length < LISTED_MAX) else {
+            return self.find_or_add_in_map(place, source, key);
+        };
+        let bits = filter_bits(key);
+        if list.filter & bits == bits
+            && let Some(number) = self.find(previous, source, key)
+        {
+            return number;
+        }
+        let number = self.add(ListedOccurrence {
+            key,
+            filter: list.filter | bits,
+            previous,
+            source,
+            length: list.length + 1,
+        });
+        self.newest[place as usize] = number + 1;
+        number
+    }
+
+    #[inline(never)]
+    fn find_or_add_in_map(&mut self, place: u32, source: u16, key: InlineKey) -> u32 {
+        let mut position = std::mem::replace(&mut self.newest[place as usize], IN_MAP);
+        while position != END && position != IN_MAP {
+            let moved = &mut self.listed[position as usize];
+            let high = moved.key.high.min(InlineKey::LONG.high);
+            let key = InlineKey { high, ..moved.key };
+            let others = self.map.insert((place, key), position).unwrap_or(END);
+            position = std::mem::replace(&mut moved.previous, others);
+        }
+        let previous = self.map.get(&(place, key)).copied().unwrap_or(END);
+        if let Some(number) = self.find(previous, source, key) {
+            return number;
+        }
+        let number = self.add(ListedOccurrence {
+            key,
+            previous,
+            source,
+            ..ListedOccurrence::default()
+        });
+        self.map.insert((place, key), number + 1);
+        number
+    }
+
+    /// The number of a key in the list that starts at `position`.
+    fn find(&self, mut position: u32, source: u16, key: InlineKey) -> Option<u32> {
+        while position != END {
+            let known = &self.listed[position as usize];
+            if known.key.low == key.low && known.source == source && self.is_same(known.key, key) {
+                return Some(position - 1);
+            }
+            position = known.previous;
+        }
+        None
+    }
+
+    fn is_same(&self, known: InlineKey, key: InlineKey) -> bool {
+        if known.is_value() || key.is_value() {
+            return known == key;
+        }
+        let bytes = &self.long_keys[(known.high - InlineKey::LONG.high) as usize];
+        self.long_bytes[bytes.clone()] == self.encoded[..]
+    }
+
+    /// Returns the occurrence's number.
+    #[inline]
+    fn add(&mut self, mut occurrence: ListedOccurrence) -> u32 {
+        if !occurrence.key.is_value() {
+            occurrence.key.high += self.long_keys.len() as u64;
+            let start = self.long_bytes.len();
+            self.long_bytes.extend_from_slice(&self.encoded);
+            self.long_keys.push(start..self.long_bytes.len());
+        }
+        self.listed.push(occurrence);
+        self.count += 1;
+        self.count - 1
+    }
+}
+
+/// The two bits that a key sets in a Bloom filter.
+#[inline]
+fn filter_bits(key: InlineKey) -> u64 {
+    const ODD: u64 = 0x9e37_79b9_7f4a_7c15;
+    let mixed = (key.low.wrapping_mul(ODD) ^ key.high).wrapping_mul(ODD);
+    let hash = (mixed ^ (mixed >> 32)).wrapping_mul(ODD);
+    (1_u64 << (hash >> 58)) | (1_u64 << ((hash >> 52) & 63))
+}
+
+/// The first of some adjacent rows of one person with one key.
+#[derive(Clone, Copy, Default)]
+struct Run {
+    key: InlineKey,
+    place: u32,
+    /// The position among the rows of its block.
+    at: u32,
+}
+
+/// A row whose key is not inline is a run of its own.
+fn runs(columns: &[Cells<'_>], rows: &[u32], places: &[u32]) -> Vec<Run> {
+    let [column] = columns else {
+        return runs_by(rows, places, |_| InlineKey::LONG);
+    };
+    if let Cells::Text(Texts::Plain(strings)) = column
+        && strings.null_count() == 0
+    {
+        let offsets = strings.value_offsets();
+        let data = strings.value_data();
+        return runs_by(rows, places, |row| {
+            let length = offsets[row + 1] - offsets[row];
+            InlineKey::of_text(data, offsets[row] as usize, length as usize)
+        });
+    }
+    match column.narrow().filter(|_| column.nulls().is_none()) {
+        Some(numbers) => runs_by(rows, places, |row| InlineKey::of_number(numbers[row])),
+        // An error is reported when the key is encoded.
+        None => runs_by(rows, places, |row| {
+            column.cell(row).map_or(InlineKey::LONG, InlineKey::of)
+        }),
+    }
+}
+
+/// It has no branch on whether a row starts a run, which a processor cannot predict.
+fn runs_by(rows: &[u32], places: &[u32], key_of: impl Fn(usize) -> InlineKey) -> Vec<Run> {
+    let mut runs = vec![Run::default(); rows.len()];
+    let mut count = 0;
+    let mut before = Run {
+        key: InlineKey::NULL,
+        ..Run::default()
+    };
+    for (at, row) in rows.iter().enumerate() {
+        let run = Run {
+            key: key_of(*row as usize),
+            place: places[*row as usize],
+            at: at as u32,
+        };
+        let difference = (run.key.low ^ before.key.low)
+            | (run.key.high ^ before.key.high)
+            | u64::from(run.place ^ before.place)
+            | u64::from(!run.key.is_value());
+        runs[count] = run;
+        count += usize::from(difference != 0);
+        before = run;
+    }
+    runs.truncate(count);
+    runs
 }
 
 /// Appends a part of a key. Returns false if it is NULL.
@@ -207,4 +379,71 @@ fn encode_cell(cell: Cell<'_>, encoded: &mut Vec<u8>) -> bool {
         }
     }
     true
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+    use std::sync::Arc;
+
+    use arrow::array::{ArrayRef, DictionaryArray, Int64Array, StringArray};
+    use arrow::datatypes::Int32Type;
+    use rand::rngs::StdRng;
+    use rand::{Rng, SeedableRng};
+
+    use super::*;
+
+    /// Columns that each identify `orders`: strings of 1 to 20 bytes, and numbers.
+    fn batch_of(orders: &[Option<i64>], is_coded: bool) -> RowBatch {
+        let text = |order: i64| format!("{order:0width$}", width = order as usize % 21);
+        let texts = StringArray::from_iter(orders.iter().map(|order| order.map(text)));
+        let texts: ArrayRef = if is_coded {
+            Arc::new(texts.iter().collect::<DictionaryArray<Int32Type>>())
+        } else {
+            Arc::new(texts)
+        };
+        let mut batch = RowBatch::placeholders(0, vec![0_i64; orders.len()].into());
+        batch.columns = vec![texts, Arc::new(Int64Array::from(orders.to_vec()))];
+        batch
+    }
+
+    #[test]
+    fn occurrences_are_numbered_in_the_order_of_their_first_rows() {
+        for columns in [vec![0], vec![1], vec![1, 0]] {
+            let mut random = StdRng::seed_from_u64(1);
+            let mut numbered = Occurrences::default();
+            let mut retained = Occurrences::default();
+            let mut known = BTreeMap::new();
+            let mut count = 0_u32;
+            for section in 0..12_usize {
+                let places = Vec::from_iter((0..400_u32).map(|row| row / 20));
+                // The later people have too many orders for a list.
+                let orders = Vec::from_iter(places.iter().map(|place| {
+                    let order = random.random_range(0..=i64::from(*place) * 3);
+                    (section % 4 != 1 || random.random_bool(0.9)).then_some(order)
+                }));
+                let mut rows = Vec::from_iter((0..400_u32).filter(|row| row % 7 != 3));
+                let source = section % 2;
+                let mut numbers = Vec::new();
+                let mut first_rows = Vec::new();
+                for row in &rows {
+                    let place = places[*row as usize];
+                    let number = orders[*row as usize].map_or(count, |order| {
+                        *known.entry((place, source, order)).or_insert(count)
+                    });
+                    first_rows.extend((number == count).then_some(*row));
+                    count += u32::from(number == count);
+                    numbers.push(number);
+                }
+                let batch = batch_of(&orders, section % 3 == 2);
+                let columns = columns.clone();
+                let key = OccurrenceKey { source, columns };
+                let found = numbered.number(&key, &batch, &rows, &places);
+                assert_eq!(found.expect("keys"), numbers, "{key:?}");
+                let kept = retained.retain_new(&key, &batch, &mut rows, &places);
+                kept.expect("keys");
+                assert_eq!(rows, first_rows, "{key:?}");
+            }
+        }
+    }
 }
