@@ -32,6 +32,10 @@ impl Decimal {
     /// [`NumberError::Overflow`] beyond 38 digits.
     pub fn add(self, other: Self) -> Result<Self, NumberError> {
         let scale = self.scale().max(other.scale());
+        if self.scale() == other.scale() {
+            let sum = self.unscaled().checked_add(other.unscaled());
+            return Self::new(sum.ok_or(NumberError::Overflow)?, scale);
+        }
         let (left, right) = (self.magnitude_at(scale)?, other.magnitude_at(scale)?);
         let (left_negative, right_negative) = (self.unscaled() < 0, other.unscaled() < 0);
         if left_negative == right_negative {
@@ -96,6 +100,10 @@ impl Decimal {
 
 /// `numerator ÷ divisor` with `digits` more digits, truncated.
 fn quotient(numerator: U256, divisor: U256, digits: u8) -> Result<U256, NumberError> {
+    if let Some(scaled) = numerator.times(10_u128.pow(digits.into())) {
+        let (result, _) = scaled.divide(divisor).ok_or(NumberError::Overflow)?;
+        return Ok(result);
+    }
     let (mut result, mut rest) = numerator.divide(divisor).ok_or(NumberError::Overflow)?;
     for _ in 0..digits {
         let next = rest.times(10).ok_or(NumberError::Overflow)?;

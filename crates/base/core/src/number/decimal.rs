@@ -22,6 +22,7 @@ const POWERS_OF_TEN: [i128; DIGITS_MAX as usize + 1] = {
 };
 
 /// `10^exponent` for exponents 0 to 38, else `None`.
+#[inline]
 pub fn power_of_ten(exponent: u32) -> Option<i128> {
     POWERS_OF_TEN.get(exponent as usize).copied()
 }
@@ -46,6 +47,7 @@ impl Decimal {
     ///
     /// # Errors
     /// [`NumberError::Overflow`] beyond 38 digits, [`NumberError::Scale`] beyond 38.
+    #[inline]
     pub fn new(unscaled: i128, scale: u8) -> Result<Self, NumberError> {
         if u32::from(scale) > DIGITS_MAX {
             return Err(NumberError::Scale(u32::from(scale)));

@@ -21,6 +21,7 @@ use tagma_core::number::{Decimal, NumberError, division_scale, product_scale};
 use super::numbers::{
     DIGITS, coerced, decimal, decimals, digits_and_scale, number_error, unscaled,
 };
+use super::small_operands::SmallOperand;
 use crate::session::postgres::{NUMERIC_SCALE, SIGNIFICANT_DIGITS_MIN};
 
 /// Characters of an expression that an error names.
@@ -153,6 +154,30 @@ impl Arithmetic {
             }
             _ => None,
         }
+    }
+
+    /// The unscaled results for operands of any size.
+    fn by_rows(&self, left: &ArrayRef, right: &ArrayRef, rounds: bool) -> Result<Decimal128Array> {
+        let (_, left_scale) = digits_and_scale(left.data_type())?;
+        let (_, right_scale) = digits_and_scale(right.data_type())?;
+        let left = unscaled(left, &self.text)?;
+        let right = unscaled(right, &self.text)?;
+        let mut results = Decimal128Array::builder(left.len());
+        for row in 0..left.len() {
+            if left.is_null(row) || right.is_null(row) {
+                results.append_null();
+                continue;
+            }
+            let l = decimal(left.value(row), left_scale, &self.text)?;
+            let r = decimal(right.value(row), right_scale, &self.text)?;
+            let result = if rounds {
+                rounded(l, self.op, r, &self.text)?
+            } else {
+                self.apply(l, r).map_err(|e| number_error(e, &self.text))?
+            };
+            results.append_option(result.map(Decimal::unscaled));
+        }
+        Ok(results.finish())
     }
 
     fn apply(&self, left: Decimal, right: Decimal) -> Result<Option<Decimal>, NumberError> {
@@ -305,24 +330,12 @@ impl ScalarUDFImpl for Arithmetic {
             _ => self.result((left_digits, left_scale), (right_digits, right_scale))?,
         };
         let rounds = postgres_type.is_none() && self.rounds(left_scale, right_scale);
-        let left = unscaled(&left, &self.text)?;
-        let right = unscaled(&right, &self.text)?;
-        let mut results = Decimal128Array::builder(args.number_rows);
-        for row in 0..args.number_rows {
-            if left.is_null(row) || right.is_null(row) {
-                results.append_null();
-                continue;
-            }
-            let l = decimal(left.value(row), left_scale, &self.text)?;
-            let r = decimal(right.value(row), right_scale, &self.text)?;
-            let result = if rounds {
-                rounded(l, self.op, r, &self.text)?
-            } else {
-                self.apply(l, r).map_err(|e| number_error(e, &self.text))?
-            };
-            results.append_option(result.map(Decimal::unscaled));
-        }
-        let mut results = decimals(results.finish(), digits, scale)?;
+        let by_columns = || SmallOperand::new(&left)?.apply(self.op, &SmallOperand::new(&right)?);
+        let results = match (!rounds).then(by_columns).flatten() {
+            Some(results) => results,
+            None => self.by_rows(&left, &right, rounds)?,
+        };
+        let mut results = decimals(results, digits, scale)?;
         if let Some(integer) = postgres_type {
             let options = CastOptions {
                 safe: false,

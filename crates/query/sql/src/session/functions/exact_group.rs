@@ -38,8 +38,11 @@ impl ExactGroups {
     }
 }
 
-fn kept(filter: Option<&BooleanArray>, row: usize) -> bool {
-    filter.is_none_or(|f| f.is_valid(row) && f.value(row))
+/// The rows that have a value and pass `filter`; `None` if all do.
+fn counted_rows(values: &Decimal128Array, filter: Option<&BooleanArray>) -> Option<NullBuffer> {
+    let passing = filter.map(|filter| NullBuffer::new(filter.values().clone()));
+    let known = filter.and_then(|filter| filter.nulls());
+    NullBuffer::union_many([values.nulls(), passing.as_ref(), known])
 }
 
 impl GroupsAccumulator for ExactGroups {
@@ -52,17 +55,22 @@ impl GroupsAccumulator for ExactGroups {
     ) -> Result<()> {
         self.grow(total_num_groups);
         let values = unscaled(&values[0], &self.outcome.expression)?;
-        let is_complete = values.null_count() == 0 && opt_filter.is_none();
         let (sums, counts) = (self.sums.as_mut_slice(), self.counts.as_mut_slice());
         let numbers = &values.values()[..group_indices.len()];
-        for (row, &group) in group_indices.iter().enumerate() {
-            if is_complete || (values.is_valid(row) && kept(opt_filter, row)) {
-                sums[group] = match sums[group].checked_add(numbers[row]) {
-                    Some(sum) => sum,
-                    None => return Err(self.outcome.overflow()),
-                };
-                counts[group] += 1;
-            }
+        let mut has_overflowed = false;
+        let add = |row: usize| {
+            let group = group_indices[row];
+            let (sum, overflows) = sums[group].overflowing_add(numbers[row]);
+            has_overflowed |= overflows;
+            sums[group] = sum;
+            counts[group] += 1;
+        };
+        match counted_rows(&values, opt_filter) {
+            Some(rows) => rows.valid_indices().for_each(add),
+            None => (0..numbers.len()).for_each(add),
+        }
+        if has_overflowed {
+            return Err(self.outcome.overflow());
         }
         Ok(())
     }
@@ -110,7 +118,8 @@ impl GroupsAccumulator for ExactGroups {
         opt_filter: Option<&BooleanArray>,
     ) -> Result<Vec<ArrayRef>> {
         let values = unscaled(&values[0], &self.outcome.expression)?;
-        let counts_row = |row| values.is_valid(row) && kept(opt_filter, row);
+        let counted = counted_rows(&values, opt_filter);
+        let counts_row = |row| counted.as_ref().is_none_or(|rows| rows.is_valid(row));
         let rows = 0..values.len();
         let sums = rows
             .clone()

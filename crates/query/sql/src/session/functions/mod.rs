@@ -28,6 +28,7 @@ mod reference;
 mod rounding;
 mod shift;
 mod sizes;
+mod small_operands;
 mod sorted;
 mod summary;
 mod to_array;

@@ -62,8 +62,22 @@ pub(super) fn decimals(values: Decimal128Array, precision: u8, scale: u8) -> Res
 }
 
 /// One number, within 38 digits.
+#[inline]
 pub(super) fn decimal(unscaled: i128, scale: u8, expression: &str) -> Result<Decimal> {
     Decimal::new(unscaled, scale).map_err(|e| number_error(e, expression))
+}
+
+/// The quotient, truncated toward zero, and the remainder. `divisor` is not zero, and `dividend`
+/// is not `i128::MIN`.
+#[inline]
+pub(super) fn divide(dividend: i128, divisor: i128) -> (i128, i128) {
+    // The processor divides 64 bits with one instruction.
+    if let (Ok(dividend), Ok(divisor)) = (i64::try_from(dividend), i64::try_from(divisor))
+        && dividend != i64::MIN
+    {
+        return ((dividend / divisor).into(), (dividend % divisor).into());
+    }
+    (dividend / divisor, dividend % divisor)
 }
 
 /// The error that names the expression.

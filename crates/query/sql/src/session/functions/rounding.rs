@@ -9,9 +9,9 @@ use datafusion::logical_expr::{
     ColumnarValue, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDFImpl, Signature, Volatility,
 };
 use std::sync::Arc;
-use tagma_core::number::power_of_ten;
+use tagma_core::number::{Decimal, power_of_ten};
 
-use super::numbers::{DIGITS, coerced, decimal, decimals, digits_and_scale, unscaled};
+use super::numbers::{DIGITS, coerced, decimal, decimals, digits_and_scale, divide, unscaled};
 
 /// Which of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -38,17 +38,18 @@ impl Rounding {
     }
 
     /// `value` in units of `unit`, a power of ten: the quotient.
+    #[inline]
     fn divide(self, value: i128, unit: i128) -> i128 {
+        let (quotient, rest) = match unit {
+            1 => (value, 0),
+            _ => divide(value, unit),
+        };
         match self {
             Self::Abs => value.abs(),
-            Self::Floor => value.div_euclid(unit),
-            Self::Ceil => -(-value).div_euclid(unit),
-            Self::Trunc => value / unit,
-            Self::Round => {
-                let rest = (value % unit).abs();
-                let away = i128::from(rest >= unit - rest && rest != 0);
-                value / unit + away * value.signum()
-            }
+            Self::Floor => quotient - i128::from(rest < 0),
+            Self::Ceil => quotient + i128::from(rest > 0),
+            Self::Trunc => quotient,
+            Self::Round => quotient + i128::from(rest.abs() >= unit - rest.abs()) * rest.signum(),
         }
     }
 }
@@ -153,18 +154,10 @@ impl ScalarUDFImpl for RoundingFunction {
         let unit = power_of_ten(u32::from(from - to) + zeros).unwrap_or(i128::MAX);
         let factor = power_of_ten(zeros).unwrap_or(1);
         let values = unscaled(&argument, self.name())?;
-        let rounded = values.iter().map(|value| {
-            let rounded = value.map(|value| {
-                decimal(
-                    self.which.divide(value, unit).saturating_mul(factor),
-                    to,
-                    self.name(),
-                )
-                .map(|d| d.unscaled())
-            });
-            rounded.transpose()
-        });
-        let rounded = rounded.collect::<Result<Decimal128Array>>()?;
+        let rounded: Decimal128Array = values.try_unary(|value| {
+            let rounded = self.which.divide(value, unit).saturating_mul(factor);
+            decimal(rounded, to, self.name()).map(Decimal::unscaled)
+        })?;
         Ok(ColumnarValue::Array(decimals(rounded, precision, to)?))
     }
 }
