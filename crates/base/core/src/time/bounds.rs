@@ -30,6 +30,7 @@ pub fn check_date(days: i32) -> Result<i32, TimeError> {
 ///
 /// # Errors
 /// [`TimeError::OutOfRange`] outside.
+#[inline]
 pub fn check_timestamp(micros: i64) -> Result<i64, TimeError> {
     if (TIMESTAMP_MIN..=TIMESTAMP_MAX).contains(&micros) {
         return Ok(micros);

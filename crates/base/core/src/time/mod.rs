@@ -12,6 +12,7 @@ mod duration;
 mod error;
 mod text;
 mod zone;
+mod zone_offsets;
 
 pub use self::bounds::{
     DATE_MAX, DATE_MIN, MICROS_PER_DAY, MICROS_PER_SECOND, TIMESTAMP_MAX, TIMESTAMP_MIN,
@@ -29,6 +30,7 @@ pub use self::text::{
     TimestampText, parse_date, parse_timestamp, print_date, print_local_timestamp, print_timestamp,
 };
 pub use self::zone::{Zone, local_to_utc, utc_to_local, zone};
+pub use self::zone_offsets::ZoneOffsets;
 
 #[cfg(test)]
 mod tests;

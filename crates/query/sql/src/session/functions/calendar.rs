@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, Date32Array, Int64Array, TimestampMicrosecondArray};
+use arrow::compute::binary;
 use arrow::datatypes::{DataType, Date32Type, TimestampMicrosecondType};
 use datafusion::common::{DataFusionError, Result};
 use datafusion::logical_expr::{
     ColumnarValue, ScalarFunctionArgs, ScalarUDFImpl, Signature, Volatility,
 };
 use tagma_core::segment::DateUnit;
-use tagma_core::time::{TimeError, Zone, date_trunc_date, date_trunc_timestamp, local_date};
+use tagma_core::time::{TimeError, Zone, ZoneOffsets, date_trunc_date, date_trunc_timestamp};
 
 use crate::arrow_types::timestamp_type;
 
@@ -41,21 +42,22 @@ impl DaysBetween {
         let signature = Signature::user_defined(Volatility::Immutable);
         Self { zone, signature }
     }
+}
 
-    fn day(&self, array: &ArrayRef, row: usize) -> Result<Option<i32>> {
-        if array.is_null(row) {
-            return Ok(None);
-        }
-        match array.data_type() {
-            DataType::Date32 => Ok(Some(array.as_primitive::<Date32Type>().value(row))),
-            _ => {
-                let instant = array.as_primitive::<TimestampMicrosecondType>().value(row);
-                local_date(instant, self.zone)
-                    .map(Some)
-                    .map_err(out_of_range)
-            }
+/// The local days of a column of dates or instants.
+fn local_days(array: &ArrayRef, offsets: &mut ZoneOffsets) -> Result<Date32Array> {
+    if let Some(days) = array.as_primitive_opt::<Date32Type>() {
+        return Ok(days.clone());
+    }
+    let instants = array.as_primitive::<TimestampMicrosecondType>();
+    let nulls = instants.nulls();
+    let mut days = vec![0; instants.len()];
+    for (row, (day, instant)) in days.iter_mut().zip(instants.values()).enumerate() {
+        if nulls.is_none_or(|nulls| nulls.is_valid(row)) {
+            *day = offsets.local_date(*instant).map_err(out_of_range)?;
         }
     }
+    Ok(Date32Array::new(days.into(), nulls.cloned()))
 }
 
 impl ScalarUDFImpl for DaysBetween {
@@ -82,15 +84,11 @@ impl ScalarUDFImpl for DaysBetween {
         let [from, to] = args.args.as_slice() else {
             return Err(arity(self.name()));
         };
-        let from = from.to_array(args.number_rows)?;
-        let to = to.to_array(args.number_rows)?;
-        let days = (0..args.number_rows).map(|row| {
-            let days = self.day(&to, row)?.zip(self.day(&from, row)?);
-            Ok(days.map(|(to, from)| i64::from(to) - i64::from(from)))
-        });
-        Ok(ColumnarValue::Array(Arc::new(
-            days.collect::<Result<Int64Array>>()?,
-        )))
+        let mut offsets = ZoneOffsets::new(self.zone);
+        let from = local_days(&from.to_array(args.number_rows)?, &mut offsets)?;
+        let to = local_days(&to.to_array(args.number_rows)?, &mut offsets)?;
+        let days: Int64Array = binary(&from, &to, |from, to| i64::from(to) - i64::from(from))?;
+        Ok(ColumnarValue::Array(Arc::new(days)))
     }
 }
 
