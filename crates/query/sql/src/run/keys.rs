@@ -46,7 +46,7 @@ impl Keys {
     }
 
     /// The OneID of each row.
-    pub(super) fn oneids(&self) -> &[i64] {
+    pub(crate) fn oneids(&self) -> &[i64] {
         self.oneid.values()
     }
 

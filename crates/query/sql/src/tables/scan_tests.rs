@@ -107,6 +107,33 @@ fn merged_rows_are_in_order_and_only_pages_without_a_match_are_skipped() {
 }
 
 #[test]
+fn monthly_runs_of_different_sizes_are_merged_in_order() {
+    let mut random = StdRng::seed_from_u64(2);
+    let mut rows: Vec<Row> = Vec::new();
+    let mut ranges = Vec::new();
+    // The runs are not in the order of their months, and the last one is in a month of another.
+    for (month, count) in [(3, 9_000), (0, 4_000), (2, 30), (1, 6_000), (0, 500)] {
+        ranges.push(rows.len()..rows.len() + count);
+        for _ in 0..count {
+            let number = rows.len() as u32;
+            let index = 1 + u64::from(number / 1_000);
+            rows.push(Row {
+                row: number % 1_000,
+                qty: Some(number.into()),
+                at: Some(MARCH + month * 10 + random.random_range(0..10_i64)),
+                ..row(random.random_range(0..3_000), index, "pay")
+            });
+        }
+    }
+    let runs: [&[Row]; 5] = std::array::from_fn(|run| &rows[ranges[run].clone()]);
+    let mut world = World::new();
+    world.add(table("t", TableKind::Events), 99, &[], &runs);
+    rows.sort_by_key(|row| (row.ordinal, row.at, row.qty));
+    let expected = Vec::from_iter(rows.iter().filter_map(|row| row.qty));
+    assert!(scanned(&world, lit(true)) == expected);
+}
+
+#[test]
 fn rows_outside_the_wanted_times_are_not_merged() {
     let one = |number: u32| Row {
         row: number,
