@@ -371,7 +371,7 @@ impl Run<'_> {
             let asked = (tag.sql.as_str(), own_zone.as_str(), Some(tag.kind));
             let computed = async {
                 let answer = seen.ask(self.context, asked, Duration::MAX).await?;
-                let writer = RowWriter::new(&self.context.store, self.job, &mut rows);
+                let writer = RowWriter::new(&self.context.store, self.job, tag.kind, &mut rows);
                 writer.write(answer).await
             };
             let computed = computed.await;

@@ -1,14 +1,17 @@
 //! Values of a tag that took everybody, on their way to the shards: objects in the store, so that a
 //! shard that moves meanwhile reads them at its new owner.
 
+use std::sync::Arc;
+
 use arrow::{
     array::{Array, AsArray, RecordBatch},
-    compute::concat_batches,
-    datatypes::Int64Type,
+    compute::{cast, concat_batches},
+    datatypes::{DataType, Int64Type},
     error::ArrowError,
 };
-use futures::TryStreamExt;
-use tagma_core::{ErrorKind, OneId, ShardId, catalog::JobId};
+use bytes::Bytes;
+use futures::{TryStreamExt, future::join_all};
+use tagma_core::{ErrorKind, OneId, ShardId, catalog::JobId, schema::TagKind};
 use tagma_sql::{global::Answer, to_ipc};
 use tagma_store::{Nonce, ObjectKind, Store, encode_single};
 
@@ -17,18 +20,30 @@ use crate::{
     service::read::global_sql::failed,
 };
 
-/// Bytes of rows at which an object is written.
+/// Bytes of rows at which an object ends, and at which the buffered objects are stored.
 const OBJECT_BYTES: usize = 16 * 1024 * 1024;
+
+/// The maximum number of objects that are stored concurrently.
+const CONCURRENT_OBJECTS: usize = 8;
 
 /// Writes the rows of one tag, which come in the order of OneIDs.
 pub(super) struct RowWriter<'a> {
     store: &'a Store,
     job: JobId,
+    kind: TagKind,
     shard: Option<ShardId>,
     held: Vec<RecordBatch>,
     bytes: usize,
+    /// Objects that are not stored yet. Those of small shards are stored concurrently.
+    buffered: Vec<RowObject>,
     /// What has been written.
     written: &'a mut Vec<(ShardId, String)>,
+}
+
+struct RowObject {
+    key: String,
+    bytes: Bytes,
+    nonce: Nonce,
 }
 
 impl<'a> RowWriter<'a> {
@@ -36,14 +51,17 @@ impl<'a> RowWriter<'a> {
     pub(super) fn new(
         store: &'a Store,
         job: JobId,
+        kind: TagKind,
         written: &'a mut Vec<(ShardId, String)>,
     ) -> Self {
         Self {
             store,
             job,
+            kind,
             shard: None,
             held: Vec::new(),
             bytes: 0,
+            buffered: Vec::new(),
             written,
         }
     }
@@ -54,6 +72,10 @@ impl<'a> RowWriter<'a> {
     /// Those of the answer and of the store; Internal for a row of nobody.
     pub(super) async fn write(mut self, mut answer: Answer) -> Result<()> {
         while let Some(batch) = answer.rows.try_next().await.map_err(failed)? {
+            let batch = match self.kind {
+                TagKind::Category => with_dictionaries(&batch).map_err(internal)?,
+                _ => batch,
+            };
             let mut start = 0;
             while start < batch.num_rows() {
                 let (shard, end) = same_shard(&batch, start)?;
@@ -67,7 +89,8 @@ impl<'a> RowWriter<'a> {
                 start = end;
             }
         }
-        self.put().await
+        self.put().await?;
+        self.flush().await
     }
 
     async fn put(&mut self) -> Result<()> {
@@ -76,16 +99,51 @@ impl<'a> RowWriter<'a> {
         let (Some(shard), Some(first)) = (self.shard, held.first()) else {
             return Ok(());
         };
-        let internal = |error: ArrowError| Error::wrap(ErrorKind::Internal, &error);
         let rows = concat_batches(&first.schema(), &held).map_err(internal)?;
         let nonce = Nonce::random();
-        let bytes = to_ipc(&rows).map_err(internal)?;
-        let object = encode_single(ObjectKind::TagRows, nonce, &bytes);
+        let content = to_ipc(&rows).map_err(internal)?;
+        let bytes = encode_single(ObjectKind::TagRows, nonce, &content);
         let key = format!("tag/{:020}/rows-{nonce}", self.job.0);
         self.written.push((shard, key.clone()));
-        self.store.create(&key, object, nonce).await?;
+        self.buffered.push(RowObject { key, bytes, nonce });
+        let total: usize = self.buffered.iter().map(|object| object.bytes.len()).sum();
+        if total >= OBJECT_BYTES || self.buffered.len() >= CONCURRENT_OBJECTS {
+            self.flush().await?;
+        }
         Ok(())
     }
+
+    /// Stores the buffered objects. All writes end before an error is returned, so that the
+    /// caller can delete what they have created.
+    async fn flush(&mut self) -> Result<()> {
+        let objects = std::mem::take(&mut self.buffered);
+        let mut writes = Vec::with_capacity(objects.len());
+        for RowObject { key, bytes, nonce } in &objects {
+            writes.push(self.store.create(key, bytes.clone(), *nonce));
+        }
+        for created in join_all(writes).await {
+            created?;
+        }
+        Ok(())
+    }
+}
+
+fn internal(error: ArrowError) -> Error {
+    Error::wrap(ErrorKind::Internal, &error)
+}
+
+/// `batch` with its strings as dictionaries, so that a shard reads and checks each string once.
+fn with_dictionaries(batch: &RecordBatch) -> std::result::Result<RecordBatch, ArrowError> {
+    let coded = DataType::Dictionary(Box::new(DataType::Int32), Box::new(DataType::Utf8));
+    let mut columns = Vec::with_capacity(batch.num_columns());
+    for (field, column) in batch.schema_ref().fields().iter().zip(batch.columns()) {
+        let column = match column.data_type() {
+            DataType::Utf8 => cast(column, &coded)?,
+            _ => Arc::clone(column),
+        };
+        columns.push((field.name(), column, true));
+    }
+    RecordBatch::try_from_iter_with_nullable(columns)
 }
 
 /// The shard of the row at `start`, and where its rows end in the batch.

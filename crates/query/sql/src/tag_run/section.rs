@@ -3,8 +3,8 @@
 //! The columnar path accepts only batches without any problem. From the first other batch on,
 //! [`Rows`] takes over, so errors are the same as when every value is checked by itself.
 
-use arrow::array::{Array, AsArray, Int64Array, RecordBatch};
-use arrow::datatypes::Int64Type;
+use arrow::array::{Array, AsArray, Int64Array, RecordBatch, StringArray};
+use arrow::datatypes::{DataType, Int32Type, Int64Type};
 use tagma_core::schema::TagKind;
 use tagma_core::{OneId, Value};
 use tagma_engine::chunk::{ChunkSet, chunk_count, split};
@@ -13,7 +13,7 @@ use tagma_engine::section::{self, EncodedSection, SectionBuilder, SectionFormat}
 use super::error::Error;
 use super::job::{ShardAt, TagSpec, execute};
 use super::rows::Rows;
-use super::values::ValueReader;
+use super::values::{ValueReader, rows_with_values};
 use crate::analyse::{TagQuery, VALUE};
 use crate::arrow_types::ONEID;
 use crate::session::SqlRuntime;
@@ -152,14 +152,27 @@ impl<'a> SectionWriter<'a> {
 
     /// `None`: the batch has a problem, and nothing was written.
     fn write_columns(&mut self, batch: &RecordBatch) -> Option<Result<(), section::Error>> {
-        let values = ValueReader::new(self.spec.kind, &batch[VALUE]).ok()?;
+        let column = &batch[VALUE];
+        let coded = column.as_dictionary_opt::<Int32Type>();
+        let coded = coded.filter(|coded| coded.values().data_type() == &DataType::Utf8);
+        let values = coded.map_or(column, |coded| coded.values());
+        let values = ValueReader::new(self.spec.kind, values).ok()?;
         let oneids = batch[ONEID].as_primitive_opt::<Int64Type>()?;
-        let Selection { rows, ordinals } = self.select(oneids, values.rows_with_values())?;
+        let Selection { mut rows, ordinals } =
+            self.select(oneids, rows_with_values(column.as_ref()))?;
+        if let Some(coded) = coded {
+            let keys: &[i32] = coded.keys().values();
+            for row in &mut rows {
+                *row = keys[*row] as usize;
+            }
+        }
         let (Some(last_row), Some(last_ordinal)) = (rows.last(), ordinals.last()) else {
             return Some(Ok(()));
         };
         let last_value = values.value(*last_row).ok()?;
-        let written = if matches!(self.spec.kind, TagKind::Category | TagKind::Text) {
+        let written = if self.spec.kind == TagKind::Category {
+            self.write_categories(&ordinals, values.strings(&rows)?, &rows)
+        } else if self.spec.kind == TagKind::Text {
             let strings = values.strings(&rows)?;
             let mut pairs = ordinals.iter().zip(&rows);
             pairs.try_for_each(|(at, row)| self.builder.push_str(*at, strings.value(*row)))
@@ -168,6 +181,27 @@ impl<'a> SectionWriter<'a> {
         };
         self.last = Some((OneId::new(self.shard.shard, *last_ordinal), last_value));
         Some(written)
+    }
+
+    /// Gives each of `ordinals` the string at its place in `rows`. Where `strings` is a dictionary,
+    /// rows repeat, and each string is looked up once.
+    fn write_categories(
+        &mut self,
+        ordinals: &[u32],
+        strings: &StringArray,
+        rows: &[usize],
+    ) -> Result<(), section::Error> {
+        let mut codes: Vec<Option<u32>> = vec![None; strings.len()];
+        let mut raws = Vec::with_capacity(rows.len());
+        for row in rows {
+            let code = match codes[*row] {
+                Some(code) => code,
+                None => self.builder.string_code(strings.value(*row))?,
+            };
+            codes[*row] = Some(code);
+            raws.push(i64::from(code));
+        }
+        self.builder.push_raws(ordinals, &raws)
     }
 
     /// Drops the rows of people who are not alive; `None` if a person has two rows, or if a row is

@@ -1,6 +1,7 @@
 //! Whole runs of tags over a small shard in memory.
 
 mod business_events;
+mod given_rows;
 mod live;
 mod local;
 mod meaning;

@@ -69,16 +69,6 @@ impl ValueReader {
         }
     }
 
-    /// The rows that are not NULL.
-    pub(super) fn rows_with_values(&self) -> Vec<usize> {
-        let Some(nulls) = self.values.logical_nulls() else {
-            return (0..self.values.len()).collect();
-        };
-        let mut rows = Vec::with_capacity(nulls.len() - nulls.null_count());
-        rows.extend(nulls.valid_indices());
-        rows
-    }
-
     /// The strings of a category or text tag; `None` if one of `rows` is too long.
     pub(super) fn strings(&self, rows: &[usize]) -> Option<&StringArray> {
         let limit = match self.kind {
@@ -193,6 +183,16 @@ impl ValueReader {
         };
         Decimal::new(unscaled, scale).map_err(|e| e.to_string())
     }
+}
+
+/// The rows that are not NULL.
+pub(super) fn rows_with_values(values: &dyn Array) -> Vec<usize> {
+    let Some(nulls) = values.logical_nulls() else {
+        return (0..values.len()).collect();
+    };
+    let mut rows = Vec::with_capacity(nulls.len() - nulls.null_count());
+    rows.extend(nulls.valid_indices());
+    rows
 }
 
 fn int(number: Decimal) -> std::result::Result<Value, String> {
