@@ -1,12 +1,14 @@
 //! Adds the selected rows of a batch to their cells, wherever the batch was read from.
 
-use arrow::array::Array;
+use arrow::array::{Array, ArrayRef, AsArray};
+use arrow::datatypes::Int32Type;
 use tagma_core::insight::{EventSpec, EventSplit, EventTally};
 use tagma_core::segment::{OccurrenceKey, RowQuery, RowSource};
 use tagma_engine::alive::AliveView;
 use tagma_engine::chunk::{ChunkSet, split};
 use tagma_engine::eval::Sections;
 
+use super::duplicates::remove_adjacent;
 use super::groups::{CodeCache, Groups, NO_MATCH, TagChunk};
 use super::periods::{OUTSIDE, PeriodTable};
 use super::totals::Totals;
@@ -169,13 +171,30 @@ impl<'p> Aggregator<'p> {
         self.totals
             .add(branch.spec, batch, &self.rows, &self.cells)?;
         if self.needs_visits() && !branch.spec.is_refund {
-            let positions = self.rows.iter().map(|row| position(*row as usize));
-            self.totals
-                .visits
-                .add(positions.zip(self.cells.iter().copied()));
+            self.add_visits(branch, batch, position)?;
         }
-        if let Some(key) = self.key(branch) {
-            self.totals.visits.set_keys(batch, key, &self.rows)?;
+        Ok(())
+    }
+
+    /// Adds the people and occurrences of [`Self::rows`], which then lacks some duplicates.
+    fn add_visits(
+        &mut self,
+        branch: &Branch<'_>,
+        batch: &RowBatch,
+        position: impl Fn(usize) -> u16,
+    ) -> Result<(), Error> {
+        let key = self.key(branch);
+        let visits = &mut self.totals.visits;
+        // If occurrences are counted but have no key, each row is one.
+        if key.is_some() || !visits.needs_keys {
+            let places = key.iter().flat_map(|key| &key.columns);
+            let columns = Vec::from_iter(places.map(|place| &batch.columns[*place]));
+            remove_adjacent(&mut self.rows, &mut self.cells, &position, &columns);
+        }
+        let positions = self.rows.iter().map(|row| position(*row as usize));
+        visits.add(positions.zip(self.cells.iter().copied()))?;
+        if let Some(key) = key {
+            visits.set_keys(batch, key, &self.rows)?;
         }
         Ok(())
     }
@@ -203,13 +222,10 @@ impl<'p> Aggregator<'p> {
             }
             Some(EventSplit::Tag(_)) | None => {}
         }
-        if let Some(matches) = branch
-            .spec
-            .matched
-            .and_then(|place| batch.columns[place].nulls())
-        {
+        if let Some(place) = branch.spec.matched {
+            let is_unmatched = null_test(&batch.columns[place]);
             for (row, cell) in rows.iter().zip(cells) {
-                if *cell < width && matches.is_null(*row as usize) {
+                if *cell < width && is_unmatched(*row as usize) {
                     *cell += NO_MATCH * width;
                 }
             }
@@ -246,6 +262,17 @@ impl<'p> Aggregator<'p> {
             people: self.people,
             ..self.totals.finish(self.spec, self.groups)
         }
+    }
+}
+
+/// Tests whether a row is NULL. In a dictionary-coded column, its code or its string may be.
+fn null_test(column: &ArrayRef) -> impl Fn(usize) -> bool {
+    let nulls = column.nulls();
+    let coded = column.as_dictionary_opt::<Int32Type>();
+    let coded = coded.and_then(|coded| Some((coded.keys().values(), coded.values().nulls()?)));
+    move |row: usize| {
+        nulls.is_some_and(|nulls| nulls.is_null(row))
+            || coded.is_some_and(|(codes, strings)| strings.is_null(codes[row] as usize))
     }
 }
 

@@ -204,29 +204,34 @@ impl<'p> Groups<'p> {
     ) -> Result<(), Error> {
         let dictionary = strings(column)?;
         let by_code = cache
-            .get(column, &|| Ok(vec![UNKNOWN; dictionary.len()]))?
+            .get(column, &|| Ok(vec![UNKNOWN; dictionary.len() + 1]))?
             .as_mut_slice();
-        let codes: &[i32] = column.keys().values();
-        let mut series_of = |row: usize| {
-            let code = codes[row] as usize;
-            if by_code[code] == UNKNOWN {
-                by_code[code] = self.of_code(dictionary, code);
+        let mut codes: &[i32] = column.keys().values();
+        // NULL gets the code after the last string, so that no row has to test its validity.
+        let mut with_nulls = Vec::new();
+        if let Some(nulls) = column.nulls().filter(|nulls| nulls.null_count() > 0) {
+            with_nulls.extend_from_slice(codes);
+            let is_null = !nulls.inner();
+            for row in is_null.set_indices() {
+                with_nulls[row] = dictionary.len() as i32;
             }
-            by_code[code]
-        };
-        let pairs = rows.iter().map(|row| *row as usize).zip(cells);
-        match column.nulls().filter(|nulls| nulls.null_count() > 0) {
-            None => pairs.for_each(|(row, cell)| *cell += series_of(row) * width),
-            Some(nulls) => pairs
-                .filter(|(row, _)| nulls.is_valid(*row))
-                .for_each(|(row, cell)| *cell += series_of(row) * width),
+            codes = with_nulls.as_slice();
+        }
+        for (row, cell) in rows.iter().zip(cells) {
+            let code = codes[*row as usize] as usize;
+            let mut series = by_code[code];
+            if series == UNKNOWN {
+                series = self.of_code(dictionary, code);
+                by_code[code] = series;
+            }
+            *cell += series * width;
         }
         Ok(())
     }
 
     #[cold]
     fn of_code(&mut self, dictionary: &StringArray, code: usize) -> u32 {
-        if dictionary.is_null(code) {
+        if code == dictionary.len() || dictionary.is_null(code) {
             return NO_VALUE;
         }
         self.of_text(dictionary.value(code))

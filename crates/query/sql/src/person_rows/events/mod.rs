@@ -9,6 +9,7 @@
 //! read once per row group. The branches of a business event add to the same cells.
 
 mod aggregator;
+mod duplicates;
 mod groups;
 mod periods;
 mod scan;

@@ -17,6 +17,7 @@ use super::groups::CodeCache;
 use super::slices::{IndexedSource, SectionCodes, SliceDecoder};
 use crate::person_rows::batch::RowBatch;
 use crate::person_rows::cells::Cells;
+use crate::person_rows::dictionary_cache::CodeResults;
 use crate::person_rows::error::Error;
 use crate::person_rows::evaluate::ShardRows;
 use crate::person_rows::feed::Feed;
@@ -53,6 +54,8 @@ struct SliceReader<'p> {
 struct Scanned<'p> {
     input: &'p BranchInput<'p>,
     feeds: Vec<Feed<'p>>,
+    /// For all feeds, because most sections share their dictionaries.
+    codes: CodeResults<'p>,
     series: CodeCache,
 }
 
@@ -307,6 +310,7 @@ impl<'p> Scanned<'p> {
         Ok(Self {
             input,
             feeds: Feed::scan(context, branch.source, &[branch.query], at, own)?,
+            codes: CodeResults::default(),
             series: CodeCache::default(),
         })
     }
@@ -316,7 +320,7 @@ impl<'p> Scanned<'p> {
         let branch = &self.input.branch;
         for feed in &mut self.feeds {
             while let Some(stored) = feed.next(start, end).await? {
-                let codes = &mut feed.codes;
+                let codes = &mut self.codes;
                 let batch = self.input.lookups.batch(branch.source, &stored, codes)?;
                 let aggregator = &mut pass.aggregator;
                 // The tests compare the time with the range, so they leave no row without one.

@@ -8,7 +8,7 @@ use rand::rngs::StdRng;
 use tagma_core::insight::{EventCell, EventFigure, EventSpec, EventSplit, EventTally, SeriesKind};
 use tagma_core::number::from_f64;
 use tagma_core::schema::{ColumnType, TableKind, TagKind};
-use tagma_core::segment::{JoinedTable, Node, NodeKind, OccurrenceKey, RowColumn};
+use tagma_core::segment::{ArithmeticOp, JoinedTable, Node, NodeKind, OccurrenceKey, RowColumn};
 use tagma_core::{LogIndex, Value, ValueType};
 use tagma_engine::alive::LiveBitmap;
 use tagma_engine::eval::Sections;
@@ -196,6 +196,15 @@ fn cells_equal_a_direct_computation_at_any_index() {
     }
 }
 
+/// Adds a reference table that has the events `a` and `c`.
+fn add_labels(world: &mut World) {
+    let mut labels = table("labels", TableKind::Reference);
+    labels.columns[0].name = name("label");
+    labels.key = vec![name("label")];
+    labels.time = None;
+    world.add(labels, 100, &[row(0, 1, "a"), row(0, 2, "c")], &[]);
+}
+
 /// Orders by `key`, people with two, and distinct amounts, split by a lookup of the event.
 fn keyed_spec(world: &World, key: &[&str]) -> EventSpec {
     let mut spec = spec(world, ("TRUE", |_| true, "amount", ""));
@@ -266,11 +275,7 @@ fn an_occurrence_counts_once_per_cell_across_runs_and_unmatched_lines_stay() {
         row.qty = None;
     }
     rows.retain(|row| is_member(row.ordinal));
-    let mut labels = table("labels", TableKind::Reference);
-    labels.columns[0].name = name("label");
-    labels.key = vec![name("label")];
-    labels.time = None;
-    world.add(labels, 100, &[row(0, 1, "a"), row(0, 2, "c")], &[]);
+    add_labels(&mut world);
     let is_in = |kind: &SeriesKind, row: &Row| match kind {
         SeriesKind::All => true,
         SeriesKind::NoMatch => !matches!(row.event, Some("a" | "c")),
@@ -302,6 +307,33 @@ fn an_occurrence_counts_once_per_cell_across_runs_and_unmatched_lines_stay() {
     }
 }
 
+#[test]
+fn occurrences_and_people_without_a_split_equal_a_direct_computation() {
+    let mut world = world(7, 10_000);
+    let mut rows = random_rows(&mut StdRng::seed_from_u64(7), 10_000);
+    for row in &mut rows[4_000..6_000] {
+        row.qty = None;
+    }
+    rows.retain(|row| is_member(row.ordinal));
+    add_labels(&mut world);
+    for key in [&["qty"][..], &["kind"], &["kind", "qty"]] {
+        let mut spec = keyed_spec(&world, key);
+        spec.split = None;
+        spec.matched = None;
+        spec.figures[2] = EventFigure::Repeaters(1);
+        let found = tally(&world, &spec).expect("a tally");
+        assert_eq!(found.all, found.groups[&Value::Null], "{key:?}");
+        for (cell, from, to) in [(0, 2, 9), (2, 18, 19), (5, 2, 15), (6, 18, 38)] {
+            let times = Some(MARCH + from * MINUTE)..Some(MARCH + to * MINUTE);
+            let lines = Vec::from_iter(rows.iter().filter(|row| times.contains(&row.at)));
+            let [orders, repeaters, _] = keyed_figures(&lines, key);
+            let people = BTreeSet::from_iter(lines.iter().map(|line| line.ordinal)).len();
+            let figures = [7, 14, 21].map(|layer: usize| found.all[layer + cell].sum as usize);
+            assert_eq!(figures, [orders, repeaters, people], "{key:?} {cell}");
+        }
+    }
+}
+
 fn with_quantities(quantities: impl Iterator<Item = i64>) -> World {
     let rows = quantities.zip(0..).map(|(qty, number)| Row {
         row: number,
@@ -318,7 +350,21 @@ fn with_quantities(quantities: impl Iterator<Item = i64>) -> World {
 fn sums_are_exact_beyond_64_bits() {
     let world = with_quantities([i64::MAX, i64::MAX, 5, i64::MAX].into_iter());
     let found = tally(&world, &spec(&world, ("TRUE", |_| true, "qty", ""))).expect("a tally");
-    assert_eq!(found.all[3].sum, 3 * i128::from(i64::MAX) + 5);
+    let sum = 3 * i128::from(i64::MAX) + 5;
+    assert_eq!(found.all[3].sum, sum);
+    let mut doubled = spec(&world, ("TRUE", |_| true, "qty", ""));
+    let number = |kind: NodeKind| Node {
+        value_type: ValueType::Int,
+        kind,
+    };
+    let qty = Box::new(number(NodeKind::Column(doubled.value.expect("a column"))));
+    doubled.figures = vec![EventFigure::Sum(number(NodeKind::Arithmetic {
+        op: ArithmeticOp::Add,
+        left: qty.clone(),
+        right: qty,
+    }))];
+    let found = tally(&world, &doubled).expect("a tally");
+    assert_eq!(found.all[7 + 3], EventCell::from((4, 0, 0, 2 * sum)));
 }
 
 #[test]

@@ -7,6 +7,7 @@ use arrow::datatypes::{Decimal64Type, Int64Type};
 use datafusion::common::HashSet;
 use tagma_core::Value;
 use tagma_core::insight::{EventCell, EventFigure, EventSpec, EventTally, SeriesKind, VALUES_MAX};
+use tagma_core::segment::scalar::EvalError;
 use tagma_core::segment::{Node, NodeKind};
 
 use super::groups::{ALL, Groups, NO_MATCH, NO_VALUE, OTHER};
@@ -31,6 +32,8 @@ pub(super) struct CellLayout {
     pub(super) width: u32,
     /// For each period, where the total of its range is in a series.
     total_of: Vec<u32>,
+    /// 2^64 divided by `width`, rounded up.
+    reciprocal: u64,
 }
 
 #[derive(Clone, Default)]
@@ -57,10 +60,30 @@ pub(super) struct Totals {
 }
 
 impl CellLayout {
+    fn new(spec: &EventSpec) -> Self {
+        let periods = spec.periods();
+        let width = (periods + spec.ranges.len()) as u32;
+        let ranges = spec.ranges.iter().zip(periods as u32..);
+        let total_of = ranges.flat_map(|(bounds, total)| bounds.iter().skip(1).map(move |_| total));
+        Self {
+            width,
+            total_of: total_of.collect(),
+            reciprocal: (u64::MAX / u64::from(width.max(1))).wrapping_add(1),
+        }
+    }
+
+    /// A cell of the first series, and its total.
+    #[inline]
+    pub(super) fn with_total(&self, cell: u32) -> [usize; 2] {
+        [cell as usize, self.total_of[cell as usize] as usize]
+    }
+
     /// The cell of a period, its total, and the same two in the series of all rows.
     #[inline]
     pub(super) fn with_totals(&self, cell: u32) -> [usize; 4] {
-        let period = (cell % self.width) as usize;
+        // `cell % width`, after Lemire, Kaser and Kurz, "Faster Remainder by Direct Computation".
+        let fraction = self.reciprocal.wrapping_mul(u64::from(cell));
+        let period = ((u128::from(fraction) * u128::from(self.width)) >> 64) as usize;
         let total = self.total_of[period] as usize;
         let own = cell as usize - period;
         let all = (ALL * self.width) as usize;
@@ -70,14 +93,8 @@ impl CellLayout {
 
 impl Totals {
     pub(super) fn new(spec: &EventSpec) -> Self {
-        let periods = spec.periods();
-        let ranges = spec.ranges.iter().zip(periods as u32..);
-        let total_of = ranges.flat_map(|(bounds, total)| bounds.iter().skip(1).map(move |_| total));
         Self {
-            layout: CellLayout {
-                width: (periods + spec.ranges.len()) as u32,
-                total_of: total_of.collect(),
-            },
+            layout: CellLayout::new(spec),
             visits: Visits::new(spec),
             layers: vec![Layer::default(); 1 + spec.figures.len()],
             distinct: BTreeMap::new(),
@@ -156,6 +173,7 @@ impl Totals {
         for layer in &mut self.layers {
             layer.add_totals(&self.layout);
         }
+        self.visits.finish(&self.layout);
         self.copy_visit_counts(spec);
         let width = self.layout.width as usize;
         let series = |number: u32| -> Vec<EventCell> {
@@ -261,15 +279,32 @@ impl Layer {
     }
 
     fn add_values(&mut self, values: &Cells<'_>, rows: &[u32], cells: &[u32]) -> Result<(), Error> {
-        for (row, cell) in rows.iter().zip(cells) {
-            let cell = *cell as usize;
-            self.running[cell].rows += 1;
-            match values.cell(*row as usize).map_err(Error::Row)? {
-                Cell::Number(number) => self.cells[cell].add_number(number),
-                Cell::Null | Cell::Text(_) => self.cells[cell].nulls += 1,
+        let running = self.running.as_mut_slice();
+        let rest = self.cells.as_mut_slice();
+        let mut failed = None;
+        let mut fail = |_: usize, error: EvalError| {
+            failed.get_or_insert(error);
+        };
+        // The index in `rows` after the last number. The rows between two numbers are NULL.
+        let mut next = 0;
+        values.for_each(rows, &mut fail, |row, value| {
+            let Cell::Number(number) = value else {
+                return;
+            };
+            while rows[next] as usize != row {
+                add_null(running, rest, cells[next] as usize);
+                next += 1;
             }
+            add_wide(running, rest, cells[next] as usize, number);
+            next += 1;
+        });
+        for cell in &cells[next..] {
+            add_null(running, rest, *cell as usize);
         }
-        Ok(())
+        match failed {
+            Some(error) => Err(Error::Row(error)),
+            None => Ok(()),
+        }
     }
 
     /// Moves `running` into `cells`, and adds each period to its totals.
@@ -308,11 +343,27 @@ fn add(running: &mut [Running], rest: &mut [EventCell], cell: usize, number: i64
     own.rows += 1;
     match own.sum.checked_add(number) {
         Some(sum) => own.sum = sum,
-        None => add_large(rest, cell, number),
+        None => add_large(rest, cell, number.into()),
     }
 }
 
+#[inline]
+fn add_wide(running: &mut [Running], rest: &mut [EventCell], cell: usize, number: i128) {
+    if let Ok(narrow) = i64::try_from(number) {
+        add(running, rest, cell, narrow);
+    } else {
+        running[cell].rows += 1;
+        add_large(rest, cell, number);
+    }
+}
+
+#[inline]
+fn add_null(running: &mut [Running], rest: &mut [EventCell], cell: usize) {
+    running[cell].rows += 1;
+    rest[cell].nulls += 1;
+}
+
 #[cold]
-fn add_large(rest: &mut [EventCell], cell: usize, number: i64) {
-    rest[cell].add_number(number.into());
+fn add_large(rest: &mut [EventCell], cell: usize, number: i128) {
+    rest[cell].add_number(number);
 }

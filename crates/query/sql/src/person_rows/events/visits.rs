@@ -1,15 +1,19 @@
 //! Counts people and occurrences once per cell, without a hash table.
 //!
-//! The rows of a chunk are sorted by person, and each person's few rows by key. A cell then only
-//! has to remember the last occurrence that it counted.
+//! The rows of a chunk are grouped by person, and each person's few rows are sorted by key. A cell
+//! then only has to remember the last occurrence that it counted. People with a single row, who are
+//! the majority in a short range, need neither.
 
 use std::cmp::Ordering;
+use std::hint::select_unpredictable;
 
 use arrow::array::Array;
 use tagma_core::insight::{EventFigure, EventSpec};
 use tagma_core::segment::OccurrenceKey;
 use tagma_engine::chunk::CHUNK_ORDINALS;
 
+use super::duplicates::is_same;
+use super::groups::ALL;
 use super::totals::CellLayout;
 use crate::person_rows::batch::RowBatch;
 use crate::person_rows::cells::{Cell, Cells};
@@ -51,10 +55,16 @@ pub(super) struct Visits {
     pub(super) repeaters: Vec<(u32, Vec<u32>)>,
     /// If false, all rows of a person are treated as one occurrence.
     pub(super) needs_keys: bool,
+    /// If false, the first series has all rows, and [`Self::finish`] copies it to [`ALL`].
+    is_split: bool,
+    /// By cell, the people with a single visit, whom [`Self::finish`] adds to the counts.
+    singles: Vec<u32>,
     pending: Vec<Visit>,
     /// The length of `pending` after duplicates were last removed.
     deduplicated: usize,
-    sorted: Vec<Visit>,
+    grouped: Vec<Visit>,
+    /// By position, the counters of [`Self::group_by_person`]. They are 0 between its calls.
+    slots: Vec<u32>,
     keys: Vec<u8>,
     /// The occurrences so far, which are numbered from 1.
     occurrences: u64,
@@ -67,7 +77,9 @@ impl Visits {
             _ => None,
         });
         let repeaters = Vec::from_iter(minimums);
+        let is_split = |own: &EventSpec| own.split.is_some() || own.matched.is_some();
         Self {
+            is_split: spec.branches().any(is_split),
             needs_keys: !repeaters.is_empty() || spec.figures.contains(&EventFigure::Occurrences),
             repeaters,
             ..Self::default()
@@ -76,6 +88,7 @@ impl Visits {
 
     pub(super) fn grow(&mut self, cells: usize) {
         self.counts.resize(cells, VisitCounts::default());
+        self.singles.resize(cells, 0);
         for (_, people) in &mut self.repeaters {
             people.resize(cells, 0);
         }
@@ -83,14 +96,17 @@ impl Visits {
 
     /// Includes the memory with which [`Self::count`] sorts.
     pub(super) fn bytes(&self) -> usize {
-        let cell = size_of::<VisitCounts>() + self.repeaters.len() * size_of::<u32>();
-        let visits = self.pending.capacity() + self.sorted.capacity().max(self.pending.len());
-        self.counts.capacity() * cell + visits * size_of::<Visit>() + self.keys.capacity()
+        let cell = size_of::<VisitCounts>() + (1 + self.repeaters.len()) * size_of::<u32>();
+        let visits = self.pending.capacity() + self.grouped.capacity().max(self.pending.len());
+        self.counts.capacity() * cell
+            + visits * size_of::<Visit>()
+            + self.slots.capacity() * size_of::<u32>()
+            + self.keys.capacity()
     }
 
     /// Adds rows by the position of their person and their cell. Each is an occurrence of its own
     /// until [`Self::set_keys`] is called.
-    pub(super) fn add(&mut self, rows: impl Iterator<Item = (u16, u32)>) {
+    pub(super) fn add(&mut self, rows: impl Iterator<Item = (u16, u32)>) -> Result<(), Error> {
         let first = self.pending.len();
         let step = u64::from(self.needs_keys);
         let visit = |(at, (position, cell)): (usize, (u16, u32))| Visit {
@@ -105,6 +121,10 @@ impl Visits {
             self.pending.dedup();
             self.deduplicated = self.pending.len();
         }
+        if u32::try_from(self.pending.len()).is_err() {
+            return Err(Error::Shape("a chunk has more than 4 billion rows"));
+        }
+        Ok(())
     }
 
     /// Reads the keys of `rows`, which were added last.
@@ -139,9 +159,9 @@ impl Visits {
             if let [Cells::Text(texts)] = columns.as_slice()
                 && let Some(text) = texts.get(row)
             {
-                // The lines of an order are usually adjacent, and then share their bytes.
+                // Adjacent lines of an order that are in different cells share their bytes.
                 let text = text.as_bytes();
-                if text != key_bytes(&self.keys, previous) {
+                if !is_same(text, key_bytes(&self.keys, previous)) {
                     self.keys.extend_from_slice(text);
                     previous = key_of(start, self.keys.len())?;
                 }
@@ -156,14 +176,69 @@ impl Visits {
         Ok(())
     }
 
-    /// Counts the visits of a whole chunk in their cells and totals.
+    /// Counts the visits of a whole chunk.
     pub(super) fn count(&mut self, layout: &CellLayout) {
         if self.pending.is_empty() {
             return;
         }
-        let mut sorted = self.sort_by_person();
-        let mut keys = std::mem::take(&mut self.keys);
-        for visits in sorted.chunk_by_mut(|a, b| a.position == b.position) {
+        let mut grouped = std::mem::take(&mut self.grouped);
+        let singles = self.group_by_person(&mut grouped);
+        let (singles, others) = grouped.split_at_mut(singles);
+        for visit in &*singles {
+            self.singles[visit.cell as usize] += 1;
+        }
+        if self.is_split {
+            self.count_people(others, |cell| layout.with_totals(cell));
+        } else {
+            self.count_people(others, |cell| layout.with_total(cell));
+        }
+        self.keys.clear();
+        self.grouped = grouped;
+    }
+
+    /// Moves `pending` to `grouped` with a counting sort whose time does not depend on the size of
+    /// a chunk. The people with a single visit come first, and their number is returned.
+    fn group_by_person(&mut self, grouped: &mut Vec<Visit>) -> usize {
+        self.slots.resize(CHUNK_ORDINALS as usize, 0);
+        let slots = self.slots.as_mut_slice();
+        let mut people = vec![0_u16; self.pending.len().min(slots.len() + 1)];
+        let mut found = 0;
+        for visit in &self.pending {
+            let count = &mut slots[usize::from(visit.position)];
+            people[found] = visit.position;
+            found += usize::from(*count == 0);
+            *count += 1;
+        }
+        people.truncate(found);
+        let mut front = 0_u32;
+        let mut back = self.pending.len() as u32;
+        for position in &people {
+            let slot = &mut slots[usize::from(*position)];
+            let is_single = *slot == 1;
+            back -= *slot - u32::from(is_single);
+            *slot = select_unpredictable(is_single, front, back);
+            front += u32::from(is_single);
+        }
+        grouped.resize(self.pending.len(), Visit::default());
+        for visit in self.pending.drain(..) {
+            let next = &mut slots[usize::from(visit.position)];
+            grouped[*next as usize] = visit;
+            *next += 1;
+        }
+        for position in people {
+            slots[usize::from(position)] = 0;
+        }
+        front as usize
+    }
+
+    /// Counts visits that are grouped by person, each in the cells that `cells_of` returns.
+    fn count_people<const N: usize>(
+        &mut self,
+        grouped: &mut [Visit],
+        cells_of: impl Fn(u32) -> [usize; N],
+    ) {
+        let keys = std::mem::take(&mut self.keys);
+        for visits in grouped.chunk_by_mut(|a, b| a.position == b.position) {
             if self.needs_keys {
                 visits.sort_unstable_by(|a, b| compare(&keys, a, b));
             }
@@ -171,37 +246,38 @@ impl Visits {
             for lines in visits.chunk_by(|a, b| compare(&keys, a, b).is_eq()) {
                 self.occurrences += 1;
                 for line in lines {
-                    self.count_in(layout.with_totals(line.cell), of_others);
+                    self.count_in(cells_of(line.cell), of_others);
                 }
             }
         }
-        keys.clear();
         self.keys = keys;
-        self.sorted = sorted;
     }
 
-    /// Empties `pending` with a counting sort.
-    fn sort_by_person(&mut self) -> Vec<Visit> {
-        let mut starts = vec![0_usize; CHUNK_ORDINALS as usize + 1];
-        for visit in &self.pending {
-            starts[usize::from(visit.position) + 1] += 1;
+    /// Completes [`Self::counts`] and [`Self::repeaters`] after the last chunk.
+    pub(super) fn finish(&mut self, layout: &CellLayout) {
+        if !self.is_split {
+            let width = layout.width as usize;
+            let all = ALL as usize * width;
+            self.counts.copy_within(..width, all);
+            for (_, people) in &mut self.repeaters {
+                people.copy_within(..width, all);
+            }
         }
-        for position in 1..starts.len() {
-            starts[position] += starts[position - 1];
+        let singles = (0_u32..).zip(&self.singles).filter(|(_, own)| **own > 0);
+        for (own, singles) in singles {
+            for cell in layout.with_totals(own) {
+                self.counts[cell].occurrences += u64::from(*singles);
+                self.counts[cell].people += *singles;
+                for (minimum, people) in &mut self.repeaters {
+                    people[cell] += *singles * u32::from(*minimum == 1);
+                }
+            }
         }
-        let mut sorted = std::mem::take(&mut self.sorted);
-        sorted.resize(self.pending.len(), Visit::default());
-        for visit in self.pending.drain(..) {
-            let next = &mut starts[usize::from(visit.position)];
-            sorted[*next] = visit;
-            *next += 1;
-        }
-        sorted
     }
 
     /// Counts the current occurrence. Those up to the number `of_others` belong to other people.
     #[inline]
-    fn count_in(&mut self, cells: [usize; 4], of_others: u64) {
+    fn count_in<const N: usize>(&mut self, cells: [usize; N], of_others: u64) {
         for cell in cells {
             // Without branches, which would be unpredictable.
             let counts = &mut self.counts[cell];
@@ -221,7 +297,11 @@ impl Visits {
 #[inline]
 fn compare(keys: &[u8], a: &Visit, b: &Visit) -> Ordering {
     if a.space == b.space && a.space % 2 == 1 && a.key != b.key {
-        return key_bytes(keys, a.key).cmp(key_bytes(keys, b.key));
+        let left = key_bytes(keys, a.key);
+        let right = key_bytes(keys, b.key);
+        // Any total order will do, and most keys differ at their end.
+        let end = |key: &[u8]| key.last_chunk::<8>().map(|end| u64::from_be_bytes(*end));
+        return end(left).cmp(&end(right)).then_with(|| left.cmp(right));
     }
     (a.space, a.key).cmp(&(b.space, b.key))
 }
