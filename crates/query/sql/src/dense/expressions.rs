@@ -13,6 +13,8 @@ use datafusion::physical_expr::projection::ProjectionExpr;
 use datafusion::physical_expr::utils::collect_columns;
 use datafusion::physical_expr::{HigherOrderFunctionExpr, PhysicalExpr};
 
+use crate::session::with_column_casts;
+
 pub(super) type Expression = Arc<dyn PhysicalExpr>;
 
 /// The position of the column that `expression` is.
@@ -81,6 +83,7 @@ impl Evaluator {
         };
         let expressions = expressions.iter();
         let expressions = expressions.map(|expression| replace_columns(expression, renumbered));
+        let expressions = expressions.map(|expression| with_column_casts(expression?));
         let expressions = expressions.collect::<Result<Vec<_>>>()?;
         Ok(Self {
             schema: Arc::new(input.project(&columns)?),

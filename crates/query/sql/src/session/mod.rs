@@ -50,6 +50,7 @@ pub(crate) use self::build::{SessionSpec, build_session, planning_session, scan_
 pub(crate) use self::classify::{exhaustion_cause, kind_of};
 pub(crate) use self::conversions::Conversion;
 pub(crate) use self::corrections::safe_to_simplify;
+pub(crate) use self::functions::with_column_casts;
 pub(crate) use self::functions::{NOW_NAMES, TODAY_NAMES, TRAIN_MODEL};
 pub use self::functions::{aggregate_names, function_reference, scalar_names, window_names};
 pub(crate) use self::functions::{exact_sum, is_arithmetic, mean, register_operators};

@@ -16,7 +16,7 @@ use datafusion::optimizer::simplify_expressions::{ExprSimplifier, SimplifyContex
 use datafusion::physical_expr::{PhysicalExpr, create_physical_expr};
 
 use super::shape::LogicalStep;
-use crate::session::safe_to_simplify;
+use crate::session::{safe_to_simplify, with_column_casts};
 
 /// Turns batches of a shared scan into the `oneid` and `value` of one tag.
 pub(super) struct RowSteps {
@@ -118,6 +118,7 @@ fn compile(state: &SessionState, step: LogicalStep, input: &SchemaRef) -> Result
     let physical = |expr| {
         let expr = simplified(&simplifier, &schema, expr)?;
         create_physical_expr(&expr, &schema, state.execution_props(), &context)
+            .and_then(with_column_casts)
     };
     let columns = match step {
         LogicalStep::Filter(condition) => return physical(condition).map(Step::Filter),

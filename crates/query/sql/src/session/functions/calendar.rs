@@ -45,7 +45,7 @@ impl DaysBetween {
 }
 
 /// The local days of a column of dates or instants.
-fn local_days(array: &ArrayRef, offsets: &mut ZoneOffsets) -> Result<Date32Array> {
+pub(super) fn local_days(array: &ArrayRef, offsets: &mut ZoneOffsets) -> Result<Date32Array> {
     if let Some(days) = array.as_primitive_opt::<Date32Type>() {
         return Ok(days.clone());
     }

@@ -3,7 +3,7 @@
 //! Such a number times another one, or times a power of ten up to 10^18, has at most 38 digits. No
 //! result can overflow, so the loops need no checks, and they also compute the rows that are NULL.
 
-use arrow::array::{Array, ArrayRef, AsArray, Decimal128Array};
+use arrow::array::{Array, ArrayRef, AsArray, Decimal128Array, Int64Array};
 use arrow::buffer::{BooleanBuffer, NullBuffer, ScalarBuffer};
 use arrow::datatypes::{Decimal128Type, Int64Type};
 use tagma_core::number::division_scale;
@@ -76,6 +76,33 @@ impl SmallOperand {
             nulls = NullBuffer::union(nulls.as_ref(), Some(&NullBuffer::new(not_zero)));
         }
         Some(Decimal128Array::new(values.into(), nulls))
+    }
+
+    /// The unscaled numbers at `scale`, rounded half away from zero. `None` if they would have to
+    /// be shifted by more than 18 digits.
+    pub(super) fn rescaled(self, scale: u8) -> Option<Decimal128Array> {
+        let unit = 10_i64.checked_pow(scale.abs_diff(self.scale).into())?;
+        let rounded = |value: &i64| {
+            let rest = value % unit;
+            i128::from(value / unit + i64::from(2 * rest.abs() >= unit) * rest.signum())
+        };
+        let values = self.values.iter();
+        let values: Vec<i128> = if scale >= self.scale {
+            values.map(|value| product(*value, unit)).collect()
+        } else {
+            values.map(rounded).collect()
+        };
+        Some(Decimal128Array::new(values.into(), self.nulls))
+    }
+
+    /// The digits before the decimal point. `None` for a scale of more than 18.
+    pub(super) fn truncated(self) -> Option<Int64Array> {
+        let unit = 10_i64.checked_pow(self.scale.into())?;
+        let values = Int64Array::new(self.values, self.nulls);
+        Some(match unit {
+            1 => values,
+            _ => values.unary(|value| value / unit),
+        })
     }
 
     fn zip(&self, right: &Self, compute: impl Fn(i64, i64) -> i128) -> Vec<i128> {
