@@ -16,11 +16,13 @@ use datafusion::physical_plan::{
 };
 use datafusion_distributed::NetworkBoundaryExt;
 
+use super::functions::projecting_column_casts;
 use super::reservation::{Held, Rows};
 use super::stop::Stop;
 use super::stoppable::Stoppable;
 
-/// The same plan, which ends at `stop` and tells what it holds.
+/// The same plan, which ends at `stop` and tells what it holds. No optimizer runs after
+/// this, so projections also get their cast kernels here.
 pub(crate) fn bounded(plan: Arc<dyn ExecutionPlan>, stop: &Stop) -> Result<Arc<dyn ExecutionPlan>> {
     // Workers apply the limits to the stages that they run.
     let local = |node: Arc<dyn ExecutionPlan>| {
@@ -35,7 +37,7 @@ pub(crate) fn bounded(plan: Arc<dyn ExecutionPlan>, stop: &Stop) -> Result<Arc<d
         let input = match node.name() {
             "WindowAggExec" => telling(node, Rows::to_the_end())?,
             "BoundedWindowAggExec" => telling(node, Rows::for_a_while())?,
-            _ => node,
+            _ => projecting_column_casts(node)?,
         };
         let stop = stop.clone();
         let stoppable: Arc<dyn ExecutionPlan> = Arc::new(Stoppable { input, stop });

@@ -13,6 +13,8 @@ use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::logical_expr::ColumnarValue;
 use datafusion::physical_expr::PhysicalExpr;
 use datafusion::physical_expr::expressions::CastExpr;
+use datafusion::physical_plan::ExecutionPlan;
+use datafusion::physical_plan::projection::ProjectionExec;
 use tagma_core::number::power_of_ten;
 use tagma_core::time::{ZoneOffsets, zone};
 
@@ -26,6 +28,32 @@ pub(crate) fn with_column_casts(
     expression: Arc<dyn PhysicalExpr>,
 ) -> Result<Arc<dyn PhysicalExpr>> {
     Ok(expression.transform_up(|node| Ok(replaced(node)))?.data)
+}
+
+/// `plan` with these kernels if it is a projection, for a plan that is about to run.
+pub(in crate::session) fn projecting_column_casts(
+    plan: Arc<dyn ExecutionPlan>,
+) -> Result<Arc<dyn ExecutionPlan>> {
+    let Some(projection) = plan.downcast_ref::<ProjectionExec>() else {
+        return Ok(plan);
+    };
+    let mut columns = projection.expr().to_vec();
+    let mut has_casts = false;
+    for column in &mut columns {
+        let own = Arc::clone(&column.expr).transform_up(|node| Ok(replaced(node)))?;
+        has_casts |= own.transformed;
+        column.expr = own.data;
+    }
+    if !has_casts {
+        return Ok(plan);
+    }
+    let changed = ProjectionExec::try_new(columns, Arc::clone(projection.input()))?;
+    // The operators above may rely on an order that DataFusion has derived through a cast.
+    let known = |own: &ProjectionExec| own.properties().equivalence_properties().to_string();
+    if changed.schema() != projection.schema() || known(&changed) != known(projection) {
+        return Ok(plan);
+    }
+    Ok(Arc::new(changed))
 }
 
 fn replaced(node: Arc<dyn PhysicalExpr>) -> Transformed<Arc<dyn PhysicalExpr>> {
@@ -122,6 +150,7 @@ fn within(values: Decimal128Array, digits: u8, scale: i8) -> Option<ArrayRef> {
 mod tests {
     use arrow::array::{Int64Array, TimestampMicrosecondArray};
     use datafusion::physical_expr::expressions::Column;
+    use datafusion::physical_plan::empty::EmptyExec;
 
     use super::*;
 
@@ -164,6 +193,23 @@ mod tests {
         let integers: ArrayRef = Arc::new(integers);
         assert!(is_cast_by_kernel(&integers, &decimal(38, 18)));
         assert!(!is_cast_by_kernel(&integers, &decimal(18, 0)));
+    }
+
+    #[test]
+    fn a_projection_gets_the_kernels_and_keeps_its_schema() {
+        let batch = RecordBatch::try_from_iter([("x", money(1))]).expect("a batch");
+        let to = DataType::Decimal128(5, 2);
+        let cast = CastExpr::new(Arc::new(Column::new("x", 0)), to, None);
+        let columns = [(Arc::new(cast) as Arc<dyn PhysicalExpr>, "y".to_owned())];
+        let input = Arc::new(EmptyExec::new(batch.schema()));
+        let projection = ProjectionExec::try_new(columns, input).expect("plans");
+        let schema = projection.schema();
+        let changed = projecting_column_casts(Arc::new(projection)).expect("rewrites");
+        assert_eq!(changed.schema(), schema);
+        let changed = changed
+            .downcast_ref::<ProjectionExec>()
+            .expect("a projection");
+        assert!(changed.expr()[0].expr.is::<ColumnCast>());
     }
 
     #[test]

@@ -40,6 +40,7 @@ pub(crate) use self::allowed::{exact_sum, mean};
 pub(crate) use self::arithmetic::is_arithmetic;
 pub(super) use self::arithmetic::{Op, arithmetic, as_postgres, rejects_zero};
 pub(crate) use self::clock::{NOW_NAMES, TODAY_NAMES};
+pub(super) use self::column_cast::projecting_column_casts;
 pub(crate) use self::column_cast::with_column_casts;
 pub(crate) use self::internal::register_operators;
 pub(super) use self::joined::joined;
