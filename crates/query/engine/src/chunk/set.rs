@@ -158,6 +158,28 @@ impl ChunkSet {
         }
     }
 
+    /// Adds positions, of which none may be less than the one before it.
+    #[inline]
+    pub fn insert_ascending(&mut self, positions: impl ExactSizeIterator<Item = u16>) {
+        if positions.len() < 256 {
+            positions.for_each(|position| self.insert(position));
+            return;
+        }
+        // Reading the word that was just written would make each position wait for the previous.
+        let words = self.words_mut();
+        let before = *words;
+        let mut current = 0;
+        let mut bits = 0_u64;
+        for position in positions {
+            let word = usize::from(position) / 64;
+            debug_assert!(current <= word);
+            bits &= u64::from(word == current).wrapping_neg();
+            bits |= 1_u64 << (position % 64);
+            words[word] = before[word] | bits;
+            current = word;
+        }
+    }
+
     /// Whether the position is in it.
     pub fn contains(&self, position: u16) -> bool {
         match self.prefix {

@@ -193,3 +193,15 @@ fn positions_encode_like_sets_and_have_their_rank() {
         }
     });
 }
+
+#[test]
+fn ascending_positions_are_added_to_those_of_a_set() {
+    for count in [0_u16, 100, 3_000] {
+        let added = (0..count).map(|number| number / 2 * 43);
+        let mut set = ChunkSet::default();
+        set.fill(70);
+        set.insert_ascending(added.clone());
+        let expected = Model::from_iter(added.chain(0..70));
+        assert!(set.iter().eq(expected), "{count} positions");
+    }
+}

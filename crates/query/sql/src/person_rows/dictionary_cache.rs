@@ -2,26 +2,36 @@
 
 use std::collections::BTreeMap;
 
-use arrow::array::{Array, AsArray, DictionaryArray, Int32Array, StringArray};
-use arrow::buffer::BooleanBuffer;
+use arrow::array::{Array, ArrayRef, AsArray, DictionaryArray, Int32Array, StringArray};
 use arrow::datatypes::Int32Type;
-use tagma_core::segment::Node;
 
 use super::error::Error;
+use super::filter::KnownTests;
 
-/// What a query has computed from the current dictionaries of one section.
+/// A cache drops its least recently used results while it has more dictionaries, or more strings in
+/// all of them, than this. It always keeps one.
+const DICTIONARIES_MAX: usize = 64;
+const STRINGS_MAX: usize = 65_536;
+
+/// What a query has computed from the dictionaries of one source.
 #[derive(Default)]
 pub(super) struct CodeResults<'p> {
-    /// By test, whether each code passes it, and then whether NULL does.
-    pub(super) passes: BTreeMap<&'p Node, DictionaryCache<BooleanBuffer>>,
+    pub(super) tests: KnownTests<'p>,
     /// By reference table, the matching row of each code.
     pub(super) partners: BTreeMap<usize, DictionaryCache<Int32Array>>,
+    /// By place of a reference table's column, its value for each code.
+    pub(super) columns: BTreeMap<usize, DictionaryCache<ArrayRef>>,
 }
 
-/// The result for the dictionary that a column has had last.
+/// The results for the dictionaries that a column has had last. Most sections share one.
 pub(super) struct DictionaryCache<T> {
+    /// The most recently used one is first.
+    entries: Vec<DictionaryEntry<T>>,
+}
+
+struct DictionaryEntry<T> {
     /// It is kept so that no other can have its address.
-    dictionary: Option<StringArray>,
+    dictionary: StringArray,
     /// The rows that have had it so far.
     rows: usize,
     result: Option<T>,
@@ -30,9 +40,7 @@ pub(super) struct DictionaryCache<T> {
 impl<T> Default for DictionaryCache<T> {
     fn default() -> Self {
         Self {
-            dictionary: None,
-            rows: 0,
-            result: None,
+            entries: Vec::new(),
         }
     }
 }
@@ -44,8 +52,7 @@ impl<T> DictionaryCache<T> {
         column: &DictionaryArray<Int32Type>,
         compute: &dyn Fn() -> Result<T, Error>,
     ) -> Result<&mut T, Error> {
-        self.add_rows(column)?;
-        self.computed(compute)
+        self.add_rows(column)?.computed(compute)
     }
 
     /// As [`Self::get`], but `None` while the dictionary has more strings than it has had rows. A
@@ -55,28 +62,45 @@ impl<T> DictionaryCache<T> {
         column: &DictionaryArray<Int32Type>,
         compute: &dyn Fn() -> Result<T, Error>,
     ) -> Result<Option<&T>, Error> {
-        self.add_rows(column)?;
-        if self.rows < column.values().len() {
+        let entry = self.add_rows(column)?;
+        if entry.rows < entry.dictionary.len() {
             return Ok(None);
         }
-        Ok(Some(&*self.computed(compute)?))
+        Ok(Some(&*entry.computed(compute)?))
     }
 
-    /// Drops the result if `column` has another dictionary.
-    fn add_rows(&mut self, column: &DictionaryArray<Int32Type>) -> Result<(), Error> {
+    fn add_rows(
+        &mut self,
+        column: &DictionaryArray<Int32Type>,
+    ) -> Result<&mut DictionaryEntry<T>, Error> {
         let dictionary = strings(column)?;
-        let is_known = self.dictionary.as_ref().is_some_and(|known| {
-            known.offsets().ptr_eq(dictionary.offsets())
-                && known.values().ptr_eq(dictionary.values())
+        let known = self.entries.iter().position(|entry| {
+            entry.dictionary.offsets().ptr_eq(dictionary.offsets())
+                && entry.dictionary.values().ptr_eq(dictionary.values())
         });
-        if !is_known {
-            *self = Self::default();
-            self.dictionary = Some(dictionary.clone());
+        if let Some(known) = known {
+            self.entries[..=known].rotate_right(1);
+        } else {
+            let mut total = dictionary.len();
+            self.entries.truncate(DICTIONARIES_MAX - 1);
+            self.entries.retain(|entry| {
+                total += entry.dictionary.len();
+                total <= STRINGS_MAX
+            });
+            let entry = DictionaryEntry {
+                dictionary: dictionary.clone(),
+                rows: 0,
+                result: None,
+            };
+            self.entries.insert(0, entry);
         }
-        self.rows += column.len();
-        Ok(())
+        let entry = &mut self.entries[0];
+        entry.rows += column.len();
+        Ok(entry)
     }
+}
 
+impl<T> DictionaryEntry<T> {
     fn computed(&mut self, compute: &dyn Fn() -> Result<T, Error>) -> Result<&mut T, Error> {
         let result = match self.result.take() {
             Some(result) => result,
@@ -95,6 +119,7 @@ pub(super) fn strings(column: &DictionaryArray<Int32Type>) -> Result<&StringArra
 #[cfg(test)]
 mod tests {
     use std::cell::Cell;
+    use std::sync::Arc;
 
     use super::*;
 
@@ -102,6 +127,8 @@ mod tests {
     fn a_dictionary_is_evaluated_once_and_only_for_enough_rows() {
         let first = DictionaryArray::<Int32Type>::from_iter(["a", "b", "c", "a"]);
         let second = DictionaryArray::<Int32Type>::from_iter(["c", "b", "a", "a"]);
+        let strings = StringArray::new_repeated("a", STRINGS_MAX);
+        let large = DictionaryArray::new(Int32Array::from(vec![0; STRINGS_MAX]), Arc::new(strings));
         let calls = Cell::new(0);
         let compute = || -> Result<u32, Error> {
             calls.set(calls.get() + 1);
@@ -114,6 +141,9 @@ mod tests {
             (first.slice(0, 1), Some(1)),
             (second.slice(0, 1), None),
             (second.slice(0, 4), Some(2)),
+            (first.slice(0, 1), Some(1)),
+            (large, Some(3)),
+            (first.slice(0, 4), Some(4)),
         ] {
             let found = cache.get_if_worthwhile(&column, &compute).expect("strings");
             assert_eq!(found.copied(), expected);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops;
 use std::panic::resume_unwind;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use datafusion::common::DataFusionError;
 use datafusion::execution::TaskContext;
@@ -20,13 +20,10 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::error::Error;
 use super::pruning::{of_people, of_person};
-use super::reader::{ChunkPass, Range, Reader, read_all};
+use super::reader::{ChunkPass, Range, Reader, YIELD_INTERVAL, read_all};
 use super::results::ChunkAnswers;
 use crate::session::{SqlRuntime, scan_context};
 use crate::tables::TableAt;
-
-/// After this time, other tasks get a turn and the query can be cancelled.
-const YIELD_INTERVAL: Duration = Duration::from_millis(1);
 
 /// Each part of a query loads its reference tables, so a query with more rows there is not divided.
 const PART_REFERENCE_ROWS_MAX: u64 = 16_384;

@@ -8,26 +8,31 @@ use tagma_core::schema::Name;
 use tagma_core::segment::{RowFigure, RowQuery, RowSource};
 use tagma_core::time::Zone;
 
+use super::batch::RowBatch;
 use super::dictionary_cache::CodeResults;
 use super::error::Error;
+use super::filter::BatchFilter;
+use super::in_order::depends_on_arrival;
 use super::pruning::needed;
 use crate::arrow_types::ONEID;
 use crate::columns::numbers;
+use crate::run::Bounds;
 use crate::tables::{Counting, ShardTable, TableAt};
 
 /// Rows that come in, and those that wait for their people's turn.
-pub(super) struct Feed<'p> {
+pub(super) struct Feed {
     rows: Counting,
     open: Option<RecordBatch>,
-    pub(super) codes: CodeResults<'p>,
+    /// The place of the table's declared time in the source, and its bounds in all of the rows.
+    times: Option<(usize, Bounds)>,
 }
 
-impl Feed<'_> {
+impl Feed {
     pub(super) fn new(rows: Counting) -> Self {
         Self {
             rows,
             open: None,
-            codes: CodeResults::default(),
+            times: None,
         }
     }
 
@@ -51,8 +56,28 @@ impl Feed<'_> {
         if !queries.iter().any(|query| needs_arrival(&query.figure)) {
             table = table.without_sort_columns();
         }
-        let streams = table.streams(context, &names, &filters)?;
-        Ok(streams.into_iter().map(Self::new).collect())
+        let streams = table.timed_streams(context, &names, &filters)?;
+        let declared = source.table.time.as_ref();
+        let mut columns = source.columns.iter();
+        let place = columns.position(|column| !column.joined && Some(&column.name) == declared);
+        let feed = |(rows, times): (Counting, Option<Bounds>)| Self {
+            times: place.zip(times),
+            ..Self::new(rows)
+        };
+        Ok(streams.into_iter().map(feed).collect())
+    }
+
+    /// The filter of one of its batches.
+    pub(super) fn filter<'b, 'p>(
+        &self,
+        batch: &'b RowBatch,
+        codes: &'b mut CodeResults<'p>,
+    ) -> BatchFilter<'b, 'p> {
+        let mut filter = BatchFilter::new(batch, codes);
+        if let Some((place, bounds)) = self.times {
+            filter.set_time_bounds(place, bounds);
+        }
+        filter
     }
 
     /// Some more rows of people from `start` to before `end`; `None` where there are no more.
@@ -71,8 +96,15 @@ impl Feed<'_> {
                 },
             };
             let oneids = numbers(&batch, ONEID)?.values();
-            let from = oneids.partition_point(|oneid| *oneid < start);
-            let to = oneids.partition_point(|oneid| *oneid < end);
+            let from = rows_before(oneids, start);
+            let to = rows_before(oneids, end);
+            if from == 0 && to == oneids.len() && to > 0 {
+                return Ok(Some(batch));
+            }
+            if to == 0 && !oneids.is_empty() {
+                self.open = Some(batch);
+                return Ok(None);
+            }
             if to < oneids.len() {
                 self.open = Some(batch.slice(to, oneids.len() - to));
             }
@@ -86,14 +118,23 @@ impl Feed<'_> {
     }
 }
 
+/// The number of `oneids` below `bound`. It is mostly none or all, which needs no search.
+fn rows_before(oneids: &[i64], bound: i64) -> usize {
+    match oneids {
+        [first, ..] if bound <= *first => 0,
+        [.., last] if *last < bound => oneids.len(),
+        _ => oneids.partition_point(|oneid| *oneid < bound),
+    }
+}
+
 /// Whether a figure depends on the order in which rows with the same time arrived.
 fn needs_arrival(figure: &RowFigure) -> bool {
     match figure {
         RowFigure::Exists => false,
         RowFigure::Aggregate(aggregate, _) => aggregate.needs_time(),
-        RowFigure::Sequence(..)
-        | RowFigure::FunnelStep { .. }
-        | RowFigure::FunnelPart(_)
-        | RowFigure::PathStep(..) => true,
+        RowFigure::Sequence(..) | RowFigure::FunnelStep { .. } | RowFigure::FunnelPart(_) => {
+            depends_on_arrival(figure)
+        }
+        RowFigure::PathStep(..) => true,
     }
 }

@@ -151,9 +151,9 @@ fn parts_that_exhaust_the_memory_are_repeated_as_one() {
     let mut world = World::new();
     let rows = [row(1, 1, "a"), row(70_000, 2, "a")];
     world.add(table("events", TableKind::Events), 100, &rows, &[]);
-    // The counts of one chunk take 512 KiB.
+    // The counts of one chunk take 256 KiB.
     let taken = MemoryConsumer::new("other queries").register(world.runtime.memory_pool());
-    taken.grow(world.runtime.memory_bytes() - (768 << 10));
+    taken.grow(world.runtime.memory_bytes() - (384 << 10));
     let found = members_among(&world, "(SELECT count(*) FROM events) = 1", PEOPLE, 3);
     assert_eq!(found.expect("one part fits"), [1, 70_000]);
 }

@@ -1,7 +1,7 @@
 //! JOIN and lookups: the newest rows of a reference table, found by their key.
 //!
 //! A dictionary-coded key is looked up once per code. A text column of the reference table is not
-//! copied: it is the dictionary of the rows that match it.
+//! copied for each row: it becomes a dictionary for the key's codes, or for the matching rows.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use arrow::array::{
     new_null_array,
 };
 use arrow::compute::{cast, concat_batches, filter_record_batch, is_not_null, take};
-use arrow::datatypes::{DataType, Int32Type, Int64Type};
+use arrow::datatypes::{DataType, Int32Type};
 use arrow::row::{RowConverter, SortField};
 use datafusion::common::HashMap;
 use datafusion::execution::TaskContext;
@@ -21,6 +21,7 @@ use tagma_core::segment::{JoinedTable, RowColumn, RowSource};
 use tagma_core::time::Zone;
 
 use super::batch::{RowBatch, declared};
+use super::cells::{Cells, InlineKey};
 use super::dictionary_cache::CodeResults;
 use super::error::Error;
 use super::reader::table;
@@ -47,8 +48,8 @@ struct Lookup {
 
 /// The number of each key's row in a reference table.
 enum RowsByKey {
-    /// The key is one column of integers.
-    Integer(HashMap<i64, i32>),
+    /// The key is one column of integers or of short strings.
+    Inline(HashMap<InlineKey, i32>),
     Encoded(RowConverter, HashMap<Box<[u8]>, i32>),
 }
 
@@ -81,29 +82,70 @@ impl Lookups {
             return RowBatch::of(source, stored);
         }
         let mut stored = stored.clone();
-        let mut matches = Vec::new();
-        for (number, lookup) in self.0.iter().enumerate() {
-            let keys = lookup
-                .own
-                .iter()
-                .map(|name| declared(&source.table, &stored, name));
-            let keys = keys.collect::<Result<Vec<_>, _>>()?;
-            let mut partners = self.partners(number, &keys, codes)?;
-            if number == 0 && source.join.is_some() && partners.null_count() > 0 {
+        // By reference table, the matching rows. They are found only if a column needs them.
+        let mut matches: Vec<Option<Int32Array>> = vec![None; self.0.len()];
+        if source.join.is_some() {
+            let mut partners = self.partners(0, &self.0[0].keys(source, &stored)?, codes)?;
+            if partners.null_count() > 0 {
                 stored = filter_record_batch(&stored, &is_not_null(&partners)?)?;
                 partners = Int32Array::from_iter_values(partners.iter().flatten());
             }
-            matches.push(partners);
+            matches[0] = Some(partners);
         }
         let mut batch = RowBatch::of(source, &stored)?;
         let joins = usize::from(source.join.is_some());
         let columns = source.columns.iter().enumerate();
         for (place, column) in columns.filter(|(_, column)| column.joined) {
-            let partners = matches.get(column.lookup.map_or(0, |number| joins + number));
-            let partners = partners.ok_or(Error::Shape("a column has no reference table"))?;
-            batch.columns.insert(place, self.values(place, partners)?);
+            let number = column.lookup.map_or(0, |number| joins + number);
+            let lookup = self.0.get(number);
+            let lookup = lookup.ok_or(Error::Shape("a column has no reference table"))?;
+            if let Some(partners) = &matches[number] {
+                batch.columns.insert(place, self.values(place, partners)?);
+                continue;
+            }
+            let keys = lookup.keys(source, &stored)?;
+            if let [key] = keys.as_slice()
+                && let Some(values) = self.by_code(number, place, key, codes)?
+            {
+                batch.columns.insert(place, values);
+                continue;
+            }
+            let partners = self.partners(number, &keys, codes)?;
+            batch.columns.insert(place, self.values(place, &partners)?);
+            matches[number] = Some(partners);
         }
         Ok(batch)
+    }
+
+    /// The source's column at `place`, which is of reference table `number`, for rows with `key`.
+    /// A text column shares the key's codes. `None` unless the key is dictionary-coded and has had
+    /// enough rows.
+    pub(super) fn by_code(
+        &self,
+        number: usize,
+        place: usize,
+        key: &ArrayRef,
+        codes: &mut CodeResults<'_>,
+    ) -> Result<Option<ArrayRef>, Error> {
+        let lookup = &self.0[number];
+        let values = lookup.columns.get(place).and_then(Option::as_ref);
+        let values = values.filter(|values| !values.is_empty());
+        let Some((coded, values)) = key.as_dictionary_opt::<Int32Type>().zip(values) else {
+            return Ok(None);
+        };
+        let compute = || -> Result<ArrayRef, Error> {
+            let partners = lookup.find(std::slice::from_ref(coded.values()))?;
+            Ok(take(values, &partners, None)?)
+        };
+        let cache = codes.columns.entry(place).or_default();
+        let Some(by_code) = cache.get_if_worthwhile(coded, &compute)? else {
+            return Ok(None);
+        };
+        if *by_code.data_type() != DataType::Utf8 {
+            return Ok(Some(take(by_code, coded.keys(), None)?));
+        }
+        let column: ArrayRef = Arc::new(coded.with_values(Arc::clone(by_code)));
+        Ok(Some(column))
     }
 
     /// For each key, the matching row of reference table `number`, or NULL.
@@ -146,11 +188,15 @@ impl Lookups {
 impl RowsByKey {
     fn new(keys: &[ArrayRef]) -> Result<Self, Error> {
         if let [key] = keys
-            && let Some(integers) = key.as_primitive_opt::<Int64Type>()
+            && matches!(key.data_type(), DataType::Int64 | DataType::Utf8)
         {
-            let rows = integers.iter().zip(0_i32..);
-            let rows = rows.filter_map(|(key, row)| Some((key?, row)));
-            return Ok(Self::Integer(rows.collect()));
+            let keys = inline_keys(key)?;
+            if !keys.contains(&InlineKey::LONG) {
+                let mut rows: HashMap<InlineKey, i32> = HashMap::with_capacity(keys.len());
+                rows.extend(keys.into_iter().zip(0_i32..));
+                rows.remove(&InlineKey::NULL);
+                return Ok(Self::Inline(rows));
+            }
         }
         let types = keys.iter().map(|key| key.data_type().clone());
         let converter = RowConverter::new(types.map(SortField::new).collect())?;
@@ -161,7 +207,21 @@ impl RowsByKey {
     }
 }
 
+fn inline_keys(column: &ArrayRef) -> Result<Vec<InlineKey>, Error> {
+    let cells = Cells::of(column)?;
+    let key = |row: usize| cells.cell(row).map_or(InlineKey::LONG, InlineKey::of);
+    Ok((0..column.len()).map(key).collect())
+}
+
 impl Lookup {
+    /// The columns of `stored` by which its rows are looked up.
+    fn keys(&self, source: &RowSource, stored: &RecordBatch) -> Result<Vec<ArrayRef>, Error> {
+        let names = self.own.iter();
+        names
+            .map(|name| declared(&source.table, stored, name))
+            .collect()
+    }
+
     /// For each key, its row or NULL.
     fn find(&self, keys: &[ArrayRef]) -> Result<Int32Array, Error> {
         let keys = keys.iter().zip(&self.types);
@@ -169,9 +229,9 @@ impl Lookup {
         let keys = keys.map(|(key, data_type)| cast(key, data_type));
         let keys = keys.collect::<Result<Vec<ArrayRef>, _>>()?;
         match &self.rows {
-            RowsByKey::Integer(rows) => {
-                let integers = keys[0].as_primitive::<Int64Type>().iter();
-                Ok(integers.map(|key| rows.get(&key?).copied()).collect())
+            RowsByKey::Inline(rows) => {
+                let keys = inline_keys(&keys[0])?;
+                Ok(keys.iter().map(|key| rows.get(key).copied()).collect())
             }
             RowsByKey::Encoded(converter, rows) => {
                 let encoded = converter.convert_columns(&keys)?;

@@ -2,6 +2,7 @@
 
 use std::ops;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use datafusion::execution::TaskContext;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
@@ -15,9 +16,9 @@ use tagma_engine::eval::RowLeaves;
 use tagma_engine::timeline::Workspace;
 
 use super::batch::RowBatch;
+use super::dictionary_cache::CodeResults;
 use super::error::Error;
 use super::feed::Feed;
-use super::filter::BatchFilter;
 use super::in_order::{InOrder, SearchMemory, instants, join_parts};
 use super::index_plan::IndexPlan;
 use super::indexed::SourceIndex;
@@ -26,6 +27,9 @@ use super::paths::{PathRows, join_paths};
 use super::results::ChunkAnswers;
 use crate::run::BlockReader;
 use crate::tables::TableAt;
+
+/// After this time, other tasks get a turn and the query can be cancelled.
+pub(super) const YIELD_INTERVAL: Duration = Duration::from_millis(1);
 
 /// Consecutive people of a shard.
 #[derive(Debug, Clone, Copy)]
@@ -69,8 +73,11 @@ pub(super) struct Reader<'p> {
     zone: Zone,
     index: Option<SourceIndex<'p>>,
     /// The rows that are not read through the index.
-    feeds: Vec<Feed<'p>>,
+    feeds: Vec<Feed>,
     lookups: Lookups,
+    codes: CodeResults<'p>,
+    /// When it last let other tasks run.
+    turn: Instant,
 }
 
 impl<'p> Reader<'p> {
@@ -134,6 +141,8 @@ impl<'p> Reader<'p> {
             index,
             feeds,
             lookups,
+            codes: CodeResults::default(),
+            turn: Instant::now(),
         })
     }
 
@@ -148,35 +157,45 @@ impl<'p> Reader<'p> {
             index.read(range, &self.queries, answers, memory).await?;
         }
         let ops::Range { start, end } = range.oneids();
+        let mut places = Places::default();
         for feed in &mut self.feeds {
             while let Some(stored) = feed.next(start, end).await? {
-                let batch = self.lookups.batch(self.source, &stored, &mut feed.codes)?;
-                let mut filter = BatchFilter::new(&batch, &mut feed.codes);
-                // Ranges are those of a chunk at most.
-                let places = batch.oneids.values().iter();
-                let places: Vec<u32> = places.map(|oneid| (oneid - start) as u32).collect();
+                let batch = self.lookups.batch(self.source, &stored, &mut self.codes)?;
+                let mut filter = feed.filter(&batch, &mut self.codes);
+                places.is_complete = false;
                 for (number, query) in &self.queries {
                     let mut rows = filter.rows(&query.tests)?;
+                    if rows.is_empty() {
+                        continue;
+                    }
+                    let places = places.of(&batch, start, &rows);
                     let timed = needs_instants(answers.plan, *number, self.source)
                         .then(|| with_instants(&batch, self.zone, &mut rows))
                         .transpose()?;
                     let batch = timed.as_ref().unwrap_or(&batch);
-                    answers.answers[*number].add(query, batch, &mut rows, &places, memory)?;
-                    let people = rows.iter().map(|row| places[*row as usize] as u16);
-                    people.for_each(|place| answers.met.insert(place));
+                    answers.answers[*number].add(query, batch, &mut rows, places, memory)?;
+                    // `ChunkAnswers::finish` adds the people of an EXISTS.
+                    if !matches!(query.figure, RowFigure::Exists) {
+                        let people = rows.iter().map(|row| places[*row as usize] as u16);
+                        answers.met.insert_ascending(people);
+                    }
                 }
                 for in_order in &mut self.in_order {
-                    in_order.note(&mut filter, &places, self.zone, answers)?;
+                    let places = places.of_all(&batch, start);
+                    in_order.note(&mut filter, places, self.zone, answers)?;
                 }
                 for path in &mut self.paths {
-                    path.collect(&mut filter, &places, self.zone, answers)?;
+                    let places = places.of_all(&batch, start);
+                    path.collect(&mut filter, places, self.zone, answers)?;
                 }
                 let collected: usize = self.paths.iter().map(PathRows::bytes).sum();
                 let noted = self.in_order.iter().map(InOrder::bytes);
                 self.memory.try_resize(noted.sum::<usize>() + collected)?;
                 memory.try_resize(answers.bytes())?;
-                // A question may be given up between any two batches.
-                tokio::task::yield_now().await;
+                if self.turn.elapsed() >= YIELD_INTERVAL {
+                    tokio::task::yield_now().await;
+                    self.turn = Instant::now();
+                }
             }
         }
         for in_order in self.in_order.iter_mut().filter(|own| !own.is_part()) {
@@ -184,6 +203,39 @@ impl<'p> Reader<'p> {
             in_order.finish(index, memory, answers).await?;
         }
         Ok(())
+    }
+}
+
+/// The place in a range of each row's person. It is computed only for rows that are selected.
+#[derive(Default)]
+struct Places {
+    by_row: Vec<u32>,
+    is_complete: bool,
+}
+
+impl Places {
+    /// Sets at least those of `rows`. The range starts at OneID `start`, and is at most a chunk.
+    fn of(&mut self, batch: &RowBatch, start: i64, rows: &[u32]) -> &[u32] {
+        if self.is_complete || rows.len() * 4 > batch.rows() {
+            return self.of_all(batch, start);
+        }
+        let oneids: &[i64] = batch.oneids.values();
+        self.by_row.resize(oneids.len(), 0);
+        for row in rows.iter().map(|row| *row as usize) {
+            self.by_row[row] = (oneids[row] - start) as u32;
+        }
+        &self.by_row
+    }
+
+    fn of_all(&mut self, batch: &RowBatch, start: i64) -> &[u32] {
+        if !self.is_complete {
+            let oneids = batch.oneids.values().iter();
+            self.by_row.clear();
+            self.by_row
+                .extend(oneids.map(|oneid| (oneid - start) as u32));
+            self.is_complete = true;
+        }
+        &self.by_row
     }
 }
 

@@ -22,7 +22,7 @@ pub(super) enum Tally {
     /// Of questions about the order of rows, which are answered when all rows are in: how many
     /// steps a person came, or whether a pattern was found.
     Steps(Vec<u8>),
-    Count(Vec<u64>),
+    Count(Sums),
     Distinct(Distinct),
     Sum(Sums),
     /// With how many numbers there were, and their scale.
@@ -44,7 +44,7 @@ impl Tally {
         let scale = argument.as_ref().map_or(0, |node| node.value_type.scale());
         match aggregate {
             // No plan has a metric: binding replaces it.
-            Aggregate::Count | Aggregate::Metric => Self::Count(vec![0; people]),
+            Aggregate::Count | Aggregate::Metric => Self::Count(Sums::new(people)),
             Aggregate::CountDistinct => Self::Distinct(Distinct::new(people)),
             Aggregate::Sum => Self::Sum(Sums::new(people)),
             Aggregate::Avg => Self::Average(Sums::new(people), vec![0; people], scale),
@@ -55,7 +55,7 @@ impl Tally {
         }
     }
 
-    /// Adds `rows` of a batch; `places` are those of their people. A row whose argument has no
+    /// Adds `rows` of a batch, ascending; `places` are those of their people. A row whose argument has no
     /// value is told to `fail`.
     pub(super) fn add(
         &mut self,
@@ -66,10 +66,10 @@ impl Tally {
     ) -> Result<(), Error> {
         let place = |row: usize| places[row] as usize;
         let Some(argument) = argument else {
-            let rows = rows.iter().map(|row| place(*row as usize));
+            let people = rows.iter().map(|row| place(*row as usize));
             match self {
-                Self::Exists(found) => rows.for_each(|place| found.insert(place as u16)),
-                Self::Count(counts) => rows.for_each(|place| counts[place] += 1),
+                Self::Exists(found) => found.insert_ascending(people.map(|place| place as u16)),
+                Self::Count(counts) => people.for_each(|place| counts.add(place, 1)),
                 _ => return Err(Error::Shape("an aggregate has no argument")),
             }
             return Ok(());
@@ -82,7 +82,7 @@ impl Tally {
                     "a query that is not an aggregate has an argument",
                 ));
             }
-            Self::Count(counts) => cells.for_each(rows, fail, |row, _| counts[place(row)] += 1),
+            Self::Count(counts) => cells.for_each(rows, fail, |row, _| counts.add(place(row), 1)),
             Self::Distinct(distinct) => {
                 cells.for_each(rows, fail, |row, cell| distinct.add(places[row], cell));
             }
@@ -119,7 +119,7 @@ impl Tally {
                 Ok(Value::Bool(steps[place] > 0))
             }
             Self::Steps(steps) => Ok(Value::Int(steps[place].into())),
-            Self::Count(counts) => Ok(Value::Int(counts[place].into())),
+            Self::Count(counts) => counts.of(place).total(ValueType::Int, &query.text),
             Self::Distinct(distinct) => Ok(Value::Int(distinct.count(place).into())),
             Self::Sum(sums) => sums.of(place).total(query.value_type, &query.text),
             Self::Average(sums, counts, scale) => {
@@ -146,10 +146,7 @@ impl Tally {
         let each = places.iter().copied();
         Some(match self {
             Self::Exists(found) => each.map(|place| found.contains(place).into()).collect(),
-            Self::Count(counts) => each
-                .map(|place| counts[usize::from(place)].cast_signed())
-                .collect(),
-            Self::Sum(sums) => sums.narrow(places)?,
+            Self::Count(sums) | Self::Sum(sums) => sums.narrow(places)?,
             _ => return None,
         })
     }
@@ -159,9 +156,8 @@ impl Tally {
         match self {
             Self::Exists(_) => CHUNK_ORDINALS as usize / 8,
             Self::Steps(steps) => steps.len(),
-            Self::Count(counts) => counts.len() * size_of::<u64>(),
             Self::Distinct(distinct) => distinct.bytes(),
-            Self::Sum(sums) => sums.bytes(),
+            Self::Count(sums) | Self::Sum(sums) => sums.bytes(),
             Self::Average(sums, counts, _) => sums.bytes() + counts.len() * size_of::<u64>(),
             Self::Extreme(extremes) => extremes.bytes(),
             Self::Edge(edges) => edges.bytes(),

@@ -31,7 +31,7 @@ use super::table_at::TableAt;
 use super::time_bounds::SeenTimes;
 use super::windows::{WindowSize, by_window};
 use crate::arrow_types::{ONEID, stored_schema};
-use crate::run::{BlockReader, sort_columns};
+use crate::run::{BlockReader, Bounds, sort_columns};
 
 /// The maximum number of rows in a batch.
 pub(crate) const BATCH_ROWS: usize = 8_192;
@@ -261,6 +261,11 @@ impl StoredRows {
         self.sections.len()
     }
 
+    /// The bounds of the declared time in each of the first [`Self::parts`], which are sections.
+    pub(super) fn section_times(&self) -> impl Iterator<Item = Option<Bounds>> {
+        self.sections.iter().map(|(run, at)| run.sections[*at].time)
+    }
+
     /// At least the rows that are not between the `seen` times, in no order.
     pub(super) fn beyond(
         self: &Arc<Self>,
@@ -268,7 +273,7 @@ impl StoredRows {
         seen: &Arc<SeenTimes>,
         context: &TaskContext,
     ) -> Result<SendableRecordBatchStream> {
-        let times = self.sections.iter().map(|(run, at)| run.sections[*at].time);
+        let times = self.section_times();
         // The hot rows come last.
         let parts = times.chain([None]).zip(self.parts(columns, context)?);
         let rows = Arc::clone(seen).uncovered(parts.collect()).flatten();

@@ -21,7 +21,7 @@ use super::rewind::Rewind;
 use super::scan::StoredRows;
 use super::table_at::TableAt;
 use crate::arrow_types::{FROM, IDS, ONEID, ORIGIN, SEQ, stored_schema};
-use crate::run::sort_columns;
+use crate::run::{Bounds, sort_columns};
 
 /// A table of a shard: `oneid` (but for a reference table), the declared columns, and `ts` and
 /// `event` where the table declares them and no column has that name.
@@ -158,6 +158,17 @@ impl ShardTable {
         names: &[&str],
         filters: &[Expr],
     ) -> Result<Vec<Counting>> {
+        let streams = self.timed_streams(context, names, filters)?;
+        Ok(streams.into_iter().map(|(rows, _)| rows).collect())
+    }
+
+    /// [`Self::streams`], each with bounds of its declared times if they are known.
+    pub(crate) fn timed_streams(
+        &self,
+        context: &TaskContext,
+        names: &[&str],
+        filters: &[Expr],
+    ) -> Result<Vec<(Counting, Option<Bounds>)>> {
         let schema = stored_schema(&self.at.schema);
         let mut columns = self.stored_columns(&[])?;
         for name in names {
@@ -179,8 +190,13 @@ impl ShardTable {
             _ => vec![stored.merged(&columns, context)?],
         };
         let absent = Absent::after_scan(&self.at, self.row_scope.clone());
-        let counting = |rows| combine.counting(rows, &absent, context.memory_pool());
-        parts.into_iter().map(counting).collect()
+        let mut times = stored.section_times().filter(|_| combine == Combine::Each);
+        let mut streams = Vec::with_capacity(parts.len());
+        for rows in parts {
+            let rows = combine.counting(rows, &absent, context.memory_pool())?;
+            streams.push((rows, times.next().flatten()));
+        }
+        Ok(streams)
     }
 
     fn time_options(&self) -> SortOptions {

@@ -21,7 +21,6 @@ use crate::person_rows::dictionary_cache::CodeResults;
 use crate::person_rows::error::Error;
 use crate::person_rows::evaluate::ShardRows;
 use crate::person_rows::feed::Feed;
-use crate::person_rows::filter::BatchFilter;
 use crate::person_rows::index_plan::IndexPlan;
 use crate::person_rows::indexed::{IndexedSection, SourceIndex};
 use crate::person_rows::lookup::Lookups;
@@ -53,7 +52,7 @@ struct SliceReader<'p> {
 /// The rows that are scanned.
 struct Scanned<'p> {
     input: &'p BranchInput<'p>,
-    feeds: Vec<Feed<'p>>,
+    feeds: Vec<Feed>,
     /// For all feeds, because most sections share their dictionaries.
     codes: CodeResults<'p>,
     series: CodeCache,
@@ -324,7 +323,7 @@ impl<'p> Scanned<'p> {
                 let batch = self.input.lookups.batch(branch.source, &stored, codes)?;
                 let aggregator = &mut pass.aggregator;
                 // The tests compare the time with the range, so they leave no row without one.
-                aggregator.rows = BatchFilter::new(&batch, codes).rows(&branch.query.tests)?;
+                aggregator.rows = feed.filter(&batch, codes).rows(&branch.query.tests)?;
                 add_scanned(branch, &batch, start, &mut self.series, aggregator)?;
                 pass.pause().await?;
             }
