@@ -64,6 +64,8 @@ pub struct TimelineSearch {
     positions: Vec<u16>,
     /// The scanned rows at which `positions` descends.
     breaks: Vec<usize>,
+    /// The conditions and the level of the last person with a single row.
+    single_row: Option<(u64, u8)>,
 }
 
 impl Matcher {
@@ -90,6 +92,11 @@ impl Matcher {
             time: row.moment.time,
             conditions: row.moment.conditions & !TABLE_BITS,
         }));
+        self.level_of(moments)
+    }
+
+    #[inline]
+    fn level_of(&mut self, moments: &[Moment]) -> u8 {
         match self {
             Self::Sequence(sequence) => sequence.finds(moments).into(),
             Self::Funnel(funnel) => funnel.level(moments) as u8,
@@ -131,6 +138,7 @@ impl TimelineSearch {
             scanned: Vec::new(),
             positions: Vec::new(),
             breaks: Vec::new(),
+            single_row: None,
         }
     }
 
@@ -261,6 +269,28 @@ impl TimelineSearch {
             let level = self.matcher.level(rows, &mut space.moments);
             self.report(position, level, levels, matched);
         }
+    }
+
+    /// As [`Self::search`], for all rows of one person, which the caller has put in order.
+    #[inline]
+    pub fn search_person(
+        &mut self,
+        position: u16,
+        rows: &[Moment],
+        levels: &mut [u8],
+        matched: &mut ChunkSet,
+    ) {
+        // Only differences of times matter, so the conditions decide the level of a single row.
+        let level = match (rows, self.single_row) {
+            ([row], Some((conditions, level))) if row.conditions == conditions => level,
+            ([row], _) => {
+                let level = self.matcher.level_of(rows);
+                self.single_row = Some((row.conditions, level));
+                level
+            }
+            _ => self.matcher.level_of(rows),
+        };
+        self.report(position, level, levels, matched);
     }
 
     #[inline]

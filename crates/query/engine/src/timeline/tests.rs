@@ -186,12 +186,14 @@ fn pruning_and_late_arrivals_change_no_level() {
         let mut events = parts.concat();
         events.sort_by_key(|event| (event.position, event.time, event.arrival));
         let mut expected = vec![0; 65_536];
+        let (mut by_person, mut matched) = (vec![0; 65_536], ChunkSet::default());
         for own in events.chunk_by(|a, b| a.position == b.position) {
             let moments = own.iter().filter_map(|&Event { time, code, .. }| {
                 let conditions = filter.conditions(code.into(), time)?;
                 (conditions != 0 || sees_others).then_some(Moment { time, conditions })
             });
             let moments = Vec::from_iter(moments);
+            search.search_person(own[0].position, &moments, &mut by_person, &mut matched);
             let level = match &mut matcher {
                 Matcher::Sequence(sequence) => sequence.finds(&moments).into(),
                 Matcher::Funnel(funnel) => funnel.level(&moments) as u8,
@@ -199,5 +201,6 @@ fn pruning_and_late_arrivals_change_no_level() {
             expected[usize::from(own[0].position)] = if level < min_level { 0 } else { level };
         }
         assert!(levels == expected, "{matcher:?} from level {min_level}");
+        assert!(by_person == expected, "{matcher:?} by person");
     });
 }

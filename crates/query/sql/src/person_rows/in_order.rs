@@ -22,7 +22,7 @@ use super::conditions::uncertain;
 use super::error::Error;
 use super::filter::BatchFilter;
 use super::indexed::SourceIndex;
-use super::merged_timeline::{TimelineRow, add_in_order};
+use super::merged_timeline::{LineColumns, MergedTimeline};
 use super::occurrences::Occurrences;
 use super::results::ChunkAnswers;
 use super::tally::Tally;
@@ -36,15 +36,15 @@ pub(super) struct InOrder<'p> {
     number: usize,
     /// Its position among the queries of its result, if their rows must be joined or merged first.
     part: Option<usize>,
-    /// The noted rows by occurrence, if they need [`add_in_order`].
-    merged: Option<Vec<TimelineRow>>,
+    /// The noted rows by occurrence, if they cannot be searched as they are stored.
+    merged: Option<MergedTimeline>,
     occurrences: Occurrences,
-    /// The time zone of its dates, if it is in a funnel that also has timestamps.
-    date_zone: Option<Zone>,
     sees_others: bool,
     pub(super) query: &'p RowQuery,
     search: TimelineSearch,
-    /// Each with its bit.
+    /// The bits of the conditions that every row satisfies.
+    always: u64,
+    /// The other distinct conditions, each with its bits.
     conditions: Vec<(u64, &'p RowCondition)>,
     /// Of the rows of a batch.
     satisfied: Vec<u64>,
@@ -83,6 +83,31 @@ pub(super) fn ordered_conditions(figure: &RowFigure) -> Option<(Vec<(u64, &RowCo
     }
 }
 
+/// Whether the arrival of rows with the same time can change a sequence or funnel. It cannot if all
+/// rows that it sees satisfy the same conditions, as in a funnel of repeated purchases.
+pub(super) fn depends_on_arrival(figure: &RowFigure) -> bool {
+    ordered_conditions(figure).is_some_and(|(conditions, sees_others)| {
+        let (always, others) = distinct_conditions(conditions);
+        others.len() > usize::from(always == 0 && !sees_others)
+    })
+}
+
+/// The bits of the conditions that every row satisfies, and each other condition with all its bits.
+fn distinct_conditions(conditions: Vec<(u64, &RowCondition)>) -> (u64, Vec<(u64, &RowCondition)>) {
+    let mut always = 0;
+    let mut others: Vec<(u64, &RowCondition)> = Vec::new();
+    for (bit, condition) in conditions {
+        if condition.tests.is_empty() && condition.checks.is_empty() {
+            always |= bit;
+        } else if let Some((bits, _)) = others.iter_mut().find(|(_, known)| *known == condition) {
+            *bits |= bit;
+        } else {
+            others.push((bit, condition));
+        }
+    }
+    (always, others)
+}
+
 impl<'p> InOrder<'p> {
     /// Nothing is noted yet; `None` for questions that do not ask about order. With `leaves`, the
     /// levels of a funnel that they treat like 0 are reported as 0.
@@ -94,6 +119,7 @@ impl<'p> InOrder<'p> {
     ) -> Option<Self> {
         let query = &plan.queries[own];
         let (conditions, sees_others) = ordered_conditions(&query.figure)?;
+        let (always, conditions) = distinct_conditions(conditions);
         let number = plan.target(own);
         let parts = plan.parts(own);
         let has_dates = |part: &RowQuery| plan.sources[part.source].has_only_dates();
@@ -114,15 +140,16 @@ impl<'p> InOrder<'p> {
             RowFigure::FunnelPart(part) => funnel(&part.rule, part.steps),
             RowFigure::Exists | RowFigure::Aggregate(..) | RowFigure::PathStep(..) => return None,
         };
+        let date_zone = (mixes_times && has_dates(query)).then_some(zone);
         Some(Self {
             number,
             part: (is_merged || parts.len() > 1).then(|| own - number),
-            merged: is_merged.then(Vec::new),
+            merged: is_merged.then(|| MergedTimeline::new((own - number) as u32, date_zone)),
             occurrences: Occurrences::default(),
-            date_zone: (mixes_times && has_dates(query)).then_some(zone),
             sees_others,
             query,
             search: TimelineSearch::new(matcher, min_level, sees_others),
+            always,
             conditions,
             satisfied: Vec::new(),
             slot: 0,
@@ -159,15 +186,15 @@ impl<'p> InOrder<'p> {
         uncertain(batch, &self.query.checks, &mut seen, fail);
         let times = instants(batch, zone, &mut seen, fail)?;
         self.satisfied.clear();
-        self.satisfied.resize(batch.rows(), 0);
-        for (bit, condition) in &self.conditions {
+        self.satisfied.resize(batch.rows(), self.always);
+        for (bits, condition) in &self.conditions {
             let mut rows = filter.rows(&condition.tests)?;
             if !condition.checks.is_empty() {
                 rows.retain(|row| seen.binary_search(row).is_ok());
                 uncertain(batch, &condition.checks, &mut rows, fail);
             }
             for row in rows {
-                self.satisfied[row as usize] |= bit;
+                self.satisfied[row as usize] |= bits;
             }
         }
         let (times, arrivals) = (times.values(), batch.seqs.values());
@@ -176,22 +203,18 @@ impl<'p> InOrder<'p> {
                 .add_scanned(&seen, places, times, &self.satisfied, arrivals);
             return Ok(());
         };
-        seen.retain(|row| self.sees_others || self.satisfied[*row as usize] != 0);
+        if self.always == 0 && !self.sees_others {
+            seen.retain(|row| self.satisfied[*row as usize] != 0);
+        }
         let key = self.query.occurrence.as_ref();
         let numbers = self.occurrences.number_lines(key, batch, &seen, places)?;
-        for (row, number) in seen.iter().map(|row| *row as usize).zip(numbers) {
-            let line = TimelineRow {
-                place: places[row],
-                time: times[row],
-                part: self.part.unwrap_or(0) as u32,
-                arrival: arrivals[row],
-                conditions: self.satisfied[row],
-            };
-            match merged.get_mut(number as usize) {
-                Some(occurrence) => occurrence.merge(line),
-                None => merged.push(line),
-            }
-        }
+        let columns = LineColumns {
+            places,
+            times,
+            arrivals,
+            conditions: &self.satisfied,
+        };
+        merged.add(columns, &seen, &numbers);
         Ok(())
     }
 
@@ -205,6 +228,10 @@ impl<'p> InOrder<'p> {
         let Tally::Steps(levels) = &mut answers.answers[self.number].tally else {
             return Err(Error::Shape("a sequence or funnel has no levels"));
         };
+        if let Some(merged) = &mut self.merged {
+            let (met, memory) = (&mut answers.met, memory.reserved.new_empty());
+            return merged.search(&mut self.search, levels, met, memory).await;
+        }
         let (mut stored, mut indexed) = (Vec::new(), Vec::new());
         if let Some(index) = index {
             for own in &index.blocks {
@@ -264,9 +291,8 @@ impl<'p> InOrder<'p> {
 
     /// Bytes that are held for noted rows.
     pub(super) fn bytes(&self) -> usize {
-        // The rows are copied once when the parts are joined.
-        let merged = 2 * self.merged.as_ref().map_or(0, Vec::capacity);
-        self.search.bytes() + merged * size_of::<TimelineRow>() + self.occurrences.bytes()
+        let merged = self.merged.as_ref().map_or(0, MergedTimeline::bytes);
+        self.search.bytes() + merged + self.occurrences.bytes()
     }
 }
 
@@ -275,13 +301,13 @@ pub(super) fn join_parts(mut parts: Vec<&mut InOrder<'_>>) {
     parts.sort_by_key(|own| (own.number, own.part));
     for funnel in parts.chunk_by_mut(|a, b| a.number == b.number) {
         if funnel[0].merged.is_some() {
-            let date_zones = Vec::from_iter(funnel.iter().map(|part| part.date_zone));
-            let mut rows = Vec::new();
             for part in funnel.iter_mut() {
-                part.occurrences = Occurrences::default();
-                rows.push(part.merged.replace(Vec::new()).unwrap_or_default());
+                part.occurrences.clear();
             }
-            add_in_order(rows, &date_zones, &mut funnel[0].search);
+            let mut timelines = funnel.iter_mut().filter_map(|part| part.merged.as_mut());
+            if let Some(first) = timelines.next() {
+                timelines.for_each(|other| first.append(other));
+            }
         } else if let [first, others @ ..] = funnel {
             for (table, other) in (1..).zip(others) {
                 first.search.take_scanned(&mut other.search, table);

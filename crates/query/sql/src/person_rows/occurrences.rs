@@ -28,6 +28,9 @@ const IN_MAP: u32 = u32::MAX;
 /// The runs of so many rows stay in the first-level cache.
 const BLOCK_ROWS: usize = 256;
 
+/// Occurrences whose memory is kept for the next range.
+const KEPT_OCCURRENCES: usize = 1 << 18;
+
 /// Approximate bytes of an entry of the map.
 const ENTRY_BYTES: usize = 40;
 
@@ -129,6 +132,18 @@ impl Occurrences {
         }
         let next = self.count;
         self.find_or_add(place, 0, key) == next
+    }
+
+    /// Drops all occurrences. The lists keep their memory for the next range, unless they are long.
+    pub(super) fn clear(&mut self) {
+        self.newest.clear();
+        self.listed.clear();
+        self.listed.shrink_to(KEPT_OCCURRENCES);
+        *self = Self {
+            newest: std::mem::take(&mut self.newest),
+            listed: std::mem::take(&mut self.listed),
+            ..Self::default()
+        };
     }
 
     pub(super) fn bytes(&self) -> usize {

@@ -97,6 +97,23 @@ fn funnels_answer_how_far_people_came() {
 }
 
 #[test]
+fn equal_steps_count_simultaneous_rows_once_each() {
+    let world = shop();
+    let level = |steps: &str, mode: &str| {
+        let funnel = format!("funnel_step(600, events, {steps}, mode => '{mode}')");
+        answers(&world, &funnel)
+    };
+    let any = "TRUE, TRUE, TRUE";
+    assert_eq!(level(any, "once"), [3, 3, 1, 0].map(int));
+    assert_eq!(level(any, "strict_increase"), [3, 2, 1, 0].map(int));
+    let twice = "event <> 'ping', event <> 'ping'";
+    assert_eq!(level(twice, "once"), [2, 2, 1, 0].map(int));
+    // The second person's payment arrived before the view of the same minute.
+    let mixed = "event = 'view', TRUE, TRUE";
+    assert_eq!(level(mixed, "once"), [3, 2, 1, 0].map(int));
+}
+
+#[test]
 fn dates_are_midnights_of_the_table() {
     let mut world = World::new();
     let days = |ordinal, index, event, day| Row {

@@ -199,7 +199,7 @@ impl<'p> PathRows<'p> {
             }
         }
         self.rows.clear();
-        self.occurrences = Occurrences::default();
+        self.occurrences.clear();
     }
 
     pub(super) fn bytes(&self) -> usize {
