@@ -74,7 +74,15 @@ pub async fn retention(host: &dyn Host, query: RetentionQuery) -> Result<Insight
     let begun = begun.map(|period| of_audience(&audience, within(&first, *period)));
     let came = periods.iter().map(|period| within(&again, *period));
     let sets: Vec<Expr> = begun.chain(came).collect();
-    let mut bound = point.bind(&sets.iter().collect::<Vec<_>>())?;
+    // Without an audience or a second event, each period's set occurs twice.
+    let mut distinct: Vec<&Expr> = Vec::new();
+    let mut positions = Vec::with_capacity(sets.len());
+    for set in &sets {
+        let known = distinct.iter().position(|known| *known == set);
+        positions.push(known.unwrap_or(distinct.len()));
+        distinct.extend(known.is_none().then_some(set));
+    }
+    let mut bound = point.bind(&distinct)?;
     // The first set holds all others.
     bound.predicates.insert(0, Predicate::All);
     let question = InsightQuery {
@@ -85,14 +93,22 @@ pub async fn retention(host: &dyn Host, query: RetentionQuery) -> Result<Insight
     };
     let counted = count(question).await?;
     counted.try_map(|counted| {
-        let cells = cells(sets.len());
+        let cells = cells(distinct.len());
+        let size = |position: usize| counted.sizes.get(position + 1).copied().unwrap_or(0);
         let cohort = |(number, (from, _)): (usize, &(i64, i64))| {
-            let later = (number..periods.len()).map(|period| (number, periods.len() + period));
-            let both = |pair| shared(&cells, &counted.overlaps, pair);
+            let own = positions[number];
+            let later = positions[periods.len() + number..].iter();
+            let both = |other: &usize| {
+                if *other == own {
+                    size(own)
+                } else {
+                    shared(&cells, &counted.overlaps, (own, *other))
+                }
+            };
             let day = local_date(*from, zone).map_err(wrong_time)?;
             Ok(Cohort {
                 day: print_date(day),
-                people: counted.sizes.get(number + 1).copied().unwrap_or(0),
+                people: size(own),
                 returned: later.map(both).collect(),
                 segment: print(&sets[number]),
                 again: print(&sets[periods.len() + number]),
