@@ -5,7 +5,7 @@
 use std::time::{Duration, Instant};
 
 use tagma_core::limits::{
-    FLUSH_BYTES, FLUSH_ROWS, FLUSH_SECONDS, RUNS_PER_LEVEL_MAX, SECTION_ROWS,
+    FLUSH_BYTES, FLUSH_ROWS, FLUSH_SECONDS, OUTCOMES_TABLE, RUNS_PER_LEVEL_MAX, SECTION_ROWS,
 };
 
 use super::handle::Shard;
@@ -129,6 +129,12 @@ impl UpkeepLimits {
         let state = shard.state();
         if state.unflushed == 0 {
             return state.applied.0 - state.flushed.0 >= IDLE_ENTRIES;
+        }
+        // Outcomes are written in the background, so their memory matters more than a compaction.
+        let tables = state.tables.iter();
+        let mut outcomes = tables.filter(|(name, _)| name.as_str().starts_with(OUTCOMES_TABLE));
+        if outcomes.any(|(_, table)| table.hot_rows() >= self.rows) {
+            return true;
         }
         let elapsed = |since: Instant| now.saturating_duration_since(since);
         let rows = state.tables.values().map(|table| table.hot_rows()).max();

@@ -98,6 +98,9 @@ pub const FLUSH_BYTES: usize = 64 * 1024 * 1024;
 /// Seconds after which a shard with hot rows flushes.
 pub const FLUSH_SECONDS: u64 = 30;
 
+/// The name of the outcomes table begins with this. It has a suffix if that name was in use.
+pub const OUTCOMES_TABLE: &str = "delivery_outcomes";
+
 /// Rows of one event type that earn a section of their own in a run.
 pub const SECTION_ROWS: usize = 131_072;
 

@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{
     diagnostic::Diagnostic,
+    limits::OUTCOMES_TABLE,
     message,
     schema::{
         ExperimentForm, LifetimeValue, ModelForm, ModelMethod, Name, RowSelection, TableSchema,
@@ -21,9 +22,6 @@ use crate::{
 const HORIZON_DAYS_MAX: u32 = 365;
 const LIFETIME_DAYS_DEFAULT: u32 = 365;
 const LIFETIME_DAYS_MAX: u32 = 3_650;
-
-/// The name of the outcomes table begins with this.
-const OUTCOMES_TABLE: &str = "delivery_outcomes";
 
 const GROUP_KEYS: [&str; 3] = ["treated", "control", "start"];
 

@@ -13,12 +13,10 @@ use super::super::{
 use crate::{
     error::ErrorKind,
     id::LogIndex,
+    limits::OUTCOMES_TABLE,
     message,
     schema::{Column, ColumnType, Name, TableKind, TableLabels, TableSchema},
 };
-
-/// The table's name, unless a user's table has or had it.
-const PREFERRED_NAME: &str = "delivery_outcomes";
 
 /// The producer of the table's rows. No stream and no file can have this name.
 const WRITER: &str = "outcomes";
@@ -47,11 +45,11 @@ impl Catalog {
         if let Some(existing) = &self.outcomes_table {
             return existing.clone();
         }
-        let mut candidate = name(PREFERRED_NAME);
+        let mut candidate = name(OUTCOMES_TABLE);
         let mut number = 1;
         while self.tables.contains_key(&candidate) {
             number += 1;
-            candidate = name(&format!("{PREFERRED_NAME}_{number}"));
+            candidate = name(&format!("{OUTCOMES_TABLE}_{number}"));
         }
         candidate
     }
