@@ -9,7 +9,7 @@
 //!
 //! The filters let about 99 of 100 lookups of a new key avoid the entries.
 
-use std::sync::Arc;
+use std::{hint::black_box, sync::Arc};
 
 use tagma_identity::file::{Error, MapDirectory, MapFile};
 
@@ -49,17 +49,47 @@ impl<'a> Generation<'a> {
         self.0.iter().map(|file| entry_bytes(file).len()).sum()
     }
 
-    pub(super) fn get(self, key: KeyHash) -> Option<Entry<'a>> {
+    /// The file of a key, and the offset of its bucket there.
+    #[inline]
+    fn bucket(self, key: KeyHash) -> (&'a MapFile, usize) {
         let (number, position) = divide(key.0[0], self.0.len());
         let file: &MapFile = &self.0[number];
-        let bucket = divide(position, bucket_count(file.records())).0 * BUCKET_BYTES;
+        let bucket = divide(position, bucket_count(file.records())).0;
+        (file, bucket * BUCKET_BYTES)
+    }
+
+    /// The entries of a key's bucket; none if its filter rules the key out.
+    #[inline]
+    fn candidates(self, key: KeyHash) -> &'a [u8] {
+        let (file, bucket) = self.bucket(key);
         let body = file.body();
         if filter_bits(key) & !u64::from_le_bytes(field(body, bucket)) != 0 {
-            return None;
+            return &[];
         }
         let offset = |at| u32::from_le_bytes(field(body, at)) as usize;
         let start = bucket.checked_sub(4).map_or(0, offset);
-        Entry::all(&entry_bytes(file)[start..offset(bucket + 8)]).find(|entry| entry.key == key)
+        &entry_bytes(file)[start..offset(bucket + 8)]
+    }
+
+    pub(super) fn get(self, key: KeyHash) -> Option<Entry<'a>> {
+        Entry::all(self.candidates(key)).find(|entry| entry.key == key)
+    }
+
+    /// Brings the buckets and entries of `keys` into the processor's cache, and removes the keys
+    /// that it probably has.
+    pub(super) fn touch(self, keys: &mut Vec<KeyHash>) {
+        for key in &*keys {
+            let (file, bucket) = self.bucket(*key);
+            black_box(file.body()[bucket]);
+        }
+        keys.retain(|key| {
+            let bytes = self.candidates(*key);
+            let Some(last) = bytes.len().checked_sub(1) else {
+                return true;
+            };
+            black_box(bytes[0] ^ bytes[last / 2] ^ bytes[last]);
+            false
+        });
     }
 
     pub(super) fn entries(self) -> SortedEntries<'a> {

@@ -25,6 +25,9 @@ use super::{
 };
 use crate::Result;
 
+/// The keys that are prefetched together. Their cache lines must fit into the first-level cache.
+pub(super) const PREFETCHED_KEYS: usize = 64;
+
 /// The winning row of each key of one table. A key's state is in the first of `recent`, `frozen`
 /// and `stored` that has it.
 #[derive(Debug)]
@@ -139,6 +142,20 @@ impl KeyMap {
         entry.map(Entry::state)
     }
 
+    /// Brings the states of `keys` into the processor's cache. A lookup waits for memory up to
+    /// three times; in loops that do nothing else, the waits of many keys overlap.
+    pub(super) fn prefetch(&self, keys: &[Option<KeyHash>]) {
+        let mut missing = Vec::with_capacity(keys.len());
+        missing.extend(keys.iter().flatten().copied());
+        missing.retain(|key| !self.recent.touch(*key));
+        if let Some(frozen) = &self.frozen {
+            missing.retain(|key| !frozen.touch(*key));
+        }
+        for generation in self.stored.generations() {
+            generation.touch(&mut missing);
+        }
+    }
+
     /// Whether a reset or the key's winner outranks `row`.
     pub(super) fn outranks(&self, row: &Candidate<'_>) -> bool {
         self.state(row.key).is_some_and(|state| state.outranks(row))
@@ -174,7 +191,12 @@ impl KeyMap {
 
     /// Replaces the `_seq` of the recent winners and resets of `keys`.
     pub(super) fn renumber(&mut self, keys: &[KeyHash], number: &dyn Fn(i64) -> i64) {
-        for key in keys {
+        for (position, key) in keys.iter().enumerate() {
+            if position.is_multiple_of(PREFETCHED_KEYS) {
+                for later in keys[position..].iter().take(PREFETCHED_KEYS) {
+                    self.recent.touch(*later);
+                }
+            }
             let Some(mut state) = self.recent.get(*key).map(Entry::state) else {
                 continue;
             };

@@ -18,7 +18,7 @@ use tagma_core::{
 
 use super::{
     checkpoint::{KeyCheckpoint, KeyFlush, KeySpace},
-    key_map::{Candidate, KeyMap},
+    key_map::{Candidate, KeyMap, PREFETCHED_KEYS},
     row_keys::KeyHash,
 };
 use crate::{Error, PreparedWrite, Result};
@@ -197,10 +197,13 @@ impl BatchChanges {
             Error::new(ErrorKind::Internal, message)
         })?;
         let mut keys = tracked.map.keys_of(&write.columns)?;
-        // Hashing first lets the cache misses of the lookups overlap.
         let hashes = Vec::from_iter(stored.iter().map(|(row, _)| keys.hash(*row)));
-        for ((row, number), key) in stored.iter().zip(&hashes) {
-            let Some(key) = *key else {
+        for (position, (row, number)) in stored.iter().enumerate() {
+            if position.is_multiple_of(PREFETCHED_KEYS) {
+                let end = hashes.len().min(position + PREFETCHED_KEYS);
+                tracked.map.prefetch(&hashes[position..end]);
+            }
+            let Some(key) = hashes[position] else {
                 continue;
             };
             changed.outranked.extend(tracked.map.offer(&Candidate {

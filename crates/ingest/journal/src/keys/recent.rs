@@ -1,5 +1,7 @@
 //! `RecentKeys`: the entries of a key map that are not in files yet.
 
+use std::hint::black_box;
+
 use super::{
     entry::{Entry, SortedEntries},
     row_keys::{ByKey, KeyHash},
@@ -56,6 +58,17 @@ impl RecentKeys {
     pub(super) fn get(&self, key: KeyHash) -> Option<Entry<'_>> {
         let partition = &self.partitions[key.partition()];
         Some(partition.entry(*partition.offsets.get(&key)?))
+    }
+
+    /// Brings the entry of `key` into the processor's cache, and returns whether there is one.
+    #[inline]
+    pub(super) fn touch(&self, key: KeyHash) -> bool {
+        let partition = &self.partitions[key.partition()];
+        let Some(offset) = partition.offsets.get(&key) else {
+            return false;
+        };
+        black_box(partition.entries[*offset as usize]);
+        true
     }
 
     pub(super) fn set(&mut self, key: KeyHash, entry: &[u8]) {
