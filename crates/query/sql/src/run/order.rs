@@ -9,8 +9,8 @@ use arrow::compute::{SortOptions, take_record_batch};
 use tagma_core::schema::{TableKind, TableSchema};
 
 use super::error::Error;
-use super::keys::{Key, Keys};
 use super::meta::RunMeta;
+use super::row_order::RowOrder;
 use super::whole_people::WholePeople;
 use crate::arrow_types::{ONEID, SEQ};
 
@@ -62,11 +62,7 @@ impl Resorter {
 
 /// `batch` in the order of `table`, rows that compare equal in the order in which they came.
 pub(crate) fn sorted(table: &TableSchema, batch: &RecordBatch) -> Result<RecordBatch, Error> {
-    let keys = Keys::new(table, batch)?;
-    let rows = (0..batch.num_rows()).map(|row| (keys.at(row), row as u32));
-    let mut order: Vec<(Key, u32)> = rows.collect();
-    order.sort_unstable();
-    let order: UInt32Array = order.into_iter().map(|(_, row)| row).collect();
+    let order = UInt32Array::from(RowOrder::positions(table, batch)?);
     Ok(take_record_batch(batch, &order)?)
 }
 

@@ -1,4 +1,4 @@
-//! The order in which a flush writes unsorted rows, section by section.
+//! The order in which a scan reads unsorted rows, and a flush writes them section by section.
 //!
 //! A row is one 64-bit number: its person, then its batch and its position there. Sorting these
 //! numbers orders the rows by person. Times are compared only within a person, and only if the rows
@@ -64,6 +64,19 @@ impl RowOrder {
             }
         }
         Ok((order, sections))
+    }
+
+    /// The positions of the rows of `batch` in the order of `table`. Equal rows keep their order.
+    pub(super) fn positions(table: &TableSchema, batch: &RecordBatch) -> Result<Vec<u32>, Error> {
+        let order = Self::new(table, std::slice::from_ref(batch))?;
+        let pack = |(row, oneid): (usize, &i64)| {
+            let person = oneid.abs_diff(order.first_oneid) >> order.dropped_bits;
+            person << order.place_bits | row as u64
+        };
+        let mut rows = Vec::from_iter(order.keys[0].oneids().iter().enumerate().map(pack));
+        sort_by_person(&mut rows, order.place_bits);
+        order.sort_within_people(&mut rows);
+        Ok(rows.iter().map(|row| order.place(*row).1 as u32).collect())
     }
 
     /// The batch of a packed row, and its position there.
