@@ -12,22 +12,28 @@ use super::row_set::{BITMAP_BITS, RowSet, has_bit};
 
 /// A set that builds a hash index once it has had more lookups than it has bitmaps.
 #[derive(Debug, Default)]
-pub(super) struct IndexedRows {
+pub struct IndexedRows {
     pub(super) rows: RowSet,
     lookups: AtomicUsize,
     index: OnceLock<BitmapIndex>,
 }
 
 impl IndexedRows {
-    pub(super) fn new(rows: RowSet) -> Self {
+    /// The set `rows`, without an index yet.
+    pub fn new(rows: RowSet) -> Self {
         Self {
             rows,
             ..Self::default()
         }
     }
 
+    /// The values.
+    pub fn rows(&self) -> &RowSet {
+        &self.rows
+    }
+
     /// For each of `seqs`, whether the set has it.
-    pub(super) fn contains_each(&self, seqs: &[i64]) -> Vec<bool> {
+    pub fn contains_each(&self, seqs: &[i64]) -> Vec<bool> {
         let bitmaps = &self.rows.bitmaps;
         // After a full dump, every row in effect is newer than the whole set.
         let last = bitmaps.get_max().map_or(-1, |(key, _)| *key);

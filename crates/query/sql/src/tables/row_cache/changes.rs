@@ -5,7 +5,7 @@ use std::ops::Range;
 use arrow::array::{Array, RecordBatch};
 use tagma_core::LogIndex;
 use tagma_core::id::RowSeq;
-use tagma_core::row_changes::RowSet;
+use tagma_core::row_changes::{IndexedRows, RowSet};
 
 use super::cache::{RowCache, SectionReader};
 use super::packed::PackedColumn;
@@ -28,7 +28,7 @@ pub struct ChangedRows {
     /// Values of `_from`.
     moved: Range<i64>,
     undone: Retracted,
-    reranked: RowSet,
+    reranked: IndexedRows,
     /// By [`filter_bit`], whether a row may be in `reranked`; empty if that is.
     filter: Vec<u64>,
 }
@@ -47,27 +47,27 @@ impl ChangedRows {
             moved: after.0.cast_signed() + 1..through.0.cast_signed() + 1,
             undone: at.retracted.between(after, through),
             filter: filter_of(&reranked),
-            reranked,
+            reranked: IndexedRows::new(reranked),
         })
     }
 
     /// Only those that changed rank and have a `_seq` below `end`.
     #[must_use]
     pub fn reranked_before(&self, end: i64) -> Self {
-        let older = Vec::from_iter(self.reranked.iter().take_while(|seq| *seq < end));
+        let older = Vec::from_iter(self.reranked.rows().iter().take_while(|seq| *seq < end));
         let reranked = RowSet::of(&older);
         Self {
             arrived: 0..0,
             moved: 0..0,
             undone: Retracted::default(),
             filter: filter_of(&reranked),
-            reranked,
+            reranked: IndexedRows::new(reranked),
         }
     }
 
     /// Whether some of them may have been there at the first index.
     pub fn has_earlier_rows(&self) -> bool {
-        !self.undone.is_empty() || !self.reranked.is_empty()
+        !self.undone.is_empty() || !self.reranked.rows().is_empty()
     }
 
     /// Whether one of them may be among rows with these inclusive bounds of `_seq` and `_from`.
@@ -76,25 +76,62 @@ impl ChangedRows {
         meets(&self.arrived, (first, last))
             || from.is_some_and(|from| meets(&self.moved, from))
             || self.undone.overlaps(first, last)
-            || self.reranked.overlaps(first, last)
+            || self.reranked.rows().overlaps(first, last)
     }
 
-    #[inline]
-    fn contains(&self, seq: i64, from: Option<i64>) -> bool {
-        let bit = filter_bit(seq);
-        let word = self.filter.get(bit / 64).copied().unwrap_or(0);
-        self.arrived.contains(&seq)
-            || from.is_some_and(|from| self.moved.contains(&from))
-            || self.undone.overlaps(seq, seq)
-            || (word >> (bit % 64) & 1 == 1 && self.reranked.contains(seq))
+    /// Adds the OneIDs of those of them that are among `rows` rows with these columns.
+    fn add_rows(
+        &self,
+        rows: usize,
+        oneid_at: impl Fn(usize) -> Option<i64>,
+        seq_at: impl Fn(usize) -> Option<i64>,
+        from_at: impl Fn(usize) -> Option<i64>,
+        oneids: &mut Vec<i64>,
+    ) {
+        let mut add = |row: usize| {
+            let oneid = oneid_at(row).filter(|one| oneids.last() != Some(one));
+            oneids.extend(oneid);
+        };
+        // Those that pass the filter are searched together.
+        let mut candidates = Vec::new();
+        let mut seqs = Vec::new();
+        for row in 0..rows {
+            let Some(seq) = seq_at(row) else {
+                continue;
+            };
+            let bit = filter_bit(seq);
+            let word = self.filter.get(bit / 64).copied().unwrap_or(0);
+            if self.arrived.contains(&seq)
+                || from_at(row).is_some_and(|from| self.moved.contains(&from))
+                || self.undone.overlaps(seq, seq)
+            {
+                add(row);
+            } else if word >> (bit % 64) & 1 == 1 {
+                candidates.push(row);
+                seqs.push(seq);
+            }
+        }
+        if seqs.is_empty() {
+            return;
+        }
+        let found = self.reranked.contains_each(&seqs);
+        for (row, is_reranked) in candidates.into_iter().zip(found) {
+            if is_reranked {
+                add(row);
+            }
+        }
     }
 
     fn add_hot(&self, batch: &RecordBatch, oneids: &mut Vec<i64>) -> Result<(), Error> {
         let (people, seqs) = (numbers(batch, ONEID)?, numbers(batch, SEQ)?);
         let froms = numbers(batch, FROM)?;
-        let from = |row: usize| froms.is_valid(row).then(|| froms.value(row));
-        let rows = (0..batch.num_rows()).filter(|row| self.contains(seqs.value(*row), from(*row)));
-        oneids.extend(rows.map(|row| people.value(row)));
+        self.add_rows(
+            batch.num_rows(),
+            |row| Some(people.value(row)),
+            |row| Some(seqs.value(row)),
+            |row| froms.is_valid(row).then(|| froms.value(row)),
+            oneids,
+        );
         Ok(())
     }
 
@@ -106,13 +143,13 @@ impl ChangedRows {
         if !bounds.is_some_and(|bounds| self.may_be_among(bounds, moved)) {
             return;
         }
-        for row in 0..people.rows() {
-            let from = froms.and_then(|froms| froms.int(row));
-            if seqs.int(row).is_some_and(|seq| self.contains(seq, from)) {
-                let oneid = people.int(row).filter(|one| oneids.last() != Some(one));
-                oneids.extend(oneid);
-            }
-        }
+        self.add_rows(
+            people.rows(),
+            |row| people.int(row),
+            |row| seqs.int(row),
+            |row| froms.and_then(|froms| froms.int(row)),
+            oneids,
+        );
     }
 
     async fn add_section(

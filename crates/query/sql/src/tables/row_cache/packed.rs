@@ -1,13 +1,11 @@
 //! A column of one block of rows, bit-packed so that any row can be read without its neighbours.
 
-use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::Arc;
 
 use arrow::array::{
     Array, ArrayRef, AsArray, BinaryArray, BooleanArray, Date32Array, Decimal128Array,
-    Float64Array, Int64Array, NullBufferBuilder, StringArray, StringBuilder,
-    TimestampMicrosecondArray,
+    Float64Array, Int64Array, StringArray, StringBuilder, TimestampMicrosecondArray,
 };
 use arrow::buffer::NullBuffer;
 use arrow::datatypes::{
@@ -15,12 +13,19 @@ use arrow::datatypes::{
     TimestampMicrosecondType,
 };
 use arrow::error::ArrowError;
+use datafusion::common::HashMap;
 
 /// Common factors that are tried: timestamps often have whole seconds or milliseconds.
 const STEPS: [u64; 2] = [1_000_000, 1_000];
 
 /// The rows by which a search first widens its range around an estimated position.
 const SEARCH_STEP: usize = 32;
+
+/// A search for one value takes about as long as testing this many rows against a bitmap.
+const ROWS_PER_SEARCH: usize = 64;
+
+/// A column of one block, and some of its rows.
+pub(super) type BlockRows<'a> = (&'a PackedColumn, &'a [u32]);
 
 /// Integers as multiples of a step above their minimum, each in the same number of bits.
 #[derive(Debug)]
@@ -168,8 +173,32 @@ impl PackedColumn {
         (nulls < self.rows).then_some((self.low.min, self.low.max))
     }
 
-    /// The rows with `value`, in an ascending column without NULLs.
-    pub(super) fn equal_range(&self, value: i64) -> Range<usize> {
+    /// The rows with one of `values`, which ascend, in an ascending column without NULLs.
+    pub(super) fn rows_with(&self, values: &[i64]) -> Vec<u32> {
+        let PackedInts { min, max, .. } = self.low;
+        let words = max.abs_diff(min) / 64 + 1;
+        if values.len() * ROWS_PER_SEARCH < self.rows || words > self.rows as u64 {
+            let rows = values.iter().flat_map(|value| self.equal_range(*value));
+            return rows.map(|row| row as u32).collect();
+        }
+        let mut marks = vec![0_u64; words as usize];
+        for value in values.iter().filter(|value| (min..=max).contains(*value)) {
+            let bit = value.abs_diff(min) as usize;
+            marks[bit / 64] |= 1 << (bit % 64);
+        }
+        let mut rows = vec![0_u32; self.rows];
+        let mut count = 0;
+        for row in 0..self.rows {
+            let bit = self.low.get(row).abs_diff(min) as usize;
+            // Counting avoids a branch that cannot be predicted.
+            rows[count] = row as u32;
+            count += ((marks[bit / 64] >> (bit % 64)) & 1) as usize;
+        }
+        rows[..count].to_vec()
+    }
+
+    /// The rows with `value`.
+    fn equal_range(&self, value: i64) -> Range<usize> {
         // OneIDs are spread evenly, so a search around an estimate reads few cache lines.
         let PackedInts { min, max, .. } = self.low;
         let share = value.clamp(min, max).abs_diff(min) as f64 / max.abs_diff(min).max(1) as f64;
@@ -196,6 +225,11 @@ impl PackedColumn {
     }
 
     #[inline]
+    fn string(&self, row: usize) -> Option<&str> {
+        Some(self.strings.as_ref()?.value(self.int(row)? as usize))
+    }
+
+    #[inline]
     fn is_valid(&self, row: usize) -> bool {
         self.nulls.as_ref().is_none_or(|nulls| nulls.is_valid(row))
     }
@@ -203,7 +237,8 @@ impl PackedColumn {
 
 /// For each row the position of its string, and the distinct strings.
 fn dictionary(strings: &StringArray) -> (Vec<i64>, StringArray) {
-    let (mut known, mut distinct) = (HashMap::new(), Vec::new());
+    let mut known: HashMap<&str, i64> = HashMap::default();
+    let mut distinct: Vec<&str> = Vec::new();
     let (mut codes, mut last) = (Vec::with_capacity(strings.len()), None);
     for string in strings {
         let string = string.unwrap_or_default();
@@ -223,52 +258,67 @@ fn dictionary(strings: &StringArray) -> (Vec<i64>, StringArray) {
     (codes, builder.finish())
 }
 
-/// The rows of `parts`, which were all packed from arrays of `data_type`, as one array.
-pub(super) fn gather<'a>(
-    data_type: &DataType,
-    parts: impl Iterator<Item = (&'a PackedColumn, Range<usize>)> + Clone,
-) -> Result<ArrayRef, ArrowError> {
-    let cells = parts.flat_map(|(column, rows)| rows.map(move |row| (column, row)));
-    let mut nulls = NullBufferBuilder::new(0);
-    for (column, row) in cells.clone() {
-        nulls.append(column.is_valid(row));
+/// The result of `cell` for each row of `parts`.
+fn cells<'a, T>(parts: &[BlockRows<'a>], cell: impl Fn(&'a PackedColumn, usize) -> T) -> Vec<T> {
+    let mut all = Vec::with_capacity(parts.iter().map(|(_, rows)| rows.len()).sum());
+    for &(column, rows) in parts {
+        all.extend(rows.iter().map(|row| cell(column, *row as usize)));
     }
-    let nulls = nulls.finish();
-    let ints = cells.clone().map(|(column, row)| column.low.get(row));
+    all
+}
+
+/// The rows of `parts`, which were all packed from arrays of `data_type`, as one array.
+pub(super) fn gather(
+    data_type: &DataType,
+    parts: &[BlockRows<'_>],
+) -> Result<ArrayRef, ArrowError> {
+    let nulls = || {
+        let has_nulls = parts.iter().any(|(column, _)| column.nulls.is_some());
+        let nulls = has_nulls.then(|| NullBuffer::from(cells(parts, PackedColumn::is_valid)));
+        nulls.filter(|nulls| nulls.null_count() > 0)
+    };
+    let ints = || cells(parts, |column, row| column.low.get(row));
     Ok(match data_type {
-        DataType::Boolean => Arc::new(BooleanArray::new(ints.map(|v| v != 0).collect(), nulls)),
-        DataType::Int64 => Arc::new(Int64Array::new(ints.collect(), nulls)),
+        DataType::Boolean => {
+            let values = cells(parts, |column, row| column.low.get(row) != 0);
+            Arc::new(BooleanArray::new(values.into(), nulls()))
+        }
+        DataType::Int64 => Arc::new(Int64Array::new(ints().into(), nulls())),
         DataType::Timestamp(TimeUnit::Microsecond, zone) => {
-            let times = TimestampMicrosecondArray::new(ints.collect(), nulls);
+            let times = TimestampMicrosecondArray::new(ints().into(), nulls());
             Arc::new(times.with_timezone_opt(zone.clone()))
         }
-        DataType::Date32 => Arc::new(Date32Array::new(ints.map(|v| v as i32).collect(), nulls)),
+        DataType::Date32 => {
+            let days = cells(parts, |column, row| column.low.get(row) as i32);
+            Arc::new(Date32Array::new(days.into(), nulls()))
+        }
         DataType::Float64 => {
-            let floats = ints.map(|bits| f64::from_bits(bits.cast_unsigned()));
-            Arc::new(Float64Array::new(floats.collect(), nulls))
+            let floats = cells(parts, |column, row| {
+                f64::from_bits(column.low.get(row).cast_unsigned())
+            });
+            Arc::new(Float64Array::new(floats.into(), nulls()))
         }
         DataType::Decimal128(..) => {
-            let decimals = cells.map(|(column, row)| {
+            let decimals = cells(parts, |column, row| {
                 let high = column.high.as_ref().map_or(0, |high| high.get(row));
                 (i128::from(high) << 64).wrapping_add(column.low.get(row).into())
             });
-            let decimals = Decimal128Array::new(decimals.collect(), nulls);
+            let decimals = Decimal128Array::new(decimals.into(), nulls());
             Arc::new(decimals.with_data_type(data_type.clone()))
         }
         DataType::Utf8 => {
-            let strings = cells.map(|(column, row)| {
-                let (distinct, code) = column.strings.as_ref().zip(column.int(row))?;
-                Some(distinct.value(code as usize))
-            });
-            Arc::new(StringArray::from_iter(Vec::from_iter(strings)))
+            let strings = cells(parts, PackedColumn::string);
+            let bytes = strings.iter().flatten().map(|string| string.len()).sum();
+            let mut builder = StringBuilder::with_capacity(strings.len(), bytes);
+            builder.extend(strings);
+            Arc::new(builder.finish())
         }
         DataType::Binary => {
-            let values = cells.map(|(column, row)| {
-                let (distinct, code) = column.strings.as_ref().zip(column.int(row))?;
-                let characters = distinct.value(code as usize).chars();
+            let values = cells(parts, |column, row| {
+                let characters = column.string(row)?.chars();
                 Some(Vec::from_iter(characters.map(|character| character as u8)))
             });
-            Arc::new(BinaryArray::from_iter(Vec::from_iter(values)))
+            Arc::new(BinaryArray::from_iter(values))
         }
         other => return Err(unsupported(other)),
     })

@@ -1,7 +1,6 @@
 //! The rows of a few people: as stored, and as SQL sees them.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, BooleanArray, Int64Array, RecordBatch, new_null_array};
@@ -56,7 +55,7 @@ impl RowCache {
         }
         // A scan has a fixed cost per batch, so rows with the same columns become one.
         let mut hot = Vec::new();
-        for rows in found.iter().filter(|rows| !rows.ranges.is_empty()) {
+        for rows in found.iter().filter(|rows| !rows.blocks.is_empty()) {
             hot.push(rows.to_batch()?);
         }
         let mut projected = Vec::with_capacity(at.hot.len());
@@ -108,21 +107,25 @@ fn positions(schema: &Schema, names: &[&str]) -> Vec<usize> {
 /// Rows of sections that have the same of the wanted columns, with the same types.
 struct FoundRows {
     fields: Vec<FieldRef>,
-    blocks: Vec<BlockColumns>,
-    /// Each with a position in `blocks`.
-    ranges: Vec<(usize, Range<usize>)>,
+    blocks: Vec<FoundBlock>,
+}
+
+/// A block, and the wanted rows in it.
+struct FoundBlock {
+    columns: BlockColumns,
+    rows: Vec<u32>,
 }
 
 impl FoundRows {
     fn to_batch(&self) -> Result<RecordBatch, Error> {
         let mut columns = Vec::with_capacity(self.fields.len() + 1);
         for (position, field) in self.fields.iter().enumerate() {
-            let parts = self.ranges.iter();
-            let parts = parts.map(|(block, rows)| (&*self.blocks[*block][position], rows.clone()));
-            columns.push((field.name().as_str(), gather(field.data_type(), parts)?));
+            let blocks = self.blocks.iter();
+            let parts = Vec::from_iter(blocks.map(|one| (&*one.columns[position], &one.rows[..])));
+            columns.push((field.name().as_str(), gather(field.data_type(), &parts)?));
         }
         if self.fields.iter().all(|field| field.name() != FROM) {
-            let rows = self.ranges.iter().map(|(_, rows)| rows.len()).sum();
+            let rows = self.blocks.iter().map(|block| block.rows.len()).sum();
             columns.push((FROM, new_null_array(&DataType::Int64, rows)));
         }
         Ok(RecordBatch::try_from_iter(columns)?)
@@ -147,27 +150,22 @@ async fn find_rows(
         all.push(FoundRows {
             fields,
             blocks: Vec::new(),
-            ranges: Vec::new(),
         });
     }
     let number = known.unwrap_or(all.len() - 1);
     let found = &mut all[number];
-    let first = found.ranges.len();
+    let mut count = 0;
     let groups = Vec::from_iter(wanted.chunk_by(|a, b| blocks[*a].group == blocks[*b].group));
     for group in groups {
         for (block, columns) in group.iter().zip(section.read(group, &positions).await?) {
-            let (number, before) = (found.blocks.len(), found.ranges.len());
-            let people = within(people, blocks[*block].oneids).iter();
-            let rows = people.map(|oneid| columns[0].equal_range(*oneid));
-            let rows = rows.filter(|rows| !rows.is_empty());
-            found.ranges.extend(rows.map(|rows| (number, rows)));
-            if found.ranges.len() > before {
-                found.blocks.push(columns);
+            let rows = columns[0].rows_with(within(people, blocks[*block].oneids));
+            count += rows.len();
+            if !rows.is_empty() {
+                found.blocks.push(FoundBlock { columns, rows });
             }
         }
     }
-    let added = found.ranges[first..].iter();
-    Ok(added.map(|(_, rows)| rows.len()).sum())
+    Ok(count)
 }
 
 impl TableAt {

@@ -45,8 +45,8 @@ fn extreme_values_and_nulls_survive_packing() {
     ];
     for array in arrays {
         let packed = PackedColumn::new(&array).expect("a stored type");
-        let parts = [(&packed, 2..4), (&packed, 0..2)];
-        let found = gather(array.data_type(), parts.into_iter()).expect("a stored type");
+        let parts = [(&packed, &[2_u32, 3][..]), (&packed, &[0_u32, 1][..])];
+        let found = gather(array.data_type(), &parts).expect("a stored type");
         let expected = concat(&[&*array.slice(2, 2), &*array.slice(0, 2)]).expect("one type");
         assert_eq!(&found, &expected);
     }
@@ -61,8 +61,17 @@ fn a_value_is_found_however_unevenly_values_are_spread() {
         let packed = PackedColumn::new(&array).expect("a stored type");
         for value in values.iter().flat_map(|value| value - 1..=value + 1) {
             let below = |end| values.partition_point(|other| *other < end);
-            assert_eq!(packed.equal_range(value), below(value)..below(value + 1));
+            let expected = Vec::from_iter(below(value) as u32..below(value + 1) as u32);
+            assert_eq!(packed.rows_with(&[value]), expected);
         }
+        // So many values that each row is tested, some of them outside of the column's range.
+        let near = values
+            .iter()
+            .step_by(9)
+            .flat_map(|value| [value - 1, *value]);
+        let wanted = Vec::from_iter(BTreeSet::from_iter(near.chain(-9..0).chain(900..909)));
+        let expected = (0..500_u32).filter(|row| wanted.contains(&values[*row as usize]));
+        assert_eq!(packed.rows_with(&wanted), Vec::from_iter(expected));
     }
 }
 
