@@ -7,14 +7,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, AsArray, BooleanArray, RecordBatch, new_null_array};
-use arrow::compute::{cast, filter_record_batch};
+use arrow::array::{Array, ArrayRef, AsArray, RecordBatch, new_null_array};
+use arrow::compute::kernels::cmp::distinct;
+use arrow::compute::{cast, interleave};
 use arrow::datatypes::{DataType, Int64Type};
 use arrow::error::ArrowError;
-use arrow::row::{RowConverter, Rows, SortField};
 use tagma_core::LogIndex;
 use tagma_core::id::RowSeq;
-use tagma_core::row_changes::{HiddenAt, HiddenRows};
+use tagma_core::row_changes::HiddenRows;
 use tagma_core::schema::{Column, HIDDEN_COLUMNS, TableKind, TableSchema};
 use tagma_core::time::Zone;
 use tagma_sql::columns::numbers;
@@ -35,6 +35,9 @@ const ORIGIN: &str = HIDDEN_COLUMNS[3];
 /// The number of people whose rows are in memory at a time.
 const BATCH_PEOPLE: usize = 32_768;
 
+/// The number of rows whose values are copied and compared at a time.
+const BATCH_ROWS: usize = 8_192;
+
 /// The oldest rows that changed rank, one in this many, are not compared, and their people count as
 /// changed. Otherwise one correction of an old order would make the comparison read all later runs.
 const OLDEST_SHARE: usize = 128;
@@ -52,7 +55,8 @@ pub(super) struct RowComparison<'a> {
 
 /// The compared rows of some people at one index.
 struct ComparedRows {
-    values: Rows,
+    /// For each compared column, its array in each batch.
+    columns: Vec<Vec<ArrayRef>>,
     /// Ascending.
     entries: Vec<RowEntry>,
 }
@@ -60,8 +64,19 @@ struct ComparedRows {
 struct RowEntry {
     oneid: i64,
     seq: i64,
-    /// Its position in `values`; `None`: it equals no row.
-    position: Option<usize>,
+    batch: u32,
+    row: u32,
+    /// Whether it can equal another row.
+    is_comparable: bool,
+}
+
+/// Rows at both indexes that must have equal values if their person is unchanged.
+#[derive(Default)]
+struct RowPairs {
+    oneids: Vec<i64>,
+    /// Batches and rows.
+    old: Vec<(usize, usize)>,
+    new: Vec<(usize, usize)>,
 }
 
 impl<'a> RowComparison<'a> {
@@ -94,19 +109,13 @@ impl<'a> RowComparison<'a> {
     /// Those of `people` (ascending OneIDs) whose rows may differ, apart from rows that moved away
     /// and those below `first_seq` that changed their rank.
     pub(super) async fn changed(&self, cache: &RowCache, people: &[i64]) -> Result<Vec<i64>> {
-        let mut fields = Vec::with_capacity(self.columns.len());
-        for column in &self.columns {
-            fields.push(SortField::new(column_data_type(column.column_type)));
-        }
-        let converter = RowConverter::new(fields)?;
         let mut changed = Vec::new();
         for batch in people.chunks(BATCH_PEOPLE) {
-            let few = FewPeople::new(batch.to_vec());
-            let old = self.read(cache, &converter, &few, self.after).await?;
-            let new = self.read(cache, &converter, &few, self.through).await?;
-            match old.zip(new) {
-                Some((old, new)) => {
-                    changed.extend(batch.iter().filter(|oneid| !old.equals(&new, **oneid)));
+            match self.read(cache, &FewPeople::new(batch.to_vec())).await? {
+                Some(stored) => {
+                    let old = self.rows_at(&stored, self.after)?;
+                    let new = self.rows_at(&stored, self.through)?;
+                    changed.extend(old.differing_people(&new, batch)?);
                 }
                 None => changed.extend_from_slice(batch),
             }
@@ -115,46 +124,31 @@ impl<'a> RowComparison<'a> {
         Ok(changed)
     }
 
-    /// `None`: the people have too many rows.
-    async fn read(
-        &self,
-        cache: &RowCache,
-        converter: &RowConverter,
-        people: &FewPeople,
-        index: LogIndex,
-    ) -> Result<Option<ComparedRows>> {
-        let at = self.table_at(people, index)?;
-        let names = BTreeSet::from_iter(self.columns.iter().map(|one| one.name.to_string()));
-        let Some(stored) = cache.rows_of(&at, people.all(), &names).await? else {
-            return Ok(None);
-        };
-        let hidden = at.hidden.at(index);
-        let mut rows = ComparedRows {
-            values: converter.empty_rows(0, 0),
-            entries: Vec::new(),
-        };
-        for batch in &stored.hot {
-            let batch = self.visible_rows(&at, &hidden, batch)?;
-            self.append(&mut rows, converter, &at.hidden, &batch)?;
-        }
-        rows.entries
-            .sort_unstable_by_key(|row| (row.oneid, row.seq));
-        Ok(Some(rows))
-    }
-
-    /// The runs that may have compared rows, and the people's rows in memory.
-    fn table_at(&self, people: &FewPeople, index: LogIndex) -> Result<TableAt> {
+    /// The table with the people's stored rows for both indexes; `None`: they are too many.
+    async fn read(&self, cache: &RowCache, people: &FewPeople) -> Result<Option<TableAt>> {
         let snapshot = self.snapshot;
         let mut at = snapshot.table_of_runs(Arc::clone(self.table), Zone::UTC)?;
-        at.index = index;
         let is_recent = |section: &SectionMeta| {
             self.is_compared(section.seq.max, section.from.map(|from| from.max))
         };
         at.runs.retain(|run| run.sections.iter().any(is_recent));
-        for batch in snapshot.hot_batches(&self.table.name, LogIndex::ZERO, index) {
-            at.hot.extend(people.rows_in(batch)?);
+        at.index = self.after;
+        let earlier = BTreeSet::from_iter(at.runs_to_read().map(|run| run.key.clone()));
+        at.index = self.through;
+        // A run that was superseded in between has rows that were in effect at the first index.
+        for run in &mut at.runs {
+            if run.superseded_at.is_some() && earlier.contains(&run.key) {
+                Arc::make_mut(run).superseded_at = None;
+            }
         }
-        Ok(at)
+        let names = BTreeSet::from_iter(self.columns.iter().map(|one| one.name.to_string()));
+        let Some(mut stored) = cache.rows_of(&at, people.all(), &names).await? else {
+            return Ok(None);
+        };
+        for batch in snapshot.hot_batches(&self.table.name, LogIndex::ZERO, self.through) {
+            stored.hot.extend(people.rows_in(batch)?);
+        }
+        Ok(Some(stored))
     }
 
     fn is_compared(&self, seq: i64, from: Option<i64>) -> bool {
@@ -165,85 +159,121 @@ impl<'a> RowComparison<'a> {
         from.is_some_and(|from| from > self.after.0.cast_signed())
     }
 
-    /// The compared rows that a scan at the index of `at` would go on to rank per person.
-    fn visible_rows(
-        &self,
-        at: &TableAt,
-        hidden: &HiddenAt,
-        batch: &RecordBatch,
-    ) -> Result<RecordBatch, ArrowError> {
-        let end = RowSeq::end_of(at.index).0;
-        let seqs: &[i64] = numbers(batch, SEQ)?.values();
-        let mut kept = hidden.shows_each(seqs);
-        for (row, from) in numbers(batch, FROM)?.iter().enumerate() {
-            let exists =
-                seqs[row] < end && from.is_none_or(|from| from <= at.index.0.cast_signed());
-            kept[row] &= exists && self.is_compared(seqs[row], from);
-        }
-        let batch = filter_record_batch(batch, &BooleanArray::from(kept))?;
-        let batch = at.erased.staying(at.schema.name.as_str(), batch)?;
-        let batch = at.retracted.staying(batch, at.index)?;
-        at.departed.staying(with_origin(batch)?, at.index)
-    }
-
+    /// The compared rows of `stored` that a scan at `index` would go on to rank per person.
+    ///
     /// A row equals no other if its effect depends on more than its values: it has moved in, is a
     /// deletion or has expired. Neither does a row with a column of another type.
-    fn append(
-        &self,
-        rows: &mut ComparedRows,
-        converter: &RowConverter,
-        hidden: &HiddenRows,
-        batch: &RecordBatch,
-    ) -> Result<(), ArrowError> {
-        let first = rows.values.num_rows();
-        let arrays = self.arrays(batch);
-        if let Some(arrays) = &arrays {
-            converter.append(&mut rows.values, arrays)?;
+    fn rows_at(&self, stored: &TableAt, index: LogIndex) -> Result<ComparedRows, ArrowError> {
+        let hidden = stored.hidden.at(index);
+        let end = RowSeq::end_of(index).0;
+        let mut rows = ComparedRows {
+            columns: vec![Vec::new(); self.columns.len()],
+            entries: Vec::new(),
+        };
+        for (number, batch) in (0_u32..).zip(&stored.hot) {
+            let table = stored.schema.name.as_str();
+            let batch = stored.erased.staying(table, batch.clone())?;
+            let batch = stored.retracted.staying(batch, index)?;
+            let batch = stored.departed.staying(with_origin(batch)?, index)?;
+            let has_types = self.add_arrays(&batch, &mut rows.columns);
+            let oneids: &[i64] = numbers(&batch, ONEID)?.values();
+            let seqs: &[i64] = numbers(&batch, SEQ)?.values();
+            let shown = hidden.shows_each(seqs);
+            let deletions = stored.hidden.deletions().contains_each(seqs);
+            let expired = expired_rows(&stored.hidden, &batch)?;
+            for (row, from) in numbers(&batch, FROM)?.iter().enumerate() {
+                let seq = seqs[row];
+                let exists = seq < end && from.is_none_or(|from| from <= index.0.cast_signed());
+                if !(shown[row] && exists && self.is_compared(seq, from)) {
+                    continue;
+                }
+                let is_special = self.has_moved_in(from) || deletions[row] || expired[row];
+                rows.entries.push(RowEntry {
+                    oneid: oneids[row],
+                    seq,
+                    batch: number,
+                    row: row as u32,
+                    is_comparable: has_types && !is_special,
+                });
+            }
         }
-        let oneids = numbers(batch, ONEID)?;
-        let seqs: &[i64] = numbers(batch, SEQ)?.values();
-        let deletions = hidden.deletions().contains_each(seqs);
-        let expired = expired_rows(hidden, batch)?;
-        for (row, from) in numbers(batch, FROM)?.iter().enumerate() {
-            let is_special = self.has_moved_in(from) || deletions[row] || expired[row];
-            rows.entries.push(RowEntry {
-                oneid: oneids.value(row),
-                seq: seqs[row],
-                position: (arrays.is_some() && !is_special).then_some(first + row),
-            });
-        }
-        Ok(())
+        rows.entries
+            .sort_unstable_by_key(|row| (row.oneid, row.seq));
+        Ok(rows)
     }
 
-    /// The compared columns, of which a missing one is null; `None`: one has another type.
-    fn arrays(&self, batch: &RecordBatch) -> Option<Vec<ArrayRef>> {
-        let array = |column: &Column| {
+    /// Adds each compared column of `batch`, and returns whether all have the declared type. One
+    /// that is missing or has another type is null.
+    fn add_arrays(&self, batch: &RecordBatch, columns: &mut [Vec<ArrayRef>]) -> bool {
+        let mut has_types = true;
+        for (column, arrays) in self.columns.iter().zip(columns) {
             let wanted = column_data_type(column.column_type);
-            match batch.column_by_name(column.name.as_str()) {
-                Some(found) => (*found.data_type() == wanted).then(|| Arc::clone(found)),
-                None => Some(new_null_array(&wanted, batch.num_rows())),
-            }
-        };
-        self.columns.iter().map(array).collect()
+            let found = batch.column_by_name(column.name.as_str());
+            has_types &= found.is_none_or(|found| *found.data_type() == wanted);
+            let found = found.filter(|found| *found.data_type() == wanted).cloned();
+            arrays.push(found.unwrap_or_else(|| new_null_array(&wanted, batch.num_rows())));
+        }
+        has_types
     }
 }
 
 impl ComparedRows {
-    fn of(&self, oneid: i64) -> &[RowEntry] {
-        let later = &self.entries[self.entries.partition_point(|row| row.oneid < oneid)..];
-        &later[..later.iter().take_while(|row| row.oneid == oneid).count()]
+    /// Those of `people` (ascending) who do not have equal rows in both, in the same order.
+    fn differing_people(&self, new: &Self, people: &[i64]) -> Result<Vec<i64>, ArrowError> {
+        let mut differing = Vec::new();
+        let mut pairs = RowPairs::default();
+        let mut old_rest = &self.entries[..];
+        let mut new_rest = &new.entries[..];
+        let place = |entry: &RowEntry| (entry.batch as usize, entry.row as usize);
+        for &oneid in people {
+            let before = split_off_person(&mut old_rest, oneid);
+            let after = split_off_person(&mut new_rest, oneid);
+            let are_comparable = before.iter().chain(after).all(|row| row.is_comparable);
+            if before.len() != after.len() || !are_comparable {
+                differing.push(oneid);
+                continue;
+            }
+            pairs.oneids.extend(before.iter().map(|row| row.oneid));
+            pairs.old.extend(before.iter().map(place));
+            pairs.new.extend(after.iter().map(place));
+        }
+        for (old_arrays, new_arrays) in self.columns.iter().zip(&new.columns) {
+            pairs.add_differing(old_arrays, new_arrays, &mut differing)?;
+        }
+        differing.sort_unstable();
+        differing.dedup();
+        Ok(differing)
     }
+}
 
-    /// Whether a person has equal rows in both, in the same order.
-    fn equals(&self, other: &Self, oneid: i64) -> bool {
-        let ours = self.of(oneid);
-        let theirs = other.of(oneid);
-        ours.len() == theirs.len()
-            && ours.iter().zip(theirs).all(|(a, b)| {
-                let positions = a.position.zip(b.position);
-                positions.is_some_and(|(a, b)| self.values.row(a) == other.values.row(b))
-            })
+impl RowPairs {
+    /// Adds the OneID of each pair whose values in one column differ.
+    fn add_differing(
+        &self,
+        old: &[ArrayRef],
+        new: &[ArrayRef],
+        oneids: &mut Vec<i64>,
+    ) -> Result<(), ArrowError> {
+        let old: Vec<&dyn Array> = old.iter().map(|array| &**array).collect();
+        let new: Vec<&dyn Array> = new.iter().map(|array| &**array).collect();
+        for start in (0..self.oneids.len()).step_by(BATCH_ROWS) {
+            let end = self.oneids.len().min(start + BATCH_ROWS);
+            let before = interleave(&old, &self.old[start..end])?;
+            let after = interleave(&new, &self.new[start..end])?;
+            let differs = distinct(&before, &after)?;
+            let rows = differs.values().set_indices();
+            oneids.extend(rows.map(|row| self.oneids[start + row]));
+        }
+        Ok(())
     }
+}
+
+/// Removes the leading entries of one person from `entries`, and returns them.
+fn split_off_person<'a>(entries: &mut &'a [RowEntry], oneid: i64) -> &'a [RowEntry] {
+    let all = *entries;
+    let (own, rest) = all.split_at(all.iter().take_while(|row| row.oneid == oneid).count());
+    *entries = rest;
+    own
 }
 
 /// The columns of `table` that the steps read or rank by; all for a tag that has no plan yet.

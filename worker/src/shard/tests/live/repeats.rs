@@ -119,6 +119,23 @@ async fn a_person_whose_rows_are_repeated_in_their_order_is_not_computed_again()
 }
 
 #[tokio::test]
+async fn concurrent_requests_after_a_large_export_find_a_change_in_its_last_row() {
+    let mut shop = Shop::before_run().await;
+    // More rows than are compared at a time.
+    let order = |number: u32| -> Order { (number / 2_000, 0, "pay", 10) };
+    let mut next = Vec::from_iter((0..12_000).map(order));
+    shop.export(&next).await;
+    shop.flush().await;
+    shop.case.run(1.0).await;
+    next[11_999].3 = 30;
+    shop.export(&next).await;
+    let (first, second) = tokio::join!(shop.recomputed(), shop.recomputed());
+    // Person 0 has the oldest rows, which count as changed without a comparison.
+    assert_eq!(first, [(0, 10), (5, 30)]);
+    assert_eq!(second, first);
+}
+
+#[tokio::test]
 async fn the_removal_of_a_row_that_is_older_than_the_compared_ones_changes_its_person() {
     let mut shop = Shop::before_run().await;
     shop.flush().await;
