@@ -288,6 +288,7 @@ pub(crate) struct LiveTags {
     limit_bytes: usize,
     budget: RowCacheBudget,
     rows: Mutex<BTreeMap<ShardId, Arc<RowCache>>>,
+    bulk_updates: Mutex<BTreeMap<ShardId, Arc<tokio::sync::Mutex<()>>>>,
     evicted: Mutex<Option<Instant>>,
     warned: Mutex<Option<Instant>>,
 }
@@ -302,6 +303,7 @@ impl LiveTags {
             tags: Mutex::default(),
             limit_bytes: bytes,
             rows: Mutex::default(),
+            bulk_updates: Mutex::default(),
             evicted: Mutex::default(),
             warned: Mutex::default(),
         }
@@ -387,6 +389,11 @@ impl LiveTags {
         Arc::clone(rows.entry(shard).or_insert_with(|| Arc::new(new())))
     }
 
+    /// The lock that an update of a shard holds if many rows have arrived.
+    pub(crate) fn bulk_update_lock(&self, shard: ShardId) -> Arc<tokio::sync::Mutex<()>> {
+        Arc::clone(self.bulk_updates.lock().entry(shard).or_default())
+    }
+
     /// The newest version of each tag that is in use in a shard. Drops those that are idle.
     pub(crate) fn in_use(&self, shard: ShardId) -> Vec<Arc<LiveTag>> {
         let own = |tags: &HashMap<LiveKey, Arc<LiveTag>>| Vec::from_iter(tags.values().cloned());
@@ -431,5 +438,6 @@ impl LiveTags {
         // Freed after the lock is released.
         let _tags = self.tags.lock().remove(&shard);
         self.rows.lock().remove(&shard);
+        self.bulk_updates.lock().remove(&shard);
     }
 }

@@ -22,6 +22,10 @@ const PAUSE: Duration = Duration::from_secs(2);
 /// After a slow update, as during a bulk load, the pause is this many times its duration.
 const PAUSE_FACTOR: u32 = 3;
 
+/// A shard is being loaded while its rows in memory change by [`LOAD_BYTES`] in this interval.
+const LOAD_INTERVAL: Duration = Duration::from_millis(250);
+const LOAD_BYTES: usize = 256 << 10;
+
 /// A prepared index is reported for at most this many heartbeat intervals after it was the newest.
 const PREPARED_INTERVALS: u32 = 3;
 
@@ -32,11 +36,24 @@ const APPLY_TIMEOUT: Duration = Duration::from_millis(20);
 pub(super) async fn update_live_tags(tags: &Tags, shard: &Shard) -> Infallible {
     let mut pause = PAUSE;
     loop {
-        tokio::time::sleep(pause).await;
+        tokio::time::sleep(pause.saturating_sub(LOAD_INTERVAL)).await;
+        // Halfway through an export, repeated rows have another order and count as changes.
+        let _elapsed = timeout(PAUSE, wait_for_end_of_load(shard)).await;
         let _permit = tags.live().background.acquire().await;
         let start = Instant::now();
         keep_up_live(tags, shard).await;
         pause = PAUSE.max(start.elapsed() * PAUSE_FACTOR);
+    }
+}
+
+/// Returns after the first [`LOAD_INTERVAL`] in which the shard is not being loaded.
+async fn wait_for_end_of_load(shard: &Shard) {
+    loop {
+        let before = shard.state().hot_bytes();
+        tokio::time::sleep(LOAD_INTERVAL).await;
+        if shard.state().hot_bytes().abs_diff(before) < LOAD_BYTES {
+            return;
+        }
     }
 }
 

@@ -2,17 +2,25 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tagma_core::schema::Name;
 use tagma_core::{LogIndex, OneId, Ordinal};
 use tagma_engine::eval::Sections;
+use tokio::time::timeout;
 
-use super::inputs::{Input, Schedule};
+use super::inputs::{Input, Schedule, Step};
 use super::update::{Updated, update};
 use crate::exec::snapshot::Snapshot;
 use crate::exec::{BrokenOff, Result};
 use crate::shard::Shard;
 use crate::tags::{LastRead, LiveKey, LiveTag, ReadKind, Tags};
+
+/// An update is a bulk update if a tag is more than this many rows behind.
+const BULK_ROWS: usize = 4_096;
+
+/// How long a bulk update waits for another one of its shard, which may be of other tags.
+const BULK_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The values at the snapshot's index of tags with their version keys. A lookup loads no tag:
 /// unless all are in memory and can be updated, it computes only its own people.
@@ -153,13 +161,36 @@ async fn run(snapshot: &Snapshot, tags: &Tags, schedule: Schedule<'_>) -> Result
     let loaded = steps.iter().filter(|step| step.is_loaded);
     let loaded = Vec::from_iter(loaded.map(|step| Arc::clone(&step.tag)));
     let (threads, rows) = (&tags.live().threads, tags.live().rows(snapshot.shard));
+    // Concurrent updates would share out the tags, and each would find and read the same people.
+    let is_bulk = only.is_none() && steps.iter().any(|step| is_far_behind(snapshot, step));
+    let lock = is_bulk.then(|| tags.live().bulk_update_lock(snapshot.shard));
     let updating = update(Arc::clone(threads), rows, snapshot.clone(), steps, only);
     // The caller may go away. The next one then finds what was computed.
     let threads = Arc::clone(threads);
-    let task = tokio::spawn(async move { threads.run(updating).await });
+    let task = tokio::spawn(async move {
+        let _guard = match lock {
+            Some(lock) => timeout(BULK_WAIT_MAX, lock.lock_owned()).await.ok(),
+            None => None,
+        };
+        threads.run(updating).await
+    });
     let updated = task.await.map_err(|_| BrokenOff)??;
     if !loaded.is_empty() {
         tags.live().checkpoint(&loaded);
     }
     Ok(updated)
+}
+
+/// Whether more than [`BULK_ROWS`] of a step's rows in memory are newer than its state.
+fn is_far_behind(snapshot: &Snapshot, step: &Step) -> bool {
+    let Some(start) = step.start.as_ref().filter(|_| step.current.is_none()) else {
+        return false;
+    };
+    let mut rows = 0;
+    for table in &step.tables {
+        for batch in snapshot.hot_batches(&table.name, start.index, snapshot.index) {
+            rows += batch.num_rows();
+        }
+    }
+    rows > BULK_ROWS
 }

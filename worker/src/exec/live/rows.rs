@@ -113,6 +113,9 @@ impl<'a> RowReader<'a> {
         let mut all = columns.clone();
         for step in self.steps.iter().filter(|step| step.current.is_none()) {
             let others = Arc::clone(&step.tag.columns.lock());
+            if others.is_empty() {
+                all.extend(likely_columns(step, wanted.table));
+            }
             let others = others.get(wanted.table.name.as_str());
             all.extend(others.into_iter().flatten().cloned());
         }
@@ -157,6 +160,19 @@ impl<'a> RowReader<'a> {
         });
         Ok(self.selections.len() - 1)
     }
+}
+
+/// The columns of `table` that the SQL of a step names. Reading them before the step has a plan
+/// saves reading all rows again for it.
+fn likely_columns(step: &Step, table: &TableSchema) -> Vec<String> {
+    if step.tag.tables.iter().all(|own| own.name != table.name) {
+        return Vec::new();
+    }
+    let sql = step.tag.recipe.tag.executed_sql().to_lowercase();
+    let words = sql.split(|character: char| !character.is_alphanumeric() && character != '_');
+    let is_column =
+        |word: &&str| matches!(*word, "oneid" | "ts" | "event") || table.column(word).is_some();
+    words.filter(is_column).map(str::to_owned).collect()
 }
 
 /// The OneIDs of a shard's batch in memory, which has the hidden columns first. A stream leaves
