@@ -18,6 +18,13 @@ impl Distinct {
         }
     }
 
+    /// Starts again for `people`, in the same memory.
+    pub(super) fn reset(&mut self, people: usize) {
+        self.counts.clear();
+        self.counts.resize(people, 0);
+        self.met.clear();
+    }
+
     pub(super) fn add(&mut self, place: u32, cell: Cell<'_>) {
         self.counts[place as usize] += u64::from(self.met.insert(place, cell));
     }

@@ -27,6 +27,13 @@ impl Edges {
         }
     }
 
+    /// Starts again for `people`, in the same memory.
+    pub(super) fn reset(&mut self, people: usize) {
+        self.edges.clear();
+        self.edges.resize(people, Default::default());
+        self.text_bytes = 0;
+    }
+
     /// Takes a value that is not null.
     pub(super) fn add(&mut self, place: usize, moment: Moment, cell: Cell<'_>) {
         let (known, kept) = &mut self.edges[place];

@@ -155,21 +155,27 @@ async fn find_in_chunks(
     let mut readers = open(&context, rows, plan, own, Some(&pass)).await?;
     let (memory, found) = (reserve(&context), reserve(&context));
     let (mut living, mut turn) = (ChunkSet::default(), Instant::now());
+    let mut reused: Option<ChunkAnswers<'_>> = None;
     for chunk in chunks {
         let range = Range {
             shard: rows.shard,
             first: join(chunk, 0),
             people: chunk_len(rows.ordinals, chunk),
         };
-        let mut answers = ChunkAnswers::new(plan, range.people, &memory)?;
+        let mut answers = match reused.take() {
+            Some(mut answers) => {
+                answers.reset(range.people, &memory)?;
+                answers
+            }
+            None => ChunkAnswers::new(plan, range.people, &memory)?,
+        };
         read_all(&mut readers, range, &mut answers, &memory).await?;
         answers.finish();
         alive.chunk(chunk, &mut living);
         living.truncate(range.people);
         leaves.add_chunk(&living, sections, &answers)?;
         found.try_resize(leaves.bytes())?;
-        // The next task of this thread then reuses the memory while it is in the cache.
-        drop(answers);
+        reused = Some(answers);
         if turn.elapsed() >= YIELD_INTERVAL {
             tokio::task::yield_now().await;
             turn = Instant::now();

@@ -30,6 +30,14 @@ impl Extremes {
         }
     }
 
+    /// Starts again for `people`, in the same memory.
+    pub(super) fn reset(&mut self, people: usize) {
+        self.narrow.clear();
+        self.narrow.resize(people, NONE);
+        self.wide = Vec::new();
+        self.text_bytes = 0;
+    }
+
     /// Takes a value that is not null.
     #[inline]
     pub(super) fn add(&mut self, place: usize, cell: Cell<'_>) {

@@ -76,8 +76,8 @@ pub(super) struct Reader<'p> {
     feeds: Vec<Feed>,
     lookups: Lookups,
     codes: CodeResults<'p>,
-    /// When it last let other tasks run.
-    turn: Instant,
+    /// From when on it lets other tasks run after a batch.
+    turn_end: Instant,
 }
 
 impl<'p> Reader<'p> {
@@ -142,7 +142,7 @@ impl<'p> Reader<'p> {
             feeds,
             lookups,
             codes: CodeResults::default(),
-            turn: Instant::now(),
+            turn_end: Instant::now(),
         })
     }
 
@@ -192,9 +192,9 @@ impl<'p> Reader<'p> {
                 let noted = self.in_order.iter().map(InOrder::bytes);
                 self.memory.try_resize(noted.sum::<usize>() + collected)?;
                 memory.try_resize(answers.bytes())?;
-                if self.turn.elapsed() >= YIELD_INTERVAL {
+                if Instant::now() >= self.turn_end {
                     tokio::task::yield_now().await;
-                    self.turn = Instant::now();
+                    self.turn_end = Instant::now() + YIELD_INTERVAL;
                 }
             }
         }

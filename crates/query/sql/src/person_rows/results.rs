@@ -112,6 +112,18 @@ impl<'p> ChunkAnswers<'p> {
         })
     }
 
+    /// Starts again for a range of no more people than the first had. The same memory is used,
+    /// because the page faults of new memory cost more than the rows of many queries.
+    pub(super) fn reset(&mut self, people: u32, memory: &MemoryReservation) -> Result<(), Error> {
+        for answer in &mut self.answers {
+            answer.tally.reset(people as usize);
+            answer.failed.clear();
+            answer.occurrences.clear();
+        }
+        self.met.clear();
+        Ok(memory.try_resize(self.bytes())?)
+    }
+
     /// Adds the people to `met` whom the answers record themselves.
     pub(super) fn finish(&mut self) {
         if self.only_exists().is_some() {

@@ -22,6 +22,14 @@ impl Sums {
         }
     }
 
+    /// Starts again for `people`, in the same memory.
+    pub(super) fn reset(&mut self, people: usize) {
+        self.small.clear();
+        self.small.resize(people, 0);
+        self.medium = Vec::new();
+        self.wide = Vec::new();
+    }
+
     #[inline]
     pub(super) fn add(&mut self, place: usize, number: i128) {
         let small = i32::try_from(number).ok();

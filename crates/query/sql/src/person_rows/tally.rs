@@ -55,6 +55,26 @@ impl Tally {
         }
     }
 
+    /// Starts again for `people`, in the same memory.
+    pub(super) fn reset(&mut self, people: usize) {
+        match self {
+            Self::Exists(found) => found.clear(),
+            Self::Steps(steps) => {
+                steps.clear();
+                steps.resize(people, 0);
+            }
+            Self::Count(sums) | Self::Sum(sums) => sums.reset(people),
+            Self::Distinct(distinct) => distinct.reset(people),
+            Self::Average(sums, counts, _) => {
+                sums.reset(people);
+                counts.clear();
+                counts.resize(people, 0);
+            }
+            Self::Extreme(extremes) => extremes.reset(people),
+            Self::Edge(edges) => edges.reset(people),
+        }
+    }
+
     /// Adds `rows` of a batch, ascending; `places` are those of their people. A row whose argument has no
     /// value is told to `fail`.
     pub(super) fn add(
