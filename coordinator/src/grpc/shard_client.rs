@@ -9,16 +9,17 @@ use futures::StreamExt;
 use parking_lot::Mutex;
 use prost::Message;
 use tagma_core::{
-    ErrorKind, LogIndex, OneId, ShardEpoch, ShardId,
+    ErrorKind, LogIndex, OneId, ShardEpoch, ShardId, Value,
     catalog::{PurgeProgress, codec},
     insight::TallySpec,
+    segment::LinePlan,
 };
 use tagma_proto::{
     MESSAGE_BYTES_MAX,
     channel::{GrpcChannel, errors_as_status},
     pb::shard::v1::{self as pb, shard_service_client::ShardServiceClient},
 };
-use tonic::Status;
+use tonic::{Code, Status};
 
 use self::trace::with_call_context;
 use super::convert;
@@ -263,6 +264,33 @@ impl ShardCalls for ShardClients {
         let tables = tables.into_iter();
         let tables = tables.map(|table| table.rows.into_iter().map(row).collect());
         Ok(tables.collect())
+    }
+
+    async fn person_lines(
+        &self,
+        address: &str,
+        cluster_id: &str,
+        index: LogIndex,
+        shard: (ShardId, ShardEpoch),
+        plan: &LinePlan,
+        person: OneId,
+    ) -> Result<Option<Vec<Vec<Value>>>> {
+        let request = pb::PersonLinesRequest {
+            cluster_id: cluster_id.to_owned(),
+            log_index: index.0,
+            removed_log_index: self.removed(),
+            shard: Some(to_epoch(shard)),
+            oneid: person.get(),
+            plan: codec::encode(plan).into(),
+        };
+        let lines = match self.client(address)?.person_lines(request).await {
+            Ok(response) => response.into_inner().lines,
+            Err(status) if status.code() == Code::Unimplemented => None,
+            Err(status) => return Err(error(&status)),
+        };
+        let lines = lines.map(|lines| codec::decode(&lines, "lines of a person"));
+        let lines = lines.transpose();
+        lines.map_err(|error| Error::wrap(error.kind(), &error))
     }
 
     async fn hold_people(&self, address: &str, cluster_id: &str, held: &HeldPeople) -> Result<()> {

@@ -4,11 +4,11 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::BoxStream;
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, OneId, ShardEpoch, ShardId,
+    AsOf, ErrorKind, LogIndex, OneId, ShardEpoch, ShardId, Value,
     catalog::{ProducerId, PurgeProgress},
     insight::{Tally, TallySpec},
     schema::{Name, TableSchema},
-    segment::Warning,
+    segment::{LinePlan, Warning},
 };
 use tagma_sql::global::{PartRef, Peers};
 
@@ -305,6 +305,17 @@ pub(crate) trait ShardCalls: Send + Sync {
         shard: (ShardId, ShardEpoch),
         recent: &Recent,
     ) -> Result<Vec<Vec<RecentRow>>>;
+    /// The values of each of a person's lines, followed by its `_seq`. `None` if SQL must read
+    /// them: they are too many, a value cannot be computed, or the worker is an older version.
+    async fn person_lines(
+        &self,
+        address: &str,
+        cluster_id: &str,
+        index: LogIndex,
+        shard: (ShardId, ShardEpoch),
+        plan: &LinePlan,
+        person: OneId,
+    ) -> Result<Option<Vec<Vec<Value>>>>;
     /// Tells a worker people whom questions name.
     async fn hold_people(&self, address: &str, cluster_id: &str, held: &HeldPeople) -> Result<()>;
     /// A person's identifiers as (type, value); `None`: not alive at the index.

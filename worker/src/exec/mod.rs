@@ -48,7 +48,7 @@ pub use self::moving::{Collect, Leaver, Moving, collect_rows};
 pub use self::person::{PersonAnswer, person};
 pub use self::person_sets::{PersonSets, person_sets};
 pub use self::pool::Pool;
-pub use self::recent_rows::{Recent, recent_rows};
+pub use self::recent_rows::{Recent, person_lines, recent_rows};
 pub use self::rows::{Answered, count_paths, find_people, person_rows};
 pub(crate) use self::run_tags::OutlineCache;
 #[cfg(test)]

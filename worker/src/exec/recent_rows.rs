@@ -1,4 +1,4 @@
-//! The newest rows of one person, table by table.
+//! The rows of one person: the newest of each table, or the lines of a business event.
 
 use std::ops::Range;
 use std::panic::resume_unwind;
@@ -7,16 +7,18 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, Int64Array, RecordBatch, StringArray};
 use futures::{StreamExt, TryStreamExt, stream};
 use parquet::arrow::{ParquetRecordBatchStreamBuilder, ProjectionMask};
-use tagma_core::OneId;
 use tagma_core::id::RowSeq;
 use tagma_core::schema::{HIDDEN_COLUMNS, TableSchema};
+use tagma_core::segment::LinePlan;
 use tagma_core::time::Zone;
+use tagma_core::{OneId, Value};
 use tagma_sql::person_rows::{self, RecentRow, RowPosition};
 use tagma_sql::run::{BlockReader, SectionFile, SectionMeta};
 use tagma_sql::{SqlThreads, TableAt};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::error::Result;
+use super::rows::shard_rows;
 use super::section_cursor::groups_with;
 use super::snapshot::Snapshot;
 
@@ -68,6 +70,22 @@ pub async fn recent_rows(
         found.push(threads.run(rows).await??);
     }
     Ok(found)
+}
+
+/// See [`person_rows::person_lines`].
+///
+/// # Errors
+/// See [`super::Error`].
+pub async fn person_lines(
+    threads: &SqlThreads,
+    snapshot: &Snapshot,
+    plan: LinePlan,
+    person: OneId,
+) -> Result<Option<Vec<Vec<Value>>>> {
+    let tables = shard_rows(snapshot, &plan.rows)?.tables;
+    let sql = threads.sql().clone();
+    let lines = async move { person_rows::person_lines(&sql, &tables, &plan, person).await };
+    Ok(threads.run(lines).await??)
 }
 
 /// The table with the person's stored rows in place of its runs. `None` if there are too many

@@ -181,6 +181,29 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
         }))
     }
 
+    async fn person_lines(
+        &self,
+        request: Request<pb::PersonLinesRequest>,
+    ) -> Result<Response<pb::PersonLinesResponse>, Status> {
+        let start = Instant::now();
+        let deadline = deadline(request.metadata(), start);
+        let request = request.into_inner();
+        let address = address(
+            (request.cluster_id, request.log_index),
+            request.removed_log_index,
+            deadline,
+        );
+        let shard = shard_epoch(request.shard)?;
+        let person = one_id(request.oneid)?;
+        let plan = codec::decode(&request.plan, "plan of lines");
+        let plan = plan.map_err(|error| invalid(error.to_string()))?;
+        let lines = self.service.person_lines(address, shard, plan, person);
+        let lines = answer("person_lines", start, lines.await)?;
+        Ok(Response::new(pb::PersonLinesResponse {
+            lines: lines.map(|lines| codec::encode(&lines).into()),
+        }))
+    }
+
     async fn hold_people(
         &self,
         request: Request<pb::HoldPeopleRequest>,

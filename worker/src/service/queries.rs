@@ -12,8 +12,8 @@ use tagma_core::catalog::codec;
 use tagma_core::insight::TallySpec;
 use tagma_core::job::ShardPlan;
 use tagma_core::journal::{IDENTITIES, MERGES};
-use tagma_core::segment::KeyCuts;
-use tagma_core::{ErrorKind, OneId, ShardEpoch, ShardId};
+use tagma_core::segment::{KeyCuts, LinePlan};
+use tagma_core::{ErrorKind, OneId, ShardEpoch, ShardId, Value};
 use tagma_engine::OrdinalSet;
 
 use super::Service;
@@ -213,6 +213,23 @@ impl Service {
         let snapshot = self.admit(&address, shard).await?;
         let rows = exec::recent_rows(&self.serving, &snapshot, recent);
         Ok(in_time(&address, rows).await??)
+    }
+
+    /// See [`exec::person_lines`].
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub async fn person_lines(
+        &self,
+        address: Address,
+        shard: (ShardId, ShardEpoch),
+        plan: LinePlan,
+        person: OneId,
+    ) -> Result<Option<Vec<Vec<Value>>>> {
+        check_shard(shard.0, person)?;
+        let snapshot = self.admit(&address, shard).await?;
+        let lines = exec::person_lines(&self.serving, &snapshot, plan, person);
+        Ok(in_time(&address, lines).await??)
     }
 
     /// The identifiers of one person.

@@ -6,7 +6,9 @@ use std::{
 };
 
 use futures::{StreamExt, stream};
-use tagma_core::{LogIndex, ShardEpoch, ShardId};
+use tagma_core::{
+    LogIndex, OneId, ShardEpoch, ShardId, Value, catalog::Catalog, segment::LinePlan,
+};
 
 use super::{Attempts, DEADLINE, HEDGE_AFTER, Router, TIME_PER_TAG, only, within};
 use crate::{
@@ -37,6 +39,32 @@ impl Router {
         opened
             .await
             .unwrap_or_else(|error| stream::iter([Err(error)]).boxed())
+    }
+
+    /// The values and the `_seq` of each of a person's lines; `None` if SQL must read them.
+    ///
+    /// # Errors
+    /// As [`Router::count`].
+    #[tagma_macros::boxed]
+    pub(crate) async fn person_lines(
+        &self,
+        catalog: &Catalog,
+        index: LogIndex,
+        plan: &LinePlan,
+        person: OneId,
+    ) -> Result<Option<Vec<Vec<Value>>>> {
+        let shard = person.shard();
+        let cluster = catalog.cluster_id().to_owned();
+        self.ask(shard, index, |address, epoch| {
+            let calls = self.calls.clone();
+            let cluster = cluster.clone();
+            async move {
+                calls
+                    .person_lines(&address, &cluster, index, (shard, epoch), plan, person)
+                    .await
+            }
+        })
+        .await
     }
 
     /// Calls a holder of a shard, and another one if that one fails or does not respond.

@@ -8,11 +8,11 @@ use async_trait::async_trait;
 use futures::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
 use tagma_core::{
-    AsOf,
+    AsOf, Value,
     catalog::{Command, FEATURE_LEVEL, ShardPlacement},
     insight::Grouping,
     job::{ShardPlan, SqlQuestion, Workload},
-    segment::{Predicate, RowPlan},
+    segment::{LinePlan, Predicate, RowPlan},
 };
 use tagma_sql::global::{Gather, PartRef};
 use tokio::time::{advance, pause};
@@ -182,6 +182,19 @@ impl ShardCalls for Workers {
             values: Vec::new(),
         });
         Ok(sets.collect())
+    }
+
+    async fn person_lines(
+        &self,
+        address: &str,
+        _: &str,
+        _: LogIndex,
+        shard: (ShardId, ShardEpoch),
+        _: &LinePlan,
+        _: OneId,
+    ) -> Result<Option<Vec<Vec<Value>>>> {
+        self.answer(address, &[shard]).await?;
+        Ok(None)
     }
 
     async fn recent_rows(

@@ -1,12 +1,16 @@
 //! Reads one person's part of the business events, for summaries and timelines.
 //!
-//! Planning a statement takes far longer than reading a person's rows, so a branch of an event is
-//! read with one flat `SELECT`, which only the person's shard receives.
+//! Planning a statement takes far longer than reading a person's rows, so the person's shard
+//! computes a branch of an event from a bound plan. Lines that do not fit into its response are
+//! streamed by one flat `SELECT` of the same branch.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, ops::Range, time::Duration};
 
 use arrow::{array::RecordBatch, error::ArrowError};
-use futures::{StreamExt, stream::BoxStream};
+use futures::{
+    StreamExt,
+    stream::{self, BoxStream},
+};
 use tagma_core::{
     ErrorKind, OneId, Value,
     business_event::{
@@ -14,8 +18,8 @@ use tagma_core::{
     },
     job::Workload,
     number::Decimal,
-    schema::{Column, Name, TableSchema},
-    segment::{BindError, CompareOp, Literal, Scalar},
+    schema::{Column, ColumnType, Name, TableSchema},
+    segment::{BindError, CompareOp, Literal, Scalar, bind_lines},
 };
 use tagma_sql::values::cell;
 
@@ -31,20 +35,31 @@ use crate::{
     },
 };
 
+/// The hidden column with a row's arrival number.
+const SEQUENCE: &str = "_seq";
+
 /// Queries about a person who is known to be in the caller's row scope.
 pub(super) struct EventReader<'a> {
     pub(super) point: &'a ReadPoint,
-    pub(super) snapshot: SqlSnapshot,
     context: &'a Context,
     person: OneId,
 }
 
 impl<'a> EventReader<'a> {
     pub(super) fn new(context: &'a Context, point: &'a ReadPoint, person: OneId) -> Self {
+        Self {
+            point,
+            context,
+            person,
+        }
+    }
+
+    fn sql_snapshot(&self) -> SqlSnapshot {
+        let point = self.point;
         let at = (point.index, point.as_of);
         let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
         snapshot.workload = Workload::Serving;
-        snapshot.shard = Some(person.shard());
+        snapshot.shard = Some(self.person.shard());
         // Each node that plans a statement first prepares every table and tag of the snapshot.
         let events = point.catalog.business_events_at(point.index);
         let tables = BTreeSet::from_iter(events.into_iter().flat_map(BusinessEvent::tables));
@@ -52,12 +67,7 @@ impl<'a> EventReader<'a> {
         snapshot.views.clear();
         snapshot.published.clear();
         snapshot.manifests.clear();
-        Self {
-            point,
-            snapshot,
-            context,
-            person,
-        }
+        snapshot
     }
 
     /// The events that the caller may see: purchases first, then confirmed ones, then by name.
@@ -81,20 +91,43 @@ impl<'a> EventReader<'a> {
     }
 
     /// Batches of the person's lines in a branch, in any order. A row has the `columns` of the
-    /// expansion, and then the `extra` columns of the table. Dropping the stream ends the query.
+    /// expansion, and then its arrival number. Dropping the stream ends the query.
     pub(super) async fn lines(
         &self,
         branch: &Branch,
         columns: &[Column],
-        extra: &[&str],
     ) -> Result<BoxStream<'static, Result<Vec<Row>>>> {
+        let point = self.point;
+        let scope = point.catalog.event_scope(point.index);
+        let plan = bind_lines(branch, columns, &scope, point.as_of, &point.zone);
+        let plan = plan.map_err(|error| invalid(&error))?;
+        let router = &self.context.router;
+        let lines = router.person_lines(&point.catalog, point.index, &plan, self.person);
+        match lines.await? {
+            Some(lines) => Ok(stream::iter([Ok(lines)]).boxed()),
+            None => self.lines_in_sql(branch, columns).await,
+        }
+    }
+
+    async fn lines_in_sql(
+        &self,
+        branch: &Branch,
+        columns: &[Column],
+    ) -> Result<BoxStream<'static, Result<Vec<Row>>>> {
+        let mut snapshot = self.sql_snapshot();
+        // Shards read the columns of the schema in the query by name, including hidden ones.
+        for table in &mut snapshot.tables {
+            if table.kind.is_of_people() {
+                table.columns.push(Column {
+                    name: name(SEQUENCE),
+                    column_type: ColumnType::Int,
+                });
+            }
+        }
         // A `LIMIT` or a `UNION ALL` of the branches would add a sort by all columns to the plan.
-        let sql = of_person(branch.clone(), self.person).sql(columns, extra);
+        let sql = of_person(branch.clone(), self.person).sql(columns, &[SEQUENCE]);
         let query = (sql.as_str(), self.point.zone.as_str(), None);
-        let answer = self
-            .snapshot
-            .ask(self.context, query, Duration::MAX)
-            .await?;
+        let answer = snapshot.ask(self.context, query, Duration::MAX).await?;
         let batches = answer.rows.then(|batch| async move {
             // With millions of lines, the next batch is always ready.
             tokio::task::yield_now().await;
@@ -108,7 +141,7 @@ impl<'a> EventReader<'a> {
     pub(super) async fn select(&self, results: &str, view: &str, rest: &str) -> Result<Vec<Row>> {
         let person = self.person.get();
         let sql = format!("SELECT {results} FROM {view} WHERE oneid = {person} {rest}");
-        select_unscoped(self.context, self.point, &self.snapshot, &sql).await
+        select_unscoped(self.context, self.point, &self.sql_snapshot(), &sql).await
     }
 
     /// Marks the request as a reveal if the event's values can contain raw identifiers.
@@ -119,6 +152,33 @@ impl<'a> EventReader<'a> {
             self.context.caller.note_reveal();
         }
     }
+}
+
+/// Also reads these columns of the branch's table as they are stored, without the conversions of
+/// the view. Returns their positions.
+pub(super) fn add_stored(
+    branch: &mut Branch,
+    columns: &mut Vec<Column>,
+    names: &[Name],
+) -> Range<usize> {
+    let start = columns.len();
+    for stored in names {
+        let alias = name(&format!("_stored_{}", columns.len()));
+        let declared = branch.table.column(stored.as_str());
+        let column_type = declared.map_or(ColumnType::Text, |declared| declared.column_type);
+        branch.columns.insert(alias.clone(), column(stored));
+        columns.push(Column {
+            name: alias,
+            column_type,
+        });
+    }
+    start..columns.len()
+}
+
+/// The parts of an occurrence's key, which are at `positions`; empty if a part is NULL.
+pub(super) fn key_in(row: &[Value], positions: Range<usize>) -> Vec<String> {
+    let parts: Option<Vec<String>> = positions.map(|position| text_in(row, position)).collect();
+    parts.unwrap_or_default()
 }
 
 fn of_person(mut branch: Branch, person: OneId) -> Branch {

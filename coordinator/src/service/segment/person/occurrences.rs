@@ -6,23 +6,22 @@ use futures::TryStreamExt;
 use tagma_core::{
     ErrorKind, Value,
     business_event::{
-        Branch, BusinessEvent, column,
+        Branch, BusinessEvent,
         columns::{AMOUNT, CLASS, IS_COUNTED, REFUND, STATUS, TS},
     },
     number::Decimal,
-    schema::{Column, ColumnType, Name},
+    schema::{Column, Name},
     time::print_date,
 };
 use tagma_sql::person_rows::RowPosition;
 
-use super::event_reader::{EventReader, amount_in, name, position_of, text_in, time_in};
+use super::event_reader::{
+    EventReader, add_stored, amount_in, key_in, position_of, text_in, time_in,
+};
 use crate::error::{Error, Result};
 
 /// With more lines of one event, such as an account for all walk-in sales, they stay plain rows.
 const LINES_MAX: usize = 10_000;
-
-/// The hidden column with a row's arrival number.
-const SEQUENCE: &str = "_seq";
 
 /// The lines of a business event that share a source and a key, whether they count or not.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -67,16 +66,7 @@ pub(super) struct Occurrences {
 
 impl Occurrences {
     /// Reads the events that have a key or an amount. A row of several belongs to the first.
-    pub(super) async fn read(mut reader: EventReader<'_>) -> Result<Self> {
-        // Shards read the columns of the schema in the query by name, including hidden ones.
-        for table in &mut reader.snapshot.tables {
-            if table.kind.is_of_people() {
-                table.columns.push(Column {
-                    name: name(SEQUENCE),
-                    column_type: ColumnType::Int,
-                });
-            }
-        }
+    pub(super) async fn read(reader: EventReader<'_>) -> Result<Self> {
         let mut found = Self::default();
         for event in reader.events() {
             if !event.has_key() && !event.has_amount() {
@@ -140,21 +130,11 @@ async fn read_lines(
     mut columns: Vec<Column>,
 ) -> Result<Vec<(RowPosition, Occurrence)>> {
     // The view converts the time and the key, so they are also read as they are stored.
-    let stored_time = columns.len();
-    for (number, stored) in std::iter::once(&branch.time)
-        .chain(&branch.occurrence)
-        .enumerate()
-    {
-        let alias = name(&format!("_stored_{number}"));
-        let declared = branch.table.column(stored.as_str());
-        let column_type = declared.map_or(ColumnType::Text, |declared| declared.column_type);
-        branch.columns.insert(alias.clone(), column(stored));
-        columns.push(Column {
-            name: alias,
-            column_type,
-        });
-    }
-    let mut batches = reader.lines(&branch, &columns, &[SEQUENCE]).await?;
+    let time = [branch.time.clone()];
+    let stored_time = add_stored(&mut branch, &mut columns, &time).start;
+    let key = branch.occurrence.clone();
+    let key = add_stored(&mut branch, &mut columns, &key);
+    let mut batches = reader.lines(&branch, &columns).await?;
     let mut rows = Vec::new();
     while rows.len() <= LINES_MAX
         && let Some(batch) = batches.try_next().await?
@@ -189,11 +169,10 @@ async fn read_lines(
             at: place(TS).and_then(|place| time_in(row, place)),
             sequence: *sequence as i64,
         };
-        let key = (stored_time + 1..columns.len()).map(|place| text_in(row, place));
         let occurrence = Occurrence {
             event: event.name.clone(),
             table: branch.table.name.clone(),
-            key: key.collect::<Option<Vec<String>>>().unwrap_or_default(),
+            key: key_in(row, key.clone()),
             is_refund: branch.is_refund,
             date: match row.get(stored_time) {
                 Some(Value::Date(days)) => Some(print_date(*days)),

@@ -6,7 +6,7 @@ use tagma_core::{
     AsOf, ErrorKind, LogIndex, OneId, Value,
     business_event::{
         Branch, BusinessEvent, EventKind, NO_TIME, UNCLASSIFIED, column,
-        columns::{AMOUNT, AMOUNTS, CLASS, IS_COUNTED, NET_AMOUNT, OCCURRENCE, REFUND, TS},
+        columns::{AMOUNT, AMOUNTS, CLASS, IS_COUNTED, NET_AMOUNT, REFUND, TS},
     },
     schema::{Column, ColumnType, Name},
     segment::Scalar,
@@ -17,7 +17,9 @@ use tagma_mapping::events::{PropertyRoles, currency_column};
 
 use super::{
     ProfileService,
-    event_reader::{EventReader, amount_in, name, position_of, text_in, time_in},
+    event_reader::{
+        EventReader, add_stored, amount_in, key_in, name, position_of, text_in, time_in,
+    },
     totals::{FAVOURITES_MAX, Line, Totals},
 };
 use crate::{
@@ -102,7 +104,7 @@ async fn event_summary(reader: &EventReader<'_>, event: &BusinessEvent) -> Resul
         month_zone = event.has_amount().then_some(calendar);
     }
     let favourite = favourite_property.as_ref().map(Name::as_str);
-    let mut read = vec![TS, OCCURRENCE, CLASS, IS_COUNTED];
+    let mut read = vec![TS, CLASS, IS_COUNTED];
     if event.has_amount() {
         read.extend(AMOUNTS);
     }
@@ -125,10 +127,13 @@ async fn event_summary(reader: &EventReader<'_>, event: &BusinessEvent) -> Resul
                 column_type: ColumnType::Text,
             });
         }
-        let mut batches = reader.lines(&branch, &columns, &[]).await?;
+        let key = branch.occurrence.clone();
+        let key = add_stored(&mut branch, &mut columns, &key);
+        let mut batches = reader.lines(&branch, &columns).await?;
         while let Some(rows) = batches.try_next().await? {
             for row in rows {
-                totals.add(line(&branch, &columns, favourite, &row))?;
+                let key = key_in(&row, key.clone());
+                totals.add(line(&branch, &columns, favourite, &row, key))?;
             }
         }
     }
@@ -191,7 +196,13 @@ fn compute_only_if_counted(branch: &mut Branch, column_name: &str) {
 }
 
 /// `favourite` is the column by which favourites are grouped.
-fn line(branch: &Branch, columns: &[Column], favourite: Option<&str>, row: &[Value]) -> Line {
+fn line(
+    branch: &Branch,
+    columns: &[Column],
+    favourite: Option<&str>,
+    row: &[Value],
+    key: Vec<String>,
+) -> Line {
     let text = |name: &str| text_in(row, position_of(columns, name)?);
     let amount = |name: &str| amount_in(row, position_of(columns, name)?);
     Line {
@@ -200,11 +211,19 @@ fn line(branch: &Branch, columns: &[Column], favourite: Option<&str>, row: &[Val
         is_counted: text(IS_COUNTED).as_deref() == Some("true"),
         is_excluded: matches!(text(CLASS).as_deref(), Some(UNCLASSIFIED | NO_TIME)),
         at_us: position_of(columns, TS).and_then(|position| time_in(row, position)),
-        occurrence: text(OCCURRENCE),
+        occurrence: key_text(key),
         amount: amount(AMOUNT),
         refund: amount(REFUND),
         net_amount: amount(NET_AMOUNT),
         favourite: favourite.and_then(text),
         currency: text(CURRENCY),
     }
+}
+
+/// A string that differs between the keys of one source; `None` without a key.
+fn key_text(mut parts: Vec<String>) -> Option<String> {
+    if parts.len() > 1 {
+        return Some(format!("{parts:?}"));
+    }
+    parts.pop()
 }

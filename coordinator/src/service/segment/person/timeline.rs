@@ -107,7 +107,10 @@ impl ProfileService {
             before,
         };
         let (router, catalog) = (&context.router, &point.catalog);
-        let rows = router.recent_rows(catalog, point.index, &recent).await?;
+        let mut rows = Vec::new();
+        if !recent.tables.is_empty() {
+            rows = router.recent_rows(catalog, point.index, &recent).await?;
+        }
         let mut entries = row_entries(&recent.tables, rows)?;
         // An occurrence takes the position of its earliest line.
         entries.retain(|(position, _)| !grouped.by_position.contains_key(position));

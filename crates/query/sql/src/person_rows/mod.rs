@@ -36,6 +36,9 @@ mod index_plan;
 #[cfg(test)]
 mod index_tests;
 mod indexed;
+mod lines;
+#[cfg(test)]
+mod lines_tests;
 mod lookup;
 mod merged_timeline;
 mod occurrences;
@@ -57,4 +60,5 @@ pub use self::error::Error;
 pub use self::evaluate::{ShardRows, ask_person, count_paths, find_people, find_people_in_parts};
 pub use self::events::tally_events;
 pub use self::few_people::subqueries_of_people;
+pub use self::lines::person_lines;
 pub use self::recent::{RecentRow, RowPosition, recent_rows};

@@ -29,6 +29,7 @@ mod hot;
 mod integer_column;
 mod integer_scan;
 mod key_scan;
+mod key_versions;
 mod latest;
 mod merge;
 mod newest;

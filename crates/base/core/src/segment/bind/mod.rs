@@ -16,6 +16,7 @@ mod family;
 mod fold;
 mod funnel_parts;
 mod growth;
+mod lines;
 mod list;
 mod literal;
 mod metric;
@@ -32,6 +33,7 @@ pub use self::bound::{Bound, RowScope, bind, bind_each, bind_many, bind_within};
 pub use self::branches::{BoundBranch, bind_branches};
 pub use self::disjoint::rows_are_disjoint;
 pub use self::error::BindError;
+pub use self::lines::{LinePlan, bind_lines};
 pub use self::scope::{SavedSegment, Scope};
 
 #[cfg(test)]
