@@ -64,11 +64,16 @@ pub(super) fn resolve_codes(
     let Page::DictionaryPage { buf, .. } = page else {
         return None;
     };
-    let mut entries = PlainValues::new(buf, column);
-    for value in values {
+    let mut coded = Vec::with_capacity(values.len());
+    for (position, value) in values.iter().enumerate() {
         if let StoredValue::Code(code) = *value {
-            *value = entries.get(code)?;
+            coded.push((code, position));
         }
+    }
+    coded.sort_unstable();
+    let mut entries = PlainValues::new(buf, column);
+    for (code, position) in coded {
+        values[position] = entries.get(code)?;
     }
     Some(())
 }
@@ -138,9 +143,9 @@ fn prefixed_values(bytes: &Bytes, range: Range<usize>) -> Option<Vec<StoredValue
 /// The `PLAIN` encoding.
 struct PlainValues<'a> {
     column: &'a ColumnDescriptor,
-    /// For byte arrays, those that are not yet in `arrays`.
+    /// For byte arrays, those after the first `skipped`.
     bytes: &'a [u8],
-    arrays: Vec<&'a [u8]>,
+    skipped: usize,
 }
 
 impl<'a> PlainValues<'a> {
@@ -148,10 +153,11 @@ impl<'a> PlainValues<'a> {
         Self {
             column,
             bytes,
-            arrays: Vec::new(),
+            skipped: 0,
         }
     }
 
+    /// Positions must not descend.
     fn get(&mut self, position: usize) -> Option<StoredValue> {
         let bytes = self.bytes;
         let from = |width: usize| bytes.get(position.checked_mul(width)?..);
@@ -167,10 +173,13 @@ impl<'a> PlainValues<'a> {
                 rest.iter().fold(i128::from(first.cast_signed()), append)
             }
             Type::BYTE_ARRAY => {
-                while self.arrays.len() <= position {
-                    self.arrays.push(length_prefixed(&mut self.bytes)?);
+                let mut rest = bytes;
+                for _ in 0..position.checked_sub(self.skipped)? {
+                    length_prefixed(&mut rest)?;
                 }
-                return Some(StoredValue::Bytes(self.arrays[position].to_vec()));
+                self.bytes = rest;
+                self.skipped = position;
+                return Some(StoredValue::Bytes(length_prefixed(&mut rest)?.to_vec()));
             }
             Type::INT96 | Type::FLOAT => return None,
         };
