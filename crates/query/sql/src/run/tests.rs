@@ -1,7 +1,7 @@
 //! Runs written, merged, damaged and read back.
 
-use arrow::array::{BinaryArray, Int64Array, RecordBatch};
-use arrow::compute::concat_batches;
+use arrow::array::{BinaryArray, Int64Array, RecordBatch, UInt32Array};
+use arrow::compute::{concat_batches, take_record_batch};
 use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt};
 use rand::rngs::StdRng;
@@ -11,6 +11,7 @@ use tagma_core::ErrorKind;
 use tagma_core::schema::{TableKind, TableSchema};
 
 use super::cursor::SectionSource;
+use super::keys::Keys;
 use super::*;
 use crate::test_world::{Row, World, batch, block_on, chain, options, row, table};
 
@@ -29,6 +30,16 @@ fn random_rows(random: &mut StdRng, count: usize) -> Vec<Row> {
         made
     };
     (0..count).map(one).collect()
+}
+
+/// The oracle of the order of rows. It also checks the radix sort that scans use.
+fn sorted(table: &TableSchema, rows: &RecordBatch) -> Result<RecordBatch, Error> {
+    let keys = Keys::new(table, rows)?;
+    let mut order = Vec::from_iter(0..rows.num_rows() as u32);
+    order.sort_by_key(|row| keys.at(*row as usize));
+    let expected = take_record_batch(rows, &UInt32Array::from(order))?;
+    assert!(super::sorted(table, rows)? == expected);
+    Ok(expected)
 }
 
 /// All rows of a run, section after section, as the verified reader delivers them.
