@@ -62,6 +62,16 @@ pub(super) struct InlineKey {
 }
 
 impl InlineKey {
+    /// By length, the bits of a string. Reading them is faster than a shift of 128 bits.
+    const MASKS: [u128; 16] = {
+        let mut masks = [0; 16];
+        let mut length = 1;
+        while length < 16 {
+            masks[length] = (masks[length - 1] << 8) | 0xff;
+            length += 1;
+        }
+        masks
+    };
     const NUMBER: u64 = 16 << 56;
     /// Stands for any value that does not fit.
     pub(super) const LONG: Self = Self {
@@ -104,7 +114,7 @@ impl InlineKey {
                 bytes
             }
         };
-        let text = u128::from_le_bytes(bytes) & !(u128::MAX << (8 * length));
+        let text = u128::from_le_bytes(bytes) & Self::MASKS[length];
         Self {
             low: text as u64,
             high: (text >> 64) as u64 | ((length as u64) << 56),

@@ -331,7 +331,7 @@ struct Run {
     at: u32,
 }
 
-/// A row whose key is not inline is a run of its own.
+/// Rows whose key is not inline can be runs of their own.
 fn runs(columns: &[Cells<'_>], rows: &[u32], places: &[u32]) -> Vec<Run> {
     let [column] = columns else {
         return runs_by(rows, places, |_| InlineKey::LONG);
@@ -341,10 +341,19 @@ fn runs(columns: &[Cells<'_>], rows: &[u32], places: &[u32]) -> Vec<Run> {
     {
         let offsets = strings.value_offsets();
         let data = strings.value_data();
-        return runs_by(rows, places, |row| {
+        let mut runs = runs_by(rows, places, |row| {
             let length = offsets[row + 1] - offsets[row];
             InlineKey::of_text(data, offsets[row] as usize, length as usize)
         });
+        if runs.iter().any(|run| !run.key.is_value()) {
+            // A comparison of long strings costs less than their lookup.
+            let text = |run: &Run| {
+                let row = rows[run.at as usize] as usize;
+                &data[offsets[row] as usize..offsets[row + 1] as usize]
+            };
+            runs.dedup_by(|run, before| run.place == before.place && text(run) == text(before));
+        }
+        return runs;
     }
     match column.narrow().filter(|_| column.nulls().is_none()) {
         Some(numbers) => runs_by(rows, places, |row| InlineKey::of_number(numbers[row])),
@@ -356,6 +365,7 @@ fn runs(columns: &[Cells<'_>], rows: &[u32], places: &[u32]) -> Vec<Run> {
 }
 
 /// It has no branch on whether a row starts a run, which a processor cannot predict.
+#[inline(never)]
 fn runs_by(rows: &[u32], places: &[u32], key_of: impl Fn(usize) -> InlineKey) -> Vec<Run> {
     let mut runs = vec![Run::default(); rows.len()];
     let mut count = 0;

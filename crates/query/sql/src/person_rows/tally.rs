@@ -75,8 +75,8 @@ impl Tally {
         }
     }
 
-    /// Adds `rows` of a batch, ascending; `places` are those of their people. A row whose argument has no
-    /// value is told to `fail`.
+    /// Adds ascending `rows` of a batch; `places` are those of their people. A row whose argument
+    /// has no value is told to `fail`.
     pub(super) fn add(
         &mut self,
         batch: &RowBatch,
