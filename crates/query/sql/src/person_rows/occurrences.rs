@@ -453,9 +453,8 @@ mod tests {
                 let mut first_rows = Vec::new();
                 for row in &rows {
                     let place = places[*row as usize];
-                    let number = orders[*row as usize].map_or(count, |order| {
-                        *known.entry((place, source, order)).or_insert(count)
-                    });
+                    let key = orders[*row as usize].map(|order| (place, source, order));
+                    let number = key.map_or(count, |key| *known.entry(key).or_insert(count));
                     first_rows.extend((number == count).then_some(*row));
                     count += u32::from(number == count);
                     numbers.push(number);

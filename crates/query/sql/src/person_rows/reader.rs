@@ -165,20 +165,12 @@ impl<'p> Reader<'p> {
                 places.is_complete = false;
                 for (number, query) in &self.queries {
                     let mut rows = filter.rows(&query.tests)?;
-                    if rows.is_empty() {
-                        continue;
-                    }
                     let places = places.of(&batch, start, &rows);
                     let timed = needs_instants(answers.plan, *number, self.source)
                         .then(|| with_instants(&batch, self.zone, &mut rows))
                         .transpose()?;
                     let batch = timed.as_ref().unwrap_or(&batch);
-                    answers.answers[*number].add(query, batch, &mut rows, places, memory)?;
-                    // `ChunkAnswers::finish` adds the people of an EXISTS.
-                    if !matches!(query.figure, RowFigure::Exists) {
-                        let people = rows.iter().map(|row| places[*row as usize] as u16);
-                        answers.met.insert_ascending(people);
-                    }
+                    answers.add(*number, query, batch, rows, places, memory)?;
                 }
                 for in_order in &mut self.in_order {
                     let places = places.of_all(&batch, start);
