@@ -1,7 +1,8 @@
 """The shop in ClickHouse and DuckDB: one table of all lines, in two sort orders.
 
-Both get the same SQL, with ClickHouse's function names. Keys, times and amounts are integers, and
-every line has its category. A refund from a table of refunds is a line without a paid amount.
+Both get the same SQL, with ClickHouse's function names, unless one has a faster form of its own.
+Keys, times and amounts are integers, and every line has its category. A refund from a table of
+refunds is a line without a paid amount.
 """
 
 from abc import ABC, abstractmethod
@@ -32,11 +33,6 @@ DUCKDB_MACROS = {
     "toInt32(a)": "a::INTEGER",
     "toInt64(a)": "a::BIGINT",
     "toUnixTimestamp(a)": "epoch_ms(a) // 1000",
-    "toDate(day)": "DATE '1970-01-01' + day",
-    "toRelativeMonthNum(a)": "year(a) * 12 + month(a)",
-    "bitShiftLeft(a, b)": "a << b",
-    "bitTest(a, b)": "(a >> b) & 1 = 1",
-    "groupBitOr(a)": "bit_or(a)",
     "toInt8(an_enum)": "enum_code(an_enum) + 1",
 }
 
@@ -235,6 +231,10 @@ class Layout:
     def today(self) -> int:
         return day_after(self.night)
 
+    @property
+    def is_clickhouse(self) -> bool:
+        return isinstance(self.warehouse, ClickHouseWarehouse)
+
     def select(self, sql: str) -> Result:
         return self.warehouse.run(sql + self.settings)
 
@@ -251,6 +251,11 @@ class Layout:
     def is_purchase(self) -> str:
         """The condition that excludes refund lines."""
         return "NOT is_refund" if self.warehouse.shop.has_refund_lines else "true"
+
+    @property
+    def only_purchases(self) -> str:
+        """The clause with which an aggregate ignores refund lines."""
+        return "FILTER (WHERE NOT is_refund)" if self.warehouse.shop.has_refund_lines else ""
 
     def purchases(self, days: int | None = None) -> str:
         return f"{self.lines(days)} AND {self.is_purchase}"

@@ -36,6 +36,11 @@ def joined(*results: Result) -> Result:
     return lambda: [row for result in results for row in result()]
 
 
+def packed(high: str, low: str) -> str:
+    """Two 32-bit integers as one, which sorts faster than a tuple."""
+    return f"toInt64({high}) * {2**32} + {low}"
+
+
 def orders(at: Layout, days: int | None = None, condition: str = "true") -> str:
     """A row per order, and one per time at which it was refunded from a table of refunds."""
     return (
@@ -52,12 +57,19 @@ def category(at: Layout, _: int) -> Result:
 
 
 def win_back(at: Layout, _: int) -> Result:
-    purchase = f"FILTER (WHERE {at.is_purchase})"
-    return at.select(
-        f"SELECT count(*) FROM (SELECT member FROM {at.lines(365)} GROUP BY member "
-        f"HAVING min(order_id) {purchase} != max(order_id) {purchase} AND sum({NET}) >= 50000 "
-        f"AND max(ts) {purchase} < {(at.today - 89) * DAY})"
+    """Only lines before the last 90 days are summed, and later refunds."""
+    is_summed = f"ts < {(at.today - 89) * DAY}"
+    if at.warehouse.shop.has_refund_lines:
+        is_summed = f"({is_summed} OR is_refund)"
+    lines = f"SELECT member FROM {at.lines(365)} AND {is_summed}"
+    spent = (
+        f"GROUP BY member HAVING sum({NET}) >= 50000 "
+        f"AND min(order_id) {at.only_purchases} != max(order_id) {at.only_purchases}"
     )
+    recent = f"(SELECT member FROM {at.purchases(90)})"
+    if at.is_clickhouse:
+        return at.select(f"SELECT count(*) FROM ({lines} AND member NOT IN {recent} {spent})")
+    return at.select(f"SELECT count(*) FROM ({lines} {spent}) ANTI JOIN {recent} USING (member)")
 
 
 def overview(at: Layout, _: int) -> Result:
@@ -110,9 +122,10 @@ def weekly_sales(at: Layout, _: int) -> Result:
 
 def repurchase(at: Layout, _: int) -> Result:
     window = 30 * DAY
-    if at.warehouse.peer.name == "ClickHouse":
-        times = "arraySort(arrayMap(o -> o.2, arrayDistinct(groupArray((order_id, ts)))))"
-        again = f"arrayExists(gap -> gap <= {window}, arrayPopFront(arrayDifference({times})))"
+    if at.is_clickhouse:
+        # The gap between the lines of one order is 0. Order numbers change it by less than 2^31.
+        gaps = f"arrayDifference(arraySort(groupArray({packed('ts', 'order_id')})))"
+        again = f"arrayExists(gap -> gap > 0 AND gap < {window * 2**32 + 2**31}, {gaps})"
         members = f"SELECT {again} AS again FROM {at.purchases()} GROUP BY member"
     else:
         members = (
@@ -126,13 +139,23 @@ def repurchase(at: Layout, _: int) -> Result:
 def retention(at: Layout, _: int) -> Result:
     """For each pair of the last 12 months, the members who bought in both."""
     today = EPOCH + datetime.timedelta(at.today)
-    year, month = divmod(today.year * 12 + today.month - 12, 12)
-    first = datetime.date(year, month + 1, 1)
-    offset = f"toRelativeMonthNum(toDate({DAY_OF_LINE})) - {first.year * 12 + first.month}"
+    months = [divmod(today.year * 12 + today.month - 12 + n, 12) for n in range(12)]
+    starts = [(datetime.date(year, month + 1, 1) - EPOCH).days for year, month in months]
+    cases = " ".join(f"WHEN ts < {end * DAY} THEN {n}" for n, end in enumerate(starts[1:]))
+    offset = f"CASE {cases} ELSE 11 END"
+    lines = at.purchases(at.today - starts[0] + 1)
+    if not at.is_clickhouse:
+        buyers = f"bitstring_agg(member, 0, {at.warehouse.shop.people})"
+        return at.select(
+            f"WITH m AS MATERIALIZED (SELECT {offset} AS n, {buyers} AS bits FROM {lines} "
+            "GROUP BY n) SELECT a.n, b.n, bit_count(a.bits & b.bits) AS members "
+            "FROM m AS a, m AS b WHERE a.n <= b.n AND members > 0"
+        )
+    # Its compressed bitmaps are no faster than a word of months per member.
     patterns = (
         "SELECT months, count(*) AS members FROM "
         f"(SELECT groupBitOr(bitShiftLeft(toInt32(1), {offset})) AS months "
-        f"FROM {at.purchases((today - first).days + 1)} GROUP BY member) GROUP BY months"
+        f"FROM {lines} GROUP BY member) GROUP BY months"
     )
     twelve = "(SELECT generate_series AS n FROM generate_series(0, 11))"
     return at.select(
@@ -248,26 +271,69 @@ def narrow(columns: dict[str, str]) -> str:
     return ", ".join(f"toInt32({sql}) AS {name}" for name, sql in columns.items())
 
 
+def sums_by_key(name: str, key: str, value: str, condition: str) -> str:
+    """ClickHouse's columns for two arrays: a group's distinct keys, and the sum for each key."""
+    # Sorting packed integers is faster than a second GROUP BY.
+    pairs, keys, is_last = f"{name}_pairs", f"{name}_all_keys", f"{name}_is_last"
+    running = f"arrayFilter((s, last) -> last, arrayCumSum(x -> toInt32(x), {pairs}), {is_last})"
+    return (
+        f"arraySort(groupArrayIf({packed(key, value)}, {condition})) AS {pairs}, "
+        f"arrayMap(x -> bitShiftRight(x - toInt32(x), 32), {pairs}) AS {keys}, "
+        f"arrayMap((a, b) -> a != b, {keys}, arrayShiftLeft({keys}, 1, -1)) AS {is_last}, "
+        f"arrayFilter((k, last) -> last, {keys}, {is_last}) AS {name}_keys, "
+        f"arrayPopFront(arrayDifference(arrayPushFront({running}, 0))) AS {name}_sums"
+    )
+
+
+def rank(net: str, category: str) -> str:
+    """The highest net amount wins, and among equal ones the category that sorts first."""
+    # Enums count from 1, and the first value stands for no category.
+    return f"{net} * 100 + 99 - ({category} - 2)"
+
+
+def per_member_from_arrays(at: Layout) -> str:
+    """The columns of `per_member` and `per_member_categories`, from one pass of ClickHouse."""
+    in_year = at.in_last(365)
+    by_order = sums_by_key("order", f"order_id * 2 + ({at.in_last(90)})", "paid", at.is_purchase)
+    by_category = sums_by_key("category", "toInt8(category)", NET, "category != ''")
+    kinds, best = "length(category_keys)", rank("s", "k")
+    if at.warehouse.shop.has_refund_lines:
+        bit = "bitShiftLeft(toInt64(1), toInt8(category))"
+        by_category += f", groupBitOrIf({bit}, category != '' AND {at.is_purchase}) AS bought"
+        kinds, best = "bitCount(bought)", f"if(bitTest(bought, k), {best}, {-(2**62)})"
+    return (
+        f"(SELECT member, {by_order}, {by_category}, length(order_keys) AS n, "
+        f"sum({NET}) AS net_all, sum(paid) AS paid_all, "
+        "arrayCount(k -> bitTest(k, 0), order_keys) AS n_90d, "
+        f"countIf({in_year}) AS rows_365d, sumIf({NET}, {in_year}) AS net_365d, "
+        f"arrayMax(order_sums) AS highest, min(ts) {at.only_purchases} AS first_ts, "
+        f"max(ts) {at.only_purchases} AS last_ts, {kinds} AS kinds, "
+        f"arrayMax((s, k) -> {best}, category_sums, category_keys) AS best "
+        f"FROM {at.lines()} GROUP BY member)"
+    )
+
+
+def per_member_categories(at: Layout) -> str:
+    """The number of categories that each member has bought, and the best `rank` among them."""
+    return (
+        f"(SELECT member, count(*) AS kinds, max({rank('net', 'code')}) AS best "
+        f"FROM (SELECT member, toInt8(category) AS code, toInt64(sum({NET})) AS net "
+        f"FROM {at.lines()} AND category != '' GROUP BY member, category "
+        f"HAVING count(*) {at.only_purchases} > 0) GROUP BY member)"
+    )
+
+
 def ten_tags(at: Layout, _: int) -> Result:
     warehouse = at.warehouse
-    # The highest net amount wins, and among equal ones the category that sorts first.
-    # Enums count from 1, and the first value stands for no category.
-    code = "toInt8(category) - 2"
-    categories = (
-        f"(SELECT member, count(*) AS kinds, max(net * 100 + 99 - code) AS best "
-        f"FROM (SELECT member, {code} AS code, toInt64(sum({NET})) AS net "
-        f"FROM {at.lines()} AND category != '' GROUP BY member, category "
-        f"HAVING count(*) FILTER (WHERE {at.is_purchase}) > 0) GROUP BY member)"
-    )
     columns = tag_columns(at) | {
         "categories": of_buyers("coalesce(kinds, 0)"),
         "favourite": "CASE WHEN kinds > 0 THEN 99 - (best % 100 + 100) % 100 END",
     }
-    query = (
-        f"SELECT member, {narrow(columns)} "
-        f"FROM {per_member(at)} AS a LEFT JOIN {categories} AS b USING (member)"
-    )
-    at.select(warehouse.stored("tags", query))
+    if at.is_clickhouse:
+        members = per_member_from_arrays(at)
+    else:
+        members = f"{per_member(at)} LEFT JOIN {per_member_categories(at)} USING (member)"
+    at.select(warehouse.stored("tags", f"SELECT member, {narrow(columns)} FROM {members}"))
     return warehouse.run(
         f"SELECT count(*) FROM {warehouse.computed}tags WHERE orders >= 2 AND spent >= 100000"
     )
