@@ -20,7 +20,8 @@ use super::combined::{FIRST_COMBINED_QUERY, position_in};
 use super::error::Error;
 use super::exchange::{Prefetch, Topology, distribute, needs_exchange};
 use super::gather::{Gather, GatherError};
-use super::plan::{PlannedQuery, physical, planned};
+use super::plan::{limit_batch_size, physical};
+use super::plan_cache::{SessionPlan, plan_in_session};
 use super::query::Question;
 use super::scalars::{answered, row_of, subqueries};
 use super::split::{Part, Splitter};
@@ -42,7 +43,10 @@ pub struct Answer {
 
 /// One run of a question.
 struct Asking {
+    runtime: SqlRuntime,
     context: SessionContext,
+    /// As [`SessionPlan::is_cached`].
+    is_cached: bool,
     question: Arc<Question>,
     gather: Arc<dyn Gather>,
     stop: Stop,
@@ -60,15 +64,19 @@ pub async fn ask(
     gather: Arc<dyn Gather>,
     stop: Stop,
 ) -> Result<Answer, Error> {
-    let context = build_session(runtime, &question.of_nobody(), &stop);
-    let context = context.map_err(Error::planning)?;
+    let question = Arc::new(question.clone());
+    let planning = checked_plan(runtime.clone(), Arc::clone(&question), stop.clone());
+    let planned = stop.within(on_deep_stack(planning)).await?;
+    let planned = planned.map_err(|_| BrokenOff)??;
+    let query = planned.query?;
     let asking = Asking {
-        context,
-        question: Arc::new(question.clone()),
+        runtime: runtime.clone(),
+        context: planned.context,
+        is_cached: planned.is_cached,
+        question,
         gather,
         stop: stop.clone(),
     };
-    let query = stop.within(asking.plan()).await??;
     let (schema, warnings) = (query.columns, query.warnings);
     let rows = stop
         .within(asking.rows(query.plan, query.combined))
@@ -82,6 +90,19 @@ pub async fn ask(
         warnings,
         stop,
     })
+}
+
+/// The plan of `question`, which must fit its tag if it has one.
+async fn checked_plan(
+    runtime: SqlRuntime,
+    question: Arc<Question>,
+    stop: Stop,
+) -> Result<SessionPlan, Error> {
+    let planned = plan_in_session(&runtime, &question, &question.of_nobody(), &stop).await?;
+    if let (Ok(query), Some(kind)) = (&planned.query, question.tag) {
+        describe(&query.plan, kind, Reach::Everybody)?;
+    }
+    Ok(planned)
 }
 
 impl Asking {
@@ -140,18 +161,6 @@ impl Asking {
         only_row(self.run(plan, query, None).await?).await
     }
 
-    async fn plan(&self) -> Result<PlannedQuery, Error> {
-        let (context, question) = (self.context.clone(), self.question.clone());
-        let planning = on_deep_stack(async move {
-            let query = planned(&context, &question).await?;
-            if let Some(kind) = question.tag {
-                describe(&query.plan, kind, Reach::Everybody)?;
-            }
-            Ok::<_, Error>(query)
-        });
-        planning.await.map_err(|_| BrokenOff)?
-    }
-
     /// Starts a plan, number `query`, over the rows of its parts.
     async fn run(
         &self,
@@ -195,7 +204,15 @@ impl Asking {
         parts: Vec<Part>,
         topology: Topology,
     ) -> Result<Option<SendableRecordBatchStream>, Error> {
-        let (state, question) = (self.context.state(), self.question.clone());
+        let question = self.question.clone();
+        let state = if self.is_cached {
+            let context = build_session(&self.runtime, &question.of_nobody(), &self.stop);
+            let context = context.map_err(Error::planning)?;
+            limit_batch_size(&context, rest.schema().fields().len());
+            context.state()
+        } else {
+            self.context.state()
+        };
         let stop = self.stop.clone();
         let starting = on_deep_stack(async move {
             distribute(state, &question, rest, &parts, &topology, &stop).await

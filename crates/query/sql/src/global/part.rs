@@ -13,7 +13,8 @@ use super::combined::FIRST_COMBINED_QUERY;
 use super::error::Error;
 use super::gather::PartRef;
 use super::ordered::is_sorted;
-use super::plan::{PlannedQuery, physical, physical_for_sorted, planned, uncorrected};
+use super::plan::{PlannedQuery, physical, physical_for_sorted, uncorrected};
+use super::plan_cache::{SessionPlan, plan_in_session};
 use super::pushdown::{TagAggregate, with_filtered_scans};
 use super::query::Question;
 use super::scalars::{answered, subqueries};
@@ -54,12 +55,18 @@ pub async fn answer_part(
     };
     let (runtime, question, shard) = (runtime.clone(), question.clone(), shard.clone());
     let planning = on_deep_stack(async move {
-        let context = build_session(&runtime, &session, &stop);
-        let context = context.map_err(Error::planning)?;
-        let query = planned(&context, &question).await;
+        let SessionPlan {
+            mut context,
+            is_cached,
+            query,
+        } = plan_in_session(&runtime, &question, &session, &stop).await?;
         let has_order = query.as_ref().is_ok_and(|own| is_sorted(&own.plan));
         let mut found = query.and_then(|own| find_in_query(own, &part).map_err(Error::planning));
-        if !matches!(found, Ok(Some(_)))
+        let is_missing = !matches!(found, Ok(Some(_)));
+        if is_missing && is_cached {
+            context = build_session(&runtime, &session, &stop).map_err(Error::planning)?;
+        }
+        if is_missing
             && let Some(plan) = uncorrected(&context, &question).await
             && let Ok(Some(earlier)) = find(plan, &part)
         {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use arrow::datatypes::SchemaRef;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::common::{DataFusionError, Result as DataFusionResult};
+use datafusion::datasource::source_as_provider;
 use datafusion::execution::SessionStateBuilder;
 use datafusion::logical_expr::{LogicalPlan, LogicalPlanBuilder, col};
 use datafusion::optimizer::Optimizer;
@@ -16,13 +17,25 @@ use super::columns::{columns_of, table_columns};
 use super::combined::combined_subqueries;
 use super::error::Error;
 use super::ordered::ordered;
+use super::plan_cache::reads_instant;
 use super::query::Question;
+use super::two_phase::unordered;
 use crate::analyse::{check_lists, check_times, reach, warnings};
 use crate::arrow_types::ONEID;
 use crate::dense::without_merges;
 use crate::guard::{read_ad_hoc_query, read_query};
 use crate::session::postgres::{compare_by_length, subtypes};
 use crate::session::{Stop, bounded, stopping, written_plan};
+use crate::tables::ShardTable;
+
+/// The physical rules that can change a plan of which [`is_table_aggregate`] holds.
+const TABLE_AGGREGATE_RULES: [&str; 5] = [
+    "CombinePartialFinalAggregate",
+    "ProjectionPushdown",
+    "EnsureCooperative",
+    "time_bounds",
+    "dense_aggregation",
+];
 
 /// The plan of the question, not yet taken apart.
 pub(super) async fn optimised(
@@ -39,6 +52,8 @@ pub(super) struct PlannedQuery {
     pub(super) combined: Vec<LogicalPlan>,
     pub(super) columns: SchemaRef,
     pub(super) warnings: Vec<String>,
+    /// Whether the plans depend on `as_of`, and not only on its date.
+    pub(super) reads_instant: bool,
 }
 
 /// As [`optimised`], with the columns of the result and the warnings about the SQL.
@@ -63,6 +78,7 @@ pub(super) async fn planned(
     if let Some(types) = &mut postgres_types {
         written = as_postgres(context, written, types).map_err(Error::planning)?;
     }
+    let reads_instant = reads_instant(&written).map_err(Error::planning)?;
     let combined = combined_subqueries(&written).map_err(Error::planning)?;
     let optimised = optimise(context, written, question.tag.is_some());
     let optimised = optimised.map_err(Error::planning)?;
@@ -75,6 +91,7 @@ pub(super) async fn planned(
         plan: optimised,
         combined: combined.collect(),
         warnings,
+        reads_instant,
     })
 }
 
@@ -175,6 +192,12 @@ async fn unbounded(
 ) -> DataFusionResult<Arc<dyn ExecutionPlan>> {
     limit_batch_size(context, plan.schema().fields().len());
     let mut state = context.state();
+    if is_table_aggregate(&plan)? {
+        let mut rules = state.physical_optimizers().to_vec();
+        rules.retain(|rule| TABLE_AGGREGATE_RULES.contains(&rule.name()));
+        let builder = SessionStateBuilder::new_from_existing(state);
+        state = builder.with_physical_optimizer_rules(rules).build();
+    }
     let (plan, planner) = (stopping(plan, stop)?, Arc::clone(state.query_planner()));
     let mut planned = planner.create_physical_plan(&plan, &state).await;
     // DataFusion moves a sort into the operands of a UNION, and then rejects its own plan if two
@@ -201,9 +224,34 @@ async fn unbounded(
     planned
 }
 
+/// Whether `plan` aggregates the filtered and projected rows of one table. It then has a single
+/// partition and nothing to sort, join or limit, which is what most physical rules look for.
+fn is_table_aggregate(plan: &LogicalPlan) -> DataFusionResult<bool> {
+    let LogicalPlan::Aggregate(aggregate) = plan else {
+        return Ok(false);
+    };
+    let mut fits = aggregate
+        .aggr_expr
+        .iter()
+        .all(|own| unordered(own).is_some());
+    plan.apply_with_subqueries(|node| {
+        fits &= match node {
+            LogicalPlan::Projection(_) | LogicalPlan::Filter(_) | LogicalPlan::SubqueryAlias(_) => {
+                true
+            }
+            LogicalPlan::TableScan(scan) => {
+                source_as_provider(&scan.source).is_ok_and(|table| table.is::<ShardTable>())
+            }
+            other => std::ptr::eq(other, plan),
+        };
+        Ok(TreeNodeRecursion::Continue)
+    })?;
+    Ok(fits)
+}
+
 /// Shortens the batches of a result with many columns. Several batches per shard are in transit,
 /// outside any memory pool, and 8,192 rows of 800 tags would take 70 MiB.
-fn limit_batch_size(context: &SessionContext, columns: usize) {
+pub(super) fn limit_batch_size(context: &SessionContext, columns: usize) {
     const VALUES_MAX: usize = 1 << 18;
     let state = context.state_ref();
     let mut state = state.write();

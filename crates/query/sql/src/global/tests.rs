@@ -8,6 +8,7 @@ mod exchange;
 mod full_scans;
 mod limits;
 mod names;
+mod plan_cache;
 mod pushdown;
 mod ranks;
 mod same;

@@ -141,7 +141,7 @@ fn numbered(name: &str, exprs: Vec<Expr>) -> impl Iterator<Item = Expr> {
 }
 
 /// The aggregate, where it does not depend on an order.
-fn unordered(expr: &Expr) -> Option<&AggregateFunction> {
+pub(super) fn unordered(expr: &Expr) -> Option<&AggregateFunction> {
     match expr {
         Expr::Alias(alias) => unordered(&alias.expr),
         Expr::AggregateFunction(function) => {

@@ -64,11 +64,27 @@ pub(crate) fn build_session(
     stop: &Stop,
 ) -> Result<SessionContext> {
     let env = runtime.query_env(stop);
-    let meter = ScanMeter::of(Arc::clone(&env.memory_pool));
-    let config = config()
-        .with_extension(Arc::new(runtime.reader().with_meter(meter)))
-        .with_extension(Arc::new(runtime.workload()));
+    let config = query_config(runtime, &env);
     session(env, config, spec, stop)
+}
+
+/// As [`build_session`], for a plan that is already optimized. Such a plan contains its functions,
+/// and building or copying all functions of a session takes longer than a small query.
+pub(crate) fn running_session(
+    runtime: &SqlRuntime,
+    spec: &SessionSpec,
+    stop: &Stop,
+) -> Result<SessionContext> {
+    let env = runtime.query_env(stop);
+    let config = query_config(runtime, &env);
+    with_tables(running_state(env, config, spec), spec)
+}
+
+fn query_config(runtime: &SqlRuntime, env: &RuntimeEnv) -> SessionConfig {
+    let meter = ScanMeter::of(Arc::clone(&env.memory_pool));
+    config()
+        .with_extension(Arc::new(runtime.reader().with_meter(meter)))
+        .with_extension(Arc::new(runtime.workload()))
 }
 
 /// A session that only plans, for checks without a server.
@@ -87,13 +103,7 @@ fn session(
         stop: stop.clone(),
         memory: Arc::clone(&env.memory_pool),
     };
-    let dense = DenseAggregation::new(env.memory_pool.as_ref());
-    let state = SessionStateBuilder::new()
-        .with_config(config)
-        .with_runtime_env(env)
-        .with_physical_optimizer_rule(Arc::new(TimeBoundsRule))
-        .with_physical_optimizer_rule(Arc::new(dense))
-        .with_execution_props(execution_props(spec))
+    let state = running_state(env, config, spec)
         .with_analyzer_rule(Arc::new(TimeLiterals))
         .with_optimizer_rules(optimiser_rules(stop))
         .with_scalar_functions(scalars(spec.as_of, zone, &allowance)?)
@@ -102,9 +112,28 @@ fn session(
         .with_type_planner(Arc::new(LocalTypes { zone }))
         .with_aggregate_functions(aggregates(stop))
         .with_higher_order_functions(SessionStateDefaults::default_higher_order_functions())
-        .with_window_functions(windows())
-        .build();
-    let context = SessionContext::new_with_state(state);
+        .with_window_functions(windows());
+    with_tables(state, spec)
+}
+
+/// What physical planning and execution need.
+fn running_state(
+    env: Arc<RuntimeEnv>,
+    config: SessionConfig,
+    spec: &SessionSpec,
+) -> SessionStateBuilder {
+    let dense = DenseAggregation::new(env.memory_pool.as_ref());
+    SessionStateBuilder::new()
+        .with_config(config)
+        .with_runtime_env(env)
+        .with_physical_optimizer_rule(Arc::new(TimeBoundsRule))
+        .with_physical_optimizer_rule(Arc::new(dense))
+        .with_execution_props(execution_props(spec))
+}
+
+fn with_tables(state: SessionStateBuilder, spec: &SessionSpec) -> Result<SessionContext> {
+    let zone = spec.zone;
+    let context = SessionContext::new_with_state(state.build());
     for table in &spec.tables {
         let name = table.schema.name.as_str();
         let table = ShardTable::new(table.clone(), zone).within(spec.people.row_scope());

@@ -35,6 +35,7 @@ pub(crate) mod postgres;
 mod priority;
 mod reservation;
 mod runtime;
+mod shareable;
 mod stop;
 mod stoppable;
 mod stores;
@@ -46,7 +47,9 @@ mod variables;
 
 pub(crate) use self::bounded::bounded;
 pub use self::build::{CATALOG, SCHEMA};
-pub(crate) use self::build::{SessionSpec, build_session, planning_session, scan_context};
+pub(crate) use self::build::{
+    SessionSpec, build_session, planning_session, running_session, scan_context,
+};
 pub(crate) use self::classify::{exhaustion_cause, kind_of};
 pub(crate) use self::conversions::Conversion;
 pub(crate) use self::corrections::safe_to_simplify;
@@ -61,6 +64,7 @@ pub(crate) use self::messages::{
 pub(crate) use self::operators::{Family, family};
 pub(crate) use self::planning::{on_deep_stack, written_plan, written_plan_in};
 pub use self::runtime::{SqlRuntime, SqlRuntimeOptions};
+pub(crate) use self::shareable::{is_shareable_aggregate, is_shareable_scalar};
 pub use self::stop::{Late, Stop};
 pub(crate) use self::stop::{spelled, stopping};
 pub use self::threads::{BrokenOff, SqlThreads};

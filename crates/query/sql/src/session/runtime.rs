@@ -13,6 +13,7 @@ use tagma_core::job::Workload;
 use super::memory::SqlMemory;
 use super::stop::Stop;
 use super::stores::no_stores;
+use crate::global::PlanCache;
 use crate::metrics;
 use crate::run::{BlockReader, ColumnCache};
 
@@ -40,6 +41,7 @@ pub struct SqlRuntime {
     resources: Arc<Resources>,
     workload: Workload,
     reader: BlockReader,
+    plans: Arc<PlanCache>,
     time_limit: Duration,
 }
 
@@ -145,6 +147,7 @@ impl SqlRuntime {
             reader: resources.reader(store, options.cached_blocks),
             resources,
             workload: Workload::Batch,
+            plans: Arc::default(),
             time_limit: options.time_limit,
         })
     }
@@ -166,6 +169,10 @@ impl SqlRuntime {
         }
     }
 
+    pub(crate) fn plans(&self) -> &PlanCache {
+        &self.plans
+    }
+
     pub(super) fn workload(&self) -> Workload {
         self.workload
     }
@@ -180,6 +187,7 @@ impl SqlRuntime {
                 memory.reclaim();
             }
             memory.evict_unread();
+            self.plans.trim(Instant::now());
             if let Some(columns) = self.reader.column_cache() {
                 columns.trim(Instant::now());
                 let before = std::mem::replace(&mut reported, columns.bytes());

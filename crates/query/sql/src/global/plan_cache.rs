@@ -1,0 +1,290 @@
+//! Optimized logical plans, shared by the shards of a query and by its repetitions.
+//!
+//! A plan depends only on its [`Question`], which is the key. A cached plan has no rows, no tables
+//! and no function that belongs to one execution: each use binds it to the tables of its session.
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
+use datafusion::common::{DataFusionError, Result, TableReference};
+use datafusion::datasource::{provider_as_source, source_as_provider};
+use datafusion::logical_expr::{
+    Expr, LogicalPlan, LogicalTableSource, TableScan, TableSource, WindowFunctionDefinition,
+};
+use datafusion::prelude::SessionContext;
+use futures::FutureExt;
+use tagma_core::AsOf;
+use tagma_core::time::local_date;
+use tokio::sync::Mutex as AsyncMutex;
+
+use super::error::Error;
+use super::plan::{PlannedQuery, planned};
+use super::query::Question;
+use crate::session::{
+    NOW_NAMES, SessionSpec, SqlRuntime, Stop, build_session, is_shareable_aggregate,
+    is_shareable_scalar, running_session,
+};
+use crate::tables::{PeopleTable, ShardTable};
+
+const ENTRIES_MAX: usize = 32;
+const SQL_BYTES_MAX: usize = 64 << 10;
+const PLAN_BYTES_MAX: usize = 1 << 20;
+
+/// An estimate for a column in the schema of a node.
+const FIELD_BYTES: usize = 128;
+
+/// The literals of a query may be personal data, so they do not stay for long.
+const IDLE_MAX: Duration = Duration::from_secs(60);
+
+/// The most recently used plans of one node.
+#[derive(Default)]
+pub(crate) struct PlanCache(Mutex<VecDeque<Entry>>);
+
+struct Entry {
+    question: Question,
+    validity: Validity,
+    used: Instant,
+    /// Locked while the query is planned, so that concurrent shards wait for one plan.
+    slot: Arc<AsyncMutex<Slot>>,
+}
+
+/// The values of `as_of` that an entry is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Validity {
+    /// Those of one local date, because `today()` has been replaced by its value.
+    Day(i32),
+    Instant(AsOf),
+}
+
+#[derive(Clone)]
+enum Slot {
+    Empty,
+    /// Each execution needs a plan of its own.
+    Unshared,
+    /// With the `as_of` that it was planned for.
+    Planned(Arc<PlannedQuery>, AsOf),
+}
+
+impl fmt::Debug for PlanCache {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("PlanCache")
+    }
+}
+
+impl PlanCache {
+    /// Drops the entries that have been idle for too long at `now`.
+    pub(crate) fn trim(&self, now: Instant) {
+        let is_recent = |entry: &Entry| now.saturating_duration_since(entry.used) < IDLE_MAX;
+        self.entries().retain(is_recent);
+    }
+
+    fn entries(&self) -> MutexGuard<'_, VecDeque<Entry>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn slot(&self, question: &Question, validity: Validity) -> Arc<AsyncMutex<Slot>> {
+        let mut entries = self.entries();
+        let is_own =
+            |entry: &Entry| entry.validity == validity && is_same(&entry.question, question);
+        let position = entries.iter().position(is_own);
+        let known = position.and_then(|position| entries.remove(position));
+        let mut entry = known.unwrap_or_else(|| Entry {
+            question: question.clone(),
+            validity,
+            used: Instant::now(),
+            slot: Arc::new(AsyncMutex::new(Slot::Empty)),
+        });
+        entry.used = Instant::now();
+        let slot = Arc::clone(&entry.slot);
+        entries.push_front(entry);
+        entries.truncate(ENTRIES_MAX);
+        slot
+    }
+}
+
+/// Whether two questions are equal apart from `as_of`.
+fn is_same(left: &Question, right: &Question) -> bool {
+    let Question {
+        sql,
+        zone,
+        as_of: _,
+        tables,
+        tags,
+        tag,
+        comments,
+    } = left;
+    *sql == right.sql
+        && *zone == right.zone
+        && *tables == right.tables
+        && *tags == right.tags
+        && *tag == right.tag
+        && *comments == right.comments
+}
+
+/// A session, and the plan of a question over its tables.
+pub(super) struct SessionPlan {
+    pub(super) context: SessionContext,
+    /// If so, the session has no functions: it can neither plan SQL nor decode plans.
+    pub(super) is_cached: bool,
+    pub(super) query: Result<PlannedQuery, Error>,
+}
+
+/// Plans `question` in a new session of `spec`, unless its plan is cached. It needs a deep stack.
+pub(super) async fn plan_in_session(
+    runtime: &SqlRuntime,
+    question: &Question,
+    spec: &SessionSpec,
+    stop: &Stop,
+) -> Result<SessionPlan, Error> {
+    let day = local_date(question.as_of.0, question.zone).ok();
+    let validities = day
+        .filter(|_| question.sql.len() <= SQL_BYTES_MAX)
+        .map(|day| [Validity::Day(day), Validity::Instant(question.as_of)]);
+    let mut empty_slot = None;
+    for validity in validities.into_iter().flatten() {
+        let slot = runtime.plans().slot(question, validity).lock_owned().await;
+        match Slot::clone(&slot) {
+            Slot::Planned(query, as_of) if query.reads_instant && as_of != question.as_of => {}
+            Slot::Planned(query, _) => {
+                drop(slot);
+                let context = running_session(runtime, spec, stop).map_err(Error::planning)?;
+                let query = with_sources(&query, &|scan| session_source(&context, scan));
+                if let Ok(query) = query {
+                    return Ok(SessionPlan {
+                        context,
+                        is_cached: true,
+                        query: Ok(query),
+                    });
+                }
+                break;
+            }
+            Slot::Unshared => break,
+            Slot::Empty => {
+                empty_slot = Some(slot);
+                break;
+            }
+        }
+    }
+    let context = build_session(runtime, spec, stop).map_err(Error::planning)?;
+    let query = planned(&context, question).await;
+    if let (Some(mut slot), Ok(query)) = (empty_slot, &query) {
+        *slot = match detached(query).map_err(Error::planning)? {
+            Some(shared) => Slot::Planned(Arc::new(shared), question.as_of),
+            None => Slot::Unshared,
+        };
+    }
+    Ok(SessionPlan {
+        context,
+        is_cached: false,
+        query,
+    })
+}
+
+/// Whether a plan that has not been optimized reads `as_of`, and not only its date.
+pub(super) fn reads_instant(written: &LogicalPlan) -> Result<bool> {
+    let mut found = false;
+    for_each_part(written, &mut |part| {
+        found |= match part {
+            Expr::ScalarFunction(call) => NOW_NAMES.contains(&call.name()),
+            other => matches!(other, Expr::ScalarVariable(..)),
+        };
+    })?;
+    Ok(found)
+}
+
+fn for_each_part(plan: &LogicalPlan, visit: &mut dyn FnMut(&Expr)) -> Result<()> {
+    plan.apply_with_subqueries(|node| {
+        node.apply_expressions(|expr| {
+            expr.apply(|part| {
+                visit(part);
+                Ok(TreeNodeRecursion::Continue)
+            })
+        })
+    })?;
+    Ok(())
+}
+
+/// A copy of `query` that refers to nothing of its session; `None` if it cannot be shared.
+fn detached(query: &PlannedQuery) -> Result<Option<PlannedQuery>> {
+    let mut bytes = 0;
+    let mut can_share = true;
+    for plan in query.combined.iter().chain([&query.plan]) {
+        for_each_part(plan, &mut |part| {
+            can_share &= is_shareable(part);
+            bytes += size_of::<Expr>();
+            if let Expr::Literal(value, _) = part {
+                bytes += value.size();
+            }
+        })?;
+        plan.apply_with_subqueries(|node| {
+            bytes += FIELD_BYTES * node.schema().fields().len();
+            can_share &= match node {
+                LogicalPlan::TableScan(scan) => source_as_provider(&scan.source)
+                    .is_ok_and(|table| table.is::<ShardTable>() || table.is::<PeopleTable>()),
+                other => !matches!(other, LogicalPlan::Extension(_)),
+            };
+            Ok(TreeNodeRecursion::Continue)
+        })?;
+    }
+    if !can_share || bytes > PLAN_BYTES_MAX {
+        return Ok(None);
+    }
+    with_sources(query, &schema_source).map(Some)
+}
+
+fn is_shareable(part: &Expr) -> bool {
+    match part {
+        Expr::ScalarFunction(call) => is_shareable_scalar(&call.func),
+        Expr::AggregateFunction(call) => is_shareable_aggregate(&call.func),
+        Expr::WindowFunction(call) => match &call.fun {
+            WindowFunctionDefinition::AggregateUDF(function) => is_shareable_aggregate(function),
+            WindowFunctionDefinition::WindowUDF(_) => true,
+        },
+        _ => true,
+    }
+}
+
+type Source = Arc<dyn TableSource>;
+
+fn schema_source(scan: &TableScan) -> Result<Source> {
+    Ok(Arc::new(LogicalTableSource::new(scan.source.schema())))
+}
+
+/// Fails if the session's table is not the one that `scan` was planned for.
+fn session_source(context: &SessionContext, scan: &TableScan) -> Result<Source> {
+    let name = TableReference::bare(scan.table_name.table());
+    let table = context.table_provider(name).now_or_never();
+    match table.transpose()? {
+        Some(table) if table.schema() == scan.source.schema() => Ok(provider_as_source(table)),
+        _ => Err(DataFusionError::Plan("the table has other columns".into())),
+    }
+}
+
+/// A copy of `query` in which each scan has the table that `source` returns for it.
+fn with_sources(
+    query: &PlannedQuery,
+    source: &dyn Fn(&TableScan) -> Result<Source>,
+) -> Result<PlannedQuery> {
+    let bind = |plan: &LogicalPlan| -> Result<LogicalPlan> {
+        let bound = plan
+            .clone()
+            .transform_up_with_subqueries(|node| match node {
+                LogicalPlan::TableScan(mut scan) => {
+                    scan.source = source(&scan)?;
+                    Ok(Transformed::yes(LogicalPlan::TableScan(scan)))
+                }
+                other => Ok(Transformed::no(other)),
+            });
+        Ok(bound?.data)
+    };
+    Ok(PlannedQuery {
+        plan: bind(&query.plan)?,
+        combined: query.combined.iter().map(bind).collect::<Result<_>>()?,
+        columns: Arc::clone(&query.columns),
+        warnings: query.warnings.clone(),
+        reads_instant: query.reads_instant,
+    })
+}

@@ -1,0 +1,103 @@
+//! A cached plan is used only for the question, the clock and the tables that it was made for.
+
+use std::time::{Duration, Instant};
+
+use tagma_core::AsOf;
+use tagma_core::schema::{TableKind, TagKind};
+use tagma_core::time::Zone;
+
+use super::cluster::{asked_of, texts};
+use crate::global::Question;
+use crate::global::plan_cache::plan_in_session;
+use crate::session::{Stop, on_deep_stack};
+use crate::test_world::{DAY, MARCH, World, block_on, name, row, table, zone};
+
+const HOUR: i64 = DAY / 24;
+
+fn question(sql: &str, as_of: i64) -> Question {
+    Question {
+        sql: sql.to_owned(),
+        zone: Zone::UTC,
+        as_of: AsOf(as_of),
+        tables: vec![table("events", TableKind::Events)],
+        tags: Vec::new(),
+        tag: None,
+        comments: Default::default(),
+    }
+}
+
+/// Plans `question`, and returns whether its plan came from the cache.
+fn is_cached(world: &World, question: &Question) -> bool {
+    let runtime = world.runtime.clone();
+    let question = question.clone();
+    let planning = async move {
+        let stop = Stop::after(Duration::MAX);
+        let spec = question.of_nobody();
+        let planned = plan_in_session(&runtime, &question, &spec, &stop).await;
+        let planned = planned.expect("a session");
+        assert!(planned.query.is_ok(), "{}", question.sql);
+        stop.end();
+        planned.is_cached
+    };
+    block_on(async { on_deep_stack(planning).await }).expect("no panic")
+}
+
+#[test]
+fn a_plan_is_reused_while_everything_that_it_depends_on_is_equal() {
+    let world = World::new();
+    let sql = "SELECT kind, sum(coalesce(amount, 0) - 1) AS total FROM events \
+        WHERE ts >= today() - INTERVAL '29 days' GROUP BY kind ORDER BY total LIMIT 20";
+    let first = question(sql, MARCH);
+    assert!(!is_cached(&world, &first));
+    assert!(is_cached(&world, &question(sql, MARCH + HOUR)));
+    let changes: [fn(&mut Question); 5] = [
+        |own| own.as_of.0 += DAY,
+        |own| own.zone = zone("Asia/Shanghai"),
+        |own| own.tables[0].columns.reverse(),
+        |own| own.tags.push((name("spent"), TagKind::Int)),
+        |own| own.sql.push('0'),
+    ];
+    for change in changes {
+        let mut other = first.clone();
+        change(&mut other);
+        assert!(!is_cached(&world, &other), "{other:?}");
+        assert!(is_cached(&world, &other), "{other:?}");
+    }
+    let later = Instant::now() + Duration::from_secs(3_600);
+    world.runtime.plans().trim(later);
+    assert!(!is_cached(&world, &first));
+}
+
+#[test]
+fn a_function_that_can_be_stopped_is_not_shared() {
+    let world = World::new();
+    let joined = question("SELECT kind || '!' FROM events", MARCH);
+    assert!(!is_cached(&world, &joined));
+    assert!(!is_cached(&world, &joined));
+}
+
+#[test]
+fn a_cached_plan_reads_the_current_rows_and_clock() {
+    let hourly = |hours: u32| {
+        let rows = (0..hours).map(|hour| {
+            let mut one = row(hour, u64::from(hour) + 1, "pay");
+            one.at = Some(MARCH + i64::from(hour) * HOUR);
+            one
+        });
+        World::events(&Vec::from_iter(rows))
+    };
+    let (few, many) = (hourly(3), hourly(40));
+    for (condition, counts) in [
+        ("ts <= now()", ["3", "6", "8", "31"]),
+        ("ts <= @as_of", ["3", "6", "8", "31"]),
+        ("ts < today() + INTERVAL '1 day'", ["3", "24", "24", "40"]),
+    ] {
+        let sql = format!("SELECT (SELECT count(*) FROM events WHERE {condition}) AS n");
+        let cases = [(&few, 5), (&many, 5), (&many, 7), (&many, 30)];
+        for ((world, hour), count) in cases.into_iter().zip(counts) {
+            let asked = question(&sql, MARCH + hour * HOUR);
+            let rows = asked_of(&few.runtime, asked, vec![world.shard_at()]);
+            assert_eq!(texts(&rows.expect("rows")), [[count]], "{sql}, {hour}");
+        }
+    }
+}
