@@ -235,7 +235,7 @@ fn other_shapes_keep_their_order_or_their_operator() {
         (
             "SELECT oneid, count(DISTINCT qty), count(*) FROM t GROUP BY oneid",
             true,
-            true,
+            false,
         ),
         (
             "SELECT oneid, count(DISTINCT price), count(*) FROM t GROUP BY oneid",
@@ -388,7 +388,8 @@ fn a_scan_selects_one_event_from_hot_rows_and_every_kind_of_section() {
             "WHERE 'rare' = kind",
             "WHERE kind <> 'pay'",
         ] {
-            let is_absorbed = kind == TableKind::Events && !rest.contains("<>");
+            let is_absorbed = kind == TableKind::Events;
+            let is_one_event = is_absorbed && !rest.contains("<>");
             let mut queries = vec![format!("SELECT count(*) FROM t {rest}")];
             if kind == TableKind::Events {
                 queries
@@ -397,6 +398,7 @@ fn a_scan_selects_one_event_from_hot_rows_and_every_kind_of_section() {
             for sql in queries {
                 let plan = assert_same(&world, &sql);
                 assert_eq!(plan.contains("FilterExec"), !is_absorbed, "{plan}");
+                assert_eq!(plan.contains("event="), is_one_event, "{plan}");
             }
         }
     }

@@ -14,6 +14,7 @@
 //! Rows of parts come through [`Gather`]. If they are many, the workers run the rest together, and
 //! only that plan is serialized (`exchange`).
 
+mod coded_groups;
 mod columns;
 mod combined;
 mod empty_population;

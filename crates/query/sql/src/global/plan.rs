@@ -13,6 +13,7 @@ use datafusion::physical_plan::ExecutionPlan;
 use datafusion::prelude::SessionContext;
 use datafusion::sql::parser::Statement;
 
+use super::coded_groups::with_coded_groups;
 use super::columns::{columns_of, table_columns};
 use super::combined::combined_subqueries;
 use super::error::Error;
@@ -179,7 +180,7 @@ pub(super) async fn physical_for_sorted(
     let is_aggregate = matches!(plan, LogicalPlan::Aggregate(_));
     let mut plan = unbounded(context, plan, stop).await?;
     if is_aggregate && let Some(unmerged) = without_merges(&plan)? {
-        plan = unmerged;
+        plan = with_coded_groups(unmerged)?;
     }
     bounded(plan, stop)
 }

@@ -1,6 +1,7 @@
 //! Questions over several shards: the same answers however people are spread.
 
 mod cluster;
+mod coded;
 mod combined;
 mod corrections;
 mod dialects;

@@ -1,32 +1,35 @@
 //! `ShardScanExec`: the leaf of a plan that reads a table of a shard.
 //!
 //! Owns what the scan promises: one partition, ordered by (oneid, ts), unless its consumer
-//! has requested windows of ordinals, or only the bounds of its times, instead.
+//! has requested windows of ordinals, only the bounds of its times, or dictionary codes instead.
 
 use std::fmt;
+use std::future::ready;
 use std::sync::Arc;
 
 use arrow::compute::SortOptions;
-use arrow::datatypes::SchemaRef;
+use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
 use datafusion::common::stats::Precision;
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::common::{DataFusionError, Result, Statistics};
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::physical_expr::expressions::Column;
 use datafusion::physical_expr::{EquivalenceProperties, PhysicalExpr, PhysicalSortExpr};
+use datafusion::physical_plan::coop::make_cooperative;
 use datafusion::physical_plan::execution_plan::{Boundedness, EmissionType};
 use datafusion::physical_plan::filter::FilterExec;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use datafusion::physical_plan::{
     DisplayAs, DisplayFormatType, ExecutionPlan, Partitioning, PlanProperties, StatisticsArgs,
 };
-use futures::TryStreamExt;
+use futures::{StreamExt, TryStreamExt};
 
-use super::combine::{Absent, Combine};
+use super::combine::{Absent, Combine, Counting};
 use super::event_filter::EventFilter;
 use super::exposure::{Exposure, How, TS};
 use super::rewind::Rewind;
-use super::scan::StoredRows;
+use super::row_filter::{Condition, RowFilter};
+use super::scan::{StoredRows, windowed, with_schema};
 use super::time_bounds::SeenTimes;
 use super::windows::WindowSize;
 use crate::arrow_types::ONEID;
@@ -38,6 +41,8 @@ pub(super) struct ShardScan {
     pub(super) stored: Arc<StoredRows>,
     /// The stored columns to read, apart from those that only order the rows.
     pub(super) columns: Vec<usize>,
+    /// Only the rows that pass all of these are returned.
+    pub(super) conditions: Vec<Condition>,
     /// Rows among them that are not there.
     pub(super) absent: Absent,
     pub(super) exposure: Exposure,
@@ -60,6 +65,8 @@ pub(crate) struct ShardScanExec {
     windows: Option<WindowSize>,
     /// If set, rows have no order, and those between these times may be skipped.
     seen: Option<Arc<SeenTimes>>,
+    /// If set, rows have no order, and this output column is a dictionary.
+    coded: Option<usize>,
     properties: Arc<PlanProperties>,
 }
 
@@ -71,6 +78,7 @@ impl ShardScanExec {
             scan: Arc::new(scan),
             windows: None,
             seen: None,
+            coded: None,
             properties: properties(EquivalenceProperties::new_with_orderings(schema, ordering)),
         })
     }
@@ -82,17 +90,24 @@ impl ShardScanExec {
         projection.position(|number| columns[*number].source == ONEID)
     }
 
-    /// A scan with the output of `filter` over this one, if it selects one event of an event table.
+    /// A scan with the output of `filter` over this one, if it selects one event of an event table,
+    /// or compares columns with constants in a scan that reads text.
     pub(crate) fn absorbing(&self, filter: &FilterExec) -> Result<Option<Self>> {
         let only = EventFilter::new(filter.predicate().as_ref(), &self.scan);
         let is_plain = self.scan.combine == Combine::Each && self.scan.stored.only.is_none();
-        let Some(only) = only.filter(|_| is_plain) else {
+        if !is_plain || !self.scan.conditions.is_empty() {
             return Ok(None);
-        };
+        }
         let mut scan = ShardScan::clone(&self.scan);
         if let Some(kept) = filter.projection() {
             scan.projection = kept.iter().map(|column| scan.projection[*column]).collect();
         }
+        let Some(only) = only else {
+            let gains = scan.reads_text() && scan.rewind.is_none();
+            let conditions = Condition::all(filter.predicate(), &self.scan).filter(|_| gains);
+            let scan = conditions.map(|conditions| ShardScan { conditions, ..scan });
+            return scan.map(Self::new).transpose();
+        };
         let event = scan.stored.schema.field(only.column).name();
         let is_event = |column: &usize| scan.exposure.columns[*column].source == *event;
         if !scan.projection.iter().any(is_event) {
@@ -109,6 +124,7 @@ impl ShardScanExec {
             scan: Arc::clone(&self.scan),
             windows: Some(size).filter(|_| self.scan.combine == Combine::Each),
             seen: None,
+            coded: self.coded,
             properties: properties(EquivalenceProperties::new(self.schema())),
         }
     }
@@ -125,8 +141,87 @@ impl ShardScanExec {
             scan: Arc::clone(scan),
             windows: None,
             seen: Some(Arc::clone(seen)),
+            coded: self.coded,
             properties: properties(EquivalenceProperties::new(self.schema())),
         })
+    }
+
+    /// The same rows in no order, with the text `column` as dictionaries with `Int32` codes. A
+    /// dictionary may repeat a string, or contain NULL. `None` unless this scan is in windows.
+    pub(crate) fn with_codes(&self, column: usize) -> Option<Self> {
+        let scan = &self.scan;
+        let source = &scan.exposure.columns[scan.projection[column]].source;
+        let stored = scan.stored.schema.field_with_name(source).ok()?;
+        let mut fields = self.schema().fields().to_vec();
+        let is_text = [stored.data_type(), fields[column].data_type()] == [&DataType::Utf8; 2];
+        if !is_text || self.windows.is_none() || scan.rewind.is_some() {
+            return None;
+        }
+        let name = fields[column].name().clone();
+        let coded = Field::new_dictionary(name, DataType::Int32, DataType::Utf8, true);
+        fields[column] = Arc::new(coded);
+        Some(Self {
+            scan: Arc::clone(scan),
+            windows: self.windows,
+            seen: None,
+            coded: Some(column),
+            properties: properties(EquivalenceProperties::new(Arc::new(Schema::new(fields)))),
+        })
+    }
+
+    /// The stored rows that count, for a scan without conditions or codes.
+    fn plain_rows(&self, context: &TaskContext) -> Result<Counting> {
+        let (stored, columns) = (&self.scan.stored, &self.scan.columns);
+        let mut rows = match (&self.seen, self.windows) {
+            (Some(seen), _) => stored.beyond(columns, seen, context)?,
+            (None, Some(size)) => stored.in_windows(columns, size, context)?,
+            (None, None) => stored.merged(columns, context)?,
+        };
+        if let Some(rewind) = &self.scan.rewind {
+            rows = rewind.apply(rows);
+        }
+        let pool = context.memory_pool();
+        self.scan.combine.counting(rows, &self.scan.absent, pool)
+    }
+
+    /// The stored rows that count and pass the conditions. Every row of such a scan counts by
+    /// itself, so sections are filtered before they are put in order.
+    fn filtered_rows(&self, context: &TaskContext) -> Result<SendableRecordBatchStream> {
+        let scan = &self.scan;
+        let pool = context.memory_pool();
+        let windows = self.windows.filter(|_| self.coded.is_none());
+        // The coded column is kept first.
+        let coded = self.coded.map(|column| scan.projection[column]);
+        let exposed = coded.iter().chain(&scan.projection);
+        let sources = exposed.map(|number| scan.exposure.columns[*number].source.as_str());
+        let mut kept = Vec::new();
+        for source in sources.chain(windows.map(|_| ONEID)) {
+            let column = scan.stored.schema.index_of(source)?;
+            if !kept.contains(&column) {
+                kept.push(column);
+            }
+        }
+        let kept = Arc::new(scan.stored.schema.project(&kept)?);
+        let filtered = |rows: SendableRecordBatchStream| -> Result<SendableRecordBatchStream> {
+            let mut filter = RowFilter::new(scan, &kept, coded.map(|_| 0));
+            // Empty batches are skipped without yielding.
+            let rows = make_cooperative(rows);
+            let rows = scan.combine.counting(rows, &scan.absent, pool)?;
+            let rows = rows.and_then(move |batch| ready(filter.apply(&batch)));
+            let rows = rows.try_filter(|batch| ready(batch.num_rows() > 0));
+            Ok(with_schema(&kept, rows))
+        };
+        let compact = Arc::clone(&scan.stored).with_dictionaries();
+        match (&self.seen, windows) {
+            (Some(seen), _) => filtered(compact.beyond(&scan.columns, seen, context)?),
+            (None, Some(size)) => {
+                let parts = compact.parts_for_windows(&scan.columns, context)?;
+                let parts: Result<Vec<_>> = parts.into_iter().map(filtered).collect();
+                Ok(windowed(parts?, &kept, size, pool))
+            }
+            (None, None) if coded.is_some() => filtered(compact.unordered(&scan.columns, context)?),
+            (None, None) => filtered(scan.stored.merged(&scan.columns, context)?),
+        }
     }
 }
 
@@ -158,6 +253,13 @@ fn ordering(scan: &ShardScan, schema: &SchemaRef) -> Option<Vec<PhysicalSortExpr
 }
 
 impl ShardScan {
+    /// Other scans may have a faster reader for integers.
+    fn reads_text(&self) -> bool {
+        let is_text =
+            |column: &usize| *self.stored.schema.field(*column).data_type() == DataType::Utf8;
+        self.columns.iter().any(is_text)
+    }
+
     fn ts_is_time(&self) -> bool {
         self.exposure.time.as_deref() == Some(TS)
     }
@@ -170,6 +272,9 @@ impl DisplayAs for ShardScanExec {
             "ShardScanExec: table={}, combine={:?}, windows={:?}",
             self.scan.table, self.scan.combine, self.windows
         )?;
+        if !self.scan.conditions.is_empty() {
+            write!(f, ", conditions={}", self.scan.conditions.len())?;
+        }
         let only = self.scan.stored.only.as_ref();
         only.map_or(Ok(()), |only| write!(f, ", event={}", only.event))
     }
@@ -212,21 +317,15 @@ impl ExecutionPlan for ShardScanExec {
                 "partition {partition} does not exist"
             )));
         }
-        let (stored, columns) = (&self.scan.stored, &self.scan.columns);
-        let mut rows = match (&self.seen, self.windows) {
-            (Some(seen), _) => stored.beyond(columns, seen, &context)?,
-            (None, Some(size)) => stored.in_windows(columns, size, &context)?,
-            (None, None) => stored.merged(columns, &context)?,
+        let rows = if self.scan.conditions.is_empty() && self.coded.is_none() {
+            self.plain_rows(&context)?
+        } else {
+            self.filtered_rows(&context)?.boxed()
         };
-        if let Some(rewind) = &self.scan.rewind {
-            rows = rewind.apply(rows);
-        }
-        let pool = context.memory_pool();
-        let rows = self.scan.combine.counting(rows, &self.scan.absent, pool)?;
         let (scan, schema) = (Arc::clone(&self.scan), self.schema());
         let exposed = rows.and_then(move |batch| {
             let batch = scan.exposure.apply(&batch, &scan.projection, &schema);
-            std::future::ready(batch.map_err(Into::into))
+            ready(batch.map_err(Into::into))
         });
         Ok(Box::pin(RecordBatchStreamAdapter::new(
             self.schema(),

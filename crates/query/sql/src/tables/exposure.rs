@@ -112,15 +112,25 @@ impl Exposure {
             let array = stored.column_by_name(&column.source).ok_or_else(|| {
                 ArrowError::SchemaError(format!("column `{}` is missing", column.source))
             })?;
-            let shown = self.expose(array, column.how)?;
-            // Rows that a later, wider schema has stored: those that are visible here fit.
-            columns.push(match shown.data_type() == field.data_type() {
-                true => shown,
-                false => cast(&shown, field.data_type())?,
-            });
+            columns.push(self.convert(array, *number, field.data_type())?);
         }
         let rows = arrow::array::RecordBatchOptions::new().with_row_count(Some(stored.num_rows()));
         RecordBatch::try_new_with_options(Arc::clone(schema), columns, &rows)
+    }
+
+    /// The `stored` values of the source of column `number`, as that column with `data_type`.
+    pub(super) fn convert(
+        &self,
+        stored: &ArrayRef,
+        number: usize,
+        data_type: &DataType,
+    ) -> Result<ArrayRef, ArrowError> {
+        let shown = self.expose(stored, self.columns[number].how)?;
+        if shown.data_type() == data_type {
+            return Ok(shown);
+        }
+        // Rows that a later, wider schema has stored: those that are visible here fit.
+        cast(&shown, data_type)
     }
 
     fn expose(&self, array: &ArrayRef, how: How) -> Result<ArrayRef, ArrowError> {

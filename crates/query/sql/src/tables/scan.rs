@@ -11,7 +11,7 @@ use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::logical_expr::Expr;
 use datafusion::physical_plan::coop::make_cooperative;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
-use futures::future::try_join_all;
+use futures::future::{BoxFuture, join_all, try_join_all};
 use futures::{FutureExt, Stream, StreamExt, TryStreamExt, stream};
 use tagma_core::schema::TableSchema;
 
@@ -40,6 +40,9 @@ pub(crate) const BATCH_ROWS: usize = 8_192;
 /// that together they have about this many rows and stay in the processor's cache.
 const WINDOWED_ROWS: usize = 65_536;
 const WINDOWED_BATCH_ROWS_MIN: usize = 2_048;
+
+/// A scan without an order opens this many sections concurrently, to hide the store's latency.
+const OPENED_TOGETHER: usize = 8;
 
 /// What a scan of one table reads. Columns are given by their position in the stored schema, and
 /// must include `oneid`.
@@ -280,6 +283,28 @@ impl StoredRows {
         Ok(with_schema(&self.projected(columns)?, rows))
     }
 
+    /// All rows, section by section.
+    pub(super) fn unordered(
+        self: &Arc<Self>,
+        columns: &[usize],
+        context: &TaskContext,
+    ) -> Result<SendableRecordBatchStream> {
+        let groups = stream::iter(self.parts(columns, context)?).chunks(OPENED_TOGETHER);
+        let opened = groups.then(with_first_batches).flat_map(stream::iter);
+        Ok(with_schema(&self.projected(columns)?, opened.flatten()))
+    }
+
+    /// [`Self::parts`] for a consumer that holds a batch of each.
+    pub(super) fn parts_for_windows(
+        self: &Arc<Self>,
+        columns: &[usize],
+        context: &TaskContext,
+    ) -> Result<Vec<SendableRecordBatchStream>> {
+        let share = WINDOWED_ROWS / self.sections.len().next_power_of_two();
+        let batch_rows = share.clamp(WINDOWED_BATCH_ROWS_MIN, BATCH_ROWS);
+        self.parts_in_batches(columns, batch_rows, context)
+    }
+
     /// All rows, ordered only by their window of `size`.
     pub(super) fn in_windows(
         self: &Arc<Self>,
@@ -287,9 +312,7 @@ impl StoredRows {
         size: WindowSize,
         context: &TaskContext,
     ) -> Result<SendableRecordBatchStream> {
-        let share = WINDOWED_ROWS / self.sections.len().next_power_of_two();
-        let batch_rows = share.clamp(WINDOWED_BATCH_ROWS_MIN, BATCH_ROWS);
-        let parts = self.parts_in_batches(columns, batch_rows, context)?;
+        let parts = self.parts_for_windows(columns, context)?;
         let (schema, pool) = (self.projected(columns)?, Arc::clone(context.memory_pool()));
         let mut types = schema.fields().iter().map(|field| field.data_type());
         let are_integers = self.at.schema.outcome_filter.is_none() && types.all(is_integer);
@@ -353,8 +376,22 @@ impl StoredRows {
     }
 }
 
+/// The same `parts`, after their first batches have been read concurrently.
+fn with_first_batches(
+    parts: Vec<SendableRecordBatchStream>,
+) -> BoxFuture<'static, Vec<SendableRecordBatchStream>> {
+    let opening = parts.into_iter().map(|mut rows| async move {
+        let schema = rows.schema();
+        match rows.next().await {
+            Some(first) => with_schema(&schema, stream::iter([first]).chain(rows)),
+            None => with_schema(&schema, stream::empty()),
+        }
+    });
+    join_all(opening).boxed()
+}
+
 /// The rows of `parts`, each of which is ordered at least by window, ordered by window.
-fn windowed(
+pub(super) fn windowed(
     mut parts: Vec<SendableRecordBatchStream>,
     schema: &SchemaRef,
     size: WindowSize,
@@ -366,7 +403,7 @@ fn windowed(
     with_schema(schema, by_window(Feeds::new(parts, pool), size))
 }
 
-fn with_schema(
+pub(super) fn with_schema(
     schema: &SchemaRef,
     rows: impl Stream<Item = Result<RecordBatch>> + Send + 'static,
 ) -> SendableRecordBatchStream {

@@ -314,7 +314,7 @@ fn converted(column: &ArrayRef, declared: &DataType) -> Result<ArrayRef> {
 }
 
 /// DataFusion's operators would account for all of a cached column with each slice of it.
-fn copied(slice: &ArrayRef) -> Result<ArrayRef, ArrowError> {
+pub(super) fn copied(slice: &ArrayRef) -> Result<ArrayRef, ArrowError> {
     let data = slice.to_data();
     let mut copy = MutableArrayData::new(vec![&data], false, data.len());
     copy.try_extend(0, 0, data.len())?;

@@ -257,6 +257,7 @@ impl TableProvider for ShardTable {
             table: self.at.schema.name.to_string(),
             stored: StoredRows::new(&self.at, &self.exposure, &filters),
             columns,
+            conditions: Vec::new(),
             absent: Absent::after_scan(&self.at, self.row_scope.clone()),
             exposure: self.exposure.clone(),
             projection,

@@ -1,0 +1,164 @@
+//! Filters inside scans and groups by dictionary codes, over sections and rows in memory.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use datafusion::physical_plan::displayable;
+use tagma_core::AsOf;
+use tagma_core::schema::TableKind;
+
+use super::cluster::{asked_of, chance, texts};
+use crate::global::Question;
+use crate::global::plan::{optimised, physical_for_sorted};
+use crate::global::split::Splitter;
+use crate::session::{SessionSpec, Stop, build_session, on_deep_stack};
+use crate::test_world::{DAY, MARCH, Row, World, block_on, row, shard, table};
+
+const KINDS: [&str; 6] = ["", "cart", "done", "paid", "shipped", "void"];
+
+/// Each quarter of the rows has other strings, and so another dictionary.
+fn lines() -> Vec<Row> {
+    let line = |number: u32| {
+        let mut one = row(chance(number, 300), u64::from(number / 10) + 1, "");
+        one.row = number;
+        let kind = KINDS[(number / 500 + chance(number + 1_000, 3)) as usize];
+        one.event = (chance(number + 2_000, 10) > 0).then_some(kind);
+        one.at = Some(MARCH + i64::from(chance(number + 3_000, 20)) * DAY);
+        one.qty = (chance(number + 4_000, 5) > 0).then(|| i64::from(chance(number + 5_000, 9)));
+        one.amount = Some(i128::from(chance(number + 6_000, 1_000)));
+        one
+    };
+    (0..2_000).map(line).collect()
+}
+
+fn world_of(rows: &[Row]) -> World {
+    let mut schema = table("t", TableKind::Events);
+    schema.event = None;
+    let parts = Vec::from_iter(rows.chunks(500));
+    let mut world = World::new();
+    world.add(schema, 1_000, parts[0], &parts[1..]);
+    world
+}
+
+fn question(world: &World, sql: &str) -> Question {
+    Question {
+        sql: sql.to_owned(),
+        zone: world.zone,
+        as_of: AsOf(world.as_of),
+        tables: vec![world.tables[0].schema.as_ref().clone()],
+        tags: Vec::new(),
+        tag: None,
+        comments: Default::default(),
+    }
+}
+
+/// The physical plan of a shard's part, as text.
+fn shard_plan(world: &World, sql: &str) -> String {
+    let spec = SessionSpec {
+        shard: shard(),
+        as_of: AsOf(world.as_of),
+        zone: world.zone,
+        tables: world.tables.clone(),
+        people: Arc::new(world.people.clone()),
+    };
+    let stop = Stop::after(Duration::MAX);
+    let context = build_session(&world.runtime, &spec, &stop).expect("a session");
+    let question = question(world, sql);
+    let planning = async move {
+        let whole = optimised(&context, &question).await.expect("plans");
+        let mut splitter = Splitter {
+            query: 0,
+            scalars: None,
+            gather: None,
+            parts: Vec::new(),
+        };
+        splitter.rest(whole).expect("splits");
+        let part = splitter.parts.remove(0).plan;
+        let plan = physical_for_sorted(&context, part, &stop).await;
+        let plan = plan.expect("plans");
+        displayable(plan.as_ref()).indent(false).to_string()
+    };
+    block_on(async { on_deep_stack(planning).await }).expect("no panic")
+}
+
+/// For each kind, NULL first: the number of rows, and the sum of their quantities.
+fn totals<'r>(rows: impl Iterator<Item = &'r Row>) -> Vec<Vec<String>> {
+    let mut groups: BTreeMap<Option<&str>, (usize, i64)> = BTreeMap::new();
+    for one in rows {
+        let (count, sum) = groups.entry(one.event).or_default();
+        *count += 1;
+        *sum += one.qty.unwrap_or(0);
+    }
+    let groups = groups.into_iter().map(|(kind, (count, sum))| {
+        let kind = kind.unwrap_or("NULL").to_owned();
+        vec![kind, count.to_string(), sum.to_string()]
+    });
+    groups.collect()
+}
+
+fn by_kind(from: &str) -> String {
+    format!(
+        "SELECT kind, count(*), sum(units) FROM ({from}) AS q GROUP BY kind \
+         ORDER BY kind NULLS FIRST"
+    )
+}
+
+fn assert_totals(world: &World, sql: &str, expected: &[Vec<String>]) {
+    let rows = asked_of(&world.runtime, question(world, sql), vec![world.shard_at()]);
+    assert_eq!(texts(&rows.expect(sql)), expected, "{sql}");
+}
+
+const LINES: &str = "SELECT kind, coalesce(qty, 0) AS units FROM t";
+
+type Matches = fn(&Row) -> bool;
+
+#[test]
+fn filtered_groups_by_codes_equal_those_of_the_rows() {
+    let rows = lines();
+    let world = world_of(&rows);
+    let cases: [(&str, Matches); 5] = [
+        ("kind IN ('paid', 'done') AND ts >= '2026-03-05'", |one| {
+            matches!(one.event, Some("paid" | "done")) && one.at >= Some(MARCH + 4 * DAY)
+        }),
+        ("kind IS NULL OR kind < 'd'", |one| one.event < Some("d")),
+        ("kind NOT IN ('a', 'b', 'cart', 'void')", |one| {
+            !matches!(one.event, None | Some("cart" | "void"))
+        }),
+        ("qty <> 3", |one| one.qty.is_some_and(|qty| qty != 3)),
+        ("kind = 'none' OR kind = 'nothing'", |_| false),
+    ];
+    for (condition, matches) in cases {
+        let sql = by_kind(&format!("{LINES} WHERE {condition}"));
+        let plan = shard_plan(&world, &sql);
+        assert!(plan.contains("CodedAggregateExec"), "{plan}");
+        assert!(plan.contains("conditions="), "{plan}");
+        assert_totals(
+            &world,
+            &sql,
+            &totals(rows.iter().filter(|one| matches(one))),
+        );
+    }
+}
+
+#[test]
+fn a_union_is_grouped_by_codes() {
+    let rows = lines();
+    let world = world_of(&rows);
+    let sql = by_kind(&format!("{LINES} UNION ALL {LINES} WHERE qty > 4"));
+    let plan = shard_plan(&world, &sql);
+    assert!(plan.contains("CodedAggregateExec"), "{plan}");
+    let again = rows.iter().filter(|one| one.qty > Some(4));
+    assert_totals(&world, &sql, &totals(rows.iter().chain(again)));
+}
+
+#[test]
+fn a_condition_that_computes_stays_above_the_scan() {
+    let rows = lines();
+    let world = world_of(&rows);
+    let sql = by_kind(&format!("{LINES} WHERE length(kind) = 4 AND qty > 1"));
+    let plan = shard_plan(&world, &sql);
+    assert!(plan.contains("FilterExec"), "{plan}");
+    let matches = |one: &&Row| one.event.is_some_and(|kind| kind.len() == 4) && one.qty > Some(1);
+    assert_totals(&world, &sql, &totals(rows.iter().filter(matches)));
+}
