@@ -1,14 +1,16 @@
-//! `count(DISTINCT x)` over rows that arrive person by person.
+//! `count(DISTINCT x)`, by the numbers of the values or over rows that arrive person by person.
 //!
-//! Values are compared as bytes, in place. Only a person whose rows may span batches has them
-//! copied into a set, so the memory in use is that of one person.
+//! In the second case, values are compared as bytes, in place. Only a person whose rows may span
+//! batches has them copied into a set, so the memory in use is that of one person.
 
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, Int64Array};
-use arrow::datatypes::DataType;
+use arrow::datatypes::{DataType, UInt32Type};
 use datafusion::common::{HashSet, Result, internal_err};
 use datafusion::logical_expr::{EmitTo, GroupsAccumulator};
+
+use super::keys::KeyNumbers;
 
 /// Up to this many values are compared with each other, which is faster than hashing them.
 const UNHASHED_VALUES_MAX: usize = 8;
@@ -139,6 +141,84 @@ impl GroupsAccumulator for DistinctCounts {
         self.counts.capacity() * size_of::<i64>()
             + self.open.values.capacity() * size_of::<Box<[u8]>>()
             + self.open.value_bytes
+    }
+}
+
+/// The accumulator for rows in any order.
+#[derive(Debug, Default)]
+pub(super) struct NumberedCounts {
+    /// Numbers the values; `None` if the argument is already their numbers.
+    own: Option<KeyNumbers>,
+    /// By number: whether it has been counted.
+    counted: Vec<bool>,
+    /// By group index.
+    counts: Vec<i64>,
+}
+
+impl NumberedCounts {
+    /// An accumulator whose argument is the values themselves.
+    pub(super) fn of_values() -> Self {
+        Self {
+            own: Some(KeyNumbers::default()),
+            ..Self::default()
+        }
+    }
+}
+
+impl GroupsAccumulator for NumberedCounts {
+    fn update_batch(
+        &mut self,
+        values: &[ArrayRef],
+        groups: &[usize],
+        filter: Option<&BooleanArray>,
+        group_count: usize,
+    ) -> Result<()> {
+        let column = match &mut self.own {
+            Some(own) => own.number(groups, group_count, values[0].as_ref())?,
+            None => values[0].as_primitive::<UInt32Type>().clone(),
+        };
+        let numbers: &[u32] = column.values();
+        let needed = numbers.iter().copied().max().unwrap_or(0) as usize + 1;
+        self.counted.resize(needed.max(self.counted.len()), false);
+        self.counts.resize(group_count, 0);
+        let (counted, counts) = (self.counted.as_mut_slice(), self.counts.as_mut_slice());
+        let is_complete = column.null_count() == 0 && filter.is_none();
+        for (row, (number, group)) in numbers.iter().zip(groups).enumerate() {
+            if is_complete || (column.is_valid(row) && filter.is_none_or(|f| f.value(row))) {
+                let was_counted = std::mem::replace(&mut counted[*number as usize], true);
+                counts[*group] += i64::from(!was_counted);
+            }
+        }
+        Ok(())
+    }
+
+    fn evaluate(&mut self, emit_to: EmitTo) -> Result<ArrayRef> {
+        if !matches!(emit_to, EmitTo::All) {
+            return internal_err!("distinct counts are returned for a whole window");
+        }
+        if let Some(own) = &mut self.own {
+            own.clear();
+        }
+        self.counted.clear();
+        Ok(Arc::new(Int64Array::from(std::mem::take(&mut self.counts))))
+    }
+
+    fn state(&mut self, _: EmitTo) -> Result<Vec<ArrayRef>> {
+        single_phase()
+    }
+
+    fn merge_batch(&mut self, _: &[ArrayRef], _: &[usize], _: usize) -> Result<()> {
+        single_phase()
+    }
+
+    fn convert_to_state(&self, _: &[ArrayRef], _: Option<&BooleanArray>) -> Result<Vec<ArrayRef>> {
+        single_phase()
+    }
+
+    fn size(&self) -> usize {
+        self.own.as_ref().map_or(0, KeyNumbers::bytes)
+            + self.counted.capacity()
+            + self.counts.capacity() * size_of::<i64>()
     }
 }
 

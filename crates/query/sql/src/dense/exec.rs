@@ -1,25 +1,27 @@
-//! `DenseAggregateExec`: the operator, and the stream that cuts its input into windows.
+//! `DenseAggregateExec`: the operator, which aggregates its input one window at a time.
 
 use std::fmt;
-use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use arrow::array::{ArrayRef, AsArray, RecordBatch};
+use arrow::array::{ArrayRef, RecordBatch};
 use arrow::compute::concat_batches;
-use arrow::datatypes::{Int64Type, SchemaRef};
-use datafusion::common::Result;
+use arrow::datatypes::SchemaRef;
 use datafusion::common::tree_node::TreeNodeRecursion;
+use datafusion::common::{DataFusionError, Result};
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use datafusion::physical_plan::{
     DisplayAs, DisplayFormatType, ExecutionPlan, PhysicalExpr, PlanProperties,
 };
-use futures::stream::Fuse;
-use futures::{StreamExt, TryStreamExt, stream};
+use futures::stream::BoxStream;
+use futures::{StreamExt, stream};
 
 use super::direct::DirectWindow;
+use super::fallback::with_fallback;
+use super::input::WindowedInput;
+use super::numbering::{NumberedWindow, Numbering};
 use super::program::{Program, WHOLE_BYTES_PER_PERSON};
 use super::window::Window;
 use crate::tables::{BATCH_ROWS, WindowSize, slice_bytes};
@@ -33,14 +35,56 @@ const BUFFERED_BYTES_MAX: usize = 4 << 20;
 /// After this time within a window, other tasks get a turn and the query can be cancelled.
 const YIELD_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Aggregates by `oneid`. The input is ordered by window, and the output by `oneid`.
+/// Aggregates by `oneid`. Each partition of the input is ordered by window, and the output by
+/// `oneid`.
 #[derive(Debug, Clone)]
 pub(super) struct DenseAggregateExec {
     pub(super) input: Arc<dyn ExecutionPlan>,
     pub(super) program: Arc<Program>,
+    /// Adds columns to the input of `program`.
+    pub(super) numbering: Option<Arc<Numbering>>,
     pub(super) size: WindowSize,
+    /// The same aggregation over merged scans, if this one can fail without them.
+    pub(super) fallback: Option<Arc<dyn ExecutionPlan>>,
     /// Those of the `AggregateExec` that it replaces.
     pub(super) properties: Arc<PlanProperties>,
+}
+
+impl DenseAggregateExec {
+    /// For each window that has rows: its people, and then the subgroups of the numbering.
+    pub(super) fn windows(
+        &self,
+        context: &Arc<TaskContext>,
+    ) -> Result<BoxStream<'static, Result<Vec<RecordBatch>>>> {
+        let windows = stream::try_unfold(self.start(context)?, |mut aggregation| async move {
+            let batches = aggregation.next_window().await?;
+            Ok::<_, DataFusionError>(batches.map(|batches| (batches, aggregation)))
+        });
+        Ok(windows.boxed())
+    }
+
+    fn start(&self, context: &Arc<TaskContext>) -> Result<Aggregation> {
+        let memory = MemoryConsumer::new("GROUP BY oneid").register(context.memory_pool());
+        let numbered = self.numbering.clone();
+        let numbered = numbered.map(|own| NumberedWindow::new(own, self.size, memory.new_empty()));
+        let buffered_rows = self.program.selections.len() * BUFFERED_ROWS_PER_SELECTION;
+        let state = match (&self.program.direct, numbered.transpose()?) {
+            (Some(calls), None) => State::Direct(DirectWindow::new(calls, self.size)),
+            (_, numbered) => State::Grouped(Box::new(GroupedWindow {
+                window: Window::new(Arc::clone(&self.program), self.size)?,
+                numbered,
+                buffered_rows: buffered_rows.min(BUFFERED_ROWS_MAX),
+                is_unfiltered: self.program.is_unfiltered(),
+            })),
+        };
+        Ok(Aggregation {
+            memory,
+            input: WindowedInput::new(&self.input, self.program.key, self.size, context)?,
+            schema: self.schema(),
+            state,
+            output: None,
+        })
+    }
 }
 
 impl DisplayAs for DenseAggregateExec {
@@ -90,37 +134,19 @@ impl ExecutionPlan for DenseAggregateExec {
 
     fn execute(
         &self,
-        partition: usize,
+        _partition: usize,
         context: Arc<TaskContext>,
     ) -> Result<SendableRecordBatchStream> {
-        let buffered_rows = self.program.selections.len() * BUFFERED_ROWS_PER_SELECTION;
-        let state = match &self.program.direct {
-            Some(calls) => State::Direct(DirectWindow::new(calls, self.size)),
-            None => State::Grouped(GroupedWindow {
-                window: Window::new(Arc::clone(&self.program), self.size)?,
-                buffered_rows: buffered_rows.min(BUFFERED_ROWS_MAX),
-                is_unfiltered: self.program.is_unfiltered(),
-            }),
-        };
-        let aggregation = Aggregation {
-            memory: MemoryConsumer::new("GROUP BY oneid").register(context.memory_pool()),
-            input: WindowedInput {
-                batches: self.input.execute(partition, context)?.fuse(),
-                key: self.program.key,
-                size: self.size,
-                current: 0..0,
-                unread: None,
-            },
-            schema: self.schema(),
-            state,
-            output: None,
-        };
-        let batches = stream::try_unfold(aggregation, |mut aggregation| async move {
+        let batches = stream::try_unfold(self.start(&context)?, |mut aggregation| async move {
             let batch = aggregation.next_batch().await?;
             Ok(batch.map(|batch| (batch, aggregation)))
         });
         let batches = RecordBatchStreamAdapter::new(self.schema(), batches);
-        Ok(Box::pin(batches))
+        let batches: SendableRecordBatchStream = Box::pin(batches);
+        Ok(match &self.fallback {
+            Some(fallback) => with_fallback(batches, Arc::clone(fallback), context),
+            None => batches,
+        })
     }
 }
 
@@ -136,32 +162,22 @@ struct Aggregation {
 
 enum State {
     Direct(DirectWindow),
-    Grouped(GroupedWindow),
+    Grouped(Box<GroupedWindow>),
 }
 
 /// Feeds the accumulators of a [`Window`].
 struct GroupedWindow {
     window: Window,
+    numbered: Option<NumberedWindow>,
     buffered_rows: usize,
     is_unfiltered: bool,
-}
-
-/// The input, one window at a time.
-struct WindowedInput {
-    batches: Fuse<SendableRecordBatchStream>,
-    key: usize,
-    size: WindowSize,
-    /// The OneIDs of the current window.
-    current: Range<i64>,
-    /// Rows that have not been returned, at least one.
-    unread: Option<RecordBatch>,
 }
 
 impl Aggregation {
     async fn next_batch(&mut self) -> Result<Option<RecordBatch>> {
         let output = match self.output.take() {
             Some(output) => Some(output),
-            None => self.next_window().await?,
+            None => self.next_window().await?.map(|mut all| all.swap_remove(0)),
         };
         Ok(output.map(|output| {
             if output.num_rows() <= BATCH_ROWS {
@@ -172,8 +188,8 @@ impl Aggregation {
         }))
     }
 
-    /// The results of the next window that has rows.
-    async fn next_window(&mut self) -> Result<Option<RecordBatch>> {
+    /// The results of the next window that has rows, as in [`DenseAggregateExec::windows`].
+    async fn next_window(&mut self) -> Result<Option<Vec<RecordBatch>>> {
         let Some(start) = self.input.next_window().await? else {
             return Ok(None);
         };
@@ -189,49 +205,15 @@ impl Aggregation {
         };
         let output = RecordBatch::try_new(Arc::clone(&self.schema), columns)?;
         reserve(memory, state_bytes + output.get_array_memory_size())?;
+        let mut batches = vec![output];
+        if let State::Grouped(own) = &mut self.state
+            && let Some(numbered) = &mut own.numbered
+        {
+            batches.extend(numbered.finish(start)?);
+        }
         // With many aggregates, the input's own limit on consecutive batches is too long a time.
         tokio::task::yield_now().await;
-        Ok(Some(output))
-    }
-}
-
-impl WindowedInput {
-    /// Moves to the next window that has rows, and returns its first OneID.
-    async fn next_window(&mut self) -> Result<Option<i64>> {
-        self.fill().await?;
-        let Some(batch) = &self.unread else {
-            return Ok(None);
-        };
-        self.current = self.size.around(self.oneids(batch)[0]);
-        Ok(Some(self.current.start))
-    }
-
-    /// More rows of the current window, at least one.
-    async fn next_rows(&mut self) -> Result<Option<RecordBatch>> {
-        self.fill().await?;
-        let Some(batch) = self.unread.take() else {
-            return Ok(None);
-        };
-        let oneids = self.oneids(&batch);
-        let within = oneids.partition_point(|oneid| *oneid < self.current.end);
-        if within == oneids.len() {
-            return Ok(Some(batch));
-        }
-        self.unread = Some(batch.slice(within, oneids.len() - within));
-        Ok((within > 0).then(|| batch.slice(0, within)))
-    }
-
-    async fn fill(&mut self) -> Result<()> {
-        while self.unread.is_none()
-            && let Some(batch) = self.batches.try_next().await?
-        {
-            self.unread = Some(batch).filter(|batch| batch.num_rows() > 0);
-        }
-        Ok(())
-    }
-
-    fn oneids<'b>(&self, batch: &'b RecordBatch) -> &'b [i64] {
-        batch.column(self.key).as_primitive::<Int64Type>().values()
+        Ok(Some(batches))
     }
 }
 
@@ -245,7 +227,10 @@ impl GroupedWindow {
     ) -> Result<Vec<ArrayRef>> {
         let (mut buffer, mut rows, mut bytes) = (Vec::new(), 0, 0);
         let mut is_whole = self.is_unfiltered;
-        while let Some(batch) = input.next_rows().await? {
+        while let Some(mut batch) = input.next_rows().await? {
+            if let Some(numbered) = &mut self.numbered {
+                batch = numbered.update(start, input.oneids(&batch), &batch)?;
+            }
             (rows, bytes) = (rows + batch.num_rows(), bytes + slice_bytes(&batch));
             buffer.push(batch);
             is_whole = is_whole
@@ -307,6 +292,6 @@ impl GroupedWindow {
 
 /// The reservation never shrinks: an operator that spills could take what is released, and the
 /// next window needs it again.
-fn reserve(memory: &MemoryReservation, bytes: usize) -> Result<()> {
+pub(super) fn reserve(memory: &MemoryReservation, bytes: usize) -> Result<()> {
     memory.try_resize(bytes.max(memory.size()))
 }

@@ -9,15 +9,20 @@
 //! on its rows, and its accumulators hold only the people who have such rows. The most common
 //! aggregates need no groups if none has a filter: see `direct`.
 //!
-//! Distinct counts and row numbers work on one person's rows at a time, so their scans are merged:
-//! see `distinct` and `row_number`.
+//! Distinct counts, and aggregates by person and key, number each person's keys within the window:
+//! see `numbering`. Row numbers work on one person's rows at a time, so their scans are merged.
 
 mod direct;
 mod distinct;
 mod exec;
 mod expressions;
+mod fallback;
 mod flags;
+mod input;
+mod keys;
+mod lookup;
 mod narrowing;
+mod numbering;
 mod person_order;
 #[cfg(test)]
 mod person_tests;
@@ -26,9 +31,14 @@ mod router;
 mod row_number;
 mod rule;
 mod spread;
+mod subgroup_scan;
 #[cfg(test)]
 mod tests;
 mod window;
 
 pub(crate) use self::distinct::is_compared_as_bytes;
+pub(crate) use self::keys::is_key_type;
+pub(crate) use self::numbering::KeyColumn;
+pub(crate) use self::program::Call;
 pub(crate) use self::rule::{DenseAggregation, without_merges};
+pub(crate) use self::subgroup_scan::SubgroupScan;

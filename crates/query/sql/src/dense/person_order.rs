@@ -3,19 +3,21 @@
 use std::sync::Arc;
 
 use arrow::compute::SortOptions;
+use arrow::datatypes::SchemaRef;
 use datafusion::common::JoinType;
 use datafusion::physical_expr::expressions::Column;
-use datafusion::physical_expr::{LexOrdering, PhysicalSortExpr};
-use datafusion::physical_plan::ExecutionPlan;
+use datafusion::physical_expr::{EquivalenceProperties, LexOrdering, PhysicalSortExpr};
 use datafusion::physical_plan::aggregates::{AggregateExec, AggregateMode};
 use datafusion::physical_plan::coalesce_partitions::CoalescePartitionsExec;
 use datafusion::physical_plan::coop::CooperativeExec;
+use datafusion::physical_plan::execution_plan::{Boundedness, EmissionType};
 use datafusion::physical_plan::filter::FilterExec;
 use datafusion::physical_plan::joins::HashJoinExec;
 use datafusion::physical_plan::projection::ProjectionExec;
 use datafusion::physical_plan::sorts::sort::SortExec;
 use datafusion::physical_plan::sorts::sort_preserving_merge::SortPreservingMergeExec;
 use datafusion::physical_plan::union::UnionExec;
+use datafusion::physical_plan::{ExecutionPlan, Partitioning, PlanProperties};
 
 use super::expressions::column_index;
 use crate::arrow_types::ONEID;
@@ -76,11 +78,31 @@ pub(super) fn merged_by_person(plan: &Plan, column: usize) -> Plan {
     if partition_count(plan) == 1 {
         return Arc::clone(plan);
     }
-    let order = LexOrdering::from([PhysicalSortExpr {
+    let order = person_order(column);
+    Arc::new(SortPreservingMergeExec::new(order, Arc::clone(plan)))
+}
+
+/// Any `plan` as one partition, sorted by the OneIDs in `column`.
+pub(super) fn sorted_by_person(plan: Plan, column: usize) -> Plan {
+    let rows = Arc::new(CoalescePartitionsExec::new(plan));
+    Arc::new(SortExec::new(person_order(column), rows))
+}
+
+fn person_order(column: usize) -> LexOrdering {
+    LexOrdering::from([PhysicalSortExpr {
         expr: Arc::new(Column::new(ONEID, column)),
         options: SortOptions::new(false, false),
-    }]);
-    Arc::new(SortPreservingMergeExec::new(order, Arc::clone(plan)))
+    }])
+}
+
+/// The properties of one partition that promises no order.
+pub(super) fn unordered(schema: SchemaRef) -> Arc<PlanProperties> {
+    Arc::new(PlanProperties::new(
+        EquivalenceProperties::new(schema),
+        Partitioning::UnknownPartitioning(1),
+        EmissionType::Incremental,
+        Boundedness::Bounded,
+    ))
 }
 
 /// The first phase of an aggregation over a union, if `last` is its final phase and promises no

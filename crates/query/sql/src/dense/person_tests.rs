@@ -1,5 +1,7 @@
 //! Distinct counts and row numbers by person against DataFusion's own operators.
 
+use arrow::array::AsArray;
+use arrow::datatypes::Int64Type;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use tagma_core::ErrorKind;
@@ -43,12 +45,15 @@ fn distinct_counts_equal_those_of_the_general_operator() {
         count(DISTINCT day) FILTER (WHERE kind = 'pay'); \
         count(DISTINCT day) FILTER (WHERE kind = 'unknown'); \
         count(DISTINCT CASE WHEN amount > 0 THEN qty END)";
-    for calls in [unfiltered, filtered] {
+    let numbered = "count(DISTINCT repeat(kind, 5)); count(DISTINCT amount); count(amount); \
+        count(DISTINCT ts); count(DISTINCT CAST(ts AS DATE))";
+    // The first list has too many keys to number.
+    for (calls, is_merged) in [(unfiltered, true), (filtered, false), (numbered, false)] {
         let calls = Vec::from_iter(calls.split("; ").map(str::to_owned));
         for rest in ["", "WHERE qty <> 1"] {
             let plan = assert_same(&world, &by_person(&calls, rest));
             assert!(plan.contains("DenseAggregateExec"), "{plan}");
-            assert!(plan.contains("windows=None"), "{plan}");
+            assert_eq!(plan.contains("windows=None"), is_merged, "{plan}");
         }
     }
     let of_no_rows = by_person(&[ORDERS.to_owned()], "WHERE kind = 'unknown'");
@@ -93,7 +98,44 @@ fn sums_over_several_sources_equal_those_of_the_general_operator() {
         );
         let plan = assert_same(&world, &sql);
         assert!(plan.contains("DenseAggregateExec"), "{plan}");
+        assert!(plan.contains("LookupExec"), "{plan}");
+        assert!(!plan.contains("windows=None"), "{plan}");
     }
+}
+
+#[test]
+fn a_lookup_with_repeated_keys_multiplies_rows() {
+    let rows = random_rows(&mut StdRng::seed_from_u64(25), 300);
+    let world = world_of(TableKind::Events, 90, &rows);
+    let lines = LINES.replace("(3, 'a')", "(2, 'c')");
+    let sql = format!(
+        "SELECT oneid, count(category) AS n, sum(amount) AS m FROM ({lines}) lines \
+         GROUP BY oneid ORDER BY oneid"
+    );
+    let plan = assert_same(&world, &sql);
+    assert!(plan.contains("LookupExec"), "{plan}");
+}
+
+#[test]
+fn merged_rows_take_over_after_the_last_person_that_was_returned() {
+    // Numbering fails in the second window, on a row that the filter rejects.
+    let rows = [row(1, 1, "7"), row(100_000, 2, "x"), row(100_000, 3, "8")];
+    let world = world_of(TableKind::Events, 9, &rows);
+    let distinct = "count(DISTINCT CAST(kind AS BIGINT)) FILTER (WHERE kind <> 'x')";
+    let sql = by_person(&[distinct, "count(*)"].map(str::to_owned), "");
+    let (plan, found) = run(&world, &sql, true);
+    assert!(plan.contains("windows=Some"), "{plan}");
+    let found = found.expect("runs");
+    let counts = |at: usize| {
+        found
+            .column(at)
+            .as_primitive::<Int64Type>()
+            .values()
+            .to_vec()
+    };
+    assert_eq!(counts(1), [1, 1]);
+    assert_eq!(counts(2), [1, 2]);
+    assert_eq!(world.runtime.held_bytes().0, 0);
 }
 
 #[test]

@@ -2,16 +2,19 @@
 
 use std::sync::Arc;
 
+use arrow::array::{Array, RecordBatch};
+use arrow::compute::prep_null_mask_filter;
 use arrow::datatypes::{DataType, Schema};
+use datafusion::common::cast::as_boolean_array;
 use datafusion::common::{HashMap, Result, ScalarValue};
 use datafusion::logical_expr::GroupsAccumulator;
 use datafusion::physical_expr::aggregate::AggregateFunctionExpr;
-use datafusion::physical_expr::expressions::{CaseExpr, Literal};
+use datafusion::physical_expr::expressions::{CaseExpr, Column, Literal};
 use datafusion::physical_expr::projection::ProjectionExpr;
 use datafusion::physical_expr::{conjunction_opt, split_conjunction};
 
 use super::direct::DirectCall;
-use super::distinct::DistinctCounts;
+use super::distinct::{DistinctCounts, NumberedCounts};
 use super::expressions::{Evaluator, Expression, has_lambda, substituted};
 use super::router::Router;
 
@@ -33,15 +36,18 @@ pub(super) enum Unmatched {
 }
 
 /// A call of an aggregate function with one argument.
-pub(super) struct Call {
-    function: Arc<AggregateFunctionExpr>,
-    argument: Expression,
+#[derive(Debug, Clone)]
+pub(crate) struct Call {
+    pub(super) function: Arc<AggregateFunctionExpr>,
+    pub(super) argument: Expression,
     filter: Option<Expression>,
+    /// Whether the argument has been replaced by its numbers.
+    is_numbered: bool,
 }
 
 impl Call {
     /// `None` if the call cannot be computed here.
-    pub(super) fn new(
+    pub(crate) fn new(
         function: &Arc<AggregateFunctionExpr>,
         filter: Option<Expression>,
     ) -> Option<Self> {
@@ -51,7 +57,59 @@ impl Call {
             function: Arc::clone(function),
             argument,
             filter,
+            is_numbered: false,
         })
+    }
+
+    pub(crate) fn result_type(&self) -> DataType {
+        self.function.field().data_type().clone()
+    }
+
+    /// The minimum and maximum of floats depend on the order in which NaN, 0.0 and -0.0 arrive.
+    pub(super) fn needs_order(&self) -> bool {
+        self.result_type().is_floating()
+    }
+
+    pub(super) fn has_argument(&self, expression: &Expression) -> bool {
+        &self.argument == expression
+    }
+
+    /// If the call counts `key`, makes it read the column `name`, at `position`, of its numbers.
+    pub(super) fn count_numbers(&mut self, key: &Expression, name: &str, position: usize) {
+        if self.function.fun().name() == "count" && self.has_argument(key) {
+            self.argument = Arc::new(Column::new(name, position));
+            self.is_numbered = true;
+        }
+    }
+
+    /// An accumulator for [`Self::update`], whose rows may come in any order.
+    pub(crate) fn accumulator(&self) -> Result<Box<dyn GroupsAccumulator>> {
+        if self.function.is_distinct() {
+            return Ok(Box::new(NumberedCounts::of_values()));
+        }
+        self.function.create_groups_accumulator()
+    }
+
+    /// Adds each row of `batch` to its group. The argument is evaluated on all rows, and each new
+    /// group below `group_count` must have one.
+    pub(crate) fn update(
+        &self,
+        accumulator: &mut dyn GroupsAccumulator,
+        batch: &RecordBatch,
+        groups: &[usize],
+        group_count: usize,
+    ) -> Result<()> {
+        let values = |own: &Expression| own.evaluate(batch)?.into_array(batch.num_rows());
+        let mut passes = None;
+        if let Some(filter) = &self.filter {
+            let mut mask = as_boolean_array(&values(filter)?)?.clone();
+            if mask.null_count() > 0 {
+                mask = prep_null_mask_filter(&mask);
+            }
+            passes = Some(mask);
+        }
+        let arguments = [values(&self.argument)?];
+        accumulator.update_batch(&arguments, groups, passes.as_ref(), group_count)
     }
 
     /// The argument and the filter.
@@ -118,14 +176,17 @@ pub(super) struct Aggregate {
     /// The position of its argument among those of the selection.
     pub(super) argument: usize,
     pub(super) unmatched: Unmatched,
+    /// As in [`Call`].
+    is_numbered: bool,
 }
 
 impl Aggregate {
     pub(super) fn accumulator(&self) -> Result<Box<dyn GroupsAccumulator>> {
-        if self.function.is_distinct() {
-            return Ok(Box::<DistinctCounts>::default());
+        match (self.function.is_distinct(), self.is_numbered) {
+            (true, true) => Ok(Box::<NumberedCounts>::default()),
+            (true, false) => Ok(Box::<DistinctCounts>::default()),
+            (false, _) => self.function.create_groups_accumulator(),
         }
-        self.function.create_groups_accumulator()
     }
 }
 
@@ -244,6 +305,7 @@ fn by_filter(calls: Vec<Call>, input: &Schema) -> Result<Vec<Draft>> {
             position,
             argument,
             unmatched,
+            is_numbered: call.is_numbered,
         });
     }
     Ok(drafts)

@@ -17,13 +17,17 @@ use datafusion::physical_plan::filter::FilterExec;
 use datafusion::physical_plan::joins::HashJoinExec;
 use datafusion::physical_plan::projection::ProjectionExec;
 use datafusion::physical_plan::union::UnionExec;
-use datafusion::physical_plan::{ChildrenPropertiesMode, InputOrderMode, ReplaceChildrenOptions};
+use datafusion::physical_plan::{
+    ChildrenPropertiesMode, InputOrderMode, PlanProperties, ReplaceChildrenOptions,
+};
 
 use super::distinct::is_compared_as_bytes;
 use super::exec::DenseAggregateExec;
 use super::expressions::{Expression, column_index, has_lambda, node_count, substituted};
 use super::flags::FlagAggregateExec;
+use super::lookup::LookupExec;
 use super::narrowing::with_narrowing_casts;
+use super::numbering::{KeyColumn, Numbering, distinct_keys};
 use super::person_order::{Plan, is_oneid, merged_by_person, partial_phase, rowwise_input};
 use super::program::{Call, Program};
 use super::row_number::RowNumberExec;
@@ -46,6 +50,20 @@ const POOL_PARTS: usize = 16;
 const WINDOW_BYTES_MAX: usize = 64 << 20;
 const WINDOW_PEOPLE_MIN: usize = 64;
 const WINDOW_PEOPLE_MAX: usize = 32_768;
+
+/// The estimated memory of a person's numbers and subgroups, for each key.
+const KEY_BYTES_PER_PERSON: usize = 256;
+
+/// The keys of a window may use this many times the memory for which windows are sized.
+const KEY_BYTES_FACTOR_MAX: usize = 4;
+
+/// The rows that an operator aggregates, and the properties of its result.
+pub(super) struct PersonAggregates<'a> {
+    pub(super) input: &'a Plan,
+    /// The position of `oneid` in the input.
+    pub(super) oneid: usize,
+    pub(super) properties: &'a Arc<PlanProperties>,
+}
 
 /// Replaces an aggregation by `oneid` over filters, projections, lookups and unions of scans. An
 /// aggregation without groups keeps its operator, but its scans are not merged either. On a shard,
@@ -106,7 +124,6 @@ impl DenseAggregation {
         if !all.all(|function| is_supported(function) || is_distinct_count(function, &schema)) {
             return Ok(None);
         }
-        let keeps_order = functions.iter().any(|function| depends_on_order(function));
         let groups = aggregate.group_expr();
         let ([(key, _)], false) = (groups.expr(), groups.has_grouping_set()) else {
             return Ok(None);
@@ -132,16 +149,60 @@ impl DenseAggregation {
         let Some(key) = column_index(&key).filter(|key| is_oneid(input, *key)) else {
             return Ok(None);
         };
-        let program = Program::new(key, calls, &input.schema())?;
-        let people = self.window_bytes / program.bytes_per_person();
+        let aggregates = PersonAggregates {
+            input,
+            oneid: key,
+            properties: plan.properties(),
+        };
+        let keys = distinct_keys(&calls, &[], &input.schema());
+        let Some(keys) = keys.filter(|_| !calls.iter().any(Call::needs_order)) else {
+            let merged = self.operator(&aggregates, calls, Vec::new(), true)?;
+            return Ok(Some(Arc::new(merged)));
+        };
+        let mut fallback: Option<Plan> = None;
+        if !keys.is_empty() || input.exists(|node| Ok(node.is::<HashJoinExec>()))? {
+            let merged = self.operator(&aggregates, calls.clone(), Vec::new(), true)?;
+            fallback = Some(Arc::new(merged));
+        }
+        let mut operator = self.operator(&aggregates, calls, keys, false)?;
+        operator.fallback = fallback;
+        Ok(Some(Arc::new(operator)))
+    }
+
+    /// The operator for `calls`. Unless its input `is_merged`, [`is_oneid`] must hold for it, and
+    /// `keys` must include those of all distinct counts.
+    pub(super) fn operator(
+        &self,
+        aggregates: &PersonAggregates<'_>,
+        mut calls: Vec<Call>,
+        keys: Vec<KeyColumn>,
+        is_merged: bool,
+    ) -> Result<DenseAggregateExec> {
+        let mut schema = aggregates.input.schema();
+        let key_bytes = keys.len() * KEY_BYTES_PER_PERSON;
+        let mut numbering = None;
+        if !keys.is_empty() {
+            let bytes_max = self.window_bytes * KEY_BYTES_FACTOR_MAX;
+            let own = Numbering::new(keys, &mut calls, &schema, bytes_max)?;
+            schema = Arc::clone(&own.schema);
+            numbering = Some(Arc::new(own));
+        }
+        let program = Program::new(aggregates.oneid, calls, &schema)?;
+        let people = self.window_bytes / (program.bytes_per_person() + key_bytes);
         let size = WindowSize(people.clamp(WINDOW_PEOPLE_MIN, WINDOW_PEOPLE_MAX) as u32);
-        let unmerged = in_windows(input, size)?.filter(|_| !keeps_order);
-        Ok(Some(Arc::new(DenseAggregateExec {
-            input: unmerged.unwrap_or_else(|| merged_by_person(input, key)),
+        let input = if is_merged {
+            merged_by_person(aggregates.input, aggregates.oneid)
+        } else {
+            ordered_by_window(aggregates.input, size)?
+        };
+        Ok(DenseAggregateExec {
+            input,
             program: Arc::new(program),
+            numbering,
             size,
-            properties: Arc::clone(plan.properties()),
-        })))
+            fallback: None,
+            properties: Arc::clone(aggregates.properties),
+        })
     }
 }
 
@@ -177,14 +238,14 @@ fn is_listed(function: &AggregateFunctionExpr) -> bool {
     FUNCTIONS.split(' ').any(|listed| listed == name) && function.order_bys().is_empty()
 }
 
-fn is_supported(function: &AggregateFunctionExpr) -> bool {
+pub(super) fn is_supported(function: &AggregateFunctionExpr) -> bool {
     is_listed(function)
         && !function.is_distinct()
         && is_spreadable(function.field().data_type())
         && function.groups_accumulator_supported()
 }
 
-fn is_distinct_count(function: &AggregateFunctionExpr, input: &Schema) -> bool {
+pub(super) fn is_distinct_count(function: &AggregateFunctionExpr, input: &Schema) -> bool {
     let arguments = function.expressions();
     let [argument] = arguments.as_slice() else {
         return false;
@@ -195,12 +256,6 @@ fn is_distinct_count(function: &AggregateFunctionExpr, input: &Schema) -> bool {
         && argument
             .data_type(input)
             .is_ok_and(|found| is_compared_as_bytes(&found))
-}
-
-/// The minimum and maximum of floats depend on the order in which NaN, 0.0 and -0.0 arrive. A
-/// distinct count needs the rows of a person to be adjacent.
-fn depends_on_order(function: &AggregateFunctionExpr) -> bool {
-    function.field().data_type().is_floating() || function.is_distinct()
 }
 
 /// `plan`, if it only adds common subexpressions of which one is a condition. Those are put back
@@ -267,6 +322,21 @@ fn ignores_order(plan: &Plan) -> bool {
     let combines_inputs =
         plan.is::<HashJoinExec>() || plan.is::<UnionExec>() || plan.is::<CoalescePartitionsExec>();
     rowwise_input(plan).is_some() || (combines_inputs && plan.fetch().is_none())
+}
+
+/// `plan`, of which [`is_oneid`] holds, with each partition ordered only by windows of `size`. A
+/// scan stays merged below a join that is not a lookup.
+fn ordered_by_window(plan: &Plan, size: WindowSize) -> Result<Plan> {
+    if let Some(unmerged) = in_windows(plan, size)? {
+        return Ok(unmerged);
+    }
+    if let Some(join) = plan.downcast_ref::<HashJoinExec>() {
+        let lookup = LookupExec::new(join, ordered_by_window(join.right(), size)?);
+        return Ok(lookup.map_or_else(|| Arc::clone(plan), |own| Arc::new(own) as Plan));
+    }
+    let inputs = plan.children().into_iter();
+    let inputs = inputs.map(|input| ordered_by_window(input, size));
+    with_inputs(plan, inputs.collect::<Result<_>>()?)
 }
 
 /// `plan` over a scan in windows of `size`, if it is a table scan under rowwise operators.

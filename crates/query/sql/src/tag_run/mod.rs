@@ -8,6 +8,7 @@ mod deadline;
 mod error;
 mod job;
 mod outline;
+mod person_steps;
 mod plan;
 mod prepared;
 mod preview;

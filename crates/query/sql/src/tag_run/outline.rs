@@ -267,7 +267,7 @@ async fn quick_outline(state: &SessionState, spec: &TagSpec) -> Option<QuickOutl
             scan: shape.map(|shape| ScanKey {
                 source: shape.source.key(),
                 zone: spec.zone.name().to_owned(),
-                is_grouped: shape.aggregates.is_some(),
+                is_grouped: shape.grouping.is_some(),
             }),
         },
     })

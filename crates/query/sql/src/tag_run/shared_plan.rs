@@ -3,6 +3,7 @@
 //! Tags without `GROUP BY` share a scan of their columns. Per-person aggregates share one
 //! aggregation, in which each tag's `WHERE` becomes the `FILTER` of its aggregates. The logical
 //! optimizer sees only the scan: over hundreds of aggregates it would take longer than the query.
+//! If a tag groups by `oneid` and a key, DataFusion plans only the scan, for a [`SubgroupScan`].
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -19,11 +20,14 @@ use datafusion::optimizer::simplify_expressions::ExprSimplifier;
 use datafusion::physical_plan::ExecutionPlan;
 
 use super::job::TagSpec;
-use super::row_steps::{RowSteps, simplified, simplifier};
+use super::row_steps::{
+    RowSteps, TagColumns, physical_call, physical_expr, simplified, simplifier,
+};
 use super::shape::{LogicalStep, TagShape};
 use super::source::RowSource;
 use crate::analyse::{VALUE, check_type, check_written};
 use crate::arrow_types::ONEID;
+use crate::dense::{Call, KeyColumn, SubgroupScan};
 use crate::guard::read_query;
 use crate::session::written_plan_in;
 
@@ -32,14 +36,22 @@ const PUSHED_ALTERNATIVES_MAX: usize = 8;
 
 /// The shared query, whose rows are ordered by OneID, and each tag's steps over its batches.
 pub(super) struct SharedPlan {
-    pub(super) plan: Arc<dyn ExecutionPlan>,
+    pub(super) rows: SharedRows,
     pub(super) tags: Vec<RowSteps>,
 }
 
-/// The columns of the shared query that a tag reads, by the names that its steps use.
-struct TagColumns {
-    columns: Vec<(String, usize)>,
-    presence: Option<usize>,
+/// What computes the batches of a shared query.
+pub(super) enum SharedRows {
+    Query(Arc<dyn ExecutionPlan>),
+    Subgroups(SubgroupScan),
+}
+
+/// A shared query before physical planning.
+struct SharedQuery {
+    plan: LogicalPlan,
+    /// The aggregations of `plan` by person and then by each key. Empty if `plan` is complete.
+    groupings: Vec<AggregateColumns>,
+    tags: Vec<TagColumns>,
 }
 
 /// Plans tags that have the same [`super::ScanKey`]. Needs a deep stack.
@@ -48,18 +60,48 @@ pub(super) async fn shared_plan(state: &SessionState, specs: &[TagSpec]) -> Resu
     for spec in specs {
         shapes.push(analyzed_shape(state, spec).await?);
     }
-    let (logical, columns) = shared_query(state, &mut shapes)?;
+    let query = shared_query(state, &mut shapes)?;
     let planner = state.query_planner();
-    let plan = planner.create_physical_plan(&logical, state).await?;
-    let schema = plan.schema();
+    let plan = planner.create_physical_plan(&query.plan, state).await?;
+    let (schemas, rows) = if query.groupings.is_empty() {
+        (vec![plan.schema()], SharedRows::Query(plan))
+    } else {
+        let scan = subgroup_scan(state, plan, query.groupings)?;
+        (scan.schemas(), SharedRows::Subgroups(scan))
+    };
     let mut tags = Vec::with_capacity(specs.len());
-    for ((spec, shape), own) in specs.iter().zip(shapes).zip(columns) {
-        let steps = RowSteps::new(state, &schema, own.columns, own.presence, shape.steps)?;
+    for ((spec, shape), own) in specs.iter().zip(shapes).zip(query.tags) {
+        let steps = RowSteps::new(state, &schemas, own, shape.steps)?;
         let value = steps.output().field_with_name(VALUE)?;
         check_type(spec.kind, value.data_type()).map_err(external)?;
         tags.push(steps);
     }
-    Ok(SharedPlan { plan, tags })
+    Ok(SharedPlan { rows, tags })
+}
+
+fn subgroup_scan(
+    state: &SessionState,
+    input: Arc<dyn ExecutionPlan>,
+    groupings: Vec<AggregateColumns>,
+) -> Result<SubgroupScan> {
+    let schema = input.schema();
+    let columns = DFSchema::try_from(Arc::clone(&schema))?;
+    let physical = |expr: Expr| physical_expr(state, &expr, &columns);
+    let (mut by_person, mut keys) = (Vec::new(), Vec::new());
+    for grouping in groupings {
+        let calls = grouping.calls.into_iter();
+        let calls = calls.map(|call| physical_call(call, &schema, &physical));
+        let calls = calls.collect::<Result<Vec<Call>>>()?;
+        match grouping.key {
+            Some(key) => keys.push(KeyColumn {
+                key: physical(key)?,
+                calls: Some(calls),
+            }),
+            None => by_person = calls,
+        }
+    }
+    let pool = state.runtime_env().memory_pool.as_ref();
+    SubgroupScan::new(input, by_person, keys, pool)
 }
 
 async fn analyzed_shape(state: &SessionState, spec: &TagSpec) -> Result<TagShape> {
@@ -78,17 +120,14 @@ fn external(error: impl std::error::Error + Send + Sync + 'static) -> DataFusion
     DataFusionError::External(Box::new(error))
 }
 
-fn shared_query(
-    state: &SessionState,
-    shapes: &mut [TagShape],
-) -> Result<(LogicalPlan, Vec<TagColumns>)> {
+fn shared_query(state: &SessionState, shapes: &mut [TagShape]) -> Result<SharedQuery> {
     let Some(first) = shapes.first() else {
         return internal_err!("a shared scan needs a tag");
     };
     let mut source = first.source.clone();
-    let is_grouped = first.aggregates.is_some();
+    let is_grouped = first.grouping.is_some();
     for shape in shapes.iter() {
-        if shape.aggregates.is_some() != is_grouped {
+        if shape.grouping.is_some() != is_grouped {
             return internal_err!("the tags of a shared scan must have the same scan key");
         }
         source.add_columns(&shape.source)?;
@@ -108,17 +147,25 @@ fn shared_query(
     if !is_grouped {
         return shared_columns(state, scan, predicate, shapes);
     }
-    let (aggregation, columns) = shared_aggregation(state, scan, predicate, shapes, &mut rows)?;
-    if is_table {
-        return Ok((aggregation, columns));
+    let mut query = shared_aggregation(state, scan, predicate, shapes, &mut rows)?;
+    if query.groupings.len() > 1 {
+        return Ok(query);
     }
+    let calls = query.groupings.drain(..).flat_map(|own| own.calls);
+    let calls = calls.zip(1_usize..);
+    let named = calls.map(|(call, at)| Expr::AggregateFunction(call).alias(format!("_{at}")));
+    let named: Vec<Expr> = named.collect();
+    let aggregate = Aggregate::try_new(Arc::new(query.plan), vec![ident(ONEID)], named)?;
+    query.plan = LogicalPlan::Aggregate(aggregate);
     // Unions and joins need not keep the order of their scans.
-    let ordered = Sort {
-        expr: vec![ident(ONEID).sort(true, false)],
-        input: Arc::new(aggregation),
-        fetch: None,
-    };
-    Ok((LogicalPlan::Sort(ordered), columns))
+    if !is_table {
+        query.plan = LogicalPlan::Sort(Sort {
+            expr: vec![ident(ONEID).sort(true, false)],
+            input: Arc::new(query.plan),
+            fetch: None,
+        });
+    }
+    Ok(query)
 }
 
 /// Simplifies expressions over the table's rows, each distinct one once.
@@ -192,7 +239,7 @@ fn shared_columns(
     scan: LogicalPlan,
     predicate: Option<Expr>,
     shapes: &mut [TagShape],
-) -> Result<(LogicalPlan, Vec<TagColumns>)> {
+) -> Result<SharedQuery> {
     let mut reads = Vec::with_capacity(shapes.len());
     for shape in shapes {
         let Some(LogicalStep::Project(columns)) = shape.steps.first() else {
@@ -209,41 +256,54 @@ fn shared_columns(
     let columns = reads.iter().map(|own| {
         let columns = all.iter().zip(0..).filter(|(name, _)| own.contains(*name));
         TagColumns {
+            batch: 0,
             columns: columns.map(|(name, at)| (name.clone(), at)).collect(),
             presence: None,
         }
     });
-    Ok((state.optimize(&ordered.build()?)?, columns.collect()))
+    Ok(SharedQuery {
+        plan: state.optimize(&ordered.build()?)?,
+        groupings: Vec::new(),
+        tags: columns.collect(),
+    })
 }
 
-/// The distinct aggregates of a shared aggregation. Its column 0 is `oneid`.
+/// The distinct aggregates of a shared aggregation. Its columns start with `oneid` and the key.
 #[derive(Default)]
 struct AggregateColumns {
-    exprs: Vec<Expr>,
-    columns: HashMap<Expr, usize>,
+    /// The key of subgroups; `None`: it aggregates by person.
+    key: Option<Expr>,
+    calls: Vec<AggregateFunction>,
+    columns: HashMap<AggregateFunction, usize>,
 }
 
 impl AggregateColumns {
     /// The column of `call` over the rows that match all `conditions`.
     fn column(&mut self, mut call: AggregateFunction, conditions: Vec<Expr>) -> usize {
         call.params.filter = conjunction(conditions).map(Box::new);
-        let entry = self.columns.entry(Expr::AggregateFunction(call));
-        *entry.or_insert_with_key(|expr| {
-            let column = self.exprs.len() + 1;
-            self.exprs.push(expr.clone().alias(format!("_{column}")));
-            column
+        *self.columns.entry(call).or_insert_with_key(|call| {
+            self.calls.push(call.clone());
+            self.calls.len() + usize::from(self.key.is_some())
         })
+    }
+
+    /// The key, and the arguments and filters of the aggregates.
+    fn expressions(&self) -> impl Iterator<Item = &Expr> {
+        let params = self.calls.iter().map(|call| &call.params);
+        let exprs = params.flat_map(|own| own.args.iter().chain(own.filter.as_deref()));
+        exprs.chain(&self.key)
     }
 }
 
+/// The scan of grouped tags, and their aggregations.
 fn shared_aggregation(
     state: &SessionState,
     scan: LogicalPlan,
     predicate: Option<Expr>,
     shapes: &mut [TagShape],
     rows: &mut RowExpressions,
-) -> Result<(LogicalPlan, Vec<TagColumns>)> {
-    let mut shared = AggregateColumns::default();
+) -> Result<SharedQuery> {
+    let mut groupings = vec![AggregateColumns::default()];
     let mut tags = Vec::with_capacity(shapes.len());
     let any_row = AggregateFunction::new_udf(
         bool_or_udaf(),
@@ -255,7 +315,24 @@ fn shared_aggregation(
     );
     for shape in shapes {
         let mut columns = vec![(ONEID.to_owned(), 0)];
-        for (name, mut call) in shape.aggregates.take().unwrap_or_default() {
+        let Some(grouping) = shape.grouping.take() else {
+            return internal_err!("the tags of a shared aggregation must have GROUP BY");
+        };
+        let mut key = None;
+        if let Some((name, expr)) = grouping.key {
+            columns.push((name, 1));
+            key = Some(rows.simplified(expr)?);
+        }
+        let known = groupings.iter().position(|own| own.key == key);
+        let batch = known.unwrap_or(groupings.len());
+        if known.is_none() {
+            groupings.push(AggregateColumns {
+                key,
+                ..AggregateColumns::default()
+            });
+        }
+        let shared = &mut groupings[batch];
+        for (name, mut call) in grouping.aggregates {
             let args = std::mem::take(&mut call.params.args).into_iter();
             call.params.args = args
                 .map(|arg| rows.simplified(arg))
@@ -267,10 +344,16 @@ fn shared_aggregation(
         // A person without a matching row has no result row, which differs from a count of 0.
         let conditions = Some(shape.conditions.clone()).filter(|all| !all.is_empty());
         let presence = conditions.map(|conditions| shared.column(any_row.clone(), conditions));
-        tags.push(TagColumns { columns, presence });
+        tags.push(TagColumns {
+            batch,
+            columns,
+            presence,
+        });
     }
-    let input = scan_of(scan, predicate, &column_names(&shared.exprs))?.build()?;
-    let input = Arc::new(state.optimize(&input)?);
-    let aggregate = Aggregate::try_new(input, vec![ident(ONEID)], shared.exprs)?;
-    Ok((LogicalPlan::Aggregate(aggregate), tags))
+    let read = column_names(groupings.iter().flat_map(AggregateColumns::expressions));
+    Ok(SharedQuery {
+        plan: state.optimize(&scan_of(scan, predicate, &read)?.build()?)?,
+        groupings,
+        tags,
+    })
 }

@@ -3,14 +3,23 @@
 //!
 //! Each tag's view has only the columns that the tag reads. Views whose branches have the same
 //! `FROM` and `WHERE` have the same rows, so one view with all their columns serves every tag.
+//! A lookup, which is a `LEFT JOIN` on the key of a reference table, does not change the rows.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use datafusion::common::{Result, internal_err};
-use datafusion::logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, Projection, Union};
+use datafusion::datasource::source_as_provider;
+use datafusion::logical_expr::utils::split_conjunction;
+use datafusion::logical_expr::{
+    Expr, Filter, Join, JoinType, LogicalPlan, LogicalPlanBuilder, Operator, Projection, TableScan,
+    Union,
+};
+use tagma_core::schema::{Name, TableKind};
 
 use super::shape::{filtered_scan, unqualified};
+use crate::dense::is_key_type;
+use crate::tables::ShardTable;
 
 /// Where the rows of a tag come from.
 #[derive(Clone)]
@@ -24,10 +33,18 @@ pub(super) enum RowSource {
 /// One `SELECT` of a view.
 #[derive(Clone)]
 pub(super) struct ViewBranch {
-    /// Its `FROM` and `WHERE`.
+    /// Its `FROM` and `WHERE`, without `lookups`.
     rows: Arc<LogicalPlan>,
-    /// Expressions over `rows` by the view's column names.
+    lookups: Vec<Lookup>,
+    /// Expressions over `rows` and `lookups` by the view's column names.
     columns: BTreeMap<String, Expr>,
+}
+
+/// A `LEFT JOIN` that matches at most one row.
+#[derive(Clone, PartialEq)]
+struct Lookup {
+    table: Arc<LogicalPlan>,
+    on: Expr,
 }
 
 impl RowSource {
@@ -83,7 +100,10 @@ impl RowSource {
         for branch in branches {
             let columns = branch.columns.into_iter();
             let columns = columns.map(|(name, expr)| expr.alias(name));
-            let rows = LogicalPlanBuilder::from(Arc::unwrap_or_clone(branch.rows));
+            let mut rows = LogicalPlanBuilder::from(Arc::unwrap_or_clone(branch.rows));
+            for Lookup { table, on } in branch.lookups {
+                rows = rows.join_on(Arc::unwrap_or_clone(table), JoinType::Left, [on])?;
+            }
             inputs.push(Arc::new(rows.project(columns)?.build()?));
         }
         if let [only] = inputs.as_slice() {
@@ -94,14 +114,109 @@ impl RowSource {
 }
 
 impl ViewBranch {
+    /// A branch without columns over `plan`.
+    fn over(plan: &Arc<LogicalPlan>) -> Self {
+        Self::with_lookups(plan).unwrap_or_else(|| Self {
+            rows: Arc::clone(plan),
+            lookups: Vec::new(),
+            columns: BTreeMap::new(),
+        })
+    }
+
+    /// `None` unless `plan` adds a lookup, or filters without reading one.
+    fn with_lookups(plan: &LogicalPlan) -> Option<Self> {
+        match plan {
+            LogicalPlan::Filter(filter) => {
+                let mut branch = Self::over(&filter.input);
+                let mut read = filter.predicate.column_refs().into_iter();
+                if !read.all(|column| branch.rows.schema().has_column(column)) {
+                    return None;
+                }
+                let own = Filter::try_new(filter.predicate.clone(), branch.rows).ok()?;
+                branch.rows = Arc::new(LogicalPlan::Filter(own));
+                Some(branch)
+            }
+            LogicalPlan::Join(join) => {
+                let lookup = Lookup::of(join)?;
+                let mut branch = Self::over(&join.left);
+                branch.lookups.push(lookup);
+                Some(branch)
+            }
+            _ => None,
+        }
+    }
+
+    /// This branch with `exprs` as the columns of `view`; `None` if two have the same name.
+    fn named(mut self, view: &LogicalPlan, exprs: Vec<Expr>) -> Option<Self> {
+        let count = exprs.len();
+        self.columns = column_names(view).cloned().zip(exprs).collect();
+        (self.columns.len() == count).then_some(self)
+    }
+
     /// Adds the columns of `other`, and returns whether the branches are compatible.
     fn add_columns(&mut self, other: &Self) -> bool {
+        for lookup in &other.lookups {
+            if !self.lookups.contains(lookup) {
+                self.lookups.push(lookup.clone());
+            }
+        }
         self.rows == other.rows
             && other.columns.iter().all(|(name, expr)| {
                 let own = self.columns.entry(name.clone());
                 *own.or_insert_with(|| expr.clone()) == *expr
             })
     }
+}
+
+impl Lookup {
+    fn of(join: &Join) -> Option<Self> {
+        let LogicalPlan::TableScan(scan) = join.right.as_ref() else {
+            return None;
+        };
+        let key = declared_key(scan, TableKind::Reference)?;
+        let on = join.filter.as_ref()?;
+        let conditions = split_conjunction(on);
+        let is_matched = |name: &Name| {
+            let mut matched = conditions
+                .iter()
+                .filter_map(|own| matched_column(join, own));
+            matched.any(|column| column == name.as_str())
+        };
+        let is_lookup = join.join_type == JoinType::Left
+            && join.on.is_empty()
+            && !key.is_empty()
+            && key.iter().all(is_matched);
+        is_lookup.then(|| Self {
+            table: Arc::clone(&join.right),
+            on: on.clone(),
+        })
+    }
+}
+
+/// The name of the right column, if `condition` is `left = right` for columns of the same type.
+fn matched_column<'a>(join: &Join, condition: &'a Expr) -> Option<&'a str> {
+    let Expr::BinaryExpr(pair) = condition else {
+        return None;
+    };
+    let column = pair.right.try_as_col()?;
+    let own = pair.left.try_as_col()?;
+    let (_, left) = join.left.schema().qualified_field_from_column(own).ok()?;
+    let (_, right) = join
+        .right
+        .schema()
+        .qualified_field_from_column(column)
+        .ok()?;
+    let is_match = pair.op == Operator::Eq
+        && left.data_type() == right.data_type()
+        && is_key_type(left.data_type());
+    is_match.then_some(column.name.as_str())
+}
+
+/// The key of the table that `scan` reads, if the table is of this kind.
+pub(super) fn declared_key(scan: &TableScan, kind: TableKind) -> Option<Vec<Name>> {
+    let provider = source_as_provider(&scan.source).ok()?;
+    let table = provider.downcast_ref::<ShardTable>()?.definition();
+    (table.kind == kind).then(|| table.key.clone())
 }
 
 fn column_names(plan: &LogicalPlan) -> impl Iterator<Item = &String> {
@@ -121,12 +236,12 @@ fn branches(plan: &LogicalPlan) -> Option<Vec<ViewBranch>> {
             let exprs = view.expr.iter();
             let exprs = exprs.map(|expr| expr.clone().unalias_nested().data);
             let exprs = is_rowwise.then(|| exprs.collect())?;
-            found.push(named(plan, Arc::clone(&view.input), exprs)?);
+            found.push(ViewBranch::over(&view.input).named(plan, exprs)?);
         }
         LogicalPlan::Projection(outer) => {
             for branch in branches(&outer.input)? {
                 let exprs = selected(outer, &branch)?;
-                found.push(named(plan, branch.rows, exprs)?);
+                found.push(branch.named(plan, exprs)?);
             }
         }
         LogicalPlan::Union(_) | LogicalPlan::SubqueryAlias(_) => {
@@ -134,20 +249,13 @@ fn branches(plan: &LogicalPlan) -> Option<Vec<ViewBranch>> {
                 for mut branch in branches(input)? {
                     let exprs = column_names(input).map(|name| branch.columns.remove(name));
                     let exprs = exprs.collect::<Option<Vec<Expr>>>()?;
-                    found.push(named(plan, branch.rows, exprs)?);
+                    found.push(branch.named(plan, exprs)?);
                 }
             }
         }
         _ => return None,
     }
     Some(found)
-}
-
-/// A branch whose `exprs` are the columns of `view` in order; `None` if two have the same name.
-fn named(view: &LogicalPlan, rows: Arc<LogicalPlan>, exprs: Vec<Expr>) -> Option<ViewBranch> {
-    let count = exprs.len();
-    let columns: BTreeMap<String, Expr> = column_names(view).cloned().zip(exprs).collect();
-    (columns.len() == count).then_some(ViewBranch { rows, columns })
 }
 
 /// The expressions of `outer` over the rows of `branch`, if it only selects and casts columns, as

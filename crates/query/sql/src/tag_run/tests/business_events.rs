@@ -3,7 +3,7 @@
 use tagma_core::Message;
 use tagma_core::business_event::{Definitions, EventView};
 use tagma_core::document::{Document, parse_documents_with};
-use tagma_core::schema::{TableKind, TagDefinition};
+use tagma_core::schema::{TableKind, TableSchema, TagDefinition};
 
 use super::order_lines::{values_of, worlds};
 use crate::analyse::{summarize, summarize_tag};
@@ -16,12 +16,18 @@ const SOURCE: &str = r#"table: events, occurrence: qty, amount: amount, properti
 
 /// A tag over `purchase`, whose sources have the same rows.
 fn tag(sources: usize, keys: &str) -> Result<TagDefinition, Message> {
-    let mut tables = vec![table("events", TableKind::Events)];
+    let tables = vec![table("events", TableKind::Events)];
     let sources = Vec::from_iter((0..sources).map(|n| format!("{{name: s{n}, {SOURCE}}}")));
-    let text = format!(
-        "business_event: purchase\nsources: [{}]",
-        sources.join(", ")
-    );
+    tag_over(tables, &sources.join(", "), keys)
+}
+
+/// A tag over the event `purchase` with these `sources`.
+pub(super) fn tag_over(
+    mut tables: Vec<TableSchema>,
+    sources: &str,
+    keys: &str,
+) -> Result<TagDefinition, Message> {
+    let text = format!("business_event: purchase\nsources: [{sources}]");
     let Document::BusinessEvent(event) = parse_documents_with(&text, "f", &tables)
         .expect("an event")
         .remove(0)

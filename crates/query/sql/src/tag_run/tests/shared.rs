@@ -12,7 +12,7 @@ use crate::tag_run::{
 };
 use crate::test_world::{DAY, MARCH, Row, World, block_on, chain, name, row, table};
 
-const TARGET: SectionTarget = SectionTarget {
+pub(super) const TARGET: SectionTarget = SectionTarget {
     population: 70_000,
     format: SectionFormat::Compact,
 };
@@ -137,7 +137,7 @@ fn column(world: &World, (kind, value, rest): (TagKind, &str, &str)) -> TagSpec 
 }
 
 /// The section from values that are checked and added one by one, or the error.
-fn by_value(world: &World, spec: &TagSpec) -> Result<Bytes, String> {
+pub(super) fn by_value(world: &World, spec: &TagSpec) -> Result<Bytes, String> {
     let (values, _) = world.run(spec.kind, &spec.sql).map_err(|e| chain(&e))?;
     let mut builder = SectionBuilder::new(spec.kind, TARGET.population).with_format(TARGET.format);
     for (ordinal, value) in values {
@@ -146,7 +146,11 @@ fn by_value(world: &World, spec: &TagSpec) -> Result<Bytes, String> {
     Ok(builder.finish().bytes)
 }
 
-fn shared(world: &World, specs: &[TagSpec], memory: usize) -> Result<Vec<Bytes>, SharedScanError> {
+pub(super) fn shared(
+    world: &World,
+    specs: &[TagSpec],
+    memory: usize,
+) -> Result<Vec<Bytes>, SharedScanError> {
     let shard = world.shard_at();
     let sections = block_on(run_shared_scan(
         &world.runtime,
@@ -158,7 +162,7 @@ fn shared(world: &World, specs: &[TagSpec], memory: usize) -> Result<Vec<Bytes>,
     Ok(sections.into_iter().map(|section| section.bytes).collect())
 }
 
-fn outlines(world: &World, specs: &[TagSpec]) -> Vec<TagOutline> {
+pub(super) fn outlines(world: &World, specs: &[TagSpec]) -> Vec<TagOutline> {
     let tables = Vec::from_iter(world.tables.iter().map(|at| (*at.schema).clone()));
     let columns = |_: &_| vec![(name("age"), TagKind::Int)];
     let found = block_on(outline_tags(&world.runtime, specs, &tables, &columns));
