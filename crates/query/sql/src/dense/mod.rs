@@ -21,7 +21,6 @@ mod flags;
 mod input;
 mod keys;
 mod lookup;
-mod narrowing;
 mod numbering;
 mod person_order;
 #[cfg(test)]

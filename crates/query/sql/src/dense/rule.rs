@@ -26,7 +26,6 @@ use super::exec::DenseAggregateExec;
 use super::expressions::{Expression, column_index, has_lambda, node_count, substituted};
 use super::flags::FlagAggregateExec;
 use super::lookup::LookupExec;
-use super::narrowing::with_narrowing_casts;
 use super::numbering::{KeyColumn, Numbering, distinct_keys};
 use super::person_order::{Plan, is_oneid, merged_by_person, partial_phase, rowwise_input};
 use super::program::{Call, Program};
@@ -209,12 +208,6 @@ impl DenseAggregation {
 impl PhysicalOptimizerRule for DenseAggregation {
     fn optimize(&self, plan: Plan, _config: &ConfigOptions) -> Result<Plan> {
         let optimized = plan.transform_up(|node| {
-            if let Some(projection) = node.downcast_ref::<ProjectionExec>()
-                && node.exists(|below| Ok(below.is::<DenseAggregateExec>()))?
-                && let Some(changed) = with_narrowing_casts(projection)?
-            {
-                return Ok(Transformed::yes(Arc::new(changed) as Plan));
-            }
             Ok(match self.rewrite(&node)? {
                 Some(dense) => Transformed::yes(dense),
                 None => Transformed::no(node),

@@ -442,7 +442,7 @@ fn a_sum_that_is_cast_to_fewer_digits_fits_or_is_the_same_error() {
             "",
         )
     };
-    assert!(assert_same(&world, &cast("CAST", 5)).contains("narrowing"));
+    assert_same(&world, &cast("CAST", 5));
     assert_same(&world, &cast("TRY_CAST", 4));
     let sql = cast("CAST", 4);
     let errors = [true, false].map(|is_dense| run(&world, &sql, is_dense).1.expect_err(&sql));
