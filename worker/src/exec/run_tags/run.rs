@@ -201,7 +201,10 @@ impl ShardRun<'_> {
                 by_given(self.inputs.store, snapshot, job, spec, given).await
             }
             Method::Sql {
-                spec, reads_people, ..
+                spec,
+                reads_people,
+                prefers_scan,
+                ..
             } => {
                 let mut columns = Vec::new();
                 if *reads_people {
@@ -213,6 +216,13 @@ impl ShardRun<'_> {
                     for table in tables.filter(|table| table.schema.name == filtered.name) {
                         table.schema = Arc::new(filtered.clone());
                     }
+                }
+                if *prefers_scan
+                    && let Ok(mut sections) =
+                        runner.together(vec![spec.clone()], self.scan_bytes).await
+                    && let Some(section) = sections.pop()
+                {
+                    return Ok(Computed::from(section));
                 }
                 runner.alone(&job.spec, snapshot.index, spec, reads).await
             }

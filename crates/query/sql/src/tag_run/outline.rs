@@ -61,6 +61,8 @@ pub struct TagOutline {
     pub reads_clock: bool,
     /// The scan that it can share; `None`: it runs alone.
     pub scan: Option<ScanKey>,
+    /// Whether it groups by `oneid` and a key, which that scan does faster even for one tag.
+    pub has_subgroups: bool,
 }
 
 /// The outline of each tag. `people_columns` gives the columns of `people` as a tag sees them. SQL
@@ -86,6 +88,7 @@ pub async fn outline_tags(
             reads_tags: Some(query.reads_tags),
             reads_clock: query.reads_clock,
             scan: None,
+            has_subgroups: false,
         }));
     }
     outlines
@@ -254,6 +257,8 @@ async fn quick_outline(state: &SessionState, spec: &TagSpec) -> Option<QuickOutl
     let is_short = spec.sql.len() <= VALIDATED_TOGETHER_SQL_BYTES_MAX;
     let is_flat =
         |shape: &TagShape| shape.steps.len() == 1 && matches!(shape.source, RowSource::Table(..));
+    let grouping = shape.as_ref().and_then(|shape| shape.grouping.as_ref());
+    let has_subgroups = grouping.is_some_and(|grouping| grouping.key.is_some());
     Some(QuickOutline {
         reads: reads_of_one_select(&written),
         warnings: warnings(&spec.sql, &written),
@@ -264,6 +269,7 @@ async fn quick_outline(state: &SessionState, spec: &TagSpec) -> Option<QuickOutl
             reads_tables,
             reads_tags: None,
             reads_clock,
+            has_subgroups,
             scan: shape.map(|shape| ScanKey {
                 source: shape.source.key(),
                 zone: spec.zone.name().to_owned(),

@@ -82,6 +82,8 @@ fn checked_scans(world: &World, sources: &str) -> usize {
     });
     let mut scans: BTreeMap<ScanKey, Vec<TagSpec>> = BTreeMap::new();
     for (spec, outline) in specs.iter().zip(outlines(world, &specs)) {
+        let groups_by_key = spec.sql.contains("GROUP BY oneid, ");
+        assert_eq!(outline.has_subgroups, groups_by_key, "{}", spec.sql);
         let key = outline.scan.expect(&spec.sql);
         scans.entry(key).or_default().push(spec.clone());
     }
