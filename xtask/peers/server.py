@@ -223,7 +223,11 @@ class Server:
             *(flags or []),
         ]
         with open(self.folder / "server.log", "a") as log:
-            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            # Linux compares the nice values within a session. In this one, the peers' waiting
+            # threads would outrank the server's threads for ad hoc SQL.
+            process = subprocess.Popen(
+                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
+            )
         self._pid, started = process.pid, time.perf_counter()
         try:
             self._connect(process)
