@@ -67,6 +67,8 @@ fn a_scan_that_exceeds_the_cache_keeps_a_part_until_other_columns_are_needed() {
     assert_eq!(scan(&cache, 0..10, start + 2 * PROTECTED), [0, 1, 2]);
     assert_eq!(scan(&cache, 20..22, start + 4 * PROTECTED), [0; 0]);
     assert_eq!(scan(&cache, 20..22, start + 4 * PROTECTED), [20, 21]);
+    // Only the two oldest gave way. A miss would evict the third, so it is read first.
+    assert_eq!(scan(&cache, 2..3, start + 4 * PROTECTED), [2]);
     assert_eq!(scan(&cache, 0..3, start + 4 * PROTECTED), [2]);
 }
 
