@@ -163,7 +163,7 @@ impl SectionScan {
         })
     }
 
-    /// Whether decoded columns are kept. Tables without a key are mostly read through their timeline
+    /// Whether decoded columns are kept. Tables without a key are mostly read through a timeline
     /// index or by a nightly run, and then decoding in batches is faster.
     fn is_cached(&self) -> bool {
         let table = &self.stored.at.schema;

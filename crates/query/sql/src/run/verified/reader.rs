@@ -181,7 +181,7 @@ impl BlockReader {
             .collect())
     }
 
-    /// Removes the objects whose keys `is_evicted` selects from the caches, and all decoded columns.
+    /// Drops the cached objects whose keys `is_evicted` selects, and all decoded columns.
     pub fn evict(&self, is_evicted: &dyn Fn(&str) -> bool) {
         self.extents.evict(|(object, ..)| is_evicted(object));
         self.footers.evict(|(object, ..)| is_evicted(object));
