@@ -29,11 +29,13 @@ use crate::session::postgres::{compare_by_length, subtypes};
 use crate::session::{Stop, bounded, stopping, written_plan};
 use crate::tables::ShardTable;
 
-/// The physical rules that can change a plan of which [`is_table_aggregate`] holds.
-const TABLE_AGGREGATE_RULES: [&str; 5] = [
+/// The physical rules that can change a plan of which [`is_table_aggregate`] holds, and the check
+/// that each operator gets the order and the distribution that it requires.
+pub(super) const TABLE_AGGREGATE_RULES: [&str; 6] = [
     "CombinePartialFinalAggregate",
     "ProjectionPushdown",
     "EnsureCooperative",
+    "SanityCheckPlan",
     "time_bounds",
     "dense_aggregation",
 ];
@@ -192,14 +194,21 @@ async fn unbounded(
     stop: &Stop,
 ) -> DataFusionResult<Arc<dyn ExecutionPlan>> {
     limit_batch_size(context, plan.schema().fields().len());
-    let mut state = context.state();
+    let plan = stopping(plan, stop)?;
     if is_table_aggregate(&plan)? {
+        let state = context.state();
         let mut rules = state.physical_optimizers().to_vec();
         rules.retain(|rule| TABLE_AGGREGATE_RULES.contains(&rule.name()));
         let builder = SessionStateBuilder::new_from_existing(state);
-        state = builder.with_physical_optimizer_rules(rules).build();
+        let state = builder.with_physical_optimizer_rules(rules).build();
+        let planner = Arc::clone(state.query_planner());
+        // The omitted rules can meet a requirement that the check finds unmet.
+        if let Ok(planned) = planner.create_physical_plan(&plan, &state).await {
+            return Ok(planned);
+        }
     }
-    let (plan, planner) = (stopping(plan, stop)?, Arc::clone(state.query_planner()));
+    let mut state = context.state();
+    let planner = Arc::clone(state.query_planner());
     let mut planned = planner.create_physical_plan(&plan, &state).await;
     // DataFusion moves a sort into the operands of a UNION, and then rejects its own plan if two
     // keys are equal in one of them, as in `SELECT a.id, b.id … ON a.id = b.id`.

@@ -81,6 +81,11 @@ impl PlanCache {
         self.entries().retain(is_recent);
     }
 
+    /// Drops all entries. A plan that is being made is not added afterwards.
+    pub(crate) fn clear(&self) {
+        self.entries().clear();
+    }
+
     fn entries(&self) -> MutexGuard<'_, VecDeque<Entry>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

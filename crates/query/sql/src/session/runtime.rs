@@ -173,6 +173,11 @@ impl SqlRuntime {
         &self.plans
     }
 
+    /// Drops all cached plans and their SQL, whose literals may identify an erased person.
+    pub fn clear_plans(&self) {
+        self.plans.clear();
+    }
+
     pub(super) fn workload(&self) -> Workload {
         self.workload
     }
