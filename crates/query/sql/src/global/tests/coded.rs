@@ -4,16 +4,19 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use arrow::array::{ArrayRef, AsArray, RecordBatch};
 use datafusion::physical_plan::displayable;
+use futures::{StreamExt, TryStreamExt, stream};
 use tagma_core::AsOf;
-use tagma_core::schema::TableKind;
+use tagma_core::schema::{KeyScope, TableKind};
 
 use super::cluster::{asked_of, chance, texts};
 use crate::global::Question;
 use crate::global::plan::{optimised, physical_for_sorted};
 use crate::global::split::Splitter;
-use crate::session::{SessionSpec, Stop, build_session, on_deep_stack};
-use crate::test_world::{DAY, MARCH, Row, World, block_on, row, shard, table};
+use crate::session::{SessionSpec, Stop, build_session, on_deep_stack, scan_context};
+use crate::tables::{ShardTable, is_same_dictionary};
+use crate::test_world::{DAY, MARCH, Row, World, block_on, name, row, shard, table};
 
 const KINDS: [&str; 6] = ["", "cart", "done", "paid", "shipped", "void"];
 
@@ -113,10 +116,8 @@ const LINES: &str = "SELECT kind, coalesce(qty, 0) AS units FROM t";
 
 type Matches = fn(&Row) -> bool;
 
-#[test]
-fn filtered_groups_by_codes_equal_those_of_the_rows() {
-    let rows = lines();
-    let world = world_of(&rows);
+/// Compares filtered groups with those of `rows`, which are the visible rows of `world`.
+fn assert_filtered_groups(world: &World, rows: &[Row]) {
     let cases: [(&str, Matches); 5] = [
         ("kind IN ('paid', 'done') AND ts >= '2026-03-05'", |one| {
             matches!(one.event, Some("paid" | "done")) && one.at >= Some(MARCH + 4 * DAY)
@@ -130,15 +131,68 @@ fn filtered_groups_by_codes_equal_those_of_the_rows() {
     ];
     for (condition, matches) in cases {
         let sql = by_kind(&format!("{LINES} WHERE {condition}"));
-        let plan = shard_plan(&world, &sql);
+        let plan = shard_plan(world, &sql);
         assert!(plan.contains("CodedAggregateExec"), "{plan}");
         assert!(plan.contains("conditions="), "{plan}");
-        assert_totals(
-            &world,
-            &sql,
-            &totals(rows.iter().filter(|one| matches(one))),
-        );
+        assert_totals(world, &sql, &totals(rows.iter().filter(|one| matches(one))));
     }
+}
+
+#[test]
+fn filtered_groups_by_codes_equal_those_of_the_rows() {
+    let rows = lines();
+    assert_filtered_groups(&world_of(&rows), &rows);
+}
+
+/// The dictionary of `kind` in each batch that has one.
+fn dictionaries(world: &World) -> Vec<ArrayRef> {
+    let table = ShardTable::new(world.tables[0].clone(), world.zone).with_dictionaries();
+    let streams = table.streams(&scan_context(&world.runtime), &["kind"], &[]);
+    let rows = stream::iter(streams.expect("opens")).flatten();
+    let batches: Vec<RecordBatch> = block_on(rows.try_collect()).expect("reads");
+    let coded = batches
+        .iter()
+        .filter_map(|batch| batch["kind"].as_any_dictionary_opt());
+    coded.map(|kinds| Arc::clone(kinds.values())).collect()
+}
+
+#[test]
+fn the_shared_dictionaries_of_a_keyed_table_give_the_same_groups() {
+    let mut rows = lines();
+    for one in &mut rows {
+        // The second run extends the dictionary, so later runs have strings without a row.
+        let first = if one.row / 400 == 2 { 3 } else { 0 };
+        let kind = KINDS[first + chance(one.row, 3) as usize];
+        one.event = one.event.and(Some(kind));
+        one.qty = Some(i64::from(one.row));
+    }
+    let mut schema = table("t", TableKind::Keyed);
+    schema.key = vec![name("qty")];
+    schema.key_scope = Some(KeyScope::Table);
+    let parts = Vec::from_iter(rows.chunks(400));
+    let mut world = World::new();
+    // The end of the last run is not visible yet.
+    world.add(schema, 190, parts[0], &parts[1..]);
+    rows.retain(|one| one.index <= 190);
+
+    // The first query decodes the columns, and the others find them cached.
+    let sql = by_kind(LINES);
+    assert_totals(&world, &sql, &totals(rows.iter()));
+    assert_filtered_groups(&world, &rows);
+    let sql = "SELECT sum(qty) FROM t WHERE kind IN ('cart', 'void') AND amount >= 5.00";
+    let matches =
+        |one: &&Row| matches!(one.event, Some("cart" | "void")) && one.amount >= Some(500);
+    let sum: i64 = rows.iter().filter(matches).filter_map(|one| one.qty).sum();
+    assert_totals(&world, sql, &[vec![sum.to_string()]]);
+
+    let found = dictionaries(&world);
+    assert_eq!(found.len(), 4);
+    let is_shared = |own: &ArrayRef| {
+        let same = found.iter().filter(|other| is_same_dictionary(own, other));
+        same.count() > 1
+    };
+    assert!(found.iter().any(is_shared));
+    assert!(found.iter().any(|strings| strings.len() == KINDS.len()));
 }
 
 #[test]
