@@ -10,8 +10,11 @@ use datafusion::common::{HashMap, Result, internal_err};
 /// The packed NULL. As a decimal it would have more than 38 digits.
 pub(super) const NULL_KEY: u128 = 1 << 127;
 
-/// Marks the number of a string that is too long to pack.
+/// Marks a string that is too long to pack whole: it has the number of its prefix, and its suffix.
 const LONG_KEY: u128 = 1 << 126;
+
+/// The suffix of such a string. Order numbers mostly differ only there, so they have few prefixes.
+const SUFFIX_BYTES: usize = 12;
 
 /// A string of up to this many bytes is packed together with its length.
 const PACKED_BYTES_MAX: usize = 15;
@@ -37,38 +40,39 @@ pub(crate) fn is_key_type(data_type: &DataType) -> bool {
 /// Packs the values of columns of one type, so that only equal values get equal results.
 #[derive(Debug, Default)]
 pub(super) struct KeyPacker {
-    long: HashMap<Box<[u8]>, u128>,
-    long_bytes: usize,
+    /// The bits that stand for each prefix of long strings.
+    prefixes: HashMap<Box<[u8]>, u128>,
+    prefix_bytes: usize,
 }
 
 impl KeyPacker {
     pub(super) fn pack(&mut self, column: &dyn Array) -> Result<Vec<u128>> {
-        packed(column, |text| {
-            if let Some(key) = self.long.get(text) {
-                return *key;
+        packed(column, |prefix| {
+            if let Some(bits) = self.prefixes.get(prefix) {
+                return *bits;
             }
-            let key = LONG_KEY | self.long.len() as u128;
-            self.long.insert(Box::from(text), key);
-            self.long_bytes += text.len();
-            key
+            let bits = LONG_KEY | ((self.prefixes.len() as u128) << (8 * SUFFIX_BYTES));
+            self.prefixes.insert(Box::from(prefix), bits);
+            self.prefix_bytes += prefix.len();
+            bits
         })
     }
 
-    /// As [`Self::pack`], but a long string that has not been packed before becomes NULL.
+    /// As [`Self::pack`], but a string with a new prefix gets a key that `pack` gives no string.
     pub(super) fn pack_known(&self, column: &dyn Array) -> Result<Vec<u128>> {
-        packed(column, |text| {
-            self.long.get(text).copied().unwrap_or(NULL_KEY)
+        packed(column, |prefix| {
+            self.prefixes.get(prefix).copied().unwrap_or(NULL_KEY)
         })
     }
 
     pub(super) fn bytes(&self) -> usize {
-        self.long.capacity() * MAP_ENTRY_BYTES + self.long_bytes
+        self.prefixes.capacity() * MAP_ENTRY_BYTES + self.prefix_bytes
     }
 }
 
-fn packed(column: &dyn Array, long: impl FnMut(&[u8]) -> u128) -> Result<Vec<u128>> {
+fn packed(column: &dyn Array, bits_of: impl FnMut(&[u8]) -> u128) -> Result<Vec<u128>> {
     let mut keys: Vec<u128> = match column.data_type() {
-        DataType::Utf8 => packed_strings(column.as_string::<i32>(), long),
+        DataType::Utf8 => packed_strings(column.as_string::<i32>(), bits_of),
         DataType::Date32 => {
             let days = column.as_primitive::<Date32Type>().values().iter();
             days.map(|day| u128::from(day.cast_unsigned())).collect()
@@ -92,12 +96,21 @@ fn packed(column: &dyn Array, long: impl FnMut(&[u8]) -> u128) -> Result<Vec<u12
     Ok(keys)
 }
 
-fn packed_strings(strings: &StringArray, mut long: impl FnMut(&[u8]) -> u128) -> Vec<u128> {
+fn packed_strings(strings: &StringArray, mut bits_of: impl FnMut(&[u8]) -> u128) -> Vec<u128> {
     let (data, offsets) = (strings.value_data(), strings.value_offsets());
+    let mut last_prefix = &data[..0];
+    let mut prefix_bits = NULL_KEY;
     let pack = |(start, end): (&i32, &i32)| {
         let (rest, length) = (&data[*start as usize..], (end - start) as usize);
         if length > PACKED_BYTES_MAX {
-            return long(&rest[..length]);
+            let (prefix, suffix) = rest[..length].split_at(length - SUFFIX_BYTES);
+            if prefix != last_prefix {
+                last_prefix = prefix;
+                prefix_bits = bits_of(prefix);
+            }
+            let mut bytes = [0_u8; 16];
+            bytes[..SUFFIX_BYTES].copy_from_slice(suffix);
+            return prefix_bits | u128::from_le_bytes(bytes);
         }
         // A load of a fixed size is much faster than a copy of `length` bytes.
         let bytes = rest.first_chunk::<16>().copied().unwrap_or_else(|| {
@@ -217,5 +230,40 @@ impl KeyNumbers {
             + self.newest.capacity() * size_of::<u32>()
             + self.entries.capacity() * size_of::<Entry>()
             + self.unlisted.capacity() * MAP_ENTRY_BYTES
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_equal_strings_get_equal_keys() {
+        let texts = [
+            Some("web:E000000000123"),
+            Some("web:E000000000124"),
+            Some("web:T000000000123"),
+            Some("store:E000000000123"),
+            Some("web:E000000000123"),
+            Some("000000000123"),
+            Some("123456789012345"),
+            Some("1234567890123456"),
+            Some("\0"),
+            Some(""),
+            None,
+        ];
+        let column = StringArray::from(texts.to_vec());
+        let mut packer = KeyPacker::default();
+        let keys = packer.pack(&column).expect("strings");
+        for (left, left_key) in texts.iter().zip(&keys) {
+            for (right, right_key) in texts.iter().zip(&keys) {
+                assert_eq!(left == right, left_key == right_key, "{left:?} {right:?}");
+            }
+        }
+        let again = packer.pack_known(&column.slice(1, 9)).expect("strings");
+        assert_eq!(again, &keys[1..10]);
+        let unknown = StringArray::from(vec!["app:E000000000123", "web:E000000000125"]);
+        let unknown = packer.pack_known(&unknown).expect("strings");
+        assert!(unknown.iter().all(|key| !keys.contains(key)));
     }
 }

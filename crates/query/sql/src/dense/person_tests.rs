@@ -165,7 +165,7 @@ fn the_values_of_one_person_count_against_the_memory_pool() {
     let mut world = large_person(5_000);
     world.runtime = with_memory(&world, 4 << 20);
     for (length, fits) in [(1, true), (1_000, false)] {
-        let text = format!("repeat('x', {length}) || CAST(qty AS TEXT)");
+        let text = format!("CAST(qty AS TEXT) || repeat('x', {length})");
         let count = by_person(&[format!("count(DISTINCT {text})"), "count(*)".into()], "");
         let ranked = format!(
             "SELECT code, row_number() OVER (PARTITION BY oneid ORDER BY code) \
