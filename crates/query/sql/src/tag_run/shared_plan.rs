@@ -5,6 +5,7 @@
 //! optimizer sees only the scan: over hundreds of aggregates it would take longer than the query.
 //! If a tag groups by `oneid` and a key, DataFusion plans only the scan, for a [`SubgroupScan`].
 
+use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
@@ -61,8 +62,16 @@ pub(super) async fn shared_plan(state: &SessionState, specs: &[TagSpec]) -> Resu
         shapes.push(analyzed_shape(state, spec).await?);
     }
     let query = shared_query(state, &mut shapes)?;
+    let mut planning = Cow::Borrowed(state);
+    // DataFusion would build on a small branch, such as refunds. That branch would lose its order,
+    // and the rows of all branches would have to be sorted.
+    if shapes.iter().any(|shape| shape.source.joins_only_lookups()) {
+        let options = planning.to_mut().config_mut().options_mut();
+        options.optimizer.join_reordering = false;
+    }
+    let planning: &SessionState = &planning;
     let planner = state.query_planner();
-    let plan = planner.create_physical_plan(&query.plan, state).await?;
+    let plan = planner.create_physical_plan(&query.plan, planning).await?;
     let (schemas, rows) = if query.groupings.is_empty() {
         (vec![plan.schema()], SharedRows::Query(plan))
     } else {

@@ -90,7 +90,16 @@ impl RowSource {
         Ok(())
     }
 
-    /// The plan of all rows and columns.
+    /// Whether it has lookups, and no other join.
+    pub(super) fn joins_only_lookups(&self) -> bool {
+        let Self::View(branches) = self else {
+            return false;
+        };
+        let is_scan = |branch: &ViewBranch| filtered_scan(&branch.rows).is_some();
+        branches.iter().all(is_scan) && branches.iter().any(|branch| !branch.lookups.is_empty())
+    }
+
+    /// The plan of all rows and columns. The table of a lookup is the build side of its join.
     pub(super) fn into_plan(self) -> Result<LogicalPlan> {
         let branches = match self {
             Self::Table(_, scan) => return Ok(Arc::unwrap_or_clone(scan)),
@@ -102,7 +111,8 @@ impl RowSource {
             let columns = columns.map(|(name, expr)| expr.alias(name));
             let mut rows = LogicalPlanBuilder::from(Arc::unwrap_or_clone(branch.rows));
             for Lookup { table, on } in branch.lookups {
-                rows = rows.join_on(Arc::unwrap_or_clone(table), JoinType::Left, [on])?;
+                let table = LogicalPlanBuilder::from(Arc::unwrap_or_clone(table));
+                rows = table.join_on(rows.build()?, JoinType::Right, [on])?;
             }
             inputs.push(Arc::new(rows.project(columns)?.build()?));
         }

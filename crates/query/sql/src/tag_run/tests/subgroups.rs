@@ -1,15 +1,19 @@
 //! Shared scans of tags that group by order or category, against each tag's own query.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use datafusion::physical_plan::displayable;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use tagma_core::schema::{KeyScope, TableKind, TableSchema, TagKind};
 
 use super::business_events::tag_over;
 use super::shared::{TARGET, by_value, outlines, shared};
+use crate::session::{Stop, build_session, on_deep_stack};
+use crate::tag_run::shared_plan::{SharedRows, shared_plan};
 use crate::tag_run::{ScanKey, TagSpec};
-use crate::test_world::{DAY, MARCH, Row, World, chain, name, row, table};
+use crate::test_world::{DAY, MARCH, Row, World, block_on, chain, name, row, table};
 
 /// The last one is not in the catalogue. Two differ only after their first 16 bytes.
 const PRODUCTS: [&str; 5] = ["a", "b", "a-very-long-name-1", "a-very-long-name-2", "gone"];
@@ -127,6 +131,30 @@ fn the_forms_of_two_sources_share_a_scan_with_and_without_refund_lines() {
     let refunds = "refunds: {where: amount < 0}";
     let sources = format!("{{name: web, {SOURCE}, {refunds}}}, {{name: store, {SOURCE}}}");
     assert!(checked_scans(&world, &sources) <= 2);
+}
+
+#[test]
+fn lines_stay_in_windows_if_the_catalogue_is_larger() {
+    let mut world = shop(TableKind::Keyed);
+    let lines = &mut world.tables[0];
+    lines.runs.clear();
+    lines.hot = vec![lines.hot[0].slice(0, 3)];
+    let tables = Vec::from_iter(world.tables.iter().map(|at| (*at.schema).clone()));
+    let form = "aggregate: {table: purchase, function: count_distinct, column: category}";
+    let tag = tag_over(tables, &format!("{{{SOURCE}}}"), form).expect("valid");
+    let specs = [world.spec(tag.kind, tag.executed_sql())];
+    let session = world.shard_at().session(world.zone);
+    let stop = Stop::after(Duration::MAX);
+    let context = build_session(&world.runtime, &session, &stop).expect("a session");
+    let planning = async move {
+        let planned = shared_plan(&context.state(), &specs).await.expect("plans");
+        let SharedRows::Query(plan) = planned.rows else {
+            panic!("a count has no subgroups");
+        };
+        displayable(plan.as_ref()).indent(false).to_string()
+    };
+    let plan = block_on(async { on_deep_stack(planning).await }).expect("no panic");
+    assert!(plan.contains("LookupExec"), "{plan}");
 }
 
 #[test]
