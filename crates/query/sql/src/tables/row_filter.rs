@@ -171,8 +171,8 @@ impl RowFilter {
                     None => column,
                 };
             } else if !is_dictionary {
-                let codes = Int32Array::from_iter_values(0..column.len() as i32);
-                column = Arc::new(DictionaryArray::try_new(codes, column)?);
+                let texts = column.as_string::<i32>();
+                column = Arc::new(DictionaryArray::<Int32Type>::from_iter(texts));
             }
             fields.push(Field::clone(field).with_data_type(column.data_type().clone()));
             columns.push(column);

@@ -181,7 +181,8 @@ impl SectionColumns {
             let selection = RowSelection::from_consecutive_ranges(rows, pages.total);
             builder = builder.with_row_selection(selection);
         }
-        Box::new(builder.build()?).next_row_group().await
+        let mut row_groups = Box::new(builder.build()?);
+        row_groups.next_row_group().await
     }
 }
 

@@ -62,6 +62,9 @@ pub(super) struct StoredRows {
     /// Whether sections may return dictionaries in the place of the schema's strings, and decimals
     /// with 64 bits.
     pub(super) keeps_dictionaries: bool,
+    /// Whether decoded columns are kept. SQL reads a table without a key mostly in nightly runs,
+    /// and then decoding in batches is faster.
+    pub(super) is_cached: bool,
 }
 
 impl StoredRows {
@@ -80,7 +83,15 @@ impl StoredRows {
             ranges,
             only: None,
             keeps_dictionaries: false,
+            is_cached: at.schema.kind.has_key(),
         })
+    }
+
+    /// The same rows, for a kind of query that is asked again and again.
+    pub(super) fn cached(self: Arc<Self>) -> Arc<Self> {
+        let mut rows = Arc::unwrap_or_clone(self);
+        rows.is_cached = true;
+        Arc::new(rows)
     }
 
     /// The same rows, for a consumer of [`Self::parts`] that also reads the compact types.

@@ -163,12 +163,9 @@ impl SectionScan {
         })
     }
 
-    /// Whether decoded columns are kept. Tables without a key are mostly read through a timeline
-    /// index or by a nightly run, and then decoding in batches is faster.
+    /// Built-in tables are large and rarely scanned.
     fn is_cached(&self) -> bool {
-        let table = &self.stored.at.schema;
-        let is_reread = table.kind.has_key() || self.stored.keeps_dictionaries;
-        is_reread && !BUILT_IN.contains(&table.name.as_str())
+        self.stored.is_cached && !BUILT_IN.contains(&self.stored.at.schema.name.as_str())
     }
 
     /// The rows to decode. One person's rows are found exactly: a page of each month's section

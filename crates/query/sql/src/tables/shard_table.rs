@@ -182,7 +182,7 @@ impl ShardTable {
         let combine = self.combine();
         let mut stored = StoredRows::new(&self.at, &self.exposure, &filters);
         if self.keeps_dictionaries && combine == Combine::Each {
-            stored = stored.with_dictionaries();
+            stored = stored.with_dictionaries().cached();
         }
         let parts = match combine {
             Combine::Each if !self.reads_sort_columns => stored.parts(&columns, context)?,
