@@ -54,9 +54,15 @@ struct Account {
 #[derive(Debug, Clone)]
 pub(crate) struct ScanMeter(Arc<Account>);
 
+/// Bytes that count until this is dropped.
+pub(crate) struct Metered {
+    bytes: usize,
+    account: Arc<Account>,
+}
+
 struct MeteredBytes {
     bytes: Bytes,
-    account: Arc<Account>,
+    _metered: Metered,
 }
 
 impl ScanMeter {
@@ -69,9 +75,16 @@ impl ScanMeter {
 
     /// The same bytes, which count until their last slice is dropped.
     pub(crate) fn track(&self, bytes: Bytes) -> Bytes {
+        Bytes::from_owner(MeteredBytes {
+            _metered: self.count(bytes.len()),
+            bytes,
+        })
+    }
+
+    pub(crate) fn count(&self, bytes: usize) -> Metered {
         let account = Arc::clone(&self.0);
-        account.scan_bytes.fetch_add(bytes.len(), Relaxed);
-        Bytes::from_owner(MeteredBytes { bytes, account })
+        account.scan_bytes.fetch_add(bytes, Relaxed);
+        Metered { bytes, account }
     }
 }
 
@@ -81,9 +94,9 @@ impl AsRef<[u8]> for MeteredBytes {
     }
 }
 
-impl Drop for MeteredBytes {
+impl Drop for Metered {
     fn drop(&mut self) {
-        self.account.scan_bytes.fetch_sub(self.bytes.len(), Relaxed);
+        self.account.scan_bytes.fetch_sub(self.bytes, Relaxed);
     }
 }
 

@@ -57,7 +57,7 @@ pub(crate) use self::functions::with_column_casts;
 pub(crate) use self::functions::{NOW_NAMES, TODAY_NAMES, TRAIN_MODEL};
 pub use self::functions::{aggregate_names, function_reference, scalar_names, window_names};
 pub(crate) use self::functions::{exact_sum, is_arithmetic, mean, register_operators};
-pub(crate) use self::memory::ScanMeter;
+pub(crate) use self::memory::{Metered, ScanMeter};
 pub(crate) use self::messages::{
     in_sql_terms, planning_diagnostic, reason_of, reworded, type_list,
 };

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Instant;
 
-use arrow::array::ArrayRef;
+use arrow::array::{Array, ArrayRef};
 use arrow::datatypes::DataType;
 use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{
@@ -17,8 +17,9 @@ use tagma_core::schema::Name;
 
 use super::pages::GroupPages;
 use crate::run::{
-    BlockReader, ColumnCache, GroupKey, Need, RunMeta, SectionFile, with_compact_types,
+    BlockReader, CacheAccess, GroupKey, Need, RunMeta, SectionFile, with_compact_types,
 };
+use crate::session::Metered;
 
 /// Columns that would take more together are decoded in batches, and not cached.
 const CACHED_GROUP_BYTES_MAX: usize = 32 << 20;
@@ -37,7 +38,7 @@ pub(super) struct SectionColumns {
     pub(super) positions: Vec<usize>,
     /// Whether they have the types of [`with_compact_types`]. Cached columns always do.
     pub(super) is_compact: bool,
-    pub(super) cache: Option<Arc<ColumnCache>>,
+    pub(super) cache: Option<CacheAccess>,
     pub(super) batch_rows: usize,
 }
 
@@ -49,6 +50,8 @@ pub(super) struct GroupRows {
     ranges: VecDeque<Range<usize>>,
     decoder: Option<ParquetRecordBatchReader>,
     batch_rows: usize,
+    /// An unread query keeps `whole` in memory after the cache has evicted it.
+    _metered: Option<Metered>,
 }
 
 impl SectionColumns {
@@ -73,7 +76,9 @@ impl SectionColumns {
                 decoder = opening.await?;
             }
         }
+        let bytes = whole.iter().flatten().map(Array::get_buffer_memory_size);
         Ok(GroupRows {
+            _metered: self.reader.meter().map(|meter| meter.count(bytes.sum())),
             whole,
             ranges,
             decoder,
@@ -109,7 +114,7 @@ impl SectionColumns {
     /// The cached columns, after the missing ones have been added if the cache admits them.
     async fn cached(
         &self,
-        cache: &ColumnCache,
+        cache: &CacheAccess,
         pages: &GroupPages,
     ) -> Result<Vec<Option<ArrayRef>>> {
         let key = GroupKey::new(&self.run, self.section, pages.group);

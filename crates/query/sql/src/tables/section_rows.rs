@@ -29,7 +29,8 @@ use super::row_group::{GroupRows, SectionColumns};
 use super::scan::StoredRows;
 use crate::arrow_types::{FROM, ONEID, SEQ};
 use crate::run::{
-    BlockReader, Error, Resorter, RunMeta, SectionFile, plain_type, sort_columns, widened,
+    BlockReader, CacheAccess, ColumnCache, Error, Resorter, RunMeta, SectionFile, plain_type,
+    sort_columns, widened,
 };
 
 /// Larger row groups are not fetched ahead: no memory pool accounts for them.
@@ -82,7 +83,9 @@ impl SectionScan {
             })
         };
         let resorter = self.resorter();
-        let opened = stream::once(self.open(reader).boxed());
+        let cache = reader.column_cache().filter(|_| self.is_cached());
+        let cache = cache.map(ColumnCache::access);
+        let opened = stream::once(self.open(reader, cache).boxed());
         let rows = opened.map_ok(batches).try_flatten();
         let Some(mut resorter) = resorter else {
             return rows.boxed();
@@ -104,7 +107,7 @@ impl SectionScan {
         is_ordered.then_some(resorter)
     }
 
-    async fn open(self, reader: BlockReader) -> Result<OpenSection> {
+    async fn open(self, reader: BlockReader, cache: Option<CacheAccess>) -> Result<OpenSection> {
         let mut file = SectionFile::new(reader.clone(), Arc::clone(&self.run), self.section);
         let footer = file.metadata().await.map_err(|error| self.failed(error))?;
         let pages = self.pages(&mut file, &footer).await?;
@@ -133,7 +136,6 @@ impl SectionScan {
         let group_bytes: i64 = chunks.map(ColumnChunkMetaData::compressed_size).sum();
         // Sorting again would concatenate the dictionaries.
         let stays_compact = self.stored.keeps_dictionaries && self.resorter().is_none();
-        let cache = reader.column_cache().filter(|_| self.is_cached()).cloned();
         let columns = Arc::new(SectionColumns {
             reader,
             table: self.stored.at.schema.name.clone(),

@@ -61,8 +61,15 @@ pub(crate) struct ColumnCache {
     state: Mutex<State>,
 }
 
+/// The cache, for a scan that has started after so many purges.
+pub(crate) struct CacheAccess {
+    cache: Arc<ColumnCache>,
+    purges: u64,
+}
+
 #[derive(Default)]
 struct State {
+    purges: u64,
     groups: HashMap<GroupKey, Group>,
     /// By table and column.
     dictionaries: HashMap<(String, String), SharedDictionary>,
@@ -93,6 +100,42 @@ impl ColumnCache {
         }
     }
 
+    pub(crate) fn access(self: &Arc<Self>) -> CacheAccess {
+        CacheAccess {
+            purges: self.state().purges,
+            cache: Arc::clone(self),
+        }
+    }
+
+    /// Drops idle columns, and gives up the memory that queries have taken since the last scan.
+    pub(crate) fn trim(&self, now: Instant) {
+        let limit = (self.limit)();
+        let mut state = self.state();
+        if let Some(idle) = now.checked_sub(IDLE_MAX) {
+            state.drop_read_until(idle);
+        }
+        state.shrink_to(limit, None);
+    }
+
+    /// Drops everything: a shared dictionary has strings of all runs that it has served.
+    pub(crate) fn clear(&self) {
+        let mut state = self.state();
+        *state = State {
+            purges: state.purges + 1,
+            ..State::default()
+        };
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.state().bytes()
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl CacheAccess {
     /// The columns at `positions` that are cached.
     pub(crate) fn get(
         &self,
@@ -100,8 +143,8 @@ impl ColumnCache {
         positions: &[usize],
         now: Instant,
     ) -> Vec<Option<ArrayRef>> {
-        let limit = (self.limit)();
-        let mut state = self.state();
+        let limit = (self.cache.limit)();
+        let mut state = self.cache.state();
         state.shrink_to(limit, None);
         let mut group = state.groups.get_mut(key);
         let cached = |position: &usize| {
@@ -116,10 +159,10 @@ impl ColumnCache {
     /// Whether the missing columns of a row group, of about `bytes`, should be decoded whole and
     /// inserted. Reads of a few rows only use free space, and only after some misses.
     pub(crate) fn admits(&self, key: &GroupKey, bytes: usize, need: Need, now: Instant) -> bool {
-        let Some(limit) = (self.limit)().checked_sub(bytes) else {
+        let Some(limit) = (self.cache.limit)().checked_sub(bytes) else {
             return false;
         };
-        let mut state = self.state();
+        let mut state = self.cache.state();
         if need == Need::Most {
             if let Some(unprotected) = now.checked_sub(PROTECTED) {
                 state.shrink_to(limit, Some(unprotected));
@@ -146,7 +189,11 @@ impl ColumnCache {
     ) -> ArrayRef {
         array.shrink_to_fit();
         let mut bytes = array.get_buffer_memory_size();
-        let mut state = self.state();
+        let mut state = self.cache.state();
+        // The scan may read a run with rows that have been purged.
+        if state.purges != self.purges {
+            return array;
+        }
         if let Some(coded) = array.as_dictionary_opt::<Int32Type>()
             && let Some(shared) = state.share((table.to_owned(), name.to_owned()), coded)
         {
@@ -165,29 +212,6 @@ impl ColumnCache {
             state.column_bytes += bytes + ENTRY_BYTES;
         }
         array
-    }
-
-    /// Drops idle columns, and gives up the memory that queries have taken since the last scan.
-    pub(crate) fn trim(&self, now: Instant) {
-        let limit = (self.limit)();
-        let mut state = self.state();
-        if let Some(idle) = now.checked_sub(IDLE_MAX) {
-            state.drop_read_until(idle);
-        }
-        state.shrink_to(limit, None);
-    }
-
-    /// Drops everything: a shared dictionary has strings of all runs that it has served.
-    pub(crate) fn clear(&self) {
-        *self.state() = State::default();
-    }
-
-    pub(crate) fn bytes(&self) -> usize {
-        self.state().bytes()
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -5,4 +5,4 @@ mod dictionary;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use self::cache::{ColumnCache, GroupKey, Need};
+pub(crate) use self::cache::{CacheAccess, ColumnCache, GroupKey, Need};

@@ -22,22 +22,24 @@ fn key(group: usize) -> GroupKey {
     }
 }
 
-fn insert(cache: &ColumnCache, group: usize, array: ArrayRef, now: Instant) -> ArrayRef {
-    cache.insert((&key(group), 0), ("lines", "sku"), array, now)
+fn insert(cache: &Arc<ColumnCache>, group: usize, array: ArrayRef, now: Instant) -> ArrayRef {
+    cache
+        .access()
+        .insert((&key(group), 0), ("lines", "sku"), array, now)
 }
 
-fn cached(cache: &ColumnCache, group: usize, now: Instant) -> Option<ArrayRef> {
-    cache.get(&key(group), &[0], now).remove(0)
+fn cached(cache: &Arc<ColumnCache>, group: usize, now: Instant) -> Option<ArrayRef> {
+    cache.access().get(&key(group), &[0], now).remove(0)
 }
 
 /// Reads row groups as a scan does, and returns those that were cached.
-fn scan(cache: &ColumnCache, groups: std::ops::Range<usize>, start: Instant) -> Vec<usize> {
+fn scan(cache: &Arc<ColumnCache>, groups: std::ops::Range<usize>, start: Instant) -> Vec<usize> {
     let mut hits = Vec::new();
     for group in groups {
         let now = start + Duration::from_millis(group as u64);
         if cached(cache, group, now).is_some() {
             hits.push(group);
-        } else if cache.admits(&key(group), COLUMN, Need::Most, now) {
+        } else if cache.access().admits(&key(group), COLUMN, Need::Most, now) {
             let numbers = Int64Array::from_iter_values(0..10_000);
             insert(cache, group, Arc::new(numbers), now);
         }
@@ -62,7 +64,10 @@ fn dictionary(column: &ArrayRef) -> &ArrayRef {
 
 #[test]
 fn a_scan_that_exceeds_the_cache_keeps_a_part_until_other_columns_are_needed() {
-    let (cache, start) = (ColumnCache::new(|| 7 * COLUMN / 2), Instant::now());
+    let (cache, start) = (
+        Arc::new(ColumnCache::new(|| 7 * COLUMN / 2)),
+        Instant::now(),
+    );
     assert_eq!(scan(&cache, 0..10, start), [0; 0]);
     assert_eq!(scan(&cache, 0..10, start + 2 * PROTECTED), [0, 1, 2]);
     assert_eq!(scan(&cache, 20..22, start + 4 * PROTECTED), [0; 0]);
@@ -76,7 +81,7 @@ fn a_scan_that_exceeds_the_cache_keeps_a_part_until_other_columns_are_needed() {
 fn columns_give_way_to_queries_and_expire() {
     let limit = Arc::new(AtomicUsize::new(10 * COLUMN));
     let free = Arc::clone(&limit);
-    let cache = ColumnCache::new(move || free.load(Ordering::Relaxed));
+    let cache = Arc::new(ColumnCache::new(move || free.load(Ordering::Relaxed)));
     let start = Instant::now();
     scan(&cache, 0..5, start);
     limit.store(5 * COLUMN / 2, Ordering::Relaxed);
@@ -89,8 +94,11 @@ fn columns_give_way_to_queries_and_expire() {
 
 #[test]
 fn reads_of_few_rows_are_admitted_after_some_misses_and_evict_nothing() {
-    let (cache, start) = (ColumnCache::new(|| 5 * COLUMN / 2), Instant::now());
-    let admits = |now| cache.admits(&key(9), COLUMN, Need::Few, now);
+    let (cache, start) = (
+        Arc::new(ColumnCache::new(|| 5 * COLUMN / 2)),
+        Instant::now(),
+    );
+    let admits = |now| cache.access().admits(&key(9), COLUMN, Need::Few, now);
     assert!((1..PARTIAL_READS).all(|_| !admits(start)));
     assert!(admits(start));
     scan(&cache, 0..2, start);
@@ -101,7 +109,7 @@ fn reads_of_few_rows_are_admitted_after_some_misses_and_evict_nothing() {
 
 #[test]
 fn row_groups_share_a_growing_dictionary_and_keep_their_texts() {
-    let (cache, now) = (ColumnCache::new(|| usize::MAX), Instant::now());
+    let (cache, now) = (Arc::new(ColumnCache::new(|| usize::MAX)), Instant::now());
     let columns = [
         coded(&[Some("tea"), None, Some("rice")], 10),
         coded(&[Some("salt"), Some("rice"), Some("")], 10),
@@ -126,9 +134,12 @@ fn row_groups_share_a_growing_dictionary_and_keep_their_texts() {
 
 #[test]
 fn no_string_outlives_a_purge() {
-    let (cache, now) = (ColumnCache::new(|| usize::MAX), Instant::now());
+    let (cache, now) = (Arc::new(ColumnCache::new(|| usize::MAX)), Instant::now());
     insert(&cache, 0, coded(&[Some("erased"), Some("kept")], 10), now);
+    let running = cache.access();
     cache.clear();
+    let late = coded(&[Some("erased")], 10);
+    running.insert((&key(0), 0), ("lines", "sku"), late, now);
     assert!(cached(&cache, 0, now).is_none());
     let rewritten = insert(&cache, 1, coded(&[Some("kept")], 10), now);
     assert_eq!(dictionary(&rewritten).len(), 1);

@@ -127,6 +127,11 @@ impl BlockReader {
         }
     }
 
+    /// Set for an ad hoc query.
+    pub(crate) fn meter(&self) -> Option<&ScanMeter> {
+        self.meter.as_ref()
+    }
+
     /// Bytes `range` of the sections of `run`, counted from the start of the run.
     ///
     /// # Errors
