@@ -10,7 +10,8 @@ use tagma_proto::pb::ingest::v1::{
     WriteRequest, ingest_service_client::IngestServiceClient, value::Kind,
 };
 use tagma_proto::pb::profile::v1::{
-    PersonEventSummary, SummarizePersonRequest, profile_service_client::ProfileServiceClient,
+    PersonEventSummary, SummarizePersonRequest, TimelineEntry, TimelineRequest,
+    profile_service_client::ProfileServiceClient,
 };
 use tagma_proto::pb::segment::v1::ReadAt;
 use tagma_tests::harness::Server;
@@ -173,6 +174,25 @@ impl Api {
             let mut profiles = ProfileServiceClient::new(connect(self.server.client().endpoint())?);
             let mut response = profiles.summarize_person(request).await?.into_inner();
             response.events.pop().context("an event")
+        })
+    }
+
+    /// A person's occurrences of business events, newest first.
+    pub(super) fn occurrences(&self, oneid: i64, index: u64) -> Result<Vec<TimelineEntry>> {
+        let request = TimelineRequest {
+            person: format!("oneid:{oneid}"),
+            at: Some(ReadAt {
+                log_index: Some(index),
+                ..ReadAt::default()
+            }),
+            page_size: 1_000,
+            occurrences: true,
+            occurrences_only: true,
+            ..TimelineRequest::default()
+        };
+        self.runtime.block_on(async {
+            let mut profiles = ProfileServiceClient::new(connect(self.server.client().endpoint())?);
+            Ok(profiles.timeline(request).await?.into_inner().entries)
         })
     }
 

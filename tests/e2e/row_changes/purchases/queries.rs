@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 
 use tagma_core::time::print_date;
-use tagma_proto::pb::profile::v1::PersonEventSummary;
+use tagma_proto::pb::profile::v1::{PersonEventSummary, TimelineEntry};
 
 use super::sales::{
-    MONTH_STARTS, Sale, Snapshot, buyers, group, money, net, orders, orders_again, paid, select,
-    start_us,
+    Line, MONTH_STARTS, Sale, Snapshot, buyers, group, money, net, orders, orders_again, paid,
+    select, start_us,
 };
 
 /// The end of 20 June 2025 in Shanghai. Some orders are later.
@@ -150,7 +150,31 @@ pub(super) fn lines(sales: &[Sale]) -> Query {
     )
 }
 
-/// Products of two months, the totals of orders, and the table's rows that have no time.
+/// The three best products since March, read by position because their order matters.
+fn top_products(sales: &[Sale]) -> Query {
+    let recent = select(sales, |sale| sale.month() >= MARCH);
+    let mut products = Vec::from_iter(group(&recent, |sale| sale.sku));
+    products.sort_by_key(|(sku, own)| (Reverse(net(own)), *sku));
+    // There is no fourth row.
+    let mut shape = "/ /rows/3/sku".to_owned();
+    let mut expected = String::new();
+    for (place, (sku, own)) in products.iter().take(3).enumerate() {
+        shape += &format!(" /rows/{place}/sku /rows/{place}/n /rows/{place}/net");
+        expected += &format!("|s{sku}|{}|{}", own.len(), money(net(own)));
+    }
+    let statement = format!(
+        "SELECT sku, count(*) AS n, sum(net_amount) AS net FROM purchase WHERE ts >= {} \
+         GROUP BY sku ORDER BY net DESC, sku LIMIT 3",
+        month_start(MARCH)
+    );
+    Query {
+        arguments: vec!["sql".to_owned(), statement],
+        shape,
+        expected: vec![expected],
+    }
+}
+
+/// Sales by product, the totals of orders, and the table's rows that have no time.
 pub(super) fn statements(snapshot: &Snapshot, sales: &[Sale]) -> Vec<Query> {
     let spring = select(sales, |sale| (MARCH..MAY).contains(&sale.month()));
     let mut products = Vec::new();
@@ -169,6 +193,9 @@ pub(super) fn statements(snapshot: &Snapshot, sales: &[Sale]) -> Vec<Query> {
     let undated = undated.map(|line| format!("{}|{}", snapshot.oneids[&line.person], line.key));
     vec![
         Query::sql(&by_product, &["sku", "n", "net"], products),
+        top_products(sales),
+        // The repetition uses the cached plan.
+        top_products(sales),
         Query::sql(
             "SELECT oneid, net_amount FROM purchase_occurrences",
             &["oneid", "net_amount"],
@@ -242,7 +269,23 @@ pub(super) fn analyses(sales: &[Sale]) -> Vec<Query> {
         steps.iter().map(usize::to_string).collect(),
     );
     let so_far = select(sales, |sale| sale.day <= TODAY);
-    vec![overview, funnel, categories(&so_far), retention(&so_far)]
+    vec![
+        overview,
+        funnel,
+        months(&so_far),
+        categories(&so_far),
+        retention(&so_far),
+    ]
+}
+
+fn months(sales: &[Sale]) -> Query {
+    let of_month = |month| money(net(&select(sales, |sale| sale.month() == month)));
+    let row = |month: usize| format!("{}|{}", date(MONTH_STARTS[month]), of_month(month));
+    Query::new(
+        "events --metric=purchase.net_sales --by=month --periods=6",
+        "/all/current/points /from /value",
+        (0..MONTHS).map(row).collect(),
+    )
 }
 
 fn categories(sales: &[Sale]) -> Query {
@@ -381,6 +424,55 @@ pub(super) fn expected_summary(own: &[Sale]) -> Vec<String> {
     let favorites = group(&known, |sale| category_name(sale.category));
     for (value, lines) in months.into_iter().chain(favorites) {
         rows.push(format!("{value}|{}|{}", lines.len(), money(net(&lines))));
+    }
+    rows
+}
+
+/// The rows that [`timeline_rows`] must give for a person: every line, also if it does not count.
+pub(super) fn expected_timeline(snapshot: &Snapshot, sales: &[Sale], oneid: i64) -> Vec<String> {
+    let mut own = snapshot.lines.clone();
+    own.retain(|line| snapshot.oneids[&line.person] == oneid);
+    let is_counted = |line: &Line| sales.iter().any(|sale| sale.key == line.key);
+    let order_of = |line: &Line| line.number().ok_or(line.key);
+    let mut rows = Vec::new();
+    for line in &own {
+        let mut order = own.clone();
+        order.retain(|other| order_of(other) == order_of(line));
+        let start = order.iter().filter_map(|other| other.time_us).min();
+        order.retain(is_counted);
+        let total: i64 = order.iter().map(|other| other.paid).sum();
+        let values = [
+            cell(line.number().map(|number| format!("n{number}"))),
+            cell(start),
+            cell((!order.is_empty()).then(|| money(total))),
+            line.state.to_owned(),
+            is_counted(line).to_string(),
+            format!("s{}", line.sku),
+            category_name(snapshot.catalogue.get(&line.sku).copied()),
+            money(line.returned.unwrap_or(0)),
+            money(line.paid),
+        ];
+        rows.push(values.join("|"));
+    }
+    rows
+}
+
+/// Each line on a customer's page, after the number, the time and the amount of its order.
+pub(super) fn timeline_rows(entries: Vec<TimelineEntry>) -> Vec<String> {
+    let mut rows = Vec::new();
+    for entry in entries {
+        let start = cell(entry.row.and_then(|row| row.at_unix_us));
+        let order = entry.occurrence.unwrap_or_default();
+        for line in &order.lines {
+            let [sku, category] = ["sku", "category"].map(|name| {
+                let property = line.properties.iter().find(|one| one.column == name);
+                cell(property.map(|one| &one.value))
+            });
+            rows.push(format!(
+                "{}|{start}|{}|{}|{}|{sku}|{category}|{}|{}",
+                order.key, order.amount, line.status, line.counted, line.refund, line.amount
+            ));
+        }
     }
     rows
 }

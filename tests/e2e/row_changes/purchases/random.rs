@@ -9,7 +9,7 @@ use tagma_tests::{
 
 use super::history::Shop;
 use super::queries::{self, AS_OF, LIVE_TAGS, Query, RUN_TAGS, TAGS};
-use super::sales::{Snapshot, select};
+use super::sales::{Sale, Snapshot, select};
 use crate::event_analysis::result_rows::{Rows, compare, extract};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,9 +33,9 @@ enum Step {
 /// What is compared after a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Check {
-    /// Every line of the event, and everyone's live tags.
+    /// Every line of the event, everyone's live tags, and customers' pages.
     Lines,
-    /// Also the other queries, customers' pages, and the other tags after a run.
+    /// Also the other queries, and the other tags after a run.
     Everything,
 }
 
@@ -178,6 +178,11 @@ fn check_present(shop: &mut Shop, check: Check) -> Result<()> {
     if check == Check::Everything {
         let tags = queries::run_tags(&snapshot, &snapshot.sales());
         check_query(shop, &tags, snapshot.index)?;
+        // A tag that groups by order or category has another plan if it runs alone.
+        let lone = ["favorite", "largest_order"][shop.past.len() % 2];
+        shop.api.ask(&["tag", "run", "--force", AS_OF, lone])?;
+        let checked = check_query(shop, &tags, shop.snapshot()?.index);
+        checked.with_context(|| format!("after a run of {lone} alone"))?;
     }
     shop.past.push(snapshot);
     Ok(())
@@ -195,23 +200,31 @@ fn check_snapshot(shop: &Shop, snapshot: &Snapshot, check: Check) -> Result<()> 
     let sales = snapshot.sales();
     ensure!(!sales.is_empty(), "the oracle has no sales to compare");
     let mut all = vec![queries::lines(&sales), queries::live_tags(snapshot, &sales)];
-    let mut pages = Vec::new();
     if check == Check::Everything {
         all.extend(queries::statements(snapshot, &sales));
         all.extend(queries::audiences(&sales));
         all.extend(queries::analyses(&sales));
-        let people = snapshot.people().into_iter();
-        let skipped = shop.past.len() % PAGE_STRIDE;
-        pages.extend(people.skip(skipped).step_by(PAGE_STRIDE));
     }
+    // Pages are read before and after the scans that cache the decoded columns.
+    check_pages(shop, snapshot, &sales)?;
     for query in &all {
         check_query(shop, query, snapshot.index)?;
     }
-    for oneid in pages {
+    check_pages(shop, snapshot, &sales)
+}
+
+fn check_pages(shop: &Shop, snapshot: &Snapshot, sales: &[Sale]) -> Result<()> {
+    let people = snapshot.people().into_iter();
+    let skipped = shop.past.len() % PAGE_STRIDE;
+    for oneid in people.skip(skipped).step_by(PAGE_STRIDE) {
         let context = || format!("the page of {oneid} at {}", snapshot.index);
         let summary = shop.api.summary(oneid, snapshot.index);
         let found = queries::summary_rows(&summary.with_context(context)?);
-        let expected = queries::expected_summary(&select(&sales, |sale| sale.oneid == oneid));
+        let expected = queries::expected_summary(&select(sales, |sale| sale.oneid == oneid));
+        compare(cells(&found), cells(&expected)).with_context(context)?;
+        let entries = shop.api.occurrences(oneid, snapshot.index);
+        let found = queries::timeline_rows(entries.with_context(context)?);
+        let expected = queries::expected_timeline(snapshot, sales, oneid);
         compare(cells(&found), cells(&expected)).with_context(context)?;
     }
     Ok(())

@@ -2,15 +2,20 @@
 
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
+use tagma_core::AsOf;
+use tagma_core::business_event::{Definitions, EventRead, Lines, expand};
+use tagma_core::document::{Document, parse_documents_with};
 use tagma_core::journal::{DEAD_LETTERS, Departure, ErasedData};
 use tagma_core::row_changes::RowSet;
+use tagma_core::segment::{LinePlan, bind_lines};
 
 use super::keyed::Sql;
 use super::moved_rows::{holders, moved_to, person};
 use super::undone::{retraction, seq, tail_entry};
 use super::*;
 use crate::exec::{
-    Collect, Leaver, Letters, Recent, Snapshot, collect_rows, dead_letters, recent_rows,
+    Collect, Leaver, Letters, Recent, Snapshot, collect_rows, dead_letters, person_lines,
+    recent_rows,
 };
 
 /// The distance between entries, which leaves indexes for the commits of manifests.
@@ -64,6 +69,24 @@ fn snapshot(shard: &Shard, index: u64) -> Snapshot {
         state: shard.state(),
         index: LogIndex(index),
     }
+}
+
+/// Reads the amount of each order, as a line of a business event.
+fn amounts_plan() -> LinePlan {
+    let tables = [orders()];
+    let text = "{business_event: purchase, sources: [{table: orders, amount: amount}]}";
+    let mut documents = parse_documents_with(text, "shop.yaml", &tables).expect("valid");
+    let Document::BusinessEvent(event) = documents.remove(0) else {
+        panic!("not an event");
+    };
+    let scope = Definitions {
+        tables: &tables,
+        ..Definitions::default()
+    };
+    let read = EventRead::new(&["amount"], Lines::All);
+    let expansion = expand(&event, &scope, &read).expect("fits");
+    let branch = &expansion.branches[0];
+    bind_lines(branch, &expansion.columns, &scope, AsOf(0), "UTC").expect("binds")
 }
 
 fn request(through: u64, delete_objects: bool) -> PurgeRequest {
@@ -242,6 +265,7 @@ impl History {
     }
 
     async fn check(&self, sql: &Sql, shard: &Shard, context: &str) {
+        let plan = amounts_plan();
         let mut models = self.models.iter();
         // The oldest and the newest readable index, and one between them.
         let some = [
@@ -271,6 +295,16 @@ impl History {
                 let rows = recent_rows(&sql.threads, &snapshot(shard, *index), recent).await;
                 let expected = counts.get(&person(*who).get()).copied().unwrap_or(0);
                 assert_eq!(rows.expect("read")[0].len(), expected, "{context}, {who}");
+
+                let at = snapshot(shard, *index);
+                let lines = person_lines(&sql.threads, &at, plan.clone(), person(*who)).await;
+                let lines = lines.expect("read").expect("few lines");
+                let mut found = Vec::from_iter(lines.iter().map(|line| line[0].to_text()));
+                let own = model.rows.iter().filter(|row| row.holder == *who);
+                let mut expected = Vec::from_iter(own.map(|row| row.amount.to_string()));
+                found.sort();
+                expected.sort();
+                assert_eq!(found, expected, "{context}, index {index}, lines of {who}");
             }
         }
     }
