@@ -7,11 +7,16 @@ use std::thread;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use tagma_core::catalog::FEATURE_LEVEL;
+use tagma_proto::channel::connect;
+use tagma_proto::pb::profile::v1::{
+    SummarizePersonRequest, TimelineRequest, profile_service_client::ProfileServiceClient,
+};
 use tagma_tests::harness::{Client, Flags, Server, binary, wait_until};
 
 use super::orders::{Orders, PEOPLE, move_tickets};
 use super::site::{Setup, Site};
 use crate::cluster::held_twice;
+use crate::event_analysis::result_rows::{compare, extract};
 
 /// The version and the commit of the last release, and its feature level.
 const RELEASE: [&str; 2] = ["0.4.0", "54a0c40f53eabd64430781de354442a71d4c6aa8"];
@@ -134,7 +139,69 @@ fn roll_and_finalize(site: &mut Site, shop: &Orders, old: &Path) -> Result<()> {
     check_level_is_held(site)?;
     site.runbook("TagmaUpgradeNotFinalized", &[])?;
     wait_for_highest_level(&shop.client)?;
+    check_purchases(shop)?;
+    check_page(site, true)?;
     move_tickets(site)
+}
+
+/// Checks a count, a chart and SQL over the business event's lines from the first file.
+fn check_purchases(shop: &Orders) -> Result<()> {
+    let large = "(SELECT metric(purchase.sales) FROM purchase WHERE file = 1) > 15";
+    ensure!(shop.client.count(large)? == 5);
+    let chart = ["events", "--metric=purchase.net_sales", "--where=file = 1"];
+    let sql = "SELECT file, sum(net_amount) AS net FROM purchase WHERE file = 1 \
+               GROUP BY file ORDER BY net DESC";
+    for (arguments, shape) in [
+        (&chart[..], "/all/current/total /value"),
+        (&["sql", sql][..], "/rows /net"),
+    ] {
+        let found = extract(&shop.client.ask(arguments)?, shape)?;
+        let expected = vec![vec!["210".to_owned()]];
+        compare(found, expected).with_context(|| format!("tagma {arguments:?}"))?;
+    }
+    Ok(())
+}
+
+/// Checks the page of a customer with one order of 7. The release's coordinators report no lines
+/// in a month, so that number is compared only with `checks_lines`.
+fn check_page(site: &Site, checks_lines: bool) -> Result<()> {
+    let person = "email:p1-7@example.com";
+    let summary = SummarizePersonRequest {
+        person: person.to_owned(),
+        at: None,
+    };
+    let timeline = TimelineRequest {
+        person: person.to_owned(),
+        occurrences: true,
+        ..TimelineRequest::default()
+    };
+    let is_seven = |amount: &str| amount.parse::<f64>() == Ok(7.0);
+    site.s3.runtime.block_on(async {
+        let channel = connect(site.cluster.client_of(1)?.endpoint())?;
+        let mut profiles = ProfileServiceClient::new(channel);
+        let mut events = profiles
+            .summarize_person(summary)
+            .await?
+            .into_inner()
+            .events;
+        let event = events.pop().context("no event")?;
+        ensure!(
+            event.occurrences == 1 && is_seven(&event.net_amount),
+            "{event:?}"
+        );
+        ensure!(
+            event.months.len() == 1 && is_seven(&event.months[0].net_amount),
+            "{event:?}"
+        );
+        ensure!(!checks_lines || event.months[0].lines == 1, "{event:?}");
+        let entries = profiles.timeline(timeline).await?.into_inner().entries;
+        let orders = Vec::from_iter(entries.into_iter().filter_map(|entry| entry.occurrence));
+        ensure!(
+            orders.len() == 1 && is_seven(&orders[0].amount),
+            "{orders:?}"
+        );
+        Ok(())
+    })
 }
 
 /// Checks a cluster whose nodes all run the current binary.
@@ -165,8 +232,11 @@ fn roll(site: &mut Site, shop: &Orders, nodes: &[&str], old: Option<&Path>) -> R
             .count("spent > 15 AND EXISTS (SELECT 1 FROM orders WHERE file = 1)")?
             == 5
     );
-    let large = "(SELECT metric(purchase.sales) FROM purchase WHERE file = 1) > 15";
-    ensure!(shop.client.count(large)? == 5);
+    let context = || format!("after {nodes:?}");
+    check_purchases(shop).with_context(context)?;
+    // After the first roll, the workers lack `PersonLines`, and the new coordinators use SQL.
+    let checks_lines = old.is_none() && nodes.contains(&"c1");
+    check_page(site, checks_lines).with_context(context)?;
     ensure!(shop.client.status()?["feature_level"] == RELEASE_LEVEL);
-    shop.check(1).with_context(|| format!("after {nodes:?}"))
+    shop.check(1).with_context(context)
 }
