@@ -341,8 +341,7 @@ fn in_windows(plan: &Plan, size: WindowSize) -> Result<Option<Plan>> {
         return Ok(None);
     };
     if let Some(filter) = plan.downcast_ref::<FilterExec>()
-        && let Some(cooperative) = input.downcast_ref::<CooperativeExec>()
-        && let Some(scan) = cooperative.input().downcast_ref::<ShardScanExec>()
+        && let Some(scan) = ShardScanExec::below(filter)
         && let Some(scan) = scan.absorbing(filter)?
     {
         let scan = Arc::new(scan.in_windows(size));

@@ -15,7 +15,7 @@ use datafusion::common::{DataFusionError, Result, Statistics};
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::physical_expr::expressions::Column;
 use datafusion::physical_expr::{EquivalenceProperties, PhysicalExpr, PhysicalSortExpr};
-use datafusion::physical_plan::coop::make_cooperative;
+use datafusion::physical_plan::coop::{CooperativeExec, make_cooperative};
 use datafusion::physical_plan::execution_plan::{Boundedness, EmissionType};
 use datafusion::physical_plan::filter::FilterExec;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
@@ -88,6 +88,14 @@ impl ShardScanExec {
         let columns = &self.scan.exposure.columns;
         let mut projection = self.scan.projection.iter();
         projection.position(|number| columns[*number].source == ONEID)
+    }
+
+    /// The scan that `filter` reads. DataFusion makes it cooperative, but not in a union.
+    pub(crate) fn below(filter: &FilterExec) -> Option<&Self> {
+        let input = filter.input();
+        let cooperative = input.downcast_ref::<CooperativeExec>();
+        let input = cooperative.map_or(input, CooperativeExec::input);
+        input.downcast_ref::<Self>()
     }
 
     /// A scan with the output of `filter` over this one, if it selects one event of an event table,

@@ -175,8 +175,7 @@ fn with_skipping_scans(plan: &Plan, column: usize, seen: &Arc<SeenTimes>) -> Res
     }
     if let Some(filter) = plan.downcast_ref::<FilterExec>()
         && filter.fetch().is_none()
-        && let Some(cooperative) = filter.input().downcast_ref::<CooperativeExec>()
-        && let Some(scan) = cooperative.input().downcast_ref::<ShardScanExec>()
+        && let Some(scan) = ShardScanExec::below(filter)
         && let Some(scan) = scan.absorbing(filter)?
         && let Some(skipping) = scan.beyond(column, seen)
     {
