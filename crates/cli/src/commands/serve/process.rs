@@ -77,7 +77,7 @@ impl Process {
         let can_restart = args.config.as_deref().is_none_or(Path::is_file);
         if memory.is_small()
             && can_restart
-            && let Err(error) = restart_with_compact_allocator(role)
+            && let Err(error) = restart_with_compact_allocator(role, memory.bytes())
         {
             tracing::warn!(%error, "cannot configure the allocator for a small memory budget");
         }
