@@ -181,7 +181,8 @@ impl GroupsAccumulator for NumberedCounts {
         let needed = numbers.iter().copied().max().unwrap_or(0) as usize + 1;
         self.counted.resize(needed.max(self.counted.len()), false);
         self.counts.resize(group_count, 0);
-        let (counted, counts) = (self.counted.as_mut_slice(), self.counts.as_mut_slice());
+        let counted = self.counted.as_mut_slice();
+        let counts = self.counts.as_mut_slice();
         let is_complete = column.null_count() == 0 && filter.is_none();
         for (row, (number, group)) in numbers.iter().zip(groups).enumerate() {
             if is_complete || (column.is_valid(row) && filter.is_none_or(|f| f.value(row))) {

@@ -70,7 +70,8 @@ impl WindowedInput {
 
     /// More rows of the current window, at least one.
     pub(super) async fn next_rows(&mut self) -> Result<Option<RecordBatch>> {
-        let (key, end) = (self.key, self.current.end);
+        let key = self.key;
+        let end = self.current.end;
         for partition in &mut self.partitions {
             partition.fill().await?;
             let Some(batch) = partition.take_before(key, end) else {

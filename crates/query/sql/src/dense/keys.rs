@@ -97,11 +97,13 @@ fn packed(column: &dyn Array, bits_of: impl FnMut(&[u8]) -> u128) -> Result<Vec<
 }
 
 fn packed_strings(strings: &StringArray, mut bits_of: impl FnMut(&[u8]) -> u128) -> Vec<u128> {
-    let (data, offsets) = (strings.value_data(), strings.value_offsets());
+    let data = strings.value_data();
+    let offsets = strings.value_offsets();
     let mut last_prefix = &data[..0];
     let mut prefix_bits = NULL_KEY;
     let pack = |(start, end): (&i32, &i32)| {
-        let (rest, length) = (&data[*start as usize..], (end - start) as usize);
+        let rest = &data[*start as usize..];
+        let length = (end - start) as usize;
         if length > PACKED_BYTES_MAX {
             let (prefix, suffix) = rest[..length].split_at(length - SUFFIX_BYTES);
             if prefix != last_prefix {
@@ -163,7 +165,8 @@ impl KeyNumbers {
     #[inline]
     fn find_or_add(&mut self, group: usize, key: u128) -> u32 {
         let previous = self.newest[group];
-        let (mut number, mut listed) = (previous, 0);
+        let mut number = previous;
+        let mut listed = 0;
         while let Some(entry) = self.entries.get(number as usize) {
             if entry.key == key {
                 return number;

@@ -229,7 +229,8 @@ impl<'p> InOrder<'p> {
             return Err(Error::Shape("a sequence or funnel has no levels"));
         };
         if let Some(merged) = &mut self.merged {
-            let (met, memory) = (&mut answers.met, memory.reserved.new_empty());
+            let met = &mut answers.met;
+            let memory = memory.reserved.new_empty();
             return merged.search(&mut self.search, levels, met, memory).await;
         }
         let (mut stored, mut indexed) = (Vec::new(), Vec::new());

@@ -152,7 +152,8 @@ impl MergedTimeline {
         let sort_bytes = (people + self.rows.len()) * size_of::<u32>();
         memory.try_resize(sort_bytes)?;
         let (order, ends) = by_person(&self.places, people);
-        let (mut block, mut moments) = (Vec::new(), Vec::new());
+        let mut block = Vec::new();
+        let mut moments = Vec::new();
         let mut start = 0;
         while start < order.len() {
             let last = order[order.len().min(start + BLOCK_ROWS) - 1];
@@ -194,7 +195,8 @@ impl MergedTimeline {
         // Sections usually come in order of time, and then so do the rows of most people.
         let mut next = 1;
         while next < block.len() {
-            let (previous, row) = (&block[next - 1], &block[next]);
+            let previous = &block[next - 1];
+            let row = &block[next];
             if (previous.place == row.place) & (previous.time >= row.time) {
                 let place = row.place;
                 let is_own = |row: &&TimelineRow| row.place == place;
@@ -291,7 +293,8 @@ mod tests {
     ) -> Vec<TimelineRow> {
         let owners = Vec::from_iter((0..1_500).map(|order| below([1, 40, PEOPLE][order % 3])));
         let mut orders: BTreeMap<usize, Vec<TimelineRow>> = BTreeMap::new();
-        let (mut lines, mut numbers) = (Vec::new(), Vec::new());
+        let mut lines = Vec::new();
+        let mut numbers = Vec::new();
         while orders.len() < owners.len() {
             let known = orders.len();
             let number = [known, known.saturating_sub(1), below(known + 1)][below(3)];
@@ -355,7 +358,8 @@ mod tests {
             }
             assert!((0..=3).all(|level| expected.contains(&level)));
             first.append(&mut second);
-            let (mut levels, mut matched) = (vec![0_u8; PEOPLE], ChunkSet::default());
+            let mut levels = vec![0_u8; PEOPLE];
+            let mut matched = ChunkSet::default();
             let memory = MemoryConsumer::new("timeline").register(&pool);
             let searched = first.search(&mut search, &mut levels, &mut matched, memory);
             block_on(searched).expect("enough memory");

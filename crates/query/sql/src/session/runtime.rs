@@ -184,7 +184,8 @@ impl SqlRuntime {
 
     /// Takes memory and spill space back from ad hoc SQL as other work grows. Never returns.
     pub(super) async fn balance(self) {
-        let (memory, mut reported) = (&self.resources.memory, 0);
+        let memory = &self.resources.memory;
+        let mut reported = 0;
         loop {
             let had_excess = memory.excess() > 0;
             tokio::time::sleep(BALANCE_INTERVAL).await;

@@ -179,7 +179,8 @@ impl ShardScanExec {
 
     /// The stored rows that count, for a scan without conditions or codes.
     fn plain_rows(&self, context: &TaskContext) -> Result<Counting> {
-        let (stored, columns) = (&self.scan.stored, &self.scan.columns);
+        let stored = &self.scan.stored;
+        let columns = &self.scan.columns;
         let mut rows = match (&self.seen, self.windows) {
             (Some(seen), _) => stored.beyond(columns, seen, context)?,
             (None, Some(size)) => stored.in_windows(columns, size, context)?,

@@ -204,7 +204,9 @@ fn first_out_of_order(keys: &Keys, rows: &[u32]) -> Option<i64> {
         if (oneid < last_oneid) | ((oneid == last_oneid) & is_earlier) {
             return Some(oneid);
         }
-        (last_oneid, last_time, last_seq) = (oneid, time, seq);
+        last_oneid = oneid;
+        last_time = time;
+        last_seq = seq;
     }
     None
 }

@@ -61,7 +61,8 @@ impl SectionColumns {
             Some(cache) => self.cached(cache, &pages).await?,
             None => vec![None; self.positions.len()],
         };
-        let (mut ranges, mut decoder) = (VecDeque::from(pages.rows.clone()), None);
+        let mut ranges = VecDeque::from(pages.rows.clone());
+        let mut decoder = None;
         if whole.iter().any(Option::is_none) {
             if let Some(few) = self.few_rows(&whole, &pages).await? {
                 whole = few.into_iter().map(Some).collect();
@@ -71,7 +72,8 @@ impl SectionColumns {
                 if ranges.len() > 1 {
                     whole.fill(None);
                 }
-                let (missing, footer) = (self.missing(&whole), self.typed_footer()?);
+                let missing = self.missing(&whole);
+                let footer = self.typed_footer()?;
                 let opening = self.decoder(footer, missing, &pages, self.batch_rows);
                 decoder = opening.await?;
             }
@@ -97,7 +99,8 @@ impl SectionColumns {
         };
         let name = |position: usize| self.footer.schema().field(position).name().as_str();
         let names = Vec::from_iter(self.missing(whole).into_iter().map(name));
-        let (start, mut file) = (pages.first + rows.start, self.file());
+        let start = pages.first + rows.start;
+        let mut file = self.file();
         let Some(batch) = file
             .few_rows(start..start + rows.len(), Some(&names))
             .await?
@@ -194,7 +197,8 @@ impl SectionColumns {
 /// An estimate of the memory of a column chunk once it is decoded.
 fn decoded_bytes(footer: &ArrowReaderMetadata, group: usize, position: usize) -> usize {
     let group = footer.metadata().row_group(group);
-    let (chunk, rows) = (group.column(position), group.num_rows() as usize);
+    let chunk = group.column(position);
+    let rows = group.num_rows() as usize;
     let pages = chunk.uncompressed_size();
     let data_type = footer.schema().field(position).data_type();
     if let Some(width) = data_type.primitive_width() {

@@ -19,7 +19,8 @@ pub(super) fn aggregated(batch: &RecordBatch, calls: &[Call]) -> Result<Vec<Arra
     let oneids = oneids(batch)?;
     let mut people = vec![0_i64; oneids.len()];
     let mut groups = Vec::with_capacity(oneids.len());
-    let (mut count, mut last) = (0, None);
+    let mut count = 0;
+    let mut last = None;
     for oneid in oneids {
         count += usize::from(last != Some(*oneid));
         last = Some(*oneid);
@@ -44,7 +45,8 @@ pub(super) fn row_numbers(batch: &RecordBatch, order: &[PhysicalSortExpr]) -> Re
     let comparator = LexicographicalComparator::try_new(&columns)?;
     let mut numbers = vec![1_u64; batch.num_rows()];
     let mut rows: Vec<usize> = Vec::new();
-    let (mut end, mut has_tie) = (0, false);
+    let mut end = 0;
+    let mut has_tie = false;
     for person in oneids(batch)?.chunk_by(|left, right| left == right) {
         end += person.len();
         if person.len() == 1 {

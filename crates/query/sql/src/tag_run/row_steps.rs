@@ -159,7 +159,8 @@ fn compile(state: &SessionState, step: LogicalStep, input: &SchemaRef) -> Result
     match step {
         LogicalStep::Filter(condition) => physical(condition).map(Step::Filter),
         LogicalStep::Project(columns) => {
-            let (mut exprs, mut fields) = (Vec::new(), Vec::new());
+            let mut exprs = Vec::new();
+            let mut fields = Vec::new();
             for (name, expr) in columns {
                 let expr = physical(expr)?;
                 fields.push(Field::new(name, expr.data_type(input)?, true));

@@ -96,7 +96,8 @@ fn subgroup_scan(
     let schema = input.schema();
     let columns = DFSchema::try_from(Arc::clone(&schema))?;
     let physical = |expr: Expr| physical_expr(state, &expr, &columns);
-    let (mut by_person, mut keys) = (Vec::new(), Vec::new());
+    let mut by_person = Vec::new();
+    let mut keys = Vec::new();
     for grouping in groupings {
         let calls = grouping.calls.into_iter();
         let calls = calls.map(|call| physical_call(call, &schema, &physical));

@@ -109,7 +109,8 @@ fn a_cached_plan_reads_the_current_rows_and_clock() {
         });
         World::events(&Vec::from_iter(rows))
     };
-    let (few, many) = (hourly(3), hourly(40));
+    let few = hourly(3);
+    let many = hourly(40);
     for (condition, counts) in [
         ("ts <= now()", ["3", "6", "8", "31"]),
         ("ts <= @as_of", ["3", "6", "8", "31"]),

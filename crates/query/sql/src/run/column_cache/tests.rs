@@ -109,7 +109,8 @@ fn reads_of_few_rows_are_admitted_after_some_misses_and_evict_nothing() {
 
 #[test]
 fn row_groups_share_a_growing_dictionary_and_keep_their_texts() {
-    let (cache, now) = (Arc::new(ColumnCache::new(|| usize::MAX)), Instant::now());
+    let cache = Arc::new(ColumnCache::new(|| usize::MAX));
+    let now = Instant::now();
     let columns = [
         coded(&[Some("tea"), None, Some("rice")], 10),
         coded(&[Some("salt"), Some("rice"), Some("")], 10),
@@ -134,7 +135,8 @@ fn row_groups_share_a_growing_dictionary_and_keep_their_texts() {
 
 #[test]
 fn no_string_outlives_a_purge() {
-    let (cache, now) = (Arc::new(ColumnCache::new(|| usize::MAX)), Instant::now());
+    let cache = Arc::new(ColumnCache::new(|| usize::MAX));
+    let now = Instant::now();
     insert(&cache, 0, coded(&[Some("erased"), Some("kept")], 10), now);
     let running = cache.access();
     cache.clear();
