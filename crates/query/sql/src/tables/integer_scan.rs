@@ -64,7 +64,7 @@ impl IntegerSection {
         let positions: Option<Vec<usize>> = fields
             .map(|field| stored_position(&footer, field))
             .collect();
-        let groups = needed_pages(&footer, &scan.stored.ranges).groups;
+        let groups = needed_pages(&footer, &scan.stored).groups;
         let is_whole = !groups.iter().any(GroupPages::is_partial);
         let Some(positions) = positions.filter(|_| is_whole) else {
             return Ok(None);

@@ -1,13 +1,13 @@
-//! The row groups and pages of a section that may hold values within given ranges.
+//! The row groups and pages of a section that may hold values within given ranges, or NULL.
 
 use std::ops::Range;
 
-use arrow::datatypes::DataType;
 use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 use parquet::file::metadata::ParquetMetaData;
 use parquet::file::page_index::column_index::ColumnIndexMetaData;
 
-use super::predicate::ColumnRanges;
+use super::predicate::is_stored_as_integer;
+use super::scan::StoredRows;
 use crate::run::Bounds;
 
 /// What is read of a section.
@@ -71,24 +71,28 @@ impl Pages {
     }
 }
 
-/// The pages that the column index does not rule out for `ranges`.
-pub(super) fn needed_pages(footer: &ArrowReaderMetadata, ranges: &ColumnRanges) -> Pages {
-    let columns = ranges.iter().filter_map(|(name, bounds)| {
+/// The pages that the statistics do not rule out for the ranges and the NULL columns of `stored`.
+pub(super) fn needed_pages(footer: &ArrowReaderMetadata, stored: &StoredRows) -> Pages {
+    let position = |name: &str| {
         let (column, field) = footer.schema().column_with_name(name)?;
         // A later schema may have stored an integer column as decimals.
-        let is_integer = matches!(
-            field.data_type(),
-            DataType::Int64 | DataType::Date32 | DataType::Timestamp(..)
-        );
-        is_integer.then_some((column, *bounds))
-    });
+        is_stored_as_integer(field.data_type()).then_some(column)
+    };
+    let ranges = stored.ranges.iter();
+    let columns = ranges.filter_map(|(name, bounds)| Some((position(name)?, *bounds)));
     let columns: Vec<(usize, Bounds)> = columns.collect();
+    let null_columns = stored.null_columns.iter().filter_map(|name| position(name));
+    let null_columns: Vec<usize> = null_columns.collect();
     let parquet = footer.metadata();
     let mut positions = Vec::new();
     let mut first = 0;
     for (group, meta) in parquet.row_groups().iter().enumerate() {
         let rows = meta.num_rows() as usize;
         let mut skipped = Vec::new();
+        let nulls = |column: usize| meta.column(column).statistics()?.null_count_opt();
+        if null_columns.iter().any(|column| nulls(*column) == Some(0)) {
+            skipped.push(0..rows);
+        }
         for (column, bounds) in &columns {
             skipped.extend(skipped_rows(parquet, group, *column, *bounds).unwrap_or_default());
         }

@@ -78,6 +78,29 @@ pub(super) fn column_ranges(filters: &[Expr], exposure: &Exposure) -> ColumnRang
     each.fold(ColumnRanges::new(), intersection)
 }
 
+/// The stored integer, date and timestamp columns that are NULL wherever all `filters` are true.
+pub(super) fn null_columns(filters: &[Expr], exposure: &Exposure) -> Vec<String> {
+    let tested = |filter: &Expr| {
+        let Expr::IsNull(value) = filter else {
+            return None;
+        };
+        let name = &value.try_as_col()?.name;
+        let exposed = exposure.column(name)?;
+        let (_, field) = exposure.schema.column_with_name(name)?;
+        let is_stored = is_stored_as_integer(field.data_type()) && exposed.how != How::Midnight;
+        is_stored.then(|| exposed.source.clone())
+    };
+    filters.iter().filter_map(tested).collect()
+}
+
+/// Whether the values of a type are those that Parquet's statistics describe.
+pub(super) fn is_stored_as_integer(data_type: &DataType) -> bool {
+    matches!(
+        data_type,
+        DataType::Int64 | DataType::Date32 | DataType::Timestamp(..)
+    )
+}
+
 /// The rows of `batch` whose column `time`, a date or a timestamp, is within `bounds`.
 pub(super) fn rows_within(
     batch: &RecordBatch,

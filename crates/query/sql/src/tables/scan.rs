@@ -24,7 +24,7 @@ use super::integer_column::is_integer;
 use super::integer_scan::{IntegerSection, integer_windows};
 use super::merge::merge;
 use super::outcome_filter::{FILTER_COLUMNS, shown_rows};
-use super::predicate::{ColumnRanges, column_ranges, events_wanted, rows_within};
+use super::predicate::{ColumnRanges, column_ranges, events_wanted, null_columns, rows_within};
 use super::section_rows::SectionScan;
 use super::sections::{Section, needed_sections};
 use super::table_at::TableAt;
@@ -57,6 +57,8 @@ pub(super) struct StoredRows {
     pub(super) schema: SchemaRef,
     sections: Vec<Section>,
     pub(super) ranges: ColumnRanges,
+    /// Stored columns that are NULL in all matching rows.
+    pub(super) null_columns: Vec<String>,
     /// If set, exactly the rows of one event are returned.
     pub(super) only: Option<EventFilter>,
     /// Whether sections may return dictionaries in the place of the schema's strings, and decimals
@@ -81,6 +83,7 @@ impl StoredRows {
             table: Arc::new(table),
             sections: needed_sections(at, events.as_ref(), &ranges),
             ranges,
+            null_columns: null_columns(filters, exposure),
             only: None,
             keeps_dictionaries: false,
             is_cached: at.schema.kind.has_key(),

@@ -107,6 +107,26 @@ fn merged_rows_are_in_order_and_only_pages_without_a_match_are_skipped() {
 }
 
 #[test]
+fn a_search_for_null_skips_only_row_groups_without_one() {
+    let one = |number: u32| Row {
+        row: number,
+        qty: Some(number.into()),
+        at: (number != 4).then_some(MARCH),
+        day: (number != 1).then_some(7),
+        ..row(number, 1, "pay")
+    };
+    let rows: Vec<Row> = (0..6).map(one).collect();
+    let mut world = World::new();
+    let runs = [&rows[..3], &rows[3..]];
+    world.add(table("t", TableKind::Events), 1, &[], &runs);
+    assert_eq!(scanned(&world, col("day").is_null()), [0, 1, 2]);
+    assert_eq!(scanned(&world, col("ts").is_null()), [3, 4, 5]);
+    assert!(scanned(&world, col("qty").is_null()).is_empty());
+    let either = col("day").is_null().or(col("ts").is_null());
+    assert_eq!(scanned(&world, either), [0, 1, 2, 3, 4, 5]);
+}
+
+#[test]
 fn monthly_runs_of_different_sizes_are_merged_in_order() {
     let mut random = StdRng::seed_from_u64(2);
     let mut rows: Vec<Row> = Vec::new();

@@ -173,15 +173,14 @@ impl SectionScan {
     /// The rows to decode. One person's rows are found exactly: a page of each month's section
     /// would cost far more than they do.
     async fn pages(&self, file: &mut SectionFile, footer: &ArrowReaderMetadata) -> Result<Pages> {
-        let ranges = &self.stored.ranges;
-        let people = ranges.get(ONEID).copied();
+        let people = self.stored.ranges.get(ONEID).copied();
         if let Some(person) = people.filter(|people| people.min == people.max) {
             let rows = file.person_rows(person.min).await;
             if let Some(rows) = rows.map_err(|error| self.failed(error))? {
                 return Ok(Pages::of(footer, vec![rows]));
             }
         }
-        Ok(needed_pages(footer, ranges))
+        Ok(needed_pages(footer, &self.stored))
     }
 
     fn constant_event(&self) -> Option<(String, ArrayRef)> {
