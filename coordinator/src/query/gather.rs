@@ -44,6 +44,8 @@ pub(crate) struct ShardRows {
     fallback: Option<Arc<(ScanFallback, SqlQuestion)>>,
     /// The only shard to read; `None`: all.
     shard: Option<ShardId>,
+    /// Whether the batches of a tag's shards may alternate.
+    interleaves: bool,
 }
 
 impl ShardRows {
@@ -65,12 +67,18 @@ impl ShardRows {
             tags: names.zip(manifests.iter().cloned()).collect(),
             fallback: None,
             shard: None,
+            interleaves: false,
         }
     }
 
     /// Reads only `shard`, for a query that selects none of the other shards' people.
     pub(crate) fn restrict_to(&mut self, shard: ShardId) {
         self.shard = Some(shard);
+    }
+
+    /// Returns the batches of a tag as they arrive, so that no shard waits for those before it.
+    pub(crate) fn interleave_shards(&mut self) {
+        self.interleaves = true;
     }
 
     /// Computes from table scans the parts of `question` that a worker rejects.
@@ -175,6 +183,23 @@ impl Gather for ShardRows {
             });
         rows.inspect_ok(|batch| metrics::received(batch.num_rows()))
             .boxed()
+    }
+
+    fn tag_rows(&self, part: PartRef) -> Option<GatheredRows> {
+        if self.fallback.is_some() {
+            return None;
+        }
+        if !self.interleaves || self.shard.is_some() {
+            return Some(self.rows(part));
+        }
+        let all = self.clone();
+        let rows_of = move |shard: ShardId| {
+            let mut one = all.clone();
+            one.restrict_to(shard);
+            one.rows(part.clone())
+        };
+        let shards = stream::iter(self.router.shards(self.index)).map(rows_of);
+        Some(shards.flatten_unordered(SHARDS_AHEAD).boxed())
     }
 
     fn topology(&self) -> Option<Topology> {

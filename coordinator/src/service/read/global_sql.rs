@@ -57,6 +57,8 @@ pub(in crate::service) struct SqlSnapshot {
     pub(in crate::service) shard: Option<ShardId>,
     /// Whose threads and memory its queries use.
     pub(in crate::service) workload: Workload,
+    /// Whether the rows of a tag need to be ordered only within each shard.
+    pub(in crate::service) interleaves_shards: bool,
     /// Whether a query adds to the usage counts of the tags that it names.
     pub(in crate::service) counts_usage: bool,
     /// The members of those `views` that are saved segments, if the query reads them.
@@ -91,6 +93,7 @@ impl SqlSnapshot {
             within: None,
             shard: None,
             workload: Workload::Batch,
+            interleaves_shards: false,
             counts_usage: false,
             segments: Vec::new(),
             comments: BTreeMap::new(),
@@ -138,6 +141,9 @@ impl SqlSnapshot {
         let mut shards = ShardRows::new(context.router.clone(), at, &question, &self.manifests);
         if let Some(shard) = self.shard {
             shards.restrict_to(shard);
+        }
+        if self.interleaves_shards {
+            shards.interleave_shards();
         }
         if may_mix_versions(context) {
             let fallback = ScanFallback {

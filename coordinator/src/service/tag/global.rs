@@ -360,6 +360,7 @@ impl Run<'_> {
             Error::new(kind, message)
         };
         let mut seen = self.seen.clone();
+        seen.interleaves_shards = true;
         if let Some(filtered) = self.spec.filtered_tables.get(&tag.name) {
             let tables = seen.tables.iter_mut();
             for table in tables.filter(|table| table.name == filtered.name) {

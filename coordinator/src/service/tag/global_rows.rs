@@ -1,7 +1,7 @@
 //! Values of a tag that took everybody, on their way to the shards: objects in the store, so that a
 //! shard that moves meanwhile reads them at its new owner.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use arrow::{
     array::{Array, AsArray, RecordBatch},
@@ -20,19 +20,20 @@ use crate::{
     service::read::global_sql::failed,
 };
 
-/// Bytes of rows at which an object ends, and at which the buffered objects are stored.
+/// Bytes of rows at which the objects of all shards end, and at which buffered objects are stored.
 const OBJECT_BYTES: usize = 16 * 1024 * 1024;
 
 /// The maximum number of objects that are stored concurrently.
 const CONCURRENT_OBJECTS: usize = 8;
 
-/// Writes the rows of one tag, which come in the order of OneIDs.
+/// Writes the rows of one tag, which come in the order of OneIDs within each shard.
 pub(super) struct RowWriter<'a> {
     store: &'a Store,
     job: JobId,
     kind: TagKind,
-    shard: Option<ShardId>,
-    held: Vec<RecordBatch>,
+    /// Rows that are in no object yet.
+    held: BTreeMap<ShardId, Vec<RecordBatch>>,
+    /// The size of those rows.
     bytes: usize,
     /// Objects that are not stored yet. Those of small shards are stored concurrently.
     buffered: Vec<RowObject>,
@@ -58,8 +59,7 @@ impl<'a> RowWriter<'a> {
             store,
             job,
             kind,
-            shard: None,
-            held: Vec::new(),
+            held: BTreeMap::new(),
             bytes: 0,
             buffered: Vec::new(),
             written,
@@ -79,29 +79,32 @@ impl<'a> RowWriter<'a> {
             let mut start = 0;
             while start < batch.num_rows() {
                 let (shard, end) = same_shard(&batch, start)?;
-                if self.shard != Some(shard) || self.bytes >= OBJECT_BYTES {
-                    self.put().await?;
+                if self.bytes >= OBJECT_BYTES {
+                    self.put_all().await?;
                 }
                 let rows = batch.slice(start, end - start);
-                self.shard = Some(shard);
                 self.bytes += rows.get_array_memory_size() / batch.num_rows() * (end - start);
-                self.held.push(rows);
+                self.held.entry(shard).or_default().push(rows);
                 start = end;
             }
         }
-        self.put().await?;
+        self.put_all().await?;
         self.flush().await
     }
 
-    async fn put(&mut self) -> Result<()> {
+    async fn put_all(&mut self) -> Result<()> {
         self.bytes = 0;
-        let held = std::mem::take(&mut self.held);
-        let (Some(shard), Some(first)) = (self.shard, held.first()) else {
-            return Ok(());
-        };
-        let rows = concat_batches(&first.schema(), &held).map_err(internal)?;
+        while let Some((shard, held)) = self.held.pop_first() {
+            let rows = concat_batches(held[0].schema_ref(), &held).map_err(internal)?;
+            drop(held);
+            self.put(shard, &rows).await?;
+        }
+        Ok(())
+    }
+
+    async fn put(&mut self, shard: ShardId, rows: &RecordBatch) -> Result<()> {
         let nonce = Nonce::random();
-        let content = to_ipc(&rows).map_err(internal)?;
+        let content = to_ipc(rows).map_err(internal)?;
         let bytes = encode_single(ObjectKind::TagRows, nonce, &content);
         let key = format!("tag/{:020}/rows-{nonce}", self.job.0);
         self.written.push((shard, key.clone()));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions, new_null_array};
 use arrow::compute::concat_batches;
-use arrow::datatypes::SchemaRef;
+use arrow::datatypes::{Field, Schema, SchemaRef};
 use datafusion::common::DataFusionError;
 use datafusion::execution::SendableRecordBatchStream;
 use datafusion::logical_expr::{LogicalPlan, Subquery};
@@ -19,12 +19,12 @@ use tagma_core::ErrorKind;
 use super::combined::{FIRST_COMBINED_QUERY, position_in};
 use super::error::Error;
 use super::exchange::{Prefetch, Topology, distribute, needs_exchange};
-use super::gather::{Gather, GatherError};
+use super::gather::{Gather, GatherError, with_schema};
 use super::plan::{limit_batch_size, physical};
 use super::plan_cache::{SessionPlan, plan_in_session};
 use super::query::Question;
 use super::scalars::{answered, row_of, subqueries};
-use super::split::{Part, Splitter};
+use super::split::{Part, Splitter, whole_tag};
 use crate::analyse::{Reach, describe};
 use crate::metrics;
 use crate::session::{BrokenOff, SqlRuntime, Stop, build_session, kind_of, on_deep_stack};
@@ -123,7 +123,30 @@ impl Asking {
         }
         let scalars = row_of(answers).map_err(Error::planning)?;
         let plan = answered(plan, scalars.as_ref()).map_err(Error::planning)?;
+        if self.question.tag.is_some()
+            && let Some(rows) = self.tag_rows(plan.clone(), scalars.clone()).await?
+        {
+            return Ok(rows);
+        }
         self.run(plan, 0, scalars).await
+    }
+
+    /// The rows of a tag, if the shards can compute and order them alone.
+    async fn tag_rows(
+        &self,
+        plan: LogicalPlan,
+        scalars: Option<RecordBatch>,
+    ) -> Result<Option<SendableRecordBatchStream>, Error> {
+        let planning = on_deep_stack(async move { whole_tag(plan, scalars) });
+        let part = planning.await.map_err(|_| BrokenOff)?;
+        let Some(Part { plan, name }) = part.map_err(Error::planning)? else {
+            return Ok(None);
+        };
+        let fields = plan.schema().fields().iter();
+        let fields = fields.map(|own| Field::new(own.name(), own.data_type().clone(), true));
+        let schema = Arc::new(Schema::new(Vec::from_iter(fields)));
+        let rows = self.gather.tag_rows(name);
+        Ok(rows.map(|rows| with_schema(rows, schema)))
     }
 
     /// The values of those of `asked` that a `combined` query returns. One that fails returns none:

@@ -21,7 +21,8 @@ use super::exchange::Topology;
 #[derive(Debug, Clone, PartialEq)]
 pub struct PartRef {
     /// 0: the question itself, else which of the subqueries that are answered before it, from 1.
-    /// Queries that combine several subqueries are numbered from 2²⁴.
+    /// Queries that combine several subqueries are numbered from 2²⁴. The number before
+    /// those is a tag's whole query, as in [`Gather::tag_rows`].
     pub query: u32,
     /// Which part of its plan.
     pub number: u32,
@@ -55,6 +56,12 @@ pub trait Gather: fmt::Debug + Send + Sync {
     /// The rows of all shards, shard by shard in ascending order: so the same question has the
     /// same bytes for an answer.
     fn rows(&self, part: PartRef) -> GatheredRows;
+
+    /// The rows of a part that is a tag's whole query, which each shard orders by OneID. `None` if
+    /// a worker may not know such parts.
+    fn tag_rows(&self, _part: PartRef) -> Option<GatheredRows> {
+        None
+    }
 
     /// The workers that can run the query together; `None` if it must run on this node.
     fn topology(&self) -> Option<Topology> {

@@ -18,7 +18,7 @@ use super::plan_cache::{SessionPlan, plan_in_session};
 use super::pushdown::{TagAggregate, with_filtered_scans};
 use super::query::Question;
 use super::scalars::{answered, subqueries};
-use super::split::{Part, Splitter};
+use super::split::{Part, Splitter, WHOLE_TAG_QUERY, whole_tag};
 use crate::session::{SessionSpec, SqlRuntime, Stop, build_session, on_deep_stack};
 use crate::tag_run::ShardAt;
 
@@ -97,6 +97,11 @@ fn find_in_query(query: PlannedQuery, wanted: &PartRef) -> Result<Option<Part>, 
 
 /// The part that `wanted` names, if it says the same here.
 pub(super) fn find(plan: LogicalPlan, wanted: &PartRef) -> Result<Option<Part>, DataFusionError> {
+    if wanted.query == WHOLE_TAG_QUERY {
+        let plan = answered(plan, wanted.scalars.as_ref())?;
+        let found = whole_tag(plan, wanted.scalars.clone())?;
+        return Ok(found.filter(|part| part.name.checksum == wanted.checksum));
+    }
     let plan = match wanted.query.checked_sub(1) {
         None => answered(plan, wanted.scalars.as_ref())?,
         Some(number) => match subqueries(&plan)?.into_iter().nth(number as usize) {

@@ -15,6 +15,7 @@ use datafusion::logical_expr::{
 };
 use datafusion::physical_plan::streaming::PartitionStream;
 
+use super::combined::FIRST_COMBINED_QUERY;
 use super::gather::{Gather, PartRef, PartTable};
 use super::ordered::is_sorted;
 use super::pushdown::TagAggregate;
@@ -23,6 +24,9 @@ use super::two_phase::{TwoSteps, renamed};
 use crate::analyse::{Rows, rows_of};
 use crate::arrow_types::ONEID;
 use crate::tables::PEOPLE;
+
+/// The [`PartRef::query`] of a [`whole_tag`].
+pub(super) const WHOLE_TAG_QUERY: u32 = FIRST_COMBINED_QUERY - 1;
 
 /// What each shard answers.
 #[derive(Debug, Clone)]
@@ -131,6 +135,33 @@ impl Splitter {
         let source = source(Arc::new(table?));
         LogicalPlanBuilder::scan(table_name, source, None)?.build()
     }
+}
+
+/// All of a tag's `plan` as one part, if it only orders shard-local rows by their person. Its
+/// subqueries must have been replaced by `scalars`. Most such rows are computed in that order, so
+/// no node has to sort them.
+pub(super) fn whole_tag(plan: LogicalPlan, scalars: Option<RecordBatch>) -> Result<Option<Part>> {
+    let LogicalPlan::Sort(sort) = &plan else {
+        return Ok(None);
+    };
+    let [key] = sort.expr.as_slice() else {
+        return Ok(None);
+    };
+    let Some(rows) = local(&sort.input)? else {
+        return Ok(None);
+    };
+    let is_by_person = rows.people && key.asc && rows.is_oneid(&key.expr, sort.input.schema());
+    if !is_by_person || sort.fetch.is_some() {
+        return Ok(None);
+    }
+    let mut splitter = Splitter {
+        query: WHOLE_TAG_QUERY,
+        scalars,
+        gather: None,
+        parts: Vec::new(),
+    };
+    splitter.table(plan, true)?;
+    Ok(splitter.parts.pop())
 }
 
 fn source(table: Arc<dyn TableProvider>) -> Arc<dyn TableSource> {

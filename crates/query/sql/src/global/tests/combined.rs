@@ -10,6 +10,7 @@ use tagma_core::schema::TagKind;
 
 use super::cluster::{Cluster, Person, cluster, people, texts};
 use crate::global::combined::FIRST_COMBINED_QUERY;
+use crate::global::split::WHOLE_TAG_QUERY;
 use crate::global::{Gather, GatherError, GatheredRows, PartRef, ask};
 use crate::test_world::{World, block_on};
 
@@ -17,7 +18,7 @@ use crate::test_world::{World, block_on};
 #[derive(Debug)]
 struct RecordingShards {
     shards: Cluster,
-    /// Whether they reject combined queries, as workers of version 0.4.0 do.
+    /// Whether they reject combined queries and whole tags, as workers of version 0.4.0 do.
     is_older: bool,
     queries: Mutex<Vec<u32>>,
 }
@@ -33,6 +34,10 @@ impl Gather for RecordingShards {
         }
         self.queries.lock().expect("no panic").push(part.query);
         self.shards.rows(part)
+    }
+
+    fn tag_rows(&self, part: PartRef) -> Option<GatheredRows> {
+        (!self.is_older).then(|| self.rows(part))
     }
 }
 
@@ -72,14 +77,26 @@ fn rfm_queries(people: &[Person], keys: &str) -> Vec<u32> {
 #[test]
 fn the_means_of_rfm_need_one_pass() {
     for people in [people(), Vec::new()] {
-        assert_eq!(rfm_queries(&people, ""), [FIRST_COMBINED_QUERY, 0]);
+        let found = rfm_queries(&people, "");
+        assert_eq!(found, [FIRST_COMBINED_QUERY, WHOLE_TAG_QUERY]);
     }
 }
 
 #[test]
 fn a_percentile_shares_the_pass_of_the_means() {
     let keys = ", monetary: median, refunds: qty = 0";
-    assert_eq!(rfm_queries(&people(), keys), [FIRST_COMBINED_QUERY, 0]);
+    let found = rfm_queries(&people(), keys);
+    assert_eq!(found, [FIRST_COMBINED_QUERY, WHOLE_TAG_QUERY]);
+}
+
+#[test]
+fn shards_order_a_tag_unless_it_needs_the_rows_of_others() {
+    let asked = |sql: &str| queries(&people(), sql, Some(TagKind::Int));
+    let unordered = "SELECT oneid, (SELECT count(*) FROM people) AS value FROM \
+        (SELECT oneid FROM events UNION ALL SELECT oneid FROM people)";
+    assert_eq!(asked(unordered), [1, WHOLE_TAG_QUERY]);
+    let ranked = "SELECT oneid, rank() OVER (ORDER BY spent) AS value FROM people";
+    assert_eq!(asked(ranked), [0]);
 }
 
 #[test]
