@@ -46,7 +46,7 @@ mod timeline_writer;
 mod verified;
 mod whole_people;
 
-pub(crate) use self::column_cache::{CacheAccess, ColumnCache, GroupKey, Need};
+pub(crate) use self::column_cache::{CacheAccess, CachePriority, ColumnCache, GroupKey, Need};
 pub(crate) use self::compact_types::{plain_type, widened, with_compact_types};
 pub(crate) use self::encode::as_read;
 pub use self::encode::encode_run;

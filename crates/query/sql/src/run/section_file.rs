@@ -69,7 +69,8 @@ impl SectionFile {
     #[tagma_macros::boxed]
     pub async fn person_rows(&mut self, oneid: i64) -> Result<Option<Range<usize>>> {
         let (index, section) = (self.reader.person_index(&self.run), self.section);
-        if let Some(rows) = index.rows(section, oneid) {
+        let cached = || self.reader.cached_person_rows(&self.run, section, oneid);
+        if let Some(rows) = index.rows(section, oneid).or_else(cached) {
             return Ok(Some(rows));
         }
         let reads_ahead = self.reader.has_room_for_person_indexes();

@@ -123,17 +123,18 @@ impl SectionColumns {
         let key = GroupKey::new(&self.run, self.section, pages.group);
         let mut whole = cache.get(&key, &self.positions, Instant::now());
         let missing = self.missing(&whole);
-        if missing.is_empty() {
+        let need = if pages.needed_rows() * WHOLE_GROUP_SHARE >= pages.total {
+            Need::Most
+        } else {
+            Need::Few
+        };
+        if missing.is_empty() || !cache.is_worth_caching(&key, need, Instant::now()) {
             return Ok(whole);
         }
         let footer = self.typed_footer()?;
         let bytes = |position: &usize| decoded_bytes(&footer, pages.group, *position);
         let bytes: usize = missing.iter().map(bytes).sum();
-        let need = match pages.needed_rows() * WHOLE_GROUP_SHARE >= pages.total {
-            true => Need::Most,
-            false => Need::Few,
-        };
-        if bytes > CACHED_GROUP_BYTES_MAX || !cache.admits(&key, bytes, need, Instant::now()) {
+        if bytes > CACHED_GROUP_BYTES_MAX || !cache.admits(bytes, need, Instant::now()) {
             return Ok(whole);
         }
         let all = pages.whole();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::sync::Arc;
 
 use arrow::array::{Array, AsArray, RecordBatch};
 use arrow::compute::cast;
@@ -13,6 +14,7 @@ use tagma_core::time::Zone;
 
 use super::shard_table::ShardTable;
 use crate::columns::numbers;
+use crate::run::SectionFile;
 use crate::session::scan_context;
 use crate::test_world::{Row, World, block_on, name, person, row, table};
 
@@ -103,6 +105,40 @@ fn cached_and_decoded_columns_line_up() {
             }
             assert!(cached_bytes(&world) > with_one_column);
         }
+    }
+}
+
+#[test]
+fn cached_oneids_show_which_sections_have_a_person() {
+    // The rows of person 5 span two row groups, which have 131,072 rows.
+    let ordinal = |number: u32| match number {
+        0..131_070 => 3,
+        131_070..131_074 => 5,
+        _ => 9,
+    };
+    let rows = Vec::from_iter((0..131_076).map(|number| Row {
+        row: number % 1_000,
+        ..row(ordinal(number), u64::from(1 + number / 1_000), "paid")
+    }));
+    let mut world = World::new();
+    world.add(table("t", TableKind::Events), 999, &[], &[&rows[..]]);
+    let run = &world.tables[0].runs[0];
+    let reader = world.runtime.reader();
+    let sections = |ordinal| reader.sections_with_person(run, person(ordinal).get());
+    scan(&world, true, &["qty"], &[]);
+    assert_eq!(sections(4), [0], "one scan of events caches nothing");
+    scan(&world, true, &["qty"], &[]);
+    let people = [
+        (3, 0..131_070),
+        (4, 131_070..131_070),
+        (5, 131_070..131_074),
+        (9, 131_074..131_076),
+    ];
+    for (ordinal, expected) in people {
+        assert_eq!(sections(ordinal).is_empty(), expected.is_empty());
+        let mut file = SectionFile::new(reader.clone(), Arc::clone(run), 0);
+        let found = block_on(file.person_rows(person(ordinal).get()));
+        assert_eq!(found.expect("reads"), Some(expected));
     }
 }
 

@@ -13,7 +13,7 @@ use datafusion::physical_plan::coop::make_cooperative;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use futures::future::{BoxFuture, join_all, try_join_all};
 use futures::{FutureExt, Stream, StreamExt, TryStreamExt, stream};
-use tagma_core::schema::TableSchema;
+use tagma_core::schema::{TableKind, TableSchema};
 
 use super::event_filter::EventFilter;
 use super::exposure::Exposure;
@@ -31,7 +31,7 @@ use super::table_at::TableAt;
 use super::time_bounds::SeenTimes;
 use super::windows::{WindowSize, by_window};
 use crate::arrow_types::{ONEID, stored_schema};
-use crate::run::{BlockReader, Bounds, sort_columns};
+use crate::run::{BlockReader, Bounds, CachePriority, sort_columns};
 
 /// The maximum number of rows in a batch.
 pub(crate) const BATCH_ROWS: usize = 8_192;
@@ -64,9 +64,9 @@ pub(super) struct StoredRows {
     /// Whether sections may return dictionaries in the place of the schema's strings, and decimals
     /// with 64 bits.
     pub(super) keeps_dictionaries: bool,
-    /// Whether decoded columns are kept. SQL reads a table without a key mostly in nightly runs,
-    /// and then decoding in batches is faster.
-    pub(super) is_cached: bool,
+    /// `None` if decoded columns are not kept. SQL reads a table without a key mostly in nightly
+    /// runs, and then decoding in batches is faster.
+    pub(super) cache_priority: Option<CachePriority>,
 }
 
 impl StoredRows {
@@ -86,14 +86,22 @@ impl StoredRows {
             null_columns: null_columns(filters, exposure),
             only: None,
             keeps_dictionaries: false,
-            is_cached: at.schema.kind.has_key(),
+            cache_priority: match at.schema.kind {
+                TableKind::Reference => Some(CachePriority::High),
+                TableKind::Keyed => Some(CachePriority::Low),
+                TableKind::Events | TableKind::Attributes => None,
+            },
         })
     }
 
     /// The same rows, for a kind of query that is asked again and again.
     pub(super) fn cached(self: Arc<Self>) -> Arc<Self> {
         let mut rows = Arc::unwrap_or_clone(self);
-        rows.is_cached = true;
+        rows.cache_priority = Some(if rows.at.schema.kind.has_key() {
+            CachePriority::High
+        } else {
+            CachePriority::HighIfRepeated
+        });
         Arc::new(rows)
     }
 

@@ -29,7 +29,7 @@ use super::row_group::{GroupRows, SectionColumns};
 use super::scan::StoredRows;
 use crate::arrow_types::{FROM, ONEID, SEQ};
 use crate::run::{
-    BlockReader, CacheAccess, ColumnCache, Error, Resorter, RunMeta, SectionFile, plain_type,
+    BlockReader, CacheAccess, CachePriority, Error, Resorter, RunMeta, SectionFile, plain_type,
     sort_columns, widened,
 };
 
@@ -83,8 +83,8 @@ impl SectionScan {
             })
         };
         let resorter = self.resorter();
-        let cache = reader.column_cache().filter(|_| self.is_cached());
-        let cache = cache.map(ColumnCache::access);
+        let cache = reader.column_cache().zip(self.cache_priority());
+        let cache = cache.map(|(cache, priority)| cache.access(priority));
         let opened = stream::once(self.open(reader, cache).boxed());
         let rows = opened.map_ok(batches).try_flatten();
         let Some(mut resorter) = resorter else {
@@ -166,8 +166,9 @@ impl SectionScan {
     }
 
     /// Built-in tables are large and rarely scanned.
-    fn is_cached(&self) -> bool {
-        self.stored.is_cached && !BUILT_IN.contains(&self.stored.at.schema.name.as_str())
+    fn cache_priority(&self) -> Option<CachePriority> {
+        let is_built_in = BUILT_IN.contains(&self.stored.at.schema.name.as_str());
+        self.stored.cache_priority.filter(|_| !is_built_in)
     }
 
     /// The rows to decode. One person's rows are found exactly: a page of each month's section
@@ -311,9 +312,13 @@ fn converted(column: &ArrayRef, declared: &DataType) -> Result<ArrayRef> {
     Ok(cast_with_options(&column, declared, &strict)?)
 }
 
-/// DataFusion's operators would account for all of a cached column with each slice of it.
+/// DataFusion's operators would account for all of a cached column with each slice of it. A slice
+/// that has most of its buffers is not copied.
 pub(super) fn copied(slice: &ArrayRef) -> Result<ArrayRef, ArrowError> {
     let data = slice.to_data();
+    if data.get_buffer_memory_size() <= 2 * data.get_slice_memory_size()? {
+        return Ok(Arc::clone(slice));
+    }
     let mut copy = MutableArrayData::new(vec![&data], false, data.len());
     copy.try_extend(0, 0, data.len())?;
     Ok(make_array(copy.freeze()))

@@ -7,14 +7,16 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use arrow::array::{Array, ArrayRef, AsArray, DictionaryArray};
-use arrow::datatypes::Int32Type;
+use arrow::buffer::ScalarBuffer;
+use arrow::datatypes::{Int32Type, Int64Type};
 use datafusion::common::HashMap;
 
 use super::dictionary::SharedDictionary;
+use crate::arrow_types::ONEID;
 use crate::run::meta::RunMeta;
 
-/// A column that was read this recently is not evicted for another. A scan of more than the cache
-/// holds thus keeps a part of its columns, instead of evicting each before its next use.
+/// A column that was read this recently with a high priority is not evicted for another. A scan
+/// that exceeds the cache thus keeps a part, instead of evicting each column before its next use.
 pub(super) const PROTECTED: Duration = Duration::from_secs(30);
 
 /// A column that was not read for this long is dropped.
@@ -54,6 +56,17 @@ pub(crate) enum Need {
     Few,
 }
 
+/// The claim of a scan on the cache.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CachePriority {
+    /// It may evict other columns.
+    High,
+    /// The same from the second miss on, so that a single scan does not pay for filling the cache.
+    HighIfRepeated,
+    /// It only uses free space, and its columns are evicted first.
+    Low,
+}
+
 /// Decoded columns of row groups.
 pub(crate) struct ColumnCache {
     /// The bytes that it may hold at the moment.
@@ -65,6 +78,7 @@ pub(crate) struct ColumnCache {
 pub(crate) struct CacheAccess {
     cache: Arc<ColumnCache>,
     purges: u64,
+    priority: CachePriority,
 }
 
 #[derive(Default)]
@@ -80,16 +94,24 @@ struct State {
 #[derive(Default)]
 struct Group {
     columns: Vec<CachedColumn>,
-    /// The reads of a few rows that have missed a column, and the time of the last one.
+    /// The reads that have missed a column and not cached it, and the time of the last one.
     misses: Option<(u32, Instant)>,
 }
 
 struct CachedColumn {
     /// In the section's schema.
     position: usize,
+    is_oneid: bool,
     array: ArrayRef,
     bytes: usize,
-    last_read: Instant,
+    last_reads: LastReads,
+}
+
+/// When a column was last read. Columns are evicted in ascending order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct LastReads {
+    high_priority: Option<Instant>,
+    any: Instant,
 }
 
 impl ColumnCache {
@@ -100,11 +122,21 @@ impl ColumnCache {
         }
     }
 
-    pub(crate) fn access(self: &Arc<Self>) -> CacheAccess {
+    pub(crate) fn access(self: &Arc<Self>, priority: CachePriority) -> CacheAccess {
         CacheAccess {
+            priority,
             purges: self.state().purges,
             cache: Arc::clone(self),
         }
+    }
+
+    /// The OneIDs of a row group, if they are cached. This does not count as a read.
+    pub(crate) fn oneids(&self, key: &GroupKey) -> Option<ScalarBuffer<i64>> {
+        let state = self.state();
+        let mut columns = state.groups.get(key)?.columns.iter();
+        let column = columns.find(|column| column.is_oneid)?;
+        let oneids = column.array.as_primitive_opt::<Int64Type>()?;
+        Some(oneids.values().clone())
     }
 
     /// Drops idle columns, and gives up the memory that queries have taken since the last scan.
@@ -112,7 +144,10 @@ impl ColumnCache {
         let limit = (self.limit)();
         let mut state = self.state();
         if let Some(idle) = now.checked_sub(IDLE_MAX) {
-            state.drop_read_until(idle);
+            for group in state.groups.values_mut() {
+                group.misses = group.misses.filter(|(_, at)| *at > idle);
+            }
+            state.retain(|reads| reads.any > idle);
         }
         state.shrink_to(limit, None);
     }
@@ -150,32 +185,48 @@ impl CacheAccess {
         let cached = |position: &usize| {
             let mut columns = group.as_mut()?.columns.iter_mut();
             let column = columns.find(|column| column.position == *position)?;
-            column.last_read = now;
+            column.last_reads = self.after_read(column.last_reads.high_priority, now);
             Some(Arc::clone(&column.array))
         };
         positions.iter().map(cached).collect()
     }
 
-    /// Whether the missing columns of a row group, of about `bytes`, should be decoded whole and
-    /// inserted. Reads of a few rows only use free space, and only after some misses.
-    pub(crate) fn admits(&self, key: &GroupKey, bytes: usize, need: Need, now: Instant) -> bool {
+    /// Counts a miss, and returns whether the row group has had enough to be decoded whole.
+    pub(crate) fn is_worth_caching(&self, key: &GroupKey, need: Need, now: Instant) -> bool {
+        let required = match (need, self.priority) {
+            (Need::Few, _) => PARTIAL_READS,
+            (Need::Most, CachePriority::HighIfRepeated) => 2,
+            (Need::Most, _) => return true,
+        };
+        let mut state = self.cache.state();
+        let group = state.groups.entry(key.clone()).or_default();
+        let misses = group.misses.map_or(0, |(misses, _)| misses) + 1;
+        group.misses = (misses < required).then_some((misses, now));
+        group.misses.is_none()
+    }
+
+    /// Whether `bytes` more fit, after the evictions that are allowed. A read of a few rows evicts
+    /// nothing.
+    pub(crate) fn admits(&self, bytes: usize, need: Need, now: Instant) -> bool {
         let Some(limit) = (self.cache.limit)().checked_sub(bytes) else {
             return false;
         };
         let mut state = self.cache.state();
-        if need == Need::Most {
-            if let Some(unprotected) = now.checked_sub(PROTECTED) {
-                state.shrink_to(limit, Some(unprotected));
-            }
-            return state.bytes() <= limit;
+        if need == Need::Most
+            && self.priority != CachePriority::Low
+            && let Some(unprotected) = now.checked_sub(PROTECTED)
+        {
+            state.shrink_to(limit, Some(unprotected));
         }
-        if state.bytes() > limit {
-            return false;
+        state.bytes() <= limit
+    }
+
+    fn after_read(&self, high_priority: Option<Instant>, now: Instant) -> LastReads {
+        let own = (self.priority != CachePriority::Low).then_some(now);
+        LastReads {
+            high_priority: own.or(high_priority),
+            any: now,
         }
-        let group = state.groups.entry(key.clone()).or_default();
-        let misses = group.misses.map_or(0, |(misses, _)| misses) + 1;
-        group.misses = (misses < PARTIAL_READS).then_some((misses, now));
-        group.misses.is_none()
     }
 
     /// Caches the column at `position`, which has this `name` in its `table`. Returns the same
@@ -205,9 +256,10 @@ impl CacheAccess {
         if columns.iter().all(|column| column.position != position) {
             columns.push(CachedColumn {
                 position,
+                is_oneid: name == ONEID,
                 array: Arc::clone(&array),
                 bytes: bytes + ENTRY_BYTES,
-                last_read: now,
+                last_reads: self.after_read(None, now),
             });
             state.column_bytes += bytes + ENTRY_BYTES;
         }
@@ -221,30 +273,30 @@ impl State {
         self.column_bytes + dictionaries.sum::<usize>()
     }
 
-    /// Evicts the least recently read columns, but none that was read after `newest`.
+    /// Evicts columns, but none that was read with a high priority after `newest`.
     fn shrink_to(&mut self, limit: usize, newest: Option<Instant>) {
         let mut excess = self.bytes().saturating_sub(limit);
         if excess == 0 {
             return;
         }
         let columns = self.groups.values().flat_map(|group| &group.columns);
-        let columns = columns.filter(|column| newest.is_none_or(|at| column.last_read <= at));
-        let mut columns = Vec::from_iter(columns.map(|column| (column.last_read, column.bytes)));
+        let mut columns = Vec::from_iter(columns.map(|column| (column.last_reads, column.bytes)));
+        columns.retain(|(reads, _)| newest.is_none() || reads.high_priority <= newest);
         columns.sort_unstable();
         let last = columns.into_iter().take_while(|(_, bytes)| {
             let is_needed = excess > 0;
             excess = excess.saturating_sub(*bytes);
             is_needed
         });
-        if let Some((last_read, _)) = last.last() {
-            self.drop_read_until(last_read);
+        if let Some((evicted, _)) = last.last() {
+            self.retain(|reads| reads > evicted);
         }
     }
 
-    fn drop_read_until(&mut self, until: Instant) {
+    fn retain(&mut self, is_kept: impl Fn(LastReads) -> bool) {
         self.groups.retain(|_, group| {
-            group.columns.retain(|column| column.last_read > until);
-            !group.columns.is_empty() || group.misses.is_some_and(|(_, at)| at > until)
+            group.columns.retain(|column| is_kept(column.last_reads));
+            !group.columns.is_empty() || group.misses.is_some()
         });
         self.dictionaries.retain(|_, shared| shared.is_used());
         let columns = self.groups.values().flat_map(|group| &group.columns);

@@ -5,4 +5,4 @@ mod dictionary;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use self::cache::{CacheAccess, ColumnCache, GroupKey, Need};
+pub(crate) use self::cache::{CacheAccess, CachePriority, ColumnCache, GroupKey, Need};

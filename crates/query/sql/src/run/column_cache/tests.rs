@@ -1,5 +1,6 @@
 //! What the cache of decoded columns admits, evicts and shares.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -8,7 +9,7 @@ use arrow::array::{ArrayRef, AsArray, DictionaryArray, Int64Array, StringArray};
 use arrow::datatypes::Int32Type;
 
 use super::cache::{IDLE_MAX, PARTIAL_READS, PROTECTED};
-use super::{ColumnCache, GroupKey, Need};
+use super::{CacheAccess, CachePriority, ColumnCache, GroupKey, Need};
 
 /// The bytes of a column of `numbers`.
 const COLUMN: usize = 80_000;
@@ -23,25 +24,37 @@ fn key(group: usize) -> GroupKey {
 }
 
 fn insert(cache: &Arc<ColumnCache>, group: usize, array: ArrayRef, now: Instant) -> ArrayRef {
-    cache
-        .access()
-        .insert((&key(group), 0), ("lines", "sku"), array, now)
+    let access = cache.access(CachePriority::High);
+    access.insert((&key(group), 0), ("lines", "sku"), array, now)
 }
 
 fn cached(cache: &Arc<ColumnCache>, group: usize, now: Instant) -> Option<ArrayRef> {
-    cache.access().get(&key(group), &[0], now).remove(0)
+    let access = cache.access(CachePriority::High);
+    access.get(&key(group), &[0], now).remove(0)
 }
 
-/// Reads row groups as a scan does, and returns those that were cached.
-fn scan(cache: &Arc<ColumnCache>, groups: std::ops::Range<usize>, start: Instant) -> Vec<usize> {
+fn scan(cache: &Arc<ColumnCache>, groups: Range<usize>, start: Instant) -> Vec<usize> {
+    let step = Duration::from_millis(1);
+    scan_with(&cache.access(CachePriority::High), groups, start, step)
+}
+
+/// Reads row groups as a scan does, one per `step`, and returns those that were cached.
+fn scan_with(
+    access: &CacheAccess,
+    groups: Range<usize>,
+    start: Instant,
+    step: Duration,
+) -> Vec<usize> {
     let mut hits = Vec::new();
     for group in groups {
-        let now = start + Duration::from_millis(group as u64);
-        if cached(cache, group, now).is_some() {
+        let now = start + step * group as u32;
+        if access.get(&key(group), &[0], now)[0].is_some() {
             hits.push(group);
-        } else if cache.access().admits(&key(group), COLUMN, Need::Most, now) {
-            let numbers = Int64Array::from_iter_values(0..10_000);
-            insert(cache, group, Arc::new(numbers), now);
+        } else if access.is_worth_caching(&key(group), Need::Most, now)
+            && access.admits(COLUMN, Need::Most, now)
+        {
+            let numbers = Arc::new(Int64Array::from_iter_values(0..10_000));
+            access.insert((&key(group), 0), ("lines", "qty"), numbers, now);
         }
     }
     hits
@@ -78,6 +91,36 @@ fn a_scan_that_exceeds_the_cache_keeps_a_part_until_other_columns_are_needed() {
 }
 
 #[test]
+fn slow_tag_runs_keep_their_part_and_give_way_to_audiences() {
+    let limit = Arc::new(AtomicUsize::new(9 * COLUMN / 2));
+    let free = Arc::clone(&limit);
+    let cache = Arc::new(ColumnCache::new(move || free.load(Ordering::Relaxed)));
+    let start = Instant::now();
+    let at = |periods: u32| start + periods * PROTECTED;
+    let tags = cache.access(CachePriority::Low);
+    scan(&cache, 8..10, start);
+    assert_eq!(scan_with(&tags, 0..10, at(2), PROTECTED), [8, 9]);
+    assert_eq!(scan_with(&tags, 0..10, at(20), PROTECTED), [0, 1, 8, 9]);
+    assert_eq!(scan_with(&tags, 0..2, at(40), PROTECTED), [0, 1]);
+    // Another audience evicts a column of the tags, although they were read last.
+    assert_eq!(scan(&cache, 20..21, at(41)), [0; 0]);
+    // So does a query that needs memory.
+    limit.store(7 * COLUMN / 2, Ordering::Relaxed);
+    assert_eq!(scan_with(&tags, 0..21, at(42), PROTECTED), [8, 9, 20]);
+}
+
+#[test]
+fn a_single_scan_of_a_table_without_a_key_caches_nothing() {
+    let cache = Arc::new(ColumnCache::new(|| usize::MAX));
+    let access = cache.access(CachePriority::HighIfRepeated);
+    let read = || scan_with(&access, 0..2, Instant::now(), Duration::ZERO);
+    assert_eq!(read(), [0; 0]);
+    assert_eq!(cache.bytes(), 0);
+    assert_eq!(read(), [0; 0]);
+    assert_eq!(read(), [0, 1]);
+}
+
+#[test]
 fn columns_give_way_to_queries_and_expire() {
     let limit = Arc::new(AtomicUsize::new(10 * COLUMN));
     let free = Arc::clone(&limit);
@@ -98,7 +141,10 @@ fn reads_of_few_rows_are_admitted_after_some_misses_and_evict_nothing() {
         Arc::new(ColumnCache::new(|| 5 * COLUMN / 2)),
         Instant::now(),
     );
-    let admits = |now| cache.access().admits(&key(9), COLUMN, Need::Few, now);
+    let access = cache.access(CachePriority::High);
+    let admits = |now| {
+        access.is_worth_caching(&key(9), Need::Few, now) && access.admits(COLUMN, Need::Few, now)
+    };
     assert!((1..PARTIAL_READS).all(|_| !admits(start)));
     assert!(admits(start));
     scan(&cache, 0..2, start);
@@ -138,7 +184,7 @@ fn no_string_outlives_a_purge() {
     let cache = Arc::new(ColumnCache::new(|| usize::MAX));
     let now = Instant::now();
     insert(&cache, 0, coded(&[Some("erased"), Some("kept")], 10), now);
-    let running = cache.access();
+    let running = cache.access(CachePriority::High);
     cache.clear();
     let late = coded(&[Some("erased")], 10);
     running.insert((&key(0), 0), ("lines", "sku"), late, now);

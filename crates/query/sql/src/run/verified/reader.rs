@@ -20,7 +20,7 @@ use tagma_store::DiskCache;
 
 use super::extents::{CacheKey, ENTRY_BYTES, ExtentCache};
 use crate::run::checks::{BLOCK_BYTES, check_of};
-use crate::run::column_cache::ColumnCache;
+use crate::run::column_cache::{ColumnCache, GroupKey};
 use crate::run::error::Error;
 use crate::run::meta::RunMeta;
 use crate::run::pages::PersonIndex;
@@ -236,10 +236,37 @@ impl BlockReader {
         let index = self.person_index(run);
         let may_have_rows = |number: &usize| {
             let bounds = run.sections[*number].oneid;
-            (bounds.min..=bounds.max).contains(&oneid)
-                && index.rows(*number, oneid).is_none_or(|own| !own.is_empty())
+            if !(bounds.min..=bounds.max).contains(&oneid) {
+                return false;
+            }
+            let rows = index.rows(*number, oneid);
+            let rows = rows.or_else(|| self.cached_person_rows(run, *number, oneid));
+            rows.is_none_or(|own| !own.is_empty())
         };
         (0..run.sections.len()).filter(may_have_rows).collect()
+    }
+
+    /// The person's rows in a section, if the column cache has the OneIDs up to them.
+    /// Indexing the section takes longer than reading the rows.
+    pub(in crate::run) fn cached_person_rows(
+        &self,
+        run: &RunMeta,
+        section: usize,
+        oneid: i64,
+    ) -> Option<Range<usize>> {
+        let cache = self.columns.as_ref()?;
+        let mut rows = 0..0;
+        let mut searched = 0;
+        for group in 0.. {
+            let oneids = cache.oneids(&GroupKey::new(run, section, group))?;
+            rows.start += oneids.partition_point(|other| *other < oneid);
+            rows.end += oneids.partition_point(|other| *other <= oneid);
+            searched += oneids.len();
+            if rows.end < searched || searched as u64 == run.sections[section].rows {
+                break;
+            }
+        }
+        Some(rows)
     }
 
     /// The cached index of a run, or an empty one.
