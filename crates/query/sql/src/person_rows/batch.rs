@@ -97,13 +97,21 @@ impl RowBatch {
 
     /// The value of a node for one row.
     pub(super) fn eval(&self, node: &Node, row: usize) -> Result<Value, EvalError> {
+        self.eval_prepared(&PreparedNode::new(node), row)
+    }
+
+    /// The same for a node that is evaluated for many rows.
+    pub(super) fn eval_prepared(
+        &self,
+        prepared: &PreparedNode<'_>,
+        row: usize,
+    ) -> Result<Value, EvalError> {
         let mut failed = None;
-        let types = column_types(node);
-        let value = eval(node, &mut |input| {
+        let value = eval(prepared.node, &mut |input| {
             let Input::Column(place) = input else {
                 return Value::Null;
             };
-            let column = types.iter().find(|(own, _)| *own == place);
+            let column = prepared.columns.iter().find(|(own, _)| *own == place);
             let value = match column {
                 Some((_, node)) => self.value(place, row, node),
                 None => Err(EvalError::Malformed("row column")),
@@ -137,8 +145,9 @@ impl RowBatch {
             return Ok(numbers);
         }
         let mut values = vec![Kept::Null; self.rows()];
+        let prepared = PreparedNode::new(node);
         for row in rows.iter().map(|row| *row as usize) {
-            match self.eval(node, row) {
+            match self.eval_prepared(&prepared, row) {
                 Ok(value) => values[row] = Kept::of(value),
                 Err(error) => fail(row, error),
             }
@@ -147,17 +156,25 @@ impl RowBatch {
     }
 }
 
-/// The columns that a node reads, each as the node that names it.
-fn column_types(node: &Node) -> Vec<(usize, &Node)> {
-    let mut found = Vec::new();
-    let mut open = vec![node];
-    while let Some(node) = open.pop() {
-        if let NodeKind::Column(place) = node.kind {
-            found.push((place, node));
+/// A node with the columns that it reads.
+pub(super) struct PreparedNode<'n> {
+    node: &'n Node,
+    /// The place of each, and the node that names it.
+    columns: Vec<(usize, &'n Node)>,
+}
+
+impl<'n> PreparedNode<'n> {
+    pub(super) fn new(node: &'n Node) -> Self {
+        let mut columns = Vec::new();
+        let mut open = vec![node];
+        while let Some(part) = open.pop() {
+            if let NodeKind::Column(place) = part.kind {
+                columns.push((place, part));
+            }
+            open.extend(part.operands());
         }
-        open.extend(node.operands());
+        Self { node, columns }
     }
-    found
 }
 
 /// A stored column with its declared type: rows that a later, wider schema has stored fit it.

@@ -10,11 +10,11 @@ use futures::TryStreamExt;
 use futures::stream::select_all;
 use tagma_core::schema::Name;
 use tagma_core::segment::scalar::EvalError;
-use tagma_core::segment::{LinePlan, Node, RowQuery, RowSource};
+use tagma_core::segment::{LinePlan, RowQuery, RowSource};
 use tagma_core::time::Zone;
 use tagma_core::{OneId, Value};
 
-use super::batch::{RowBatch, declared};
+use super::batch::{PreparedNode, RowBatch, declared};
 use super::dictionary_cache::CodeResults;
 use super::error::Error;
 use super::lookup::Lookups;
@@ -68,10 +68,13 @@ pub async fn person_lines(
     let references = looked_up(&context, tables, source, &stored).await?;
     let lookups = Lookups::load(&context, source, &references).await?;
     let batch = lookups.batch(source, &stored, &mut CodeResults::default())?;
+    let conditions = query.tests.iter().chain(&query.checks);
+    let conditions = Vec::from_iter(conditions.map(PreparedNode::new));
+    let columns = Vec::from_iter(plan.values.iter().map(PreparedNode::new));
     let mut lines = Vec::new();
     let mut bytes = 0;
     for row in 0..batch.rows() {
-        match line(&batch, query, &plan.values, row) {
+        match line(&batch, &conditions, &columns, row) {
             Ok(Some(values)) => {
                 bytes += values.iter().map(text_bytes).sum::<usize>();
                 lines.push(values);
@@ -156,21 +159,21 @@ async fn looked_up(
     Ok(references)
 }
 
-/// The `values` and the `_seq` of a row; `None` unless `query` selects it.
+/// The `values` and the `_seq` of a row; `None` unless all `conditions` are true.
 fn line(
     batch: &RowBatch,
-    query: &RowQuery,
-    values: &[Node],
+    conditions: &[PreparedNode<'_>],
+    values: &[PreparedNode<'_>],
     row: usize,
 ) -> Result<Option<Vec<Value>>, EvalError> {
-    for condition in query.tests.iter().chain(&query.checks) {
-        if batch.eval(condition, row)? != Value::Bool(true) {
+    for condition in conditions {
+        if batch.eval_prepared(condition, row)? != Value::Bool(true) {
             return Ok(None);
         }
     }
     let mut line = Vec::with_capacity(values.len() + 1);
     for value in values {
-        line.push(batch.eval(value, row)?);
+        line.push(batch.eval_prepared(value, row)?);
     }
     line.push(Value::Int(batch.seqs.value(row).into()));
     Ok(Some(line))
