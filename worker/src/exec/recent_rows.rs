@@ -79,7 +79,7 @@ pub async fn recent_rows(
 pub async fn person_lines(
     threads: &SqlThreads,
     snapshot: &Snapshot,
-    plan: LinePlan,
+    plan: Arc<LinePlan>,
     person: OneId,
 ) -> Result<Option<Vec<Vec<Value>>>> {
     let tables = shard_rows(snapshot, &plan.rows)?.tables;

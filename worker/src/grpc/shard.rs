@@ -195,7 +195,7 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
         );
         let shard = shard_epoch(request.shard)?;
         let person = one_id(request.oneid)?;
-        let plan = codec::decode(&request.plan, "plan of lines");
+        let plan = self.service.plans.decode_lines(&request.plan);
         let plan = plan.map_err(|error| invalid(error.to_string()))?;
         let lines = self.service.person_lines(address, shard, plan, person);
         let lines = answer("person_lines", start, lines.await)?;

@@ -5,27 +5,34 @@ use std::sync::Arc;
 use tagma_cache::WeightedCache;
 use tagma_core::catalog::codec;
 use tagma_core::job::ShardPlan;
+use tagma_core::segment::LinePlan;
 
 use super::error::{Error, Result};
 use super::list_cache::HeldPeople;
 use crate::exec;
 
-/// The maximum encoded size of all cached plans, and their maximum number.
+/// The maximum encoded size of all cached plans of one kind, and their maximum number.
 const BYTES_MAX: usize = 512 * 1024;
 const PLANS_MAX: usize = 16;
 
 /// Plans by their encoded form.
-pub struct PlanCache(WeightedCache<Vec<u8>, Arc<ShardPlan>>);
+pub struct PlanCache {
+    plans: WeightedCache<Vec<u8>, Arc<ShardPlan>>,
+    line_plans: WeightedCache<Vec<u8>, Arc<LinePlan>>,
+}
 
 impl PlanCache {
     pub(crate) fn new() -> Self {
-        Self(WeightedCache::new(BYTES_MAX))
+        Self {
+            plans: WeightedCache::new(BYTES_MAX),
+            line_plans: WeightedCache::new(BYTES_MAX),
+        }
     }
 
     /// The plan, with the people of the lists that it names. Such a plan is not cached, because
     /// lists have their own memory limit.
     pub(crate) fn decode(&self, encoded: &[u8], lists: &HeldPeople) -> Result<Arc<ShardPlan>> {
-        if let Some(plan) = self.0.get(encoded) {
+        if let Some(plan) = self.plans.get(encoded) {
             return Ok(plan);
         }
         let mut plan: ShardPlan =
@@ -38,15 +45,33 @@ impl PlanCache {
         plan.predicates = lists.put_into(plan.predicates)?;
         plan.within = lists.put_into(Vec::from_iter(plan.within))?.pop();
         let plan = Arc::new(plan);
-        if !names_lists && encoded.len() <= BYTES_MAX {
-            let weight = encoded.len().max(BYTES_MAX / PLANS_MAX);
-            self.0.insert(encoded.to_vec(), Arc::clone(&plan), weight);
+        if !names_lists {
+            insert(&self.plans, encoded, &plan);
         }
+        Ok(plan)
+    }
+
+    /// The plan of a person's lines, which is the same for every person.
+    pub(crate) fn decode_lines(&self, encoded: &[u8]) -> Result<Arc<LinePlan>, codec::Error> {
+        if let Some(plan) = self.line_plans.get(encoded) {
+            return Ok(plan);
+        }
+        let plan: LinePlan = codec::decode(encoded, "plan of lines")?;
+        let plan = Arc::new(plan);
+        insert(&self.line_plans, encoded, &plan);
         Ok(plan)
     }
 
     /// Drops all plans, whose literals may be a person's values.
     pub(super) fn clear(&self) {
-        self.0.clear();
+        self.plans.clear();
+        self.line_plans.clear();
+    }
+}
+
+fn insert<P>(cache: &WeightedCache<Vec<u8>, Arc<P>>, encoded: &[u8], plan: &Arc<P>) {
+    if encoded.len() <= BYTES_MAX {
+        let weight = encoded.len().max(BYTES_MAX / PLANS_MAX);
+        cache.insert(encoded.to_vec(), Arc::clone(plan), weight);
     }
 }

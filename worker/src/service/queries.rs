@@ -223,7 +223,7 @@ impl Service {
         &self,
         address: Address,
         shard: (ShardId, ShardEpoch),
-        plan: LinePlan,
+        plan: Arc<LinePlan>,
         person: OneId,
     ) -> Result<Option<Vec<Vec<Value>>>> {
         check_shard(shard.0, person)?;

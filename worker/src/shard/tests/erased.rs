@@ -265,7 +265,7 @@ impl History {
     }
 
     async fn check(&self, sql: &Sql, shard: &Shard, context: &str) {
-        let plan = amounts_plan();
+        let plan = Arc::new(amounts_plan());
         let mut models = self.models.iter();
         // The oldest and the newest readable index, and one between them.
         let some = [
