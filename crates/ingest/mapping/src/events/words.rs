@@ -126,11 +126,14 @@ pub(super) fn position_in(list: &str, value: &str) -> Option<usize> {
 fn first_match(list: &str, name: &str) -> Option<usize> {
     let name = delimited(name);
     let joined = name.replace('_', "");
-    list.split_whitespace().position(|word| {
+    list.split_ascii_whitespace().position(|word| {
         if let Some(whole) = word.strip_prefix('=') {
             joined == whole
         } else if word.is_ascii() {
-            name.contains(&format!("_{word}_")) || joined == word.replace('_', "")
+            // Each request for a customer's page gets here, so most words must not allocate.
+            let letters = word.bytes().filter(|byte| *byte != b'_');
+            let is_part = name.contains(word) && name.contains(&format!("_{word}_"));
+            is_part || letters.eq(joined.bytes())
         } else {
             joined.contains(word)
         }
