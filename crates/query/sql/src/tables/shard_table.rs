@@ -183,6 +183,8 @@ impl ShardTable {
         let mut stored = StoredRows::new(&self.at, &self.exposure, &filters);
         if self.keeps_dictionaries && combine == Combine::Each {
             stored = stored.with_dictionaries().cached();
+        } else if self.keeps_dictionaries && self.at.schema.kind.has_key() {
+            stored = stored.cached();
         }
         let parts = match combine {
             Combine::Each if !self.reads_sort_columns => stored.parts(&columns, context)?,
