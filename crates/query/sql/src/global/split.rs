@@ -141,9 +141,16 @@ impl Splitter {
 /// subqueries must have been replaced by `scalars`. Most such rows are computed in that order, so
 /// no node has to sort them.
 pub(super) fn whole_tag(plan: LogicalPlan, scalars: Option<RecordBatch>) -> Result<Option<Part>> {
-    let LogicalPlan::Sort(sort) = &plan else {
+    let LogicalPlan::Sort(mut sort) = plan else {
         return Ok(None);
     };
+    // The rows of a union are sorted by all columns first. A tag does not depend on that order.
+    if let LogicalPlan::Sort(inner) = sort.input.as_ref()
+        && inner.fetch.is_none()
+    {
+        let unsorted = Arc::clone(&inner.input);
+        sort.input = unsorted;
+    }
     let [key] = sort.expr.as_slice() else {
         return Ok(None);
     };
@@ -160,7 +167,7 @@ pub(super) fn whole_tag(plan: LogicalPlan, scalars: Option<RecordBatch>) -> Resu
         gather: None,
         parts: Vec::new(),
     };
-    splitter.table(plan, true)?;
+    splitter.table(LogicalPlan::Sort(sort), true)?;
     Ok(splitter.parts.pop())
 }
 
