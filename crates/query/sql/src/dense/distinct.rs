@@ -174,7 +174,7 @@ impl GroupsAccumulator for NumberedCounts {
         group_count: usize,
     ) -> Result<()> {
         let column = match &mut self.own {
-            Some(own) => own.number(groups, group_count, values[0].as_ref())?,
+            Some(own) => own.number(groups, values[0].as_ref())?,
             None => values[0].as_primitive::<UInt32Type>().clone(),
         };
         let numbers: &[u32] = column.values();
@@ -223,6 +223,6 @@ impl GroupsAccumulator for NumberedCounts {
     }
 }
 
-fn single_phase<T>() -> Result<T> {
+pub(super) fn single_phase<T>() -> Result<T> {
     internal_err!("a dense aggregation has no partial states")
 }

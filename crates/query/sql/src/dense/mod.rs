@@ -25,6 +25,7 @@ mod numbering;
 mod person_order;
 #[cfg(test)]
 mod person_tests;
+mod presence;
 mod program;
 mod router;
 mod row_number;

@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, Int64Array, RecordBatch, UInt32Array};
-use arrow::compute::{concat, take};
+use arrow::array::{ArrayRef, Int64Array, RecordBatch, UInt32Array};
+use arrow::compute::take;
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
 use datafusion::common::{DataFusionError, Result};
 use datafusion::execution::memory_pool::MemoryReservation;
@@ -119,9 +119,6 @@ pub(super) struct NumberedWindow {
 #[derive(Default)]
 struct KeyState {
     numbers: KeyNumbers,
-    /// The keys of the subgroups, in the order of their numbers.
-    values: Vec<ArrayRef>,
-    value_bytes: usize,
     accumulators: Vec<Box<dyn GroupsAccumulator>>,
 }
 
@@ -156,24 +153,16 @@ impl NumberedWindow {
         batch: &RecordBatch,
     ) -> Result<RecordBatch> {
         let offsets = Vec::from_iter(oneids.iter().map(|oneid| (oneid - start) as usize));
-        let people = self.size.0 as usize;
         let mut columns = batch.columns().to_vec();
         for (column, state) in self.numbering.keys.iter().zip(&mut self.keys) {
             let keys = column.key.evaluate(batch)?.into_array(batch.num_rows())?;
-            let known = state.numbers.count();
-            let numbers = state.numbers.number(&offsets, people, keys.as_ref())?;
+            let numbers = state.numbers.number(&offsets, keys.as_ref())?;
             if let Some(calls) = &column.calls {
-                state.add_keys(keys.as_ref(), numbers.values(), known)?;
                 state.accumulate(calls, batch, numbers.values())?;
             }
             columns.push(Arc::new(numbers));
         }
-        let bytes: usize = self.keys.iter().map(KeyState::bytes).sum();
-        if bytes > self.numbering.bytes_max {
-            let reason = "the keys of a window of people exceed its memory limit";
-            return Err(DataFusionError::ResourcesExhausted(reason.into()));
-        }
-        reserve(&self.memory, bytes)?;
+        self.reserve_with(0)?;
         let schema = Arc::clone(&self.numbering.schema);
         Ok(RecordBatch::try_new(schema, columns)?)
     }
@@ -181,34 +170,34 @@ impl NumberedWindow {
     /// The subgroups of each key that returns them, ordered by OneID. The window must have a row,
     /// and is empty afterwards.
     pub(super) fn finish(&mut self, start: i64) -> Result<Vec<RecordBatch>> {
+        let states = self.numbering.keys.iter().zip(&self.keys);
+        let returned = states.filter(|(column, _)| column.calls.is_some());
+        self.reserve_with(returned.map(|(_, state)| state.numbers.value_bytes()).sum())?;
         let mut results = Vec::with_capacity(self.numbering.subgroups.len());
         for (column, state) in self.numbering.keys.iter().zip(&mut self.keys) {
             if column.calls.is_some() {
                 let schema = Arc::clone(&self.numbering.subgroups[results.len()]);
-                results.push(RecordBatch::try_new(schema, state.take_subgroups(start)?)?);
+                let columns =
+                    state.take_subgroups(start, self.size, schema.field(1).data_type())?;
+                results.push(RecordBatch::try_new(schema, columns)?);
             }
             state.numbers.clear();
         }
         Ok(results)
     }
+
+    /// Reserves the memory of all keys, and `more_bytes`.
+    fn reserve_with(&self, more_bytes: usize) -> Result<()> {
+        let bytes = more_bytes + self.keys.iter().map(KeyState::bytes).sum::<usize>();
+        if bytes > self.numbering.bytes_max {
+            let reason = "the keys of a window of people exceed its memory limit";
+            return Err(DataFusionError::ResourcesExhausted(reason.into()));
+        }
+        reserve(&self.memory, bytes)
+    }
 }
 
 impl KeyState {
-    /// Keeps the key of the first row of each number from `known` on.
-    fn add_keys(&mut self, keys: &dyn Array, numbers: &[u32], known: usize) -> Result<()> {
-        let mut rows = vec![0_u32; self.numbers.count() - known + 1];
-        let mut found = 0;
-        for (row, number) in (0_u32..).zip(numbers) {
-            rows[found] = row;
-            found += usize::from(*number as usize == known + found);
-        }
-        rows.truncate(found);
-        let values = take(keys, &UInt32Array::from(rows), None)?;
-        self.value_bytes += values.get_array_memory_size();
-        self.values.push(values);
-        Ok(())
-    }
-
     fn accumulate(&mut self, calls: &[Call], batch: &RecordBatch, numbers: &[u32]) -> Result<()> {
         let groups = Vec::from_iter(numbers.iter().map(|number| *number as usize));
         for (call, accumulator) in calls.iter().zip(&mut self.accumulators) {
@@ -217,15 +206,17 @@ impl KeyState {
         Ok(())
     }
 
-    fn take_subgroups(&mut self, start: i64) -> Result<Vec<ArrayRef>> {
-        let order = UInt32Array::from(self.numbers.by_group());
+    fn take_subgroups(
+        &mut self,
+        start: i64,
+        size: WindowSize,
+        key_type: &DataType,
+    ) -> Result<Vec<ArrayRef>> {
+        let order = UInt32Array::from(self.numbers.by_group(size.0 as usize));
         let oneid = |number: &u32| start + i64::from(self.numbers.group(*number));
         let oneids = Int64Array::from_iter_values(order.values().iter().map(oneid));
-        let parts = std::mem::take(&mut self.values);
-        let parts: Vec<&dyn Array> = parts.iter().map(|part| part.as_ref()).collect();
-        self.value_bytes = 0;
-        let mut columns: Vec<ArrayRef> = vec![Arc::new(oneids)];
-        columns.push(take(concat(&parts)?.as_ref(), &order, None)?);
+        let keys = self.numbers.values(order.values(), key_type)?;
+        let mut columns: Vec<ArrayRef> = vec![Arc::new(oneids), keys];
         for accumulator in &mut self.accumulators {
             let values = accumulator.evaluate(EmitTo::All)?;
             columns.push(take(values.as_ref(), &order, None)?);
@@ -236,6 +227,6 @@ impl KeyState {
     fn bytes(&self) -> usize {
         let accumulators = self.accumulators.iter();
         let accumulated: usize = accumulators.map(|accumulator| accumulator.size()).sum();
-        accumulated + self.numbers.bytes() + self.value_bytes
+        accumulated + self.numbers.bytes()
     }
 }

@@ -16,6 +16,7 @@ use datafusion::physical_expr::{conjunction_opt, split_conjunction};
 use super::direct::DirectCall;
 use super::distinct::{DistinctCounts, NumberedCounts};
 use super::expressions::{Evaluator, Expression, has_lambda, substituted};
+use super::presence::Presence;
 use super::router::Router;
 
 /// Fewer filters are evaluated one by one, which is faster than a lookup.
@@ -74,6 +75,13 @@ impl Call {
         &self.argument == expression
     }
 
+    /// Whether it is `bool_or(TRUE)`.
+    fn is_presence(&self) -> bool {
+        let value = self.argument.downcast_ref::<Literal>().map(Literal::value);
+        self.function.fun().name() == "bool_or"
+            && matches!(value, Some(ScalarValue::Boolean(Some(true))))
+    }
+
     /// If the call counts `key`, makes it read the column `name`, at `position`, of its numbers.
     pub(super) fn count_numbers(&mut self, key: &Expression, name: &str, position: usize) {
         if self.function.fun().name() == "count" && self.has_argument(key) {
@@ -86,6 +94,9 @@ impl Call {
     pub(crate) fn accumulator(&self) -> Result<Box<dyn GroupsAccumulator>> {
         if self.function.is_distinct() {
             return Ok(Box::new(NumberedCounts::of_values()));
+        }
+        if self.is_presence() {
+            return Ok(Box::<Presence>::default());
         }
         self.function.create_groups_accumulator()
     }
@@ -178,6 +189,8 @@ pub(super) struct Aggregate {
     pub(super) unmatched: Unmatched,
     /// As in [`Call`].
     is_numbered: bool,
+    /// As [`Call::is_presence`].
+    is_presence: bool,
 }
 
 impl Aggregate {
@@ -185,6 +198,7 @@ impl Aggregate {
         match (self.function.is_distinct(), self.is_numbered) {
             (true, true) => Ok(Box::<NumberedCounts>::default()),
             (true, false) => Ok(Box::<DistinctCounts>::default()),
+            (false, _) if self.is_presence => Ok(Box::<Presence>::default()),
             (false, _) => self.function.create_groups_accumulator(),
         }
     }
@@ -286,6 +300,7 @@ fn by_filter(calls: Vec<Call>, input: &Schema) -> Result<Vec<Draft>> {
     let mut numbers: HashMap<Option<Expression>, usize> = HashMap::default();
     for (position, mut call) in calls.into_iter().enumerate() {
         let unmatched = call.extract_case(input)?;
+        let is_presence = call.is_presence();
         let number = *numbers.entry(call.filter.clone()).or_insert(drafts.len());
         if number == drafts.len() {
             drafts.push(Draft {
@@ -306,6 +321,7 @@ fn by_filter(calls: Vec<Call>, input: &Schema) -> Result<Vec<Draft>> {
             argument,
             unmatched,
             is_numbered: call.is_numbered,
+            is_presence,
         });
     }
     Ok(drafts)

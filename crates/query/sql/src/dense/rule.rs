@@ -50,6 +50,9 @@ const WINDOW_BYTES_MAX: usize = 64 << 20;
 const WINDOW_PEOPLE_MIN: usize = 64;
 const WINDOW_PEOPLE_MAX: usize = 32_768;
 
+/// Numbers are looked up at random, so their table should stay in the processor's cache.
+const NUMBERED_WINDOW_PEOPLE_MAX: usize = 8_192;
+
 /// The estimated memory of a person's numbers and subgroups, for each key.
 const KEY_BYTES_PER_PERSON: usize = 256;
 
@@ -187,7 +190,10 @@ impl DenseAggregation {
             numbering = Some(Arc::new(own));
         }
         let program = Program::new(aggregates.oneid, calls, &schema)?;
-        let people = self.window_bytes / (program.bytes_per_person() + key_bytes);
+        let mut people = self.window_bytes / (program.bytes_per_person() + key_bytes);
+        if numbering.is_some() {
+            people = people.min(NUMBERED_WINDOW_PEOPLE_MAX);
+        }
         let size = WindowSize(people.clamp(WINDOW_PEOPLE_MIN, WINDOW_PEOPLE_MAX) as u32);
         let input = if is_merged {
             merged_by_person(aggregates.input, aggregates.oneid)
