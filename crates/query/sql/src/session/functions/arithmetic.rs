@@ -21,7 +21,7 @@ use tagma_core::number::{Decimal, NumberError, division_scale, product_scale};
 use super::numbers::{
     DIGITS, coerced, decimal, decimals, digits_and_scale, number_error, unscaled,
 };
-use super::small_operands::SmallOperand;
+use super::small_operands::{SmallOperand, aligned_sum};
 use crate::session::postgres::{NUMERIC_SCALE, SIGNIFICANT_DIGITS_MIN};
 
 /// Characters of an expression that an error names.
@@ -331,7 +331,8 @@ impl ScalarUDFImpl for Arithmetic {
         };
         let rounds = postgres_type.is_none() && self.rounds(left_scale, right_scale);
         let by_columns = || SmallOperand::new(&left)?.apply(self.op, &SmallOperand::new(&right)?);
-        let results = match (!rounds).then(by_columns).flatten() {
+        let quickly = || aligned_sum(&left, self.op, &right).or_else(by_columns);
+        let results = match (!rounds).then(quickly).flatten() {
             Some(results) => results,
             None => self.by_rows(&left, &right, rounds)?,
         };

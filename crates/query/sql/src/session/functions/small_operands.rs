@@ -111,6 +111,26 @@ impl SmallOperand {
     }
 }
 
+/// As [`SmallOperand::apply`], but in one pass. `None` unless `op` adds or subtracts decimals of
+/// the same scale, all of which fit in 64 bits.
+pub(super) fn aligned_sum(left: &ArrayRef, op: Op, right: &ArrayRef) -> Option<Decimal128Array> {
+    let left = left.as_primitive_opt::<Decimal128Type>()?;
+    let right = right.as_primitive_opt::<Decimal128Type>()?;
+    if !matches!(op, Op::Add | Op::Subtract) || left.scale() != right.scale() {
+        return None;
+    }
+    let subtracts = matches!(op, Op::Subtract);
+    let mut all_fit = true;
+    let pairs = left.values().iter().zip(right.values().iter());
+    let values = Vec::from_iter(pairs.map(|(l, r)| {
+        all_fit &= i128::from(*l as i64) == *l;
+        all_fit &= i128::from(*r as i64) == *r;
+        l.wrapping_add(if subtracts { r.wrapping_neg() } else { *r })
+    }));
+    let nulls = NullBuffer::union(left.nulls(), right.nulls());
+    all_fit.then(|| Decimal128Array::new(values.into(), nulls))
+}
+
 #[inline]
 fn product(left: i64, right: i64) -> i128 {
     i128::from(left).wrapping_mul(i128::from(right))
@@ -127,11 +147,14 @@ mod tests {
     const NUMBERS: [i64; 9] = [0, 1, -1, 7, -250, 999_999_999, 1 << 40, i64::MAX, i64::MIN];
 
     /// A slice of `values`, after a first row that is omitted.
-    fn operand(values: &[Option<i128>], scale: u8) -> Option<SmallOperand> {
+    fn column(values: &[Option<i128>], scale: u8) -> ArrayRef {
         let array = Decimal128Array::from([&[None], values].concat());
         let array = array.with_precision_and_scale(38, scale.cast_signed());
-        let array: ArrayRef = Arc::new(array.expect("a valid type").slice(1, values.len()));
-        SmallOperand::new(&array)
+        Arc::new(array.expect("a valid type").slice(1, values.len()))
+    }
+
+    fn operand(values: &[Option<i128>], scale: u8) -> Option<SmallOperand> {
+        SmallOperand::new(&column(values, scale))
     }
 
     fn by_decimal(left: Decimal, op: Op, right: Decimal) -> Option<i128> {
@@ -163,6 +186,9 @@ mod tests {
                     by_decimal(left, op, right)
                 });
                 let found = l.apply(op, &r).expect("small shifts");
+                let sum = aligned_sum(&column(&left, left_scale), op, &column(&right, right_scale));
+                let is_aligned = left_scale == right_scale && matches!(op, Op::Add | Op::Subtract);
+                assert_eq!(sum.as_ref(), is_aligned.then_some(&found));
                 assert_eq!(
                     Vec::from_iter(found.iter()),
                     Vec::from_iter(expected),
@@ -176,6 +202,9 @@ mod tests {
     fn operands_that_could_overflow_are_not_accepted() {
         assert!(operand(&[Some(1), Some(i128::from(i64::MAX) + 1)], 2).is_none());
         assert!(operand(&[Some(i128::from(i64::MIN) - 1), Some(1)], 2).is_none());
+        let large = column(&[Some(i128::from(i64::MAX) + 1)], 2);
+        assert!(aligned_sum(&large, Op::Add, &column(&[Some(1)], 2)).is_none());
+        assert!(aligned_sum(&column(&[Some(1)], 2), Op::Subtract, &large).is_none());
         let one = |scale| operand(&[Some(1)], scale).expect("fits");
         assert!(one(0).apply(Op::Add, &one(19)).is_none());
         assert!(one(0).apply(Op::Divide, &one(10)).is_none());
