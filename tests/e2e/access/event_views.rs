@@ -53,6 +53,37 @@ kind: int
 sql: SELECT oneid, rank() OVER (ORDER BY sum(amount) DESC) AS value FROM purchase GROUP BY oneid
 ";
 
+const TWO_SOURCES: &str = "
+{identifier: member, normalize: none}
+---
+table: sales
+kind: keyed
+key: [id]
+key_scope: table
+version: revision
+time: at
+identifiers: {member: who}
+columns: {id: int, revision: int, at: timestamp, state: text, paid: int}
+---
+table: tills
+kind: events
+time: at
+identifiers: {member: who}
+columns: {at: date, sold: date, code: int, paid: int}
+---
+business_event: sale
+sources:
+  - table: sales
+    where: paid <> 0
+    amount: paid
+    status: {value: state, counted: [paid], cancelled: [closed]}
+    refunds: {where: paid < 0}
+  - table: tills
+    time: sold
+    amount: paid
+    status: {value: code, counted: [1, null], cancelled: [2]}
+";
+
 const NET_SALES: &str = "SELECT CAST(sum(net_amount) AS BIGINT) AS n FROM purchase";
 
 fn load(store: &Store, rows: &[&str]) -> Result<()> {
@@ -182,4 +213,58 @@ fn sql_and_tags_follow_an_event_and_report_its_unclassified_statuses() -> Result
     let found = warnings(admin, &["sql", "SELECT max(frozen) FROM people"])?;
     assert!(found.contains("out of date"), "{found}");
     Ok(())
+}
+
+#[test]
+fn notices_report_the_excluded_lines_of_every_source_after_each_load() -> Result<()> {
+    let store = Store::empty(&[])?;
+    let admin = &store.admin;
+    admin.ask(&["apply", "-f", &store.file("all.yaml", TWO_SOURCES)?])?;
+    let check = |table: &str, rows: &[&str], expected: &[&str]| -> Result<()> {
+        let header = match table {
+            "sales" => "who,id,revision,state,paid,at",
+            _ => "who,code,paid,sold,at",
+        };
+        let file = store.file("rows.csv", &format!("{header}\n{}\n", rows.join("\n")))?;
+        admin.ask(&["load", &file, "--table", table])?;
+        let found = warnings(admin, &["count", "EXISTS (SELECT 1 FROM sale)"])?;
+        let reported = found.matches("event `sale`").count();
+        assert_eq!(reported, expected.len(), "{found}");
+        assert!(expected.iter().all(|one| found.contains(one)), "{found}");
+        Ok(())
+    };
+
+    // A cancelled line needs no time, and a row outside `where` needs no class.
+    let sales = [
+        "ann,1,1,paid,10,2026-01-02",
+        "ann,2,1,closed,20,",
+        "bob,3,1,test,0,2026-01-02",
+    ];
+    check("sales", &sales, &[])?;
+    let tills = ["bob,,2,2026-01-02,2026-01-02", "bob,2,4,,2026-01-02"];
+    check("tills", &tills, &[])?;
+
+    let mut expected = vec![
+        "1 row of `tills` (amount 8) with the unclassified status '7'",
+        "1 row of `tills` (amount 16) without a time",
+    ];
+    let tills = ["ann,7,8,,2026-01-03", "bob,,16,,2026-01-03"];
+    check("tills", &tills, &expected)?;
+
+    // An order line and a refund line with one status form one group.
+    expected.extend([
+        "1 row of `sales` (amount 40) with the unclassified status NULL",
+        "1 row of `sales` (amount 50) without a time",
+        "2 rows of `sales` (amount 35) with the unclassified status 'new'",
+    ]);
+    let sales = [
+        "ann,4,1,new,30,2026-01-02",
+        "bob,5,1,new,-5,2026-01-02",
+        "bob,6,1,,40,2026-01-02",
+        "bob,7,1,paid,50,",
+    ];
+    check("sales", &sales, &expected)?;
+
+    expected[4] = "1 row of `sales` (amount 5) with the unclassified status 'new'";
+    check("sales", &["ann,4,2,paid,30,2026-01-02"], &expected)
 }

@@ -5,26 +5,29 @@
 //! read. Otherwise the lines are counted again after every change of the event's tables, and for
 //! every caller who has a row scope.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
+use futures::FutureExt;
 use tagma_cache::WeightedCache;
 use tagma_core::{
     ErrorKind, LogIndex, Message, RowSeq, ToMessage, Value,
     business_event::{
-        BusinessEvent, EventRead, Expansion, Lines, NO_TIME, UNCLASSIFIED, column,
-        columns::{AMOUNT, CLASS, REFUND, SOURCE, STATUS},
-        expand,
+        Branch, BusinessEvent, EventRead, Expansion, Lines, NO_TIME, UNCLASSIFIED, column, expand,
     },
     event_notice::{EventNotice, EventWarning, ExcludedLines},
     job::SqlRowScope,
     schema::{Column, ColumnType, Name},
-    segment::{Literal, Scalar, Warning},
+    segment::Warning,
     sql_text::count_in,
 };
 use tagma_mapping::events::currency_column;
-use tokio::sync::Mutex;
+use tokio::{
+    sync::{Mutex, OwnedMutexGuard},
+    time::{Instant, timeout_at},
+};
 
 use super::{
+    excluded_lines::{groups_sql, narrowed, needed_columns, needs_merge},
     freshness::tag_graph,
     global_sql::SqlSnapshot,
     internal_sql::{Row, select_unscoped},
@@ -37,8 +40,8 @@ use crate::{
     service::Context,
 };
 
-/// The groups of lines that one notice reports.
-const GROUPS_MAX: usize = 20;
+/// The maximum time that a result waits for its warnings.
+const WARNINGS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Results that a coordinator keeps.
 const CACHED_MAX: usize = 256;
@@ -87,7 +90,7 @@ pub(in crate::service) async fn event_notices(
 }
 
 /// The warnings about `events`, and about the events that `tags` read, directly or not. A search
-/// that fails is a warning too, so that it does not cost the caller a valid result.
+/// that fails or is slow is a warning too, so that it does not cost the caller a valid result.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn event_warnings(
     context: &Context,
@@ -102,15 +105,25 @@ pub(in crate::service) async fn event_warnings(
             events.extend(graph.events_of(tag).cloned());
         }
     }
+    let deadline = Instant::now() + WARNINGS_TIMEOUT;
     let mut warnings = Vec::new();
     for event in events {
-        match event_notices(context, point, &BTreeSet::from([event.clone()])).await {
-            Ok(notices) => warnings.extend(notices.iter().flat_map(EventNotice::warnings)),
-            Err(error) => {
-                tracing::warn!(%event, %error, "cannot search for unclassified statuses");
-                warnings.push(Warning::Event(EventWarning::Unchecked(event)));
+        let names = BTreeSet::from([event.clone()]);
+        match timeout_at(deadline, event_notices(context, point, &names)).await {
+            Ok(Ok(notices)) => {
+                warnings.extend(notices.iter().flat_map(EventNotice::warnings));
+                continue;
             }
+            Ok(Err(error)) => {
+                tracing::warn!(%event, %error, "cannot search for unclassified statuses");
+            }
+            Err(_) => tracing::info!(%event, "the search for unclassified statuses is slow"),
         }
+        let definition = point.catalog.business_event_at(event.as_str(), point.index);
+        if definition.is_some_and(|definition| !definition.confirmed) {
+            warnings.push(Warning::Event(EventWarning::Unconfirmed(event.clone())));
+        }
+        warnings.push(Warning::Event(EventWarning::Unchecked(event)));
     }
     warnings
 }
@@ -129,9 +142,9 @@ pub(in crate::service) async fn currency_warning(
         return Ok(None);
     };
     let search = Search {
-        context,
-        point,
-        event,
+        context: context.clone(),
+        point: point.clone(),
+        event: event.clone(),
         lines,
         finds_currencies: true,
     };
@@ -174,36 +187,30 @@ pub(in crate::service) fn currency_lines(
 }
 
 /// The search for the excluded lines of one event, or for its currencies.
-struct Search<'a> {
-    context: &'a Context,
-    point: &'a ReadPoint,
-    event: &'a BusinessEvent,
+#[derive(Clone)]
+struct Search {
+    context: Context,
+    point: ReadPoint,
+    event: BusinessEvent,
+    /// The excluded lines, or the counted ones with their currency.
     lines: Expansion,
     finds_currencies: bool,
 }
 
-impl<'a> Search<'a> {
-    fn new(context: &'a Context, point: &'a ReadPoint, event: &'a BusinessEvent) -> Result<Self> {
-        let mut columns = vec![CLASS, SOURCE, STATUS];
-        if event.has_amount() {
-            columns.extend([AMOUNT, REFUND]);
-        }
+impl Search {
+    fn new(context: &Context, point: &ReadPoint, event: &BusinessEvent) -> Result<Self> {
         let scope = CatalogScope::new(&point.catalog, point.index, &point.cluster_zone);
-        let lines = expand(event, &scope, &EventRead::new(&columns, Lines::All));
-        let mut lines =
-            lines.map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))?;
-        for branch in lines.branches.iter_mut().filter(|branch| branch.is_refund) {
-            // A refund table has statuses of its own, which are classified under its name.
-            if let Some(refunds) = event.sources[branch.source_number].refund_table()
-                && let Some(source) = branch.columns.get_mut(SOURCE)
-            {
-                *source = Scalar::Literal(Literal::Text(refunds.table.to_string()));
-            }
-        }
+        let read = EventRead::new(&needed_columns(event), Lines::All);
+        let mut lines = expand(event, &scope, &read)
+            .map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))?;
+        let branches = lines.branches.iter();
+        lines.branches = branches
+            .flat_map(|branch| narrowed(event, branch))
+            .collect();
         Ok(Self {
-            context,
-            point,
-            event,
+            context: context.clone(),
+            point: point.clone(),
+            event: event.clone(),
             lines,
             finds_currencies: false,
         })
@@ -219,14 +226,14 @@ impl<'a> Search<'a> {
         if self.is_clean(&groups) || self.point.caller.row_scope().is_none() {
             return Ok(groups);
         }
-        let within = sql_row_scope(self.context, self.point).await?;
+        let within = sql_row_scope(&self.context, &self.point).await?;
         self.run(None, within).await
     }
 
     async fn notice(&self) -> Result<EventNotice> {
-        let point = self.point;
+        let point = &self.point;
         let groups = self.in_row_scope().await?;
-        let mixed = currency_warning(self.context, point, self.event).await?;
+        let mixed = currency_warning(&self.context, point, &self.event).await?;
         let name = &self.event.name;
         let version = point
             .catalog
@@ -243,13 +250,14 @@ impl<'a> Search<'a> {
     }
 
     async fn of_all_people(&self) -> Result<Vec<Row>> {
-        let point = self.point;
+        let point = &self.point;
+        let sql = self.sql(&Vec::from_iter(&self.lines.branches), None);
         // The clearance decides which rows of the outcomes table are visible.
-        let key = format!("{:?} {}", point.caller.label_limit(), self.sql(None));
+        let key = format!("{:?} {sql}", point.caller.label_limit());
         let searches = self.context.state::<LastSearches>();
         let entry = searches.0.get_or_insert_with(key, 1, Arc::default);
         // Concurrent requests wait for one search.
-        let mut last = entry.lock().await;
+        let last = entry.lock_owned().await;
         let removal = last_removal(&point.whole);
         let written = point.whole.input_changes.last_of_rows(self.event.tables());
         let mut clean_at = None;
@@ -262,6 +270,19 @@ impl<'a> Search<'a> {
             let only_appended = (self.last_rewrite()..point.index).contains(&known.index);
             clean_at = (only_appended && self.is_clean(&known.groups)).then_some(known.index);
         }
+        // The search outlives a request that stops waiting, so that the next one has its result.
+        let task = tokio::spawn(self.clone().update(last, clean_at).boxed());
+        task.await
+            .map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
+    }
+
+    /// Searches all rows, or those after `clean_at`, and stores the result in `last`.
+    async fn update(
+        self,
+        mut last: OwnedMutexGuard<Option<SearchResult>>,
+        clean_at: Option<LogIndex>,
+    ) -> Result<Vec<Row>> {
+        let point = &self.point;
         let mut groups = self.run(clean_at, None).await?;
         if let Some(known) = last
             .as_ref()
@@ -277,7 +298,7 @@ impl<'a> Search<'a> {
         if last.as_ref().is_none_or(|known| known.index <= point.index) {
             *last = Some(SearchResult {
                 index: point.index,
-                removal,
+                removal: last_removal(&point.whole),
                 groups: groups.clone(),
             });
         }
@@ -297,7 +318,7 @@ impl<'a> Search<'a> {
 
     /// Searches all rows, or those that have arrived `after` an index.
     async fn run(&self, after: Option<LogIndex>, within: Option<SqlRowScope>) -> Result<Vec<Row>> {
-        let point = self.point;
+        let point = &self.point;
         let at = (point.index, point.as_of);
         let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
         snapshot.within = within;
@@ -311,34 +332,61 @@ impl<'a> Search<'a> {
                 });
             }
         }
-        select_unscoped(self.context, point, &snapshot, &self.sql(after)).await
+        let mut branches = Vec::new();
+        for branch in &self.lines.branches {
+            if self.may_have_lines(branch, after, &snapshot).await? {
+                branches.push(branch);
+            }
+        }
+        if branches.is_empty() {
+            return Ok(Vec::new());
+        }
+        let sql = self.sql(&branches, after);
+        select_unscoped(&self.context, point, &snapshot, &sql).await
+    }
+
+    /// Most events exclude nothing. Counting the lines first shows that without reading amounts.
+    async fn may_have_lines(
+        &self,
+        branch: &Branch,
+        after: Option<LogIndex>,
+        snapshot: &SqlSnapshot,
+    ) -> Result<bool> {
+        let changes = &self.point.whole.input_changes;
+        if after.is_some_and(|index| changes.last_of_rows([&branch.rows.table]) <= index) {
+            return Ok(false);
+        }
+        if self.finds_currencies || needs_merge(&branch.table) {
+            return Ok(true);
+        }
+        let sql = format!("SELECT count(*) {}", self.clauses(branch, after));
+        let rows = select_unscoped(&self.context, &self.point, snapshot, &sql).await?;
+        Ok(rows.iter().any(|row| count_in(row, 0) > 0))
+    }
+
+    /// The `FROM` and `WHERE` clauses for the lines of a branch.
+    fn clauses(&self, branch: &Branch, after: Option<LogIndex>) -> String {
+        let lines = branch.sql(&self.lines.columns, after.map(|_| SEQ).as_slice());
+        let arrived = after.map(|index| format!(" WHERE {SEQ} >= {}", RowSeq::end_of(index)));
+        format!(
+            "FROM ({lines}) AS event_lines{}",
+            arrived.unwrap_or_default()
+        )
     }
 
     /// Selects the class, source, status, rows and amount of each group, or up to two currencies.
-    fn sql(&self, after: Option<LogIndex>) -> String {
-        let extra = after.map(|_| SEQ);
-        let branches = self.lines.branches.iter();
-        let branches = branches.map(|branch| branch.sql(&self.lines.columns, extra.as_slice()));
-        let lines = Vec::from_iter(branches).join(" UNION ALL ");
-        let amount = if self.event.has_amount() {
-            format!("sum(coalesce({AMOUNT}, {REFUND}))")
-        } else {
-            "CAST(NULL AS TEXT)".to_owned()
-        };
-        let arrived = after.map(|index| format!(" AND {SEQ} >= {}", RowSeq::end_of(index)));
-        if self.finds_currencies {
-            return format!(
-                "SELECT DISTINCT upper({CURRENCY}) FROM ({lines}) AS event_lines \
-                 WHERE {CURRENCY} <> ''{} LIMIT 2",
-                arrived.unwrap_or_default()
-            );
+    fn sql(&self, branches: &[&Branch], after: Option<LogIndex>) -> String {
+        let clauses = |branch: &Branch| self.clauses(branch, after);
+        if !self.finds_currencies {
+            return groups_sql(&self.event, branches, &clauses);
         }
+        // Each table is grouped by itself, which it can do on dictionary codes.
+        let each = branches.iter().map(|branch| clauses(branch));
+        let each = each.map(|clauses| format!("SELECT {CURRENCY} {clauses} GROUP BY 1"));
         format!(
-            "SELECT {CLASS}, {SOURCE}, CASE WHEN {CLASS} = '{UNCLASSIFIED}' THEN {STATUS} END AS \
-             unlisted, count(*) AS line_count, {amount} AS total FROM ({lines}) AS event_lines \
-             WHERE {CLASS} IN ('{UNCLASSIFIED}', '{NO_TIME}'){} \
-             GROUP BY 1, 2, 3 ORDER BY 1, 4 DESC, 2, 3 LIMIT {GROUPS_MAX}",
-            arrived.unwrap_or_default()
+            "SELECT DISTINCT upper({CURRENCY}) AS code FROM ({}) AS currencies \
+             WHERE {CURRENCY} <> '' ORDER BY 1 LIMIT 2",
+            Vec::from_iter(each).join(" UNION ALL ")
         )
     }
 }

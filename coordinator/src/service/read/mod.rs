@@ -3,6 +3,7 @@
 pub(super) mod active_queries;
 mod ad_hoc_tables;
 pub(super) mod event_notices;
+mod excluded_lines;
 pub(super) mod freshness;
 pub(super) mod global_sql;
 pub(super) mod internal_sql;
