@@ -157,7 +157,8 @@ impl Preview {
             let tables = Vec::from_iter(part.lookups.iter().map(|lookup| lookup.table.as_str()));
             self.warnings.push(message!(
                 "preview_unmatched",
-                "{rows} rows of `{source}` have no match in {tables}; they stay in the totals",
+                "{rows} counted rows of `{source}` have a key that is NULL or has no match in \
+                 {tables}; they stay in the totals",
                 rows,
                 source,
                 tables = tables.join(", ")
