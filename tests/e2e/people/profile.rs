@@ -1,10 +1,10 @@
 //! All that is known of one person, at one index, and what templates show of it.
 
-use std::fs;
+use std::{fs, process::Command};
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::Server;
+use tagma_tests::harness::{Server, binary};
 
 const DEFINITIONS: &str = "\
 identifier: phone
@@ -42,6 +42,14 @@ template: rich
 priority: 5
 when: spent >= 1000000000
 sections: [{heading: Value, tags: [spent], segments: [buyers]}]
+";
+
+const OTHER_TABLES: &str = "\
+{table: members, kind: attributes, identifiers: {phone: phone}, columns: {city: text}}
+---
+{table: orders, kind: keyed, key: [number], identifiers: {phone: phone}, columns: {number: text}}
+---
+{table: shops, kind: reference, key: [shop], columns: {shop: text}}
 ";
 
 /// p1 has come three times, as two people at first; p2 has spent very much.
@@ -113,6 +121,43 @@ fn a_profile_is_what_was_known_at_one_index() -> Result<()> {
         let nobody = client.with_timeout("12s").refused(&["profile", &person])?;
         ensure!(nobody.message.contains("no person has OneID"), "{nobody:?}");
     }
+    Ok(())
+}
+
+/// The messages of `tagma profile` for p1.
+fn notes(server: &Server) -> Result<String> {
+    let output = Command::new(binary()?)
+        .args(["profile", "phone:p1"])
+        .args(["--endpoint", server.client().endpoint()])
+        .output()?;
+    let notes = String::from_utf8(output.stderr)?;
+    ensure!(output.status.success(), "{notes}");
+    Ok(notes)
+}
+
+#[test]
+fn a_profile_without_a_template_names_the_tables_that_it_omits() -> Result<()> {
+    let server = start()?;
+    let client = server.client();
+    let complete = notes(&server)?;
+    ensure!(!complete.contains("tables are shown"), "{complete}");
+
+    apply(&server, "tables.yaml", OTHER_TABLES)?;
+    let path = server.folder().join("orders.csv");
+    fs::write(&path, "phone,number\np1,n1\np2,n2\n")?;
+    client.ask(&["load", &path.to_string_lossy(), "--table", "orders"])?;
+    let partial = notes(&server)?;
+    let expected = "only `events` tables are shown, not `orders`, `members`.";
+    ensure!(partial.contains(expected), "{partial}");
+    let mut lines = partial.lines();
+    let proposed = lines.find_map(|line| line.split_once("tagma sql '")?.1.strip_suffix('\''));
+    let found = client.ask(&["sql", proposed.unwrap_or_default()])?;
+    ensure!(found["rows"].as_array().map(Vec::len) == Some(1), "{found}");
+    ensure!(found["rows"][0]["number"] == "n1", "{found}");
+
+    apply(&server, "templates.yaml", TEMPLATES)?;
+    let chosen = notes(&server)?;
+    ensure!(!chosen.contains("tables are shown"), "{chosen}");
     Ok(())
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tagma_client::{Connection, Failure};
-use tagma_proto::pb::profile::v1::ProfileRequest;
+use tagma_proto::pb::{catalog::v1::ListTablesRequest, profile::v1::ProfileRequest};
 
 use super::profile_response::{ProfileAnswer, SegmentAnswer, TableAnswer, TagAnswer};
 use crate::{
@@ -20,7 +20,7 @@ use crate::{
 ///
 /// Everything is read at one log index. A template (see `template:` documents and
 /// `tagma template list`) defines what is shown and in which order. The first template that matches
-/// the person is used; if none matches, everything is shown.
+/// the person is used; if none matches, all tags, segments and `events` tables are shown.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ProfileArgs {
@@ -61,6 +61,9 @@ pub(crate) async fn run(
     if !answer.merges.is_empty() {
         console.grid(&merges(&answer.merges))?;
     }
+    if answer.template.is_none() && args.rows != Some(0) {
+        note_omitted_tables(answer.oneid, connection, console).await;
+    }
     for failed in &answer.failed_segments {
         let (name, problem) = (&failed.name, &failed.problem);
         console.note(&format!("segment {name} cannot be evaluated: {problem}"));
@@ -79,6 +82,28 @@ pub(crate) async fn run(
         answer.as_of.0
     ));
     Ok(())
+}
+
+/// Without a template, a profile has only `events` tables. Names the other tables of people.
+async fn note_omitted_tables(oneid: i64, connection: &Connection, console: &mut Console) {
+    // A token that may look up people need not be allowed to list tables.
+    let Ok(listed) = connection.list_tables(ListTablesRequest::default()).await else {
+        console.note("only `events` tables are shown, unless a template names others");
+        return;
+    };
+    let mut omitted = listed.tables;
+    omitted.retain(|table| matches!(table.kind.as_str(), "keyed" | "attributes"));
+    omitted.sort_by_key(|table| table.kind != "keyed");
+    let Some(first) = omitted.first() else {
+        return;
+    };
+    let names = Vec::from_iter(omitted.iter().map(|table| format!("`{}`", table.name)));
+    console.note(&format!(
+        "only `events` tables are shown, not {}. To see another table, name it in a template, or \
+         run: tagma sql 'SELECT * FROM \"{}\" WHERE oneid = {oneid}'",
+        names.join(", "),
+        first.name
+    ));
 }
 
 fn everything(answer: &ProfileAnswer, console: &mut Console) -> Result<(), Failure> {
