@@ -368,12 +368,19 @@ fn grid(answer: &Answer<'_>) -> Grid {
     for metric in &answer.metrics {
         series.extend([&metric.all].into_iter().chain(&metric.groups));
         names.push(metric.name.to_owned());
-        names.extend(metric.groups.iter().map(heading));
+        for group in metric.groups.iter().map(heading) {
+            if answer.metrics.len() > 1 {
+                names.push(format!("{}: {group}", metric.name));
+            } else {
+                names.push(group);
+            }
+        }
     }
     if series.is_empty() {
         series.extend([&answer.all].into_iter().chain(&answer.groups));
         names.extend(series.iter().copied().map(heading));
     }
+    let names = distinct_names(&names);
     let mut grid = Grid::new(&Vec::from_iter(names.iter().map(String::as_str)));
     let previous = series.iter().filter_map(|one| one.previous.as_ref());
     let current = series.iter().filter_map(|one| one.current.as_ref());
@@ -397,6 +404,21 @@ fn grid(answer: &Answer<'_>) -> Grid {
     grid
 }
 
+/// Numbers the names that repeat an earlier one, such as that of a group whose value is `all`.
+fn distinct_names(names: &[String]) -> Vec<String> {
+    let mut distinct: Vec<String> = Vec::new();
+    for name in names {
+        let mut candidate = name.clone();
+        let mut number = 1;
+        while distinct.contains(&candidate) {
+            number += 1;
+            candidate = format!("{name} ({number})");
+        }
+        distinct.push(candidate);
+    }
+    distinct
+}
+
 fn heading(series: &SeriesAnswer<'_>) -> String {
     match (series.value, series.kind) {
         (Some(value), _) => value.to_owned(),
@@ -411,4 +433,49 @@ fn label(point: &PointAnswer<'_>) -> String {
         return format!("{}{partial}", point.from);
     }
     format!("{} to {}{partial}", point.from, point.to)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The CSV header of `metrics`, each split into the values `food` and `all`.
+    fn header(metrics: &[&'static str]) -> String {
+        let series = |kind: &'static str, value: Option<&'static str>| SeriesAnswer {
+            kind,
+            value,
+            current: None,
+            previous: None,
+        };
+        let groups = || Vec::from(["food", "all"].map(|value| series("value", Some(value))));
+        let metrics = metrics.iter().map(|&name| MetricAnswer {
+            name,
+            format: "",
+            sentence: "",
+            all: series("all", None),
+            groups: groups(),
+        });
+        let answer = Answer {
+            all: series("all", None),
+            groups: groups(),
+            metrics: metrics.collect(),
+            coverage: None,
+            timezone: "UTC",
+            index: 1,
+            as_of: Instant::new(0),
+            elapsed_ms: 0.0,
+            warnings: &[],
+        };
+        grid(&answer).csv()
+    }
+
+    #[test]
+    fn every_column_has_its_own_name() {
+        assert_eq!(header(&["sales"]), "period,sales,food,all");
+        assert_eq!(
+            header(&["sales", "orders"]),
+            "period,sales,sales: food,sales: all,orders,orders: food,orders: all"
+        );
+        assert_eq!(header(&[]), "period,all,food,all (2)");
+    }
 }
