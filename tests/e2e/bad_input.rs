@@ -164,6 +164,12 @@ fn letters(server: &Server) -> Result<()> {
     );
     let reason = letters[0]["reason"].as_str().unwrap_or_default();
     assert!(reason.contains("`amount`: `a lot`"), "{reason}");
+    let printed = Command::new(binary()?)
+        .args(["dead-letter", "list", "--output=csv"])
+        .args(["--endpoint", client.endpoint()])
+        .output()?;
+    let csv = String::from_utf8(printed.stdout)?;
+    assert_eq!(csv.lines().next(), Some("table,source,row,reason,original"));
     let one = client.ask(&["dead-letter", "list", "--limit", "1"])?;
     assert_eq!(one["letters"].as_array().map(Vec::len), Some(1), "{one}");
     let none = client.ask(&["dead-letter", "list", "--source", "mixed.csv"])?;

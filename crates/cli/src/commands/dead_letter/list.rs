@@ -82,7 +82,7 @@ pub(crate) async fn run(
     if console.json(&answer)? {
         return Ok(());
     }
-    let mut grid = Grid::new(&["table", "source", "row", "reason", "as it came"]);
+    let mut grid = Grid::new(&["table", "source", "row", "reason", "original"]);
     for letter in answer.letters {
         grid.row([
             letter.table,
