@@ -248,7 +248,7 @@ fn check_other_tables(shell: &Shell<'_>) -> Result<()> {
     shell.says(
         "table convert old --key-scope table",
         0,
-        "2 rows before, 1 rows after",
+        "2 rows before, 1 row after",
     )?;
 
     shell.write("left.csv", "customer\na\n")?;

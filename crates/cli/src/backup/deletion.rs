@@ -15,6 +15,7 @@ use super::{
     place::BackupPlace,
     record::Backup,
 };
+use crate::output::quantity;
 
 /// Objects that are deleted concurrently.
 const CONCURRENCY: usize = 16;
@@ -46,9 +47,9 @@ impl Deleted {
     /// The result of pruning, as a sentence.
     pub(crate) fn summary(&self) -> String {
         format!(
-            "pruned {} backups and {} objects ({} bytes)",
-            self.deleted_backups.len(),
-            thousands(self.deleted_objects),
+            "pruned {} and {} ({} bytes)",
+            quantity(self.deleted_backups.len() as u64, "backup", "backups"),
+            quantity(self.deleted_objects, "object", "objects"),
             thousands(self.deleted_bytes)
         )
     }

@@ -17,7 +17,7 @@ use tagma_proto::pb::export::v1::{
 
 use crate::{
     console::Console,
-    output::{Grid, Instant, text},
+    output::{Grid, Instant, quantity, text},
 };
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -136,8 +136,9 @@ async fn write(name: &Name, connection: &Connection, console: &mut Console) -> R
     if console.json(&snapshot_answer(newest))? {
         return Ok(());
     }
-    let (people, index) = (thousands(newest.people), newest.log_index);
-    console.note(&format!("exported {people} people at index {index}"));
+    let people = quantity(newest.people, "person", "people");
+    let index = newest.log_index;
+    console.note(&format!("exported {people} at index {index}"));
     console.line(&newest.location)
 }
 

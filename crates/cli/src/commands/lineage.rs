@@ -6,7 +6,10 @@ use tagma_proto::pb::tag::v1::{
     ExportLineageRequest, GetLineageRequest, LineageConversion, LineageNode, LineagePeople,
 };
 
-use crate::{console::Console, output::Grid};
+use crate::{
+    console::Console,
+    output::{Grid, quantity},
+};
 
 /// Show where data comes from and what it affects, with people and conversions
 ///
@@ -77,12 +80,15 @@ pub(crate) async fn run(
     }
     console.grid(&grid)?;
     if let Some(people) = &lineage.tagged {
-        console.note(&format!("{} people have an affected tag", people.count));
+        console.note(&format!(
+            "{} an affected tag",
+            quantity(people.count, "person has", "people have")
+        ));
     }
     if let Some(people) = &lineage.in_segments {
         console.note(&format!(
-            "{} people are in an affected segment",
-            people.count
+            "{} in an affected segment",
+            quantity(people.count, "person is", "people are")
         ));
     }
     Ok(())

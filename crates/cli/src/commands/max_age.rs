@@ -2,14 +2,14 @@
 
 use clap::ArgGroup;
 use serde_json::{Value, json};
-use tagma_client::{Connection, Failure, thousands};
+use tagma_client::{Connection, Failure};
 use tagma_core::schema::{MaxAge, Name};
 use tagma_load::set_max_age;
 use tagma_proto::pb::privacy::v1::{GetRetentionRequest, RetentionSettings, SetRetentionRequest};
 
 use crate::{
     console::Console,
-    output::{Grid, text},
+    output::{Grid, quantity, text},
 };
 
 /// Show or set how long rows, anonymous people, deliveries and tasks are kept
@@ -179,8 +179,12 @@ async fn set(
     let mut whole = settings_json(&settings);
     if (dry_run || deletes) && !settings.anonymous.is_empty() {
         whole["expiring_people"] = response.expiring_people.into();
-        let people = thousands(response.expiring_people);
-        console.note(&format!("{people} anonymous people would be erased now"));
+        let people = quantity(
+            response.expiring_people,
+            "anonymous person",
+            "anonymous people",
+        );
+        console.note(&format!("{people} would be erased now"));
     }
     if deletes && !dry_run {
         return Err(unconfirmed());

@@ -7,7 +7,7 @@ use arrow::{
     datatypes::{DataType, SchemaRef},
     ipc::reader::StreamReader,
 };
-use tagma_client::{Connection, Failure, Messages, thousands};
+use tagma_client::{Connection, Failure, Messages};
 use tagma_core::{sql_text::SqlDialect, time::print_timestamp};
 use tagma_load::export::{CsvMembers, CsvOptions, JsonRows, text_of};
 use tagma_proto::pb::sql::v1::{QueryRequest, QueryResponse};
@@ -15,7 +15,7 @@ use tagma_proto::pb::sql::v1::{QueryRequest, QueryResponse};
 use crate::{
     args::{CsvArgs, ReadAtArgs, parse_duration},
     console::{Console, Format},
-    output::{Grid, Instant},
+    output::{Grid, Instant, quantity},
 };
 
 /// Rows of a table, unless told otherwise.
@@ -97,10 +97,10 @@ pub(crate) async fn run(
     for warning in &told.warnings {
         console.note(&format!("warning: {warning}"));
     }
-    let (count, more) = (thousands(told.rows), if told.cut { "first " } else { "" });
-    let rows = if told.rows == 1 { "row" } else { "rows" };
+    let more = if told.cut { "first " } else { "" };
+    let rows = quantity(told.rows, "row", "rows");
     console.note(&format!(
-        "{more}{count} {rows}, at index {} as of {}",
+        "{more}{rows}, at index {} as of {}",
         told.log_index,
         print_timestamp(told.as_of_unix_us)
     ));

@@ -4,6 +4,7 @@ mod called;
 mod data_directory;
 mod json;
 mod progress;
+mod quantity;
 mod table;
 mod terminal;
 
@@ -11,5 +12,6 @@ pub(crate) use self::called::called;
 pub(crate) use self::data_directory::DataDirectory;
 pub(crate) use self::json::{FailureAnswer, Instant, TagAnswer, VersionAnswer, last_run, text};
 pub(crate) use self::progress::{Bar, Bars};
+pub(crate) use self::quantity::quantity;
 pub(crate) use self::table::Grid;
 pub(crate) use self::terminal::{TerminalWriter, cluster_zone};

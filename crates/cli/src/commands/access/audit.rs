@@ -8,7 +8,7 @@ use std::{
 use clap::Subcommand;
 use serde::Serialize;
 use serde_json::json;
-use tagma_client::{Connection, Failure, thousands};
+use tagma_client::{Connection, Failure};
 use tagma_core::{ErrorKind, time::Zone};
 use tagma_proto::pb::access::v1::{
     AuditChainHead, AuditRecord, ListAuditRecordsRequest, VerifyAuditLogRequest,
@@ -17,7 +17,7 @@ use tagma_proto::pb::access::v1::{
 use crate::{
     args::{InstantArg, parse_duration},
     console::Console,
-    output::{Grid, Instant, text},
+    output::{Grid, Instant, quantity, text},
 };
 
 const PAGE_RECORDS: usize = 1_000;
@@ -227,9 +227,9 @@ async fn verify(
         return Err(Failure::local(ErrorKind::Corrupt, message));
     }
     console.note(&format!(
-        "verified {} records in {} objects: the audit log is intact",
-        thousands(result.records),
-        thousands(result.objects)
+        "verified {} in {}: the audit log is intact",
+        quantity(result.records, "record", "records"),
+        quantity(result.objects, "object", "objects")
     ));
     Ok(())
 }

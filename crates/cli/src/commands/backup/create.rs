@@ -9,7 +9,7 @@ use crate::{
     args::{BucketArgs, StorePlace, parse_backup_age, parse_store},
     backup::{BackupPlace, Busy, Deleted, Selection, Work, copy, delete},
     console::Console,
-    output::{Bars, Instant},
+    output::{Bars, Instant, quantity},
 };
 
 /// Create a backup of the cluster's current state
@@ -78,11 +78,11 @@ pub(crate) async fn run(
         return Ok(());
     }
     console.note(&format!(
-        "created backup {}: {} objects ({} bytes), of which {} are new ({} bytes)",
+        "created backup {}: {} ({} bytes), of which {} new ({} bytes)",
         answer.index,
-        thousands(answer.objects),
+        quantity(answer.objects, "object", "objects"),
         thousands(answer.bytes),
-        thousands(answer.new_objects),
+        quantity(answer.new_objects, "is", "are"),
         thousands(answer.new_bytes)
     ));
     if let Some(pruned) = &answer.pruned {

@@ -7,6 +7,7 @@ use crate::{
     args::{BucketArgs, StorePlace, parse_store},
     backup::{BackupPlace, Selection, delete},
     console::Console,
+    output::quantity,
 };
 
 /// Delete a backup and all objects that no other backup uses
@@ -41,9 +42,9 @@ pub(crate) async fn run(args: &DeleteArgs, console: &mut Console) -> Result<(), 
         return Ok(());
     }
     console.note(&format!(
-        "deleted backup {} and {} objects ({} bytes) that no other backup uses",
+        "deleted backup {} and {} ({} bytes) that no other backup uses",
         answer.index,
-        thousands(answer.deleted_objects),
+        quantity(answer.deleted_objects, "object", "objects"),
         thousands(answer.deleted_bytes)
     ));
     Ok(())

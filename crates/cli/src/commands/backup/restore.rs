@@ -14,7 +14,7 @@ use crate::{
     backup::{Backup, BackupPlace, ErasureSource, StoredObject, failed, key_fingerprint},
     commands::serve::key,
     console::Console,
-    output::{Bar, Bars, DataDirectory, Instant},
+    output::{Bar, Bars, DataDirectory, Instant, quantity},
     stores,
 };
 
@@ -146,10 +146,10 @@ pub(crate) async fn run(args: &RestoreArgs, console: &mut Console) -> Result<(),
         None => format!("tagma coordinator --store {target} … and tagma worker --store {target} …"),
     };
     console.note(&format!(
-        "restored index {} as cluster {}, {} objects; start it with: {start}",
+        "restored index {} as cluster {}, {}; start it with: {start}",
         answer.index,
         answer.cluster_id,
-        thousands(answer.objects)
+        quantity(answer.objects, "object", "objects")
     ));
     report_erasures(&answer, current, console);
     if !answer.sent_after_backup.is_empty() {

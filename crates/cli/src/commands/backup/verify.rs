@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use futures::{StreamExt, stream};
 use serde::Serialize;
-use tagma_client::{Failure, thousands};
+use tagma_client::Failure;
 use tagma_core::ErrorKind;
 
 use crate::{
     args::{BucketArgs, StorePlace, parse_store},
     backup::{BackupPlace, StoredObject},
     console::Console,
-    output::{Bar, Bars},
+    output::{Bar, Bars, quantity},
 };
 
 /// Objects that are read at the same time: each is held in memory.
@@ -70,9 +70,9 @@ pub(crate) async fn run(args: &VerifyArgs, console: &mut Console) -> Result<(), 
         return Ok(());
     }
     console.note(&format!(
-        "verified {} objects in {} backups: all are intact",
-        thousands(answer.objects),
-        answer.backups
+        "verified {} in {}: all are intact",
+        quantity(answer.objects, "object", "objects"),
+        quantity(answer.backups, "backup", "backups")
     ));
     Ok(())
 }

@@ -9,7 +9,7 @@ use super::steps::{self, StepAnswer, VersionAnswer};
 use crate::{
     commands::delivery::review::ApprovalAnswer,
     console::Console,
-    output::{Grid, Instant, text},
+    output::{Grid, Instant, quantity, text},
 };
 
 #[derive(Debug, Serialize)]
@@ -149,9 +149,9 @@ pub(super) fn print(campaign: Option<Campaign>, console: &mut Console) -> Result
     }
     if let Some(held) = answer.held_entries {
         console.note(&format!(
-            "held since {}: {} people, selected by {}",
+            "held since {}: {}, selected by {}",
             held.since.0,
-            thousands(held.people),
+            quantity(held.people, "person", "people"),
             held.expr
         ));
         console.note(&format!(

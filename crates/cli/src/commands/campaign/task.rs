@@ -2,14 +2,14 @@
 
 use clap::Subcommand;
 use serde::Serialize;
-use tagma_client::{Connection, Failure, thousands};
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::delivery::v1::{
     CompleteTaskRequest, ListTasksRequest, RevealTaskPhoneRequest, Task,
 };
 
 use crate::{
     console::Console,
-    output::{Grid, Instant, text},
+    output::{Grid, Instant, quantity, text},
 };
 
 /// List and complete the follow-up tasks that campaigns assign to staff
@@ -170,7 +170,10 @@ async fn list(
         ]);
     }
     console.grid(&grid)?;
-    console.note(&format!("{shown} of {} tasks", thousands(answer.total)));
+    console.note(&format!(
+        "{shown} of {}",
+        quantity(answer.total, "task", "tasks")
+    ));
     Ok(())
 }
 

@@ -14,7 +14,7 @@ use crate::{
     args::{parse_person, resolve_person},
     commands::load::files::{FileFormat, TextArgs},
     console::Console,
-    output::Instant,
+    output::{Instant, quantity},
 };
 
 /// The most addresses that `SetConsent` accepts.
@@ -166,8 +166,8 @@ async fn lift(
     let response = connection.set_consent(request).await?;
     let (lifted, unusable) = (response.recorded, response.unusable);
     console.note(&format!(
-        "lifted the suppression of {} addresses; {} unusable",
-        thousands(lifted),
+        "lifted the suppression of {}; {} unusable",
+        quantity(lifted, "address", "addresses"),
         thousands(unusable)
     ));
     let json = serde_json::json!({"channel": args.channel, "lifted": lifted, "unusable": unusable});
@@ -209,9 +209,9 @@ async fn record(
         )));
     }
     console.note(&format!(
-        "{} recorded for {} addresses of channel {}; {} unusable",
+        "{} recorded for {} of channel {}; {} unusable",
         answer.status,
-        thousands(answer.recorded),
+        quantity(answer.recorded, "address", "addresses"),
         answer.channel,
         thousands(answer.unusable)
     ));

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     console::Console,
-    output::{Bars, Instant, text},
+    output::{Bars, Instant, quantity, text},
 };
 
 /// Declared, because an ID can look like a number and a column can be empty in the first import.
@@ -106,12 +106,12 @@ pub(super) async fn run(
     }
     drop(bars);
     console.note(&format!(
-        "{} contacts loaded into {}, {} rejected, {} people created, {} contacts deleted",
-        thousands(answer.rows),
+        "{} loaded into {}, {} rejected, {} created, {} deleted",
+        quantity(answer.rows, "contact", "contacts"),
         answer.table,
         thousands(answer.rejected),
-        thousands(answer.created),
-        thousands(answer.deleted)
+        quantity(answer.created, "person", "people"),
+        quantity(answer.deleted, "contact", "contacts")
     ));
     console.json(&answer).map(drop)
 }

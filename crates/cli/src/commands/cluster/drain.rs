@@ -8,7 +8,10 @@ use tagma_core::ErrorKind;
 use tagma_proto::pb::cluster::v1::{DrainWorkerRequest, DrainWorkerResponse};
 use tokio::time::sleep;
 
-use crate::{console::Console, output::Bar};
+use crate::{
+    console::Console,
+    output::{Bar, quantity},
+};
 
 /// Pause between two looks.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -88,17 +91,18 @@ fn words(args: &DrainArgs, drained: &DrainWorkerResponse) -> String {
             format!("{worker} is drained and other workers serve all shards: it can be stopped")
         }
         (false, _) => format!(
-            "{worker} is draining, {left} shards remain: do not stop it until `tagma cluster \
-             drain {worker}` returns"
+            "{worker} is draining, {}: do not stop it until `tagma cluster drain {worker}` \
+             returns",
+            quantity(u64::from(left), "shard remains", "shards remain")
         ),
     }
 }
 
 fn nobody_else(worker: &str, drained: &DrainWorkerResponse) -> Failure {
     let message = format!(
-        "no other worker is available for {} shards of {worker}: start one and drain {worker} \
-         again, or cancel the drain with --undo",
-        drained.shards_left
+        "no other worker is available for {} of {worker}: start one and drain {worker} again, or \
+         cancel the drain with --undo",
+        quantity(u64::from(drained.shards_left), "shard", "shards")
     );
     Failure::local(ErrorKind::Unavailable, message)
 }

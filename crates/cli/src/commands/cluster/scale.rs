@@ -7,7 +7,7 @@ use tagma_client::{Connection, Failure};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::cluster::v1::{ClusterSize, ScaleRequest, ScaleResponse};
 
-use crate::console::Console;
+use crate::{console::Console, output::quantity};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -105,7 +105,8 @@ pub(crate) async fn run(
         console.note(&format!("declared size: {}", answer.size));
     }
     if let Some(shards) = shards {
-        console.note(&format!("the cluster has {shards} shards"));
+        let shards = quantity(u64::from(shards), "shard", "shards");
+        console.note(&format!("the cluster has {shards}"));
     }
     Ok(())
 }

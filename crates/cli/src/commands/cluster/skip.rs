@@ -4,7 +4,7 @@ use serde::Serialize;
 use tagma_client::{Connection, Failure};
 use tagma_proto::pb::cluster::v1::SkipEntryRequest;
 
-use crate::console::Console;
+use crate::{console::Console, output::quantity};
 
 /// Skip a corrupt log entry so that stalled shards can continue without its rows
 ///
@@ -55,8 +55,12 @@ pub(crate) async fn run(
         console.note(&match args.settled {
             true => format!("cleared the warning about entry {}", args.entry),
             false => format!(
-                "{} shards continue without the rows of entry {}",
-                answer.shards.len(),
+                "{} without the rows of entry {}",
+                quantity(
+                    answer.shards.len() as u64,
+                    "shard continues",
+                    "shards continue"
+                ),
                 args.entry
             ),
         });

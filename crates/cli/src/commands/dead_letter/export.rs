@@ -7,7 +7,7 @@ use tagma_client::{Connection, Failure};
 use tagma_load::{ONLY_ITS_START, export::NewFile};
 
 use super::{chosen::Chosen, pages::Pages};
-use crate::{args::OverwriteArgs, console::Console};
+use crate::{args::OverwriteArgs, console::Console, output::quantity};
 
 /// Export dead letters (rejected rows) to a file, to fix them and load them again
 ///
@@ -74,22 +74,26 @@ pub(crate) async fn run(
     if console.json(&answer)? {
         return Ok(());
     }
-    let (rows, out, index) = (answer.rows, args.out.display(), answer.index);
-    console.note(&format!("wrote {rows} rows to {out}, at index {index}"));
+    let rows = quantity(answer.rows, "row", "rows");
+    let out = args.out.display();
+    let index = answer.index;
+    console.note(&format!("wrote {rows} to {out}, at index {index}"));
     match (answer.left_out - answer.too_long, args.raw) {
         (0, _) => {}
         (others, false) => console.note(&format!(
-            "skipped {others} rows that could not be parsed: export them with --raw"
+            "skipped {} that could not be parsed: export them with --raw",
+            quantity(others, "row", "rows")
         )),
         (others, true) => console.note(&format!(
-            "skipped {others} rows that could be parsed: export them without --raw"
+            "skipped {} that could be parsed: export them without --raw",
+            quantity(others, "row", "rows")
         )),
     }
     if answer.too_long > 0 {
         console.note(&format!(
-            "skipped {} rows that were too long to store in full: `tagma dead-letter list \
+            "skipped {} too long to store in full: `tagma dead-letter list \
              --reason '{ONLY_ITS_START}'` shows their sources and row numbers",
-            answer.too_long
+            quantity(answer.too_long, "row that was", "rows that were")
         ));
     }
     Ok(())

@@ -6,7 +6,10 @@ use tagma_load::merges_landed;
 use tagma_proto::pb::{catalog::v1::ListTablesRequest, ingest::v1::ReplayDeadLettersRequest};
 
 use super::chosen::Chosen;
-use crate::{console::Console, output::Bars};
+use crate::{
+    console::Console,
+    output::{Bars, quantity},
+};
 
 /// Retry dead letters (rejected rows) against the current table definitions
 ///
@@ -99,10 +102,14 @@ pub(crate) async fn run(
         ..
     } = answer;
     console.note(&format!(
-        "{} rows written to their tables, {} still rejected, {} people created, index {index}",
-        thousands(rows),
+        "{}, {} still rejected, {} created, index {index}",
+        quantity(
+            rows,
+            "row written to its table",
+            "rows written to their tables"
+        ),
         thousands(staying),
-        thousands(created),
+        quantity(created, "person", "people"),
     ));
     if staying > 0 {
         console.note("see `tagma dead-letter list` for the reasons");

@@ -8,7 +8,7 @@ use std::{
 
 use serde::Serialize;
 use serde_json::json;
-use tagma_client::{Connection, Failure, thousands};
+use tagma_client::{Connection, Failure};
 use tagma_core::schema::Name;
 use tagma_delivery::coupon::{UPLOAD_CODES_MAX, check_codes};
 use tagma_load::{IdColumn, IdentifierFile, parse_column};
@@ -18,7 +18,7 @@ use crate::{
     args::{parse_person, resolve_person},
     commands::{channel::read_column, load::files::TextArgs},
     console::Console,
-    output::{Grid, Instant, text},
+    output::{Grid, Instant, quantity, text},
 };
 
 const HOLDERS_PER_CALL: u32 = 10_000;
@@ -126,10 +126,10 @@ pub(super) async fn add(
         available = counts.unwrap_or_default().available;
     }
     console.note(&format!(
-        "added {} codes and ignored {} duplicates; {} are available",
-        thousands(added),
-        thousands(duplicates),
-        thousands(available)
+        "added {} and ignored {}; {} available",
+        quantity(added, "code", "codes"),
+        quantity(duplicates, "duplicate", "duplicates"),
+        quantity(available, "is", "are")
     ));
     let answer = json!({
         "pool": args.pool,

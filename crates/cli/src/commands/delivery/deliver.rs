@@ -18,7 +18,7 @@ use crate::{
     args::{parse_person, resolve_person},
     commands::launch::{LaunchArgs, Subject},
     console::Console,
-    output::{Instant, text},
+    output::{Instant, quantity, text},
 };
 
 /// Send a message to an audience, or keep an outside set equal to it
@@ -202,18 +202,18 @@ async fn dry_run(
     console.grid(&grid)?;
     let ends = answer.ends.map(|at| format!(", by about {}", at.0));
     console.note(&format!(
-        "dry run: {} of {} people would be reached{}",
+        "dry run: {} of {} would be reached{}",
         thousands(answer.recipients),
-        thousands(answer.audience),
+        quantity(answer.audience, "person", "people"),
         ends.unwrap_or_default()
     ));
     for need in &answer.coupons {
         if need.needed > need.available {
             console.note(&format!(
-                "coupon pool {} has {} codes for {} messages: the send pauses when they run out",
+                "coupon pool {} has {} for {}: the send pauses when they run out",
                 need.pool,
-                thousands(need.available),
-                thousands(need.needed)
+                quantity(need.available, "code", "codes"),
+                quantity(need.needed, "message", "messages")
             ));
         }
     }

@@ -1,12 +1,11 @@
 //! The arguments of `approve` and `reject`, and an approval as JSON and as a note.
 
 use serde::Serialize;
-use tagma_client::thousands;
 use tagma_proto::pb::delivery::v1::{Approval, Review};
 
 use crate::{
     console::Console,
-    output::{Instant, text},
+    output::{Instant, quantity, text},
 };
 
 #[derive(Debug, clap::Args)]
@@ -85,8 +84,8 @@ impl ApprovalAnswer {
         let note = note.unwrap_or_default();
         console.note(&match self.state.as_str() {
             "approved" => format!(
-                "approved by {reviewer} for up to {} people{note}",
-                thousands(people)
+                "approved by {reviewer} for up to {}{note}",
+                quantity(people, "person", "people")
             ),
             "rejected" => format!("rejected by {reviewer}{note}"),
             _ => {

@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     console::Console,
-    output::{Grid, Instant},
+    output::{Grid, Instant, quantity},
 };
 
 /// Preview the changes that YAML documents would make and the people they would affect
@@ -190,11 +190,11 @@ pub(super) fn show(answer: &Answer, console: &mut Console) -> Result<(), Failure
         console.note(&format!("{sign}: {warning}"));
     }
     console.note(&format!(
-        "{differing} of {} definitions differ; sizes at index {} as of {}, of {} people",
+        "{differing} of {} definitions differ; sizes at index {} as of {}, of {}",
         answer.changes.len(),
         answer.index,
         answer.as_of.0,
-        thousands(answer.population),
+        quantity(answer.population, "person", "people"),
     ));
     Ok(())
 }
@@ -233,8 +233,8 @@ fn people_lines(people: &PeopleAnswer) -> Vec<String> {
     )];
     if people.kept > 0 {
         lines.push(format!(
-            "    {} have too many rows to be merged or split and would remain unchanged",
-            thousands(people.kept)
+            "    {} too many rows to be merged or split and would remain unchanged",
+            quantity(people.kept, "has", "have")
         ));
     }
     let merged = people.merged_sample.iter();

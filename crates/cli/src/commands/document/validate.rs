@@ -12,7 +12,10 @@ use super::{
     cross_check::{Findings, cross_check, missing_name},
     source_files,
 };
-use crate::{console::Console, output::Grid};
+use crate::{
+    console::Console,
+    output::{Grid, quantity},
+};
 
 /// Validate YAML documents without a cluster
 ///
@@ -55,7 +58,7 @@ pub(crate) async fn run(args: &ValidateArgs, console: &mut Console) -> Result<()
     if console.json(&answer)? {
         return Ok(());
     }
-    let count = answer.documents.len();
+    let count = quantity(answer.documents.len() as u64, "document", "documents");
     let mut grid = Grid::new(&["document", "name", "file"]);
     for document in answer.documents {
         grid.row([document.document, document.name, document.file]);
@@ -70,7 +73,7 @@ pub(crate) async fn run(args: &ValidateArgs, console: &mut Console) -> Result<()
             "not defined in these files, must exist in the cluster: {names}"
         ));
     }
-    console.note(&format!("{count} documents, no errors"));
+    console.note(&format!("{count}, no errors"));
     Ok(())
 }
 

@@ -7,7 +7,7 @@ use tagma_proto::pb::catalog::v1::{BusinessEvent, BusinessEventPreview, Proposal
 
 use crate::{
     console::Console,
-    output::{Grid, text},
+    output::{Grid, quantity, text},
 };
 
 pub(super) fn event_json(event: &BusinessEvent) -> Value {
@@ -95,11 +95,10 @@ pub(crate) fn describe_preview(
     if !preview.statuses.is_empty() {
         console.summary(&grid);
     }
-    let counts = [preview.lines, preview.occurrences, preview.people];
-    let [lines, occurrences, people] = counts.map(thousands);
-    console.note(&format!(
-        "counted: {lines} lines, {occurrences} occurrences, {people} people"
-    ));
+    let lines = quantity(preview.lines, "line", "lines");
+    let occurrences = quantity(preview.occurrences, "occurrence", "occurrences");
+    let people = quantity(preview.people, "person", "people");
+    console.note(&format!("counted: {lines}, {occurrences}, {people}"));
     if !preview.amount.is_empty() {
         console.note(&format!(
             "amount: {} paid, {} refunded, {} net",

@@ -6,7 +6,7 @@ use tagma_proto::pb::identity::v1::{ReresolveRequest, ReresolveResponse};
 
 use crate::{
     console::Console,
-    output::{Bar, Bars},
+    output::{Bar, Bars, quantity},
 };
 
 /// Re-resolve all people as if the current identifier rules had always applied
@@ -98,9 +98,9 @@ async fn finished(
 
 pub(crate) fn lines(answer: &Answer) -> Vec<String> {
     let mut lines = vec![format!(
-        "{} people merged into others, {} split, {} created by splits, {} unchanged (finished at \
-         index {})",
-        thousands(answer.people_merged),
+        "{} merged into others, {} split, {} created by splits, {} unchanged (finished at index \
+         {})",
+        quantity(answer.people_merged, "person", "people"),
         thousands(answer.people_split),
         thousands(answer.people_created),
         thousands(answer.people_unchanged),
@@ -108,8 +108,8 @@ pub(crate) fn lines(answer: &Answer) -> Vec<String> {
     )];
     if answer.people_kept > 0 {
         lines.push(format!(
-            "{} people have too many rows to be merged or split and remain unchanged",
-            thousands(answer.people_kept)
+            "{} unchanged: too many rows to be merged or split",
+            quantity(answer.people_kept, "person remains", "people remain")
         ));
     }
     lines

@@ -1,7 +1,7 @@
 //! `tagma affinity`.
 
 use serde::Serialize;
-use tagma_client::{Connection, Failure, thousands};
+use tagma_client::{Connection, Failure};
 use tagma_core::{
     schema::Name,
     segment::{Expr, Scalar, parse, print},
@@ -12,7 +12,7 @@ use super::rows::{parse_table, rows_where};
 use crate::{
     args::ReadAtArgs,
     console::Console,
-    output::{Grid, Instant},
+    output::{Grid, Instant, quantity},
 };
 
 /// Show which items the same people buy, with support, confidence and lift
@@ -147,15 +147,17 @@ fn print_notes(args: &AffinityArgs, found: &AffinityResponse, console: &mut Cons
     {
         console.note(&format!("warning: no person in the audience has `{item}`"));
     }
-    let (buyers, items) = (thousands(found.buyers), found.items.len());
+    let buyers = quantity(found.buyers, "buyer", "buyers");
+    let items = quantity(found.items.len() as u64, "item", "items");
     let more = if found.has_more_items {
         " (raise --max-items for more)"
     } else {
         ""
     };
     console.note(&format!(
-        "{buyers} buyers, {items} items{more}, pairs of at least {} people, at index {}",
-        args.min_people, found.log_index
+        "{buyers}, {items}{more}, pairs of at least {}, at index {}",
+        quantity(args.min_people, "person", "people"),
+        found.log_index
     ));
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::ValueEnum;
-use tagma_client::{Connection, Failure, thousands};
+use tagma_client::{Connection, Failure};
 use tagma_core::{
     schema::Name,
     segment::{Expr, FunnelMode, FunnelRule, FunnelStep, Scalar, parse},
@@ -22,6 +22,7 @@ use super::{
 use crate::{
     args::{ReadAtArgs, parse_span},
     console::Console,
+    output::quantity,
 };
 
 /// Show how many people reach each step of a funnel
@@ -183,8 +184,8 @@ pub(crate) async fn run(
         console.line("")?;
         console.grid(&split(&answer, column))?;
     }
-    let people = thousands(came.count);
+    let people = quantity(came.count, "person", "people");
     let moment = moment(came.log_index, came.as_of_unix_us, came.elapsed_us);
-    console.note(&format!("of {people} people, {moment}"));
+    console.note(&format!("of {people}, {moment}"));
     Ok(())
 }

@@ -14,7 +14,7 @@ use super::sheet::{label, moment};
 use crate::{
     args::{ReadAtArgs, parse_person},
     console::Console,
-    output::{Grid, Instant},
+    output::{Grid, Instant, quantity},
 };
 
 /// The table shows about this many points of the size curve.
@@ -126,8 +126,8 @@ pub(crate) async fn run(
         let result = json!({"list": name, "count": saved.count, "index": saved.log_index});
         if !console.json(&with_warnings(result, &saved.warnings))? {
             console.note(&format!(
-                "list('{name}') has {} people",
-                thousands(saved.count)
+                "list('{name}') has {}",
+                quantity(saved.count, "person", "people")
             ));
         }
         warn(&saved.warnings, console);

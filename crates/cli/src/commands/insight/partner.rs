@@ -21,7 +21,7 @@ use crate::{
     args::ReadAtArgs,
     commands::deleted::Deleted,
     console::Console,
-    output::{Grid, Instant},
+    output::{Grid, Instant, quantity},
 };
 
 /// The file is sent in one message.
@@ -184,10 +184,10 @@ async fn show(
     console.grid(&grid(&found.tags, &found.values, lines))?;
     note_cut(console, "", found.values.len(), lines);
     console.note(&format!(
-        "{} of {} people match; {} tag values are withheld to protect small groups",
+        "{} of {} people match; {} withheld to protect small groups",
         thousands(found.count),
         thousands(found.population),
-        thousands(found.withheld),
+        quantity(found.withheld, "tag value is", "tag values are"),
     ));
     Ok(())
 }

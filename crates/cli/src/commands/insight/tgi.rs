@@ -15,7 +15,7 @@ use crate::{
     args::ReadAtArgs,
     commands::tag::versions::percent,
     console::Console,
-    output::{Grid, Instant},
+    output::{Grid, Instant, quantity},
 };
 
 /// Show what distinguishes an audience: the target group index (TGI) of each tag value
@@ -133,8 +133,8 @@ pub(crate) async fn run(
         ));
     }
     console.note(&format!(
-        "{} people compared with {}, {}",
-        thousands(found.target),
+        "{} compared with {}, {}",
+        quantity(found.target, "person", "people"),
         thousands(found.baseline),
         moment(found.log_index, found.as_of_unix_us, found.elapsed_us),
     ));

@@ -1,13 +1,13 @@
 //! `tagma transitions`.
 
 use serde_json::json;
-use tagma_client::{Connection, Failure, thousands};
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::insight::v1::{Audience, TransitionsRequest, TransitionsResponse};
 
 use crate::{
     args::ReadAtArgs,
     console::Console,
-    output::{Grid, Instant},
+    output::{Grid, Instant, quantity},
 };
 
 const NO_VALUE: &str = "(no value)";
@@ -78,8 +78,8 @@ pub(crate) async fn run(
     }
     console.grid(&grid(&matrix))?;
     console.note(&format!(
-        "{} people, from version {} (rows) to version {} (columns), at index {}",
-        thousands(matrix.count),
+        "{}, from version {} (rows) to version {} (columns), at index {}",
+        quantity(matrix.count, "person", "people"),
         matrix.from_version,
         matrix.to_version,
         matrix.log_index

@@ -1,12 +1,12 @@
 //! `tagma list show`.
 
 use serde::Serialize;
-use tagma_client::{Connection, Failure, thousands};
+use tagma_client::{Connection, Failure};
 use tagma_core::{ErrorKind, segment::nearest};
 use tagma_proto::pb::segment::v1::ListListsRequest;
 
 use super::{ListAnswer, response::people};
-use crate::console::Console;
+use crate::{console::Console, output::quantity};
 
 /// Show the size of a list and how many people it currently matches
 ///
@@ -47,10 +47,10 @@ pub(crate) async fn run(
     console.line(&answer.people.to_string())?;
     let list = &answer.list;
     console.note(&format!(
-        "{} people from {} identifiers and {} OneIDs, last changed {}",
-        thousands(answer.people),
-        thousands(list.identifiers),
-        thousands(list.oneids),
+        "{} from {} and {}, last changed {}",
+        quantity(answer.people, "person", "people"),
+        quantity(list.identifiers, "identifier", "identifiers"),
+        quantity(list.oneids, "OneID", "OneIDs"),
         list.changed.0
     ));
     if let Some(creator) = &list.creator {

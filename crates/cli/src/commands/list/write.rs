@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, path::PathBuf};
 
 use serde::Serialize;
-use tagma_client::{Connection, Failure, Progress, request_id, thousands};
+use tagma_client::{Connection, Failure, Progress, request_id};
 use tagma_core::schema::Name;
 use tagma_load::{IdColumn, IdentifierFile, Identifiers, list_messages};
 use tagma_proto::pb::segment::v1::{ListChange, ListHeader, WriteListRequest, WriteListResponse};
@@ -13,7 +13,7 @@ use crate::{
     args::parse_person,
     commands::load::files::{FileFormat, TextArgs},
     console::Console,
-    output::Bars,
+    output::{Bars, quantity},
 };
 
 /// Create a list of identifiers
@@ -161,16 +161,16 @@ fn tell(written: &WriteListResponse, people: u64, console: &mut Console) -> Resu
     let rejected = match answer.rejected {
         0 => String::new(),
         rejected => format!(
-            "; {} entries rejected as unusable identifiers",
-            thousands(rejected)
+            "; {} rejected as unusable identifiers",
+            quantity(rejected, "entry", "entries")
         ),
     };
     console.note(&format!(
-        "list {}: {} identifiers, {} OneIDs, {} people at index {}{rejected}",
+        "list {}: {}, {}, {} at index {}{rejected}",
         answer.list.name,
-        thousands(answer.list.identifiers),
-        thousands(answer.list.oneids),
-        thousands(people),
+        quantity(answer.list.identifiers, "identifier", "identifiers"),
+        quantity(answer.list.oneids, "OneID", "OneIDs"),
+        quantity(people, "person", "people"),
         answer.index,
     ));
     Ok(())

@@ -4,7 +4,10 @@ use tagma_client::{Failure, thousands};
 use tagma_core::ErrorKind;
 use tagma_load::{LoadDrift, LoadMode, LoadOutcome, LoadReport};
 
-use crate::{console::Console, output::Grid};
+use crate::{
+    console::Console,
+    output::{Grid, quantity},
+};
 
 /// A table of all files, where there are several.
 pub(super) fn summarise(done: &LoadOutcome, console: &mut Console) {
@@ -50,7 +53,7 @@ pub(super) fn closing_lines(done: &LoadOutcome) -> Vec<String> {
     if let Some((file, reason)) = unchecked.next() {
         let others = match unchecked.count() {
             0 => String::new(),
-            count => format!(" and {count} more files"),
+            count => format!(" and {}", quantity(count as u64, "more file", "more files")),
         };
         lines.push(format!(
             "`{file}`{others}: not checked for rows that the table already has: {reason}"
@@ -94,20 +97,19 @@ pub(super) fn outcome(done: &LoadOutcome) -> Result<(), Failure> {
 }
 
 pub(super) fn loaded_line(report: &LoadReport, mode: LoadMode) -> String {
-    let unit = if mode == LoadMode::Delete {
-        "deletions"
+    let rows = if mode == LoadMode::Delete {
+        quantity(report.rows, "deletion", "deletions")
     } else {
-        "rows"
+        quantity(report.rows, "row", "rows")
     };
     let suppressed = match report.suppressed {
         0 => String::new(),
         rows => format!(", {} dropped (erased people)", thousands(rows)),
     };
     let counts = format!(
-        "{} {unit}, {} rejected{suppressed}, {} people created",
-        thousands(report.rows),
+        "{rows}, {} rejected{suppressed}, {} created",
         thousands(report.rejected),
-        thousands(report.created),
+        quantity(report.created, "person", "people"),
     );
     let (file, index) = (&report.file, report.index);
     if index == 0 {
@@ -130,8 +132,12 @@ pub(super) fn loaded_line(report: &LoadReport, mode: LoadMode) -> String {
 /// What follows the line of a loaded file.
 pub(super) fn detail_lines(report: &LoadReport) -> impl Iterator<Item = String> {
     let markers = report.null_markers.iter().map(|(column, count)| {
-        let count = thousands(*count);
-        format!("  column `{column}`: {count} missing or error values, such as N/A, are null")
+        let count = quantity(
+            *count,
+            "missing or error value, such as N/A, is",
+            "missing or error values, such as N/A, are",
+        );
+        format!("  column `{column}`: {count} null")
     });
     let advice = report.advice.iter().map(|advice| format!("  {advice}"));
     let drift = report.drift.iter().flat_map(drift_lines);

@@ -10,7 +10,7 @@ use tagma_proto::pb::{
 
 use crate::{
     console::Console,
-    output::{Bar, Bars},
+    output::{Bar, Bars, quantity},
 };
 
 /// Undo a load, as if the file had never been loaded
@@ -149,26 +149,24 @@ fn lines(answer: &Answer) -> Vec<String> {
     let mut lines = vec![match answer.already_undone {
         true => format!("{file} (load {id}) was already undone at index {index}: nothing changed"),
         false => format!(
-            "{file} (load {id}) undone at index {index}: removed {} rows and {} dead letters from \
-             `{}`",
-            thousands(answer.rows),
-            thousands(answer.rejected),
+            "{file} (load {id}) undone at index {index}: removed {} and {} from `{}`",
+            quantity(answer.rows, "row", "rows"),
+            quantity(answer.rejected, "dead letter", "dead letters"),
             answer.table,
         ),
     }];
     lines.extend(answer.restored.clone());
     lines.push(format!(
-        "identities repaired by index {}: {} people removed, {} created by splits, {} identifiers \
-         removed",
+        "identities repaired by index {}: {} removed, {} created by splits, {} removed",
         answer.settled_index,
-        thousands(answer.people_gone),
+        quantity(answer.people_gone, "person", "people"),
         thousands(answer.people_parted),
-        thousands(answer.identifiers),
+        quantity(answer.identifiers, "identifier", "identifiers"),
     ));
     if answer.people_kept > 0 {
         lines.push(format!(
-            "{} people have too many rows to be split and remain unchanged",
-            thousands(answer.people_kept)
+            "{} unchanged: too many rows to be split",
+            quantity(answer.people_kept, "person remains", "people remain")
         ));
     }
     lines

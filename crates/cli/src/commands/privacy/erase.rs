@@ -18,7 +18,7 @@ use crate::{
     args::parse_person,
     commands::list::IdentifierFileArgs,
     console::Console,
-    output::{Grid, text},
+    output::{Grid, quantity, text},
 };
 
 /// Number of entries without a person that are printed one by one.
@@ -271,8 +271,12 @@ fn print_preview(
     ));
     if preview.unknown_dead_letters > 0 {
         console.note(&format!(
-            "{} dead letters contain identifiers of no person: --block-unknown erases them too",
-            thousands(preview.unknown_dead_letters),
+            "{} identifiers of no person: --block-unknown erases them too",
+            quantity(
+                preview.unknown_dead_letters,
+                "dead letter contains",
+                "dead letters contain"
+            ),
         ));
     }
     Ok(())
@@ -299,8 +303,8 @@ fn print_skipped(target: &ErasureTarget, entries: &[ErasureEntry], console: &mut
         console.note(&format!("skipped {person}: {reason}"));
     }
     for (reason, count) in rest {
-        let count = thousands(count);
-        console.note(&format!("skipped {count} more entries: {reason}"));
+        let count = quantity(count, "more entry", "more entries");
+        console.note(&format!("skipped {count}: {reason}"));
     }
 }
 

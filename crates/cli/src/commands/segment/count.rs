@@ -9,7 +9,7 @@ use crate::{
     args::ReadAtArgs,
     commands::tag::versions::percent,
     console::Console,
-    output::{Grid, Instant},
+    output::{Grid, Instant, quantity},
 };
 
 /// Count the people who match an expression
@@ -74,9 +74,9 @@ pub(crate) async fn run(
         console.line(&counted.count.to_string())?;
     }
     console.note(&format!(
-        "{} of {} people, at index {} as of {}, in {:.1} ms",
+        "{} of {}, at index {} as of {}, in {:.1} ms",
         thousands(counted.count),
-        thousands(counted.population),
+        quantity(counted.population, "person", "people"),
         counted.log_index,
         print_timestamp(counted.as_of_unix_us),
         milliseconds(counted.elapsed_us),

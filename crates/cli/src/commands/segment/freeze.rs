@@ -1,7 +1,7 @@
 //! `tagma segment freeze`.
 
 use serde::Serialize;
-use tagma_client::{Connection, Failure, request_id, thousands};
+use tagma_client::{Connection, Failure, request_id};
 use tagma_core::schema::Name;
 use tagma_proto::pb::{
     catalog::v1::ListSegmentsRequest,
@@ -16,6 +16,7 @@ use crate::{
         list::ListAnswer,
     },
     console::Console,
+    output::quantity,
 };
 
 /// Save the current members of a segment as a static list
@@ -113,9 +114,9 @@ fn tell(frozen: &FreezeSegmentResponse, console: &mut Console) -> Result<(), Fai
         format!(", at index {} as of {}", from.index, from.as_of.0)
     });
     console.note(&format!(
-        "list {} contains {} people{from}",
+        "list {} contains {}{from}",
         list.name,
-        thousands(list.oneids)
+        quantity(list.oneids, "person", "people")
     ));
     Ok(())
 }

@@ -8,7 +8,7 @@ use arrow::{
     ipc::reader::StreamReader,
 };
 use serde::Serialize;
-use tagma_client::{Connection, Failure, thousands};
+use tagma_client::{Connection, Failure};
 use tagma_core::{
     OneId,
     time::{Zone, print_timestamp},
@@ -27,7 +27,7 @@ use crate::{
     args::{CsvArgs, OverwriteArgs, ReadAtArgs},
     commands::launch::{LaunchArgs, Subject},
     console::Console,
-    output::{Bar, Instant, cluster_zone},
+    output::{Bar, Instant, cluster_zone, quantity},
 };
 
 /// Export the people who match an expression to a file
@@ -119,8 +119,8 @@ pub(crate) async fn run(
         return Ok(());
     }
     console.note(&format!(
-        "wrote {} people to {}, at index {} as of {}",
-        thousands(answer.count),
+        "wrote {} to {}, at index {} as of {}",
+        quantity(answer.count, "person", "people"),
         answer.file,
         answer.index,
         print_timestamp(received.as_of_unix_us)

@@ -147,7 +147,7 @@ async fn a_cursor_brings_the_rest_as_lines_of_json() {
     *server.fake.members.lock().expect("not poisoned") = vec![script(vec![rest], false)];
     let (code, _, told) = server.tagma(&arguments).await;
     assert_eq!(code, 0, "{told}");
-    assert!(told.starts_with("wrote 1 people to "), "{told}");
+    assert!(told.starts_with("wrote 1 person to "), "{told}");
     let expected = "{\"oneid\":4294967299,\"phone\":[\"b4294967299\",\"a4294967299\"]}\n";
     assert_eq!(fs::read_to_string(&path).expect("written"), expected);
 }

@@ -20,7 +20,12 @@ use tagma_proto::pb::catalog::v1::ListTablesRequest;
 use tokio_util::sync::CancellationToken;
 
 use super::kafka_security::KafkaSecurityArgs;
-use crate::{args::parse_duration, commands::serve::metrics, console::Console, output::Grid};
+use crate::{
+    args::parse_duration,
+    commands::serve::metrics,
+    console::Console,
+    output::{Grid, quantity},
+};
 
 /// Stream the messages of a Kafka topic into a table
 ///
@@ -249,11 +254,11 @@ fn parse_cluster(text: &str) -> Result<String, String> {
 
 fn line(report: &StreamReport) -> String {
     format!(
-        "{} rows, {} rejected, {} skipped; {} messages behind",
-        thousands(report.rows),
+        "{}, {} rejected, {} skipped; {} behind",
+        quantity(report.rows, "row", "rows"),
         thousands(report.rejected),
         thousands(report.skipped),
-        thousands(report.lag())
+        quantity(report.lag(), "message", "messages")
     )
 }
 

@@ -1,11 +1,11 @@
 //! `tagma table convert`.
 
 use clap::{ArgGroup, ValueEnum};
-use tagma_client::{Connection, Failure, thousands};
+use tagma_client::{Connection, Failure};
 use tagma_core::schema::{KeyScope, Name, TableKind};
 use tagma_load::{Conversion, Converted, convert_table, parse_column};
 
-use crate::{commands::load::files::Scope, console::Console};
+use crate::{commands::load::files::Scope, console::Console, output::quantity};
 
 /// Change the kind, the key or the key scope of a table, without loading again
 ///
@@ -95,14 +95,18 @@ pub(crate) async fn run(
 
 fn summary(converted: &Converted) -> String {
     let Converted { table, kind, .. } = converted;
-    let count = |rows: Option<u64>| rows.map_or("an unknown number of".to_owned(), thousands);
-    let (before, after) = (count(converted.rows_before), count(converted.rows_after));
+    let count = |rows: Option<u64>| match rows {
+        Some(rows) => quantity(rows, "row", "rows"),
+        None => "an unknown number of rows".to_owned(),
+    };
+    let before = count(converted.rows_before);
+    let after = count(converted.rows_after);
     match converted.index {
         None if converted.rows_after.is_none() => format!("table `{table}` was not changed"),
-        None => format!("table `{table}` has {before} rows, and would have {after} rows"),
+        None => format!("table `{table}` has {before}, and would have {after}"),
         Some(index) => format!(
-            "table `{table}` is {kind} from index {index}: {before} rows before, {after} rows \
-             after. Run the tags again, and update the table's document if you keep one"
+            "table `{table}` is {kind} from index {index}: {before} before, {after} after. Run the \
+             tags again, and update the table's document if you keep one"
         ),
     }
 }

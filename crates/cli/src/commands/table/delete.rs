@@ -4,7 +4,10 @@ use serde::Serialize;
 use tagma_client::{Connection, Failure, request_id, thousands};
 use tagma_proto::pb::catalog::v1::{DeleteTableRequest, DeleteTableResponse};
 
-use crate::{console::Console, output::Bars};
+use crate::{
+    console::Console,
+    output::{Bars, quantity},
+};
 
 /// Permanently delete a table with its rows and dead letters
 ///
@@ -105,21 +108,20 @@ fn lines(answer: &Answer) -> Vec<String> {
     let mut lines = vec![if answer.already_deleted {
         format!("table `{table}` was already deleted at index {index}")
     } else {
-        let rows = thousands(answer.rows);
-        format!("table `{table}` deleted at index {index}: removed {rows} rows")
+        let rows = quantity(answer.rows, "row", "rows");
+        format!("table `{table}` deleted at index {index}: removed {rows}")
     }];
     lines.push(format!(
-        "identities repaired by index {}: {} people removed, {} created by splits, {} identifiers \
-         removed",
+        "identities repaired by index {}: {} removed, {} created by splits, {} removed",
         answer.finished_index,
-        thousands(answer.people_removed),
+        quantity(answer.people_removed, "person", "people"),
         thousands(answer.people_split),
-        thousands(answer.identifiers_removed),
+        quantity(answer.identifiers_removed, "identifier", "identifiers"),
     ));
     if answer.people_kept > 0 {
         lines.push(format!(
-            "{} people have too many rows to be split and remain unchanged",
-            thousands(answer.people_kept)
+            "{} unchanged: too many rows to be split",
+            quantity(answer.people_kept, "person remains", "people remain")
         ));
     }
     if !answer.identifier_types.is_empty() {

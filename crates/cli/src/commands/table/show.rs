@@ -1,12 +1,12 @@
 //! `tagma table show`.
 
 use serde::Serialize;
-use tagma_client::{Connection, Failure, thousands};
+use tagma_client::{Connection, Failure};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::{catalog::v1::ListTablesRequest, ingest::v1::ListQualityRequest};
 
 use super::{load_response::LoadAnswer, response::TableAnswer, sheet};
-use crate::console::Console;
+use crate::{console::Console, output::quantity};
 
 /// Show a table's columns, column statistics of its last load, recent loads and drift
 ///
@@ -78,7 +78,7 @@ pub(crate) async fn run(
     // The number is also 0 for a caller who may not see statistics.
     let received = match answer.table.rows {
         0 => String::new(),
-        rows => format!(", {} rows received", thousands(rows)),
+        rows => format!(", {} received", quantity(rows, "row", "rows")),
     };
     console.note(&format!(
         "{} table{adds}{declared}{received}, time zone: {}",

@@ -7,7 +7,10 @@ use tagma_proto::pb::tag::v1::{
     CheckHealthRequest, ListHealthRequest, ListHealthResponse, TagHealth,
 };
 
-use crate::{console::Console, output::Grid};
+use crate::{
+    console::Console,
+    output::{Grid, quantity},
+};
 
 /// Show the quality score and usage of tags, lowest score first
 ///
@@ -81,8 +84,8 @@ pub(crate) async fn run(
     }
     if unmeasured_tags > 0 {
         let message = format!(
-            "{unmeasured_tags} tags could not be measured, so findings may be missing: see \
-             `tagma cluster status`"
+            "{} could not be measured, so findings may be missing: see `tagma cluster status`",
+            quantity(u64::from(unmeasured_tags), "tag", "tags")
         );
         return Err(Failure::local(ErrorKind::Unavailable, message));
     }

@@ -2,14 +2,14 @@
 
 use clap::Subcommand;
 use serde_json::json;
-use tagma_client::{Connection, Failure, thousands};
+use tagma_client::{Connection, Failure};
 use tagma_core::{schema::Name, time::print_timestamp};
 use tagma_proto::pb::tag::v1::{ListManualTagsRequest, SetManualValueRequest};
 
 use crate::{
     args::parse_person,
     console::Console,
-    output::{Grid, Instant, text},
+    output::{Grid, Instant, quantity, text},
 };
 
 #[derive(Debug, Subcommand)]
@@ -87,13 +87,8 @@ pub(crate) async fn run(
         note: args.note.clone().unwrap_or_default(),
     };
     let stored = connection.set_manual_value(request).await?;
-    let noun = if stored.people == 1 {
-        "person"
-    } else {
-        "people"
-    };
-    let (tag, people) = (&args.tag, thousands(stored.people));
-    console.note(&format!("changed {tag} for {people} {noun}"));
+    let people = quantity(stored.people, "person", "people");
+    console.note(&format!("changed {} for {people}", args.tag));
     let unpublished = text(&stored.unpublished);
     if let Some(reason) = &unpublished {
         console.note(&format!(

@@ -15,7 +15,7 @@ use super::{
 use crate::{
     args::{InstantArg, micros},
     console::Console,
-    output::{FailureAnswer, VersionAnswer},
+    output::{FailureAnswer, VersionAnswer, quantity},
 };
 
 /// Compute tags now and publish them atomically
@@ -133,10 +133,11 @@ fn tell(run: &RunResponse, console: &mut Console) -> Result<(), Failure> {
         console.grid(&versions::grid(&run.versions))?;
         versions::note_unassigned(console, &run.versions);
         let skipped = run.versions.iter().filter(|one| one.reused_from > 0);
-        let (skipped, all) = (skipped.count(), run.versions.len());
+        let skipped = skipped.count();
+        let all = quantity(run.versions.len() as u64, "tag", "tags");
         if skipped > 0 {
             console.note(&format!(
-                "skipped {skipped} of {all} tags, whose definitions and inputs are unchanged: \
+                "skipped {skipped} of {all}, whose definitions and inputs are unchanged: \
                  --force computes them"
             ));
         }

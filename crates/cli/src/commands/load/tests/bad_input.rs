@@ -407,5 +407,5 @@ async fn a_text_file_that_was_cut_short_says_so() {
     let note = "the last row (2) is invalid and has no line ending, so the file may be truncated: \
                 the row has 2 fields, expected 3";
     assert!(rest.contains(note), "{rest}");
-    assert!(rest.contains("1 rows, 1 rejected"), "{rest}");
+    assert!(rest.contains("1 row, 1 rejected"), "{rest}");
 }

@@ -194,6 +194,6 @@ async fn stray_values_reject_their_rows_and_keep_the_column_types() {
     let text = "id,at,n\na,2026-01-31 08:00:00,1\nb,2026-01-31 09:00:00,inf\nc,1380013800,2\n";
     let file = bench.file("a.csv", text);
     let rest = bench.loaded(&[&file, "--time", "at"]).await;
-    assert!(rest.contains("1 rows, 2 rejected"), "{rest}");
+    assert!(rest.contains("1 row, 2 rejected"), "{rest}");
     assert_eq!(bench.columns(), ["at timestamp", "n int"]);
 }

@@ -500,7 +500,7 @@ async fn the_first_bad_file_is_the_first_by_order_and_not_by_time() {
         .collect();
     let all: Vec<&str> = files.iter().map(String::as_str).collect();
     let rest = bench.loaded(&all).await;
-    let counts = ": 1 rows, 0 rejected";
+    let counts = ": 1 row, 0 rejected";
     let told = rest.lines().filter_map(|line| line.split_once(counts));
     let told: Vec<&str> = told.map(|(file, _)| file).collect();
     assert_eq!(told, all, "{rest}");
