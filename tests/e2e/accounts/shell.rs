@@ -141,7 +141,7 @@ pub(crate) fn start(flags: &[&str]) -> Result<(Server, String)> {
 }
 
 /// All files below a directory, sorted.
-pub(super) fn files(directory: &Path) -> Result<Vec<PathBuf>> {
+pub(crate) fn files(directory: &Path) -> Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(directory)? {
         let path = entry?.path();

@@ -28,13 +28,12 @@ const STATES: [&str; 10] = [
     "paid", "paid", "paid", "paid", "shipped", "shipped", "shipped", "unpaid", "closed", "lost",
 ];
 
-const COMMON_FLAGS: [&str; 3] = [
-    "--shards=2",
-    "--timezone=Asia/Shanghai",
-    "--partition-rows=1",
-];
+const COMMON_FLAGS: &[&str] = &["--shards=2", "--timezone=Asia/Shanghai"];
 
-/// Every entry is flushed by month and compacted, and keys are mostly in files.
+/// Makes even this small table be stored by month.
+pub(super) const BY_MONTH: &[&str] = &["--partition-rows=1"];
+
+/// Every entry is flushed and compacted, and keys are mostly in files.
 const FILES: &[&str] = &[
     "--flush-rows=1",
     "--flush-interval=50ms",
@@ -110,6 +109,14 @@ const EDITS: [Edit; 10] = [
     Edit::Outdated,
 ];
 
+/// A merge that is not undone.
+struct Merge {
+    survivor: i64,
+    loser: i64,
+    /// The people who had the loser's OneID.
+    moved: Vec<usize>,
+}
+
 pub(super) struct Shop {
     pub(super) api: Api,
     pub(super) random: StdRng,
@@ -117,12 +124,18 @@ pub(super) struct Shop {
     pub(super) past: Vec<Snapshot>,
     has_versions: bool,
     is_flushing: bool,
+    /// [`BY_MONTH`], or no flags.
+    layout: &'static [&'static str],
     /// Its row IDs are the keys of `lines`. An erased row is a deletion, because it continues to
     /// outrank older versions.
     model: Model,
     lines: BTreeMap<i64, Line>,
     last_order: i64,
     erased: BTreeSet<usize>,
+    /// Oldest first, without those of erased people.
+    merges: Vec<Merge>,
+    /// The index by which the last unmerge had returned its rows.
+    unmerged_index: u64,
     /// The person to whom an order last moved.
     last_recipient: usize,
     /// Loads with an erased version of a key that another person has had. What their undo brings
@@ -135,8 +148,12 @@ pub(super) struct Shop {
 
 impl Shop {
     /// A shop with people, a catalogue and a first export, on a server that flushes every entry.
-    pub(super) fn open(seed: u64, has_versions: bool) -> Result<Self> {
-        let mut api = Api::start_with(&[&COMMON_FLAGS[..], FILES].concat())?;
+    pub(super) fn open(
+        seed: u64,
+        has_versions: bool,
+        layout: &'static [&'static str],
+    ) -> Result<Self> {
+        let mut api = Api::start_with(&[COMMON_FLAGS, layout, FILES].concat())?;
         api.request_rows = 100;
         let version = if has_versions { "version: v\n" } else { "" };
         api.apply(&format!("{TABLES}{version}---\n{EVENT}"))?;
@@ -153,6 +170,7 @@ impl Shop {
             past: Vec::new(),
             has_versions,
             is_flushing: true,
+            layout,
             model: Model {
                 oneids: people.into_iter().map(|(_, oneid)| oneid).collect(),
                 has_table_keys: true,
@@ -161,6 +179,8 @@ impl Shop {
             lines: BTreeMap::new(),
             last_order: 0,
             erased: BTreeSet::new(),
+            merges: Vec::new(),
+            unmerged_index: 0,
             last_recipient: 0,
             final_loads: BTreeSet::new(),
             catalogue,
@@ -273,10 +293,33 @@ impl Shop {
         let names = Vec::from_iter(oneids.iter().map(|oneid| format!("oneid:{oneid}")));
         let merged = self.api.ask(&["identity", "merge", &names[0], &names[1]])?;
         let survivor = merged["survivor"].as_i64().context("no survivor")?;
-        for oneid in &mut self.model.oneids {
-            if oneids.contains(oneid) {
-                *oneid = survivor;
-            }
+        let loser = oneids[usize::from(oneids[0] == survivor)];
+        let mut moved = self.living();
+        moved.retain(|person| self.model.oneids[*person] == loser);
+        for person in &moved {
+            self.model.oneids[*person] = survivor;
+        }
+        self.merges.push(Merge {
+            survivor,
+            loser,
+            moved,
+        });
+        Ok(())
+    }
+
+    /// Undoes the latest merge, if there is one, and allows the two people to be merged again.
+    pub(super) fn unmerge(&mut self) -> Result<()> {
+        let Some(merge) = self.merges.pop() else {
+            return Ok(());
+        };
+        let survivor = format!("oneid:{}", merge.survivor);
+        let loser = format!("oneid:{}", merge.loser);
+        let unmerged = self.api.ask(&["identity", "unmerge", &loser])?;
+        ensure!(unmerged["holder"] == merge.survivor, "{unmerged}");
+        self.unmerged_index = unmerged["landed_index"].as_u64().context("no index")?;
+        self.api.ask(&["identity", "lift", &survivor, &loser])?;
+        for person in merge.moved {
+            self.model.oneids[person] = merge.loser;
         }
         Ok(())
     }
@@ -293,6 +336,10 @@ impl Shop {
         self.erased.extend(profiles);
 
         let erased = &self.erased;
+        self.merges
+            .retain(|merge| !erased.contains(&merge.moved[0]));
+        // Erasing an unmerged person makes the indexes before the unmerge unreadable.
+        self.past.retain(|state| state.index >= self.unmerged_index);
         let keys = |is_erased: bool| {
             let mut lines = Vec::from_iter(self.lines.values());
             lines.retain(|line| erased.contains(&line.person) == is_erased);
@@ -319,11 +366,17 @@ impl Shop {
 
     /// Kills the server. If it flushed every entry, it now keeps rows in memory, and vice versa.
     pub(super) fn restart(&mut self) -> Result<()> {
-        self.is_flushing = !self.is_flushing;
-        let storage = if self.is_flushing { FILES } else { MEMORY };
-        let server = &mut self.api.server;
-        server.set_flags(&[&COMMON_FLAGS[..], storage].concat());
-        server.restart()
+        self.configure(self.layout, !self.is_flushing);
+        self.api.server.restart()
+    }
+
+    /// Sets the flags of the server's next start.
+    pub(super) fn configure(&mut self, layout: &'static [&'static str], is_flushing: bool) {
+        self.layout = layout;
+        self.is_flushing = is_flushing;
+        let storage = if is_flushing { FILES } else { MEMORY };
+        let flags = [COMMON_FLAGS, layout, storage].concat();
+        self.api.server.set_flags(&flags);
     }
 
     fn living(&self) -> Vec<usize> {

@@ -3,4 +3,5 @@
 mod history;
 mod queries;
 mod random;
+mod repartition;
 mod sales;

@@ -7,7 +7,7 @@ use tagma_tests::{
     harness::wait_until,
 };
 
-use super::history::Shop;
+use super::history::{BY_MONTH, Shop};
 use super::queries::{self, AS_OF, LIVE_TAGS, Query, RUN_TAGS, TAGS};
 use super::sales::{Sale, Snapshot, select};
 use crate::event_analysis::result_rows::{Rows, compare, extract};
@@ -20,6 +20,7 @@ enum Step {
     Dump,
     Delete,
     Merge,
+    Unmerge,
     UndoEarlier,
     UndoLatest,
     ChangeCatalogue,
@@ -32,7 +33,7 @@ enum Step {
 
 /// What is compared after a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Check {
+pub(super) enum Check {
     /// Every line of the event, everyone's live tags, and customers' pages.
     Lines,
     /// Also the other queries, and the other tags after a run.
@@ -57,8 +58,33 @@ const SHORT_RUN: [(Step, Check); 14] = [
     (Step::Merge, Check::Everything),
 ];
 
+/// Rows return from months that were flushed before and after the merge, and from memory.
+const UNMERGE_RUN: [Step; 21] = [
+    Step::Merge,
+    Step::Merge,
+    Step::Merge,
+    Step::ExportAndSplit,
+    Step::Unmerge,
+    Step::UndoLatest,
+    Step::Export,
+    Step::Restart,
+    Step::Export,
+    Step::Unmerge,
+    Step::ReadPast,
+    Step::Restart,
+    Step::ExportAndSplit,
+    Step::Unmerge,
+    Step::Restart,
+    Step::ReadPast,
+    Step::Merge,
+    Step::Unmerge,
+    Step::Restart,
+    Step::Erase,
+    Step::Purge,
+];
+
 /// A long run continues the short one with steps drawn from these.
-const RANDOM_STEPS: [Step; 16] = [
+const RANDOM_STEPS: [Step; 18] = [
     Step::Export,
     Step::Export,
     Step::Export,
@@ -66,6 +92,8 @@ const RANDOM_STEPS: [Step; 16] = [
     Step::Dump,
     Step::Delete,
     Step::Merge,
+    Step::Merge,
+    Step::Unmerge,
     Step::UndoEarlier,
     Step::UndoEarlier,
     Step::UndoLatest,
@@ -100,6 +128,14 @@ fn long_histories_without_versions_give_the_results_of_the_oracle() -> Result<()
     run(test, false, long_run)
 }
 
+#[test]
+fn unmerges_on_monthly_runs_give_the_results_of_the_oracle() -> Result<()> {
+    let test = "unmerges_on_monthly_runs_give_the_results_of_the_oracle";
+    run(test, true, |_| {
+        UNMERGE_RUN.map(|step| (step, Check::Everything)).to_vec()
+    })
+}
+
 /// The purge is last, because it changes what an undo brings back and which indexes are readable.
 fn long_run(shop: &mut Shop) -> Vec<(Step, Check)> {
     let mut steps = SHORT_RUN.map(|(step, _)| step).to_vec();
@@ -114,7 +150,7 @@ fn run(test: &str, has_versions: bool, plan: fn(&mut Shop) -> Vec<(Step, Check)>
     let seed = test_seed();
     let repeat = command("e2e", test, seed);
     let _named = Named::new(repeat.clone());
-    let opened = Shop::open(seed, has_versions).and_then(define_tags);
+    let opened = Shop::open(seed, has_versions, BY_MONTH).and_then(define_tags);
     let mut shop = opened.with_context(|| format!("seed {seed}, before the first step"))?;
     let mut done = Vec::new();
     for (number, (step, check)) in plan(&mut shop).into_iter().enumerate() {
@@ -127,7 +163,7 @@ fn run(test: &str, has_versions: bool, plan: fn(&mut Shop) -> Vec<(Step, Check)>
     Ok(())
 }
 
-fn define_tags(shop: Shop) -> Result<Shop> {
+pub(super) fn define_tags(shop: Shop) -> Result<Shop> {
     shop.api.apply(TAGS)?;
     for tag in LIVE_TAGS {
         wait_until("the tag is live", || {
@@ -146,6 +182,7 @@ fn perform(shop: &mut Shop, step: Step) -> Result<()> {
         Step::Dump => shop.export(true),
         Step::Delete => shop.delete(),
         Step::Merge => shop.merge(),
+        Step::Unmerge => shop.unmerge(),
         Step::UndoEarlier => shop.undo(false),
         Step::UndoLatest => shop.undo(true),
         Step::ChangeCatalogue => shop.change_catalogue(),
@@ -158,7 +195,7 @@ fn perform(shop: &mut Shop, step: Step) -> Result<()> {
 }
 
 /// The split proves that queries read flushed and rewritten runs.
-fn export_and_split(shop: &mut Shop) -> Result<()> {
+pub(super) fn export_and_split(shop: &mut Shop) -> Result<()> {
     shop.export(false)?;
     let server = &shop.api.server;
     wait_until("repeated rows are in superseded runs", || {
@@ -167,7 +204,7 @@ fn export_and_split(shop: &mut Shop) -> Result<()> {
     })
 }
 
-fn check_present(shop: &mut Shop, check: Check) -> Result<()> {
+pub(super) fn check_present(shop: &mut Shop, check: Check) -> Result<()> {
     if check == Check::Everything {
         let mut arguments = vec!["tag", "run", AS_OF];
         arguments.extend(RUN_TAGS);
@@ -189,7 +226,7 @@ fn check_present(shop: &mut Shop, check: Check) -> Result<()> {
 }
 
 /// Reads a random state from the earlier half of those that are readable.
-fn check_past(shop: &mut Shop) -> Result<()> {
+pub(super) fn check_past(shop: &mut Shop) -> Result<()> {
     let position = shop.random.random_range(0..shop.past.len().div_ceil(2));
     let checked = check_snapshot(shop, &shop.past[position], Check::Everything);
     checked.context("at an earlier index")
