@@ -16,7 +16,13 @@ use arrow::error::ArrowError;
 use datafusion::common::HashMap;
 
 /// Common factors that are tried: timestamps often have whole seconds or milliseconds.
-const STEPS: [u64; 2] = [1_000_000, 1_000];
+const SECOND: u64 = 1_000_000;
+const MILLISECOND: u64 = 1_000;
+
+/// Once a block has this many distinct strings, the rest is no longer searched for repeats unless
+/// [`REPEATS_MIN`] were found. Order numbers repeat only in adjacent rows.
+const PROBED_STRINGS: usize = 1_024;
+const REPEATS_MIN: usize = 16;
 
 /// The rows by which a search first widens its range around an estimated position.
 const SEARCH_STEP: usize = 32;
@@ -40,25 +46,45 @@ struct PackedInts {
 
 impl PackedInts {
     fn new(values: &[i64]) -> Self {
-        let min = values.iter().copied().min().unwrap_or(0);
-        let max = values.iter().copied().max().unwrap_or(0);
-        let divides = |step: &u64| values.iter().all(|v| v.abs_diff(min).is_multiple_of(*step));
-        let step = STEPS.into_iter().find(|step| min < max && divides(step));
-        let step = step.unwrap_or(1);
-        let bits = u64::BITS - (max.abs_diff(min) / step).leading_zeros();
-        let mut words = vec![0_u64; values.len() * bits as usize / 64 + 2];
-        for (row, value) in values.iter().enumerate() {
-            let distance = value.abs_diff(min);
-            let steps = if step == 1 { distance } else { distance / step };
-            let at = row * bits as usize;
-            let placed = u128::from(steps) << (at % 64);
-            words[at / 64] |= placed as u64;
-            words[at / 64 + 1] |= (placed >> 64) as u64;
+        let mut min = values.first().copied().unwrap_or(0);
+        let mut max = min;
+        for value in values {
+            min = min.min(*value);
+            max = max.max(*value);
         }
+        if min < max && are_multiples::<SECOND>(values, min) {
+            Self::with_step::<SECOND>(values, min, max)
+        } else if min < max && are_multiples::<MILLISECOND>(values, min) {
+            Self::with_step::<MILLISECOND>(values, min, max)
+        } else {
+            Self::with_step::<1>(values, min, max)
+        }
+    }
+
+    /// A constant step needs no division instruction.
+    fn with_step<const STEP: u64>(values: &[i64], min: i64, max: i64) -> Self {
+        let bits = u64::BITS - (max.abs_diff(min) / STEP).leading_zeros();
+        let mut words = vec![0_u64; values.len() * bits as usize / 64 + 2];
+        let mut position = 0;
+        let mut word = 0_u64;
+        let mut filled = 0_u32;
+        for value in values {
+            let steps = value.abs_diff(min) / STEP;
+            word |= steps << filled;
+            filled += bits;
+            if filled >= u64::BITS {
+                words[position] = word;
+                position += 1;
+                filled -= u64::BITS;
+                // The `filled` highest bits did not fit.
+                word = steps.checked_shr(bits - filled).unwrap_or(0);
+            }
+        }
+        words[position] = word;
         Self {
             min,
             max,
-            step,
+            step: STEP,
             bits,
             words: words.into(),
         }
@@ -73,6 +99,12 @@ impl PackedInts {
     }
 }
 
+/// Whether all `values` are a multiple of `STEP` above `min`.
+fn are_multiples<const STEP: u64>(values: &[i64], min: i64) -> bool {
+    let mut distances = values.iter().map(|value| value.abs_diff(min));
+    distances.all(|distance| distance.is_multiple_of(STEP))
+}
+
 /// The values of one column in one block.
 #[derive(Debug)]
 pub(super) struct PackedColumn {
@@ -81,7 +113,7 @@ pub(super) struct PackedColumn {
     low: PackedInts,
     /// The multiples of 2^64 of decimals, if any is beyond 64 bits.
     high: Option<PackedInts>,
-    /// The distinct strings.
+    /// The strings, with few repeats.
     strings: Option<StringArray>,
     nulls: Option<NullBuffer>,
 }
@@ -235,20 +267,28 @@ impl PackedColumn {
     }
 }
 
-/// For each row the position of its string, and the distinct strings.
+/// For each row the position of its string, and the strings, which are mostly distinct.
 fn dictionary(strings: &StringArray) -> (Vec<i64>, StringArray) {
     let mut known: HashMap<&str, i64> = HashMap::default();
     let mut distinct: Vec<&str> = Vec::new();
-    let (mut codes, mut last) = (Vec::with_capacity(strings.len()), None);
+    let mut codes = Vec::with_capacity(strings.len());
+    let mut last = None;
+    let mut repeats = 0;
     for string in strings {
         let string = string.unwrap_or_default();
+        let next = distinct.len() as i64;
         let code = match last {
             Some((previous, code)) if previous == string => code,
-            _ => *known.entry(string).or_insert_with(|| {
-                distinct.push(string);
-                distinct.len() as i64 - 1
-            }),
+            _ if distinct.len() >= PROBED_STRINGS && repeats < REPEATS_MIN => next,
+            _ => {
+                let code = *known.entry(string).or_insert(next);
+                repeats += usize::from(code != next);
+                code
+            }
         };
+        if code == next {
+            distinct.push(string);
+        }
         last = Some((string, code));
         codes.push(code);
     }

@@ -12,7 +12,7 @@ use tagma_core::time::Zone;
 use tagma_core::{OneId, Ordinal, ShardId};
 
 use super::cache::{BlockColumns, RowCache, SectionReader};
-use super::packed::gather;
+use super::packed::{PackedColumn, gather};
 use crate::arrow_types::{FROM, IDS, ONEID, ORIGIN, SEQ, tag_data_type};
 use crate::columns::numbers;
 use crate::person_rows::Error;
@@ -116,6 +116,25 @@ struct FoundBlock {
     rows: Vec<u32>,
 }
 
+impl FoundBlock {
+    /// A block that the cache has no room for is reduced to the wanted rows. Otherwise a read of
+    /// many people would hold the whole table, outside of the cache's budget.
+    fn new(fields: &[FieldRef], columns: BlockColumns, rows: Vec<u32>) -> Result<Self, Error> {
+        if columns.iter().all(|column| Arc::strong_count(column) > 1) {
+            return Ok(Self { columns, rows });
+        }
+        let mut reduced = Vec::with_capacity(columns.len());
+        for (field, column) in fields.iter().zip(&columns) {
+            let array = gather(field.data_type(), &[(&**column, &rows[..])])?;
+            reduced.push(Arc::new(PackedColumn::new(&array)?));
+        }
+        Ok(Self {
+            columns: reduced,
+            rows: (0..rows.len() as u32).collect(),
+        })
+    }
+}
+
 impl FoundRows {
     fn to_batch(&self) -> Result<RecordBatch, Error> {
         let mut columns = Vec::with_capacity(self.fields.len() + 1);
@@ -161,7 +180,8 @@ async fn find_rows(
             let rows = columns[0].rows_with(within(people, blocks[*block].oneids));
             count += rows.len();
             if !rows.is_empty() {
-                found.blocks.push(FoundBlock { columns, rows });
+                let kept = FoundBlock::new(&found.fields, columns, rows)?;
+                found.blocks.push(kept);
             }
         }
     }

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, BinaryArray, BooleanArray, Decimal128Array, Int64Array, RecordBatch};
+use arrow::array::{
+    ArrayRef, BinaryArray, BooleanArray, Decimal128Array, Int64Array, RecordBatch, StringArray,
+};
 use arrow::compute::{concat, concat_batches, filter_record_batch};
 use tagma_core::LogIndex;
 use tagma_core::schema::TableKind;
@@ -49,6 +51,34 @@ fn extreme_values_and_nulls_survive_packing() {
         let found = gather(array.data_type(), &parts).expect("a stored type");
         let expected = concat(&[&*array.slice(2, 2), &*array.slice(0, 2)]).expect("one type");
         assert_eq!(&found, &expected);
+    }
+}
+
+fn assert_survives_packing(array: &ArrayRef) {
+    let packed = PackedColumn::new(array).expect("a stored type");
+    let rows = Vec::from_iter(0..array.len() as u32);
+    let found = gather(array.data_type(), &[(&packed, &rows[..])]).expect("a stored type");
+    assert_eq!(&found, array);
+}
+
+#[test]
+fn integers_of_every_width_and_step_survive_packing() {
+    let scattered = |row: i64| row.wrapping_mul(0x1e37_79b9_7f4a_7c15);
+    for shift in 0..64 {
+        for step in [1, 1_000, 1_000_000] {
+            let values = (0..200).map(|row| (scattered(row) >> shift).wrapping_mul(step));
+            let array: ArrayRef = Arc::new(Int64Array::from_iter_values(values));
+            assert_survives_packing(&array);
+        }
+    }
+}
+
+#[test]
+fn strings_survive_packing_however_late_they_repeat() {
+    for period in [7, 1_500, 4_000] {
+        let string = |row: u32| (row != 7_000).then(|| format!("order {}", row / 2 % period));
+        let array: ArrayRef = Arc::new((0..8_000).map(string).collect::<StringArray>());
+        assert_survives_packing(&array);
     }
 }
 
