@@ -61,6 +61,7 @@ struct ComparedRows {
     entries: Vec<RowEntry>,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct RowEntry {
     oneid: i64,
     seq: i64,
@@ -197,8 +198,7 @@ impl<'a> RowComparison<'a> {
                 });
             }
         }
-        rows.entries
-            .sort_unstable_by_key(|row| (row.oneid, row.seq));
+        rows.entries = sorted_entries(&rows.entries);
         Ok(rows)
     }
 
@@ -268,6 +268,38 @@ impl RowPairs {
     }
 }
 
+/// `entries` by person and then by `_seq`. They are first distributed among equal ranges of OneIDs,
+/// which leaves only a few to sort in each.
+fn sorted_entries(entries: &[RowEntry]) -> Vec<RowEntry> {
+    let oneids = || entries.iter().map(|row| row.oneid);
+    let first = oneids().min().unwrap_or(0);
+    let span = oneids().max().unwrap_or(0).abs_diff(first);
+    let width = span / entries.len().max(1) as u64 + 1;
+    let shift = width.next_power_of_two().trailing_zeros();
+    let range_of = |row: &RowEntry| (row.oneid.abs_diff(first) >> shift) as usize;
+    let mut positions = vec![0_usize; (span >> shift) as usize + 1];
+    for row in entries {
+        positions[range_of(row)] += 1;
+    }
+    let mut total = 0;
+    for position in &mut positions {
+        let count = std::mem::replace(position, total);
+        total += count;
+    }
+    let mut sorted = entries.to_vec();
+    for row in entries {
+        let position = &mut positions[range_of(row)];
+        sorted[*position] = *row;
+        *position += 1;
+    }
+    let mut start = 0;
+    for end in positions {
+        sorted[start..end].sort_unstable_by_key(|row| (row.oneid, row.seq));
+        start = end;
+    }
+    sorted
+}
+
 /// Removes the leading entries of one person from `entries`, and returns them.
 fn split_off_person<'a>(entries: &mut &'a [RowEntry], oneid: i64) -> &'a [RowEntry] {
     let all = *entries;
@@ -326,4 +358,29 @@ fn with_origin(batch: RecordBatch) -> Result<RecordBatch, ArrowError> {
     let columns = names.zip(batch.columns().iter().cloned());
     let origins = new_null_array(&DataType::Int64, batch.num_rows());
     RecordBatch::try_from_iter(columns.chain([(ORIGIN, origins)]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_are_sorted_however_people_are_spread() {
+        let spreads: [fn(i64) -> i64; 4] = [|_| 7, |n| n / 3, |n| n % 40 * 977, |n| n.pow(5)];
+        for spread in spreads {
+            for count in [0, 1, 2, 1_000] {
+                let entry = |row: u32| RowEntry {
+                    oneid: spread(i64::from(row * 389 % 1_000)),
+                    seq: i64::from(row * 7 % 1_000),
+                    batch: 0,
+                    row,
+                    is_comparable: true,
+                };
+                let mut entries = Vec::from_iter((0..count).map(entry));
+                let sorted = sorted_entries(&entries);
+                entries.sort_by_key(|row| (row.oneid, row.seq));
+                assert_eq!(sorted, entries);
+            }
+        }
+    }
 }
