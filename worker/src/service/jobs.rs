@@ -1,5 +1,7 @@
 //! Tag runs over one shard.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use tagma_core::catalog::{JobId, codec};
 use tagma_core::job::TagJobSpec;
@@ -61,6 +63,9 @@ impl Service {
             format: SectionFormat::at_level(run.feature_level),
             local_shards: owned.min(self.gates.tag_runs_max),
         };
-        Ok(exec::run_tags(&self.threads, &self.store, &self.tags, &snapshot, job).await?)
+        let names = BTreeSet::from_iter(job.spec.tags.iter().map(|tag| tag.name.clone()));
+        let pack = exec::run_tags(&self.threads, &self.store, &self.tags, &snapshot, job).await?;
+        self.tags.live().record_run(run.shard.0, &names);
+        Ok(pack)
     }
 }

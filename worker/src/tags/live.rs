@@ -4,7 +4,7 @@
 //! version.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -94,6 +94,11 @@ impl LastRead {
             count: matches!(kind, ReadKind::Count).then_some(time),
         }
     }
+
+    /// Whether `index` is the highest one that was read, and the last read was of all values.
+    pub(crate) fn is_scan_at(&self, index: LogIndex) -> bool {
+        self.index == index && self.scan == Some(self.time)
+    }
 }
 
 /// A version of a live tag in a shard.
@@ -122,6 +127,8 @@ struct States {
     recent: VecDeque<LiveState>,
     checkpoints: VecDeque<LiveState>,
     last_read: LastRead,
+    /// Whether the tag was run since that read, so that the next one will name another version.
+    has_later_run: bool,
 }
 
 impl States {
@@ -191,6 +198,7 @@ impl LiveTag {
                 recent: VecDeque::new(),
                 checkpoints: VecDeque::new(),
                 last_read,
+                has_later_run: false,
             }),
         }
     }
@@ -258,7 +266,9 @@ impl LiveTag {
     }
 
     fn record(&self, read: LastRead) {
-        let last = &mut self.states.lock().last_read;
+        let states = &mut *self.states.lock();
+        let last = &mut states.last_read;
+        states.has_later_run &= read.time <= last.time;
         (last.index, last.time) = (last.index.max(read.index), last.time.max(read.time));
         (last.scan, last.count) = (last.scan.max(read.scan), last.count.max(read.count));
     }
@@ -394,6 +404,16 @@ impl LiveTags {
         Arc::clone(self.bulk_updates.lock().entry(shard).or_default())
     }
 
+    /// Records a run of `tags` in a shard. Their versions count as replaced until they are read
+    /// again, so that no update is spent on them.
+    pub(crate) fn record_run(&self, shard: ShardId, tags: &BTreeSet<Name>) {
+        for tag in self.all() {
+            if tag.key.shard == shard && tags.contains(&tag.key.tag) {
+                tag.states.lock().has_later_run = true;
+            }
+        }
+    }
+
     /// The newest version of each tag that is in use in a shard. Drops those that are idle.
     pub(crate) fn in_use(&self, shard: ShardId) -> Vec<Arc<LiveTag>> {
         let own = |tags: &HashMap<LiveKey, Arc<LiveTag>>| Vec::from_iter(tags.values().cloned());
@@ -401,7 +421,7 @@ impl LiveTags {
         all.sort_by_cached_key(|tag| Reverse(tag.last_read()));
         let mut newest = BTreeMap::new();
         for tag in all {
-            let is_replaced = newest.contains_key(&tag.key.tag);
+            let is_replaced = newest.contains_key(&tag.key.tag) || tag.states.lock().has_later_run;
             let idle = tag.last_read().time.elapsed();
             if idle >= IDLE_MAX || (is_replaced && idle >= REPLACED_IDLE_MAX) {
                 if let Some(own) = self.tags.lock().get_mut(&shard) {
@@ -410,9 +430,6 @@ impl LiveTags {
             } else if !is_replaced {
                 newest.insert(tag.key.tag.clone(), tag);
             }
-        }
-        if newest.is_empty() {
-            self.rows.lock().remove(&shard);
         }
         newest.into_values().collect()
     }

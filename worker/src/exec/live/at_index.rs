@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tagma_core::id::RowSeq;
 use tagma_core::schema::Name;
 use tagma_core::{LogIndex, OneId, Ordinal};
 use tagma_engine::eval::Sections;
-use tokio::time::timeout;
+use tokio::sync::OwnedMutexGuard;
+use tokio::time::{sleep, timeout};
 
 use super::inputs::{Input, Schedule, Step};
 use super::update::{Updated, update};
@@ -19,8 +21,13 @@ use crate::tags::{LastRead, LiveKey, LiveTag, ReadKind, Tags};
 /// An update is a bulk update if a tag is more than this many rows behind.
 const BULK_ROWS: usize = 4_096;
 
-/// How long a bulk update waits for another one of its shard, which may be of other tags.
-const BULK_WAIT_MAX: Duration = Duration::from_secs(1);
+/// How long a bulk update waits for requests of other tags, which a page sends in parallel.
+const BULK_DELAY: Duration = Duration::from_millis(10);
+
+/// How long a bulk update waits for another one of its shard, which may be of other tags: for each
+/// of its own new rows, and at least.
+const BULK_WAIT_PER_ROW: Duration = Duration::from_micros(50);
+const BULK_WAIT_MIN: Duration = Duration::from_secs(1);
 
 /// The values at the snapshot's index of tags with their version keys. A lookup loads no tag:
 /// unless all are in memory and can be updated, it computes only its own people.
@@ -98,14 +105,15 @@ fn ordinals(snapshot: &Snapshot, people: &[OneId]) -> Vec<Ordinal> {
 /// Brings the live tags that are in use in a shard to its newest index, so that few people are left
 /// for a request. Also drops the cached rows of runs that were replaced.
 pub async fn keep_up_live(tags: &Tags, shard: &Shard) {
-    let (state, in_use) = (shard.state(), tags.live().in_use(shard.id()));
-    if in_use.is_empty() {
-        return;
-    }
+    let state = shard.state();
     let runs = state.tables.values().flat_map(|table| &table.runs);
     let runs: BTreeSet<&str> = runs.map(|run| run.key.as_str()).collect();
     let rows = tags.live().rows(shard.id());
     rows.retain(&|key| runs.contains(key));
+    let in_use = tags.live().in_use(shard.id());
+    if in_use.is_empty() {
+        return;
+    }
     update_live_at(tags, shard, &in_use, state.applied).await;
     tags.live().checkpoint(&in_use);
 }
@@ -149,48 +157,87 @@ pub(crate) async fn update_live_at(
     }
 }
 
-async fn run(snapshot: &Snapshot, tags: &Tags, schedule: Schedule<'_>) -> Result<Updated> {
-    let Schedule { steps, only, .. } = schedule;
-    let current = steps.iter().map(|step| step.current.clone());
+/// The results of the schedule's own steps come first, and so do their errors.
+async fn run(snapshot: &Snapshot, tags: &Tags, mut schedule: Schedule<'_>) -> Result<Updated> {
+    let current = schedule.steps.iter().map(|step| step.current.clone());
     if let Some(values) = current.collect::<Option<Vec<_>>>() {
         return Ok(Updated {
             values: values.into_iter().map(Some).collect(),
             errors: Vec::new(),
         });
     }
+    let own_steps = schedule.steps.len();
+    let mut guard = None;
+    // Concurrent updates would each find and read the same people.
+    if let Some(rows) = bulk_rows(snapshot, &schedule) {
+        guard = lock_bulk_update(snapshot, tags, rows).await;
+        Box::pin(schedule.add_requested()).await;
+    }
+    let Schedule { steps, only, .. } = schedule;
     let loaded = steps.iter().filter(|step| step.is_loaded);
     let loaded = Vec::from_iter(loaded.map(|step| Arc::clone(&step.tag)));
     let (threads, rows) = (&tags.live().threads, tags.live().rows(snapshot.shard));
-    // Concurrent updates would share out the tags, and each would find and read the same people.
-    let is_bulk = only.is_none() && steps.iter().any(|step| is_far_behind(snapshot, step));
-    let lock = is_bulk.then(|| tags.live().bulk_update_lock(snapshot.shard));
     let updating = update(Arc::clone(threads), rows, snapshot.clone(), steps, only);
     // The caller may go away. The next one then finds what was computed.
     let threads = Arc::clone(threads);
     let task = tokio::spawn(async move {
-        let _guard = match lock {
-            Some(lock) => timeout(BULK_WAIT_MAX, lock.lock_owned()).await.ok(),
-            None => None,
-        };
+        let _guard = guard;
         threads.run(updating).await
     });
-    let updated = task.await.map_err(|_| BrokenOff)??;
+    let mut updated = task.await.map_err(|_| BrokenOff)??;
     if !loaded.is_empty() {
         tags.live().checkpoint(&loaded);
+    }
+    if updated.values[..own_steps].iter().all(Option::is_some) {
+        // They are those of other requests, which get them from their own updates.
+        updated.errors.clear();
     }
     Ok(updated)
 }
 
-/// Whether more than [`BULK_ROWS`] of a step's rows in memory are newer than its state.
-fn is_far_behind(snapshot: &Snapshot, step: &Step) -> bool {
+/// Waits for the shard's other bulk updates, or briefly for concurrent requests if there is none.
+/// `None`: the wait has timed out.
+async fn lock_bulk_update(
+    snapshot: &Snapshot,
+    tags: &Tags,
+    rows: usize,
+) -> Option<OwnedMutexGuard<()>> {
+    let lock = tags.live().bulk_update_lock(snapshot.shard);
+    if let Ok(guard) = Arc::clone(&lock).try_lock_owned() {
+        sleep(BULK_DELAY).await;
+        return Some(guard);
+    }
+    let rows = u32::try_from(rows).unwrap_or(u32::MAX);
+    let wait = BULK_WAIT_MIN.max(BULK_WAIT_PER_ROW * rows);
+    timeout(wait, lock.lock_owned()).await.ok()
+}
+
+/// The maximum number of rows by which a step is behind; `None`: it is no bulk update.
+fn bulk_rows(snapshot: &Snapshot, schedule: &Schedule<'_>) -> Option<usize> {
+    let behind = schedule.steps.iter().map(|step| new_rows(snapshot, step));
+    let rows = behind.max()?;
+    (schedule.only.is_none() && rows > BULK_ROWS).then_some(rows)
+}
+
+/// The number of a step's rows that are newer than its state, apart from those that are stored in
+/// one section with older ones.
+fn new_rows(snapshot: &Snapshot, step: &Step) -> usize {
     let Some(start) = step.start.as_ref().filter(|_| step.current.is_none()) else {
-        return false;
+        return 0;
     };
+    let state = &snapshot.state;
+    let arrived = RowSeq::end_of(start.index).0..RowSeq::end_of(snapshot.index).0;
     let mut rows = 0;
     for table in &step.tables {
         for batch in snapshot.hot_batches(&table.name, start.index, snapshot.index) {
             rows += batch.num_rows();
         }
+        let stored = state.tables.get(&table.name);
+        if let Some(stored) = stored.filter(|_| start.index < state.flushed) {
+            let sections = stored.runs.iter().flat_map(|run| &run.sections);
+            let new = sections.filter(|section| arrived.contains(&section.seq.min));
+            rows += new.map(|section| section.rows as usize).sum::<usize>();
+        }
     }
-    rows > BULK_ROWS
+    rows
 }

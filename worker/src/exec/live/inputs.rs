@@ -58,6 +58,17 @@ pub(super) struct Step {
     pub(super) fallback: Option<Arc<TagSection>>,
 }
 
+impl Step {
+    /// Whether both are updated from the same index, by the same tables.
+    fn has_changes_of(&self, other: &Self) -> bool {
+        let (Some(start), Some(other_start)) = (&self.start, &other.start) else {
+            return false;
+        };
+        let names = self.tables.iter().map(|table| &table.name);
+        start.index == other_start.index && names.eq(other.tables.iter().map(|table| &table.name))
+    }
+}
+
 type Versions = BTreeMap<Name, InputVersion>;
 
 /// Collects the steps for one snapshot.
@@ -104,6 +115,31 @@ impl<'a> Schedule<'a> {
             found: BTreeMap::new(),
         };
         Ok(self.resolve(tag, &manifest, &mut search).await?.0)
+    }
+
+    /// Adds the tags that other requests need at the same index, if they have the changes of a
+    /// step that is already there. Their people are then found and read only once.
+    pub(super) async fn add_requested(&mut self) {
+        let snapshot = self.snapshot;
+        let own_steps = self.steps.len();
+        for live in self.tags.live().in_use(snapshot.shard) {
+            let read = live.last_read();
+            if !read.is_scan_at(snapshot.index)
+                || live.at(snapshot.index, last_expiry(snapshot)).is_some()
+            {
+                continue;
+            }
+            let before = self.steps.len();
+            // The tag's own request reports an error.
+            let added = self.add(&live.key.tag, &live.key.version, read).await;
+            let own = &self.steps[..own_steps];
+            let fits = |new: &Step| {
+                new.current.is_some() || own.iter().any(|step| step.has_changes_of(new))
+            };
+            if added.is_err() || !self.steps[before..].iter().all(fits) {
+                self.steps.truncate(before);
+            }
+        }
     }
 
     /// A version, and the versions of its transitive inputs.

@@ -1,9 +1,12 @@
 //! Which requests get live values without an update, and which tags stay in memory.
 
+use std::collections::BTreeSet;
+
 use futures::FutureExt;
 
 use super::*;
 use crate::exec::update_live_at;
+use crate::tags::{LastRead, LiveKey};
 
 impl Case {
     /// At least four people, a run, and all live tags.
@@ -19,7 +22,12 @@ impl Case {
 
     /// Appends an order that changes the person's values, and returns its index.
     async fn order(&mut self, ordinal: u32) -> u64 {
-        let order = order_stream(shard_id(1), 0, &[(ordinal, self.history.now, "pay", 70)]);
+        self.orders(ordinal, 1).await
+    }
+
+    async fn orders(&mut self, ordinal: u32, count: usize) -> u64 {
+        let rows = vec![(ordinal, self.history.now, "pay", 70); count];
+        let order = order_stream(shard_id(1), 0, &rows);
         let parts = SectionParts {
             tables: vec![(name("orders"), order)],
             ..SectionParts::default()
@@ -169,6 +177,59 @@ async fn counted_tags_and_their_inputs_are_updated_ahead_of_the_next_count() {
     update_live_at(&case.tags, shard, &counted, LogIndex(second)).await;
     assert!(!case.waits(&stage, second, ReadKind::Count).await);
     assert!(case.waits(&others, second, ReadKind::Count).await);
+}
+
+#[tokio::test]
+async fn a_bulk_update_includes_the_requested_tags_of_the_same_table() {
+    for is_flushed in [false, true] {
+        let (mut case, slots) = Case::published().await;
+        let first = case.order(0).await;
+        assert!(case.waits(&slots, first, ReadKind::Count).await);
+        flush(&mut case.history.upkeep).await.expect("flushes");
+        let index = case.orders(1, 5_000).await;
+        if is_flushed {
+            flush(&mut case.history.upkeep).await.expect("flushes");
+        }
+        // What a request does before it waits for its own update.
+        for tag in ["spend", "ticket_total"].map(name) {
+            let key = LiveKey {
+                version: case.catalog.key(&tag, index),
+                tag,
+                shard: shard_id(1),
+            };
+            let read = LastRead::now(LogIndex(index), ReadKind::Count);
+            assert!(case.tags.live().get(&key, read).is_some());
+        }
+        let requests = [
+            ("days_idle", true),
+            ("spend", false),
+            ("first_amount", true),
+            ("ticket_total", true),
+        ];
+        for (tag, expected) in requests {
+            let mut own = slots.clone();
+            own.retain(|slot| slot.name.as_str() == tag);
+            let waits = case.waits(&own, index, ReadKind::Count).await;
+            assert_eq!(waits, expected, "{tag}, flushed: {is_flushed}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_version_is_not_updated_ahead_after_a_run_until_it_is_read_again() {
+    let (mut case, mut slots) = Case::published().await;
+    slots.retain(|slot| slot.name.as_str() == "days_idle");
+    let first = case.order(0).await;
+    assert!(case.waits(&slots, first, ReadKind::Count).await);
+
+    let names = BTreeSet::from([name("days_idle")]);
+    case.tags.live().record_run(shard_id(1), &names);
+    assert!(case.tags.live().counted(shard_id(1)).is_empty());
+    for expected in [true, false] {
+        let index = case.order(1).await;
+        keep_up_live(&case.tags, &case.history.upkeep.shard).await;
+        assert_eq!(case.waits(&slots, index, ReadKind::Count).await, expected);
+    }
 }
 
 #[tokio::test]
