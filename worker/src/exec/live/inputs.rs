@@ -59,13 +59,14 @@ pub(super) struct Step {
 }
 
 impl Step {
-    /// Whether both are updated from the same index, by the same tables.
-    fn has_changes_of(&self, other: &Self) -> bool {
+    /// Whether both are updated from the same index, and have a table of people in common.
+    fn shares_changes(&self, other: &Self) -> bool {
         let (Some(start), Some(other_start)) = (&self.start, &other.start) else {
             return false;
         };
-        let names = self.tables.iter().map(|table| &table.name);
-        start.index == other_start.index && names.eq(other.tables.iter().map(|table| &table.name))
+        let mut own = self.tables.iter().filter(|table| table.kind.is_of_people());
+        start.index == other_start.index
+            && own.any(|table| other.tables.iter().any(|one| one.name == table.name))
     }
 }
 
@@ -117,7 +118,7 @@ impl<'a> Schedule<'a> {
         Ok(self.resolve(tag, &manifest, &mut search).await?.0)
     }
 
-    /// Adds the tags that other requests need at the same index, if they have the changes of a
+    /// Adds the tags that other requests need at the same index, if they share changes with a
     /// step that is already there. Their people are then found and read only once.
     pub(super) async fn add_requested(&mut self) {
         let snapshot = self.snapshot;
@@ -134,7 +135,7 @@ impl<'a> Schedule<'a> {
             let added = self.add(&live.key.tag, &live.key.version, read).await;
             let own = &self.steps[..own_steps];
             let fits = |new: &Step| {
-                new.current.is_some() || own.iter().any(|step| step.has_changes_of(new))
+                new.current.is_some() || own.iter().any(|step| step.shares_changes(new))
             };
             if added.is_err() || !self.steps[before..].iter().all(fits) {
                 self.steps.truncate(before);
