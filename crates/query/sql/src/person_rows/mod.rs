@@ -36,6 +36,7 @@ mod index_plan;
 #[cfg(test)]
 mod index_tests;
 mod indexed;
+mod key_runs;
 mod lines;
 #[cfg(test)]
 mod lines_tests;

@@ -1,35 +1,35 @@
 //! Numbers the occurrences of a business event among the rows of one range of people.
 //!
 //! The lines of an order are usually adjacent, so only the first of such a run is looked up. Each
-//! person has a list of keys with a Bloom filter of one word, which shows most keys to be new
-//! without a comparison. The lists last for the whole range, because the lines of an order can be
-//! in several sections.
+//! person has a list of keys with a Bloom filter of 32 bits, which shows most keys to be new
+//! without reading the list. The lists last for the whole range, because the lines of an order can
+//! be in several sections.
 
 use std::hash::BuildHasher;
 use std::ops::Range;
 
-use arrow::array::Array;
 use datafusion::common::HashMap;
 use tagma_core::segment::OccurrenceKey;
 
 use super::batch::RowBatch;
-use super::cells::{Cell, Cells, InlineKey, Texts};
+use super::cells::{Cell, Cells, InlineKey};
 use super::error::Error;
+use super::key_runs::{BLOCK_ROWS, KeyReader, Run};
 
-/// The keys of a person with more occurrences move to a hash map.
-const LISTED_MAX: u16 = 24;
+/// The keys of a person move to a hash map when a search passes more of them.
+const LISTED_MAX: usize = 24;
 
-/// The position of the empty entry that ends every list.
+/// The position that ends every list.
 const END: u32 = 0;
 
 /// Replaces the list of a person whose keys are in the map.
 const IN_MAP: u32 = u32::MAX;
 
-/// The runs of so many rows stay in the first-level cache.
-const BLOCK_ROWS: usize = 256;
-
 /// Occurrences whose memory is kept for the next range.
 const KEPT_OCCURRENCES: usize = 1 << 18;
+
+/// Clearing one person's head costs about as much as clearing so many adjacent ones.
+const HEAD_COST: usize = 8;
 
 /// Approximate bytes of an entry of the map.
 const ENTRY_BYTES: usize = 40;
@@ -37,9 +37,9 @@ const ENTRY_BYTES: usize = 40;
 /// The occurrences seen so far. They are numbered from 0, in the order of their first rows.
 #[derive(Debug, Default)]
 pub(super) struct Occurrences {
-    /// By place of the person, the position of the newest occurrence in `listed`.
-    newest: Vec<u32>,
-    /// An occurrence's position is its number plus one.
+    /// By place of the person.
+    heads: Vec<ListHead>,
+    /// By number. An occurrence's position in a list is its number plus one.
     listed: Vec<ListedOccurrence>,
     /// The encoded keys that are not inline, and where each of them is.
     long_bytes: Vec<u8>,
@@ -51,17 +51,24 @@ pub(super) struct Occurrences {
     encoded: Vec<u8>,
 }
 
+/// The start of a person's list. A new key needs no other read from memory.
+#[derive(Debug, Clone, Copy, Default)]
+struct ListHead {
+    /// The Bloom filter of the keys. It has all bits if they are in the map.
+    filter: u32,
+    /// The position of the newest occurrence.
+    newest: u32,
+}
+
 #[derive(Debug, Clone, Copy, Default)]
 struct ListedOccurrence {
     /// A long key has its hash in the low word, and adds its position in `long_keys` to the other.
     key: InlineKey,
-    /// The Bloom filter of the list that starts here.
-    filter: u64,
     /// The position of the next entry of the list.
     previous: u32,
     source: u16,
-    /// That of the list that starts here.
-    length: u16,
+    /// That of the person. A range is at most a chunk.
+    place: u16,
 }
 
 impl Occurrences {
@@ -130,24 +137,31 @@ impl Occurrences {
             }
             key = self.long_key();
         }
+        self.prepare(place);
         let next = self.count;
         self.find_or_add(place, 0, key) == next
     }
 
     /// Drops all occurrences. The lists keep their memory for the next range, unless they are long.
     pub(super) fn clear(&mut self) {
-        self.newest.clear();
+        if self.listed.len() * HEAD_COST < self.heads.len() {
+            for occurrence in &self.listed {
+                self.heads[usize::from(occurrence.place)] = ListHead::default();
+            }
+        } else {
+            self.heads.fill(ListHead::default());
+        }
         self.listed.clear();
         self.listed.shrink_to(KEPT_OCCURRENCES);
         *self = Self {
-            newest: std::mem::take(&mut self.newest),
+            heads: std::mem::take(&mut self.heads),
             listed: std::mem::take(&mut self.listed),
             ..Self::default()
         };
     }
 
     pub(super) fn bytes(&self) -> usize {
-        self.newest.capacity() * size_of::<u32>()
+        self.heads.capacity() * size_of::<ListHead>()
             + self.listed.capacity() * size_of::<ListedOccurrence>()
             + self.long_bytes.capacity()
             + self.long_keys.capacity() * size_of::<Range<usize>>()
@@ -172,10 +186,13 @@ impl Occurrences {
         let source = u16::try_from(key.source);
         let source = source.map_err(|_| Error::Shape("an event has too many sources"))?;
         if let Some(last) = rows.last() {
-            self.make_place(places[*last as usize]);
+            self.prepare(places[*last as usize]);
         }
+        let keys = KeyReader::new(&columns, rows.len());
+        let mut space = [Run::default(); BLOCK_ROWS];
         for (block, rows) in rows.chunks(BLOCK_ROWS).enumerate() {
-            for run in runs(&columns, rows, places) {
+            let count = keys.find_runs(rows, places, &mut space);
+            for run in &space[..count] {
                 let at = run.at as usize;
                 let number = if run.key.is_value() {
                     self.find_or_add(run.place, source, run.key)
@@ -199,8 +216,7 @@ impl Occurrences {
         self.encoded.clear();
         for column in columns {
             if !encode_cell(column.cell(row).map_err(Error::Row)?, &mut self.encoded) {
-                self.count += 1;
-                return Ok(self.count - 1);
+                return Ok(self.add(ListedOccurrence::default()));
             }
         }
         let key = self.long_key();
@@ -215,77 +231,89 @@ impl Occurrences {
         }
     }
 
+    /// Makes heads for the people up to `place`, and empty entries for rows that had no key.
     #[inline]
-    fn make_place(&mut self, place: u32) {
-        if self.newest.len() <= place as usize {
+    fn prepare(&mut self, place: u32) {
+        if self.heads.len() <= place as usize {
             let people = (place as usize + 1).next_power_of_two();
-            self.newest.resize(people, END);
+            self.heads.resize(people, ListHead::default());
+        }
+        if self.listed.len() < self.count as usize {
+            self.listed
+                .resize(self.count as usize, ListedOccurrence::default());
         }
     }
 
-    /// The number of a person's key. A new key gets the next number.
+    /// The number of a person's key, after [`Self::prepare`]. A new key gets the next number.
     #[inline(always)]
     fn find_or_add(&mut self, place: u32, source: u16, key: InlineKey) -> u32 {
-        self.make_place(place);
-        if self.listed.len() <= self.count as usize {
-            // The end of the lists, and occurrences without a key.
-            let entries = self.count as usize + 1;
-            self.listed.resize(entries, ListedOccurrence::default());
-        }
-        let previous = self.newest[place as usize];
-        let list = self.listed.get(previous as usize).copied();
-        let Some(list) = list.filter(|list| list.length < LISTED_MAX) else {
-            return self.find_or_add_in_map(place, source, key);
-        };
         let bits = filter_bits(key);
-        if list.filter & bits == bits
-            && let Some(number) = self.find(previous, source, key)
+        let head = self.heads[place as usize];
+        if head.filter & bits == bits
+            && let Some(number) = self.search(place, source, key)
         {
             return number;
         }
-        let number = self.add(ListedOccurrence {
+        self.heads[place as usize] = ListHead {
+            filter: head.filter | bits,
+            newest: self.count + 1,
+        };
+        self.add(ListedOccurrence {
             key,
-            filter: list.filter | bits,
-            previous,
+            previous: head.newest,
             source,
-            length: list.length + 1,
-        });
-        self.newest[place as usize] = number + 1;
-        number
+            place: place as u16,
+        })
     }
 
-    #[inline(never)]
+    /// The number of a key that passes its person's filter; `None` if it must be added to the list.
+    #[cold]
+    fn search(&mut self, place: u32, source: u16, key: InlineKey) -> Option<u32> {
+        let mut position = self.heads[place as usize].newest;
+        if position != IN_MAP {
+            let found = self.find(&mut position, LISTED_MAX, source, key);
+            if found.is_some() || position == END {
+                return found;
+            }
+        }
+        Some(self.find_or_add_in_map(place, source, key))
+    }
+
     fn find_or_add_in_map(&mut self, place: u32, source: u16, key: InlineKey) -> u32 {
-        let mut position = std::mem::replace(&mut self.newest[place as usize], IN_MAP);
+        let head = &mut self.heads[place as usize];
+        head.filter = u32::MAX;
+        let mut position = std::mem::replace(&mut head.newest, IN_MAP);
         while position != END && position != IN_MAP {
-            let moved = &mut self.listed[position as usize];
+            let moved = &mut self.listed[position as usize - 1];
             let high = moved.key.high.min(InlineKey::LONG.high);
             let key = InlineKey { high, ..moved.key };
             let others = self.map.insert((place, key), position).unwrap_or(END);
             position = std::mem::replace(&mut moved.previous, others);
         }
         let previous = self.map.get(&(place, key)).copied().unwrap_or(END);
-        if let Some(number) = self.find(previous, source, key) {
+        position = previous;
+        if let Some(number) = self.find(&mut position, usize::MAX, source, key) {
             return number;
         }
         let number = self.add(ListedOccurrence {
             key,
             previous,
             source,
-            ..ListedOccurrence::default()
+            place: place as u16,
         });
         self.map.insert((place, key), number + 1);
         number
     }
 
-    /// The number of a key in the list that starts at `position`.
-    fn find(&self, mut position: u32, source: u16, key: InlineKey) -> Option<u32> {
-        while position != END {
-            let known = &self.listed[position as usize];
+    /// The number of a key among at most `entries` of the list at `position`, which it advances.
+    fn find(&self, position: &mut u32, entries: usize, source: u16, key: InlineKey) -> Option<u32> {
+        for _ in 0..entries {
+            let number = position.checked_sub(1)?;
+            let known = &self.listed[number as usize];
             if known.key.low == key.low && known.source == source && self.is_same(known.key, key) {
-                return Some(position - 1);
+                return Some(number);
             }
-            position = known.previous;
+            *position = known.previous;
         }
         None
     }
@@ -299,7 +327,7 @@ impl Occurrences {
     }
 
     /// Returns the occurrence's number.
-    #[inline]
+    #[inline(always)]
     fn add(&mut self, mut occurrence: ListedOccurrence) -> u32 {
         if !occurrence.key.is_value() {
             occurrence.key.high += self.long_keys.len() as u64;
@@ -315,80 +343,11 @@ impl Occurrences {
 
 /// The two bits that a key sets in a Bloom filter.
 #[inline]
-fn filter_bits(key: InlineKey) -> u64 {
+fn filter_bits(key: InlineKey) -> u32 {
     const ODD: u64 = 0x9e37_79b9_7f4a_7c15;
     let mixed = (key.low.wrapping_mul(ODD) ^ key.high).wrapping_mul(ODD);
     let hash = (mixed ^ (mixed >> 32)).wrapping_mul(ODD);
-    (1_u64 << (hash >> 58)) | (1_u64 << ((hash >> 52) & 63))
-}
-
-/// The first of some adjacent rows of one person with one key.
-#[derive(Clone, Copy, Default)]
-struct Run {
-    key: InlineKey,
-    place: u32,
-    /// The position among the rows of its block.
-    at: u32,
-}
-
-/// Rows whose key is not inline can be runs of their own.
-fn runs(columns: &[Cells<'_>], rows: &[u32], places: &[u32]) -> Vec<Run> {
-    let [column] = columns else {
-        return runs_by(rows, places, |_| InlineKey::LONG);
-    };
-    if let Cells::Text(Texts::Plain(strings)) = column
-        && strings.null_count() == 0
-    {
-        let offsets = strings.value_offsets();
-        let data = strings.value_data();
-        let mut runs = runs_by(rows, places, |row| {
-            let length = offsets[row + 1] - offsets[row];
-            InlineKey::of_text(data, offsets[row] as usize, length as usize)
-        });
-        if runs.iter().any(|run| !run.key.is_value()) {
-            // A comparison of long strings costs less than their lookup.
-            let text = |run: &Run| {
-                let row = rows[run.at as usize] as usize;
-                &data[offsets[row] as usize..offsets[row + 1] as usize]
-            };
-            runs.dedup_by(|run, before| run.place == before.place && text(run) == text(before));
-        }
-        return runs;
-    }
-    match column.narrow().filter(|_| column.nulls().is_none()) {
-        Some(numbers) => runs_by(rows, places, |row| InlineKey::of_number(numbers[row])),
-        // An error is reported when the key is encoded.
-        None => runs_by(rows, places, |row| {
-            column.cell(row).map_or(InlineKey::LONG, InlineKey::of)
-        }),
-    }
-}
-
-/// It has no branch on whether a row starts a run, which a processor cannot predict.
-#[inline(never)]
-fn runs_by(rows: &[u32], places: &[u32], key_of: impl Fn(usize) -> InlineKey) -> Vec<Run> {
-    let mut runs = vec![Run::default(); rows.len()];
-    let mut count = 0;
-    let mut before = Run {
-        key: InlineKey::NULL,
-        ..Run::default()
-    };
-    for (at, row) in rows.iter().enumerate() {
-        let run = Run {
-            key: key_of(*row as usize),
-            place: places[*row as usize],
-            at: at as u32,
-        };
-        let difference = (run.key.low ^ before.key.low)
-            | (run.key.high ^ before.key.high)
-            | u64::from(run.place ^ before.place)
-            | u64::from(!run.key.is_value());
-        runs[count] = run;
-        count += usize::from(difference != 0);
-        before = run;
-    }
-    runs.truncate(count);
-    runs
+    (1_u32 << (hash >> 59)) | (1_u32 << ((hash >> 54) & 31))
 }
 
 /// Appends a part of a key. Returns false if it is NULL.
@@ -430,6 +389,22 @@ mod tests {
         let mut batch = RowBatch::placeholders(0, vec![0_i64; orders.len()].into());
         batch.columns = vec![texts, Arc::new(Int64Array::from(orders.to_vec()))];
         batch
+    }
+
+    #[test]
+    fn no_key_outlasts_a_range_with_few_or_with_many_occurrences() {
+        let mut occurrences = Occurrences::default();
+        for people in [3, 3, 900, 900, 3] {
+            let singles = (0..people).map(|place: u32| (place, 0_i128));
+            // The last person's keys move to the map.
+            let keys = Vec::from_iter(singles.chain((0..80).map(|key| (999, key))));
+            for is_new in [true, false] {
+                for (place, key) in &keys {
+                    assert_eq!(occurrences.insert(*place, Cell::Number(*key)), is_new);
+                }
+            }
+            occurrences.clear();
+        }
     }
 
     #[test]
