@@ -384,6 +384,17 @@ fn subqueries_that_share_conditions_count_each_order_once() {
 }
 
 #[test]
+fn a_subquery_counts_people_whom_the_checks_of_another_exclude() {
+    let shop = Shop::new();
+    let first = count_of("weight * 2 < 0");
+    let second = count_of("TRUE");
+    let mut orders = shop.orders(&|_| true);
+    orders.retain(|_, count| *count == 1);
+    let found = shop.members(&format!("{first} > 0 OR {second} = 1"));
+    assert_eq!(found, Vec::from_iter(orders.into_keys()));
+}
+
+#[test]
 fn a_few_people_have_the_same_counts() {
     let shop = Shop::new();
     let rows = shop.rows();

@@ -59,6 +59,8 @@ pub(super) struct BatchFilter<'b, 'p> {
     times: Vec<(usize, Option<Bounds>)>,
     /// The last result of [`Self::rows`], with its mask.
     selected: Option<(BooleanBuffer, Vec<u32>)>,
+    /// How often `selected` has been set.
+    selections: usize,
 }
 
 /// The rows for which all `tests` are TRUE, for a batch that shares nothing with others.
@@ -98,6 +100,7 @@ impl<'b, 'p> BatchFilter<'b, 'p> {
             known: &mut codes.tests,
             times: Vec::new(),
             selected: None,
+            selections: 0,
         }
     }
 
@@ -121,7 +124,17 @@ impl<'b, 'p> BatchFilter<'b, 'p> {
         }
         let rows = set_rows(&mask);
         self.selected = Some((mask, rows.clone()));
+        self.selections += 1;
         Ok(rows)
+    }
+
+    /// A number for `rows`, the last result of [`Self::rows`], which must not be empty. Results
+    /// with the same number are equal.
+    pub(super) fn selection(&self, rows: &[u32]) -> usize {
+        if rows.len() == self.batch.rows() {
+            return 0;
+        }
+        self.selections
     }
 
     /// For each row, whether all `tests` are TRUE.

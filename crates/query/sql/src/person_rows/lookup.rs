@@ -32,6 +32,7 @@ use crate::tables::{ShardTable, TableAt};
 const ENTRY_BYTES: usize = 96;
 
 /// The reference tables of a source, in the order of [`RowSource::references`].
+#[derive(Default)]
 pub(super) struct Lookups(Vec<Lookup>);
 
 /// A reference table in memory.

@@ -19,6 +19,7 @@ use super::batch::RowBatch;
 use super::dictionary_cache::CodeResults;
 use super::error::Error;
 use super::feed::Feed;
+use super::filter::BatchFilter;
 use super::in_order::{InOrder, SearchMemory, instants, join_parts};
 use super::index_plan::IndexPlan;
 use super::indexed::SourceIndex;
@@ -109,7 +110,11 @@ impl<'p> Reader<'p> {
         let mut asked: Vec<&RowQuery> = queries.iter().map(|(_, query)| *query).collect();
         asked.extend(in_order.iter().map(|ordered| ordered.query));
         asked.extend(paths.iter().map(|path| path.query));
-        let lookups = Lookups::load(context, source, tables).await?;
+        let lookups = if asked.is_empty() {
+            Lookups::default()
+        } else {
+            Lookups::load(context, source, tables).await?
+        };
         let memory = MemoryConsumer::new("sequence and funnel rows");
         let memory = memory.register(context.memory_pool());
         let (mut at, mut index) = (table(tables, &source.table)?, None);
@@ -157,27 +162,30 @@ impl<'p> Reader<'p> {
             index.read(range, &self.queries, answers, memory).await?;
         }
         let ops::Range { start, end } = range.oneids();
-        let mut places = Places::default();
+        let mut places = Places {
+            start,
+            ..Places::default()
+        };
         for feed in &mut self.feeds {
             while let Some(stored) = feed.next(start, end).await? {
                 let batch = self.lookups.batch(self.source, &stored, &mut self.codes)?;
                 let mut filter = feed.filter(&batch, &mut self.codes);
                 places.is_complete = false;
-                for (number, query) in &self.queries {
-                    let mut rows = filter.rows(&query.tests)?;
-                    let places = places.of(&batch, start, &rows);
-                    let timed = needs_instants(answers.plan, *number, self.source)
-                        .then(|| with_instants(&batch, self.zone, &mut rows))
-                        .transpose()?;
-                    let batch = timed.as_ref().unwrap_or(&batch);
-                    answers.add(*number, query, batch, rows, places, memory)?;
-                }
+                aggregate(
+                    self.source,
+                    &self.queries,
+                    self.zone,
+                    &mut filter,
+                    &mut places,
+                    answers,
+                    memory,
+                )?;
                 for in_order in &mut self.in_order {
-                    let places = places.of_all(&batch, start);
+                    let places = places.of_all(&batch);
                     in_order.note(&mut filter, places, self.zone, answers)?;
                 }
                 for path in &mut self.paths {
-                    let places = places.of_all(&batch, start);
+                    let places = places.of_all(&batch);
                     path.collect(&mut filter, places, self.zone, answers)?;
                 }
                 let collected: usize = self.paths.iter().map(PathRows::bytes).sum();
@@ -198,29 +206,66 @@ impl<'p> Reader<'p> {
     }
 }
 
+/// Adds the rows of a batch to the results of `queries`, which do not depend on the order of rows.
+fn aggregate<'p>(
+    source: &RowSource,
+    queries: &[(usize, &'p RowQuery)],
+    zone: Zone,
+    filter: &mut BatchFilter<'_, 'p>,
+    places: &mut Places,
+    answers: &mut ChunkAnswers<'_>,
+    memory: &MemoryReservation,
+) -> Result<(), Error> {
+    let batch = filter.batch;
+    // A selection of rows whose people have all been met.
+    let mut met_selection = None;
+    for &(number, query) in queries {
+        let mut rows = filter.rows(&query.tests)?;
+        if rows.is_empty() {
+            continue;
+        }
+        let selection = Some(filter.selection(&rows));
+        let places = places.of(batch, &rows);
+        let timed = needs_instants(answers.plan, number, source)
+            .then(|| with_instants(batch, zone, &mut rows))
+            .transpose()?;
+        let batch = timed.as_ref().unwrap_or(batch);
+        answers.answers[number].add(query, batch, &mut rows, places, memory)?;
+        if selection != met_selection {
+            answers.add_met(number, &rows, places);
+            let keeps_people = query.checks.is_empty() && timed.is_none();
+            met_selection = selection.filter(|_| keeps_people);
+        }
+    }
+    Ok(())
+}
+
 /// The place in a range of each row's person. It is computed only for rows that are selected.
 #[derive(Default)]
 struct Places {
+    /// The first OneID of the range, which is at most a chunk.
+    start: i64,
     by_row: Vec<u32>,
     is_complete: bool,
 }
 
 impl Places {
-    /// Sets at least those of `rows`. The range starts at OneID `start`, and is at most a chunk.
-    fn of(&mut self, batch: &RowBatch, start: i64, rows: &[u32]) -> &[u32] {
+    /// Sets at least those of `rows`.
+    fn of(&mut self, batch: &RowBatch, rows: &[u32]) -> &[u32] {
         if self.is_complete || rows.len() * 4 > batch.rows() {
-            return self.of_all(batch, start);
+            return self.of_all(batch);
         }
         let oneids: &[i64] = batch.oneids.values();
         self.by_row.resize(oneids.len(), 0);
         for row in rows.iter().map(|row| *row as usize) {
-            self.by_row[row] = (oneids[row] - start) as u32;
+            self.by_row[row] = (oneids[row] - self.start) as u32;
         }
         &self.by_row
     }
 
-    fn of_all(&mut self, batch: &RowBatch, start: i64) -> &[u32] {
+    fn of_all(&mut self, batch: &RowBatch) -> &[u32] {
         if !self.is_complete {
+            let start = self.start;
             let oneids = batch.oneids.values().iter();
             self.by_row.clear();
             self.by_row

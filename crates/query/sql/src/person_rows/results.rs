@@ -124,27 +124,13 @@ impl<'p> ChunkAnswers<'p> {
         Ok(memory.try_resize(self.bytes())?)
     }
 
-    /// [`Answer::add`] for result `number`, which also adds the people of the rows to `met`.
-    pub(super) fn add(
-        &mut self,
-        number: usize,
-        query: &RowQuery,
-        batch: &RowBatch,
-        mut rows: Vec<u32>,
-        places: &[u32],
-        memory: &MemoryReservation,
-    ) -> Result<(), Error> {
-        if rows.is_empty() {
-            return Ok(());
-        }
-        let answer = &mut self.answers[number];
-        answer.add(query, batch, &mut rows, places, memory)?;
+    /// Adds the people of `rows`, which have been added to result `number`, to `met`.
+    pub(super) fn add_met(&mut self, number: usize, rows: &[u32], places: &[u32]) {
         // `finish` adds the people of an EXISTS.
-        if !matches!(answer.tally, Tally::Exists(_)) {
+        if !matches!(self.answers[number].tally, Tally::Exists(_)) {
             let people = rows.iter().map(|row| places[*row as usize] as u16);
             self.met.insert_ascending(people);
         }
-        Ok(())
     }
 
     /// Adds the people to `met` whom the answers record themselves.

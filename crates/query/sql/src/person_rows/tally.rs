@@ -106,11 +106,14 @@ impl Tally {
             Self::Distinct(distinct) => {
                 cells.for_each(rows, fail, |row, cell| distinct.add(places[row], cell));
             }
-            Self::Sum(sums) => cells.for_each(rows, fail, |row, cell| {
-                if let Cell::Number(number) = cell {
-                    sums.add(place(row), number);
-                }
-            }),
+            Self::Sum(sums) => match cells.narrow().filter(|_| cells.nulls().is_none()) {
+                Some(numbers) => sums.add_rows(numbers, rows, places),
+                None => cells.for_each(rows, fail, |row, cell| {
+                    if let Cell::Number(number) = cell {
+                        sums.add(place(row), number);
+                    }
+                }),
+            },
             Self::Average(sums, counts, _) => cells.for_each(rows, fail, |row, cell| {
                 if let Cell::Number(number) = cell {
                     sums.add(place(row), number);
