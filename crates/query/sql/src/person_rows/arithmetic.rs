@@ -360,6 +360,7 @@ mod tests {
     use tagma_core::segment::RowFigure;
 
     use super::*;
+    use crate::person_rows::batch::PreparedNode;
     use crate::person_rows::tests::plan;
     use crate::test_world::{Row, World, batch, row, table};
 
@@ -419,7 +420,8 @@ mod tests {
                 let Some(found) = found else { continue };
                 for row in 0..batch.rows() {
                     let value = found.cell(row).map(|cell| cell.value(node.value_type));
-                    assert_eq!(value, wide.eval(node, row), "{text}, row {row}");
+                    let expected = wide.eval(&PreparedNode::new(node), row);
+                    assert_eq!(value, expected, "{text}, row {row}");
                 }
             }
         }

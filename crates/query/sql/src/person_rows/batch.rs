@@ -96,16 +96,7 @@ impl RowBatch {
     }
 
     /// The value of a node for one row.
-    pub(super) fn eval(&self, node: &Node, row: usize) -> Result<Value, EvalError> {
-        self.eval_prepared(&PreparedNode::new(node), row)
-    }
-
-    /// The same for a node that is evaluated for many rows.
-    pub(super) fn eval_prepared(
-        &self,
-        prepared: &PreparedNode<'_>,
-        row: usize,
-    ) -> Result<Value, EvalError> {
+    pub(super) fn eval(&self, prepared: &PreparedNode<'_>, row: usize) -> Result<Value, EvalError> {
         let mut failed = None;
         let value = eval(prepared.node, &mut |input| {
             let Input::Column(place) = input else {
@@ -147,7 +138,7 @@ impl RowBatch {
         let mut values = vec![Kept::Null; self.rows()];
         let prepared = PreparedNode::new(node);
         for row in rows.iter().map(|row| *row as usize) {
-            match self.eval_prepared(&prepared, row) {
+            match self.eval(&prepared, row) {
                 Ok(value) => values[row] = Kept::of(value),
                 Err(error) => fail(row, error),
             }

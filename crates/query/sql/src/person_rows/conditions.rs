@@ -8,7 +8,7 @@ use tagma_core::segment::{CompareOp, LikePattern, Node, NodeKind};
 use tagma_core::{Value, ValueType};
 
 use super::arithmetic;
-use super::batch::RowBatch;
+use super::batch::{PreparedNode, RowBatch};
 use super::cells::Cells;
 use super::error::Error;
 use super::span::Span;
@@ -34,10 +34,11 @@ pub(super) fn uncertain(
             return;
         }
     }
+    let checks = Vec::from_iter(checks.iter().map(PreparedNode::new));
     rows.retain(|row| {
         // All are asked, so that an error depends on no order.
         let mut holds = true;
-        for check in checks {
+        for check in &checks {
             match batch.eval(check, *row as usize) {
                 Ok(value) => holds &= value == Value::Bool(true),
                 Err(error) => {
@@ -276,7 +277,8 @@ fn matched(batch: &RowBatch, node: &Node) -> Result<Option<BooleanArray>, Error>
 }
 
 fn by_row(batch: &RowBatch, node: &Node) -> Result<BooleanArray, Error> {
-    let truths = (0..batch.rows()).map(|row| match batch.eval(node, row) {
+    let node = PreparedNode::new(node);
+    let truths = (0..batch.rows()).map(|row| match batch.eval(&node, row) {
         Ok(Value::Bool(truth)) => Ok(Some(truth)),
         Ok(Value::Null) => Ok(None),
         _ => Err(Error::Shape(

@@ -167,13 +167,13 @@ fn line(
     row: usize,
 ) -> Result<Option<Vec<Value>>, EvalError> {
     for condition in conditions {
-        if batch.eval_prepared(condition, row)? != Value::Bool(true) {
+        if batch.eval(condition, row)? != Value::Bool(true) {
             return Ok(None);
         }
     }
     let mut line = Vec::with_capacity(values.len() + 1);
     for value in values {
-        line.push(batch.eval_prepared(value, row)?);
+        line.push(batch.eval(value, row)?);
     }
     line.push(Value::Int(batch.seqs.value(row).into()));
     Ok(Some(line))
