@@ -187,6 +187,11 @@ impl Command {
 /// Stack of each thread: planning of SQL is recursive.
 const THREAD_STACK_BYTES: usize = 16 * 1024 * 1024;
 
+/// How long an idle thread for blocking work stays. Until it exits, it keeps an allocator page for
+/// each size that it has used, which adds up to tens of MiB. Idle threads are woken in turn, so
+/// with Tokio's default of 10 s, a few tasks per second keep all threads of the largest burst.
+const BLOCKING_THREAD_KEEP_ALIVE: Duration = Duration::from_millis(50);
+
 /// Runs a command line on the standard streams; the first argument is the program's name.
 /// `--version` reports `commit`.
 pub fn run(arguments: impl IntoIterator<Item = OsString>, commit: &str) -> ExitCode {
@@ -242,6 +247,7 @@ fn on_runtime(cli: &Cli, console: &mut Console) -> Result<(), Failure> {
     let runtime = Builder::new_multi_thread()
         .enable_all()
         .thread_stack_size(THREAD_STACK_BYTES)
+        .thread_keep_alive(BLOCKING_THREAD_KEEP_ALIVE)
         .build();
     let runtime =
         runtime.map_err(|error| Failure::internal("cannot start the async runtime", error))?;
