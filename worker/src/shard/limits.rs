@@ -23,6 +23,10 @@ const CLEAN_WINDOW: Duration = Duration::from_secs(60 * 60);
 /// Maximum size of a run's object, which is written with one request to the object store.
 pub const RUN_BYTES_MAX: usize = 256 * 1024 * 1024;
 
+/// Delivery outcomes that are flushed. They arrive at all shards together, beside the memory of
+/// their send or campaign.
+const OUTCOME_ROWS: usize = FLUSH_ROWS / 2;
+
 /// Rows of one table that are flushed during a bulk load: as many as a compaction would merge.
 const BULK_ROWS: usize = (RUNS_PER_LEVEL_MAX + 1) * FLUSH_ROWS;
 /// Bytes that are flushed during a bulk load; well below those at which coordinators pause writes.
@@ -133,7 +137,7 @@ impl UpkeepLimits {
         // Outcomes are written in the background, so their memory matters more than a compaction.
         let tables = state.tables.iter();
         let mut outcomes = tables.filter(|(name, _)| name.as_str().starts_with(OUTCOMES_TABLE));
-        if outcomes.any(|(_, table)| table.hot_rows() >= self.rows) {
+        if outcomes.any(|(_, table)| table.hot_rows() >= self.rows.min(OUTCOME_ROWS)) {
             return true;
         }
         let elapsed = |since: Instant| now.saturating_duration_since(since);

@@ -570,7 +570,7 @@ fn flushes_are_due_by_rows_bytes_and_age_and_never_without_news() {
         ..limits
     };
     assert!(few.reached(&shard, since));
-    let mut outcomes = rows(limits.rows, 1);
+    let mut outcomes = rows(limits.rows / 2, 1);
     outcomes.tables[0].0 = name("delivery_outcomes");
     shard.apply(LogIndex(1_004), outcomes).expect("applies");
     assert!(limits.reached(&shard, since), "outcomes are no bulk load");
