@@ -71,8 +71,8 @@ impl Search<'_> {
         let matches = |found: &Found, row: &TiedRow| {
             lines_of(found, row).iter().any(|line| line.holds(MATCHES))
         };
-        let mut changed = wanted.to_vec();
-        changed.retain(|one| self.source.is_keyed() && !matches(&current, &one.1));
+        let has_changed = |one: &&Wanted| self.source.is_keyed() && !matches(&current, &one.1);
+        let changed = Vec::from_iter(wanted.iter().filter(has_changed).cloned());
         let versions = self.read(Versions::All, &changed).await?;
         let expired_before = self
             .source
@@ -127,7 +127,8 @@ impl Search<'_> {
         };
         for (_, row) in wanted {
             for &oneid in &row.oneids {
-                found.insert((oneid, row.key.values.clone()), Vec::new());
+                // Most rows have one line.
+                found.insert((oneid, row.key.values.clone()), Vec::with_capacity(1));
             }
         }
         let mut people = Vec::from_iter(found.keys().map(|key| key.0));

@@ -4,7 +4,7 @@
 //! one with the same index. Items are arrays of their fields, without names, because a campaign can
 //! have millions: only add fields at the end, with a default.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
 use serde::{Serialize, de::DeserializeOwned};
 use tagma_core::{
@@ -31,7 +31,40 @@ pub(crate) trait JournalItem: Clone + DeserializeOwned + Send + Sync {
 pub(crate) struct Journal<T> {
     items: Items<T>,
     /// Each object, with the indexes that it sets.
-    objects: Vec<(ObjectRef, Arc<[u32]>)>,
+    objects: Vec<(ObjectRef, IndexRuns)>,
+}
+
+/// A list of indexes as runs of consecutive ones. Items that are added or advance together form
+/// one run.
+#[derive(Debug, Clone)]
+struct IndexRuns {
+    runs: Arc<[Range<u32>]>,
+    count: usize,
+}
+
+impl IndexRuns {
+    fn new(indexes: impl Iterator<Item = usize>) -> Self {
+        let mut runs: Vec<Range<u32>> = Vec::new();
+        let mut count = 0;
+        for index in indexes {
+            let start = index as u32;
+            let end = start.saturating_add(1);
+            match runs.last_mut() {
+                Some(run) if run.end == start => run.end = end,
+                _ => runs.push(start..end),
+            }
+            count += 1;
+        }
+        Self {
+            runs: runs.into(),
+            count,
+        }
+    }
+
+    fn to_vec(&self) -> Vec<usize> {
+        let indexes = self.runs.iter().cloned().flatten();
+        indexes.map(|index| index as usize).collect()
+    }
 }
 
 impl<T> Default for Journal<T> {
@@ -109,7 +142,7 @@ impl<T: JournalItem> Journal<T> {
         for object in objects.split_off(common) {
             let mut pairs = read_object::<T>(host, &object).await?;
             T::share_memory(&mut pairs);
-            let indexes = pairs.iter().map(|pair| pair.0 as u32).collect();
+            let indexes = IndexRuns::new(pairs.iter().map(|pair| pair.0));
             for (index, item) in pairs {
                 if index > self.items.len() {
                     let problem = format!("the items before {index} are missing");
@@ -135,9 +168,9 @@ impl<T: Serialize + Send + Sync> Journal<T> {
         let (kept, compacted) = self.objects.split_at(self.objects_to_keep());
         let mut pairs = Vec::from_iter(changes.iter().rev().map(|(index, item)| (*index, item)));
         let mut is_listed = vec![false; self.items.len() * usize::from(!compacted.is_empty())];
-        for &index in compacted.iter().flat_map(|(_, indexes)| &**indexes) {
-            if !std::mem::replace(&mut is_listed[index as usize], true) {
-                pairs.push((index as usize, &self.items[index as usize]));
+        for index in compacted.iter().flat_map(|(_, indexes)| indexes.to_vec()) {
+            if !std::mem::replace(&mut is_listed[index], true) {
+                pairs.push((index, &self.items[index]));
             }
         }
         // The sort is stable, so the newest item of each index remains.
@@ -159,7 +192,7 @@ impl<T: Serialize + Send + Sync> Journal<T> {
     ) -> Result<Vec<ObjectRef>> {
         let mut objects = Vec::new();
         for (object, indexes) in &self.objects {
-            let indexes = Vec::from_iter(indexes.iter().map(|&index| index as usize));
+            let indexes = indexes.to_vec();
             if !indexes.iter().any(|index| replaced.contains_key(index)) {
                 objects.push(object.clone());
                 continue;
@@ -189,7 +222,7 @@ impl<T: Serialize + Send + Sync> Journal<T> {
 
     /// How many leading objects the next change does not rewrite.
     fn objects_to_keep(&self) -> usize {
-        let sizes = self.objects.iter().map(|(_, indexes)| indexes.len());
+        let sizes = self.objects.iter().map(|(_, indexes)| indexes.count);
         if sizes.clone().sum::<usize>() > 3 * self.items.len() + OBJECT_ITEMS_MAX {
             return 0;
         }
@@ -202,5 +235,19 @@ impl<T: Serialize + Send + Sync> Journal<T> {
             return self.objects.len();
         }
         sizes.take_while(|&size| size == OBJECT_ITEMS_MAX).count()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn consecutive_indexes_form_one_run_and_keep_their_order() {
+        let listed = [0, 1, 2, 7, 9, 10, 3];
+        let indexes = IndexRuns::new(listed.into_iter());
+        assert_eq!(indexes.runs.to_vec(), [0..3, 7..8, 9..11, 3..4]);
+        assert_eq!(indexes.count, listed.len());
+        assert_eq!(indexes.to_vec(), listed);
     }
 }

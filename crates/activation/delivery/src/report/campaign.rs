@@ -296,8 +296,8 @@ impl Engine {
         members: Journal<Member>,
         tests: &mut BTreeMap<usize, Test<'_>>,
     ) -> Result<Experiment> {
-        let mut entries = Participations::default();
         let items = members.items();
+        let mut entries = Participations::with_capacity(items.len());
         for first in (0..items.len()).step_by(READ_PEOPLE_MAX) {
             let chunk = items.iter_from(first).take(READ_PEOPLE_MAX);
             let oneids = Vec::from_iter(chunk.map(|member| member.oneid));

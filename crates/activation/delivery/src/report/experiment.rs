@@ -106,6 +106,16 @@ fn sorted<T: Ord>(mut items: Vec<T>) -> Vec<T> {
 }
 
 impl Participations {
+    /// Reserves the lists that have nearly everyone. Growing them would double their peak memory.
+    pub(super) fn with_capacity(entries: usize) -> Self {
+        let mut all = Self::default();
+        all.treated.reserve_exact(entries);
+        all.starts.reserve_exact(entries);
+        all.listed.own.reserve_exact(entries);
+        all.draws.own.reserve_exact(entries);
+        all
+    }
+
     pub(super) fn add(&mut self, entry: &Participation) {
         let person = entry.person;
         if entry.held_out {

@@ -17,6 +17,8 @@ use crate::{Engine, Host, OutcomeRow, Result, codec};
 pub(crate) const PREFIX: &str = "outbox/";
 const RECORD_ROWS_MAX: usize = 50_000;
 const WRITE_RECORDS_MAX: usize = 256;
+/// A write with this many rows gets no further record. A row takes several hundred bytes in it.
+const WRITE_ROWS: usize = RECORD_ROWS_MAX / 2;
 
 /// Rows that differ only in their person.
 #[derive(Serialize, Deserialize)]
@@ -121,7 +123,7 @@ async fn drain(host: &dyn Host, known_position: &mut Option<String>) -> Result<b
             position = position_of(entry);
         }
         deletions.push(codec::delete_record(entry.0.clone(), Expected::Any));
-        if rows.len() >= RECORD_ROWS_MAX {
+        if rows.len() >= WRITE_ROWS {
             break;
         }
     }
