@@ -1,4 +1,4 @@
-//! Counts, sums, minima and maxima of 64-bit values, in plain arrays.
+//! Counts, also of numbered keys, and sums, minima and maxima of 64-bit values, in plain arrays.
 //!
 //! Rows are added as they arrive, without a buffer. A person gets the next free slot of the arrays
 //! with their first row, so that the arrays of a sparse window stay in the processor's cache. None
@@ -14,6 +14,7 @@ use arrow::array::{
 use arrow::buffer::{BooleanBuffer, NullBuffer};
 use arrow::datatypes::{
     DataType, Date32Type, Decimal128Type, Int64Type, Schema, TimeUnit, TimestampMicrosecondType,
+    UInt32Type,
 };
 use datafusion::common::Result;
 use datafusion::physical_expr::aggregate::AggregateFunctionExpr;
@@ -28,6 +29,8 @@ const DECIMAL_DIGITS_MAX: u8 = 18;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Function {
     Count,
+    /// Of the numbers of a key, which ascend from 0 in the order of their first rows.
+    CountDistinct,
     Sum,
     Min,
     Max,
@@ -36,7 +39,7 @@ enum Function {
 impl Function {
     fn identity(self) -> i64 {
         match self {
-            Self::Count | Self::Sum => 0,
+            Self::Count | Self::CountDistinct | Self::Sum => 0,
             Self::Min => i64::MAX,
             Self::Max => i64::MIN,
         }
@@ -53,10 +56,11 @@ pub(super) struct DirectCall {
 }
 
 impl DirectCall {
-    /// `None` for any other function or type.
+    /// `None` for any other function or type. If `is_numbered`, `argument` is the numbers of a key.
     pub(super) fn new(
         call: &AggregateFunctionExpr,
         argument: &Expression,
+        is_numbered: bool,
         input: &Schema,
     ) -> Option<Self> {
         let (data_type, field) = (argument.data_type(input).ok()?, call.field());
@@ -68,6 +72,9 @@ impl DirectCall {
         };
         let is_ordered = (is_number || is_time) && *field.data_type() == data_type;
         let function = match (call.fun().name(), field.data_type()) {
+            ("count", DataType::Int64) if call.is_distinct() && is_numbered => {
+                Function::CountDistinct
+            }
             _ if call.is_distinct() => return None,
             ("count", DataType::Int64) => Function::Count,
             ("sum", DataType::Decimal128(..)) if is_number => Function::Sum,
@@ -94,6 +101,8 @@ struct Cells {
     carries: Vec<i64>,
     /// Rows whose argument is NULL.
     nulls: Vec<i64>,
+    /// For a distinct count: the number that the next new key has.
+    next_number: u32,
 }
 
 /// The state of all aggregates. It is reused for one window after the other.
@@ -115,6 +124,7 @@ impl DirectWindow {
             values: Vec::new(),
             carries: Vec::new(),
             nulls: Vec::new(),
+            next_number: 0,
         };
         Self {
             present: vec![0; size.div_ceil(64)],
@@ -185,6 +195,11 @@ impl Cells {
     /// Adds an argument for each of `slots`, which are below `size`.
     fn update(&mut self, slots: &[u16], column: &dyn Array, size: usize) {
         let nulls = column.logical_nulls().filter(|own| own.null_count() > 0);
+        if self.call.function == Function::CountDistinct {
+            let numbers = column.as_primitive::<UInt32Type>().values();
+            self.count_new(slots, numbers, nulls.as_ref(), size);
+            return;
+        }
         if let Some(nulls) = &nulls {
             self.nulls.resize(size, 0);
             for row in (!nulls.inner()).set_indices() {
@@ -216,6 +231,27 @@ impl Cells {
         }
     }
 
+    /// Counts the first row of each number. A NULL key has a number too, but does not count.
+    fn count_new(
+        &mut self,
+        slots: &[u16],
+        numbers: &[u32],
+        nulls: Option<&NullBuffer>,
+        size: usize,
+    ) {
+        self.values.resize(size, 0);
+        let counts = self.values.as_mut_slice();
+        let mut next = self.next_number;
+        for (row, (slot, number)) in slots.iter().zip(numbers).enumerate() {
+            let is_new = *number == next;
+            next += u32::from(is_new);
+            if nulls.is_none_or(|nulls| nulls.is_valid(row)) {
+                counts[usize::from(*slot)] += i64::from(is_new);
+            }
+        }
+        self.next_number = next;
+    }
+
     fn add_valid<T: Copy>(
         &mut self,
         slots: &[u16],
@@ -234,7 +270,7 @@ impl Cells {
     fn add(&mut self, rows: impl Iterator<Item = (usize, i64)>) {
         let cells = self.values.as_mut_slice();
         match self.call.function {
-            Function::Count => {}
+            Function::Count | Function::CountDistinct => {}
             Function::Min => rows.for_each(|(at, value)| cells[at] = cells[at].min(value)),
             Function::Max => rows.for_each(|(at, value)| cells[at] = cells[at].max(value)),
             Function::Sum => {
@@ -252,6 +288,7 @@ impl Cells {
 
     /// Takes the results of the people at `slots`, who have `rows`.
     fn finish(&mut self, slots: &[u16], rows: &Int64Array) -> ArrayRef {
+        self.next_number = 0;
         let counts = (!self.nulls.is_empty()).then(|| {
             let pairs = rows.values().iter().zip(taken(&mut self.nulls, slots));
             Int64Array::from_iter_values(pairs.map(|(rows, nulls)| rows - nulls))

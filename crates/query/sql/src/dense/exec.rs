@@ -68,11 +68,10 @@ impl DenseAggregateExec {
         let numbered = self.numbering.clone();
         let numbered = numbered.map(|own| NumberedWindow::new(own, self.size, memory.new_empty()));
         let buffered_rows = self.program.selections.len() * BUFFERED_ROWS_PER_SELECTION;
-        let state = match (&self.program.direct, numbered.transpose()?) {
-            (Some(calls), None) => State::Direct(DirectWindow::new(calls, self.size)),
-            (_, numbered) => State::Grouped(Box::new(GroupedWindow {
+        let state = match &self.program.direct {
+            Some(calls) => State::Direct(DirectWindow::new(calls, self.size)),
+            None => State::Grouped(Box::new(GroupedWindow {
                 window: Window::new(Arc::clone(&self.program), self.size)?,
-                numbered,
                 buffered_rows: buffered_rows.min(BUFFERED_ROWS_MAX),
                 is_unfiltered: self.program.is_unfiltered(),
             })),
@@ -80,6 +79,7 @@ impl DenseAggregateExec {
         Ok(Aggregation {
             memory,
             input: WindowedInput::new(&self.input, self.program.key, self.size, context)?,
+            numbered: numbered.transpose()?,
             schema: self.schema(),
             state,
             output: None,
@@ -153,6 +153,7 @@ impl ExecutionPlan for DenseAggregateExec {
 /// One execution of the operator.
 struct Aggregation {
     input: WindowedInput,
+    numbered: Option<NumberedWindow>,
     schema: SchemaRef,
     state: State,
     /// Results that have not been returned.
@@ -168,7 +169,6 @@ enum State {
 /// Feeds the accumulators of a [`Window`].
 struct GroupedWindow {
     window: Window,
-    numbered: Option<NumberedWindow>,
     buffered_rows: usize,
     is_unfiltered: bool,
 }
@@ -194,26 +194,40 @@ impl Aggregation {
             return Ok(None);
         };
         let (input, memory) = (&mut self.input, &self.memory);
+        let numbered = &mut self.numbered;
         let (columns, state_bytes) = match &mut self.state {
             State::Direct(window) => {
-                while let Some(batch) = input.next_rows().await? {
+                while let Some(batch) = next_rows(start, input, numbered).await? {
                     window.update(start, input.oneids(&batch), &batch)?;
                 }
                 (window.finish(start), window.bytes())
             }
-            State::Grouped(own) => (own.read(start, input, memory).await?, own.window.bytes()),
+            State::Grouped(own) => {
+                let columns = own.read(start, input, numbered, memory).await?;
+                (columns, own.window.bytes())
+            }
         };
         let output = RecordBatch::try_new(Arc::clone(&self.schema), columns)?;
         reserve(memory, state_bytes + output.get_array_memory_size())?;
         let mut batches = vec![output];
-        if let State::Grouped(own) = &mut self.state
-            && let Some(numbered) = &mut own.numbered
-        {
+        if let Some(numbered) = &mut self.numbered {
             batches.extend(numbered.finish(start)?);
         }
         // With many aggregates, the input's own limit on consecutive batches is too long a time.
         tokio::task::yield_now().await;
         Ok(Some(batches))
+    }
+}
+
+/// More rows of the window that begins at `start`, with the numbers of their keys.
+async fn next_rows(
+    start: i64,
+    input: &mut WindowedInput,
+    numbered: &mut Option<NumberedWindow>,
+) -> Result<Option<RecordBatch>> {
+    match (input.next_rows().await?, numbered) {
+        (Some(batch), Some(own)) => own.update(start, input.oneids(&batch), &batch).map(Some),
+        (batch, _) => Ok(batch),
     }
 }
 
@@ -223,14 +237,12 @@ impl GroupedWindow {
         &mut self,
         start: i64,
         input: &mut WindowedInput,
+        numbered: &mut Option<NumberedWindow>,
         memory: &MemoryReservation,
     ) -> Result<Vec<ArrayRef>> {
         let (mut buffer, mut rows, mut bytes) = (Vec::new(), 0, 0);
         let mut is_whole = self.is_unfiltered;
-        while let Some(mut batch) = input.next_rows().await? {
-            if let Some(numbered) = &mut self.numbered {
-                batch = numbered.update(start, input.oneids(&batch), &batch)?;
-            }
+        while let Some(batch) = next_rows(start, input, numbered).await? {
             (rows, bytes) = (rows + batch.num_rows(), bytes + slice_bytes(&batch));
             buffer.push(batch);
             is_whole = is_whole

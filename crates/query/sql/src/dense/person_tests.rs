@@ -48,12 +48,13 @@ fn distinct_counts_equal_those_of_the_general_operator() {
     let numbered = "count(DISTINCT repeat(kind, 5)); count(DISTINCT amount); count(amount); \
         count(DISTINCT ts); count(DISTINCT CAST(ts AS DATE))";
     // The first list has too many keys to number.
-    for (calls, is_merged) in [(unfiltered, true), (filtered, false), (numbered, false)] {
-        let calls = Vec::from_iter(calls.split("; ").map(str::to_owned));
+    for (list, is_merged) in [(unfiltered, true), (filtered, false), (numbered, false)] {
+        let calls = Vec::from_iter(list.split("; ").map(str::to_owned));
         for rest in ["", "WHERE qty <> 1"] {
             let plan = assert_same(&world, &by_person(&calls, rest));
             assert!(plan.contains("DenseAggregateExec"), "{plan}");
             assert_eq!(plan.contains("windows=None"), is_merged, "{plan}");
+            assert_eq!(plan.contains(", direct"), list == numbered, "{plan}");
         }
     }
     let of_no_rows = by_person(&[ORDERS.to_owned()], "WHERE kind = 'unknown'");

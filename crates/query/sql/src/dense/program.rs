@@ -242,7 +242,8 @@ impl Program {
         let direct = match drafts.as_slice() {
             [only] if only.filter.is_none() => {
                 let direct = |own: &Aggregate| {
-                    DirectCall::new(&own.function, &only.arguments[own.argument], input)
+                    let argument = &only.arguments[own.argument];
+                    DirectCall::new(&own.function, argument, own.is_numbered, input)
                 };
                 only.aggregates.iter().map(direct).collect()
             }
