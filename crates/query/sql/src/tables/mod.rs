@@ -79,7 +79,7 @@ pub use self::people::{PEOPLE, PeopleSource, PeopleTable, TagReader};
 pub use self::retracted::{Retracted, RetractedLoad};
 pub(crate) use self::row_cache::people_batch;
 pub use self::row_cache::{ChangedRows, RowCache, RowCacheBudget};
-pub(crate) use self::row_filter::is_same_dictionary;
+pub(crate) use self::row_filter::{is_infallible, is_same_dictionary};
 pub(crate) use self::scan::BATCH_ROWS;
 pub use self::shard_table::ShardTable;
 pub use self::superseded::{SplitPart, is_superseded};

@@ -83,7 +83,8 @@ impl Condition {
     }
 }
 
-fn is_infallible(part: &Expression) -> bool {
+/// Whether this node of a condition is cheap, and has no error for any value.
+pub(crate) fn is_infallible(part: &Expression) -> bool {
     use Operator::{And, Eq, Gt, GtEq, IsDistinctFrom, IsNotDistinctFrom, Lt, LtEq, NotEq, Or};
     if let Some(binary) = part.downcast_ref::<BinaryExpr>() {
         return matches!(

@@ -60,6 +60,17 @@ pub(super) fn local_days(array: &ArrayRef, offsets: &mut ZoneOffsets) -> Result<
     Ok(Date32Array::new(days.into(), nulls.cloned()))
 }
 
+/// As [`local_days`] for an argument with `rows`. A constant, such as `now()`, is converted once.
+fn days_of(value: &ColumnarValue, rows: usize, offsets: &mut ZoneOffsets) -> Result<Date32Array> {
+    match value {
+        ColumnarValue::Scalar(constant) if rows > 0 && !constant.is_null() => {
+            let day = local_days(&constant.to_array()?, offsets)?.value(0);
+            Ok(Date32Array::from_value(day, rows))
+        }
+        _ => local_days(&value.to_array(rows)?, offsets),
+    }
+}
+
 impl ScalarUDFImpl for DaysBetween {
     fn name(&self) -> &str {
         "days_between"
@@ -85,8 +96,8 @@ impl ScalarUDFImpl for DaysBetween {
             return Err(arity(self.name()));
         };
         let mut offsets = ZoneOffsets::new(self.zone);
-        let from = local_days(&from.to_array(args.number_rows)?, &mut offsets)?;
-        let to = local_days(&to.to_array(args.number_rows)?, &mut offsets)?;
+        let from = days_of(from, args.number_rows, &mut offsets)?;
+        let to = days_of(to, args.number_rows, &mut offsets)?;
         let days: Int64Array = binary(&from, &to, |from, to| i64::from(to) - i64::from(from))?;
         Ok(ColumnarValue::Array(Arc::new(days)))
     }

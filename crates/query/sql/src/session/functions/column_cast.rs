@@ -19,11 +19,12 @@ use tagma_core::number::power_of_ten;
 use tagma_core::time::{ZoneOffsets, zone};
 
 use super::calendar::local_days;
+use super::constant_case::ConstantCase;
 use super::numbers::decimals;
 use super::small_operands::SmallOperand;
 
-/// `expression` with these kernels. The result is only for evaluation: DataFusion can neither
-/// optimize nor serialize it.
+/// `expression` with these kernels and [`ConstantCase`]. The result is only for evaluation:
+/// DataFusion can neither optimize nor serialize it.
 pub(crate) fn with_column_casts(
     expression: Arc<dyn PhysicalExpr>,
 ) -> Result<Arc<dyn PhysicalExpr>> {
@@ -56,7 +57,10 @@ pub(in crate::session) fn projecting_column_casts(
     Ok(Arc::new(changed))
 }
 
-fn replaced(node: Arc<dyn PhysicalExpr>) -> Transformed<Arc<dyn PhysicalExpr>> {
+pub(super) fn replaced(node: Arc<dyn PhysicalExpr>) -> Transformed<Arc<dyn PhysicalExpr>> {
+    if let Some(case) = ConstantCase::of(&node) {
+        return Transformed::yes(Arc::new(case) as Arc<dyn PhysicalExpr>);
+    }
     match node.downcast_ref::<CastExpr>().cloned() {
         Some(cast) => Transformed::yes(Arc::new(ColumnCast(cast)) as Arc<dyn PhysicalExpr>),
         None => Transformed::no(node),

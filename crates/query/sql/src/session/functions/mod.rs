@@ -11,6 +11,7 @@ mod arithmetic;
 mod calendar;
 mod clock;
 mod column_cast;
+mod constant_case;
 mod exact_group;
 mod exact_one;
 mod has;
