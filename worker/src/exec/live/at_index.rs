@@ -29,6 +29,17 @@ const BULK_DELAY: Duration = Duration::from_millis(10);
 const BULK_WAIT_PER_ROW: Duration = Duration::from_micros(50);
 const BULK_WAIT_MIN: Duration = Duration::from_secs(1);
 
+/// Who waits for an update, which decides how long a bulk update may be delayed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Caller {
+    /// A request for all values. It shares its update with concurrent ones.
+    Scan,
+    /// A request for a few people. It waits at most [`BULK_WAIT_MIN`] for other tags.
+    Lookup,
+    /// An update ahead of requests. A delay would hold back the served index.
+    Background,
+}
+
 /// The values at the snapshot's index of tags with their version keys. A lookup loads no tag:
 /// unless all are in memory and can be updated, it computes only its own people.
 ///
@@ -43,16 +54,17 @@ pub(in crate::exec) async fn live_sections(
 ) -> Result<Sections> {
     let read = LastRead::now(snapshot.index, kind);
     let ReadKind::Lookup(people) = kind else {
-        return computed_sections(snapshot, tags, wanted, read, None).await;
+        return computed_sections(snapshot, tags, wanted, read, Caller::Scan, None).await;
     };
     // The update can fail because of another person.
     if are_loaded(snapshot, tags, wanted, read)
-        && let Ok(found) = computed_sections(snapshot, tags, wanted, read, None).await
+        && let Ok(found) =
+            computed_sections(snapshot, tags, wanted, read, Caller::Lookup, None).await
     {
         return Ok(found);
     }
     let only = Some(ordinals(snapshot, people));
-    computed_sections(snapshot, tags, wanted, read, only).await
+    computed_sections(snapshot, tags, wanted, read, Caller::Lookup, only).await
 }
 
 /// Whether all tags are in memory.
@@ -76,6 +88,7 @@ async fn computed_sections(
     tags: &Tags,
     wanted: &[(&Name, &str)],
     read: LastRead,
+    caller: Caller,
     only: Option<Vec<Ordinal>>,
 ) -> Result<Sections> {
     let mut schedule = Schedule::new(tags, snapshot);
@@ -84,7 +97,7 @@ async fn computed_sections(
     for (tag, version) in wanted {
         inputs.push(schedule.add(tag, version, read).await?);
     }
-    let updated = run(snapshot, tags, schedule).await?;
+    let updated = run(snapshot, tags, schedule, caller).await?;
     if let Some((tag, error)) = updated.errors.into_iter().next() {
         return Err(error.of_live_tag(tag));
     }
@@ -148,7 +161,7 @@ pub(crate) async fn update_live_at(
             errors.push((tag.clone(), error));
         }
     }
-    if let Ok(updated) = run(&snapshot, tags, schedule).await {
+    if let Ok(updated) = run(&snapshot, tags, schedule, Caller::Background).await {
         errors.extend(updated.errors);
     }
     for (tag, error) in errors {
@@ -158,7 +171,12 @@ pub(crate) async fn update_live_at(
 }
 
 /// The results of the schedule's own steps come first, and so do their errors.
-async fn run(snapshot: &Snapshot, tags: &Tags, mut schedule: Schedule<'_>) -> Result<Updated> {
+async fn run(
+    snapshot: &Snapshot,
+    tags: &Tags,
+    mut schedule: Schedule<'_>,
+    caller: Caller,
+) -> Result<Updated> {
     let current = schedule.steps.iter().map(|step| step.current.clone());
     if let Some(values) = current.collect::<Option<Vec<_>>>() {
         return Ok(Updated {
@@ -170,8 +188,10 @@ async fn run(snapshot: &Snapshot, tags: &Tags, mut schedule: Schedule<'_>) -> Re
     let mut guard = None;
     // Concurrent updates would each find and read the same people.
     if let Some(rows) = bulk_rows(snapshot, &schedule) {
-        guard = lock_bulk_update(snapshot, tags, rows).await;
-        Box::pin(schedule.add_requested()).await;
+        guard = lock_bulk_update(snapshot, tags, rows, caller).await;
+        if caller == Caller::Scan {
+            Box::pin(schedule.add_requested()).await;
+        }
     }
     let Schedule { steps, only, .. } = schedule;
     let loaded = steps.iter().filter(|step| step.is_loaded);
@@ -195,20 +215,26 @@ async fn run(snapshot: &Snapshot, tags: &Tags, mut schedule: Schedule<'_>) -> Re
     Ok(updated)
 }
 
-/// Waits for the shard's other bulk updates, or briefly for concurrent requests if there is none.
-/// `None`: the wait has timed out.
+/// Waits for the shard's other bulk updates, and a scan briefly for concurrent requests if there
+/// is none. `None`: the wait has timed out.
 async fn lock_bulk_update(
     snapshot: &Snapshot,
     tags: &Tags,
     rows: usize,
+    caller: Caller,
 ) -> Option<OwnedMutexGuard<()>> {
     let lock = tags.live().bulk_update_lock(snapshot.shard);
     if let Ok(guard) = Arc::clone(&lock).try_lock_owned() {
-        sleep(BULK_DELAY).await;
+        if caller == Caller::Scan {
+            sleep(BULK_DELAY).await;
+        }
         return Some(guard);
     }
     let rows = u32::try_from(rows).unwrap_or(u32::MAX);
-    let wait = BULK_WAIT_MIN.max(BULK_WAIT_PER_ROW * rows);
+    let wait = match caller {
+        Caller::Lookup => BULK_WAIT_MIN,
+        Caller::Scan | Caller::Background => BULK_WAIT_MIN.max(BULK_WAIT_PER_ROW * rows),
+    };
     timeout(wait, lock.lock_owned()).await.ok()
 }
 

@@ -216,6 +216,27 @@ async fn a_bulk_update_includes_the_requested_tags_of_the_same_table() {
 }
 
 #[tokio::test]
+async fn a_lookup_does_not_update_the_tags_of_other_requests() {
+    let (mut case, mut slots) = Case::published().await;
+    let first = case.order(0).await;
+    assert!(case.waits(&slots, first, ReadKind::Count).await);
+    let index = case.orders(1, 5_000).await;
+    let key = LiveKey {
+        version: case.catalog.key(&name("spend"), index),
+        tag: name("spend"),
+        shard: shard_id(1),
+    };
+    let read = LastRead::now(LogIndex(index), ReadKind::Count);
+    let other = case.tags.live().get(&key, read).expect("in use");
+
+    slots.retain(|slot| slot.name.as_str() == "days_idle");
+    let people = person(1);
+    assert!(case.waits(&slots, index, ReadKind::Lookup(&people)).await);
+    assert!(!case.waits(&slots, index, ReadKind::Count).await);
+    assert!(other.at(LogIndex(index), LogIndex::ZERO).is_none());
+}
+
+#[tokio::test]
 async fn a_version_is_not_updated_ahead_after_a_run_until_it_is_read_again() {
     let (mut case, mut slots) = Case::published().await;
     slots.retain(|slot| slot.name.as_str() == "days_idle");
