@@ -19,6 +19,8 @@ use crate::{Error, Host, Result, codec::put_record};
 const OBJECT_ITEMS_MAX: usize = 20_000;
 /// Number of objects that are not full at which they are compacted.
 const SMALL_OBJECTS_MAX: usize = 24;
+/// Decoding an item costs at least as much as visiting this many in memory.
+const DECODE_COST: usize = 8;
 
 /// What a journal can hold.
 pub(crate) trait JournalItem: Clone + DeserializeOwned + Send + Sync {
@@ -113,6 +115,17 @@ pub(super) async fn write_object<T: Serialize + Sync>(
 impl<T: JournalItem> Journal<T> {
     pub(crate) fn items(&self) -> &Items<T> {
         &self.items
+    }
+
+    /// For a reader who has decoded the first `read` of a record's `objects`: how many leading
+    /// objects the items can replace, if visiting all items is cheaper than decoding those. The
+    /// record must not be older than the items.
+    pub(super) fn replaceable_objects(&self, objects: &[ObjectRef], read: usize) -> Option<usize> {
+        let pairs = self.objects.iter().zip(objects);
+        let common = pairs.take_while(|(known, now)| known.0 == **now).count();
+        let unread = self.objects.iter().take(common).skip(read);
+        let saved: usize = unread.map(|(_, indexes)| indexes.count).sum();
+        (saved * DECODE_COST > self.items.len()).then_some(common)
     }
 
     /// Catches up with `record`, which is the only way in which the items change.
@@ -249,5 +262,30 @@ mod tests {
         assert_eq!(indexes.runs.to_vec(), [0..3, 7..8, 9..11, 3..4]);
         assert_eq!(indexes.count, listed.len());
         assert_eq!(indexes.to_vec(), listed);
+    }
+
+    impl JournalItem for u8 {}
+
+    #[test]
+    fn items_replace_only_objects_that_the_record_still_has_and_that_are_worth_it() {
+        let object = |key: &str| ObjectRef {
+            key: key.to_owned(),
+            bytes: 1,
+        };
+        let mut journal = Journal::<u8>::default();
+        for (key, indexes) in [("a", 0..50), ("b", 50..100), ("c", 3..4)] {
+            for index in indexes.clone() {
+                journal.items.set(index, 0);
+            }
+            journal.objects.push((object(key), IndexRuns::new(indexes)));
+        }
+        let appended = ["a", "b", "c", "d"].map(object);
+        let found = [0, 1, 2, 4].map(|read| journal.replaceable_objects(&appended, read));
+        assert_eq!(found, [Some(3), Some(3), None, None]);
+        let rewritten = ["a", "x", "c"].map(object);
+        let found = [0, 1].map(|read| journal.replaceable_objects(&rewritten, read));
+        assert_eq!(found, [Some(1), None]);
+        let empty = Journal::<u8>::default();
+        assert_eq!(empty.replaceable_objects(&appended, 0), None);
     }
 }

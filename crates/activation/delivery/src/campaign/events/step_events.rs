@@ -1,7 +1,8 @@
 //! `StepEvents`: the events of the messages that wait in one delivery of a campaign.
 //!
 //! It follows the campaign's journal, but keeps only the members whose message is open, so its size
-//! does not depend on how many people wait elsewhere.
+//! does not depend on how many people wait elsewhere. When it is far behind, as for a step's first
+//! message, it starts from the members that the campaign has in memory.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -12,9 +13,9 @@ use tagma_core::{
 
 use super::{messages::step_of_delivery, queries::goal_since, tie::verdicts};
 use crate::{
-    CampaignStep, Engine, Result,
+    CampaignStep, Engine, READ_PEOPLE_MAX, Result,
     campaign::{
-        journal::read_object,
+        journal::{Journal, read_object},
         state::{Member, Run},
     },
 };
@@ -63,7 +64,12 @@ impl StepEvents {
             return Ok(events);
         };
         let run = Run::read(&*engine.host, &step.campaign)?;
-        let Some((run, record)) = run.filter(|(run, _)| run.spec.event_start().is_some()) else {
+        let Some((earlier, _)) = run.filter(|(run, _)| run.spec.event_start().is_some()) else {
+            return Ok(events);
+        };
+        // The record is read again, because it must not be older than these members.
+        let in_memory = engine.members_in_memory(&earlier).await;
+        let Some((run, record)) = Run::read(&*engine.host, &step.campaign)? else {
             return Ok(events);
         };
         self.is_keyed = run.spec.event_start().is_some_and(|one| one.key.is_some());
@@ -74,7 +80,9 @@ impl StepEvents {
         // A compacted object has the newest members of those that it replaces.
         self.objects.truncate(common);
         let catalog = engine.host.node().catalog();
-        for object in objects.into_iter().skip(common) {
+        self.skip_ahead(&catalog, &run, delivery, in_memory, &objects)
+            .await;
+        for object in objects.into_iter().skip(self.objects.len()) {
             for (_, member) in read_object::<Member>(&*engine.host, &object).await? {
                 self.add(&catalog, &run, delivery, &member);
             }
@@ -102,6 +110,33 @@ impl StepEvents {
             }
         }
         Ok(events)
+    }
+
+    /// Uses `members` instead of decoding the leading `objects`, if that is cheaper. It consumes
+    /// them, because the campaign copies the members that it changes while they are shared.
+    async fn skip_ahead(
+        &mut self,
+        catalog: &Catalog,
+        run: &Run,
+        delivery: (u16, bool),
+        members: Journal<Member>,
+        objects: &[ObjectRef],
+    ) {
+        let Some(replaced) = members.replaceable_objects(objects, self.objects.len()) else {
+            return;
+        };
+        self.objects.clear();
+        self.open.clear();
+        let items = members.items();
+        for first in (0..items.len()).step_by(READ_PEOPLE_MAX) {
+            if first > 0 {
+                tokio::task::yield_now().await;
+            }
+            for member in items.iter_from(first).take(READ_PEOPLE_MAX) {
+                self.add(catalog, run, delivery, member);
+            }
+        }
+        self.objects.extend_from_slice(&objects[..replaced]);
     }
 
     fn add(&mut self, catalog: &Catalog, run: &Run, delivery: (u16, bool), member: &Member) {
