@@ -164,12 +164,15 @@ fn letters(server: &Server) -> Result<()> {
     );
     let reason = letters[0]["reason"].as_str().unwrap_or_default();
     assert!(reason.contains("`amount`: `a lot`"), "{reason}");
-    let printed = Command::new(binary()?)
-        .args(["dead-letter", "list", "--output=csv"])
-        .args(["--endpoint", client.endpoint()])
-        .output()?;
-    let csv = String::from_utf8(printed.stdout)?;
-    assert_eq!(csv.lines().next(), Some("table,source,row,reason,original"));
+    for (format, separator) in [("csv", ","), ("table", "\t")] {
+        let printed = Command::new(binary()?)
+            .args(["dead-letter", "list", "--output", format])
+            .args(["--endpoint", client.endpoint()])
+            .output()?;
+        let text = String::from_utf8(printed.stdout)?;
+        let released = ["table", "source", "row", "reason", "as it came"].join(separator);
+        assert_eq!(text.lines().next(), Some(released.as_str()));
+    }
     let one = client.ask(&["dead-letter", "list", "--limit", "1"])?;
     assert_eq!(one["letters"].as_array().map(Vec::len), Some(1), "{one}");
     let none = client.ask(&["dead-letter", "list", "--source", "mixed.csv"])?;

@@ -6,7 +6,7 @@ use tagma_proto::pb::ingest::v1::StoredDeadLetter;
 
 use super::{chosen::Chosen, pages::Pages};
 use crate::{
-    console::Console,
+    console::{Console, Format},
     output::{Grid, Instant},
 };
 
@@ -82,7 +82,13 @@ pub(crate) async fn run(
     if console.json(&answer)? {
         return Ok(());
     }
-    let mut grid = Grid::new(&["table", "source", "row", "reason", "original"]);
+    // Scripts may depend on the released header of CSV and tab-separated output.
+    let original = if console.is_terminal() && console.format() == Format::Table {
+        "original"
+    } else {
+        "as it came"
+    };
+    let mut grid = Grid::new(&["table", "source", "row", "reason", original]);
     for letter in answer.letters {
         grid.row([
             letter.table,
