@@ -21,7 +21,8 @@ export default {
   load_not_reviewed: "未能检查数据表“{name}”是否出现新的状态和取值",
   preview_refunds_without_order:
     "退款共 {total}，其中只有 {matched} 能对应到已计入的订单；全部退款都会从净销售额中扣除",
-  preview_unmatched: "“{source}”有 {rows} 行在“{tables}”中没有匹配项，仍计入合计",
+  preview_unmatched:
+    "“{source}”有 {rows} 个已计入的行关联键为空或在“{tables}”中没有匹配项，仍计入合计",
   preview_without_time: "“{source}”有 {rows} 行没有时间，未计入",
   proposal_amount: "哪个是实际支付的金额？",
   proposal_cancelled: "哪一列只在订单取消后才有值？",
