@@ -5,7 +5,7 @@
 //! read. Otherwise the lines are counted again after every change of the event's tables, and for
 //! every caller who has a row scope.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc};
 
 use futures::FutureExt;
 use tagma_cache::WeightedCache;
@@ -21,16 +21,14 @@ use tagma_core::{
     sql_text::count_in,
 };
 use tagma_mapping::events::currency_column;
-use tokio::{
-    sync::{Mutex, OwnedMutexGuard},
-    time::{Instant, timeout_at},
-};
+use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::{
     excluded_lines::{groups_sql, narrowed, needed_columns, needs_merge},
     freshness::tag_graph,
     global_sql::SqlSnapshot,
     internal_sql::{Row, select_unscoped},
+    notice_limits::{BackgroundSearches, PendingNotices, warnings_within_timeout},
     point::ReadPoint,
     selections::sql_row_scope,
 };
@@ -39,9 +37,6 @@ use crate::{
     query::{CatalogScope, last_removal},
     service::Context,
 };
-
-/// The maximum time that a result waits for its warnings.
-const WARNINGS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Results that a coordinator keeps.
 const CACHED_MAX: usize = 256;
@@ -105,27 +100,17 @@ pub(in crate::service) async fn event_warnings(
             events.extend(graph.events_of(tag).cloned());
         }
     }
-    let deadline = Instant::now() + WARNINGS_TIMEOUT;
-    let mut warnings = Vec::new();
+    let mut pending = Vec::new();
     for event in events {
-        let names = BTreeSet::from([event.clone()]);
-        match timeout_at(deadline, event_notices(context, point, &names)).await {
-            Ok(Ok(notices)) => {
-                warnings.extend(notices.iter().flat_map(EventNotice::warnings));
-                continue;
-            }
-            Ok(Err(error)) => {
-                tracing::warn!(%event, %error, "cannot search for unclassified statuses");
-            }
-            Err(_) => tracing::info!(%event, "the search for unclassified statuses is slow"),
-        }
         let definition = point.catalog.business_event_at(event.as_str(), point.index);
-        if definition.is_some_and(|definition| !definition.confirmed) {
-            warnings.push(Warning::Event(EventWarning::Unconfirmed(event.clone())));
-        }
-        warnings.push(Warning::Event(EventWarning::Unchecked(event)));
+        let names = BTreeSet::from([event.clone()]);
+        pending.push(PendingNotices {
+            event,
+            is_confirmed: definition.is_none_or(|definition| definition.confirmed),
+            search: async move { event_notices(context, point, &names).await }.boxed(),
+        });
     }
-    warnings
+    warnings_within_timeout(pending).await
 }
 
 /// Warns if the counted lines of an event, which need not be saved, have several currencies.
@@ -271,9 +256,9 @@ impl Search {
             clean_at = (only_appended && self.is_clean(&known.groups)).then_some(known.index);
         }
         // The search outlives a request that stops waiting, so that the next one has its result.
-        let task = tokio::spawn(self.clone().update(last, clean_at).boxed());
-        task.await
-            .map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
+        let search = self.clone().update(last, clean_at).boxed();
+        let background = self.context.state::<BackgroundSearches>();
+        background.run(search).await
     }
 
     /// Searches all rows, or those after `clean_at`, and stores the result in `last`.

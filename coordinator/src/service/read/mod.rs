@@ -7,6 +7,7 @@ mod excluded_lines;
 pub(super) mod freshness;
 pub(super) mod global_sql;
 pub(super) mod internal_sql;
+mod notice_limits;
 pub(super) mod point;
 pub(super) mod refusals;
 pub(super) mod result_cache;
