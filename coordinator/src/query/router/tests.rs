@@ -1,7 +1,8 @@
 //! Every shard is in an answer exactly once, whoever is gone, slow or wrong.
 
 use arrow::{
-    array::{ArrayRef, Int64Array, RecordBatch},
+    array::{ArrayRef, AsArray, Int64Array, RecordBatch},
+    datatypes::Int64Type,
     ipc::writer::StreamWriter,
 };
 use async_trait::async_trait;
@@ -14,8 +15,8 @@ use tagma_core::{
     job::{ShardPlan, SqlQuestion, Workload},
     segment::{LinePlan, Predicate, RowPlan},
 };
-use tagma_sql::global::{Gather, PartRef};
-use tokio::time::{advance, pause};
+use tagma_sql::global::{Gather, GatheredRows, PartRef};
+use tokio::time::{advance, pause, timeout};
 
 use super::*;
 use crate::{
@@ -37,10 +38,12 @@ enum Manner {
     /// It has too much to do, for once.
     IsFull,
     Silent,
-    /// It is killed while it sends members.
+    /// It is killed while it sends members or SQL rows.
     BreaksOff,
     /// It is killed after a long time at a tag run, and comes back.
     DiesAtWork,
+    /// It sends one batch of SQL rows, and then nothing more.
+    Stalls,
 }
 
 /// Workers `a` and `b`, each of which can answer for both shards.
@@ -72,7 +75,7 @@ impl Workers {
             Manner::Answers => Ok(sum),
             Manner::Fails(kind) => Err(Error::new(kind, format!("{address} fails"))),
             Manner::Silent => std::future::pending().await,
-            Manner::BreaksOff | Manner::DiesAtWork => Ok(sum),
+            Manner::BreaksOff | Manner::DiesAtWork | Manner::Stalls => Ok(sum),
         }
     }
 
@@ -220,7 +223,14 @@ impl ShardCalls for Workers {
         _: SqlPartCall,
     ) -> Result<SqlRows> {
         self.answer(address, &[shard]).await?;
-        Ok(stream::empty().boxed())
+        let first = stream::iter([Ok(part(&everybody(shard.0)))]);
+        let broken = Err(Error::new(ErrorKind::Unavailable, "killed"));
+        let manner = self.manners.lock()[usize::from(address == "b")];
+        Ok(match manner {
+            Manner::Stalls => first.chain(stream::pending()).boxed(),
+            Manner::BreaksOff => first.chain(stream::iter([broken])).boxed(),
+            _ => stream::empty().boxed(),
+        })
     }
 
     async fn scan_keys(
@@ -420,9 +430,7 @@ fn part_of_people() -> PartRef {
     }
 }
 
-#[tokio::test]
-async fn sql_that_is_restricted_to_a_shard_reaches_no_other() {
-    let world = World::new([Manner::Answers; 2]).await;
+fn shard_rows(world: &World) -> ShardRows {
     let question = SqlQuestion {
         sql: String::new(),
         zone: String::new(),
@@ -438,7 +446,45 @@ async fn sql_that_is_restricted_to_a_shard_reaches_no_other() {
         workload: Workload::Serving,
     };
     let at = (String::new(), LogIndex(5));
-    let mut shards = ShardRows::new(world.router.clone(), at, &question, &[]);
+    ShardRows::new(world.router.clone(), at, &question, &[])
+}
+
+fn interleaved_rows(world: &World) -> GatheredRows {
+    let mut shards = shard_rows(world);
+    shards.interleave_shards();
+    shards.tag_rows(part_of_people()).expect("one version")
+}
+
+#[tokio::test]
+async fn the_rows_of_a_tag_do_not_wait_for_earlier_shards() {
+    let world = World::new([Manner::Stalls; 2]).await;
+    let batches = interleaved_rows(&world).take(2).try_collect::<Vec<_>>();
+    let batches = timeout(DEADLINE, batches).await.expect("no shard waits");
+    let mut found = Vec::new();
+    for batch in batches.expect("rows") {
+        found.extend_from_slice(batch["oneid"].as_primitive::<Int64Type>().values());
+    }
+    found.sort_unstable();
+    let shards = world.router.shards(LogIndex(5)).into_iter();
+    let expected = Vec::from_iter(shards.flat_map(everybody).map(OneId::get));
+    assert_eq!(found, expected);
+    assert_eq!(world.workers.asked(), asked(&[("a", &[1]), ("b", &[2])]));
+}
+
+#[tokio::test]
+async fn a_shard_that_breaks_off_fails_the_rows_of_a_tag_and_repeats_none() {
+    let world = World::new([Manner::Stalls, Manner::BreaksOff]).await;
+    let batches = interleaved_rows(&world).try_collect::<Vec<_>>();
+    let batches = timeout(DEADLINE, batches).await.expect("no shard waits");
+    assert_eq!(batches.expect_err("killed").kind, ErrorKind::Unavailable);
+    let calls = world.workers.asked();
+    assert_eq!(calls.iter().filter(|(_, shards)| *shards == [2]).count(), 1);
+}
+
+#[tokio::test]
+async fn sql_that_is_restricted_to_a_shard_reaches_no_other() {
+    let world = World::new([Manner::Answers; 2]).await;
+    let mut shards = shard_rows(&world);
     assert!(shards.rows(part_of_people()).next().await.is_none());
     assert_eq!(world.workers.asked(), asked(&[("a", &[1]), ("b", &[2])]));
 

@@ -171,3 +171,88 @@ fn same_shard(batch: &RecordBatch, start: usize) -> Result<(ShardId, usize)> {
         start + values[..there].partition_point(|oneid| *oneid <= last),
     ))
 }
+
+#[cfg(test)]
+mod tests {
+    use std::{ops::Range, time::Duration};
+
+    use arrow::array::{ArrayRef, Int64Array};
+    use futures::{StreamExt, stream};
+    use tagma_sql::{Stop, from_ipc};
+    use tagma_store::decode_single;
+
+    use super::*;
+
+    fn oneids(shard: ShardId, ordinals: Range<u32>) -> Vec<i64> {
+        Vec::from_iter(
+            OneId::new(shard, ordinals.start).get()..OneId::new(shard, ordinals.end).get(),
+        )
+    }
+
+    /// Rows of 16 bytes.
+    fn batch(oneids: Vec<i64>) -> RecordBatch {
+        let column: ArrayRef = Arc::new(Int64Array::from(oneids));
+        let columns = [("oneid", Arc::clone(&column)), ("value", column)];
+        RecordBatch::try_from_iter(columns).expect("a batch")
+    }
+
+    /// Writes `batches`, and returns the OneIDs of each shard's objects in the order of reading.
+    async fn stored(batches: Vec<RecordBatch>) -> BTreeMap<ShardId, Vec<Vec<i64>>> {
+        let directory = tempfile::tempdir().expect("a directory");
+        let store = Store::open_local(directory.path()).expect("a store");
+        let answer = Answer {
+            schema: batches[0].schema(),
+            rows: stream::iter(batches).map(Ok).boxed(),
+            warnings: Vec::new(),
+            stop: Stop::after(Duration::MAX),
+        };
+        let mut written = Vec::new();
+        let writer = RowWriter::new(&store, JobId(1), TagKind::Int, &mut written);
+        writer.write(answer).await.expect("written");
+        let mut objects: BTreeMap<ShardId, Vec<Vec<i64>>> = BTreeMap::new();
+        for (shard, key) in written {
+            let object = store.read(&key).await.expect("stored");
+            let (_, bytes) = decode_single(ObjectKind::TagRows, object, &key).expect("intact");
+            let rows = from_ipc(bytes).expect("rows");
+            let found = rows["oneid"].as_primitive::<Int64Type>().values().to_vec();
+            objects.entry(shard).or_default().push(found);
+        }
+        objects
+    }
+
+    #[tokio::test]
+    async fn alternating_batches_of_many_shards_make_one_object_for_each() {
+        let shards = Vec::from_iter(ShardId::all(CONCURRENT_OBJECTS as u16 + 2));
+        // The first batch has rows of all shards, as those that the coordinator has sorted.
+        let first = shards.iter().flat_map(|shard| oneids(*shard, 0..2));
+        let mut batches = vec![batch(first.collect()), batch(Vec::new())];
+        for ordinals in [2..3, 3..7] {
+            for shard in shards.iter().rev() {
+                batches.push(batch(oneids(*shard, ordinals.clone())));
+            }
+        }
+        let expected = shards
+            .iter()
+            .map(|shard| (*shard, vec![oneids(*shard, 0..7)]));
+        assert_eq!(stored(batches).await, expected.collect::<BTreeMap<_, _>>());
+    }
+
+    #[tokio::test]
+    async fn the_rows_of_a_shard_keep_their_order_across_objects() {
+        // Four batches fill the buffer, though no shard has that many.
+        let rows = (OBJECT_BYTES / 4 / 16) as u32;
+        let shards = Vec::from_iter(ShardId::all(2));
+        let mut batches = Vec::new();
+        for round in 0..3 {
+            for shard in shards.iter().rev() {
+                batches.push(batch(oneids(*shard, round * rows..(round + 1) * rows)));
+            }
+        }
+        let objects = stored(batches).await;
+        for shard in shards {
+            assert_eq!(objects[&shard].len(), 2);
+            let is_complete = objects[&shard].concat() == oneids(shard, 0..3 * rows);
+            assert!(is_complete, "{shard:?} lacks rows or has them out of order");
+        }
+    }
+}
