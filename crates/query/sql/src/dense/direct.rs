@@ -21,6 +21,7 @@ use datafusion::physical_expr::aggregate::AggregateFunctionExpr;
 use datafusion::physical_expr::expressions::Literal;
 
 use super::expressions::Expression;
+use crate::session::with_column_casts;
 use crate::tables::WindowSize;
 
 /// Decimals of up to this many digits fit 64 bits.
@@ -85,9 +86,10 @@ impl DirectCall {
         let literal = argument.downcast_ref::<Literal>();
         let counts_rows = function == Function::Count
             && literal.is_some_and(|literal| !literal.value().is_null());
+        let argument = with_column_casts(Arc::clone(argument)).ok()?;
         Some(Self {
             function,
-            argument: (!counts_rows).then(|| Arc::clone(argument)),
+            argument: (!counts_rows).then_some(argument),
             result: field.data_type().clone(),
         })
     }
