@@ -181,7 +181,7 @@ fn compared(
 
 /// Whether each value satisfies `holds`.
 #[inline]
-pub(super) fn mask_where<T: Copy>(values: &[T], holds: impl Fn(T) -> bool) -> BooleanBuffer {
+pub(crate) fn mask_where<T: Copy>(values: &[T], holds: impl Fn(T) -> bool) -> BooleanBuffer {
     let (groups, rest) = values.as_chunks::<8>();
     let byte = |group: &[T]| {
         let reversed = group.iter().rev();

@@ -57,6 +57,7 @@ mod tally;
 mod tests;
 mod uniform;
 
+pub(crate) use self::conditions::mask_where;
 pub use self::error::Error;
 pub use self::evaluate::{ShardRows, ask_person, count_paths, find_people, find_people_in_parts};
 pub use self::events::tally_events;
