@@ -21,6 +21,7 @@ use datafusion::physical_expr::expressions::Column;
 use datafusion::physical_expr::utils::collect_columns;
 use datafusion::physical_plan::aggregates::{AggregateExec, AggregateMode};
 use datafusion::physical_plan::coop::CooperativeExec;
+use datafusion::physical_plan::empty::EmptyExec;
 use datafusion::physical_plan::projection::ProjectionExec;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use datafusion::physical_plan::union::UnionExec;
@@ -60,12 +61,15 @@ fn rewrite(plan: &Plan) -> Result<Option<Plan>> {
         return Ok(None);
     };
     let functions = aggregate.aggr_expr();
+    // A cached plan must not refer to a shard's rows.
+    let partitions = input.properties().output_partitioning().partition_count();
+    let no_rows = EmptyExec::new(aggregate.input().schema()).with_partitions(partitions);
     let partial = AggregateExec::try_new(
         AggregateMode::Partial,
         aggregate.group_expr().clone(),
         functions.to_vec(),
         aggregate.filter_expr().to_vec(),
-        Arc::clone(aggregate.input()),
+        Arc::new(no_rows),
         aggregate.input_schema(),
     )?;
     let mut coded: Plan = Arc::new(CodedAggregateExec {
@@ -150,9 +154,9 @@ fn with_codes(plan: &Plan, column: usize) -> Result<Option<Plan>> {
 }
 
 #[derive(Debug, Clone)]
-struct CodedAggregateExec {
+pub(super) struct CodedAggregateExec {
     input: Plan,
-    /// The operator that it replaces, for its expressions and properties.
+    /// The operator that it replaces, for its expressions and properties. Its own input is empty.
     partial: AggregateExec,
     /// The column of `input` that has the dictionaries.
     key: usize,

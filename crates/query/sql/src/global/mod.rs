@@ -25,6 +25,7 @@ mod gather;
 mod ordered;
 mod parameters;
 mod part;
+mod part_plans;
 mod plan;
 mod plan_cache;
 mod pushdown;

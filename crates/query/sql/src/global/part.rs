@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use datafusion::common::DataFusionError;
+use datafusion::execution::SendableRecordBatchStream;
 use datafusion::logical_expr::LogicalPlan;
 use datafusion::physical_plan::execute_stream;
 use futures::StreamExt;
@@ -14,7 +15,7 @@ use super::error::Error;
 use super::gather::PartRef;
 use super::ordered::is_sorted;
 use super::plan::{PlannedQuery, physical, physical_for_sorted, uncorrected};
-use super::plan_cache::{SessionPlan, plan_in_session};
+use super::plan_cache::{SessionPlan, plan_in_session, shared_plan};
 use super::pushdown::{TagAggregate, with_filtered_scans};
 use super::query::Question;
 use super::scalars::{answered, subqueries};
@@ -53,7 +54,16 @@ pub async fn answer_part(
         tables: shard.tables.clone(),
         people: Arc::clone(&shard.people),
     };
-    let (runtime, question, shard) = (runtime.clone(), question.clone(), shard.clone());
+    let shared = shared_plan(runtime, question).await;
+    if let Some(shared) = &shared {
+        let rows = shared.parts.execute(&part, runtime, &session, &stop);
+        if let Some(rows) = rows.map_err(Error::running)? {
+            return Ok(part_rows(rows));
+        }
+    }
+    let runtime = runtime.clone();
+    let question = question.clone();
+    let shard = shard.clone();
     let planning = on_deep_stack(async move {
         let SessionPlan {
             mut context,
@@ -79,11 +89,22 @@ pub async fn answer_part(
         } else {
             physical(&context, plan, &stop).await
         };
-        let rows = execute_stream(plan.map_err(Error::planning)?, context.task_ctx());
-        rows.map_err(Error::running)
+        let plan = plan.map_err(Error::planning)?;
+        let task = context.task_ctx();
+        // Any other plan may contain functions of this session.
+        if let Some(shared) = shared.filter(|_| is_cached && !is_missing) {
+            let batch_rows = task.session_config().batch_size();
+            let added = shared.parts.add(&part, &plan, batch_rows, &question);
+            added.map_err(Error::planning)?;
+        }
+        execute_stream(plan, task).map_err(Error::running)
     });
     let rows = planning.await.map_err(|_| crate::BrokenOff)??;
-    Ok(rows.map(|batch| batch.map_err(Error::running)).boxed())
+    Ok(part_rows(rows))
+}
+
+fn part_rows(rows: SendableRecordBatchStream) -> PartRows {
+    rows.map(|batch| batch.map_err(Error::running)).boxed()
 }
 
 /// As [`find`], also among the combined subqueries.

@@ -21,6 +21,7 @@ use tagma_core::time::local_date;
 use tokio::sync::Mutex as AsyncMutex;
 
 use super::error::Error;
+use super::part_plans::PartPlans;
 use super::plan::{PlannedQuery, planned};
 use super::query::Question;
 use crate::session::{
@@ -64,8 +65,21 @@ enum Slot {
     Empty,
     /// Each execution needs a plan of its own.
     Unshared,
-    /// With the `as_of` that it was planned for.
-    Planned(Arc<PlannedQuery>, AsOf),
+    Planned(Arc<SharedPlan>),
+}
+
+/// A plan without tables.
+pub(super) struct SharedPlan {
+    query: PlannedQuery,
+    /// The instant that it was planned for.
+    as_of: AsOf,
+    pub(super) parts: PartPlans,
+}
+
+impl SharedPlan {
+    fn is_for_another_instant(&self, question: &Question) -> bool {
+        self.query.reads_instant && self.as_of != question.as_of
+    }
 }
 
 impl fmt::Debug for PlanCache {
@@ -129,6 +143,32 @@ fn is_same(left: &Question, right: &Question) -> bool {
         && *comments == right.comments
 }
 
+/// The entries that may have the plan of `question`, the more general first.
+fn validities(question: &Question) -> Vec<Validity> {
+    match local_date(question.as_of.0, question.zone) {
+        Ok(day) if question.sql.len() <= SQL_BYTES_MAX => {
+            vec![Validity::Day(day), Validity::Instant(question.as_of)]
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// The cached plan of `question`, after waiting for one that is being made.
+pub(super) async fn shared_plan(
+    runtime: &SqlRuntime,
+    question: &Question,
+) -> Option<Arc<SharedPlan>> {
+    for validity in validities(question) {
+        let slot = runtime.plans().slot(question, validity).lock_owned().await;
+        match Slot::clone(&slot) {
+            Slot::Planned(shared) if shared.is_for_another_instant(question) => {}
+            Slot::Planned(shared) => return Some(shared),
+            Slot::Empty | Slot::Unshared => break,
+        }
+    }
+    None
+}
+
 /// A session, and the plan of a question over its tables.
 pub(super) struct SessionPlan {
     pub(super) context: SessionContext,
@@ -144,19 +184,15 @@ pub(super) async fn plan_in_session(
     spec: &SessionSpec,
     stop: &Stop,
 ) -> Result<SessionPlan, Error> {
-    let day = local_date(question.as_of.0, question.zone).ok();
-    let validities = day
-        .filter(|_| question.sql.len() <= SQL_BYTES_MAX)
-        .map(|day| [Validity::Day(day), Validity::Instant(question.as_of)]);
     let mut empty_slot = None;
-    for validity in validities.into_iter().flatten() {
+    for validity in validities(question) {
         let slot = runtime.plans().slot(question, validity).lock_owned().await;
         match Slot::clone(&slot) {
-            Slot::Planned(query, as_of) if query.reads_instant && as_of != question.as_of => {}
-            Slot::Planned(query, _) => {
+            Slot::Planned(shared) if shared.is_for_another_instant(question) => {}
+            Slot::Planned(shared) => {
                 drop(slot);
                 let context = running_session(runtime, spec, stop).map_err(Error::planning)?;
-                let query = with_sources(&query, &|scan| session_source(&context, scan));
+                let query = with_sources(&shared.query, &|scan| session_source(&context, scan));
                 if let Ok(query) = query {
                     return Ok(SessionPlan {
                         context,
@@ -177,7 +213,11 @@ pub(super) async fn plan_in_session(
     let query = planned(&context, question).await;
     if let (Some(mut slot), Ok(query)) = (empty_slot, &query) {
         *slot = match detached(query).map_err(Error::planning)? {
-            Some(shared) => Slot::Planned(Arc::new(shared), question.as_of),
+            Some(query) => Slot::Planned(Arc::new(SharedPlan {
+                query,
+                as_of: question.as_of,
+                parts: PartPlans::default(),
+            })),
             None => Slot::Unshared,
         };
     }

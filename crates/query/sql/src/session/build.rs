@@ -56,6 +56,13 @@ pub(crate) struct SessionSpec {
     pub(crate) people: Arc<dyn PeopleSource>,
 }
 
+impl SessionSpec {
+    /// One of its tables as its queries read it.
+    pub(crate) fn shard_table(&self, table: &TableAt) -> ShardTable {
+        ShardTable::new(table.clone(), self.zone).within(self.people.row_scope())
+    }
+}
+
 /// A session over one shard at one index: its tables, `people`, `@as_of`, and nothing else. What it
 /// plans and runs ends at `stop`.
 pub(crate) fn build_session(
@@ -78,6 +85,13 @@ pub(crate) fn running_session(
     let env = runtime.query_env(stop);
     let config = query_config(runtime, &env);
     with_tables(running_state(env, config, spec), spec)
+}
+
+/// The context of a [`running_session`] without the session, for a plan that is already physical.
+pub(crate) fn running_context(runtime: &SqlRuntime, batch_rows: usize, stop: &Stop) -> TaskContext {
+    let env = runtime.query_env(stop);
+    let config = query_config(runtime, &env).with_batch_size(batch_rows);
+    task_context(config, env)
 }
 
 fn query_config(runtime: &SqlRuntime, env: &RuntimeEnv) -> SessionConfig {
@@ -136,8 +150,7 @@ fn with_tables(state: SessionStateBuilder, spec: &SessionSpec) -> Result<Session
     let context = SessionContext::new_with_state(state.build());
     for table in &spec.tables {
         let name = table.schema.name.as_str();
-        let table = ShardTable::new(table.clone(), zone).within(spec.people.row_scope());
-        let provider = Arc::new(table) as Arc<dyn TableProvider>;
+        let provider = Arc::new(spec.shard_table(table)) as Arc<dyn TableProvider>;
         context.register_table(quoted(name), provider)?;
     }
     let people = PeopleTable::new(spec.shard, Arc::clone(&spec.people), zone);
@@ -147,15 +160,19 @@ fn with_tables(state: SessionStateBuilder, spec: &SessionSpec) -> Result<Session
 
 /// A context that scans runs and has no functions, for queries that are not SQL.
 pub(crate) fn scan_context(runtime: &SqlRuntime) -> TaskContext {
+    task_context(reading_config(runtime), Arc::clone(runtime.env()))
+}
+
+fn task_context(config: SessionConfig, env: Arc<RuntimeEnv>) -> TaskContext {
     TaskContext::new(
         None,
         String::new(),
-        reading_config(runtime),
+        config,
         HashMap::new(),
         HashMap::new(),
         HashMap::new(),
         HashMap::new(),
-        Arc::clone(runtime.env()),
+        env,
     )
 }
 

@@ -48,7 +48,7 @@ mod variables;
 pub(crate) use self::bounded::bounded;
 pub use self::build::{CATALOG, SCHEMA};
 pub(crate) use self::build::{
-    SessionSpec, build_session, planning_session, running_session, scan_context,
+    SessionSpec, build_session, planning_session, running_context, running_session, scan_context,
 };
 pub(crate) use self::classify::{exhaustion_cause, kind_of};
 pub(crate) use self::conversions::Conversion;
@@ -67,6 +67,7 @@ pub use self::runtime::{SqlRuntime, SqlRuntimeOptions};
 pub(crate) use self::shareable::{is_shareable_aggregate, is_shareable_scalar};
 pub use self::stop::{Late, Stop};
 pub(crate) use self::stop::{spelled, stopping};
+pub(crate) use self::stoppable::without_stop;
 pub use self::threads::{BrokenOff, SqlThreads};
 pub(crate) use self::unnest::UNNEST_ELEMENT;
 pub(crate) use self::variables::AS_OF;

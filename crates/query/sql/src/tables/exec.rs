@@ -13,6 +13,7 @@ use datafusion::common::stats::Precision;
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::common::{DataFusionError, Result, Statistics};
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
+use datafusion::logical_expr::Expr;
 use datafusion::physical_expr::expressions::Column;
 use datafusion::physical_expr::{EquivalenceProperties, PhysicalExpr, PhysicalSortExpr};
 use datafusion::physical_plan::coop::{CooperativeExec, make_cooperative};
@@ -30,14 +31,25 @@ use super::exposure::{Exposure, How, TS};
 use super::rewind::Rewind;
 use super::row_filter::{Condition, RowFilter};
 use super::scan::{StoredRows, windowed, with_schema};
+use super::shard_table::ShardTable;
 use super::time_bounds::SeenTimes;
 use super::windows::WindowSize;
 use crate::arrow_types::ONEID;
+
+/// What the planner has requested from a table. It is the same on every shard.
+#[derive(Debug)]
+pub(super) struct ScanRequest {
+    /// Columns of the exposure.
+    pub(super) projection: Vec<usize>,
+    /// Rows for which one of these is not true may be skipped.
+    pub(super) filters: Vec<Expr>,
+}
 
 /// What a scan reads and how it shows it.
 #[derive(Debug, Clone)]
 pub(super) struct ShardScan {
     pub(super) table: String,
+    pub(super) request: Arc<ScanRequest>,
     pub(super) stored: Arc<StoredRows>,
     /// The stored columns to read, apart from those that only order the rows.
     pub(super) columns: Vec<usize>,
@@ -116,13 +128,36 @@ impl ShardScanExec {
             let scan = conditions.map(|conditions| ShardScan { conditions, ..scan });
             return scan.map(Self::new).transpose();
         };
-        let event = scan.stored.schema.field(only.column).name();
-        let is_event = |column: &usize| scan.exposure.columns[*column].source == *event;
-        if !scan.projection.iter().any(is_event) {
-            scan.columns.retain(|column| *column != only.column);
-        }
-        scan.stored = scan.stored.filtered(only);
+        scan.keep_event(only);
         Self::new(scan).map(Some)
+    }
+
+    /// The name of its table.
+    pub(crate) fn table(&self) -> &str {
+        &self.scan.table
+    }
+
+    /// The same scan of `table`, which may be of another shard, index or row scope. `None` if that
+    /// has another definition, or if the scan has state of one execution.
+    pub(crate) fn over(&self, table: &ShardTable) -> Result<Option<Self>> {
+        let own = self.scan.as_ref();
+        let is_same = *own.stored.at.schema == *table.definition();
+        if !is_same || self.seen.is_some() || own.rewind.is_some() {
+            return Ok(None);
+        }
+        let mut scan = table.shard_scan(Arc::clone(&own.request))?;
+        scan.projection.clone_from(&own.projection);
+        scan.conditions.clone_from(&own.conditions);
+        if let Some(only) = &own.stored.only {
+            scan.keep_event(only.clone());
+        }
+        Ok(Some(Self {
+            scan: Arc::new(scan),
+            windows: self.windows,
+            seen: None,
+            coded: self.coded,
+            properties: Arc::clone(&self.properties),
+        }))
     }
 
     /// The same rows, ordered only by their window of `size`, which needs no merge. A table whose
@@ -262,6 +297,15 @@ fn ordering(scan: &ShardScan, schema: &SchemaRef) -> Option<Vec<PhysicalSortExpr
 }
 
 impl ShardScan {
+    fn keep_event(&mut self, only: EventFilter) {
+        let event = self.stored.schema.field(only.column).name();
+        let is_event = |column: &usize| self.exposure.columns[*column].source == *event;
+        if !self.projection.iter().any(is_event) {
+            self.columns.retain(|column| *column != only.column);
+        }
+        self.stored = self.stored.filtered(only);
+    }
+
     /// Other scans may have a faster reader for integers.
     fn reads_text(&self) -> bool {
         let is_text =

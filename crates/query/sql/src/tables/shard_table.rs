@@ -15,7 +15,7 @@ use tagma_core::time::Zone;
 use tagma_engine::OrdinalSet;
 
 use super::combine::{Absent, Combine, Counting};
-use super::exec::{ShardScan, ShardScanExec};
+use super::exec::{ScanRequest, ShardScan, ShardScanExec};
 use super::exposure::Exposure;
 use super::rewind::Rewind;
 use super::scan::StoredRows;
@@ -201,6 +201,27 @@ impl ShardTable {
         Ok(streams)
     }
 
+    /// The scan that serves `request` from the rows of this table.
+    pub(super) fn shard_scan(&self, request: Arc<ScanRequest>) -> Result<ShardScan> {
+        // A filter must not see rows outside the row scope: its errors could quote their values.
+        let is_pushed = |filter: &&Expr| self.row_scope.is_none() && self.may_skip_by(filter);
+        let filters: Vec<Expr> = request.filters.iter().filter(is_pushed).cloned().collect();
+        Ok(ShardScan {
+            table: self.at.schema.name.to_string(),
+            stored: StoredRows::new(&self.at, &self.exposure, &filters),
+            columns: self.stored_columns(&request.projection)?,
+            conditions: Vec::new(),
+            absent: Absent::after_scan(&self.at, self.row_scope.clone()),
+            exposure: self.exposure.clone(),
+            projection: request.projection.clone(),
+            combine: self.combine(),
+            rewind: self.rewind.clone(),
+            time_options: self.time_options(),
+            rows: self.rows(),
+            request,
+        })
+    }
+
     fn time_options(&self) -> SortOptions {
         let time = self.at.schema.time.as_ref();
         let columns = sort_columns(&self.at.schema);
@@ -250,24 +271,11 @@ impl TableProvider for ShardTable {
         _limit: Option<usize>,
     ) -> Result<Arc<dyn ExecutionPlan>> {
         let all = || (0..self.exposure.columns.len()).collect();
-        let projection: Vec<usize> = projection.cloned().unwrap_or_else(all);
-        let columns = self.stored_columns(&projection)?;
-        // A filter must not see rows outside the row scope: its errors could quote their values.
-        let is_pushed = |filter: &&Expr| self.row_scope.is_none() && self.may_skip_by(filter);
-        let filters: Vec<Expr> = filters.iter().filter(is_pushed).cloned().collect();
-        let scan = ShardScan {
-            table: self.at.schema.name.to_string(),
-            stored: StoredRows::new(&self.at, &self.exposure, &filters),
-            columns,
-            conditions: Vec::new(),
-            absent: Absent::after_scan(&self.at, self.row_scope.clone()),
-            exposure: self.exposure.clone(),
-            projection,
-            combine: self.combine(),
-            rewind: self.rewind.clone(),
-            time_options: self.time_options(),
-            rows: self.rows(),
+        let request = ScanRequest {
+            projection: projection.cloned().unwrap_or_else(all),
+            filters: filters.to_vec(),
         };
+        let scan = self.shard_scan(Arc::new(request))?;
         Ok(Arc::new(ShardScanExec::new(scan)?))
     }
 }

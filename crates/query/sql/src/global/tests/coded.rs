@@ -7,15 +7,18 @@ use std::time::Duration;
 use arrow::array::{ArrayRef, AsArray, RecordBatch};
 use datafusion::physical_plan::displayable;
 use futures::{StreamExt, TryStreamExt, stream};
-use tagma_core::AsOf;
-use tagma_core::schema::{KeyScope, TableKind};
+use tagma_core::schema::{KeyScope, Name, TableKind, TagKind};
+use tagma_core::{AsOf, LogIndex};
+use tagma_engine::OrdinalSet;
 
 use super::cluster::{asked_of, chance, texts};
 use crate::global::Question;
 use crate::global::plan::{optimised, physical_for_sorted};
+use crate::global::plan_cache::shared_plan;
 use crate::global::split::Splitter;
 use crate::session::{SessionSpec, Stop, build_session, on_deep_stack, scan_context};
-use crate::tables::{ShardTable, is_same_dictionary};
+use crate::tables::{PeopleError, PeopleSource, ShardTable, TagReader, is_same_dictionary};
+use crate::tag_run::ShardAt;
 use crate::test_world::{DAY, MARCH, Row, World, block_on, name, row, shard, table};
 
 const KINDS: [&str; 6] = ["", "cart", "done", "paid", "shipped", "void"];
@@ -118,7 +121,7 @@ type Matches = fn(&Row) -> bool;
 
 /// Compares filtered groups with those of `rows`, which are the visible rows of `world`.
 fn assert_filtered_groups(world: &World, rows: &[Row]) {
-    let cases: [(&str, Matches); 5] = [
+    let cases: [(&str, Matches); 7] = [
         ("kind IN ('paid', 'done') AND ts >= '2026-03-05'", |one| {
             matches!(one.event, Some("paid" | "done")) && one.at >= Some(MARCH + 4 * DAY)
         }),
@@ -126,6 +129,14 @@ fn assert_filtered_groups(world: &World, rows: &[Row]) {
         ("kind NOT IN ('a', 'b', 'cart', 'void')", |one| {
             !matches!(one.event, None | Some("cart" | "void"))
         }),
+        ("qty > 2 AND qty <= 6", |one| matches!(one.qty, Some(3..=6))),
+        (
+            "ts >= '2026-03-05' AND qty < 4 AND ts < '2026-03-09'",
+            |one| {
+                let days = Some(MARCH + 4 * DAY)..Some(MARCH + 8 * DAY);
+                days.contains(&one.at) && one.qty.is_some_and(|qty| qty < 4)
+            },
+        ),
         ("qty <> 3", |one| one.qty.is_some_and(|qty| qty != 3)),
         ("kind = 'none' OR kind = 'nothing'", |_| false),
     ];
@@ -204,6 +215,63 @@ fn a_union_is_grouped_by_codes() {
     assert!(plan.contains("CodedAggregateExec"), "{plan}");
     let again = rows.iter().filter(|one| one.qty > Some(4));
     assert_totals(&world, &sql, &totals(rows.iter().chain(again)));
+}
+
+/// A row scope, for queries that do not read `people`.
+#[derive(Debug)]
+struct RowScope(Arc<OrdinalSet>);
+
+impl PeopleSource for RowScope {
+    fn alive(&self, _: u32, _: usize, _: &mut Vec<u32>) -> Result<(), PeopleError> {
+        Ok(())
+    }
+
+    fn is_alive(&self, _: u32) -> Result<bool, PeopleError> {
+        Ok(false)
+    }
+
+    fn row_scope(&self) -> Option<Arc<OrdinalSet>> {
+        Some(Arc::clone(&self.0))
+    }
+
+    fn tags(&self) -> Vec<(Name, TagKind)> {
+        Vec::new()
+    }
+
+    fn tag(&self, _: &str) -> Result<Option<Arc<dyn TagReader>>, PeopleError> {
+        Ok(None)
+    }
+}
+
+#[test]
+fn a_cached_physical_plan_reads_only_the_rows_of_its_execution() {
+    let rows = lines();
+    let world = world_of(&rows);
+    let branch = format!("{LINES} WHERE qty > 4");
+    for branches in [1, 2] {
+        let sql = by_kind(&vec![branch.as_str(); branches].join(" UNION ALL "));
+        let asked = question(&world, &sql);
+        let mut scoped = world.shard_at();
+        scoped.people = Arc::new(RowScope(Arc::new((0..100).collect())));
+        let mut earlier = world.shard_at();
+        earlier.tables[0].index = LogIndex(120);
+        let cases: [(ShardAt, Matches); 4] = [
+            (scoped.clone(), |one| one.ordinal < 100),
+            (world.shard_at(), |_| true),
+            (earlier, |one| one.index <= 120),
+            (scoped, |one| one.ordinal < 100),
+        ];
+        for (shard, is_visible) in cases {
+            let found = asked_of(&world.runtime, asked.clone(), vec![shard]).expect(&sql);
+            let all = rows.iter().cycle().take(branches * rows.len());
+            let matching = all.filter(|one| one.qty > Some(4) && is_visible(one));
+            assert_eq!(texts(&found), totals(matching), "{sql}");
+            let shared = block_on(shared_plan(&world.runtime, &asked)).expect("cached");
+            assert_eq!(shared.parts.count(), 1, "{sql}");
+        }
+    }
+    // No cached plan refers to the table that it was made for.
+    assert_eq!(Arc::strong_count(&world.tables[0].departed), 1);
 }
 
 #[test]
