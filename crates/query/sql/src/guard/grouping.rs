@@ -1,10 +1,12 @@
-//! Grouping sets: Hive's modifiers in standard form, and a limit on the number of sets.
+//! Grouping sets: Hive's modifiers in standard form, a limit on the number of sets, and positions
+//! of columns.
 
 use std::mem::take;
 
-use sqlparser::ast::{Expr, GroupByExpr, GroupByWithModifier, Select};
+use sqlparser::ast::{Distinct, Expr, GroupByExpr, GroupByWithModifier, Select, SelectItem, Value};
 
-use super::error::{Error, Place, refused};
+use super::error::{Error, Place, place_of, refused};
+use super::rewrite::Rewriter;
 
 /// Every set is another copy of each input row.
 const SETS_MAX: usize = 256;
@@ -40,6 +42,67 @@ pub(super) fn rewrite(select: &mut Select) -> Result<(), Error> {
         ));
     }
     Ok(())
+}
+
+/// Replaces each position in a grouping set or in DISTINCT ON with that column of the SELECT.
+/// DataFusion would read it as a constant.
+pub(super) fn resolve_positions(select: &mut Select, rewriter: &mut Rewriter) -> Result<(), Error> {
+    let items = select.projection.as_slice();
+    if let GroupByExpr::Expressions(keys, _) = &mut select.group_by {
+        let sets = keys.iter_mut().filter_map(|key| match key {
+            Expr::Rollup(sets) | Expr::Cube(sets) | Expr::GroupingSets(sets) => Some(sets),
+            _ => None,
+        });
+        for key in sets.flatten().flatten() {
+            if let Some(position) = position_of(key) {
+                *key = rewriter.copy(expression_at(items, position, key)?)?;
+            }
+        }
+    }
+    let Some(Distinct::On(keys)) = &mut select.distinct else {
+        return Ok(());
+    };
+    for key in keys {
+        let Some(position) = position_of(key) else {
+            continue;
+        };
+        let expr = expression_at(items, position, key)?;
+        *key = match (&items[position - 1], expr) {
+            // Here the column's own name could mean another column's alias.
+            (SelectItem::ExprWithAlias { alias, .. }, Expr::Identifier(_)) => {
+                Expr::Identifier(alias.clone())
+            }
+            _ => rewriter.copy(expr)?,
+        };
+    }
+    Ok(())
+}
+
+/// The position, from 1, that `key` is.
+pub(super) fn position_of(key: &Expr) -> Option<usize> {
+    if let Expr::Value(literal) = key
+        && let Value::Number(digits, _) = &literal.value
+    {
+        return digits.parse().ok();
+    }
+    None
+}
+
+fn expression_at<'a>(
+    items: &'a [SelectItem],
+    position: usize,
+    key: &Expr,
+) -> Result<&'a Expr, Error> {
+    let mut before_wildcards = items.iter().map_while(|item| match item {
+        SelectItem::UnnamedExpr(expr) | SelectItem::ExprWithAlias { expr, .. } => Some(expr),
+        _ => None,
+    });
+    let index = position.checked_sub(1);
+    let found = index.and_then(|index| before_wildcards.nth(index));
+    found.ok_or_else(|| {
+        let instead = "it must count a column that SELECT lists before any `*`: write the name";
+        refused(format!("the position {position}"), place_of(key), instead)
+    })
 }
 
 fn set_count(key: &Expr) -> usize {

@@ -53,6 +53,8 @@ pub(crate) use self::read::{
     translate_ad_hoc_query,
 };
 pub(crate) use self::translate::DIALECT_FUNCTIONS;
-pub(crate) use self::unique_names::{make_casts_visible, make_names_unique, quoted_names};
+pub(crate) use self::unique_names::{
+    make_casts_visible, make_names_unique, quoted_names, sorts_by_position,
+};
 pub(crate) use self::using::{check_bare_names, resolve_using};
 pub(crate) use self::views::WithScopes;

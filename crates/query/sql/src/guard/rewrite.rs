@@ -61,6 +61,7 @@ impl Rewriter {
             Step::Enter(Node::Select(select)) => name_columns(select),
             Step::Leave(Node::Select(select)) => {
                 grouping::rewrite(select)?;
+                grouping::resolve_positions(select, self)?;
                 generators::rewrite(select, self)?;
             }
             Step::Enter(Node::Expr(expr)) => self.enter_expr(expr)?,

@@ -14,6 +14,7 @@ use sqlparser::parser::Parser;
 
 use super::dialect::TagmaDialect;
 use super::error::{self, Error, place_of, refused};
+use super::grouping::position_of;
 use super::syntax::{binary, case_when, column_names, column_of, normalized, take};
 use super::walk::{Node, Step, walk_query};
 use crate::session::postgres::Mark;
@@ -95,6 +96,22 @@ pub(crate) fn make_casts_visible(query: &mut Query) -> Result<(), Error> {
         }
         Ok(())
     })
+}
+
+/// Whether an ORDER BY has a position. After GROUP BY or DISTINCT ON, DataFusion finds a computed
+/// column by its position only if it has an alias, which [`make_names_unique`] adds.
+pub(crate) fn sorts_by_position(query: &mut Query) -> Result<bool, Error> {
+    let mut found = false;
+    walk_query(query, &mut |step| {
+        if let Step::Enter(Node::Query(query)) = step
+            && let Some(order) = &query.order_by
+            && let OrderByKind::Expressions(keys) = &order.kind
+        {
+            found |= keys.iter().any(|key| position_of(&key.expr).is_some());
+        }
+        Ok(())
+    })?;
+    Ok(found)
 }
 
 fn cast_form(expr: &Expr) -> Option<String> {

@@ -23,6 +23,7 @@ use super::stop::Stop;
 use super::unnest::unnest_joins;
 use crate::guard::{
     self, check_bare_names, make_casts_visible, make_names_unique, quoted_names, resolve_using,
+    sorts_by_position,
 };
 
 /// How DataFusion reports expressions that have equal names, or a sort key that it does not find
@@ -135,7 +136,8 @@ pub(crate) async fn written_plan_in(
         Err(_) => quoted_names(&mut query).map_err(invalid)?,
         Ok(_) => Vec::new(),
     };
-    if has_name_clash(&plan) {
+    let may_need_alias = plan.is_err() && sorts_by_position(&mut query).map_err(invalid)?;
+    if may_need_alias || has_name_clash(&plan) {
         make_names_unique(&mut query, &|probe| columns_of(state, probe)).map_err(invalid)?;
         plan = state.statement_to_plan(statement(query.clone())).await;
     }

@@ -1,4 +1,4 @@
-//! Queries in which two expressions have the same name.
+//! Queries in which two expressions have the same name, or a column is named by its position.
 
 use super::dialects::Fixture;
 
@@ -108,6 +108,50 @@ fn equal_names_are_numbered() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn a_position_means_any_column_of_the_select() {
+    let fixture = Fixture::new();
+    let rows = "(VALUES ('a', 1), ('a', 5), ('b', 4), ('c', 9)) AS v(k, n)";
+    for (columns, clauses, expected) in [
+        ("k, sum(n) * 2", "GROUP BY 1 ORDER BY 2 DESC", "c a b"),
+        ("k, sum(n) / count(*)", "GROUP BY 1 ORDER BY 2", "a b c"),
+        ("k, upper(k)", "GROUP BY 1 ORDER BY 2 DESC", "c b a"),
+        ("*, -sum(n)", "GROUP BY 1, 2 ORDER BY 3", "c a b a"),
+        (
+            "k, rank() OVER (ORDER BY sum(n))",
+            "GROUP BY k ORDER BY 2",
+            "b a c",
+        ),
+        (
+            "upper(k), sum(n) + 1",
+            "GROUP BY ROLLUP (1) ORDER BY 2",
+            "B A C -",
+        ),
+        ("k, sum(n)", "GROUP BY 1 WITH ROLLUP ORDER BY 2", "b a c -"),
+        ("DISTINCT ON (2) k, n % 2", "ORDER BY 2, 1 DESC", "b c"),
+        ("DISTINCT ON (1) k AS n, n AS m", "ORDER BY 1, 2", "a b c"),
+    ] {
+        let sql = format!("SELECT {columns} FROM {rows} {clauses}");
+        let (_, found) = fixture.ordered(&sql, 1).expect(&sql);
+        let first = Vec::from_iter(found.iter().map(|row| row[0].as_str().unwrap_or("-")));
+        assert_eq!(first.join(" "), expected, "{sql}");
+    }
+    let sql = "SELECT g, sum(n) + 1 FROM t GROUP BY 1 ORDER BY 2 DESC";
+    let (names, found) = fixture.ordered(sql, 3).expect(sql);
+    assert_eq!(names, ["g", "sum(n) + 1"]);
+    let named = "SELECT g, sum(n) + 1 AS total FROM t GROUP BY g ORDER BY total DESC";
+    assert_eq!(found, fixture.ordered(named, 1).expect(named).1);
+    for (sql, words) in [
+        ("SELECT g FROM t GROUP BY 1 ORDER BY 2", "out of bounds"),
+        ("SELECT g FROM t GROUP BY 1 ORDER BY 1, n", "must appear"),
+        ("SELECT g FROM t GROUP BY CUBE (0)", "the position 0"),
+        ("SELECT DISTINCT ON (2) *, g FROM t", "the position 2"),
+    ] {
+        let error = fixture.ask(sql, 1).expect_err(sql);
+        assert!(error.contains(words), "{sql}: {error}");
+    }
 }
 
 #[test]
