@@ -1,11 +1,15 @@
 //! Why a question is not answered.
 
 use datafusion::common::DataFusionError;
+use tagma_core::segment::nearest;
 use tagma_core::{Diagnostic, ErrorKind};
 
+use super::query::Question;
 use crate::session::{
-    BrokenOff, Late, exhaustion_cause, kind_of, planning_diagnostic, reason_of, reworded,
+    BrokenOff, Late, exhaustion_cause, kind_of, missing_table, planning_diagnostic, reason_of,
+    reworded,
 };
+use crate::tables::PEOPLE;
 use crate::{analyse, guard};
 
 /// Why a question is not answered; rows that came before are no answer.
@@ -85,6 +89,20 @@ impl Error {
             reason: reason_of(&source),
             kind: kind_of(&source),
         }
+    }
+
+    /// Adds the most similar of the question's tables to an unknown one, worded as for a column.
+    /// A tag's SQL gets none: it is planned over all tables, which its readers may not all see.
+    pub(super) fn with_table_hint(mut self, question: &Question) -> Self {
+        let tables = question.tables.iter().map(|table| table.name.as_str());
+        if let Self::Plan { reason, .. } = &mut self
+            && question.tag.is_none()
+            && let Some(name) = missing_table(reason)
+            && let Some(near) = nearest(name, tables.chain([PEOPLE]))
+        {
+            *reason = format!("{reason}. Did you mean '{near}'?");
+        }
+        self
     }
 
     /// That of running.

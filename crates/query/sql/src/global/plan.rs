@@ -72,7 +72,7 @@ pub(super) async fn planned(
         }
     };
     let written = written_plan(context, query).await;
-    let mut written = written.map_err(Error::planning)?;
+    let mut written = written.map_err(|error| Error::planning(error).with_table_hint(question))?;
     match question.tag {
         Some(_) => reach(&written).map(|_| ())?,
         None => check_lists(&written)?,

@@ -96,14 +96,12 @@ pub(crate) fn planning_diagnostic(reason: &str) -> Diagnostic {
         let (_, rest) = line.split_once(start)?;
         rest.split_once(end).map(|(found, _)| found.to_owned())
     };
+    let nearest = between("Did you mean '", "'?");
     if let Some(rest) = line.strip_prefix("No field named ") {
         let name = rest.split_once(". ").map_or(rest, |(name, _)| name);
-        let nearest = between("Did you mean '", "'?");
         Diagnostic::unknown("column", name.trim_end_matches('.'), nearest)
-    } else if let Some(name) = between("table '", "' not found") {
-        let schema = format!("{CATALOG}.{SCHEMA}.");
-        let name = name.strip_prefix(schema.as_str()).unwrap_or(name.as_str());
-        Diagnostic::unknown("table", name, None::<&str>)
+    } else if let Some(name) = missing_table(line) {
+        Diagnostic::unknown("table", name, nearest)
     } else if let Some(name) = between("column \"", "\" must appear in the GROUP BY") {
         Diagnostic::new("sql_not_grouped").with("column", name)
     } else if let Some(name) = line.strip_prefix("Ambiguous reference to unqualified field ") {
@@ -111,6 +109,14 @@ pub(crate) fn planning_diagnostic(reason: &str) -> Diagnostic {
     } else {
         Diagnostic::default()
     }
+}
+
+/// The table that does not exist, if that is what a result of [`reason_of`] reports.
+pub(crate) fn missing_table(reason: &str) -> Option<&str> {
+    let (_, rest) = reason.split_once("table '")?;
+    let (name, _) = rest.split_once("' not found")?;
+    let schema = format!("{CATALOG}.{SCHEMA}.");
+    Some(name.strip_prefix(schema.as_str()).unwrap_or(name))
 }
 
 /// The error of a running query, reworded if the query itself is at fault.

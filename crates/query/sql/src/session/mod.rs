@@ -59,7 +59,7 @@ pub use self::functions::{aggregate_names, function_reference, scalar_names, win
 pub(crate) use self::functions::{exact_sum, is_arithmetic, mean, register_operators};
 pub(crate) use self::memory::{Metered, ScanMeter};
 pub(crate) use self::messages::{
-    in_sql_terms, planning_diagnostic, reason_of, reworded, type_list,
+    in_sql_terms, missing_table, planning_diagnostic, reason_of, reworded, type_list,
 };
 pub(crate) use self::operators::{Family, family};
 pub(crate) use self::planning::{on_deep_stack, written_plan, written_plan_in};

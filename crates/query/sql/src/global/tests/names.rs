@@ -1,5 +1,10 @@
-//! Queries in which two expressions have the same name, or a column is named by its position.
+//! Queries in which two expressions have the same name, or a column is named by its position,
+//! and mistyped names of tables.
 
+use tagma_core::Diagnostic;
+use tagma_core::schema::TagKind;
+
+use super::cluster::asked;
 use super::dialects::Fixture;
 
 /// A query, its column names, and a query without equal names that has the same rows.
@@ -175,5 +180,22 @@ fn a_reference_to_an_ambiguous_name_is_rejected() {
     ] {
         let error = fixture.ask(sql, 1).expect_err(sql);
         assert!(error.contains(words), "{sql}: {error}");
+    }
+}
+
+#[test]
+fn a_mistyped_table_gets_the_nearest_one_that_the_query_may_read() {
+    for (table, tag, nearest) in [
+        ("evnts", None, Some("events")),
+        ("peple", None, Some("people")),
+        ("purchse", None, None),
+        ("evnts", Some(TagKind::Int), None),
+    ] {
+        let sql = format!("SELECT oneid, 1 AS value FROM {table}");
+        let error = asked(&[], 1, (sql.as_str(), tag)).expect_err(&sql);
+        let expected = Diagnostic::unknown("table", table, nearest);
+        assert_eq!(error.diagnostic(), expected, "{error}");
+        let end = nearest.map_or("not found".into(), |near| format!("Did you mean '{near}'?"));
+        assert!(error.to_string().ends_with(&end), "{error}");
     }
 }
