@@ -15,6 +15,15 @@ DOCS = ROOT / "docs"
 LINK = re.compile(r"(?<=\]\()[^)#:\s]+(?=[#)])")
 LIST_ITEM = re.compile(r"([-*]|\d+\.) ")
 CHINESE = ".zh-CN.md"
+# For each heading of docs/README.md that has Chinese pages below it.
+CHINESE_HEADINGS = {
+    "Start": "入门",
+    "Concepts": "概念",
+    "Load data": "数据接入",
+    "Define tags and audiences": "标签与人群",
+    "Query and analyze": "查询与分析",
+    "Reach audiences": "触达",
+}
 
 
 def site_path(path: Path) -> str:
@@ -34,20 +43,24 @@ def linked(source: Path, text: str) -> list[Path]:
 def on_config(config: MkDocsConfig) -> None:
     """Lists each page under the heading of docs/README.md below which it is first linked."""
     index = DOCS / "README.md"
-    chinese = [ROOT / f"README{CHINESE}", *sorted(DOCS.rglob(f"*{CHINESE}"), reverse=True)]
-    listed = {index, ROOT / "README.md", *chinese}
+    listed = {index, ROOT / "README.md"}
     navigation: list[Any] = [{"Home": ["README.md", "repository/README.md"]}]
+    chinese: dict[str, list[str]] = {}
     section: list[Any] = []
     for level, title, text in re.findall(r"\n(###?) (.+)((?:\n(?!#).*)*)", index.read_text()):
         paths = dict.fromkeys(linked(index, text))
         pages = [site_path(path) for path in paths if path.suffix == ".md" and path not in listed]
         listed.update(paths)
+        english = [page for page in pages if not page.endswith(CHINESE)]
+        if translated := [page for page in pages if page.endswith(CHINESE)]:
+            chinese[CHINESE_HEADINGS[title]] = translated
         if level == "##":
-            section = pages
+            section = english
             navigation.append({title: section})
         else:
-            section.append({title: pages})
-    config["nav"] = [*navigation, {"中文": [site_path(path) for path in chinese]}]
+            section.append({title: english})
+    groups = [{title: pages} for title, pages in chinese.items()]
+    config["nav"] = [*navigation, {"中文": [f"repository/README{CHINESE}", *groups]}]
 
 
 def on_files(files: Files, config: MkDocsConfig) -> None:
