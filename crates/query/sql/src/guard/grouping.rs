@@ -3,10 +3,13 @@
 
 use std::mem::take;
 
-use sqlparser::ast::{Distinct, Expr, GroupByExpr, GroupByWithModifier, Select, SelectItem, Value};
+use sqlparser::ast::{
+    Distinct, Expr, GroupByExpr, GroupByWithModifier, Ident, Select, SelectItem, Value,
+};
 
 use super::error::{Error, Place, place_of, refused};
 use super::rewrite::Rewriter;
+use super::syntax::{column_of, normalized};
 
 /// Every set is another copy of each input row.
 const SETS_MAX: usize = 256;
@@ -67,15 +70,35 @@ pub(super) fn resolve_positions(select: &mut Select, rewriter: &mut Rewriter) ->
             continue;
         };
         let expr = expression_at(items, position, key)?;
-        *key = match (&items[position - 1], expr) {
+        let resolved = match (&items[position - 1], expr) {
             // Here the column's own name could mean another column's alias.
             (SelectItem::ExprWithAlias { alias, .. }, Expr::Identifier(_)) => {
                 Expr::Identifier(alias.clone())
             }
             _ => rewriter.copy(expr)?,
         };
+        if let Expr::Identifier(name) = &resolved
+            && names_another_column(items, name, expr)
+        {
+            let instead = "another column has the same name, so give each its own name with AS";
+            let what = format!("the position {position}");
+            return Err(refused(what, place_of(key), instead));
+        }
+        *key = resolved;
     }
     Ok(())
+}
+
+/// Whether `name` also names a column with another expression than `own`, unless neither has an
+/// alias: `id` and `b.id` do not hide each other.
+fn names_another_column(items: &[SelectItem], name: &Ident, own: &Expr) -> bool {
+    let name = normalized(name);
+    let is_alias = column_of(own).as_ref() != Some(&name);
+    items.iter().any(|item| match item {
+        SelectItem::ExprWithAlias { expr, alias } => expr != own && normalized(alias) == name,
+        SelectItem::UnnamedExpr(expr) => is_alias && column_of(expr).as_ref() == Some(&name),
+        _ => false,
+    })
 }
 
 /// The position, from 1, that `key` is.

@@ -153,6 +153,9 @@ fn a_position_means_any_column_of_the_select() {
         ("SELECT g FROM t GROUP BY 1 ORDER BY 1, n", "must appear"),
         ("SELECT g FROM t GROUP BY CUBE (0)", "the position 0"),
         ("SELECT DISTINCT ON (2) *, g FROM t", "the position 2"),
+        ("SELECT DISTINCT ON (2) g AS x, n AS x FROM t", "same name"),
+        ("SELECT DISTINCT ON (2) g AS n, n FROM t", "same name"),
+        ("SELECT DISTINCT ON (2) n, g AS n FROM t", "same name"),
     ] {
         let error = fixture.ask(sql, 1).expect_err(sql);
         assert!(error.contains(words), "{sql}: {error}");
