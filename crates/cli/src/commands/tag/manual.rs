@@ -96,7 +96,8 @@ pub(crate) async fn run(
         ));
     }
     let answer = json!({
-        "tag": tag, "people": stored.people, "index": stored.log_index, "unpublished": unpublished,
+        "tag": args.tag, "people": stored.people, "index": stored.log_index,
+        "unpublished": unpublished,
     });
     console.json(&answer).map(drop)
 }
