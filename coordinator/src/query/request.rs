@@ -27,6 +27,8 @@ pub(crate) struct Question {
     pub(super) held: Vec<HeldPeople>,
     /// Whether it reads rows or many tags, which can take a healthy worker seconds.
     pub(super) is_expensive: bool,
+    /// Whether it reads a live tag, which a worker may first have to update for a large load.
+    pub(super) has_live_tags: bool,
 }
 
 impl Question {
@@ -39,7 +41,14 @@ impl Question {
             }
             catalog.manifest_of(slot, index)
         });
-        Self::over(catalog.cluster_id(), index, plan, manifests.collect())
+        let has_live_tags = plan.tags.iter().any(|slot| {
+            let version = catalog.version_at(slot.name.as_str(), index);
+            version.is_some_and(|version| version.live.is_some())
+        });
+        Self {
+            has_live_tags,
+            ..Self::over(catalog.cluster_id(), index, plan, manifests.collect())
+        }
     }
 
     /// The same question, with the people whom its plan names.
@@ -64,6 +73,7 @@ impl Question {
             tag_manifests,
             held: Vec::new(),
             is_expensive: !plan.rows.sources.is_empty() || plan.tags.len() > CHEAP_TAGS_MAX,
+            has_live_tags: false,
         }
     }
 
@@ -83,7 +93,7 @@ impl Question {
 mod tests {
     use tagma_core::{
         AsOf, TagVersion,
-        catalog::{ObjectRef, Published, TagState},
+        catalog::{LiveDependencies, ObjectRef, Published, TagState},
         schema::{Name, TagDefinition, TagKind},
         segment::{Predicate, RowPlan, TagSlot},
     };
@@ -106,7 +116,7 @@ mod tests {
             rows: 1,
             rolled_back_to: None,
             reused: None,
-            live: None,
+            live: (version == 2).then(LiveDependencies::default),
             model_inputs: Vec::new(),
         };
         let tag = TagState {
@@ -137,6 +147,7 @@ mod tests {
         ] {
             let question = Question::new(&catalog, LogIndex(index), &plan);
             assert_eq!(question.tag_manifests, [manifest], "at {index}");
+            assert_eq!(question.has_live_tags, index == 8, "at {index}");
         }
     }
 

@@ -47,7 +47,8 @@ use crate::{
 /// Time for an answer, fail-over of a shard included.
 const DEADLINE: Duration = Duration::from_secs(15);
 
-/// Additional time for an expensive count, which stays within the 30 s that workers allow.
+/// Additional time for a count that is expensive or reads live tags. It stays within the 30 s that
+/// workers allow.
 const EXPENSIVE_TIME: Duration = Duration::from_secs(10);
 
 /// An expensive query is hedged this long before its deadline, if its worker still sends
@@ -433,7 +434,7 @@ impl Router {
 }
 
 fn extra_time(question: &Question) -> Duration {
-    EXPENSIVE_TIME * u32::from(question.is_expensive)
+    EXPENSIVE_TIME * u32::from(question.is_expensive || question.has_live_tags)
 }
 
 /// How long the router waits for the workers' results of `spec`.
