@@ -97,7 +97,8 @@ def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
         page.meta["search"] = {"boost": 0.2}
     if page.file.abs_src_path is None:
         return markdown
-    directory = Path(page.file.abs_src_path).parent
+    source = Path(page.file.abs_src_path)
+    directory = source.parent
 
     def relink(link: re.Match[str]) -> str:
         # MkDocs reports a target that does not exist.
@@ -108,7 +109,16 @@ def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
         markdown += f'\n\n<script src="{"../" * name.count("/")}assets/mermaid.js"></script>\n'
     # GitHub ignores a file name after a code block's language. Here it becomes the title.
     markdown = re.sub(r"(?m)^(```\w+) (.+)$", r'\1 title="\2"', markdown)
-    return indent_lists(LINK.sub(relink, markdown))
+    return indent_lists(LINK.sub(relink, link_translation(markdown, source)))
+
+
+def link_translation(markdown: str, source: Path) -> str:
+    """Links to the page's Chinese version below the title, unless the page does so itself."""
+    translation = source.with_suffix(CHINESE)
+    if not translation.exists() or translation in linked(source, markdown):
+        return markdown
+    title, _, body = markdown.partition("\n")
+    return f"{title}\n\n[中文]({translation.name})\n{body}"
 
 
 def indent_lists(markdown: str) -> str:
