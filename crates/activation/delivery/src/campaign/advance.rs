@@ -8,6 +8,7 @@ use super::{
     Step,
     dates::due_time,
     events,
+    pass_time::PassTime,
     runner::{Changes, Runner},
     state::{Member, Phase},
     step_rules::have_reached_goal,
@@ -34,6 +35,7 @@ pub(super) struct DateSweep {
     /// The first member who has not been looked at.
     next_member: usize,
     started_at: i64,
+    time: PassTime<i64>,
     due_at: i64,
 }
 
@@ -257,8 +259,8 @@ impl Runner {
         }
         sweep.next_member = window.get(WINDOW - 1).map_or(0, |last| last + 1);
         if sweep.next_member == 0 {
-            let interval = SWEEP_INTERVAL.max(SWEEP_FACTOR * (ended_at - sweep.started_at));
-            sweep.due_at = ended_at + interval;
+            let usual = sweep.time.record(ended_at - sweep.started_at);
+            sweep.due_at = ended_at + SWEEP_INTERVAL.max(SWEEP_FACTOR * usual);
         }
         Ok(has_changes || sweep.next_member > 0)
     }

@@ -54,7 +54,8 @@ impl Runner {
             }
             self.commit(self.run.clone(), changes).await?;
         }
-        self.catch_up_at = checked_at + INTERVAL.max(FACTOR * (checked_at - now));
+        let usual = self.catch_up_time.record(checked_at - now);
+        self.catch_up_at = checked_at + INTERVAL.max(FACTOR * usual);
         Ok(())
     }
 

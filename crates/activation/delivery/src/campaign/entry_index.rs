@@ -15,6 +15,7 @@ use super::{
     addresses::AddressReader,
     items::Items,
     journal::Journal,
+    pass_time::PassTime,
     person_index::PersonIndex,
     roster::Roster,
     state::{Member, Run},
@@ -41,6 +42,7 @@ pub(super) struct EntryIndex {
     treated_read: usize,
     held_out_read: usize,
     held_out_stale_at: i64,
+    held_out_time: PassTime<i64>,
 }
 
 impl Engine {
@@ -124,7 +126,8 @@ impl EntryIndex {
         self.held_out_read = self.entries().len();
         if is_stale {
             let now = host.now();
-            self.held_out_stale_at = now + REFRESH_MIN.max(REFRESH_FACTOR * (now - started));
+            let usual = self.held_out_time.record(now - started);
+            self.held_out_stale_at = now + REFRESH_MIN.max(REFRESH_FACTOR * usual);
         }
         Ok(())
     }

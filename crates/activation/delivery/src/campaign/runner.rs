@@ -23,6 +23,7 @@ use super::{
     entry_index::EntryIndex,
     events::{self, EventState},
     journal::{Journal, unchanged},
+    pass_time::PassTime,
     roster::{MergedGroups, Roster},
     state::{Member, Phase, RUN_PREFIX, Run, run_key},
     version::version_label,
@@ -198,6 +199,7 @@ pub(super) struct Runner {
     pub(super) date_sweep: DateSweep,
     /// When the waits with `catch_up` are next checked.
     pub(super) catch_up_at: i64,
+    pub(super) catch_up_time: PassTime<i64>,
     pub(super) events: EventState,
     /// The revision of the document when it was last found to have no edit to adopt.
     pub(super) adopted: Option<LogIndex>,
@@ -217,6 +219,7 @@ impl Runner {
             committed_at: Instant::now(),
             date_sweep: DateSweep::default(),
             catch_up_at: 0,
+            catch_up_time: PassTime::default(),
             events: EventState::default(),
             adopted: None,
             counted_audience: None,

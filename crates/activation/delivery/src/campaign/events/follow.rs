@@ -18,6 +18,7 @@ use crate::{
     campaign::{
         dates::due_time,
         entry::Newcomer,
+        pass_time::PassTime,
         runner::{Changes, Runner},
         state::{Member, Phase},
         version::Journey,
@@ -39,6 +40,7 @@ pub(super) struct RowSweep {
     next_member: usize,
     /// The time that the pass has taken so far.
     spent: i64,
+    time: PassTime<i64>,
     due_at: i64,
 }
 
@@ -67,7 +69,8 @@ impl Runner {
         sweep.spent += now - started;
         sweep.next_member = window.get(WINDOW - 1).map_or(0, |last| last + 1);
         if sweep.next_member == 0 {
-            sweep.due_at = now + SWEEP_INTERVAL.max(SWEEP_FACTOR * sweep.spent);
+            let usual = sweep.time.record(sweep.spent);
+            sweep.due_at = now + SWEEP_INTERVAL.max(SWEEP_FACTOR * usual);
             sweep.spent = 0;
         }
         Ok(())

@@ -22,6 +22,7 @@ use super::{
 use crate::{
     EventQuery, EventRow, READ_PEOPLE_MAX, Result,
     campaign::{
+        pass_time::PassTime,
         runner::Runner,
         state::{Member, Phase},
     },
@@ -41,6 +42,7 @@ pub(in crate::campaign) struct EventState {
     pub(super) next_start_poll: Option<Instant>,
     next_wait_poll: Option<Instant>,
     next_review: Option<Instant>,
+    review_time: PassTime<Duration>,
     /// The queries of the waits, each with the position of its new rows.
     positions: Vec<(EventQuery, String)>,
     /// By delivery: the revision of its clicks, and their ledger positions.
@@ -144,7 +146,8 @@ impl Runner {
         if positions.len() < rows.len() || is_due(self.events.next_review) {
             self.events.next_review = None;
             self.review(&mut waits).await?;
-            let pause = REVIEW_INTERVAL.max(REVIEW_FACTOR * started.elapsed());
+            let usual = self.events.review_time.record(started.elapsed());
+            let pause = REVIEW_INTERVAL.max(REVIEW_FACTOR * usual);
             self.events.next_review = Some(Instant::now() + pause);
         } else if is_due(self.events.next_wait_poll) {
             for wait in waits.rows.iter().filter(|wait| wait.has_people) {

@@ -442,6 +442,12 @@ fn random_journeys_follow_the_model() {
     assert!(absent.is_empty(), "no seed covers {absent:?}");
 }
 
+/// With this seed, the clock jumps during a review, and a merge then brings a click.
+#[test]
+fn a_stalled_review_does_not_postpone_the_next_one() {
+    assert!(compare_seed(3_044_462_072).contains("merged"));
+}
+
 #[cfg(feature = "failpoints")]
 #[test]
 fn known_bugs_of_journeys_are_found() {
