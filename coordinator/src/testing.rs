@@ -100,6 +100,8 @@ impl Alone {
             replays: Vec::new(),
             changes_rows: false,
             suppressed: Vec::new(),
+            copies: Vec::new(),
+            guests: Vec::new(),
         };
         (self.propose(Command::Batch(Box::new(batch))).await, key)
     }

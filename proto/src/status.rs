@@ -14,9 +14,15 @@ use crate::pb::common::v1::{self as common, ErrorDetail};
 /// Type URL of `ErrorDetail` inside a `google.rpc.Status`.
 const DETAIL_TYPE_URL: &str = "type.googleapis.com/tagma.common.v1.ErrorDetail";
 
-/// Maximum encoded size of an error's diagnostic that combines messages. It repeats their texts,
-/// and clients drop a response whose trailers exceed their limit, which can be 8 KiB.
-const COMBINED_BYTES_MAX: usize = 3 * 1024;
+/// Maximum size of a status's message and details in the trailers. By default, tonic and grpcio
+/// drop a response whose trailers, with their names and the other fields, exceed 16 KiB.
+const TRAILER_BYTES_MAX: usize = 15_600;
+
+/// Maximum encoded size of an error's diagnostic. A larger one is omitted.
+const DIAGNOSTIC_BYTES_MAX: usize = 3 * 1024;
+
+/// Replaces the middle of a message that is too long.
+const OMISSION: &str = " [...] ";
 
 /// `google.rpc.Status`.
 #[derive(Clone, PartialEq, Message)]
@@ -147,13 +153,10 @@ pub fn messages_to_wire(
     messages.iter().map(both).unzip()
 }
 
-/// The gRPC status of an error.
+/// The gRPC status of an error. A listener shortens its message with [`trailer_message`].
 pub fn to_status(error: &RemoteError) -> Status {
     let diagnostic = error.diagnostic.as_deref().map(diagnostic_to_wire);
-    let fits = |wire: &common::Diagnostic| {
-        let is_combined = wire.id == "list" || !wire.nested.is_empty();
-        !is_combined || wire.encoded_len() <= COMBINED_BYTES_MAX
-    };
+    let fits = |wire: &common::Diagnostic| wire.encoded_len() <= DIAGNOSTIC_BYTES_MAX;
     let detail = ErrorDetail {
         kind: error.kind.name().to_owned(),
         leader_address: error.leader_address.clone().unwrap_or_default(),
@@ -164,6 +167,47 @@ pub fn to_status(error: &RemoteError) -> Status {
     };
     let code = code_of(error.kind);
     Status::with_details(code, error.message.clone(), detail.encode_to_vec().into())
+}
+
+/// A message that fits in the trailers beside `detail`. A longer one loses its middle, because its
+/// end usually says what to do. `is_repeated`: the details have the standard form, with a copy.
+pub fn trailer_message(message: &str, detail: &ErrorDetail, is_repeated: bool) -> String {
+    // Sizes are in thirds of a byte, because base64 sends three bytes of the details as four.
+    let repeated = if is_repeated { 4 } else { 0 };
+    let size = |character: char| 3 * trailer_bytes(character) + repeated * character.len_utf8();
+    let details = 4 * (detail.encoded_len() + DETAIL_TYPE_URL.len());
+    let available = (3 * TRAILER_BYTES_MAX).saturating_sub(details);
+    if fitting_bytes(message.chars(), &size, available) == message.len() {
+        return message.to_owned();
+    }
+    let omission: usize = OMISSION.chars().map(size).sum();
+    let quarter = available.saturating_sub(omission) / 4;
+    let head = fitting_bytes(message.chars(), &size, 3 * quarter);
+    let tail = message.len() - fitting_bytes(message.chars().rev(), &size, quarter);
+    format!("{}{OMISSION}{}", &message[..head], &message[tail..])
+}
+
+/// The UTF-8 length of the first `characters` whose sizes add up to at most `available`.
+fn fitting_bytes(
+    characters: impl Iterator<Item = char>,
+    size: &dyn Fn(char) -> usize,
+    available: usize,
+) -> usize {
+    let mut used = 0;
+    let fitting = characters.take_while(|character| {
+        used += size(*character);
+        used <= available
+    });
+    fitting.map(char::len_utf8).sum()
+}
+
+/// The size of a character in `grpc-message`, which is percent-encoded.
+fn trailer_bytes(character: char) -> usize {
+    if character.is_ascii_graphic() && !"\"#%<>?`{}".contains(character) {
+        1
+    } else {
+        3 * character.len_utf8()
+    }
 }
 
 /// The `ErrorDetail` of a status, in either form; `None` if it has none.
@@ -271,6 +315,50 @@ mod tests {
             assert_eq!(received.message, error.message);
             assert_eq!(received.diagnostic.is_some(), has_diagnostic, "{count}");
         }
+    }
+
+    #[test]
+    fn an_error_that_quotes_a_long_name_fits_in_the_trailers() {
+        let size = |status: &Status| {
+            let mut trailers = tonic::metadata::MetadataMap::new().into_headers();
+            status.add_header(&mut trailers).expect("valid headers");
+            let values = trailers.values();
+            values.map(|value| value.as_bytes().len()).sum::<usize>()
+        };
+        for (character, count) in [("x", 50_000), ("表", 50_000), (" ", 50_000), ("表", 900)] {
+            let name = character.repeat(count);
+            let error = RemoteError {
+                kind: ErrorKind::Invalid,
+                message: format!("unknown table `{name}`: list the tables"),
+                leader_address: None,
+                retry_after_ms: None,
+                reason: None,
+                diagnostic: Some(Box::new(Diagnostic::new("unknown").with("name", name))),
+            };
+            let whole = to_status(&error);
+            assert_eq!(whole.message(), error.message);
+            let detail = detail_of(&whole).expect("a detail");
+            for is_standard in [false, true] {
+                let message = trailer_message(whole.message(), &detail, is_standard);
+                assert!(message.starts_with("unknown table `"));
+                assert!(message.ends_with("`: list the tables"));
+                // A coordinator that forwards the error changes nothing.
+                assert_eq!(trailer_message(&message, &detail, is_standard), message);
+                let details = if is_standard {
+                    standard_details(&Status::new(whole.code(), message.as_str()), &detail)
+                } else {
+                    detail.encode_to_vec()
+                };
+                let sent = Status::with_details(whole.code(), message, details.into());
+                assert!(size(&sent) < 16 * 1024 - 700, "{character}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_list_of_problems_that_fits_in_sixteen_kibibytes_is_not_shortened() {
+        let list = "tag `spend`: unknown column `amount`\n".repeat(270);
+        assert_eq!(trailer_message(&list, &ErrorDetail::default(), false), list);
     }
 
     #[test]

@@ -103,6 +103,77 @@ fn irregular_orders_do_not_inflate_the_totals() -> Result<()> {
     Ok(())
 }
 
+const RELATED_TABLES: &str = "
+identifier: member
+---
+table: orders
+kind: keyed
+key: [order_id]
+key_scope: table
+time: at
+identifiers: {member: member}
+columns: {order_id: int, at: date}
+---
+table: details
+key: [order_id, product_id]
+parent: {table: orders, on: {order_id: order_id}}
+columns:
+  order_id: int
+  product_id: int
+  unit_price: 'decimal(9,2)'
+  quantity: int
+  discount: 'decimal(3,2)'
+---
+{table: products, kind: reference, key: [product_id], columns: {product_id: int, category_id: int}}
+---
+table: categories
+kind: reference
+key: [category_id]
+columns: {category_id: int, category_name: text}
+";
+
+#[test]
+fn related_tables_get_discounted_lines_with_categories() -> Result<()> {
+    let server = Server::start()?;
+    run_on(&server, "apply -f", "tables.yaml", RELATED_TABLES)?;
+    for (table, csv) in [
+        (
+            "orders",
+            "order_id,member,at\n1,a,2026-03-01\n2,b,2026-03-02\n",
+        ),
+        (
+            "details",
+            "order_id,product_id,unit_price,quantity,discount\n\
+             1,1,10.00,3,0.00\n1,2,20.00,2,0.25\n2,1,10.00,1,0.00\n",
+        ),
+        ("products", "product_id,category_id\n1,7\n2,8\n"),
+        ("categories", "category_id,category_name\n7,tea\n8,cups\n"),
+    ] {
+        run_on(&server, &format!("load --table {table}"), "rows.csv", csv)?;
+    }
+    let proposed = run(&server, "event propose --confirm")?;
+    assert_eq!(proposed["occurrences"], 2, "{proposed}");
+    let amount = proposed["amount"].as_str().context("no amount")?;
+    assert_eq!(amount.trim_end_matches('0'), "70.", "{proposed}");
+    let cups = "(SELECT sum(amount) FROM purchase WHERE category_name = 'cups') = 30";
+    assert_eq!(server.client().count(cups)?, 1);
+    Ok(())
+}
+
+#[test]
+fn an_order_event_that_arrives_again_counts_once() -> Result<()> {
+    let server = Server::start()?;
+    let csv = |day| format!("uid,at,event,order_id,total\na,{day},Order Completed,W1,50.25\n");
+    let create = "load --table log --create --id uid --time at --event event";
+    run_on(&server, create, "first.csv", &csv("2026-06-01 10:00:00"))?;
+    run(&server, "event propose --confirm")?;
+    let again = csv("2026-06-02 08:00:00");
+    run_on(&server, "load --table log", "second.csv", &again)?;
+    let spent = "(SELECT sum(net_amount) FROM purchase) = 50.25";
+    assert_eq!(server.client().count(spent)?, 1);
+    Ok(())
+}
+
 #[test]
 fn a_second_currency_is_reported_by_its_load_and_by_results() -> Result<()> {
     let server = Server::start()?;

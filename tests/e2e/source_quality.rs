@@ -256,7 +256,7 @@ fn load(server: &Server, file: &str) -> Result<(Value, String)> {
     Ok((answer["loads"][0].clone(), said))
 }
 
-fn text_of(server: &Server, arguments: &[&str]) -> Result<String> {
+pub(crate) fn text_of(server: &Server, arguments: &[&str]) -> Result<String> {
     Ok(run(server, arguments)?.0)
 }
 

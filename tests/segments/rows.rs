@@ -61,6 +61,9 @@ pub(crate) fn schema(world: &World, name: &Name) -> Option<TableSchema> {
         outcome_filter: None,
         key: table.key.clone(),
         version: table.version.clone(),
+        parent: None,
+        guests: None,
+        derivation: None,
     })
 }
 
@@ -134,6 +137,9 @@ impl Sql {
                 retracted: Arc::default(),
                 erased: Arc::default(),
                 hidden: Default::default(),
+                owners: Default::default(),
+                inputs: Vec::new(),
+                before: None,
             }
         };
         world.tables.iter().map(table).collect()

@@ -69,6 +69,9 @@ pub(crate) fn orders() -> TableSchema {
         outcome_filter: None,
         key: Vec::new(),
         version: None,
+        parent: None,
+        guests: None,
+        derivation: None,
     }
 }
 

@@ -64,7 +64,7 @@ class ShopServer(Server):
     def __init__(self, name: str, program: Path, shop: Shop, memory: str | None) -> None:
         super().__init__(name, program, shop, memory)
         self._flags.append(f"--timezone={ZONE}")
-        self._shop = shop
+        self.shop = shop
         self.night = NIGHTS
         self._at: dict[str, int] = {}
         # A browser sends the requests of a page in parallel.
@@ -82,10 +82,10 @@ class ShopServer(Server):
         record: dict[str, Any] = {"build": self._program.stat().st_mtime}
         with self.running(self.cleanup_flags("30s", "1m")):
             record["members"] = self.load(
-                "customers", self._shop.file("customers"), self._shop.people
+                "customers", self.shop.file("customers"), self.shop.people
             )
-            self.apply(self._shop.documents)
-            self._load_file("products", self._shop.file("products"))
+            self.apply(self.shop.documents)
+            self._load_file("products", self.shop.file("products"))
             self.define(tags | {"weight": "source: customers.weight"})
             self.client.run_tags(["weight"])
             for night in range(NIGHTS + 1):
@@ -103,7 +103,7 @@ class ShopServer(Server):
             raise RuntimeError(f"expected {rows} rows in {table}: {output}")
 
     def load_export(self, night: int) -> None:
-        for table, file in self._shop.files(night).items():
+        for table, file in self.shop.files(night).items():
             self._load_file(table, file)
 
     def define_live_tags(self) -> None:

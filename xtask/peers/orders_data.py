@@ -59,6 +59,41 @@ sources:
     properties: {sku: sku, category: products.category}
 """
 
+RELATED_DOCUMENTS = """
+{table: products, kind: reference, key: [sku], columns: {sku: text, category: text}}
+---
+table: orders
+kind: keyed
+key: [order_no]
+key_scope: table
+version: updated_at
+time: placed_at
+identifiers: {crm_id: crm_id}
+columns: {order_no: text, placed_at: timestamp, updated_at: timestamp, status: text}
+---
+table: order_items
+key: [order_no, line]
+version: updated_at
+parent: {table: orders, on: {order_no: order_no}}
+columns: {order_no: text, line: int, updated_at: timestamp, is_removed: bool, sku: text,
+  quantity: int, paid: 'decimal(12,2)', returned: 'decimal(12,2)'}
+---
+business_event: purchase
+kind: purchase
+sources:
+  - table: orders
+    occurrence: order_no
+    status: {value: status, counted: [paid, shipped, done], pending: [unpaid],
+      cancelled: [closed], refunded: [refunded]}
+    lines:
+      table: order_items
+      where: NOT is_removed
+      amount: paid
+      refund: returned
+      lookups: [{table: products, on: {sku: sku}}]
+      properties: {sku: sku, category: products.category}
+"""
+
 TWO_SOURCES_DOCUMENTS = """
 table: refunds
 kind: keyed
@@ -268,6 +303,44 @@ class OneSource(Shop):
     def export(self, night: int) -> dict[str, str]:
         returned = f"if(is_granted AND decided < {day_after(night) * DAY}, refund, 0)"
         return {"order_lines": self._order_lines(night, f", {cents(returned)} AS returned")}
+
+
+class Related(Shop):
+    """The lines of `OneSource`, as orders and items that name only their order.
+
+    There, a single line can be closed or refunded. Here, such an item is marked as removed, and an
+    order is closed or refunded only if all its lines are.
+    """
+
+    name = "related"
+    documents = RELATED_DOCUMENTS
+    counted = OneSource.counted
+    has_refund_lines = False
+
+    @property
+    def flat(self) -> OneSource:
+        return OneSource(self.root, self.people, self.events, self.seed)
+
+    def export(self, night: int) -> dict[str, str]:
+        lines = f"({self.flat.export(night)['order_lines']})"
+        has_ended = "status IN ('closed', 'refunded')"
+        # The lines of an order that have not ended share their status.
+        orders = (
+            "SELECT crm_id, order_no, placed_at, max(updated_at) AS updated_at, "
+            f"coalesce(min(status) FILTER (WHERE NOT {has_ended}), min(status)) AS status "
+            f"FROM {lines} GROUP BY ALL"
+        )
+        return {
+            "orders": f"{orders} ORDER BY order_no",
+            # An item does not change while its order advances.
+            "order_items": "SELECT order_no, line, "
+            f"if(l.{has_ended} OR returned > 0, o.updated_at, o.placed_at) AS updated_at, "
+            "l.status != o.status AS is_removed, sku, quantity, paid, returned "
+            f"FROM {lines} AS l JOIN ({orders}) AS o USING (order_no) ORDER BY order_no, line",
+        }
+
+    def regulars(self) -> list[int]:
+        return self.flat.regulars()
 
 
 class TwoSources(Shop):

@@ -12,9 +12,9 @@ from pathlib import Path
 import orders_console as console
 import orders_sql as sql
 from orders_console import ShopServer
-from orders_data import NIGHTS, SHOPS, Shop
+from orders_data import NIGHTS, Shop
 from orders_engines import BY_MEMBER, BY_TIME, WAREHOUSES, Layout, Warehouse
-from session import BASELINE_SPEED_MIN, EXTRA_ROUNDS, Session, heading, report, times
+from session import BASELINE_SPEED_MIN, EXTRA_ROUNDS, Session, report, times
 from shop import short
 from timing import BASELINE, TAGMA, Comparison, Contender, Result, fastest, race
 
@@ -87,45 +87,50 @@ EXPORT = QUERIES["export"]
 Best = dict[str, Contender]
 
 
-def measure(session: Session) -> None:
-    kinds = [kind for kind in SHOPS if kind.name in session.only] or SHOPS
-    names = [name for name in QUERIES if name in session.only] or list(QUERIES)
+def selected_queries(session: Session) -> list[str]:
+    return [name for name in QUERIES if name in session.only] or list(QUERIES)
+
+
+def measure(kind: type[Shop], session: Session) -> None:
     if session.no_peers:
         print("Without the peers, results are compared only between calls and binaries.")
-    for kind in kinds:
-        heading(f"{kind.name}: {session.people:,} members and {session.events:,} order lines")
-        with session.part(kind.name):
-            shop = kind(Path(session.data), session.people, session.events, session.seed)
-            ShopRun(session, shop).measure(names)
+    shop = kind(Path(session.data), session.people, session.events, session.seed)
+    programs = {TAGMA: session.program, BASELINE: session.baseline}
+    servers = [
+        ShopServer(name, Path(program), shop, session.memory)
+        for name, program in programs.items()
+        if program
+    ]
+    peers = [] if session.no_peers else WAREHOUSES
+    ShopRun(session, servers, peers).measure(selected_queries(session))
 
 
 class ShopRun:
     """The systems that have one shop, and their results."""
 
-    def __init__(self, session: Session, shop: Shop) -> None:
+    queries = QUERIES
+
+    def __init__(
+        self, session: Session, servers: list[ShopServer], peers: Sequence[type[Warehouse]] = ()
+    ) -> None:
+        """The first server is the measured one."""
         self._session = session
-        self._shop = shop
-        programs = {TAGMA: session.program, BASELINE: session.baseline}
-        self._servers = [
-            ShopServer(name, Path(program), shop, session.memory)
-            for name, program in programs.items()
-            if program
-        ]
+        self._shop = servers[0].shop
+        self._servers = servers
         self._warehouses: list[Warehouse] = []
         self._results: list[tuple[ShopQuery, Best]] = []
-        shop.generate()
-        self._members = shop.regulars()
-        self._peer_folders = {
-            kind: kind.prepare(shop) for kind in WAREHOUSES if not session.no_peers
-        }
+        for server in servers:
+            server.shop.generate()
+        self._members = self._shop.regulars()
+        self._peer_folders = {kind: kind.prepare(self._shop) for kind in peers}
 
     def measure(self, names: list[str]) -> None:
         self._load()
-        if reads := [name for name in names if QUERIES[name] is not EXPORT]:
+        if reads := [name for name in names if name != "export"]:
             with self._running():
                 for name in reads:
                     with self._session.part(f"{self._shop.name}: {name}"):
-                        self._report(QUERIES[name], self._race(QUERIES[name]))
+                        self._report(self.queries[name], self._race(self.queries[name]))
         if "export" in names:
             with self._session.part(f"{self._shop.name}: export"), self._running_copies():
                 self._report(EXPORT, self._exports())
@@ -163,12 +168,12 @@ class ShopRun:
         copies = self._shop.folder / "copies"
         shutil.rmtree(copies, ignore_errors=True)
 
-        def copy(folder: Path) -> Path:
-            return shutil.copytree(folder, copies / folder.name, symlinks=True)
+        def copy(folder: Path, name: str) -> Path:
+            return shutil.copytree(folder, copies / name, symlinks=True)
 
         for server in self._servers:
-            server.folder = copy(server.folder)
-        folders = {kind: copy(folder) for kind, folder in self._peer_folders.items()}
+            server.folder = copy(server.folder, server.name)
+        folders = {kind: copy(folder, folder.name) for kind, folder in self._peer_folders.items()}
         # Otherwise the first commits would wait for the copies to reach the disk.
         os.sync()
         with ExitStack() as stack:
@@ -227,7 +232,8 @@ class ShopRun:
         everyone = self._contenders(EXPORT, lambda number: NIGHTS + 1 + number)
         comparison = Comparison(varies=True)
         for night in range(NIGHTS + 1, NIGHTS + 1 + self._session.runs):
-            self._shop.files(night)
+            for server in self._servers:
+                server.shop.files(night)
             for warehouse in self._warehouses:
                 sql.midnight(Layout(warehouse, BY_MEMBER, night))
             for server in self._servers:

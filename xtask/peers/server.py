@@ -131,6 +131,7 @@ class Server:
         self.name = name
         self.folder = dataset.folder / f"{program.name}-{zlib.crc32(bytes(program)):08x}"
         self.address = ""
+        self.metrics_address = ""
         # From the last start of the process until its first response.
         self.start_seconds = 0.0
         self._program = program
@@ -214,11 +215,11 @@ class Server:
 
     @contextmanager
     def running(self, flags: list[str] | None = None) -> Iterator[None]:
-        self.address, metrics = free_addresses(2)
+        self.address, self.metrics_address = free_addresses(2)
         command = [str(self._program), "up", f"--data={self.folder / 'data'}", "--http=off"]
         command += [
             f"--listen={self.address}",
-            f"--metrics={metrics}",
+            f"--metrics={self.metrics_address}",
             *self._flags,
             *(flags or []),
         ]

@@ -14,6 +14,8 @@ import { useRpc } from "./queries";
 export type { BusinessEvent, BusinessMetric as Metric };
 
 export const NET_AMOUNT = "net_amount";
+export const ORDER_AMOUNT = "order_amount";
+export const IS_ADJUSTMENT = "is_adjustment";
 const KIND = "business_event";
 const NO_METRICS: BusinessMetric[] = [];
 
@@ -41,7 +43,23 @@ export const hasAmounts = (table: Table | undefined) =>
 export const readsOnly = ({ events }: BusinessMetric, event: string) =>
   events.length === 1 && events[0] === event;
 export const readsTable = ({ sources }: BusinessEvent, name: string) =>
-  sources.some(({ table }) => table === name);
+  sources.some(({ table, linesTable }) => table === name || linesTable === name);
+
+/** Whether a column is the built-in `order_amount`, which each line repeats: its sum is too high. */
+export function isOrderAmount(table: Table | undefined, column: string): boolean {
+  const names = table?.kind === KIND ? table.columns.map(({ name }) => name) : [];
+  // A property of that name precedes the time.
+  return column === ORDER_AMOUNT && names.indexOf(column) > names.indexOf("ts");
+}
+
+/** Whether an occurrence can have several lines, so that a line's amount is not the order's. */
+export function hasSeveralLines({ sources }: BusinessEvent, tables: Map<string, Table>): boolean {
+  return sources.some(({ table, occurrence, total, hasLines }) => {
+    const key = tables.get(table)?.key ?? [];
+    const isUnique = key.length > 0 && key.every((column) => occurrence.includes(column));
+    return hasLines || (!total && occurrence.length > 0 && !isUnique);
+  });
+}
 
 /** Whether an event is only what an upload into this table has proposed. */
 export const isDraftOf = (
@@ -66,15 +84,22 @@ export function asTable({
     is_refund: sources.some(({ refundForm }) => refundForm === "where" || refundForm === "table"),
   };
   const own = columns.filter((column) => properties.includes(column.name));
+  const hasLines = sources.some((source) => source.hasLines);
   const builtIn = columns
     .filter((column) => !own.includes(column) && varies[column.name] !== false)
-    .map((column) => ({ ...column, display: eventColumnNames(kind, column.name) }));
+    .map((column) => ({ ...column, display: eventColumnNames(kind, column.name, hasLines) }));
+  // A search for an amount finds the order's before a line's.
+  const whole = builtIn.filter((column) => column.name === ORDER_AMOUNT);
+  const ordered = builtIn.flatMap((column) => {
+    if (whole.includes(column)) return [];
+    return column.name === "amount" ? [...whole, column] : [column];
+  });
   return create(TableSchema, {
     name,
     display,
     kind: KIND,
     time: "ts",
-    columns: [...own, ...builtIn],
+    columns: [...own, ...ordered],
   });
 }
 

@@ -226,6 +226,7 @@ export const en = {
   "measure.min": "minimum",
   "measure.distinct": "distinct count",
   "measure.of": "{{aggregate}} of {{column}}",
+  wholeOrder: "This tests one line. Test the whole order",
   "event.includesNever":
     "This includes people who never did it. Use “is between 1 and …” to leave them out.",
   "card.sequence": "Did in order {{steps}} {{window}}",

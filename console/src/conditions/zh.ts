@@ -222,6 +222,7 @@ export const zh: Translation<typeof en> = {
   "measure.min": "最小值",
   "measure.distinct": "去重数",
   "measure.of": "{{column}} 的 {{aggregate}}",
+  wholeOrder: "这是单行金额，改为比较整单",
   "event.includesNever": "从未做过的客户也满足此条件。如需去掉他们，请改用“介于 1 至 …”。",
   "card.sequence": "{{window}} 依次做过 {{steps}}",
   "sequence.all": "完成全部步骤",

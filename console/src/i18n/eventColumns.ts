@@ -7,6 +7,8 @@ const OF_ANY: Names = {
   occurrence: { en: "Number", zh: "编号" },
   status: { en: "Status", zh: "状态" },
   is_refund: { en: "Is a refund", zh: "是否退款行" },
+  is_adjustment: { en: "Is shipping or an adjustment", zh: "是否运费及调整" },
+  order_amount: { en: "Amount of all lines", zh: "整单金额" },
   amount: { en: "Amount", zh: "金额" },
   refund: { en: "Refund", zh: "退款金额" },
   net_amount: { en: "Net amount", zh: "净额（扣除退款）" },
@@ -15,9 +17,20 @@ const OF_ANY: Names = {
 const OF_PURCHASE: Names = {
   ...OF_ANY,
   occurrence: { en: "Order number", zh: "订单号" },
+  order_amount: { en: "Order amount", zh: "订单金额（整单）" },
   amount: { en: "Amount paid", zh: "实付金额" },
 };
 
-export function eventColumnNames(kind: string, column: string): Record<string, string> {
-  return (kind === "purchase" ? OF_PURCHASE : OF_ANY)[column] ?? {};
+/** Where a source has `lines`, an amount must not be mistaken for the order's. */
+const OF_LINES: Names = {
+  amount: { en: "Line amount", zh: "单行明细金额" },
+};
+
+export function eventColumnNames(
+  kind: string,
+  column: string,
+  hasLines: boolean,
+): Record<string, string> {
+  const names = { ...(kind === "purchase" ? OF_PURCHASE : OF_ANY), ...(hasLines && OF_LINES) };
+  return names[column] ?? {};
 }

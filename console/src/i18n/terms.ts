@@ -68,6 +68,8 @@ export const KEYS: Terms = {
   event: "事件名称列",
   version: "版本列",
   identifiers: "客户标识",
+  keep_ids: "保留标识原值",
+  guests: "散客",
   expires: "有效期",
   decimal_mark: "小数点",
   date_order: "日期顺序",

@@ -21,7 +21,7 @@ export function Warning({ text, detail }: { text: string; detail: Diagnostic | u
       </Suspense>
     );
   }
-  if (!detail || !hasActions(detail)) return text;
+  if (!detail || !(hasActions(detail) || detail.id === "event_shared_orders")) return text;
   return (
     <Suspense fallback={text}>
       <EventNotice detail={detail} />

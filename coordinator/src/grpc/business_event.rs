@@ -282,6 +282,7 @@ fn event(described: DescribedEvent) -> pb::BusinessEvent {
 
 fn source((source, time): (&EventSource, Name)) -> pb::BusinessEventSource {
     let text = |value: Option<&Scalar>| value.map(print_scalar).unwrap_or_default();
+    let name = |name: Option<&Name>| name.map(Name::to_string).unwrap_or_default();
     let (form, refunds) = match &source.refunds {
         None => ("", String::new()),
         Some(Refunds::Column(value)) => ("column", print_scalar(value)),
@@ -299,10 +300,14 @@ fn source((source, time): (&EventSource, Name)) -> pb::BusinessEventSource {
         refund_form: form.to_owned(),
         refunds,
         lookups: source
-            .lookups
-            .iter()
+            .all_lookups()
             .map(|one| one.table.to_string())
             .collect(),
+        total: text(source.total.as_ref()),
+        lines_table: name(source.lines_table()),
+        line_amount: text(source.lines.as_ref().and_then(|one| one.amount.as_ref())),
+        yields_to: name(source.yields_to.as_ref()),
+        has_lines: source.lines.is_some(),
     }
 }
 

@@ -18,8 +18,8 @@ use tagma_proto::{
         KeyChange, ListIdentifierTypesRequest, ListIdentifierTypesResponse, ListSegmentsRequest,
         ListSegmentsResponse, ListTablesRequest, ListTablesResponse, MergedPerson, MetricEffect,
         PeopleEffect, PlanRequest, PlanResponse, PlannedChange, Reader, Segment, SegmentDocument,
-        SegmentEffect, SourceFile, SplitPerson, Table, TableReplacement, WidenColumnRequest,
-        WidenColumnResponse, catalog_service_server::CatalogService,
+        SegmentEffect, SourceFile, SplitPerson, Table, TableParent, TableReplacement,
+        WidenColumnRequest, WidenColumnResponse, catalog_service_server::CatalogService,
     },
     pb::insight::v1::ValueTgi,
 };
@@ -498,7 +498,7 @@ fn deletion_to_wire(progress: &DeletionProgress) -> DeleteTableResponse {
 fn table(declared: &DeclaredTable) -> Table {
     let table = &declared.schema;
     let display_name = |name: &Name| table.display_names.get(name).cloned().unwrap_or_default();
-    let columns = table.columns.iter().map(|column| {
+    let columns = table.source_columns().map(|column| {
         let first = declared.first_types.get(&column.name);
         let first = first.filter(|first| **first != column.column_type);
         let display = table.labels.columns.get(&column.name);
@@ -540,11 +540,23 @@ fn table(declared: &DeclaredTable) -> Table {
         log_index: index.0,
         loads: replacement.loads.iter().map(|load| load.0).collect(),
     });
+    let names = |names: &[Name]| Vec::from_iter(names.iter().map(Name::to_string));
+    let parent = table.parent.as_ref().map(|parent| TableParent {
+        table: parent.table.to_string(),
+        columns: names(table.parent_key().unwrap_or_default()),
+        array: text(&table.parent_array().cloned()),
+        time_type: table
+            .time_type()
+            .map(|one| one.to_string())
+            .unwrap_or_default(),
+    });
+    let time = table.time.clone().filter(|_| table.parent_key().is_none());
+    let guests = table.guests.as_ref();
     Table {
         name: table.name.to_string(),
         kind: table.kind.name().to_owned(),
         columns: columns.collect(),
-        time: text(&table.time),
+        time: text(&time),
         event: text(&table.event),
         identifiers: identifiers.collect(),
         timezone: table.timezone.clone().unwrap_or_default(),
@@ -561,5 +573,8 @@ fn table(declared: &DeclaredTable) -> Table {
         generation: declared.generation.0,
         display: table.labels.display.clone().into_iter().collect(),
         event_display: events.collect(),
+        parent,
+        guests_by: guests.map(|guests| names(&guests.by)).unwrap_or_default(),
+        has_guests: declared.has_guests,
     }
 }

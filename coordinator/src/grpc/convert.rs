@@ -4,7 +4,7 @@ use tagma_client::Failure;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, ShardId, TagVersion, Value,
     catalog::{RequestId, codec},
-    event_notice::{EventNotice, ExcludedLines},
+    event_notice::{EventNotice, ExcludedLines, OrderProblem},
     schema::Name,
     segment::Warning,
 };
@@ -51,6 +51,13 @@ pub(super) fn event_notice_to_wire(notice: &EventNotice) -> pb::common::v1::Even
         rows: lines.rows,
         amount: lines.amount.clone(),
     };
+    let problem = |problem: &OrderProblem| pb::common::v1::OrderProblem {
+        kind: problem.kind.name().to_owned(),
+        source: problem.source.to_string(),
+        other: problem.other.clone().map(String::from).unwrap_or_default(),
+        rows: problem.rows,
+        amount: problem.amount.clone(),
+    };
     let warnings = notice.warnings();
     pb::common::v1::EventNotice {
         event: notice.event.to_string(),
@@ -60,6 +67,7 @@ pub(super) fn event_notice_to_wire(notice: &EventNotice) -> pb::common::v1::Even
         without_time: notice.without_time.iter().map(lines).collect(),
         warnings: warning_texts(&warnings),
         warning_details: warning_details(&warnings),
+        order_problems: notice.order_problems.iter().map(problem).collect(),
     }
 }
 

@@ -8,7 +8,7 @@ use tagma_core::{
     insight::{EventMeasure, EventQuery},
     schema::{Name, WrittenExpr},
     segment::{DateUnit, print},
-    time::print_date,
+    time::{WeekStart, print_date},
 };
 use tagma_insight::events::{
     self, Coverage, MetricSeries, Period, Point, Range, Series, SeriesKind, Values,
@@ -65,6 +65,7 @@ impl EventAnalysisService for EventAnalyses {
             elapsed_us: u64::try_from(started.elapsed().as_micros()).unwrap_or(u64::MAX),
             warnings: warning_texts(&found.warnings),
             warning_details: warning_details(&found.warnings),
+            guests: found.guests.map(series),
         }))
     }
 }
@@ -113,7 +114,14 @@ fn query(query: pb::EventQuery) -> Result<EventQuery, Status> {
         split_tag: optional(&query.split_tag, tag)?,
         groups: positive(query.groups),
         compare: query.compare,
+        week_start: week_start(&query.week_start)?,
+        split_buyers: query.split_buyers,
     })
+}
+
+/// The `week_start` of a request.
+pub(super) fn week_start(text: &str) -> Result<WeekStart, Status> {
+    WeekStart::parse(text).map_err(rejected)
 }
 
 /// The value of a field that is not empty.
@@ -136,6 +144,7 @@ fn metric(found: MetricSeries) -> pb::MetricSeries {
         sentence: sentence.text,
         all: Some(series(found.all)),
         groups: found.groups.into_iter().map(series).collect(),
+        guests: found.guests.map(series),
     }
 }
 
@@ -169,6 +178,10 @@ fn series(series: Series) -> pb::EventSeries {
         SeriesKind::Other => (EventSeriesKind::Other, String::new()),
         SeriesKind::NoValue => (EventSeriesKind::NoValue, String::new()),
         SeriesKind::NoMatch => (EventSeriesKind::NoMatch, String::new()),
+        SeriesKind::Adjustment => (EventSeriesKind::Adjustment, String::new()),
+        SeriesKind::Guests => (EventSeriesKind::Guests, String::new()),
+        SeriesKind::NewBuyers => (EventSeriesKind::NewBuyers, String::new()),
+        SeriesKind::ReturningBuyers => (EventSeriesKind::ReturningBuyers, String::new()),
     };
     pb::EventSeries {
         kind: kind.into(),

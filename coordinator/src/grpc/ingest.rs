@@ -17,8 +17,8 @@ use tagma_proto::{
         ListLoadsRequest, ListLoadsResponse, ListProducersRequest, ListProducersResponse, Load,
         OpenLoadRequest, OpenLoadResponse, OpenProducerRequest, OpenProducerResponse, Producer,
         QuarantineReport, QuarantinedValue, ReplaceTableRequest, ReplaceTableResponse, Row,
-        StreamRequest, StreamResponse, UndoLoadRequest, UndoLoadResponse, WriteRequest,
-        WriteResponse, ingest_service_client::IngestServiceClient,
+        StreamRequest, StreamResponse, UndoLoadRequest, UndoLoadResponse, WaitingRows,
+        WriteRequest, WriteResponse, ingest_service_client::IngestServiceClient,
         ingest_service_server::IngestService, stream_request::Message as Sent,
         stream_response::Message as Answer, value::Kind,
     },
@@ -106,7 +106,7 @@ impl Ingest {
     }
 
     async fn finish_load(
-        &self,
+        service: &service::IngestService,
         reports: &service::QualityService,
         request: CloseLoadRequest,
     ) -> Result<CloseLoadResponse, Status> {
@@ -117,28 +117,31 @@ impl Ingest {
             false => MergeWait::AreAwaited,
         };
         let sent = (request.epoch, request.sequences);
-        let closed = self
-            .service
+        let closed = service
             .close_load(producer, sent, profile, merges)
             .await
             .map_err(status)?;
         let kept = reports.of_load(&closed.table, producer).await;
+        let waiting = service.visible(closed.waiting.clone()).await;
         Ok(CloseLoadResponse {
             quality: kept.map(quality::judged),
             load: Some(load(closed)),
+            waiting: waiting.into_iter().map(waiting_rows).collect(),
         })
     }
 
     async fn await_merges_here(
-        &self,
+        service: &service::IngestService,
         identity: &service::IdentityService,
         request: AwaitMergesRequest,
     ) -> Result<AwaitMergesResponse, Status> {
         let through = LogIndex(request.log_index);
-        let settling = self.service.await_merges(through).await.map_err(status)?;
-        let (settled_log_index, pending) = match settling {
-            MergeProgress::Done(index) => (index.0, 0),
-            MergeProgress::Pending(pending) => (0, pending),
+        let table = request.table.to_lowercase();
+        let settling = service.await_merges(&table, through).await;
+        let settling = settling.map_err(status)?;
+        let (settled_log_index, pending, waiting) = match settling {
+            MergeProgress::Done(index, waiting) => (index.0, 0, service.visible(waiting).await),
+            MergeProgress::Pending(pending) => (0, pending, Vec::new()),
         };
         let producers = if pending == 0 {
             request.report_producers.as_slice()
@@ -154,6 +157,7 @@ impl Ingest {
         Ok(AwaitMergesResponse {
             settled_log_index,
             pending,
+            waiting: waiting.into_iter().map(waiting_rows).collect(),
             quarantined: (report.count > 0).then(|| QuarantineReport {
                 count: report.count,
                 unsplit: report.unsplit,
@@ -314,7 +318,8 @@ impl IngestService for Ingest {
         request: Request<CloseLoadRequest>,
     ) -> Result<Response<CloseLoadResponse>, Status> {
         let reports = self.quality.of(&request)?;
-        let here = |request| self.finish_load(&reports, request);
+        let service = self.service.acting_for(caller(&request)?);
+        let here = |request| Self::finish_load(&service, &reports, request);
         self.forwarder.led(request, here).await
     }
 
@@ -323,7 +328,8 @@ impl IngestService for Ingest {
         request: Request<AwaitMergesRequest>,
     ) -> Result<Response<AwaitMergesResponse>, Status> {
         let identity = self.identity.of(&request)?;
-        let here = |request| self.await_merges_here(&identity, request);
+        let service = self.service.acting_for(caller(&request)?);
+        let here = |request| Self::await_merges_here(&service, &identity, request);
         self.forwarder.led(request, here).await
     }
 
@@ -385,6 +391,16 @@ fn load(load: service::Load) -> Load {
         undone_log_index: load.undone.0,
         content: load.content,
         mapping: load.mapping,
+        guests: load.guests,
+    }
+}
+
+fn waiting_rows(rows: service::WaitingRows) -> WaitingRows {
+    WaitingRows {
+        table: rows.table.to_string(),
+        parent: rows.parent.to_string(),
+        rows: rows.waiting,
+        of_deleted_parents: rows.detached,
     }
 }
 
@@ -506,6 +522,7 @@ fn raw_write(request: WriteRequest) -> RawWrite {
         position: request.position,
         people: None,
         letters: None,
+        copies: None,
         reservation: None,
     }
 }

@@ -19,6 +19,7 @@ use tonic::{Request, Response, Status};
 
 use super::{
     convert::{invalid, read_request, status, warning_details, warning_texts},
+    event_analysis::week_start,
     expression::written,
     guard::PerCaller,
 };
@@ -265,6 +266,7 @@ fn retention_query(request: RetentionRequest) -> Result<RetentionQuery, Status> 
         audience: request.audience.map(audience).transpose()?,
         unit,
         periods: request.periods as usize,
+        week_start: week_start(&request.week_start)?,
     })
 }
 

@@ -38,11 +38,13 @@ impl QualityService for Quality {
         let loads = service.list(&table).await.map_err(status)?;
         let loads = loads.into_iter().map(judged).collect();
         let warnings = service.warnings(&table).await;
+        let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
         let proposed_sensitive = service.proposed_sensitive(&table).await;
         Ok(Response::new(ListQualityResponse {
             loads,
             warnings,
             proposed_sensitive,
+            warning_details,
         }))
     }
 }

@@ -27,10 +27,10 @@ use crate::{
     error::{Error, Result},
     lists::HeldPeople,
     query::{
-        CollectedRows, CountAnswer, ExchangeTransport, LastRemoval, Leavers, Letters, MemberParts,
-        MembersCall, Peers, PersonAnswer, PersonSets, PurgeCall, Recent, RecentRow, RunTagsCall,
-        ShardCalls, ShardRead, SqlPartCall, SqlRows, TallyAnswer, UndoneLoad, Unsettled,
-        tally_time,
+        CollectedRows, CountAnswer, EncodedScan, ExchangeTransport, LastRemoval, Leavers, Letters,
+        MemberParts, MembersCall, Peers, PersonAnswer, PersonSets, PurgeCall, Recent, RecentRow,
+        RunTagsCall, ShardCalls, ShardRead, SqlPartCall, SqlRows, TallyAnswer, UndoneLoad,
+        Unsettled, tally_time,
     },
     service::to_ipc,
 };
@@ -458,14 +458,19 @@ impl ShardCalls for ShardClients {
         cluster_id: &str,
         index: LogIndex,
         shard: (ShardId, ShardEpoch),
-        scan: Bytes,
+        scan: EncodedScan,
     ) -> Result<SqlRows> {
+        let (scan, related_scan) = match scan {
+            EncodedScan::Keys(scan) => (scan, Bytes::new()),
+            EncodedScan::Related(scan) => (Bytes::new(), scan),
+        };
         let request = pb::ScanKeysRequest {
             cluster_id: cluster_id.to_owned(),
             log_index: index.0,
             removed_log_index: self.removed(),
             shard: Some(to_epoch(shard)),
             scan,
+            related_scan,
         };
         let rows = self.client(address)?.scan_keys(request).await;
         let rows = rows.map_err(|status| error(&status))?.into_inner();

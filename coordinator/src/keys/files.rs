@@ -11,10 +11,10 @@ use parking_lot::Mutex;
 use tagma_core::{
     ErrorKind, LogIndex,
     catalog::{Catalog, KeyHeader, PublishedKeys},
-    schema::Name,
+    schema::{Name, TableSchema},
 };
 use tagma_identity::file::MapFile;
-use tagma_journal::{KeyCheckpoint, KeySpace};
+use tagma_journal::{KeyCheckpoint, KeyMap, KeySpace};
 use tagma_store::{Nonce, ObjectKind, Store, decode_single, encode_single};
 use tokio::sync::watch;
 use tracing::warn;
@@ -58,6 +58,7 @@ impl KeyFiles {
     pub(super) fn is_usable(&self, catalog: &Catalog, table: &Name, header: &KeyHeader) -> bool {
         catalog.keys_continue_from(table, header.index)
             && self.oldest.borrow().get(table) <= Some(&header.scanned)
+            && (header.places.is_some() || !is_parent(catalog, table))
     }
 
     /// The published checkpoint of a table, unless it is outdated or damaged.
@@ -72,6 +73,12 @@ impl KeyFiles {
     ) -> Result<Option<Arc<KeyCheckpoint>>> {
         let mut all = catalog.published_keys();
         all.retain(|one| one.table == *table && self.is_usable(catalog, table, &one.header));
+        // Children would get outdated places, and nothing would make their job move them.
+        all.retain(|one| {
+            one.header
+                .places
+                .is_none_or(|places| places >= catalog.origins_changed)
+        });
         let Some(published) = all.pop() else {
             return Ok(None);
         };
@@ -149,6 +156,21 @@ impl KeyFiles {
     }
 }
 
+fn is_parent(catalog: &Catalog, table: &Name) -> bool {
+    !catalog.children_of(table, catalog.applied).is_empty()
+}
+
+/// The map to fill with the rows that a table has at the index of `catalog`, from the `_seq` `from`
+/// on. It keeps places if the table has children.
+pub(crate) fn empty_key_map(catalog: &Catalog, table: &TableSchema, from: i64) -> KeyMap {
+    let map = KeyMap::new(table, from).scanned_at(catalog);
+    if is_parent(catalog, &table.name) {
+        map.with_places(catalog.applied)
+    } else {
+        map
+    }
+}
+
 /// The ID at the end of an object's key. It is also the object's nonce.
 pub(super) fn file_id(key: &str) -> u128 {
     let id = key.rsplit('-').next().unwrap_or_default();
@@ -189,6 +211,42 @@ mod tests {
     use tagma_identity::file::MapDirectory;
 
     use super::*;
+    use crate::testing::documents;
+
+    #[test]
+    fn a_checkpoint_without_places_is_not_used_for_a_parent() {
+        const TABLES: &str = "table: orders
+kind: keyed
+key: [order_id]
+key_scope: table
+identifiers: {phone: phone}
+columns: {order_id: int}
+---
+table: items
+key: [item_id]
+parent: {table: orders, on: {order_id: order_id}}
+columns: {item_id: int, order_id: int}
+";
+        let orders = Name::new("orders").expect("a name");
+        let mut tables = documents(TABLES).tables;
+        tables.sort_by_key(|table| table.parent.is_some());
+        let mut catalog = Catalog::default();
+        let mut usable = Vec::new();
+        for table in tables {
+            catalog.applied = catalog.applied.next();
+            let history = catalog.tables.entry(table.name.clone()).or_default();
+            history.set(catalog.applied, Some(table));
+            usable.push([None, Some(LogIndex(1))].map(|places| {
+                let header = KeyHeader {
+                    index: LogIndex(1),
+                    places,
+                    ..KeyHeader::default()
+                };
+                KeyFiles::default().is_usable(&catalog, &orders, &header)
+            }));
+        }
+        assert_eq!(usable, [[true, true], [false, true]]);
+    }
 
     #[tokio::test]
     async fn a_key_file_and_its_object_are_one_file_until_both_are_removed() {

@@ -3,5 +3,5 @@
 mod files;
 mod publisher;
 
-pub(crate) use self::files::{KeyFiles, blocking, stored_object};
+pub(crate) use self::files::{KeyFiles, blocking, empty_key_map, stored_object};
 pub(crate) use self::publisher::KeyPublisher;

@@ -13,10 +13,10 @@ use tagma_core::{
     schema::Name,
 };
 use tagma_identity::file::{MapDirectory, MapFile};
-use tagma_journal::{KeyCheckpoint, KeyMap, KeyRebuild};
+use tagma_journal::{KeyCheckpoint, KeyRebuild};
 use tagma_store::Store;
 
-use super::files::{CONCURRENT_FILES, KeyFiles, blocking, encode, file_id, nonce};
+use super::files::{CONCURRENT_FILES, KeyFiles, blocking, empty_key_map, encode, file_id, nonce};
 use crate::{error::Result, proposal::propose_accepted, query::Router, raft::RaftNode};
 
 /// The errors of its methods are those of the shards, the disk, the store and of proposing.
@@ -113,8 +113,8 @@ impl KeyPublisher<'_> {
             return self.withdraw(table).await;
         };
         let space = self.files.space.clone();
-        let map = KeyMap::new(schema, catalog.replaced_before(table, None));
-        let reader = KeyRebuild::of_map(map.scanned_at(&catalog), &space);
+        let map = empty_key_map(&catalog, schema, catalog.replaced_before(table, None));
+        let reader = KeyRebuild::of_map(map, &space);
         let shards = Vec::from_iter(catalog.shards.keys().copied());
         let reader = self.router.read_keys(&catalog, &shards, reader).await?;
         let flush = reader.finish().0.freeze(catalog.applied);

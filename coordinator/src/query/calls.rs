@@ -272,6 +272,15 @@ pub(crate) type MemberParts = BoxStream<'static, Result<Bytes>>;
 /// Arrow IPC streams of one shard's rows.
 pub(crate) type SqlRows = BoxStream<'static, Result<Bytes>>;
 
+/// An encoded request for rows of one shard.
+#[derive(Debug, Clone)]
+pub(crate) enum EncodedScan {
+    /// A `KeyScan`.
+    Keys(Bytes),
+    /// A `RelatedScan`.
+    Related(Bytes),
+}
+
 /// Questions to the worker at an address.
 #[async_trait]
 pub(crate) trait ShardCalls: Send + Sync {
@@ -334,14 +343,14 @@ pub(crate) trait ShardCalls: Send + Sync {
         shard: (ShardId, ShardEpoch),
         call: SqlPartCall,
     ) -> Result<SqlRows>;
-    /// The result of an encoded `KeyScan` over one shard.
+    /// The result of a scan over one shard.
     async fn scan_keys(
         &self,
         address: &str,
         cluster_id: &str,
         index: LogIndex,
         shard: (ShardId, ShardEpoch),
-        scan: Bytes,
+        scan: EncodedScan,
     ) -> Result<SqlRows>;
     /// The result of a model's encoded scan over one shard, in parts to be joined.
     async fn scan_for_model(

@@ -9,9 +9,9 @@ mod request;
 mod router;
 
 pub(crate) use self::calls::{
-    CollectedRows, CountAnswer, ExchangeTransport, Leavers, Letters, MemberParts, MembersCall,
-    PersonAnswer, PersonSets, PurgeCall, Recent, RecentRow, RunTagsCall, ShardCalls, ShardRead,
-    SqlPartCall, SqlRows, TallyAnswer, UndoneLoad, Unsettled, named,
+    CollectedRows, CountAnswer, EncodedScan, ExchangeTransport, Leavers, Letters, MemberParts,
+    MembersCall, PersonAnswer, PersonSets, PurgeCall, Recent, RecentRow, RunTagsCall, ShardCalls,
+    ShardRead, SqlPartCall, SqlRows, TallyAnswer, UndoneLoad, Unsettled, named,
 };
 pub(crate) use self::gather::ShardRows;
 pub(crate) use self::member_parts::{first_members, people_of};

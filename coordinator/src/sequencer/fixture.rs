@@ -30,6 +30,7 @@ pub(super) fn empty_write(
         position: None,
         people: None,
         letters: None,
+        copies: None,
         reservation: None,
     }
 }

@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use tagma_core::{
     ErrorKind, ErrorReason, LogIndex, Term,
     catalog::{ApplyDocuments, Change, NewShard, PeopleChanged, Recorded, RequestId},
+    schema::Name,
 };
 use tagma_journal::{MergedRows, PeopleChange, PreparedWrite};
 use tokio::sync::{
@@ -14,6 +15,7 @@ use tokio::sync::{
 
 use super::{
     barrier::{BarrierReply, WriteBarrier},
+    parent_maps::{MapWork, ParentMaps, ParentRequest, RoundStep},
     waiting::ChangeReply,
 };
 use crate::{
@@ -56,6 +58,8 @@ pub(super) enum Request {
     Still(BarrierReply),
     /// Shards whose manifests are stored.
     AddShards(Vec<NewShard>, oneshot::Sender<Result<LogIndex>>),
+    /// Work on the key map of a parent table.
+    Parent(ParentRequest),
 }
 
 /// A request, with the only term in which it may be committed; `None`: any.
@@ -191,6 +195,28 @@ impl SequencerHandle {
         answered(answer, ANSWER_PATIENCE).await
     }
 
+    /// Does `work` between two batches and off the async threads, once the key map of `parent` is
+    /// loaded. Waits for room in the queue.
+    ///
+    /// # Errors
+    /// Those of `work` and of reading the keys; NotLeader; Unavailable if the round must restart.
+    pub(crate) async fn with_parent_map<T: Send + 'static>(
+        &self,
+        parent: &Name,
+        step: RoundStep,
+        work: impl FnOnce(ParentMaps<'_>) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let (reply, answer) = oneshot::channel();
+        let work: MapWork = Box::new(move |maps: Result<ParentMaps<'_>>| {
+            let _ = reply.send(maps.and_then(work));
+        });
+        let parent = parent.clone();
+        let request = ParentRequest { parent, step, work };
+        let room = self.queue.reserve().await.map_err(|_| stopped())?;
+        room.send((Request::Parent(request), self.term));
+        answered(answer, RANKING_TIMEOUT).await
+    }
+
     fn send(&self, request: Request) -> Result<()> {
         let sent = self.queue.try_send((request, self.term));
         sent.map_err(|error| match error {
@@ -209,6 +235,7 @@ impl Request {
             Self::Land(_, reply) | Self::AddShards(_, reply) => drop(reply.send(Err(error))),
             Self::Change(_, _, reply) => drop(reply.send(Err(error))),
             Self::Still(reply) => drop(reply.send(Err(error))),
+            Self::Parent(request) => (request.work)(Err(error)),
         }
     }
 }

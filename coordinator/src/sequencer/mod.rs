@@ -17,6 +17,7 @@ mod barrier;
 mod fixture;
 mod handle;
 mod out_of_order;
+mod parent_maps;
 mod pending;
 mod put;
 mod state;
@@ -34,4 +35,5 @@ pub(crate) use tagma_journal::{
 
 pub(crate) use self::barrier::{IdentityRepair, WriteBarrier};
 pub(crate) use self::handle::SequencerHandle;
+pub(crate) use self::parent_maps::{ParentMaps, RoundStep};
 pub(crate) use self::state::Sequencer;

@@ -183,6 +183,7 @@ mod tests {
             created: 0,
             position: String::new(),
             suppressed: 0,
+            guests: 0,
         };
         let mut catalog = Catalog::default();
         catalog.producers.insert(ProducerId(1), producer);

@@ -4,6 +4,7 @@ mod definitions;
 mod identity_entries;
 mod key_checkpoints;
 mod key_scans;
+mod parent_requests;
 
 use std::{collections::VecDeque, sync::Arc};
 
@@ -181,6 +182,7 @@ impl<'a> TermLoop<'a> {
                     Some((Request::Change(change, id, reply), _)) => {
                         self.dispatch(TableRequest::Change(change, id, reply)).await?;
                     }
+                    Some((Request::Parent(request), _)) => self.serve_parent(request).await?,
                     Some((Request::Still(reply), _)) => self.stand_still(reply).await?,
                     Some((Request::AddShards(shards, reply), _)) => {
                         let added = self.add_shards(shards).await;
@@ -403,6 +405,8 @@ impl<'a> TermLoop<'a> {
             replays: built.replays,
             changes_rows: built.changes_rows,
             suppressed: built.suppressed,
+            copies: built.copies,
+            guests: built.guests,
         };
         let waiting = Waiting::Writes(built.requests, replies);
         let committed = self.keys.committed.clone();

@@ -53,6 +53,8 @@ pub(crate) use self::cluster::{added_shards, registry::*, sickness::Sickness};
 pub(crate) use self::cluster::{erasure_log, integrity, jobs, log_purge, mixed_people, repair};
 pub(crate) use self::context::{Components, Context};
 pub(crate) use self::host::NodeHost;
+pub(crate) use self::identity::child_placement::{COPY_PRODUCER, ChildPlacement, PlacedChildren};
+pub(crate) use self::identity::child_placement::{RelatedTables, WaitingRows, related_tables};
 pub(crate) use self::identity::erase::{MapPurge, UndoDamage};
 pub(crate) use self::identity::evidence::{Evidence, KnownIdentifier, KnownMerge};
 pub(crate) use self::identity::history_change::{change_people, wait_for_more};
@@ -62,6 +64,7 @@ pub(crate) use self::identity::{history_scan::*, separations::complete_unmerges}
 pub(crate) use self::identity::{merge_waiters::MergeWaiters, reresolve::*};
 pub(crate) use self::identity::{search::LookupOutcome, shared_values::SplitProgress};
 pub(crate) use self::ingest::dead_letters::{DeadLetter, DeadLetterFilter, DeadLetterService};
+pub(crate) use self::ingest::erased_children::erase_children;
 pub(crate) use self::ingest::loads::*;
 pub(crate) use self::ingest::quality::{EvaluatedLoad, QualityService};
 pub(crate) use self::ingest::undo::UndoProgress;

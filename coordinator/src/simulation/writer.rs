@@ -99,5 +99,7 @@ fn batch(chain: u64, request: BatchRequest) -> Batch {
         replays: Vec::new(),
         changes_rows: false,
         suppressed: Vec::new(),
+        copies: Vec::new(),
+        guests: Vec::new(),
     }
 }

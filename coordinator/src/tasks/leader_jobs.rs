@@ -7,8 +7,8 @@ use tagma_client::Connection;
 
 use super::{
     added_shards, apply_merges, archive::clean_up, checkpoint, clean, connectors, deliveries,
-    members, orphans, periodic, placement, privacy, reresolve, runner::LeaderJob, shared_values,
-    snapshots, tag_scheduler, undo, verify,
+    members, orphans, periodic, place_children, placement, privacy, reresolve, runner::LeaderJob,
+    shared_values, snapshots, tag_scheduler, undo, verify,
 };
 use crate::{
     identity::Checkpoints,
@@ -51,6 +51,7 @@ pub(crate) fn leader_jobs(
         LeaderJob::new("undos", undo::run),
         LeaderJob::new("reresolution", reresolve::run),
         LeaderJob::new("shared_identifiers", shared_values::run),
+        LeaderJob::new("children", place_children::run),
         // It only reads, and damage can be the reason that the replay does not finish.
         LeaderJob::new("verification", move |job| verify::run(job, verify_interval))
             .with_backoff(verify::TICK, verify::TICK),

@@ -18,6 +18,7 @@ mod node;
 mod orphans;
 mod own_membership;
 mod periodic;
+mod place_children;
 mod placement;
 mod privacy;
 mod report;

@@ -108,9 +108,10 @@ impl Look {
                 (table, catalog.table_at(table.as_str(), undone))
             }
         };
-        // Nobody has rows of a reference table.
-        let is_of_people = schema.is_none_or(|schema| schema.kind.is_of_people());
-        let shards = catalog.shards.keys().copied().filter(|_| is_of_people);
+        // Nobody has rows of a reference table, and a child's rows are no evidence of identity.
+        let is_evidence =
+            schema.is_none_or(|schema| schema.kind.is_of_people() && schema.parent.is_none());
+        let shards = catalog.shards.keys().copied().filter(|_| is_evidence);
         Some(Self {
             load,
             undone,

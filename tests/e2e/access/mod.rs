@@ -34,5 +34,6 @@ mod rpcs;
 mod scheduled_exports;
 mod segment_tables;
 mod send_approval;
+mod sql_views;
 mod store;
 mod tag_health;

@@ -11,6 +11,7 @@ mod events;
 mod faults;
 mod journeys;
 mod outcome_rows;
+mod related_orders;
 mod sends;
 pub(crate) mod shop;
 mod simulated_shop;

@@ -123,6 +123,15 @@ fn check_metrics(client: &Client) -> Result<()> {
     for (flags, expected) in [
         ("--event=purchase --split=source", "all=4 lines=3 web=1"),
         ("--event=purchase --average=amount", "all=25"),
+        // Only `a` has bought before the range.
+        (
+            "--metric=purchase.sales --split-buyers",
+            "all=100 new_buyers=45 returning_buyers=55",
+        ),
+        (
+            "--metric=purchase.new_buyers --split=category",
+            "all=2 food=1 no_match=1",
+        ),
         ("--metric=purchase.orders --where=category='food'", "all=2"),
         (
             "--metric=purchase.orders --split=sku --groups=1",

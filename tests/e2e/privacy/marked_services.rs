@@ -100,10 +100,15 @@ impl MarkedServices {
 }
 
 fn check_export(shop: &MarkedShop) -> Result<()> {
-    wait_until("the export has the contact, the link and the sync", || {
+    wait_until("the export has every kind of the person's data", || {
         let export = shop.run("privacy export", &[&marked()])?;
         let tables = &export["tables"];
-        let is_complete = tables["friends"][0]["remark"] == marker("contactremark")
+        let lines = tables["receipt_lines"].as_array().into_iter().flatten();
+        let mut products = Vec::from_iter(lines.filter_map(|line| line["product"].as_str()));
+        products.sort_unstable();
+        let is_complete = products == [marker("child"), marker("guestchild")]
+            && tables["receipts"].to_string().contains(&marker("guest"))
+            && tables["friends"][0]["remark"] == marker("contactremark")
             && tables["friends_events"][0]["channel_code"] == marker("contactcode")
             && export["links"][0]["value"] == marker("city")
             && export["channels"][0]["synced_tags"] == "name";

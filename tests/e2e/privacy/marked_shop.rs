@@ -15,14 +15,17 @@ use crate::uploads::api::Files;
 pub(super) const OTHERS: u64 = 300;
 
 /// The labels of all markers, each for one way in which a value is stored.
-pub(super) const LABELS: [&str; 20] = [
+pub(super) const LABELS: [&str; 23] = [
     "alias",
+    "child",
     "city",
     "contact",
     "contactcode",
     "contactremark",
     "deleted",
     "email",
+    "guest",
+    "guestchild",
     "item",
     "letter",
     "line",
@@ -74,6 +77,20 @@ time: at
 event: page
 identifiers: {member: member, email: email}
 columns: {at: timestamp, page: text}
+---
+table: receipts
+kind: keyed
+key: [receipt]
+key_scope: table
+time: at
+identifiers: {member: member}
+guests: {by: receipt}
+columns: {receipt: int, at: timestamp, comment: text}
+---
+table: receipt_lines
+key: [line_id]
+parent: {table: receipts, on: {receipt: receipt}}
+columns: {line_id: int, receipt: int, product: text}
 ---
 tag: n
 kind: int
@@ -148,6 +165,12 @@ pub(super) fn dump(name: &str) -> String {
     rows
 }
 
+/// A full dump of the receipts' lines. Receipts 3 and 4 are the marked customer's.
+pub(super) fn receipt_lines() -> String {
+    let [child, of_guest] = ["child", "guestchild"].map(marker);
+    format!("line_id,receipt,product\n1,1,tea\n2,2,cup\n3,3,{child}\n4,4,{of_guest}\n")
+}
+
 /// The `member` of each other customer, with a value.
 fn of_others<T>(value: &dyn Fn(u64) -> T) -> Vec<(String, T)> {
     (1..=OTHERS).map(|n| (format!("M{n}"), value(n))).collect()
@@ -162,6 +185,7 @@ impl MarkedShop {
         };
         shop.run("apply -f", &[&shop.file("shop.yaml", DOCUMENTS)?])?;
         shop.plant_rows()?;
+        shop.plant_receipts()?;
         shop.plant_the_rest()?;
         Ok(shop)
     }
@@ -194,6 +218,17 @@ impl MarkedShop {
         self.visits("mistake", &format!("{member},,{AT},{undone}\n"))?;
         self.undo("mistake")?;
         self.run("tag run", &[]).map(drop)
+    }
+
+    /// The lines wait for their receipts. Receipt 2 stays a guest's; the guest of 4 signs in.
+    fn plant_receipts(&self) -> Result<()> {
+        let [member, guest] = ["member", "guest"].map(marker);
+        let header = "receipt,member,at,comment";
+        self.load("receipt_lines", "lines", &receipt_lines())?;
+        let rows = format!("1,M1,{AT},a\n2,,{AT},b\n3,{member},{AT},c\n4,,{AT},{guest}\n");
+        self.load("receipts", "receipts", &format!("{header}\n{rows}"))?;
+        let signed_in = format!("{header}\n4,{member},{AT},{guest}\n");
+        self.load("receipts", "signed_in", &signed_in).map(drop)
     }
 
     fn plant_the_rest(&self) -> Result<()> {
@@ -313,6 +348,10 @@ impl MarkedShop {
         let expected = BTreeSet::from_iter((1..=OTHERS).map(row));
         let wrong = Vec::from_iter(joined.symmetric_difference(&expected));
         ensure!(wrong.is_empty(), "wrong or missing rows: {wrong:?}");
+        let lines = self.values("SELECT line_id AS v FROM receipt_lines")?;
+        ensure!(lines.iter().eq(["1", "2"]), "lines {lines:?}");
+        let guests = self.values("SELECT receipt AS v FROM receipts WHERE oneid IS NULL")?;
+        ensure!(guests.iter().eq(["2"]), "guests' receipts {guests:?}");
         let visits = self.values("SELECT count(*) AS v FROM visits")?;
         ensure!(visits == [(2 * rounds).to_string()].into(), "{visits:?}");
         Ok(())

@@ -12,7 +12,7 @@ use tagma_tests::harness::{Cluster, Flags, Server, has_crash_points, wait_until}
 use super::{
     decode::{find_markers, marker},
     marked_services::MarkedServices,
-    marked_shop::{LABELS, MarkedShop, OTHERS, dump, marked},
+    marked_shop::{LABELS, MarkedShop, OTHERS, dump, marked, receipt_lines},
 };
 
 /// The directory of a test is not known when its servers start.
@@ -76,6 +76,9 @@ fn erase_under_faults(cluster: &mut Cluster) -> Result<()> {
     let reloaded = shop.load("customers", "tomorrow", &dump(&marker("upload")))?;
     ensure!(reloaded["rows"] == OTHERS, "{reloaded}");
     ensure!(reloaded["suppressed"] == 1, "{reloaded}");
+    let lines = receipt_lines().replace("tea", "green tea");
+    let reloaded = shop.load("receipt_lines", "later_lines", &lines)?;
+    ensure!(reloaded["suppressed"] == 2, "{reloaded}");
     shop.undo("changes")?;
     shop.undo("login")?;
     shop.run("dead-letter replay", &[])?;

@@ -38,6 +38,7 @@ PAGES = {
     "docs/guides/lookups.md": ".",
     "docs/guides/manual-tags.md": ".",
     "docs/guides/mcp.md": ".",
+    "docs/guides/orders.md": "docs/examples/orders",
     "docs/guides/partners.md": ".",
     "docs/guides/predictions.md": ".",
     "docs/guides/purchases.md": "docs/examples/shop",

@@ -59,7 +59,8 @@ const WAYS: [Way; 7] = [
 ];
 
 /// Ways that have tests of their own.
-const ELSEWHERE: [&str; 8] = [
+const ELSEWHERE: [&str; 9] = [
+    "children.",
     "clean.",
     "undo.",
     "reresolve.",

@@ -6,5 +6,6 @@ mod command;
 mod downloads;
 mod files;
 mod overlaps;
+mod parents;
 mod replacements;
 mod tags;

@@ -120,7 +120,7 @@ async fn check_upload(shell: &Shell<'_>) -> Result<()> {
     shell.says(
         undecided,
         1,
-        "1 keys of table `uploaded` appear under several people",
+        "1 key of table `uploaded` appears under several people",
     )?;
     let remedy = found.convert_command.trim_start_matches("tagma ");
     shell.says(&format!("{remedy} --dry-run"), 0, "would have 1,002 rows")?;

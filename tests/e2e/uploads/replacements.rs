@@ -221,7 +221,7 @@ fn check_other_tables(shell: &Shell<'_>) -> Result<()> {
     shell.says(
         &shared,
         0,
-        "key_scope is `person`, because 1 keys appear under several",
+        "key_scope is `person`, because 1 key appears under several",
     )?;
     assert_eq!(shell.totals("plans")?, "2,3");
     shell.says(

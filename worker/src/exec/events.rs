@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use tagma_core::insight::{EventSpec, EventTally, Tally};
 use tagma_core::segment::RowPlan;
 use tagma_engine::chunk::chunk_count;
@@ -15,7 +15,7 @@ use super::tally::Tallied;
 use super::units::Target;
 use super::unknown::unknown_values;
 
-/// Aggregates the rows of the people in the targets' one set.
+/// Aggregates the rows of the people in the targets' one set, and of guests if `spec` counts them.
 ///
 /// # Errors
 /// See [`super::Error`]; the first in order of shards and chunks.
@@ -25,7 +25,8 @@ pub async fn tally_events(
     targets: &[Arc<Target>],
     spec: &EventSpec,
 ) -> Result<Tallied> {
-    let sources = spec.branches().flat_map(|branch| &branch.rows.sources);
+    let branches = spec.branches().chain(spec.first_branches());
+    let sources = branches.flat_map(|branch| &branch.rows.sources);
     let plan = RowPlan {
         sources: sources.cloned().collect(),
         ..spec.rows.clone()
@@ -78,8 +79,16 @@ async fn shard_events(
             person_rows::tally_events(&sql, &rows, &spec, &people, &sections, chunks).await
         }));
     }
+    let mut of_guests = Vec::new();
+    if spec.branches().any(|branch| branch.counts_guests) {
+        let sql = threads.sql().clone();
+        let spec = Arc::clone(spec);
+        let guests = async move { person_rows::tally_guests(&sql, &rows, &spec).await };
+        of_guests.push(threads.run(guests));
+    }
+    let (of_people, of_guests) = join(join_all(tasks), join_all(of_guests)).await;
     let mut events = EventTally::default();
-    for part in join_all(tasks).await {
+    for part in of_people.into_iter().chain(of_guests) {
         events.add(part??);
     }
     Ok(events)

@@ -39,7 +39,7 @@ pub use self::dead_letters::{FoundLetters, Letters, dead_letters};
 pub use self::error::{Error, Result};
 pub use self::events::tally_events;
 pub use self::identities::identifiers;
-pub use self::key_scan::scan_keys;
+pub use self::key_scan::{scan_keys, scan_related};
 pub use self::live::keep_up_live;
 pub(crate) use self::live::update_live_at;
 pub use self::members::{BATCH_PEOPLE, MemberStream, MembersOf, members};

@@ -10,8 +10,8 @@ use bytes::Bytes;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use tagma_core::catalog::codec;
 use tagma_core::journal::is_about_people;
-use tagma_core::schema::{TagDefinition, TagKind};
-use tagma_core::time;
+use tagma_core::schema::{TableSchema, TagDefinition, TagKind};
+use tagma_core::time::{self, Zone};
 use tagma_core::{AsOf, OneId};
 use tagma_engine::OrdinalSet;
 use tagma_engine::section::{SectionBuilder, SectionFormat};
@@ -19,7 +19,7 @@ use tagma_ml::scan::{Cells, Membership, RowBatch, Scan, ScanResult, Scanner, Sco
 use tagma_sql::columns::numbers;
 use tagma_sql::tables::EnginePeople;
 use tagma_sql::tag_run::{ScannedTables, scan_rows};
-use tagma_sql::{ShardAt, SqlRuntime, SqlThreads, Stop, TagPart, TagSpec};
+use tagma_sql::{ShardAt, SqlRuntime, SqlThreads, Stop, TableAt, TagPart, TagSpec};
 use tagma_store::crash_point;
 
 use super::error::Result;
@@ -106,16 +106,7 @@ async fn run(
         if sources.is_empty() {
             sources.push((query.table, query.before));
         }
-        let mut tables = Vec::new();
-        for (mut schema, before) in sources {
-            // The scope may have changed since the model was trained.
-            schema.key_scope = None;
-            let mut at = snapshot.table(Arc::new(schema), zone)?;
-            if is_about_people(at.schema.name.as_str()) {
-                at.retracted = Arc::default();
-            }
-            tables.push((at, before));
-        }
+        let tables = source_tables(snapshot, &sources, zone)?;
         let spec = TagSpec {
             name: tag.clone(),
             kind: TagKind::Int,
@@ -151,6 +142,35 @@ async fn run(
         tokio::task::yield_now().await;
     }
     Ok(scanner.finish()?)
+}
+
+/// The tables of one input, each with the value of its rank column before which it is read. The
+/// inputs of a derived table get the values of the sources of their names.
+fn source_tables(
+    snapshot: &Snapshot,
+    sources: &[(TableSchema, Option<i64>)],
+    zone: Zone,
+) -> Result<Vec<(TableAt, Option<i64>)>> {
+    let keep_undone_rows = |at: &mut TableAt| {
+        if is_about_people(at.schema.name.as_str()) {
+            at.retracted = Arc::default();
+        }
+    };
+    let mut tables = Vec::with_capacity(sources.len());
+    for (schema, before) in sources {
+        let mut schema = schema.clone();
+        // The scope may have changed since the model was trained.
+        schema.change_stored(&|stored| stored.key_scope = None);
+        let mut at = snapshot.table(Arc::new(schema), zone)?;
+        keep_undone_rows(&mut at);
+        for input in &mut at.inputs {
+            keep_undone_rows(input);
+            let own = sources.iter().find(|one| one.0.name == input.schema.name);
+            input.before = own.and_then(|(_, before)| *before);
+        }
+        tables.push((at, *before));
+    }
+    Ok(tables)
 }
 
 fn row_batch(batch: &RecordBatch, has_time: bool) -> Result<RowBatch<'_>, ArrowError> {

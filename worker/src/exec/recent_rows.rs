@@ -285,6 +285,9 @@ mod tests {
             retracted: Arc::default(),
             erased: Arc::default(),
             hidden: Default::default(),
+            owners: Default::default(),
+            inputs: Vec::new(),
+            before: None,
         };
         let blocks = BlockReader::new(store.object_store(), 16);
         let read = in_memory(&blocks, &table, person).await.expect("two rows");

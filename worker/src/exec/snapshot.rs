@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use futures::future::join_all;
+use tagma_core::id::Owners;
 use tagma_core::job::{EARLIER_VERSION_PREFIX, ShardPlan};
 use tagma_core::live::VersionKey;
 use tagma_core::schema::{Name, TableSchema};
@@ -165,9 +166,18 @@ impl Snapshot {
     /// The zone is unknown, or the table was deleted after the index of the snapshot.
     pub fn table(&self, schema: Arc<TableSchema>, default: Zone) -> Result<TableAt, TableError> {
         let mut table = self.table_of_runs(schema, default)?;
-        let hot = self.hot_batches(&table.schema.name, LogIndex::ZERO, self.index);
-        table.hot = hot.cloned().collect();
+        self.add_hot_rows(&mut table);
         Ok(table)
+    }
+
+    fn add_hot_rows(&self, table: &mut TableAt) {
+        if table.schema.derivation.is_none() {
+            let hot = self.hot_batches(&table.schema.name, LogIndex::ZERO, self.index);
+            table.hot = hot.cloned().collect();
+        }
+        for input in &mut table.inputs {
+            self.add_hot_rows(input);
+        }
     }
 
     /// Checks that the table which had this name at `index` has not been deleted since.
@@ -192,7 +202,14 @@ impl Snapshot {
     ) -> Result<TableAt, TableError> {
         self.check_not_deleted(&schema.name, self.index)?;
         let zone = schema.timezone.as_deref().map_or(Ok(default), time::zone)?;
-        let state = self.state.tables.get(&schema.name);
+        let mut state = self.state.tables.get(&schema.name);
+        let mut inputs = Vec::new();
+        if schema.derivation.is_some() {
+            state = None;
+            for stored in schema.stored_tables() {
+                inputs.push(self.table_of_runs(Arc::new(stored.clone()), default)?);
+            }
+        }
         let hidden = self.state.hidden.get(&schema.name).cloned();
         Ok(TableAt {
             runs: state.map(|state| state.runs.clone()).unwrap_or_default(),
@@ -204,6 +221,9 @@ impl Snapshot {
             retracted: Arc::clone(&self.state.retracted),
             erased: Arc::clone(&self.state.erased),
             hidden: hidden.unwrap_or_default(),
+            owners: Owners::People,
+            inputs,
+            before: None,
         })
     }
 

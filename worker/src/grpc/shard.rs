@@ -376,7 +376,12 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
             deadline,
         );
         let shard = shard_epoch(request.shard)?;
-        let rows = self.service.scan_keys(address, shard, &request.scan).await;
+        let rows = if request.related_scan.is_empty() {
+            self.service.scan_keys(address, shard, &request.scan).await
+        } else {
+            let scan = &request.related_scan;
+            self.service.scan_related(address, shard, scan).await
+        };
         let messages = answer("scan_keys", start, rows)?.map(|batch| match batch {
             Ok(rows_ipc) => Ok(pb::ScanKeysResponse { rows_ipc }),
             Err(error) => Err(status(&service::Error::from(error))),

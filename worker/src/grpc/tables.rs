@@ -1,6 +1,8 @@
 //! A declared table from the wire.
 
-use tagma_core::schema::{Column, ColumnType, KeyScope, Name, TableKind, TableSchema};
+use tagma_core::schema::{
+    Column, ColumnType, KeyScope, Name, Parent, ParentLink, TableKind, TableSchema,
+};
 use tagma_proto::pb::catalog::v1 as pb;
 
 /// The schema of a table as `CatalogService.ListTables` tells it.
@@ -15,7 +17,7 @@ pub(super) fn schema(table: pb::Table) -> Result<TableSchema, String> {
     });
     let identifiers = table.identifiers.iter();
     let identifiers = identifiers.map(|of| Ok((name(&of.r#type)?, name(&of.column)?)));
-    Ok(TableSchema {
+    let mut schema = TableSchema {
         name: name(&table.name)?,
         kind,
         columns: columns.collect::<Result<_, String>>()?,
@@ -43,7 +45,21 @@ pub(super) fn schema(table: pb::Table) -> Result<TableSchema, String> {
             .map(|key| name(key))
             .collect::<Result<_, _>>()?,
         version: optional(&table.version)?,
-    })
+        parent: None,
+        guests: None,
+        derivation: None,
+    };
+    // An array table has no stored rows.
+    if let Some(parent) = table.parent.filter(|parent| parent.array.is_empty()) {
+        let key = parent.columns.iter().map(|column| name(column));
+        schema.parent = Some(Parent {
+            table: name(&parent.table)?,
+            link: ParentLink::Key(key.collect::<Result<_, _>>()?),
+        });
+        let time = Some(parent.time_type.as_str()).filter(|text| !text.is_empty());
+        schema.add_child_columns(time.map(column_type).transpose()?);
+    }
+    Ok(schema)
 }
 
 fn name(text: &str) -> Result<Name, String> {

@@ -27,6 +27,21 @@ impl Service {
         Ok(exec::scan_keys(&self.threads, &snapshot, scan).await?)
     }
 
+    /// Rows of a parent table or its child on one shard. `scan` is an encoded `RelatedScan`.
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub async fn scan_related(
+        &self,
+        address: Address,
+        shard: (ShardId, ShardEpoch),
+        scan: &[u8],
+    ) -> Result<PartStream> {
+        let scan = codec::decode(scan, "related scan").map_err(exec::Error::from)?;
+        let snapshot = self.admit(&address, shard).await?;
+        Ok(exec::scan_related(&self.threads, &snapshot, scan).await?)
+    }
+
     /// What a model needs from one shard. `scan` is an encoded [`Scan`].
     ///
     /// # Errors

@@ -147,6 +147,9 @@ pub fn built_in(table: &Name, rows: &Schema) -> Result<TableSchema> {
         outcome_filter: None,
         key: Vec::new(),
         version: None,
+        parent: None,
+        guests: None,
+        derivation: None,
     })
 }
 

@@ -11,7 +11,7 @@ use arrow::compute::cast;
 use arrow::datatypes::{DataType, Field, Int64Type, Schema};
 use arrow::error::ArrowError;
 use tagma_core::catalog::CreatedPeople;
-use tagma_core::id::RowSeq;
+use tagma_core::id::{Owners, RowSeq};
 use tagma_core::journal::{
     self, DeletionStep, ErasedData, PeopleMoves, Retraction, decode_section,
 };
@@ -287,14 +287,12 @@ fn whole_numbers<'a>(batch: &'a RecordBatch, name: &str) -> Result<&'a Int64Arra
     }
 }
 
-/// Rows belong to people of the shard; those of nobody (0) are dead letters.
+/// Rows belong to people of the shard or to guests, wait for a parent, or have no owner (0).
 fn check_owner(shard: ShardId, oneid: &Int64Array) -> Result<(), String> {
     let of_shard = |raw: i64| OneId::from_i64(raw).is_some_and(|id| id.shard() == shard);
-    match oneid
-        .values()
-        .iter()
-        .find(|raw| **raw != 0 && !of_shard(**raw))
-    {
+    let has_no_person = |raw: i64| Owners::Waiting.includes(raw) || Owners::Guests.includes(raw);
+    let mut oneids = oneid.values().iter();
+    match oneids.find(|raw| !of_shard(**raw) && !has_no_person(**raw)) {
         None => Ok(()),
         Some(raw) => Err(format!("oneid {raw} belongs to a different shard")),
     }
@@ -322,5 +320,24 @@ fn earlier(index: LogIndex, seqs: &Int64Array) -> Result<Int64Array, String> {
         Some(seq) => Err(format!(
             "sequence number {seq} of a moved row does not precede the entry"
         )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::id::{DETACHED, GUEST_SLOTS, WAITING};
+
+    use super::*;
+
+    #[test]
+    fn a_shard_accepts_its_people_guests_and_waiting_rows() {
+        let accepts = |raw: i64| check_owner(ShardId::FIRST, &Int64Array::from(vec![raw])).is_ok();
+        let own = OneId::new(ShardId::FIRST, 7).get();
+        for raw in [0, WAITING, DETACHED, GUEST_SLOTS.start, own] {
+            assert!(accepts(raw), "{raw}");
+        }
+        for raw in [-1, DETACHED + 1, GUEST_SLOTS.end, own + (1 << 32)] {
+            assert!(!accepts(raw), "{raw}");
+        }
     }
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tagma_core::LogIndex;
+use tagma_core::id::Owners;
 use tagma_core::schema::{Name, TableKind};
 use tagma_core::time::Zone;
 use tagma_sql::TableAt;
@@ -209,6 +210,9 @@ fn flushed_table(manifest: &ShardManifest, table: &TableManifest, runs: &[&RunMe
         retracted: Arc::clone(&manifest.retracted),
         erased: Arc::clone(&manifest.erased),
         hidden: manifest.hidden_rows(&table.schema.name),
+        owners: Owners::All,
+        inputs: Vec::new(),
+        before: None,
     }
 }
 

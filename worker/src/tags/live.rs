@@ -106,9 +106,9 @@ impl LastRead {
 pub(crate) struct LiveTag {
     pub(crate) key: LiveKey,
     pub(crate) recipe: LiveRecipe,
-    /// The tables that it reads itself, each once.
+    /// The tables that it reads itself, each once. They can be derived.
     pub(crate) tables: Vec<Arc<TableSchema>>,
-    /// The tables that it reads itself or through live inputs. Set before its first state.
+    /// The stored tables that it reads, also through live inputs. Set before its first state.
     pub(crate) all_tables: OnceLock<Arc<[Name]>>,
     /// Whether a person without rows may have a value.
     pub(crate) reads_people: bool,
@@ -181,7 +181,7 @@ impl LiveTag {
             .map(|source| &mut source.table)
             .chain(&mut recipe.tables)
         {
-            table.key_scope = None;
+            table.change_stored(&|stored| stored.key_scope = None);
         }
         let (tables, columns) = tables_of(&recipe);
         Self {

@@ -82,8 +82,8 @@ const PRODUCTION_PARTS: [&str; 6] = [
     "scaling",
 ];
 
-/// Values of `--only` for `shop`: its queries, and then its two definitions of a purchase.
-const SHOP_PARTS: [&str; 13] = [
+/// Values of `--only` for `shop`: its queries, and then the forms of its tables.
+const SHOP_PARTS: [&str; 15] = [
     "category",
     "win-back",
     "overview",
@@ -97,6 +97,8 @@ const SHOP_PARTS: [&str; 13] = [
     "export",
     "one-source",
     "two-sources",
+    "related",
+    "related-memory",
 ];
 
 /// The flags of this benchmark. Others that compare two binaries share `--scale` and `--baseline`.

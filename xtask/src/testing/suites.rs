@@ -89,6 +89,11 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
     ("e2e", "databases::", Suite::Postgres),
     ("e2e", "event_analysis::duckdb::", Suite::Duckdb),
     ("e2e", "event_analysis::purchases::", Suite::Duckdb),
+    (
+        "e2e",
+        "row_changes::purchases::related::duckdb::",
+        Suite::Duckdb,
+    ),
     ("e2e", "scheduled_exports::duckdb::", Suite::Duckdb),
     ("e2e", "sql_generated::", Suite::Duckdb),
     ("e2e", "predictions::", Suite::Predictions),

@@ -22,6 +22,8 @@ MESSAGE_BYTES_MAX = 64 * 1024 * 1024
 OPTIONS = [
     ("grpc.max_receive_message_length", MESSAGE_BYTES_MAX),
     ("grpc.max_send_message_length", MESSAGE_BYTES_MAX),
+    # Errors take up to 16 KiB. By default, grpcio drops some of those above 8 KiB.
+    ("grpc.max_metadata_size", 32 * 1024),
     # A server that is started again is found within a second.
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 1_000),

@@ -1,6 +1,6 @@
 // Conditions on a person's rows: "did" or "did not do", and the change between two periods.
 import { Checkbox } from "@mantine/core";
-import { readsOnly } from "@/api/businessEvents";
+import { isOrderAmount, readsOnly } from "@/api/businessEvents";
 import type { Edit } from "../context";
 import { reveal } from "../focus";
 import { ColumnSelect } from "../inputs/ColumnSelect";
@@ -22,13 +22,16 @@ import type { BodyProps } from "./TagBody";
 
 const OF_TABLES: Aggregate[] = ["count", "sum", "avg", "max", "min", "distinct"];
 const OF_LINES: Aggregate[] = ["sum", "distinct", "max", "min"];
-/** Built-in metrics that count people, which says nothing about one person, or repeat `count`. */
-const NOT_PER_PERSON = /\.(people|buyers|repeat_buyers|repeat_rate|orders)$/;
+/** Built-in metrics that count people, repeat `count`, or are judged for each period of a chart. */
+const NOT_PER_PERSON =
+  /\.(people|buyers|repeat_buyers|repeat_rate|orders|(new|returning)_buyer(s|_sales))$/;
 
 const isCount = ({ aggregate, column }: Measure) =>
   aggregate === "count" ||
   aggregate === "distinct" ||
   (aggregate === "metric" && column.endsWith(".count"));
+
+const isExtreme = ({ aggregate }: Measure) => aggregate === "max" || aggregate === "min";
 
 /** Whether a measure is 0, and not null, for a person without rows. */
 const isZeroWhenEmpty = (measure: Measure) =>
@@ -64,7 +67,8 @@ function MeasureInput({ card, rows, value, optional, onChange }: MeasureProps) {
       next &&
       next.aggregate !== "metric" &&
       value.aggregate !== "metric" &&
-      (value.aggregate !== "distinct" || next.aggregate === "distinct");
+      (value.aggregate !== "distinct" || next.aggregate === "distinct") &&
+      (isExtreme(next) || !isOrderAmount(v.tables.get(rows.table), value.column));
     onChange(keepsColumn ? { ...next, column: value.column } : next);
     reveal(card, "input");
   }
@@ -91,6 +95,7 @@ function MeasureInput({ card, rows, value, optional, onChange }: MeasureProps) {
       events={rows.events}
       value={value.column}
       numeric={value.aggregate !== "distinct"}
+      extreme={isExtreme(value)}
       onChange={(name) => onChange({ ...value, column: name })}
     />
   );

@@ -1,5 +1,6 @@
 // Chooses a column of a table.
 import type { ComponentProps } from "react";
+import { isOrderAmount } from "@/api/businessEvents";
 import { type FieldKind, fieldKind } from "../model/operators";
 import { KIND_ICONS } from "../picker/entries";
 import { columnName, useDescriptions, useVocabulary } from "../vocabulary";
@@ -12,6 +13,8 @@ interface Props {
   onChange(column: string, kind: FieldKind): void;
   /** Offers only number columns. */
   numeric?: boolean;
+  /** The numbers are compared and not added up, so the order's amount is offered too. */
+  extreme?: boolean;
   /** Columns that these events never fill are not offered. */
   events?: string[];
   /** Replaces the button's properties, to make it an "add" button. */
@@ -33,7 +36,14 @@ export function ColumnSelect({ token, ...props }: Props) {
   );
 }
 
-function ColumnList({ table, onChange, numeric, events = [], onDone }: Props & { onDone(): void }) {
+function ColumnList({
+  table,
+  onChange,
+  numeric,
+  extreme,
+  events = [],
+  onDone,
+}: Props & { onDone(): void }) {
   const v = useVocabulary();
   const described = useDescriptions([table], events.length > 0).data?.get(table);
   const chosen = described?.events.filter((event) => events.includes(event.name)) ?? [];
@@ -50,7 +60,8 @@ function ColumnList({ table, onChange, numeric, events = [], onDone }: Props & {
       const aliases = [column.name, ...Object.values(column.display)];
       return { key: column.name, label: v.f.name(column), aliases, icon: KIND_ICONS[kind], kind };
     })
-    .filter(({ kind }) => !numeric || kind === "number");
+    .filter(({ kind }) => !numeric || kind === "number")
+    .filter(({ key }) => !numeric || extreme || !isOrderAmount(definition, key));
   return (
     <SearchableList
       label={v.t("field.column")}

@@ -2,6 +2,7 @@
 import { ActionIcon } from "@mantine/core";
 import { ListFilter, X } from "lucide-react";
 import { Fragment } from "react";
+import { hasSeveralLines, isOrderAmount, NET_AMOUNT, ORDER_AMOUNT } from "@/api/businessEvents";
 import type { Change, Edit } from "../context";
 import { reveal } from "../focus";
 import { opposite } from "../model/edit";
@@ -64,6 +65,9 @@ export function FilterLines({ value, onChange }: Props) {
       { ...value, filters: filters.flatMap((each) => (each.id === id ? by : [each])) },
       change,
     );
+  const event = v.events.get(table);
+  const hasOrderAmount =
+    event && isOrderAmount(v.tables.get(table), ORDER_AMOUNT) && hasSeveralLines(event, v.tables);
   if (filters.length === 0) return null;
   return (
     <div className={classes.filters}>
@@ -98,6 +102,13 @@ export function FilterLines({ value, onChange }: Props) {
                   source={{ table, column: declared?.name ?? filter.column, events }}
                   onChange={(test, change) => replace(filter.id, [{ ...filter, test }], change)}
                 />
+                {hasOrderAmount && ["amount", NET_AMOUNT].includes(filter.column) && (
+                  <Token
+                    tone="action"
+                    text={t("wholeOrder")}
+                    onClick={() => replace(filter.id, [{ ...filter, column: ORDER_AMOUNT }])}
+                  />
+                )}
                 <ActionIcon
                   variant="subtle"
                   color="gray"

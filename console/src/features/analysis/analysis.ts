@@ -1,4 +1,5 @@
 // What a funnel and a retention analysis have in common: a form, and its saved view.
+
 import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { textOf, treeOf } from "@/api/people";
 import { emptyGroup, fromExpression } from "@/conditions/model/fromTree";
@@ -6,6 +7,7 @@ import { hasConditions } from "@/conditions/model/gaps";
 import { toExpression } from "@/conditions/model/toTree";
 import type { Group } from "@/conditions/model/types";
 import type { EventKeys } from "@/features/event-chart/query";
+import type { WeekStart } from "./weekStart";
 
 /** The keys of a `view` document. */
 export interface ViewKeys {
@@ -18,7 +20,13 @@ export interface ViewKeys {
   funnel?: string;
   options?: Record<string, string>;
   paths?: { path: string; branches?: number };
-  retention?: { first: string; again?: string; period: string; periods: number };
+  retention?: {
+    first: string;
+    again?: string;
+    period: string;
+    periods: number;
+    week_start?: WeekStart;
+  };
 }
 
 /** The keys that a form decides. Those that it leaves undefined are removed from the view. */

@@ -31,4 +31,7 @@ export const en = {
   overwrite: "Replace with my version",
   "delete.title": "Delete “{{name}}”?",
   "delete.note": "The view is deleted for all users. Audiences that were saved from it are kept.",
+  weekStart: "First day of a week",
+  "weekStart.monday": "Weeks start on Monday",
+  "weekStart.sunday": "Weeks start on Sunday",
 };

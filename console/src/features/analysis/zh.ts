@@ -32,4 +32,7 @@ export const zh: Translation<typeof en> = {
   overwrite: "用我的版本覆盖",
   "delete.title": "删除“{{name}}”？",
   "delete.note": "删除后所有用户都无法再打开该视图，由它保存的人群不受影响。",
+  weekStart: "每周的第一天",
+  "weekStart.monday": "每周从周一开始",
+  "weekStart.sunday": "每周从周日开始",
 };

@@ -20,11 +20,12 @@ import {
   type SourceKeys,
   type StatusChoice,
   withChoice,
+  withKnownYields,
 } from "./document";
 import classes from "./Events.module.css";
 import { NameFields } from "./NameFields";
 import { Preview } from "./Preview";
-import { SourceFields } from "./SourceFields";
+import { SourceFields, YieldField } from "./SourceFields";
 import { useT } from "./texts";
 
 /** A preview scans the tables, so typing does not start one per key. */
@@ -65,7 +66,7 @@ export function EventEditor({ saved }: { saved?: BusinessEvent }) {
   const { keys, statuses } = draft;
   const { business_event: name, display, sources } = keys;
   function set(part: Partial<EventKeys>) {
-    const next = { ...keys, ...part };
+    const next = { ...keys, ...part, sources: withKnownYields(part.sources ?? sources) };
     const stays = ({ source }: StatusChoice) =>
       statusesOf(keys).get(source) === statusesOf(next).get(source);
     setDraft({ ...draft, keys: next, statuses: statuses.filter(stays) });
@@ -146,6 +147,11 @@ export function EventEditor({ saved }: { saved?: BusinessEvent }) {
             >
               <SourceFields
                 source={source}
+                onChange={(next) => set({ sources: sources.with(place, next) })}
+              />
+              <YieldField
+                source={source}
+                others={sources}
                 onChange={(next) => set({ sources: sources.with(place, next) })}
               />
             </Section>

@@ -111,6 +111,10 @@ function Details({ event }: { event: BusinessEvent }) {
               event.sources.map(({ table }) => table),
             ),
             links(
+              t("lines"),
+              event.sources.flatMap(({ linesTable }) => linesTable || []),
+            ),
+            links(
               t("lookups"),
               event.sources.flatMap(({ lookups }) => lookups),
             ),

@@ -2,7 +2,7 @@
 import { Button, NumberInput, Select, Stack, Text, Textarea } from "@mantine/core";
 import { useState } from "react";
 import { useRpc, write } from "@/api";
-import { isBusinessEvent, useRowSources } from "@/api/businessEvents";
+import { isBusinessEvent, isOrderAmount, useRowSources } from "@/api/businessEvents";
 import { BusinessEventService } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { type Document, DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
@@ -21,6 +21,7 @@ import { useT } from "./texts";
 
 const METHODS = ["sum", "occurrences", "people", "distinct", "formula"] as const;
 const FORMATS = ["auto", "number", "money", "percent"] as const;
+const BUYERS = ["new", "returning"] as const;
 type Method = (typeof METHODS)[number];
 
 const methodOf = (keys: MetricKeys): Method =>
@@ -30,10 +31,10 @@ const methodOf = (keys: MetricKeys): Method =>
 
 /** Starts the calculation afresh. The condition stays while the event does. */
 function withMethod(keys: MetricKeys, method: Method, event: string | undefined): MetricKeys {
-  const { of, where, count, at_least, sum, distinct, formula, ...rest } = keys;
+  const { of, where, buyers, count, at_least, sum, distinct, formula, ...rest } = keys;
   if (method === "formula") return { ...rest, formula: "" };
   const measure = method === "sum" || method === "distinct" ? { [method]: "" } : { count: method };
-  return { ...rest, ...measure, of: event, where: event === of ? where : undefined };
+  return { ...rest, ...measure, of: event, buyers, where: event === of ? where : undefined };
 }
 
 interface FieldProps {
@@ -67,7 +68,8 @@ function Calculation({ keys, events, onChange }: FieldProps) {
       </>
     );
   }
-  const columns = events.find(({ name }) => name === keys.of)?.columns ?? [];
+  const source = events.find(({ name }) => name === keys.of);
+  const columns = source?.columns.filter(({ name }) => !isOrderAmount(source, name)) ?? [];
   return (
     <>
       <Select
@@ -102,6 +104,15 @@ function Calculation({ keys, events, onChange }: FieldProps) {
         anyRow={t("where.all")}
         value={{ table: keys.of ?? "", where: keys.where }}
         onChange={({ where }) => set({ where })}
+      />
+      <Select
+        label={t("metric.buyers")}
+        placeholder={t("buyers.all")}
+        clearable
+        clearButtonProps={{ "aria-label": t("buyers.all") }}
+        data={BUYERS.map((value) => ({ value, label: t(`buyers.${value}`) }))}
+        value={keys.buyers ?? null}
+        onChange={(buyers) => set({ buyers: buyers ?? undefined })}
       />
     </>
   );

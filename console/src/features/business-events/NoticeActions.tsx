@@ -36,14 +36,14 @@ export function NoticeActions({ detail }: { detail: Diagnostic }) {
   });
   if (!event) return null;
   if (!can("define")) return <div>{t("askEngineer")}</div>;
-  if (detail.id === "event_unconfirmed") {
+  if (detail.id !== "unclassified_status") {
     return (
       <Link
         to={paths.businessEvent(event.name)}
         className={classes.noticeAction}
         style={{ marginLeft: 8 }}
       >
-        {t("review")}
+        {t(detail.id === "event_shared_orders" ? "yields.choose" : "review")}
       </Link>
     );
   }

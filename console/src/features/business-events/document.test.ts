@@ -3,7 +3,17 @@ import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { TableSchema } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { formats } from "@/i18n/format";
-import { refundForm, withChoice, withLookups } from "./document";
+import {
+  isSourceComplete,
+  layoutOf,
+  refundForm,
+  type SourceKeys,
+  withChoice,
+  withKnownYields,
+  withLayout,
+  withLookups,
+  withProperties,
+} from "./document";
 import { money } from "./metrics";
 
 const table = (name: string, ...columns: string[]) =>
@@ -27,6 +37,62 @@ test("a linked table brings its columns under free names, and takes them away ag
     },
   });
   expect(withLookups(linked, lines, [])).toEqual(source);
+});
+
+const items = table("items", "sku");
+const products = table("products", "sku", "category_id");
+const categories = create(TableSchema, {
+  ...table("categories", "category_id", "name"),
+  key: ["category_id"],
+});
+
+test("a lookup goes through an earlier one, stays after it, and is removed with it", () => {
+  const linked = withLookups({ table: "items" } as SourceKeys, items, [products]);
+  const chained = withLookups(linked, items, [categories, products]);
+  expect(chained.lookups).toEqual([
+    { table: "products", on: { sku: "sku" } },
+    { table: "categories", on: { "products.category_id": "category_id" } },
+  ]);
+  expect(chained.properties?.name).toBe('"categories"."name"');
+  expect(withLookups(chained, items, [categories, products])).toEqual(chained);
+  expect(withLookups(chained, items, [categories])).toEqual({ table: "items" });
+});
+
+test("edits of an order's properties keep its total, its lines and the source that counts", () => {
+  const orders = table("orders", "sku", "name");
+  const source: SourceKeys = {
+    table: "orders",
+    total: "paid",
+    yields_to: "web",
+    lines: { table: "items", amount: "price", where: "price > 0", properties: { name: "sku" } },
+  };
+  expect(withLookups(withLookups(source, orders, [products]), orders, [])).toEqual(source);
+  expect(withLayout(source, layoutOf(source), orders)).toEqual(source);
+  expect(withProperties(source, orders, ["name"], source.lines)).toEqual({
+    ...source,
+    properties: { orders_name: '"name"' },
+  });
+  expect(withKnownYields([source, { name: "web", table: "log" }])[0]).toEqual(source);
+  expect(withKnownYields([source])).toEqual([{ ...source, yields_to: undefined }]);
+});
+
+test("amounts and properties move with the meaning of a row", () => {
+  const orders = table("orders");
+  const ofLine = { amount: "price", properties: { item: "title" } };
+  const base = { table: "orders", occurrence: "no" };
+  const plain = { ...base, ...ofLine, refunds: { column: "back" } };
+  const flat = withLayout(plain, "flat", orders);
+  expect(flat).toEqual({ ...base, lines: { ...ofLine, refund: "back" } });
+  expect(withLayout({ ...flat, total: "paid" }, "plain", orders)).toEqual(plain);
+  expect(isSourceComplete(withLayout(flat, "order", orders))).toBe(false);
+
+  const related = withLayout({ ...base, amount: "paid" }, "child:items", orders);
+  expect(related).toEqual({ table: "orders", total: "paid", lines: { table: "items" } });
+  expect(withLayout(related, "order", orders)).toEqual({
+    table: "orders",
+    occurrence: orders.key,
+    total: "paid",
+  });
 });
 
 test("a filtered table of refunds is not mistaken for refund rows", () => {

@@ -1,4 +1,5 @@
 // Creates or changes a connector.
+
 import {
   Alert,
   Button,
@@ -15,6 +16,7 @@ import { useState } from "react";
 import { useWrite } from "@/api";
 import { useTables } from "@/api/catalog";
 import { type Connector, ConnectorService } from "@/api/gen/tagma/ingest/v1/connector_service_pb";
+import { isLoadable } from "@/features/sources/mapping";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { ErrorNotice } from "@/ui/ErrorNotice";
@@ -97,9 +99,7 @@ export function ConnectorEditor({ saved, onClose, onSaved }: Props) {
   const [t, common, f] = [useT(), useCommon(), useFormat()];
   const save = useWrite(ConnectorService.method.saveConnector);
   const test = useWrite(ConnectorService.method.testConnector);
-  const tables = useTables().data?.tables.filter(
-    (one) => one.identifiers.length > 0 || one.kind === "reference",
-  );
+  const tables = useTables().data?.tables.filter(isLoadable);
   const [kind, setKind] = useState(kindOf(saved?.kind));
   const [draft, setDraft] = useState<ConnectorDocument>(() =>
     saved ? JSON.parse(saved.json) : { connector: "", ...defaultsOf(kind) },

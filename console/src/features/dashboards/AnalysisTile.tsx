@@ -35,7 +35,7 @@ interface Props {
 
 /** The number of cohorts for the period filter; undefined if there is none, or it does not fit. */
 export const retentionCohorts = (keys: ViewKeys, { period, today }: Filters) =>
-  period && cohortsIn(period, today, keys.retention?.period as Unit);
+  period && cohortsIn(period, today, keys.retention?.period as Unit, keys.retention?.week_start);
 
 export function AnalysisTile({ keys: saved, filters, height }: Props) {
   const keys = { ...saved, audience: within(saved.audience, filters) };

@@ -47,6 +47,8 @@ test("a tile follows only the periods that it can show", () => {
   const today = "2024-03-04";
   const since = (from: string) => ({ from, to: today });
   expect(cohortsIn(since("2024-03-03"), today, "week")).toBe(2);
+  expect(cohortsIn(since("2024-03-02"), "2024-03-03", "week", "sunday")).toBe(2);
+  expect(cohortsIn({ from: "2024-03-02", to: "2024-03-03" }, "2024-03-03", "week")).toBeUndefined();
   expect(cohortsIn(since("2023-12-31"), today, "month")).toBe(4);
   expect(cohortsIn(since("2024-03-01"), today, "month")).toBeUndefined();
   expect(cohortsIn(since("2024-01-01"), today, "day")).toBeUndefined();

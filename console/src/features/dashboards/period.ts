@@ -1,5 +1,6 @@
 // The period that filters a dashboard, and what it means for each kind of tile.
 import { printDate, readDate, readWhole } from "@/conditions/model/values";
+import type { WeekStart } from "@/features/analysis/weekStart";
 import { PERIODS, type Unit } from "@/features/retention/form";
 
 /** Calendar days in the cluster's time zone, as `YYYY-MM-DD`. Both are included. */
@@ -9,8 +10,8 @@ export interface Period {
 }
 
 const TREND_DAYS_MAX = 400;
-/** 1970-01-01 was a Thursday, and weeks start on Monday. */
-const WEEKDAY_OF_EPOCH = 3;
+/** 1970-01-01 was a Thursday: this many days after the start of its week. */
+const WEEKDAY_OF_EPOCH = { monday: 3, sunday: 4 };
 
 const dayOf = (date: string) => readDate(date) ?? Number.NaN;
 
@@ -38,10 +39,17 @@ export function trendDays({ from }: Period, today: string): number | undefined {
  * The number of cohorts that cover the period. Undefined if a retention table cannot have them: its
  * last cohort is always the current one.
  */
-export function cohortsIn({ from, to }: Period, today: string, unit: Unit): number | undefined {
+export function cohortsIn(
+  { from, to }: Period,
+  today: string,
+  unit: Unit,
+  weekStart: WeekStart = "monday",
+): number | undefined {
   const index = (date: string) => {
     if (unit === "month") return Number(date.slice(0, 4)) * 12 + Number(date.slice(5, 7));
-    return unit === "week" ? Math.floor((dayOf(date) + WEEKDAY_OF_EPOCH) / 7) : dayOf(date);
+    return unit === "week"
+      ? Math.floor((dayOf(date) + WEEKDAY_OF_EPOCH[weekStart]) / 7)
+      : dayOf(date);
   };
   const cohorts = index(today) - index(from) + 1;
   return to >= today && cohorts >= PERIODS.min && cohorts <= PERIODS.max ? cohorts : undefined;

@@ -25,7 +25,13 @@ import { useT } from "./texts";
 const DEFAULT_PERCENT = 5;
 const MEASURES = ["retention", "wake_up", "revenue"] as const;
 
-function ControlGroup({ control }: { control?: ControlResult }) {
+function ControlGroup({
+  control,
+  omitsRevenue,
+}: {
+  control?: ControlResult;
+  omitsRevenue: boolean;
+}) {
   const [t, common, f, { can }] = [useT(), useCommon(), useFormat(), useSession()];
   const [percent, setPercent] = useState<string | number>();
   const shown = ({ name }: ControlMeasure, value: number) =>
@@ -79,7 +85,7 @@ function ControlGroup({ control }: { control?: ControlResult }) {
       {control && (
         <DataTable
           label={t("control")}
-          rows={control.measures}
+          rows={control.measures.filter(({ name }) => !omitsRevenue || name !== "revenue")}
           rowKey={({ name }) => name}
           columns={columns}
         />
@@ -153,7 +159,7 @@ export function Program() {
   ];
   return (
     <Loaded query={query}>
-      {({ total, sources, simulated, control, eventNotices }) => (
+      {({ total, sources, simulated, control, eventNotices, omitsRevenue }) => (
         <Stack mt="md">
           {eventNotices.map((notice) => (
             <Warnings key={notice.event} of={notice} />
@@ -169,12 +175,12 @@ export function Program() {
                 label={t("totals")}
                 rows={[total, ...sources]}
                 rowKey={(_, index) => index}
-                columns={columns}
+                columns={columns.filter(({ key }) => !omitsRevenue || key !== "revenue")}
                 maxHeight={400}
               />
             </Section>
           )}
-          <ControlGroup control={control} />
+          <ControlGroup control={control} omitsRevenue={omitsRevenue} />
         </Stack>
       )}
     </Loaded>

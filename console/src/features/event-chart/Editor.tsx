@@ -1,7 +1,7 @@
 // The settings of an event analysis.
 import { Anchor, Checkbox, Group, SegmentedControl, Select, TextInput } from "@mantine/core";
 import { readAt } from "@/api";
-import { isBusinessEvent, useMetrics } from "@/api/businessEvents";
+import { isBusinessEvent, isOrderAmount, useMetrics } from "@/api/businessEvents";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { EventPicker } from "@/conditions";
 import { AddFilter, FilterLines } from "@/conditions/inputs/RowFilters";
@@ -11,6 +11,7 @@ import { FormPart, type FormProps } from "@/features/analysis/AnalysisPage";
 import { AudiencePart } from "@/features/analysis/AudiencePart";
 import { RowsInput } from "@/features/analysis/RowsInput";
 import type { EventRows } from "@/features/analysis/rows";
+import { WeekStartSelect } from "@/features/analysis/WeekStartSelect";
 import { MetricPicker } from "@/features/business-events/MetricPicker";
 import { useTagValues } from "@/features/tags/values";
 import { useFormat } from "@/i18n/format";
@@ -29,6 +30,7 @@ import { useT } from "./texts";
 
 const GROUPS = [5, 10, 20, 50];
 const GROUPS_DEFAULT = 10;
+const BUYERS = "buyers";
 const DAY_US = 86_400_000_000n;
 
 interface PartProps {
@@ -116,7 +118,8 @@ function MeasurePart({ table, settings, onChange }: PartProps) {
   const { measure = "count", column } = settings;
   const known = useMetrics();
   const event = isBusinessEvent(table) ? table?.name : undefined;
-  const numbers = table?.columns.filter(isNumeric) ?? [];
+  const numbers =
+    table?.columns.filter((one) => isNumeric(one) && !isOrderAmount(table, one.name)) ?? [];
   function choose(next: Measure) {
     const proposed = column ?? (numbers.length === 1 ? numbers[0]?.name : undefined);
     onChange({ ...settings, measure: next, column: needsColumn(next) ? proposed : undefined });
@@ -184,7 +187,7 @@ function TimePart({ table, settings, onChange }: PartProps) {
     />
   );
   return (
-    <FormPart title={t("time")} hint={period === "week" ? t("time.week") : undefined}>
+    <FormPart title={t("time")}>
       <Group gap="xs" wrap="nowrap">
         <SegmentedControl
           flex="none"
@@ -198,6 +201,12 @@ function TimePart({ table, settings, onChange }: PartProps) {
         />
         <RangeSelect settings={settings} onChange={onChange} />
       </Group>
+      {period === "week" && (
+        <WeekStartSelect
+          value={settings.week_start}
+          onChange={(week_start) => onChange({ ...settings, week_start })}
+        />
+      )}
       {from !== undefined && (
         <Group gap="xs" grow wrap="nowrap">
           {date("from")}
@@ -266,7 +275,12 @@ function SplitPart({ table, settings, onChange }: PartProps) {
     table?.identifiers.some((one) => one.column === name) ||
     unique.includes(`${table?.name}.${name}`);
   const columns = (table?.columns ?? [])
-    .filter(({ name, type }) => ["text", "int", "bool"].includes(type) && !isIdentifying(name))
+    .filter(
+      ({ name, type }) =>
+        ["text", "int", "bool"].includes(type) &&
+        !isIdentifying(name) &&
+        !isOrderAmount(table, name),
+    )
     .map((one) => ({ value: `column:${one.name}`, label: f.name(one) }));
   const categories = [...tags.values()]
     .filter(({ name, kind }) => ["category", "bool"].includes(kind) && !values.isUnique(name))
@@ -277,13 +291,19 @@ function SplitPart({ table, settings, onChange }: PartProps) {
       ...settings,
       split_column: kind === "column" ? name : undefined,
       split_tag: kind === "tag" ? name : undefined,
+      split_buyers: kind === BUYERS || undefined,
       // Most tags have few values, which should all be shown.
       groups: kind === "column" ? (settings.groups ?? GROUPS[0]) : undefined,
     });
   }
+  const buyers = isBusinessEvent(table) ? [{ value: BUYERS, label: t("split.buyers") }] : [];
+  const chosen = column ? `column:${column}` : tag && `tag:${tag}`;
   const top = (count: number) => ({ value: String(count), label: t("split.top", { count }) });
   return (
-    <FormPart title={t("split")} hint={tag && t("split.tagHint")}>
+    <FormPart
+      title={t("split")}
+      hint={settings.split_buyers ? t("split.buyersHint") : tag && t("split.tagHint")}
+    >
       <Group gap="xs" wrap="nowrap">
         <Select
           flex={1}
@@ -293,8 +313,9 @@ function SplitPart({ table, settings, onChange }: PartProps) {
           placeholder={t("split.none")}
           nothingFoundMessage={t("split.missing")}
           clearButtonProps={{ "aria-label": t("split.clear") }}
-          value={column ? `column:${column}` : tag ? `tag:${tag}` : null}
+          value={settings.split_buyers ? BUYERS : chosen || null}
           data={[
+            ...buyers,
             {
               group: t("split.columns"),
               items: including(columns, column && `column:${column}`, column),

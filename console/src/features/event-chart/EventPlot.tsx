@@ -28,6 +28,8 @@ function colorOf({ series, which }: Drawn, index: number, colors: ChartColors) {
   if (which === "previous") return colors.dimmed;
   if (series.kind === EventSeriesKind.OTHER) return colors.series[HUES];
   if (series.kind === EventSeriesKind.NO_VALUE) return `${colors.series[HUES]}${ALPHAS[2]}`;
+  if (series.kind === EventSeriesKind.ADJUSTMENT) return colors.dimmed;
+  if (series.kind === EventSeriesKind.GUESTS) return `${colors.series[HUES]}${ALPHAS[1]}`;
   if (series.kind === EventSeriesKind.NO_MATCH) return `${colors.series[HUES]}${ALPHAS[1]}`;
   return `${colors.series[index % HUES]}${ALPHAS[Math.floor(index / HUES) % ALPHAS.length]}`;
 }

@@ -5,9 +5,10 @@ import type { EventSeries } from "@/api/gen/tagma/insight/v1/event_analysis_serv
 import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { PeopleCount } from "@/ui/PeopleCount";
+import { isAdditive } from "./query";
 import { useT } from "./texts";
 import { addsUp, type Cell, cellOf, type Events, type Names, peopleOf } from "./useEvents";
-import { changeOf, numberOf } from "./values";
+import { changeOf, guestShare, numberOf } from "./values";
 
 export interface FigureProps {
   events: Events;
@@ -24,6 +25,23 @@ export function Value({ events, names, cell }: FigureProps & { cell: Cell }) {
     <PeopleCount count={count} unit={unit} people={people} title={names.people(cell)}>
       {names.value(point)}
     </PeopleCount>
+  );
+}
+
+/** The part of the total that belongs to no person. */
+function Guests({ events: { guests, all, metrics, settings }, names }: FigureProps) {
+  const t = useT();
+  const f = useFormat();
+  const point = guests?.current?.total;
+  if (!numberOf(point)) return null;
+  const value = names.value(point);
+  const share = isAdditive(settings, metrics[0])
+    ? guestShare(point, all.current?.total)
+    : undefined;
+  return (
+    <Text component="div" size="xs" c="dimmed" data-testid="event-guests">
+      {share ? t("guests.share", { value, share: f.percent(share) }) : t("guests", { value })}
+    </Text>
   );
 }
 
@@ -60,6 +78,7 @@ export function Total(props: FigureProps) {
             })
           : names.days(current.period)}
       </Text>
+      <Guests {...props} />
     </Group>
   );
 }

@@ -72,7 +72,7 @@ function Found({ events: whole, form }: { events: Events; form: EventForm }) {
   const isSplit = events.groups.length > 0;
   const notes = [
     useCoverageNote(whole),
-    t("note.click"),
+    !whole.settings.split_buyers && t("note.click"),
     events.range.periods.some(({ partial }) => partial) &&
       t(addsUp(events) ? "note.partialBars" : "note.partialPoints"),
     zone,
@@ -80,6 +80,7 @@ function Found({ events: whole, form }: { events: Events; form: EventForm }) {
   const previous = events.previousRange?.whole;
   const description = [
     events.settings.split_column && events.settings.measure === "people" && t("note.people"),
+    events.settings.split_buyers && t("note.buyers"),
     previous && t("note.previous", { days: names.days(previous) }),
   ].filter(Boolean);
   return (

@@ -17,7 +17,6 @@ export const en = {
   "measure.event.hint": "An occurrence, such as an order, counts once however many lines it has.",
   column: "Numeric column",
   time: "Time",
-  "time.week": "Weeks start on Monday.",
   "time.column": "Date of a row",
   unit: "Length of a period",
   "unit.day": "Daily",
@@ -42,6 +41,9 @@ export const en = {
   "split.columns": "Columns",
   "split.tags": "Tags",
   "split.tagHint": "Past rows are split by the value that each person has now.",
+  "split.buyers": "New or returning",
+  "split.buyersHint":
+    "A person is new in the period of their first order, whatever the conditions.",
   "split.groups": "Number of groups",
   "split.top": "Top {{count}}",
 
@@ -63,6 +65,12 @@ export const en = {
   "series.other": "Other",
   "series.none": "No value",
   "series.unmatched": "No match",
+  "series.adjustment": "Shipping and adjustments",
+  "series.guests": "Guests",
+  "series.new": "New",
+  "series.returning": "Returning",
+  guests: "Guests: {{value}}",
+  "guests.share": "Guests: {{value}} ({{share}})",
   "series.blank": "(blank)",
   days: "{{from}} – {{to}}",
   partial: "{{days}} (partial)",
@@ -84,5 +92,7 @@ export const en = {
   "note.partialBars": "Pale bars are partial periods",
   "note.partialPoints": "Hollow points are partial periods",
   "note.people": "A person can be in several groups, and counts once in All",
+  "note.buyers":
+    "New means a first order in the whole range, so totals are not sums of the periods",
   "note.previous": "Previous period: {{days}}",
 };

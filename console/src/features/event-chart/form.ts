@@ -9,6 +9,7 @@ import { emptyRows, rowsComplete } from "@/conditions/model/rows";
 import type { Group } from "@/conditions/model/types";
 import { type Analysis, audienceOfText, audienceText } from "@/features/analysis/analysis";
 import { type EventRows, existsOf, isEventRows, rowsOfExists } from "@/features/analysis/rows";
+import { isWeekStart } from "@/features/analysis/weekStart";
 import { firstSource, MEASURES, needsColumn, type Settings, UNITS, type Unit } from "./query";
 
 export interface EventForm {
@@ -30,12 +31,14 @@ const TYPES: Record<keyof Settings, string> = {
   column: "string",
   time: "string",
   period: "string",
+  week_start: "string",
   periods: "number",
   days: "number",
   from: "string",
   to: "string",
   split_column: "string",
   split_tag: "string",
+  split_buyers: "boolean",
   groups: "number",
   compare: "boolean",
 };
@@ -72,6 +75,7 @@ export function onTable(
     column: undefined,
     time: table?.time ? undefined : timeColumns(table)[0]?.name,
     split_column: undefined,
+    split_buyers: metrics && settings.split_buyers,
   };
 }
 
@@ -86,7 +90,7 @@ export function gapOf({ rows, settings }: EventForm) {
 
 function isSettings(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return false;
-  const { measure = "count", period = "day", metrics = [] } = value as Settings;
+  const { measure = "count", period = "day", metrics = [], week_start } = value as Settings;
   const fits = ([key, own]: [string, unknown]) =>
     typeof own === TYPES[key as keyof Settings] &&
     (typeof own !== "number" || (Number.isInteger(own) && own > 0 && own < 2 ** 31));
@@ -94,6 +98,7 @@ function isSettings(value: unknown): boolean {
     Object.entries(value).every(fits) &&
     Array.isArray(metrics) &&
     metrics.every((name) => typeof name === "string") &&
+    isWeekStart(week_start) &&
     Object.hasOwn(MEASURES, measure) &&
     Object.hasOwn(UNITS, period)
   );

@@ -5,8 +5,8 @@ import { BusinessMetricSchema } from "@/api/gen/tagma/catalog/v1/business_event_
 import { TableSchema } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { EventPointSchema } from "@/api/gen/tagma/insight/v1/event_analysis_service_pb";
 import { eventAnalysis, gapOf, onTable, selectionOf } from "./form";
-import { analyzedOf, withRange } from "./query";
-import { changeOf, shortened } from "./values";
+import { analyzedOf, isAdditive, requestOf, withRange } from "./query";
+import { changeOf, guestShare, shortened } from "./values";
 
 const table = (name: string, rows: bigint, columns: Record<string, string>, more = {}) =>
   create(TableSchema, {
@@ -58,10 +58,36 @@ test("a form in a URL is checked", () => {
     { periods: "3" },
     { measure: "max" },
     { other: 1 },
+    { week_start: "friday" },
     { metrics: [1] },
   ]) {
     expect(isForm(sent(wrong))).toBe(false);
   }
+});
+
+test("a saved view keeps the week's start and the split into new and returning buyers", () => {
+  const saved = { metrics: ["purchase.sales"], week_start: "sunday" as const, split_buyers: true };
+  const { initial, isForm } = eventAnalysis([purchase], metrics);
+  expect(isForm(JSON.parse(JSON.stringify({ ...initial, settings: saved })))).toBe(true);
+  const { query } = requestOf(analyzedOf(withRange(saved, { days: 90 })));
+  expect(query).toMatchObject({ weekStart: "sunday", splitBuyers: true });
+  expect(onTable(saved, orders, metrics)).toEqual({ measure: "count", week_start: "sunday" });
+});
+
+test("guests have a share only of a count or a sum", () => {
+  const share = (guests: string, all: string) =>
+    guestShare(
+      create(EventPointSchema, { value: guests }),
+      create(EventPointSchema, { value: all }),
+    );
+  expect([share("25.00", "100.00"), share("-5", "100"), share("5", "0")]).toEqual([
+    0.25,
+    undefined,
+    undefined,
+  ]);
+  const names = ["purchase.sales", "purchase.orders", "purchase.average_order"];
+  expect(names.map((name) => isAdditive({}, { name }))).toEqual([true, true, false]);
+  expect(isAdditive({ measure: "average" })).toBe(false);
 });
 
 test("a range replaces the saved one, with a period that fits it", () => {

@@ -4,6 +4,7 @@ import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { EventMeasure } from "@/api/gen/tagma/insight/v1/event_analysis_service_pb";
 import { DateUnit } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { expressionOf, type People } from "@/api/people";
+import type { WeekStart } from "@/features/analysis/weekStart";
 
 export const MEASURES = {
   count: EventMeasure.COUNT,
@@ -24,12 +25,15 @@ export interface Settings {
   column?: string;
   time?: string;
   period?: Unit;
+  week_start?: WeekStart;
   periods?: number;
   days?: number;
   from?: string;
   to?: string;
   split_column?: string;
   split_tag?: string;
+  /** Splits a business event into new buyers, returning buyers and guests. */
+  split_buyers?: boolean;
   groups?: number;
   compare?: boolean;
 }
@@ -54,6 +58,10 @@ const UNIT_DAYS: Record<Unit, number> = { day: 1, week: 7, month: 28 };
 
 export const needsColumn = (measure?: Measure) => measure === "sum" || measure === "average";
 
+/** Whether a result is known to be a count or a sum. A custom metric can be a ratio. */
+export const isAdditive = ({ measure }: Settings, metric?: { name: string }) =>
+  metric ? /\.(count|orders|sales|net_sales|refunds)$/.test(metric.name) : measure !== "average";
+
 export function analyzedOf({ rows, ...settings }: EventKeys, audience?: string): Analyzed {
   const table = /\bFROM\s+"?([\p{L}\p{N}_]+)/iu.exec(rows ?? "")?.[1]?.toLowerCase() ?? "";
   return {
@@ -75,6 +83,8 @@ export function requestOf({ rows, settings, audience }: Analyzed) {
       period: UNITS[period],
       splitColumn: split_column,
       splitTag: split_tag,
+      splitBuyers: settings.split_buyers,
+      weekStart: settings.week_start,
     },
     audience: audience && { expression: expressionOf(audience) },
   };

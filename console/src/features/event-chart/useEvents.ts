@@ -48,6 +48,7 @@ export function byMetric(events: Events): Events[] {
     metrics: [metric],
     all: metric.all ?? events.all,
     groups: metric.groups,
+    guests: metric.guests,
   }));
   return each.length > 0 ? each : [events];
 }
@@ -83,6 +84,18 @@ export function cellOf(
 export const peopleOf = ({ series, period }: Cell) =>
   period && series.segmentStart ? { expr: series.segmentStart + period.segmentEnd } : undefined;
 
+const SERIES = {
+  [EventSeriesKind.UNSPECIFIED]: "all",
+  [EventSeriesKind.ALL]: "all",
+  [EventSeriesKind.OTHER]: "other",
+  [EventSeriesKind.NO_VALUE]: "none",
+  [EventSeriesKind.NO_MATCH]: "unmatched",
+  [EventSeriesKind.ADJUSTMENT]: "adjustment",
+  [EventSeriesKind.GUESTS]: "guests",
+  [EventSeriesKind.NEW_BUYERS]: "new",
+  [EventSeriesKind.RETURNING_BUYERS]: "returning",
+} as const;
+
 export function useNames(events: Events) {
   const { settings, groups } = events;
   const [metric] = events.metrics;
@@ -106,10 +119,7 @@ export function useNames(events: Events) {
     return found && found.name === v.tables.get(table)?.event ? eventName(v, table, value) : value;
   }
   function series({ kind, value }: EventSeries): string {
-    if (kind === EventSeriesKind.VALUE) return valueName(value);
-    if (kind === EventSeriesKind.OTHER) return t("series.other");
-    if (kind === EventSeriesKind.NO_MATCH) return t("series.unmatched");
-    return t(kind === EventSeriesKind.NO_VALUE ? "series.none" : "series.all");
+    return kind === EventSeriesKind.VALUE ? valueName(value) : t(`series.${SERIES[kind]}`);
   }
   function days({ from, to }: Pick<EventPeriod, "from" | "to">): string {
     if (from === to) return from;
@@ -118,7 +128,7 @@ export function useNames(events: Events) {
   return {
     table,
     measure: metric ? v.f.name(metric) : t(`name.${measure}`, { column: nameOf(settings.column) }),
-    split: tag ? tagName(v, tag) : nameOf(column),
+    split: settings.split_buyers ? t("split.buyers") : tag ? tagName(v, tag) : nameOf(column),
     /** The groups, in the order that a tag declares for its values. */
     groups: tag ? [...values.sorted(tag, named, ({ value }) => value), ...rest] : groups,
     series,

@@ -21,6 +21,12 @@ export function shortened(measure: Measure | undefined, value: string): string {
 /** Undefined for an average of no values. */
 export const numberOf = (point?: EventPoint) => (point?.value ? Number(point.value) : undefined);
 
+/** The guests' share of a total. Undefined unless it is a part of it, which a ratio is not. */
+export function guestShare(guests?: EventPoint, all?: EventPoint): number | undefined {
+  const share = (numberOf(guests) ?? 0) / (numberOf(all) ?? 0);
+  return share > 0 && share <= 1 ? share : undefined;
+}
+
 /** The change as a share of the earlier value; undefined if that is missing or zero. */
 export function changeOf(current?: EventPoint, previous?: EventPoint): number | undefined {
   const [now, before] = [numberOf(current), numberOf(previous)];

@@ -1,7 +1,7 @@
 // An order, a refund or another occurrence in a timeline, with its lines.
 import { Badge, Group, Text, UnstyledButton } from "@mantine/core";
 import { useState } from "react";
-import { useBusinessEvents } from "@/api/businessEvents";
+import { IS_ADJUSTMENT, useBusinessEvents } from "@/api/businessEvents";
 import type {
   OccurrenceLine,
   PersonOccurrence,
@@ -28,15 +28,20 @@ export function OccurrenceSummary({ occurrence }: { occurrence: PersonOccurrence
   const hasOneStatus = lines.every(({ status }) => status === first?.status);
   const total = ({ amount, refund }: { amount: string; refund: string }) =>
     isRefund ? refund && `−${money(f, refund)}` : amount && money(f, amount);
-  const itemOf = ({ properties }: OccurrenceLine) =>
-    valueIn(properties, event?.itemProperty) ?? valueIn(properties, event?.categoryProperty);
+  const marker = event?.properties.includes(IS_ADJUSTMENT) ? undefined : IS_ADJUSTMENT;
+  function itemOf({ properties }: OccurrenceLine) {
+    if (valueIn(properties, marker) === "true") return t("order.adjustment");
+    return valueIn(properties, event?.itemProperty) ?? valueIn(properties, event?.categoryProperty);
+  }
   const details = ({ properties }: OccurrenceLine) =>
-    properties.map(({ column, value }) => {
-      const declared = event?.columns.find((one) => one.name === column);
-      // An integer can be a code, which has no digit groups.
-      const text = declared && declared.type !== "int" ? f.value(declared.type, value) : value;
-      return `${f.name(declared ?? { name: column })} ${text}`;
-    });
+    properties
+      .filter(({ column }) => column !== marker)
+      .map(({ column, value }) => {
+        const declared = event?.columns.find((one) => one.name === column);
+        // An integer can be a code, which has no digit groups.
+        const text = declared && declared.type !== "int" ? f.value(declared.type, value) : value;
+        return `${f.name(declared ?? { name: column })} ${text}`;
+      });
   return (
     <div className={classes.order} data-occurrence={key}>
       <div className={classes.orderLine}>

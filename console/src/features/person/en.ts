@@ -94,6 +94,7 @@ export const en = {
   "consent.unknown": "Unknown: {{name}}",
   "consent.sharing": "No sharing",
   "consent.personalization": "No personalization",
+  "order.adjustment": "Shipping and adjustments",
   "order.refund": "Refund",
   "order.refunded": "{{amount}} refunded",
   "order.uncounted": "Not counted",

@@ -90,6 +90,7 @@ export const zh: Translation<typeof en> = {
   "consent.unknown": "未能查询：{{name}}",
   "consent.sharing": "拒绝向第三方提供",
   "consent.personalization": "拒绝个性化推荐",
+  "order.adjustment": "运费及调整",
   "order.refund": "退款",
   "order.refunded": "已退 {{amount}}",
   "order.uncounted": "未计入",

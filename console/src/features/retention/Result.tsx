@@ -33,6 +33,7 @@ export function useRetention(form: RetentionForm) {
     audience: input(audienceTree(form.audience)),
     period: UNITS[unit],
     periods: periodsOf(form),
+    weekStart: form.weekStart,
   };
   return useLoad(
     ["retention", request],

@@ -4,6 +4,7 @@ import { emptyRows } from "@/conditions";
 import { AnalysisPage, FormPart, type FormProps } from "@/features/analysis/AnalysisPage";
 import { AudiencePart } from "@/features/analysis/AudiencePart";
 import { RowsInput } from "@/features/analysis/RowsInput";
+import { WeekStartSelect } from "@/features/analysis/WeekStartSelect";
 import { PERIODS, periodsOf, type RetentionForm, retention, UNITS, type Unit } from "./form";
 import { Result } from "./Result";
 import { useT } from "./texts";
@@ -58,6 +59,9 @@ function Editor({ form, onChange }: FormProps<RetentionForm>) {
             onChange={(event) => set({ periods: event.currentTarget.value })}
           />
         </Group>
+        {form.unit === "week" && (
+          <WeekStartSelect value={form.weekStart} onChange={(weekStart) => set({ weekStart })} />
+        )}
       </FormPart>
       <AudiencePart value={form.audience} onChange={(audience) => set({ audience })} />
     </>

@@ -8,7 +8,7 @@ export const en = {
   "again.same": "Same as the starting event",
   periods: "Periods",
   "periods.day": "The last period is today.",
-  "periods.week": "Weeks start on Monday. The last period is this week.",
+  "periods.week": "The last period is this week.",
   "periods.month": "The last period is this month.",
   "periods.number": "Number of periods",
   "periods.invalid": "Enter {{min}} to {{max}} periods",

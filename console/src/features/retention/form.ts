@@ -9,6 +9,7 @@ import type { Group } from "@/conditions/model/types";
 import { readWhole } from "@/conditions/model/values";
 import { type Analysis, audienceOfText, audienceText } from "@/features/analysis/analysis";
 import { type EventRows, existsOf, isEventRows, rowsOfExists } from "@/features/analysis/rows";
+import { isWeekStart, type WeekStart } from "@/features/analysis/weekStart";
 
 export const UNITS = { day: DateUnit.DAY, week: DateUnit.WEEK, month: DateUnit.MONTH };
 export const PERIODS = { min: 2, max: 31 };
@@ -20,6 +21,8 @@ export interface RetentionForm {
   /** Absent: the same as `first`. */
   again?: EventRows;
   unit: Unit;
+  /** Absent: Monday. */
+  weekStart?: WeekStart;
   /** The number of periods, as typed. */
   periods: string;
   audience: Group;
@@ -34,11 +37,12 @@ export const retention: Analysis<RetentionForm> = {
   kind: "retention",
   initial: { first: emptyRows(), unit: "week", periods: "8", audience: emptyGroup() },
   isForm(value) {
-    const { first, again, unit, periods, audience } = Object(value) as RetentionForm;
+    const { first, again, unit, weekStart, periods, audience } = Object(value) as RetentionForm;
     return (
       isEventRows(first) &&
       (again === undefined || isEventRows(again)) &&
       isUnit(unit) &&
+      isWeekStart(weekStart) &&
       typeof periods === "string" &&
       readGroup(audience) !== undefined
     );
@@ -54,6 +58,7 @@ export const retention: Analysis<RetentionForm> = {
       first: await rowsOf(saved?.first ?? ""),
       again: saved?.again ? await rowsOf(saved.again) : undefined,
       unit: isUnit(saved?.period) ? saved.period : "week",
+      weekStart: saved?.week_start,
       periods: String(saved?.periods),
       audience: await audienceOfText(audience),
     };
@@ -66,6 +71,7 @@ export const retention: Analysis<RetentionForm> = {
         again: form.again && (await text(form.again)),
         period: form.unit,
         periods: periodsOf(form) ?? 0,
+        week_start: form.weekStart,
       },
       audience: await audienceText(form.audience),
     };

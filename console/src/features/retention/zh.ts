@@ -11,7 +11,7 @@ export const zh: Translation<typeof en> = {
   "again.same": "与初始事件相同",
   periods: "周期",
   "periods.day": "最后一个周期是今天。",
-  "periods.week": "每周从周一开始，最后一个周期是本周。",
+  "periods.week": "最后一个周期是本周。",
   "periods.month": "最后一个周期是本月。",
   "periods.number": "周期数",
   "periods.invalid": "周期数须为 {{min}} 到 {{max}}",

@@ -6,17 +6,20 @@ import { Section } from "@/ui/Section";
 import {
   type Catalog,
   type Choices,
+  canBeParent,
   canReplace,
   isName,
   lastingUses,
   type Mapping,
   withKey,
 } from "./mapping";
-import { KeyField, RowKindField } from "./RowFields";
+import { GuestsField, ParentFields } from "./RelationFields";
+import { KeyField, type RowKind, RowKindField } from "./RowFields";
 import { useT } from "./texts";
 
 /** No table can have this name. */
 const NEW = "+";
+const ROW_KINDS = ["attributes", "events", "child", "reference"] as const;
 
 export function nameProblem({ existing, name }: Mapping, { tables }: Catalog) {
   if (existing) return undefined;
@@ -42,6 +45,12 @@ export function Destination({ mapping, catalog, choices, onChange }: Props) {
   const candidates = columns.filter(
     ({ use, type }) => use === "key" || (use === "data" && type !== "float"),
   );
+  const parents = catalog.tables.filter(canBeParent);
+  function chooseKind(chosen: RowKind) {
+    const isChild = chosen === "child";
+    const parent = isChild ? parents[0]?.name : "";
+    onChange({ kind: isChild ? "keyed" : chosen, parent, uses: lastingUses(choices) });
+  }
   return (
     <Section title={t("target.title")} description={help}>
       <Stack gap="sm">
@@ -68,19 +77,21 @@ export function Destination({ mapping, catalog, choices, onChange }: Props) {
         </Group>
         {!existing && (
           <RowKindField
-            kinds={["attributes", "events", "reference"]}
-            value={kind}
-            onChange={(chosen) => onChange({ kind: chosen, uses: lastingUses(choices) })}
+            kinds={ROW_KINDS.filter((one) => one !== "child" || parents.length > 0)}
+            value={mapping.parent ? "child" : kind}
+            onChange={chooseKind}
           />
         )}
+        <ParentFields {...{ mapping, parents, choices, onChange }} />
         {!existing && kind !== "attributes" && (
           <KeyField
             columns={candidates.map(({ name, header }) => ({ value: name, label: header }))}
             value={columns.filter(({ use }) => use === "key").map(({ name }) => name)}
-            isRequired={kind === "reference"}
+            isRequired={kind === "reference" || Boolean(mapping.parent)}
             onChange={(chosen) => onChange({ uses: withKey(mapping, chosen) })}
           />
         )}
+        <GuestsField mapping={mapping} onChange={onChange} />
         {canReplace(mapping) && can("load") && (
           <Checkbox
             label={t("target.replace")}

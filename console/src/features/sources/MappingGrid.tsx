@@ -88,7 +88,7 @@ function ColumnHeader({
             label: typeName(t, type),
           }))}
           value={isTyped ? (column.chosenType ?? column.type) : "text"}
-          disabled={!isTyped}
+          disabled={!isTyped || mapping.parent?.on.includes(column.name)}
           allowDeselect={false}
           onChange={(type) =>
             type && onChange({ types: { ...choices.types, [column.name]: type } })

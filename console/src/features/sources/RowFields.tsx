@@ -3,8 +3,8 @@ import { Group, MultiSelect, Radio, Text } from "@mantine/core";
 import classes from "./sources.module.css";
 import { useT } from "./texts";
 
-/** An `events` table becomes `keyed` when it gets a key. */
-export type RowKind = "attributes" | "events" | "reference";
+/** An `events` table becomes `keyed` when it gets a key. A `child` is `keyed`, and has a parent. */
+export type RowKind = "attributes" | "events" | "child" | "reference";
 
 interface KindProps {
   kinds: readonly RowKind[];
@@ -47,7 +47,7 @@ export function RowKindField({ kinds, value, onChange }: KindProps) {
 interface KeyProps {
   columns: { value: string; label: string }[];
   value: string[];
-  /** The rows are stores or products, which always need a key. */
+  /** The rows are stores, products or lines, which always need a key. */
   isRequired?: boolean;
   onChange(key: string[]): void;
 }

@@ -122,8 +122,8 @@ export function TableActions({ table }: { table: Table }) {
   const allowed = {
     rename: can("define"),
     "tags.title": can("define") && table.kind === "attributes",
-    convert: can("define") && table.kind !== "reference",
-    maxAge: can("define") && can("load") && table.kind !== "reference",
+    convert: can("define") && table.kind !== "reference" && !table.parent,
+    maxAge: can("define") && can("load") && table.kind !== "reference" && !table.parent,
     delete: can("define") && can("load"),
   };
   const actions = ACTIONS.filter(({ key }) => allowed[key]);

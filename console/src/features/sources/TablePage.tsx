@@ -1,5 +1,5 @@
 // One table: its size, columns, events and recent loads.
-import { Button, SimpleGrid, Stack, UnstyledButton } from "@mantine/core";
+import { Button, Group, SimpleGrid, Stack, UnstyledButton } from "@mantine/core";
 import { useRead, useRpc } from "@/api";
 import { useTables } from "@/api/catalog";
 import {
@@ -22,12 +22,14 @@ import { Loaded } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
 import { PeopleCount } from "@/ui/PeopleCount";
 import { Section } from "@/ui/Section";
+import { Warnings } from "@/ui/Warnings";
 import { DriftBadge, DriftWarnings } from "./DriftWarnings";
-import { isLoadable } from "./mapping";
+import { isDeclared, isLoadable } from "./mapping";
 import { RejectedLink } from "./RejectedLink";
 import { SensitivityProposal } from "./SensitivityProposal";
 import { TableActions } from "./TableActions";
 import { TableColumns } from "./TableColumns";
+import { TableLink } from "./TableLink";
 import { kindName, useT } from "./texts";
 
 function Overview({ table, described }: { table: Table; described?: DescribeTableResponse }) {
@@ -35,6 +37,10 @@ function Overview({ table, described }: { table: Table; described?: DescribeTabl
   const { summary, events = [] } = described ?? {};
   const people = { expr: `EXISTS (SELECT 1 FROM "${table.name}")` };
   const title = t("table.peopleOf", { table: f.name(table) });
+  const { parent } = table;
+  const children = useTables().data?.tables.filter((one) => one.parent?.table === table.name) ?? [];
+  const columnNames = (names: string[]) =>
+    f.list(names.map((name) => f.name(table.columns.find((one) => one.name === name) ?? { name })));
   return (
     <SimpleGrid cols={{ base: 1, md: events.length > 0 ? 2 : 1 }}>
       <Section title={t("table.overview")}>
@@ -42,6 +48,29 @@ function Overview({ table, described }: { table: Table; described?: DescribeTabl
           items={[
             { label: common("name"), value: table.name },
             { label: t("kind"), value: kindName(t, table.kind) },
+            parent && {
+              label: t("parent"),
+              value: t.rich(parent.array ? "parent.array" : "parent.by", {
+                table: <TableLink name={parent.table} />,
+                columns: parent.array || columnNames(parent.columns),
+              }),
+            },
+            children.length > 0 && {
+              label: t("children"),
+              value: (
+                <Group gap="0 12px">
+                  {children.map(({ name }) => (
+                    <TableLink key={name} name={name} />
+                  ))}
+                </Group>
+              ),
+            },
+            table.hasGuests && {
+              label: t("guests"),
+              value: parent
+                ? t("guests.inherited")
+                : t("guests.keep", { column: columnNames(table.guestsBy) }),
+            },
             { label: t("rows"), value: f.number(summary?.rows) },
             table.kind !== "reference" && {
               label: t("people"),
@@ -150,6 +179,7 @@ function TableDetails({ table }: { table: Table }) {
       {can("define") && (
         <SensitivityProposal table={table} proposed={reports.data?.proposedSensitive ?? []} />
       )}
+      <Warnings of={reports.data} />
       <DriftWarnings of={shown} />
       <TableColumns table={table} quality={shown} />
       <Section title={t("table.recent")} flush>
@@ -178,10 +208,10 @@ export function TablePage({ name }: { name: string }) {
       parent={{ label: t("title"), to: paths.sources() }}
       actions={
         table &&
-        isLoadable(table) && (
+        isDeclared(table) && (
           <>
             <TableActions table={table} />
-            {can("upload") && (
+            {can("upload") && isLoadable(table) && (
               <Button component={Link} to={upload}>
                 {t("table.uploadHere")}
               </Button>

@@ -13,11 +13,13 @@ import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
 import { DriftBadge } from "./DriftWarnings";
+import { useTableName } from "./tableName";
 import { identifierName, kindName, useT } from "./texts";
 
 export function TablesTab() {
   const [t, f] = [useT(), useFormat()];
   const query = useTables();
+  const tableName = useTableName();
   const counts = useRowCounts();
   const reports = useRpc(QualityService.method.listQuality, {}).data?.loads;
   const lastLoad = (table: Table) => reports?.find((report) => report.table === table.name);
@@ -41,7 +43,10 @@ export function TablesTab() {
     {
       key: "ids",
       header: t("identifiers"),
-      cell: (table) => f.list(table.identifiers.map((id) => identifierName(t, id.type))) || "—",
+      cell: ({ parent, identifiers }) =>
+        parent
+          ? t("parent.through", { table: tableName(parent.table) })
+          : f.list(identifiers.map((id) => identifierName(t, id.type))) || "—",
     },
     {
       key: "rows",

@@ -130,6 +130,7 @@ export function UploadReportView({ file, report, onNext }: Props) {
           items={[
             { label: t("table"), value: <TableLink name={table} /> },
             { label: t("rowsWritten"), value: f.number(rows) },
+            report.guests > 0n && { label: t("report.guests"), value: f.number(report.guests) },
             total !== undefined && { label: t("report.total"), value: f.number(total) },
             replacement !== undefined && {
               label: t("report.deleted"),

@@ -28,6 +28,12 @@ export interface Choices {
   name?: string;
   /** An `events` table that gets a key is `keyed`, and the reverse. */
   kind?: Kind;
+  /** The parent of a new table. The empty string: it has none. */
+  parent?: string;
+  /** The file's column for each key column of the parent. */
+  on?: Record<string, string>;
+  /** A new table keeps rows without identifiers, whose order is in this column. */
+  guestsBy?: string;
   uses?: Record<string, Use>;
   types?: Record<string, string>;
   sensitive?: Record<string, boolean>;
@@ -62,6 +68,9 @@ export interface Mapping {
   kind: Kind;
   columns: MappedColumn[];
   replace: boolean;
+  /** The parent of a new table, and the column for each of its key columns. */
+  parent?: { table: Table; on: (string | undefined)[] };
+  guestsBy?: string;
 }
 
 /** The column that marks the rows to delete. Every table but an events table accepts it. */
@@ -239,10 +248,41 @@ function guessNew(columns: FileColumn[], chosen: Kind | undefined, catalog: Cata
   return { kind, uses: firstOnly(uses, "data") };
 }
 
+/** Whether a table's rows can have rows of a child table. */
+export const canBeParent = ({ kind, keyScope, parent }: Table) =>
+  kind === "keyed" && keyScope === "table" && !parent;
+
+/** The column for each key column of a parent: the chosen one, or else that of the same name. */
+function linkTo({ name: table, key }: Table, columns: FileColumn[], chosen?: Choices["on"]) {
+  const find = (name?: string) => columns.find((column) => column.name === name)?.name;
+  // A child's own `id` is not its parent's.
+  const usual = (name: string) => (name === "id" ? `${table.replace(/s$/, "")}_id` : name);
+  return key.map((name) => find(own(chosen, name)) ?? find(usual(name)));
+}
+
+/** The chosen parent. Without a choice, a file that names no customer but has a table's key is its child. */
+function parentOf(columns: FileColumn[], choices: Choices, catalog: Catalog): Mapping["parent"] {
+  const links = catalog.tables
+    .filter(canBeParent)
+    .map((table) => ({ table, on: linkTo(table, columns, choices.on) }));
+  if (choices.parent !== undefined || choices.kind)
+    return links.find(({ table }) => table.name === choices.parent);
+  const hasCustomer = columns.some((column) => guessIdentifier(column, catalog));
+  return hasCustomer ? undefined : links.find(({ on }) => on.every(Boolean));
+}
+
+/** An order has several lines, so its number alone is never guessed as their key. */
+function guessChild(columns: FileColumn[], on: readonly (string | undefined)[]) {
+  const isLink = ({ name }: FileColumn) => on.includes(name);
+  const hasOwnKey = columns.some((column) => column.isKey && !isLink(column));
+  const uses = columns.map((column): Use => (hasOwnKey && column.isKey ? "key" : "data"));
+  return { kind: "keyed" as const, uses };
+}
+
 /** The uses that a column can have in this table. */
 export function usesFor(
   column: FileColumn,
-  { existing, kind }: Pick<Mapping, "existing" | "kind">,
+  { existing, kind, parent }: Pick<Mapping, "existing" | "kind" | "parent">,
   catalog: Catalog,
 ): Use[] {
   if (existing) {
@@ -250,7 +290,7 @@ export function usesFor(
     if (kind !== "events" && !targets.includes(`to:${DELETED}`)) targets.push(`to:${DELETED}`);
     return existing.addColumns ? [...targets, "data", "skip"] : [...targets, "skip"];
   }
-  if (kind === "reference") return ["data", "key", "skip"];
+  if (kind === "reference" || parent) return ["data", "key", "skip"];
   const known = catalog.types.map((type) => type.name);
   const lacking = ["phone", "email"].filter((rule) =>
     catalog.types.every((type) => type.normalize !== rule),
@@ -271,29 +311,49 @@ export function mappingOf(
       ? guessTable(file, columns, catalog)
       : catalog.tables.find((table) => table.name === choices.table);
   const asked = KINDS.find((kind) => kind === (existing?.kind ?? choices.kind));
+  const parent = existing ? undefined : parentOf(columns, choices, catalog);
   const guessed = existing
     ? { kind: asked ?? "events", uses: usesInExisting(columns, existing, catalog) }
-    : guessNew(columns, asked, catalog);
+    : parent
+      ? guessChild(columns, parent.on)
+      : guessNew(columns, asked, catalog);
   const mapped = columns.map((column, index): MappedColumn => {
-    const possible = usesFor(column, { existing, kind: guessed.kind }, catalog);
+    const possible = usesFor(column, { existing, kind: guessed.kind, parent }, catalog);
     const wanted = [own(choices.uses, column.name), guessed.uses[index]];
     const use = wanted.find((use) => use && possible.includes(use)) ?? (existing ? "skip" : "data");
     // Later order numbers may have letters, leading zeros or more digits.
     const isNumber =
       use === "key" && /^int$|^decimal.*,0\)$/.test(column.type) && !linksByNumber(column, catalog);
-    const chosenType = own(choices.types, column.name) ?? (isNumber ? "text" : undefined);
+    const parentKey = parent?.table.key[parent.on.indexOf(column.name)];
+    const linkType = parent?.table.columns.find(({ name }) => name === parentKey)?.type;
+    const chosenType =
+      linkType ?? own(choices.types, column.name) ?? (isNumber ? "text" : undefined);
     const sensitive =
       own(choices.sensitive, column.name) ??
       (Boolean(column.looksSensitive) && guessed.kind !== "reference");
     return { ...column, use, chosenType, sensitive: !existing && use === "data" && sensitive };
   });
   const byKey = mapped.some(({ use }) => use === "key") ? "keyed" : "events";
-  const isByKey = !existing && (guessed.kind === "events" || guessed.kind === "keyed");
+  const isByKey = !existing && !parent && (guessed.kind === "events" || guessed.kind === "keyed");
   const kind = isByKey ? byKey : guessed.kind;
   const taken = catalog.tables.map((table) => table.name);
   const name = existing?.name ?? choices.name ?? nameFor(withoutExportDate(file), taken);
   const replace = Boolean(choices.replace) && canReplace({ existing, kind });
-  return { existing, name, kind, columns: mapped, replace };
+  const guestsBy = guestColumns({ existing, kind, parent, columns: mapped }).find(
+    (column) => column.name === choices.guestsBy,
+  )?.name;
+  return { existing, name, kind, columns: mapped, replace, parent, guestsBy };
+}
+
+/** The columns that can hold the order number of a guest's row; none if guests cannot be declared. */
+export function guestColumns({
+  existing,
+  kind,
+  parent,
+  columns,
+}: Omit<Mapping, "name" | "replace">) {
+  if (existing || parent || (kind !== "events" && kind !== "keyed")) return [];
+  return columns.filter(({ use, type }) => use === "key" || (use === "data" && type !== "float"));
 }
 
 export const canReplace = ({ existing, kind }: Pick<Mapping, "existing" | "kind">) =>
@@ -314,9 +374,12 @@ export function withKey({ columns }: Mapping, key: readonly string[]): Record<st
   return Object.fromEntries(changed);
 }
 
-/** Whether files can be loaded into a table. Built-in tables of people have no identifiers. */
-export const isLoadable = ({ kind, identifiers }: Table) =>
-  kind === "reference" || identifiers.length > 0;
+/** Whether a user has declared a table. Built-in tables of people have no identifiers. */
+export const isDeclared = ({ kind, identifiers, parent }: Table) =>
+  kind === "reference" || identifiers.length > 0 || parent !== undefined;
+
+/** Whether files can be loaded into a table. An array table stores nothing. */
+export const isLoadable = (table: Table) => isDeclared(table) && !table.parent?.array;
 
 export const isSensitive = ({ sensitivity }: Column) =>
   sensitivity === "sensitive" || sensitivity === "restricted";
@@ -356,17 +419,22 @@ export function withUse(mapping: Mapping, name: string, use: Use): Record<string
   return Object.fromEntries(changed);
 }
 
-type Need = "identifier" | "time" | "key";
+type Need = "identifier" | "link" | "time" | "key";
 
 /** What must still be chosen before the file can be loaded. */
-export function missing({ existing, kind, columns }: Mapping): Need | undefined {
+export function missing({ existing, kind, columns, parent }: Mapping): Need | undefined {
   const has = (use: string) => columns.some((column) => column.use === use);
   const hasIdentifier = existing
     ? existing.identifiers.some((id) => has(`to:${id.column}`))
     : columns.some((column) => column.use.startsWith("id:"));
   // Deletions may need neither, which the server decides.
   if (!has(`to:${DELETED}`)) {
-    if (kind !== "reference" && !hasIdentifier) return "identifier";
+    const isLoaded = (name?: string) =>
+      columns.some((one) => one.name === name && one.use !== "skip");
+    const links =
+      parent?.on.map(isLoaded) ?? existing?.parent?.columns.map((name) => has(`to:${name}`));
+    if (links?.includes(false)) return "link";
+    if (kind !== "reference" && !links && !hasIdentifier) return "identifier";
     if (existing?.time && !has(`to:${existing.time}`)) return "time";
   }
   const hasKey = existing ? existing.key.every((key) => has(`to:${key}`)) : has("key");
@@ -392,7 +460,7 @@ function identifiersOf(columns: MappedColumn[], { types, region: home }: Catalog
 }
 
 export function targetOf(
-  { existing, name, kind, columns, replace }: Mapping,
+  { existing, name, kind, columns, replace, parent, guestsBy }: Mapping,
   catalog: Catalog,
 ): MessageInitShape<typeof UploadTargetSchema> {
   const inFile = (column: FileColumn) => (isOneId(column) ? "oneid" : column.name);
@@ -416,6 +484,12 @@ export function targetOf(
     time: used("time")[0]?.name,
     event: used("event")[0]?.name,
     key: used("key").map((column) => column.name),
+    ...(parent && {
+      parent: parent.table.name,
+      parentColumns: parent.on.map((column, index) => `${column}=${parent.table.key[index]}`),
+    }),
+    // A guest's row is identified by its key alone.
+    ...(guestsBy && { guestsBy: [guestsBy], keyScope: kind === "keyed" ? "table" : undefined }),
     types: Object.fromEntries(typed),
     sensitivity: Object.fromEntries(
       // Without a level, the server would repeat its proposal.

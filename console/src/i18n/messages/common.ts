@@ -91,4 +91,5 @@ export default {
   syntax_error:
     "[第 {line} 行第 {column} 列“{near}”附近有语法错误|表达式不完整]（{problem}[; {hint}]）",
   unreadable_row: "[共 {count:number} 行无法解析，未导入任何数据。]第 {row} 行无法读取：{reason}",
+  sql_empty: "SQL 为空，请输入一条 SELECT 查询",
 };

@@ -52,4 +52,11 @@ export default {
   proposal_unknown_question: "建议中没有问题 {key}",
   proposal_unsuitable_table: "数据表“{name}”不能作为购买的来源，请选择带日期或时间的明细表",
   proposal_wrong_answer: "{key} 的答案必须是 {options} 之一",
+  proposal_total: "{column}，每笔订单只计一次",
+  proposal_lines: "哪张表是订单明细？",
+  proposal_line_amount: "每行明细的金额是什么？",
+  proposal_line_status: "哪一列决定某行明细是否计入？",
+  proposal_cents: "“{column}”的单位是分吗？",
+  proposal_whole_units: "不是",
+  proposal_hundredths: "是，除以 100",
 };

@@ -14,7 +14,7 @@ use crate::{
     grpc::convert::event_notice_to_wire,
     service::{
         Context,
-        delivery::{LeaderEngine, goal_notices, program},
+        delivery::{LeaderEngine, goal_has_revenue, goal_notices, program},
     },
 };
 
@@ -139,6 +139,7 @@ pub(super) async fn get_program_report(
 ) -> Result<pb::GetProgramReportResponse> {
     let (goal, report) = program::report(context, &request.goal, request.days).await?;
     let notices = goal_notices(context, Some(&goal.table)).await?;
+    let omits_revenue = !goal_has_revenue(context, &goal).await?;
     let result = |one: AttributedResult| pb::AttributedResult {
         delivery: one.delivery,
         campaign: one.campaign,
@@ -160,6 +161,7 @@ pub(super) async fn get_program_report(
         sources: report.sources.into_iter().map(result).collect(),
         total: Some(result(report.total)),
         simulated: report.simulated,
+        omits_revenue,
         control: report.control.map(|(group, measures)| pb::ControlResult {
             percent: group.percent,
             started_unix_us: group.started_at,

@@ -1,17 +1,19 @@
-//! Runs the key scans of a `KeyReader` on shards, and feeds it their rows.
+//! Runs the key scans of a `KeyReader` on shards, and feeds it their rows. Also runs the scans of
+//! parent and child tables.
 
 use bytes::Bytes;
-use futures::{TryStreamExt, future::try_join_all, stream::select_all};
+use futures::{StreamExt, TryStreamExt, future::try_join_all, stream::select_all};
 use tagma_core::{
     ErrorKind, ShardId,
     catalog::{Catalog, codec},
+    row_changes::RelatedScan,
 };
 use tagma_journal::KeyReader;
 
 use super::Router;
 use crate::{
     error::{Error, Result},
-    query::calls::SqlRows,
+    query::calls::{EncodedScan, SqlRows},
 };
 
 impl Router {
@@ -26,10 +28,8 @@ impl Router {
         mut reader: R,
     ) -> Result<R> {
         while let Some(scan) = reader.next_scan() {
-            let scan = Bytes::from(codec::encode(&scan));
-            let open = |shard: &ShardId| self.scan_keys(catalog, *shard, scan.clone());
-            let opening: Vec<_> = shards.iter().map(open).collect();
-            let mut rows = select_all(try_join_all(opening).await?);
+            let scan = EncodedScan::Keys(Bytes::from(codec::encode(&scan)));
+            let mut rows = self.scan_shards(catalog, shards, scan).await?;
             while let Some(batch) = rows.try_next().await? {
                 let added = tokio::task::spawn_blocking(move || reader.add(batch).map(|()| reader));
                 let added = added.await;
@@ -39,8 +39,39 @@ impl Router {
         Ok(reader)
     }
 
+    /// The result of `scan` over all shards at the index of `catalog`, in any order.
+    ///
+    /// # Errors
+    /// Unavailable if a shard has no holder, or loses it during the scan.
+    pub(crate) async fn scan_related(
+        &self,
+        catalog: &Catalog,
+        scan: &RelatedScan,
+    ) -> Result<SqlRows> {
+        let shards = Vec::from_iter(catalog.shards.keys().copied());
+        let scan = EncodedScan::Related(Bytes::from(codec::encode(scan)));
+        self.scan_shards(catalog, &shards, scan).await
+    }
+
     #[tagma_macros::boxed]
-    async fn scan_keys(&self, catalog: &Catalog, shard: ShardId, scan: Bytes) -> Result<SqlRows> {
+    async fn scan_shards(
+        &self,
+        catalog: &Catalog,
+        shards: &[ShardId],
+        scan: EncodedScan,
+    ) -> Result<SqlRows> {
+        let open = |shard: &ShardId| self.scan_keys(catalog, *shard, scan.clone());
+        let opening: Vec<_> = shards.iter().map(open).collect();
+        Ok(select_all(try_join_all(opening).await?).boxed())
+    }
+
+    #[tagma_macros::boxed]
+    async fn scan_keys(
+        &self,
+        catalog: &Catalog,
+        shard: ShardId,
+        scan: EncodedScan,
+    ) -> Result<SqlRows> {
         let (cluster, index) = (catalog.cluster_id().to_owned(), catalog.applied);
         self.ask(shard, index, |address, epoch| {
             let (calls, cluster, scan) = (self.calls.clone(), cluster.clone(), scan.clone());

@@ -23,7 +23,7 @@ use crate::{
     lists::HeldPeople,
     query::{
         ShardRows,
-        calls::{MemberParts, MembersCall, PersonSets, SqlPartCall, SqlRows},
+        calls::{EncodedScan, MemberParts, MembersCall, PersonSets, SqlPartCall, SqlRows},
         people_of,
     },
     served::Progress,
@@ -239,7 +239,7 @@ impl ShardCalls for Workers {
         _: &str,
         _: LogIndex,
         _: (ShardId, ShardEpoch),
-        _: Bytes,
+        _: EncodedScan,
     ) -> Result<SqlRows> {
         unreachable!("these tests scan no keys")
     }

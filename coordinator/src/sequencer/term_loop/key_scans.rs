@@ -4,8 +4,13 @@
 //! change of the key or its scope need its outranked rows computed again. During the scan, all
 //! requests for that table are parked, so its result is still valid at the end. Other tables are
 //! unaffected.
+//!
+//! A write to a child table also needs the map of its parent, with places (ADR 135).
 
-use std::{collections::VecDeque, sync::Arc};
+use std::{
+    collections::{BTreeSet, VecDeque},
+    sync::Arc,
+};
 
 use futures::{FutureExt, future::select_all};
 use tagma_core::{
@@ -23,10 +28,11 @@ use tracing::info;
 use super::{TermLoop, not_committed};
 use crate::{
     error::{Error, Result},
-    keys::KeyFiles,
+    keys::{KeyFiles, empty_key_map},
     query::Router,
     sequencer::{
         handle::{Defined, QUEUE_REQUESTS, full},
+        parent_maps::ParentRequest,
         pending::Reply,
         waiting::{ChangeReply, answer},
     },
@@ -41,6 +47,7 @@ pub(super) enum TableRequest {
         oneshot::Sender<Result<Defined>>,
     ),
     Change(Box<PeopleChange>, RequestId, ChangeReply),
+    Parent(ParentRequest),
 }
 
 /// The key maps of one stretch of leading, and the scans that are running.
@@ -52,6 +59,8 @@ pub(super) struct TableKeys {
     pub(super) scans: Vec<Scan>,
     /// Requests whose scan has ended, in order. They precede the queue.
     pub(super) resumed: VecDeque<TableRequest>,
+    /// The parents whose map has not been replaced since its placement hints were taken.
+    pub(super) hinted: BTreeSet<Name>,
 }
 
 /// A running scan.
@@ -86,13 +95,16 @@ impl TableRequest {
             Self::Write(_, replies) => answer(replies, &Err(error.clone())),
             Self::Define(_, _, reply) => drop(reply.send(Err(error.clone()))),
             Self::Change(_, _, reply) => drop(reply.send(Err(error.clone()))),
+            Self::Parent(request) => (request.work)(Err(error.clone())),
         }
     }
 
     fn touches(&self, table: &Name, catalog: &Catalog) -> bool {
+        let needs = |one: &TableSchema| one.name == *table || keyed_parent(one) == Some(table);
         match self {
-            Self::Write(write, _) => write.table().name == *table,
-            Self::Define(documents, ..) => documents.tables.iter().any(|one| one.name == *table),
+            Self::Write(write, _) => needs(write.table()),
+            Self::Define(documents, ..) => documents.tables.iter().any(needs),
+            Self::Parent(request) => request.parent == *table,
             Self::Change(change, ..) => change.table(catalog) == Some(table),
         }
     }
@@ -106,7 +118,7 @@ impl TableRequest {
             undone: Some(undone),
         };
         match self {
-            Self::Write(..) => Vec::new(),
+            Self::Write(..) | Self::Parent(_) => Vec::new(),
             Self::Define(documents, ..) => {
                 let switched = documents.tables.iter().filter_map(|new| {
                     let old = current(&new.name)?;
@@ -144,6 +156,12 @@ impl TableRequest {
     }
 }
 
+/// The parent of a stored child.
+fn keyed_parent(table: &TableSchema) -> Option<&Name> {
+    let parent = table.parent_key().and(table.parent.as_ref());
+    parent.map(|parent| &parent.table)
+}
+
 impl TableKeys {
     /// Fails every request that waits.
     pub(super) fn fail_all(&mut self, error: &Error) {
@@ -155,7 +173,11 @@ impl TableKeys {
     }
 
     /// Parks a request if one of its tables is being scanned, and otherwise returns it.
-    fn park(&mut self, request: TableRequest, catalog: &Catalog) -> Option<TableRequest> {
+    pub(super) fn park(
+        &mut self,
+        request: TableRequest,
+        catalog: &Catalog,
+    ) -> Option<TableRequest> {
         let is_touched = |table: &Name| request.touches(table, catalog);
         let mut scans = self.scans.iter_mut();
         let Some(scan) = scans.find(|scan| scan.tables.iter().any(is_touched)) else {
@@ -187,11 +209,14 @@ impl TermLoop<'_> {
     /// # Errors
     /// What ends this stretch of leading.
     pub(super) async fn dispatch(&mut self, request: TableRequest) -> Result<()> {
-        if let TableRequest::Write(write, replies) = request {
-            self.take(*write, replies).await;
-            return Ok(());
+        match request {
+            TableRequest::Write(write, replies) => {
+                self.take(*write, replies).await;
+                Ok(())
+            }
+            TableRequest::Parent(request) => self.serve_parent(request).await,
+            request => self.scan_or_carry_out(request, Rebuilt::default()).await,
         }
-        self.scan_or_carry_out(request, Rebuilt::default()).await
     }
 
     /// Returns a write if it can be staged now. Otherwise it has been parked or rejected.
@@ -211,28 +236,52 @@ impl TermLoop<'_> {
         if !table.has_table_keys() || last.is_none_or(|last| write.sequence <= last) {
             return Some((*write, replies));
         }
-        let has_map = self.keys.maps.has(&table.name);
-        let from = || catalog.replaced_before(&table.name, None);
-        if !has_map && catalog.rows_of(&table.name).rows > 0 {
-            // No batch of this table is in flight: it would have needed the map.
-            let plan = RebuildPlan {
-                table: table.clone(),
-                from: from(),
-                undone: None,
-            };
-            let request = TableRequest::Write(write, replies);
-            self.start_scan(request, vec![plan], catalog.clone());
+        // The write was prepared by these definitions.
+        let names = keyed_parent(table).into_iter().chain([&table.name]);
+        let tables = names.filter_map(|name| catalog.table_at(name.as_str(), catalog.applied));
+        let tables = Vec::from_iter(tables);
+        let request = self.with_maps(TableRequest::Write(write, replies), &tables, catalog)?;
+        let TableRequest::Write(write, replies) = request else {
             return None;
-        }
+        };
         if self.keys.maps.bytes() >= self.sequencer.keys.space.memory_bytes {
             answer(replies, &Err(self.checkpoints.rejection()));
             return None;
         }
-        if !has_map {
-            let map = KeyMap::new(table, from());
-            self.keys.maps.insert(map.scanned_at(catalog));
-        }
         Some((*write, replies))
+    }
+
+    /// Returns a request if `tables` have their maps, and otherwise starts the scan that it needs.
+    /// None of them may be being scanned.
+    pub(super) fn with_maps(
+        &mut self,
+        request: TableRequest,
+        tables: &[&TableSchema],
+        catalog: &Arc<Catalog>,
+    ) -> Option<TableRequest> {
+        let mut plans = Vec::new();
+        for &table in tables {
+            if self.keys.maps.has(&table.name) {
+                continue;
+            }
+            // No batch of this table is in flight: it would have needed the map.
+            let from = catalog.replaced_before(&table.name, None);
+            if catalog.rows_of(&table.name).rows == 0 {
+                self.keys.hinted.remove(&table.name);
+                self.keys.maps.insert(empty_key_map(catalog, table, from));
+            } else {
+                plans.push(RebuildPlan {
+                    table: table.clone(),
+                    from,
+                    undone: None,
+                });
+            }
+        }
+        if plans.is_empty() {
+            return Some(request);
+        }
+        self.start_scan(request, plans, catalog.clone());
+        None
     }
 
     fn start_scan(&mut self, request: TableRequest, plans: Vec<RebuildPlan>, at: Arc<Catalog>) {
@@ -243,6 +292,7 @@ impl TermLoop<'_> {
         let tables = Vec::from_iter(plans.iter().map(|plan| plan.table.name.clone()));
         for table in &tables {
             self.keys.maps.remove(table);
+            self.keys.hinted.remove(table);
         }
         let files = self.sequencer.keys.clone();
         let store = self.sequencer.store.clone();
@@ -279,7 +329,7 @@ impl TermLoop<'_> {
                 return Ok(());
             }
         };
-        if let TableRequest::Write(..) = scan.request {
+        if let TableRequest::Write(..) | TableRequest::Parent(_) = scan.request {
             self.install(rebuilt.maps);
             self.keys.resumed.push_back(scan.request);
             self.keys.resumed.extend(scan.parked);
@@ -313,7 +363,9 @@ impl TermLoop<'_> {
     async fn carry_out(&mut self, request: TableRequest, rebuilt: Rebuilt) -> Result<()> {
         let (chain, Rebuilt { maps, changes }) = (self.chain, rebuilt);
         match request {
-            TableRequest::Write(..) => self.keys.resumed.push_front(request),
+            TableRequest::Write(..) | TableRequest::Parent(_) => {
+                self.keys.resumed.push_front(request)
+            }
             TableRequest::Define(documents, id, reply) => {
                 self.define_and_reply(*documents, changes, id, reply)
                     .await?;
@@ -332,7 +384,15 @@ impl TermLoop<'_> {
             self.keys.maps.insert(map);
             self.checkpoints.check_new_maps();
         }
-        self.keys.maps.retain_valid(&self.sequencer.raft.catalog());
+        let catalog = self.sequencer.raft.catalog();
+        self.keys.maps.retain_valid(&catalog);
+        // Only a table that has just got its first child lacks places, so no write is in flight.
+        let tables = catalog.tables.values().filter_map(|table| table.current());
+        for parent in tables.filter_map(keyed_parent) {
+            if self.keys.maps.places_through(parent).is_none() {
+                self.keys.maps.remove(parent);
+            }
+        }
     }
 }
 
@@ -354,7 +414,7 @@ async fn rebuild(
         let after_index = checkpoint.as_ref().map_or(0, |one| one.header.index.0);
         let map = match checkpoint {
             Some(checkpoint) => KeyMap::open(&plan.table, plan.from, checkpoint),
-            None => KeyMap::new(&plan.table, plan.from).scanned_at(&catalog),
+            None => empty_key_map(&catalog, &plan.table, plan.from),
         };
         let mut reader = KeyRebuild::of_map(map, &files.space);
         if let Some(undone) = plan.undone {

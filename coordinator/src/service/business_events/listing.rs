@@ -8,7 +8,7 @@ use tagma_core::{
         BusinessEvent, EventRead, EventView, Lines, MetricRef, ResolvedMetric, columns, expand,
         resolve_metric,
     },
-    catalog::{Catalog, DefinitionKind, DefinitionRef, LastChange},
+    catalog::{Catalog, DefinitionKind, DefinitionRef, LastChange, RELATED_TABLES_LEVEL},
     document::Node,
     schema::{Name, TableSchema},
     segment::{BindError, nearest},
@@ -16,7 +16,7 @@ use tagma_core::{
 
 use crate::{
     error::{Error, Result},
-    service::Context,
+    service::{Context, read::derived_tables::column_inputs},
 };
 
 /// How long `at_least` waits.
@@ -54,19 +54,26 @@ fn rejected(error: BindError) -> Error {
 impl DescribedEvent {
     pub(super) fn new(catalog: &Catalog, event: BusinessEvent) -> Result<Self> {
         let scope = catalog.event_scope(catalog.applied);
-        let view = event
-            .view_schema(EventView::Lines, &scope)
-            .map_err(rejected)?;
-        let read = EventRead {
-            columns: view.columns.iter().map(|one| one.name.clone()).collect(),
-            lines: Lines::WithRefunds,
+        // Without a key, `order_amount` would only repeat `amount`.
+        let view = if event.has_key() && catalog.level >= RELATED_TABLES_LEVEL {
+            event.full_schema(&scope)
+        } else {
+            event.view_schema(EventView::Lines, &scope)
         };
+        let view = view.map_err(rejected)?;
+        let names = Vec::from_iter(view.columns.iter().map(|one| one.name.as_str()));
+        let read = EventRead::new(&names, Lines::WithRefunds);
         let branches = expand(&event, &scope, &read).map_err(rejected)?.branches;
         let mut inputs = BTreeSet::new();
         for branch in &branches {
             let mut add = |name: &str, table: Option<&Name>, column: &Name| {
-                let table = table.unwrap_or(&branch.rows.table);
-                inputs.insert([name.to_owned(), table.to_string(), column.to_string()]);
+                let stored = match table {
+                    Some(lookup) => BTreeSet::from([(lookup.clone(), column.clone())]),
+                    None => column_inputs(&branch.table, column),
+                };
+                for (table, column) in stored {
+                    inputs.insert([name.to_owned(), table.to_string(), column.to_string()]);
+                }
             };
             for (name, value) in &branch.columns {
                 for input in value.columns() {

@@ -17,7 +17,11 @@ use crate::{
     service::{
         Context,
         host::NodeSnapshot,
-        read::{event_notices::currency_warning, internal_sql::select, point::ReadRequest},
+        read::{
+            event_notices::currency_warning,
+            internal_sql::{select, select_over},
+            point::ReadRequest,
+        },
     },
 };
 
@@ -25,6 +29,34 @@ use crate::{
 impl Select for NodeSnapshot {
     async fn select(&self, sql: &str) -> Result<Vec<Vec<Value>>> {
         select(&self.context, &self.point, sql).await
+    }
+
+    fn level(&self) -> u32 {
+        self.point.catalog.level
+    }
+}
+
+/// Runs the queries of a preview, which read the derived tables of an event that may not be saved.
+struct PreviewEngine<'a> {
+    snapshot: &'a NodeSnapshot,
+    derived: Vec<TableSchema>,
+}
+
+#[tagma_macros::async_impl]
+impl Select for PreviewEngine<'_> {
+    async fn select(&self, sql: &str) -> Result<Vec<Vec<Value>>> {
+        let snapshot = self.snapshot;
+        select_over(
+            &snapshot.context,
+            &snapshot.point,
+            self.derived.clone(),
+            sql,
+        )
+        .await
+    }
+
+    fn level(&self) -> u32 {
+        self.snapshot.point.catalog.level
     }
 }
 
@@ -154,7 +186,10 @@ async fn edited(
     events::classify(&mut event, &edits.statuses)?;
     event.confirmed |= edits.confirm;
     let scope = catalog.event_scope(snapshot.point.index);
-    let mut figures = Box::pin(events::preview(snapshot, scope, &event)).await?;
+    // The preview rejects an event that does not fit its tables.
+    let derived = event.derived_tables(&scope).unwrap_or_default();
+    let engine = PreviewEngine { snapshot, derived };
+    let mut figures = Box::pin(events::preview(&engine, scope, &event)).await?;
     let mixed = currency_warning(&snapshot.context, &snapshot.point, &event).await?;
     figures.warnings.extend(mixed);
     let is_changed = named_event(catalog, &event.name).ok() != Some(&event);

@@ -164,6 +164,7 @@ impl CatalogService {
             tables: vec![table],
             ..ApplyDocuments::default()
         };
+        inherit(catalog, &mut documents);
         // A new column can make a name in a tag's SQL ambiguous.
         let checked = async {
             let view = self.context.view().await;
@@ -215,6 +216,16 @@ impl CatalogService {
             }
         }
         Ok(())
+    }
+}
+
+/// Gives children what they inherit from their parents, and guests their shards.
+pub(super) fn inherit(catalog: &Catalog, documents: &mut ApplyDocuments) {
+    catalog.inherit(documents);
+    let mut tables = documents.tables.iter();
+    if tables.any(|table| table.parent.is_some() || table.guests.is_some()) {
+        // A concurrent change could otherwise leave a child with what its parent had before.
+        documents.planned.get_or_insert(catalog.defined);
     }
 }
 

@@ -5,13 +5,20 @@ use std::sync::Arc;
 use futures::{FutureExt, future::BoxFuture};
 use tagma_core::{
     ErrorKind, LogIndex, Message,
-    catalog::{ApplyDocuments, Change, ChangeKind, LIVE_TAGS_LEVEL, Outcome, RequestId},
+    catalog::{
+        ApplyDocuments, Change, ChangeKind, LIVE_TAGS_LEVEL, Outcome, RELATED_TABLES_LEVEL,
+        RequestId,
+    },
 };
 
 use super::{
-    add_columns::keep_added_columns, added_identifiers::stage_added_identifiers,
-    campaign_checks::adopt_edits, definitions::CatalogService, drafts::Drafts,
-    hashed_forms::check_new_forms, likely_mistakes::priority_warning,
+    add_columns::{inherit, keep_added_columns},
+    added_identifiers::stage_added_identifiers,
+    campaign_checks::adopt_edits,
+    definitions::CatalogService,
+    drafts::Drafts,
+    hashed_forms::check_new_forms,
+    likely_mistakes::{priority_warning, sum_warnings},
     open_columns::open_column_warnings,
 };
 use crate::{
@@ -118,6 +125,10 @@ impl CatalogService {
             // The level decides which tags can be live, and a new cluster is still raising it.
             context.reaches(LIVE_TAGS_LEVEL).await;
         }
+        if documents.level() >= RELATED_TABLES_LEVEL {
+            // The level decides which rule for refunds an event gets.
+            context.reaches(RELATED_TABLES_LEVEL).await;
+        }
         let view = context.view().await;
         context.authorize_documents(&view, &documents, prunes)?;
         context.protect_hidden_parts(&view, &documents).await?;
@@ -127,6 +138,7 @@ impl CatalogService {
         keep_added_columns(view.whole(), &mut documents);
         documents.checked = Some(view.whole().applied);
         let is_unplanned = purpose == Purpose::Apply && documents.planned.is_none();
+        inherit(view.whole(), &mut documents);
         let mut warnings = self
             .stage_life_cycle(&view, &mut documents, operations)
             .await?;
@@ -158,6 +170,7 @@ impl CatalogService {
         warnings.extend(self.capture_warning(view.visible(), &documents).await);
         warnings.extend(check_new_forms(context, &view, &documents)?);
         warnings.extend(priority_warning(view.visible(), &documents));
+        warnings.extend(sum_warnings(view.visible(), &documents));
         // Without authentication, a sensitivity hides nothing.
         if context.caller.principal().is_some() {
             warnings.extend(open_column_warnings(view.visible(), &documents));

@@ -39,6 +39,8 @@ pub(crate) struct DeclaredTable {
     pub(crate) first_types: BTreeMap<Name, ColumnType>,
     /// See [`Catalog::added_identifiers`].
     pub(crate) added_identifiers: Vec<(Name, Name)>,
+    /// Whether it or its parent keeps guests.
+    pub(crate) has_guests: bool,
     /// Rows that ever came to it.
     pub(crate) rows: u64,
     /// See [`Catalog::table_generation`].
@@ -66,6 +68,7 @@ impl DeclaredTable {
                 .into_iter()
                 .cloned()
                 .collect(),
+            has_guests: catalog.guests_of(name, catalog.applied).is_some(),
             rows: catalog.rows_of(name).rows,
             generation: catalog.table_generation(name, catalog.applied),
             replacement: catalog.last_replacement(name).cloned(),
@@ -114,6 +117,7 @@ impl CatalogService {
             schema: deletion.schema.clone(),
             first_types: BTreeMap::new(),
             added_identifiers: Vec::new(),
+            has_guests: deletion.schema.guests.is_some(),
             rows: deletion.rows,
             replacement: None,
             generation: catalog.table_generation(&deletion.schema.name, deletion.undone.index),

@@ -1,5 +1,6 @@
 //! Warnings about valid documents that probably give wrong numbers: identifier types that can link
-//! any number of people, and a tag that selects an event which its table does not have.
+//! any number of people, a tag that selects an event which its table does not have, and a sum that
+//! includes cancelled orders.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -7,20 +8,26 @@ use std::{
 };
 
 use tagma_core::{
-    AsOf, Diagnostic, Message, Value,
+    AsOf, Diagnostic, Message, ToMessage, Value,
     catalog::{ApplyDocuments, Catalog},
     message,
     schema::{IdentifierType, Name, TableSchema, TagForm},
-    segment::nearest,
+    segment::{Expr, Warning, bind, nearest},
     sql_text::quoted,
 };
+use tagma_sql::analyse::summarize;
 
 use super::definitions::CatalogService;
 use crate::{
     clock::now_micros,
     service::{
         authz::View,
-        read::{internal_sql::select, point::ReadPoint},
+        read::{
+            internal_sql::select,
+            point::ReadPoint,
+            raw_sums::{sums_in_plan, sums_in_sql},
+        },
+        staging::staged::StagedCatalog,
     },
 };
 
@@ -96,6 +103,42 @@ impl CatalogService {
         });
         Some(BTreeSet::from_iter(names)).filter(|names| is_complete && !names.is_empty())
     }
+}
+
+/// Points to the confirmed purchase for each new or changed tag or segment that sums its table.
+pub(super) fn sum_warnings(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<Message> {
+    let mut warnings = Vec::new();
+    if catalog.business_events.is_empty() {
+        return warnings;
+    }
+    let index = catalog.applied;
+    let zone = catalog.zone_at(index);
+    let staged = StagedCatalog::new(catalog, documents, zone);
+    let in_expr = |expr: &Expr| {
+        let bound = bind(expr, &staged, AsOf(now_micros()), zone);
+        let found = bound.map(|(plan, _)| sums_in_plan(catalog, index, &plan.rows));
+        found.unwrap_or_default()
+    };
+    let mut report = |kind: &str, name: &Name, found: BTreeSet<Warning>| {
+        warnings.extend(found.iter().map(|one| one.to_message().about(kind, name)));
+    };
+    for tag in &documents.tags {
+        if catalog.tag_at(tag.name.as_str(), index) == Some(tag) {
+            continue;
+        }
+        let found = if tag.has_conditions() {
+            tag.conditions().flat_map(in_expr).collect()
+        } else {
+            sums_in_sql(catalog, index, &tag.sql, &summarize(&tag.sql))
+        };
+        report("tag", &tag.name, found);
+    }
+    for segment in &documents.segments {
+        if catalog.segment_at(segment.name.as_str(), index) != Some(segment) {
+            report("segment", &segment.name, in_expr(&segment.expr));
+        }
+    }
+    warnings
 }
 
 /// Warns if the documents newly let a table link types between which no rule limits sharing.

@@ -24,7 +24,7 @@ use crate::{
     error::{Error, Result},
     service::{
         authz::View,
-        read::{internal_sql::select, point::ReadPoint},
+        read::{internal_sql::select_with_guests, point::ReadPoint},
         staging::staged::StagedCatalog,
     },
 };
@@ -164,7 +164,7 @@ impl CatalogService {
         );
         context.served_at(index, COUNT_TIMEOUT).await.ok()?;
         let point = ReadPoint::at(context, view, (index, AsOf(now_us)), "UTC");
-        let rows = select(context, &point, &sql).await.ok()?;
+        let rows = select_with_guests(context, &point, &sql).await.ok()?;
         rows.first().map(|row| (count_in(row, 0), count_in(row, 1)))
     }
 
@@ -247,6 +247,8 @@ impl ReadAnalysis<'_> {
             return reads.collect();
         }
         let mut mentioned = summarize(tag.executed_sql()).tables;
+        let derived = self.staged.derived_tables(&[tag.executed_sql()]);
+        mentioned.extend(derived.iter().map(order_table));
         mentioned.retain(|table| self.tables.contains_key(table));
         if mentioned.is_empty() {
             return Vec::new();
@@ -255,7 +257,9 @@ impl ReadAnalysis<'_> {
             return mentioned.into_iter().map(|table| (table, None)).collect();
         };
         let reads = query.scans.iter().filter_map(|scan| {
-            let table = self.tables.get(&Name::new(&scan.table).ok()?)?;
+            let name = Name::new(&scan.table).ok()?;
+            let orders = derived.iter().find(|table| table.name == name);
+            let table = self.tables.get(&orders.map_or(name, order_table))?;
             let names = table.time.iter().flat_map(|time| [time.as_str(), "ts"]);
             let bound = names.filter_map(|name| scan.earliest_us.get(name)).max();
             let earliest_us = bound.map(|bound| match *bound {
@@ -275,10 +279,16 @@ impl ReadAnalysis<'_> {
             let source = &plan.rows.sources[query.source];
             let tests = query.tests.iter().chain(&query.checks);
             let earliest_us = tests.filter_map(|test| lower_bound(source, test)).max();
-            (source.table.name.clone(), earliest_us)
+            (order_table(&source.table), earliest_us)
         });
         reads.collect()
     }
+}
+
+/// The stored table whose maximum age limits the rows of `table`.
+fn order_table(table: &TableSchema) -> Name {
+    let stored = table.stored_tables().first().copied();
+    stored.unwrap_or(table).name.clone()
 }
 
 /// The earliest time of the rows for which `test` is true, if it has one, in microseconds.

@@ -9,13 +9,15 @@ use tagma_core::{
     business_event::{EventKind, MetricFormat, MetricRef, ResolvedMetric, resolve_metric},
     catalog::Catalog,
     number::Decimal,
+    schema::TableSchema,
+    segment::BindError,
 };
 
 use crate::{
     error::{Error, Result},
     service::{
         Context,
-        read::{internal_sql::select, point::ReadPoint},
+        read::{derived_tables::is_named_in, internal_sql::select_over, point::ReadPoint},
     },
 };
 
@@ -76,9 +78,18 @@ fn resolved(metric: &MetricRef, catalog: &Catalog) -> Option<ResolvedMetric> {
 fn all_metrics(catalog: &Catalog) -> Vec<MetricRef> {
     let mut metrics = Vec::new();
     for event in catalog.business_events_at(catalog.applied) {
-        // For a purchase, these repeat `orders` and `buyers`.
+        // For a purchase, these repeat `orders` and `buyers`. Over all time, every buyer is new.
         let is_alias = |metric: &MetricRef| {
-            event.kind == EventKind::Purchase && matches!(metric.name.as_str(), "count" | "people")
+            event.kind == EventKind::Purchase
+                && matches!(
+                    metric.name.as_str(),
+                    "count"
+                        | "people"
+                        | "new_buyers"
+                        | "returning_buyers"
+                        | "new_buyer_sales"
+                        | "returning_buyer_sales"
+                )
         };
         metrics.extend(event.metrics().into_iter().filter(|one| !is_alias(one)));
     }
@@ -97,7 +108,7 @@ fn is_computed_alike(old: &ResolvedMetric, new: &ResolvedMetric) -> bool {
         && events.all(|(old, new)| old.sources == new.sources)
 }
 
-/// Runs each distinct query once.
+/// Runs each distinct query once. The same SQL can read tables that are derived differently.
 struct Totals<'a> {
     context: &'a Context,
     point: &'a ReadPoint,
@@ -119,26 +130,30 @@ impl Totals<'_> {
         let scope = point.catalog.event_scope(point.index);
         let mut values = Vec::new();
         for measure in &metric.measures {
-            let sql = measure.total_sql(&metric.events[&measure.event], &scope);
-            let sql = sql.map_err(|error| Error::new(error.kind(), error.to_message()))?;
-            values.push(self.number(sql).await?);
+            let event = &metric.events[&measure.event];
+            let invalid = |error: BindError| Error::new(error.kind(), error.to_message());
+            let sql = measure.total_sql(event, &scope).map_err(invalid)?;
+            let mut derived = event.derived_tables(&scope).map_err(invalid)?;
+            derived.retain(|table| is_named_in(table, &sql));
+            values.push(self.number(&sql, derived).await?);
         }
         let value = metric.evaluate(&values);
         value.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))
     }
 
-    async fn number(&mut self, sql: String) -> Result<Value> {
-        if let Some(known) = self.by_sql.get(&sql) {
+    async fn number(&mut self, sql: &str, derived: Vec<TableSchema>) -> Result<Value> {
+        let key = format!("{sql} {derived:?}");
+        if let Some(known) = self.by_sql.get(&key) {
             return Ok(known.clone());
         }
-        let rows = select(self.context, self.point, &sql).await?;
+        let rows = select_over(self.context, self.point, derived, sql).await?;
         let cell = rows.first().and_then(|row| row.first());
         let number = cell.and_then(|cell| cell.to_text().parse::<Decimal>().ok());
         let value = number.map_or(Value::Null, |number| Value::Decimal {
             unscaled: number.unscaled(),
             scale: number.scale(),
         });
-        self.by_sql.insert(sql, value.clone());
+        self.by_sql.insert(key, value.clone());
         Ok(value)
     }
 }

@@ -429,6 +429,15 @@ fn is_outdated(
     if sql.may_read(old.name.as_str()) && old.outdates_live_reader(new, &in_sql) {
         return true;
     }
+    let mut others = sql.tables.iter().filter(|name| **name != old.name);
+    let derives = |name: &Name| {
+        catalog
+            .stored_table_names(name, catalog.applied)
+            .contains(&old.name)
+    };
+    if others.any(derives) && old.outdates_live_reader(new, &|_| true) {
+        return true;
+    }
     let conditions = catalog.all_conditions(tag, catalog.applied);
     conditions.iter().any(|expr| {
         let names = expr.tables().into_iter();

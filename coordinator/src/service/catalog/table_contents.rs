@@ -15,7 +15,7 @@ use super::definitions::{CatalogService, DeclaredTable};
 use crate::{
     error::{Error, Result},
     service::read::{
-        internal_sql::{Row, select},
+        internal_sql::{Row, select_with_guests},
         point::{ReadPoint, ReadRequest},
         result_cache::ResultCache,
     },
@@ -115,7 +115,7 @@ impl CatalogService {
             let key = (point.named_table(name.as_str())?, version);
             let count = Box::pin(async {
                 let sql = format!("SELECT count(*) FROM {}", quoted(name));
-                let rows = select(context, &point, &sql).await;
+                let rows = select_with_guests(context, &point, &sql).await;
                 rows.map(|rows| rows.first().map_or(0, |row| count_in(row, 0)))
             });
             counts.insert(name.to_string(), *cache.get(context, key, count).await?);
@@ -129,7 +129,8 @@ impl CatalogService {
         table: &TableSchema,
         zone: Zone,
     ) -> Result<TableContents> {
-        let mut groups: Vec<&[Column]> = table.columns.chunks(COLUMNS_PER_QUERY).collect();
+        let declared = Vec::from_iter(table.source_columns().cloned());
+        let mut groups: Vec<&[Column]> = declared.chunks(COLUMNS_PER_QUERY).collect();
         if groups.is_empty() {
             groups.push(&[]);
         }
@@ -141,9 +142,9 @@ impl CatalogService {
                     return Ok(Vec::new());
                 };
                 let sql = summary_sql(table, columns, Some(event));
-                select(&self.context, point, &sql).await
+                select_with_guests(&self.context, point, &sql).await
             };
-            let total = select(&self.context, point, &total_sql);
+            let total = select_with_guests(&self.context, point, &total_sql);
             let (total, events): (Vec<Row>, Vec<Row>) = try_join(total, events).await?;
             for row in &total {
                 contents.summary.add(row, columns, zone);

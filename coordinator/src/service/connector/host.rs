@@ -126,7 +126,11 @@ impl ConnectorHost for NodeHost {
         for text in values {
             let hash = match text.map(|text| rule.normalize(text)) {
                 Some(Normalized::Value(value)) => Some(key.hash(rule.number(), value.as_bytes())),
-                _ => None,
+                Some(Normalized::Invalid(_)) => None,
+                Some(Normalized::Empty | Normalized::Blocked(_)) | None => {
+                    matches.push(IdentifierMatch::Absent);
+                    continue;
+                }
             };
             let Some(hash) = hash.filter(|hash| !map.forest().is_quarantined(*hash)) else {
                 matches.push(IdentifierMatch::Unusable);

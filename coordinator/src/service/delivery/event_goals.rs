@@ -23,7 +23,7 @@ use tagma_core::{
     },
     catalog::Catalog,
     event_notice::EventNotice,
-    schema::{ColumnType, Name, TableKind},
+    schema::{ColumnType, Name, TableKind, TableSchema},
     segment::BindError,
     time::{MICROS_PER_DAY, Zone, local_date, print_timestamp, zone},
 };
@@ -56,6 +56,8 @@ struct GoalSql {
 /// The query of one source.
 struct SourceQuery {
     sql: String,
+    /// The tables of its branches, which can be derived.
+    tables: Vec<TableSchema>,
     /// The zone of its dates. `None`: it has timestamps.
     date_zone: Option<Zone>,
 }
@@ -72,6 +74,13 @@ pub(crate) async fn goal_notices(
     let mut notices = event_notices(context, &reader.point, &BTreeSet::from([name])).await?;
     notices.retain(|notice| !notice.is_empty());
     Ok(notices)
+}
+
+/// Whether a goal has amounts that the caller may see.
+pub(crate) async fn goal_has_revenue(context: &Context, goal: &Goal) -> Result<bool> {
+    let reader = PeopleReader::latest(context.clone()).await?;
+    let event = reader.business_event(&goal.table);
+    Ok(goal.value.is_some() || event.is_some_and(BusinessEvent::has_amount))
 }
 
 impl PeopleReader {
@@ -100,8 +109,13 @@ impl PeopleReader {
             tables.push(table);
         }
         let mut sources = Vec::new();
-        for SourceQuery { sql, date_zone } in queries {
-            let batches = self.select_from(tables.clone(), &sql).await?;
+        for query in queries {
+            let mut read = query.tables;
+            read.retain(|own| tables.iter().all(|known| known.name != own.name));
+            read.iter_mut().for_each(add_arrival_column);
+            read.extend_from_slice(&tables);
+            let batches = self.select_from(read, &query.sql).await?;
+            let date_zone = query.date_zone;
             let catalog = self.context.catalog();
             let changed = Arc::clone(&changed);
             sources.push(batches.map(move |batch| lines(&batch?, &changed, date_zone, &catalog)));
@@ -158,9 +172,11 @@ impl PeopleReader {
         for branch in expansion.branches.iter().filter(|one| !one.is_refund) {
             let all = expansion.branches.iter();
             let own = all.filter(|one| one.source_number == branch.source_number);
+            let tables = own.clone().map(|one| one.table.clone()).collect();
             let selects = Vec::from_iter(own.map(|one| one.sql(&expansion.columns, &[SEQ])));
             queries.push(SourceQuery {
                 sql: parts.query(&event.sources[branch.source_number], &selects),
+                tables,
                 date_zone: self.date_zone(branch)?,
             });
         }
@@ -191,7 +207,7 @@ impl GoalSql {
         });
         let mut before = format!("{TS} >= TIMESTAMP '{from}'");
         let mut after = format!("{TS} < TIMESTAMP '{until}' AND {filter}");
-        if selects.len() > 1 && !source.occurrence.is_empty() {
+        if selects.len() > 1 && source.has_key() {
             let order = format!("OVER (PARTITION BY oneid, {OCCURRENCE})");
             refunded = format!(
                 "CASE WHEN {OCCURRENCE} IS NULL THEN {refunded} ELSE coalesce(sum({refunded}) \
@@ -213,8 +229,10 @@ impl GoalSql {
     /// Whether refund lines have all that the condition reads, such as the returned category.
     fn filters_refunds(&self, source: &EventSource) -> bool {
         let properties = match &source.refunds {
-            Some(Refunds::Table(refunds)) => &refunds.properties,
-            _ => &source.properties,
+            Some(Refunds::Table(refunds)) => Vec::from_iter(&refunds.properties),
+            Some(_) => Vec::from_iter(&source.properties),
+            // Only its lines have refunds.
+            None => Vec::from_iter(source.all_properties()),
         };
         let mut columns = self.filter_columns.iter();
         columns.all(|name| name.as_str() == SOURCE || properties.iter().any(|own| own.0 == *name))

@@ -16,10 +16,9 @@ use arrow::array::RecordBatch;
 use futures::{StreamExt, TryStreamExt, stream::BoxStream};
 use tagma_core::{
     ErrorKind, LogIndex, Message, OneId, RowSeq, ToMessage, Value,
-    business_event::EventView,
     catalog::Catalog,
     message,
-    schema::{Column, ColumnType, RowSelection, TableKind, TableSchema},
+    schema::{Column, ColumnType, Name, RowSelection, TableKind, TableSchema},
     segment::{Expr, Scalar},
     sql_text::quoted,
     time::{TimeError, Zone, local_date, local_midnight, print_date, print_timestamp, zone},
@@ -149,14 +148,15 @@ async fn new_changes(
     for source in sources {
         rows.extend(source.new_events(reader, query, &mut arrivals).await?);
     }
-    rows.sort_unstable_by_key(|row| row.arrival);
+    rows.sort_unstable_by_key(|(place, _)| *place);
     let next = rows
         .get(NEW_EVENTS_MAX)
-        .map_or(arrivals.end, |row| row.arrival.min(arrivals.end));
-    rows.retain(|row| row.arrival < next);
+        .map_or(arrivals.end, |(place, _)| arrivals.end.min(*place));
+    rows.retain(|(place, _)| *place < next);
     if next < position.next {
         position = Position { next, ..after };
     }
+    let rows = rows.into_iter().map(|(_, row)| row).collect();
     Ok((rows, position.to_string()))
 }
 
@@ -178,12 +178,16 @@ pub(super) async fn old_events(
 fn is_unchanged(context: &Context, query: &EventQuery, after: Position) -> bool {
     let catalog = context.catalog();
     let name = query.table.to_lowercase();
-    let changes = &catalog.input_changes;
+    let is_quiet = |table: &Name| {
+        let stored = catalog.stored_table_names(table, catalog.applied);
+        catalog.input_changes.last_of_rows(&stored) <= after.index
+    };
     if let Some(event) = catalog.business_event_at(&name, catalog.applied) {
-        return changes.last_of_rows(event.sources.iter().map(|one| &one.table)) <= after.index;
+        let mut sources = event.sources.iter();
+        return sources.all(|one| is_quiet(&one.table) && one.lines_table().is_none_or(is_quiet));
     }
     let table = catalog.table_at(&name, catalog.applied);
-    table.is_some_and(|table| changes.last_of_rows([&table.name]) <= after.index)
+    table.is_some_and(|table| is_quiet(&table.name))
 }
 
 /// Sorts rows by arrival and keeps one call's. Returns the arrival of the first that it dropped.
@@ -201,7 +205,7 @@ impl PeopleReader {
             return self.people_table(name);
         };
         let scope = self.point.catalog.event_scope(self.point.index);
-        let view = event.view_schema(EventView::Lines, &scope);
+        let view = event.full_schema(&scope);
         view.map_err(|error| invalid(error.to_message()))
     }
 

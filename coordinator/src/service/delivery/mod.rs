@@ -32,7 +32,7 @@ pub(in crate::service) use self::consent_columns::unbound_warnings;
 pub(crate) use self::consent_columns::{
     consent_warnings, list_consent_columns, set_consent_column,
 };
-pub(crate) use self::event_goals::goal_notices;
+pub(crate) use self::event_goals::{goal_has_revenue, goal_notices};
 pub(crate) use self::host::ClusterHost;
 pub(crate) use self::leader_engine::LeaderEngine;
 pub(crate) use self::links::resolve_link;

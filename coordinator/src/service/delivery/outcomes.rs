@@ -106,6 +106,7 @@ impl OutcomeWriter {
             position: Some(position.to_owned()),
             people: Some(rows.iter().map(|row| row.oneid).collect()),
             letters: None,
+            copies: None,
             reservation: None,
         };
         let prepared = IngestService::new(context.clone()).prepare(write).await?;

@@ -208,6 +208,7 @@ impl Session {
             position: Some(position.to_string()),
             letters: None,
             people: None,
+            copies: None,
             reservation: None,
         };
         self.is_in_doubt = true;

@@ -1,5 +1,6 @@
 //! People: lookup by identifier, evidence, operator changes, re-resolution and erasure.
 
+pub(super) mod child_placement;
 pub(super) mod erase;
 pub(super) mod evidence;
 pub(super) mod history_change;

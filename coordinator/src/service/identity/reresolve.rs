@@ -20,6 +20,7 @@ use tagma_core::{
 use tagma_identity::reresolve::Outcome;
 
 use super::{
+    child_placement::children_placed_within,
     history_scan::{Groups, HistoryScan, halve},
     lookup::IdentityService,
     merge_waiters::MergeWaiters,
@@ -178,10 +179,14 @@ impl IdentityService {
             .wait_for(|_| known().is_none_or(|reresolution| reresolution.finished.is_some()));
         // Not yet is an answer, too.
         let _ = tokio::time::timeout(RERESOLVE_STEP, ended).await;
-        let reresolution = known().ok_or_else(|| {
+        let mut reresolution = known().ok_or_else(|| {
             let message = format!("no re-resolution was started at index {begun}");
             Error::new(ErrorKind::NotFound, message)
         })?;
+        if let Some(finished) = reresolution.finished {
+            let placed = children_placed_within(context, finished, RERESOLVE_STEP).await?;
+            reresolution.finished = placed.map(|_| finished);
+        }
         Ok(ReresolveProgress {
             reresolution,
             people_left: match reresolution.finished {

@@ -178,6 +178,7 @@ impl Replay {
             position: None,
             people: None,
             letters: Some(letters),
+            copies: None,
             reservation: None,
         };
         let parts = context.clone();

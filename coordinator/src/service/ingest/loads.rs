@@ -5,7 +5,9 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use futures::{Stream, StreamExt};
 use tagma_core::{
     ErrorKind, ErrorReason, LogIndex, Term,
-    catalog::{Command, LoadInfo, LoadState, OpenLoad, Outcome, Producer, ProducerId, Recorded},
+    catalog::{
+        Catalog, Command, LoadInfo, LoadState, OpenLoad, Outcome, Producer, ProducerId, Recorded,
+    },
     limits::PRODUCER_NAME_BYTES_MAX,
     message,
     quality::FileProfile,
@@ -23,6 +25,9 @@ use crate::{
         Context,
         authn::Caller,
         identity::{
+            child_placement::{
+                COPY_PRODUCER, WaitingRows, children_placed, children_placed_within, is_related,
+            },
             merge_waiters::MergeWaiters,
             shared_values::{pending_splits, splits_applied},
         },
@@ -64,6 +69,10 @@ pub(crate) struct Load {
     pub(crate) settled: LogIndex,
     /// From this index on it is as if it had never been; 0: it was not undone.
     pub(crate) undone: LogIndex,
+    /// Those of its rows that were stored as guests.
+    pub(crate) guests: u64,
+    /// Of its table and that table's children; known once it is `settled`.
+    pub(crate) waiting: Vec<WaitingRows>,
 }
 
 /// Which loads to list.
@@ -123,10 +132,10 @@ async fn confirmed<T>(raft: &RaftNode, term: Term, answer: Result<T>) -> Result<
 }
 
 /// Whether merges have landed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MergeProgress {
-    /// All have, from this index on.
-    Done(LogIndex),
+    /// All have, from this index on, and child rows are with their parents, except for these.
+    Done(LogIndex, Vec<WaitingRows>),
     /// So many have not.
     Pending(u64),
 }
@@ -179,6 +188,7 @@ impl IngestService {
             return Err(Error::new(ErrorKind::NotFound, message));
         }
         catalog.check_user_table(&open.table)?;
+        check_stores_rows(&catalog, open.table.as_str())?;
         let applied = propose_accepted(&self.context.raft, Command::OpenLoad(open), None).await?;
         let load = self.load(applied.outcome)?;
         match load.state.finished {
@@ -283,11 +293,12 @@ impl IngestService {
     }
 
     /// Validates a write outside the sequencer.
-    pub(in crate::service) async fn prepare(&self, raw: RawWrite) -> Result<PreparedWrite> {
+    pub(crate) async fn prepare(&self, raw: RawWrite) -> Result<PreparedWrite> {
         self.context.room.check()?;
         let context = self.context.clone();
         let prepare = move || {
             let catalog = context.catalog();
+            check_stores_rows(&catalog, &raw.table.to_lowercase())?;
             Preparer::new(&catalog, context.directory.key()).prepare(raw)
         };
         let prepared = tokio::task::spawn_blocking(prepare).await;
@@ -307,7 +318,8 @@ impl IngestService {
         let catalog = self.context.catalog();
         let known = catalog.producer_names.values();
         let known = known.filter_map(|id| Some((*id, catalog.producers.get(id)?)));
-        let streams = known.filter(|(_, producer)| producer.stream_name().is_some());
+        let is_listed = |name: &str| name != COPY_PRODUCER;
+        let streams = known.filter(|(_, producer)| producer.stream_name().is_some_and(is_listed));
         Ok(streams
             .map(|(id, producer)| (id, producer.clone()))
             .collect())
@@ -339,15 +351,28 @@ impl IngestService {
         }
     }
 
-    /// Waits for a while until merges decided up to `through` have landed. Answers the index from
-    /// which they have, or how many have not.
+    /// Waits for a while until merges decided up to `through` have landed, and child rows have
+    /// followed their parents. Answers the index from which they have, or how many merges have not.
+    /// `table` was written to; empty: any.
     ///
     /// # Errors
     /// Unavailable where this node is going down.
-    pub(crate) async fn await_merges(&self, through: LogIndex) -> Result<MergeProgress> {
+    pub(crate) async fn await_merges(
+        &self,
+        table: &str,
+        through: LogIndex,
+    ) -> Result<MergeProgress> {
         self.context.leads().await;
         match tokio::time::timeout(SETTLING_STEP, self.landed(through)).await {
-            Ok(Some(index)) => Ok(MergeProgress::Done(index)),
+            Ok(Some(index)) if !table.is_empty() && !is_related(&self.context, table) => {
+                Ok(MergeProgress::Done(index, Vec::new()))
+            }
+            Ok(Some(_)) => {
+                let placed = children_placed_within(&self.context, through, SETTLING_STEP).await?;
+                let index = self.context.catalog().applied;
+                let done = |waiting| MergeProgress::Done(index, waiting);
+                Ok(placed.map_or(MergeProgress::Pending(1), done))
+            }
             Ok(None) => Err(Error::new(
                 ErrorKind::Unavailable,
                 "the node is shutting down",
@@ -391,14 +416,15 @@ impl IngestService {
         landed.ok().flatten().ok_or_else(pending)
     }
 
-    /// A finished load once every merge that its rows decided has landed.
+    /// A finished load once every merge that its rows decided has landed, and child rows have
+    /// followed their parents.
     ///
     /// # Errors
     /// Unavailable where that takes too long: the rows are in all the same.
     async fn settled(&self, mut load: Load) -> Result<Load> {
         let landed = self.landed(load.state.last_index);
         let landed = tokio::time::timeout(SETTLING_PATIENCE, landed).await;
-        load.settled = landed.ok().flatten().ok_or_else(|| {
+        landed.ok().flatten().ok_or_else(|| {
             let message = message!(
                 "merges_pending",
                 "all rows were loaded, but the resulting merges have not been applied yet: see \
@@ -406,7 +432,26 @@ impl IngestService {
             );
             Error::new(ErrorKind::Unavailable, message)
         })?;
+        if is_related(&self.context, load.table.as_str()) {
+            let mut waiting = children_placed(&self.context, load.state.last_index).await?;
+            waiting.retain(|rows| rows.table == load.table || rows.parent == load.table);
+            load.waiting = waiting;
+        }
+        load.settled = self.context.catalog().applied;
         Ok(load)
+    }
+
+    /// Those of `waiting` whose table the caller may see.
+    pub(crate) async fn visible(&self, mut waiting: Vec<WaitingRows>) -> Vec<WaitingRows> {
+        if !waiting.is_empty() {
+            let catalog = self.context.listed_catalog().await;
+            waiting.retain(|rows| {
+                catalog
+                    .table_at(rows.table.as_str(), catalog.applied)
+                    .is_some()
+            });
+        }
+        waiting
     }
 
     /// One page of the loads, newest first.
@@ -476,8 +521,27 @@ impl Load {
             mapping: mapping.to_owned(),
             settled: LogIndex::ZERO,
             undone: undone_at(info),
+            guests: producer.guests,
+            waiting: Vec::new(),
         })
     }
+}
+
+/// Rejects a table whose rows are the elements of an array in its parent.
+fn check_stores_rows(catalog: &Catalog, table: &str) -> Result<()> {
+    let schema = catalog.table_at(table, catalog.applied);
+    let schema = schema.filter(|schema| schema.parent_array().is_some());
+    let Some(parent) = schema.and_then(|schema| schema.parent.as_ref()) else {
+        return Ok(());
+    };
+    let message = message!(
+        "array_table_is_read_only",
+        "table `{table}` is read from an array in `{parent}`, and cannot be loaded: load \
+         `{parent}` instead",
+        table,
+        parent = parent.table
+    );
+    Err(Error::new(ErrorKind::Invalid, message))
 }
 
 fn undone_at(info: &LoadInfo) -> LogIndex {
@@ -488,6 +552,10 @@ fn judge_name(name: &str) -> Result<()> {
     if name.len() > PRODUCER_NAME_BYTES_MAX {
         let message = format!("a producer name must be at most {PRODUCER_NAME_BYTES_MAX} bytes");
         return Err(Error::new(ErrorKind::Invalid, message).because(ErrorReason::TooLarge));
+    }
+    if name == COPY_PRODUCER {
+        let message = format!("the producer name `{name}` is reserved: choose another");
+        return Err(Error::new(ErrorKind::Invalid, message));
     }
     Ok(())
 }

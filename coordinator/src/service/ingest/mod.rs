@@ -2,6 +2,7 @@
 
 mod dead_letter_replay;
 pub(super) mod dead_letters;
+pub(super) mod erased_children;
 pub(super) mod erasure;
 pub(super) mod loads;
 pub(super) mod quality;

@@ -1,7 +1,7 @@
 //! The quality of sources: what is kept of finished loads, how each differs from the one before.
 
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, Message,
     catalog::{Catalog, ProducerId},
     quality::{Drift, FileProfile, LoadQuality, drift},
     schema::{ColumnType, Name},
@@ -10,7 +10,7 @@ use tagma_core::{
 use super::shared_keys::shared_keys_warning;
 use crate::{
     error::{Error, Result},
-    service::Context,
+    service::{Context, read::order_notices::waiting_warning},
 };
 
 /// Reads the quality of loads.
@@ -62,14 +62,16 @@ impl QualityService {
     }
 
     /// Warnings about the rows of a table that [`QualityService::list`] has accepted.
-    pub(crate) async fn warnings(&self, table: &str) -> Vec<String> {
+    pub(crate) async fn warnings(&self, table: &str) -> Vec<Message> {
         let table = Name::new(table).ok();
         let Some(table) = table.filter(|_| self.context.caller.sees_statistics()) else {
             return Vec::new();
         };
         let catalog = self.context.listed_catalog().await;
-        let mut warnings = version_warnings(&catalog, &table).unwrap_or_default();
-        warnings.extend(shared_keys_warning(&self.context, &table).await);
+        let mut texts = version_warnings(&catalog, &table).unwrap_or_default();
+        texts.extend(shared_keys_warning(&self.context, &table).await);
+        let mut warnings = Vec::from_iter(texts.into_iter().map(Message::from));
+        warnings.extend(waiting_warning(&self.context, &table).await);
         warnings
     }
 

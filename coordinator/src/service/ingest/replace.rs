@@ -20,6 +20,7 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     sequencer::PeopleChange,
+    service::identity::child_placement::{children_placed, is_related},
 };
 
 /// A replacement is held if it deletes more than this percentage of the keys...
@@ -96,7 +97,11 @@ impl IngestService {
             let entry = all.entry((table.clone(), loads, allow_deletions, keep_newer));
             entry.or_insert_with_key(start).clone()
         };
-        outcome.await
+        let outcome = outcome.await?;
+        if is_related(self.context(), table.as_str()) {
+            children_placed(self.context(), outcome.index).await?;
+        }
+        Ok(outcome)
     }
 
     async fn replace(&self, request: ReplaceRequest) -> Result<ReplaceOutcome> {

@@ -17,7 +17,9 @@ use crate::{
     sequencer::PeopleChange,
     service::{
         Context,
-        identity::{erase::UndoDamage, merge_waiters::MergeWaiters},
+        identity::{
+            child_placement::children_placed_within, erase::UndoDamage, merge_waiters::MergeWaiters,
+        },
     },
 };
 
@@ -99,7 +101,12 @@ impl IngestService {
                 "the undone load is missing from the catalog",
             )
         };
-        let undone = self.undone(id).ok_or_else(vanished)?;
+        let mut undone = self.undone(id).ok_or_else(vanished)?;
+        let is_repaired = undone.settled.is_some();
+        if let Some(settled) = undone.settled {
+            let placed = children_placed_within(context, settled, SETTLING_STEP).await?;
+            undone.settled = placed.map(|_| settled);
+        }
         context.in_touch()?;
         let catalog = context.catalog();
         let producer = catalog.producers.get(&id);
@@ -109,6 +116,8 @@ impl IngestService {
             was_undone,
             people_left: match undone.settled {
                 Some(_) => 0,
+                // Only child rows are still moving.
+                None if is_repaired => 1,
                 // Nobody has begun to look.
                 None => UndoProgress::shared(context)
                     .of(id)

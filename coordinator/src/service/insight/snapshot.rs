@@ -18,7 +18,10 @@ use crate::{
     query::{Question, Router},
     service::{
         host::NodeSnapshot,
-        read::{internal_sql::select, selections},
+        read::{
+            internal_sql::{select, select_with_guests},
+            selections,
+        },
     },
 };
 
@@ -82,6 +85,10 @@ impl tagma_insight::Snapshot for NodeSnapshot {
 
     async fn select(&self, sql: &str) -> Result<Vec<Vec<Value>>> {
         select(&self.context, &self.point, sql).await
+    }
+
+    async fn select_with_guests(&self, sql: &str) -> Result<Vec<Vec<Value>>> {
+        select_with_guests(&self.context, &self.point, sql).await
     }
 
     async fn sql_within(&self, audience: &Bound) -> Result<Box<dyn AudienceSql>> {

@@ -88,6 +88,7 @@ impl tagma_manual_tags::Host for NodeHost {
             position: None,
             people: Some(batch.people.repeat(batch.rows.len())),
             letters: None,
+            copies: None,
             reservation: None,
         };
         let ingest = IngestService::new(self.context.clone());

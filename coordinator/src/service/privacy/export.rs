@@ -19,7 +19,10 @@ use crate::{
     query::Recent,
     service::{
         Context, delivery,
-        identity::lookup::{IdentityService, PersonName},
+        identity::{
+            child_placement::children_placed,
+            lookup::{IdentityService, PersonName},
+        },
         read::{
             point::{ReadPoint, ReadRequest},
             refusals::refusing,
@@ -50,6 +53,8 @@ pub(crate) async fn export_person(
         );
         return Err(Error::new(ErrorKind::PermissionDenied, message));
     }
+    // Until it has followed its parent, a child row may be stored with another person.
+    children_placed(context, context.catalog().applied).await?;
     let read = ReadRequest {
         linearizable: true,
         ..ReadRequest::default()
@@ -195,10 +200,12 @@ async fn lists(context: &Context, point: &ReadPoint, oneid: OneId) -> Result<Val
 async fn tables(context: &Context, point: &ReadPoint, person: OneId) -> Result<Vec<TableRows>> {
     let names = point.catalog.table_names_at(point.index).into_iter();
     let schemas = names.filter_map(|name| point.table(name.as_str()));
+    // The rows of an array table are in its parent's column.
+    let schemas = schemas.filter(|one| one.parent_array().is_none());
     let schemas: Vec<TableSchema> = schemas.filter(|one| one.kind.is_of_people()).collect();
     let (mut tables, mut bytes) = (Vec::new(), 0);
-    for table in schemas {
-        let mut rows = Vec::new();
+    for mut table in schemas {
+        let mut rows: Vec<Vec<(String, String)>> = Vec::new();
         let mut page = Recent {
             person,
             tables: vec![table.clone()],
@@ -223,6 +230,10 @@ async fn tables(context: &Context, point: &ReadPoint, person: OneId) -> Result<V
                 break;
             }
         }
+        for row in &mut rows {
+            row.retain(|(name, _)| !table.is_internal_column(name));
+        }
+        table.columns = table.source_columns().cloned().collect();
         if !rows.is_empty() {
             tables.push(TableRows { table, rows });
         }

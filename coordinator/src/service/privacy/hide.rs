@@ -1,23 +1,36 @@
-//! Commits the entry that hides people, with the hashes of their rows that are dated in the future.
+//! Commits the entry that hides people, with the hashes of their rows that are dated in the future,
+//! and of their keys in parent tables.
 
-use futures::future::try_join_all;
+use std::collections::BTreeSet;
+
+use futures::{TryStreamExt, future::try_join_all};
 use tagma_core::{
     LogIndex, RowSeq,
     catalog::{Catalog, RequestId},
-    row_changes::RowSet,
+    row_changes::{RelatedRows, RelatedScan, RowSet},
 };
 use tagma_identity::{IdentifierHash, Suppression};
-use tagma_journal::{Erasure, ErasureTarget, PlannedRows, PlannedSearch};
+use tagma_journal::{Erasure, ErasureTarget, PlannedRows, PlannedSearch, parent_key_hashes};
 use tagma_privacy::Hide;
 
 use crate::{
     error::Result,
-    service::{Context, identity::erase::erase},
+    keys::blocking,
+    service::{
+        Context,
+        identity::{child_placement::related_tables, erase::erase},
+    },
 };
+
+/// The rows of the erased people whose hashes are suppressed.
+struct RowSearch {
+    rows: PlannedSearch,
+    suppression: Suppression,
+}
 
 /// Returns the index of the entry.
 pub(super) async fn hide(context: &Context, hide: Hide, request: RequestId) -> Result<LogIndex> {
-    let (before, search) = (context.catalog(), planned_search(context, &hide));
+    let (before, search) = (context.catalog(), row_search(context, &hide));
     let people = hide.people.into_iter().map(|person| ErasureTarget {
         person: person.oneid,
         previewed: hide.is_confirmed.then_some(person.identifiers),
@@ -25,7 +38,7 @@ pub(super) async fn hide(context: &Context, hide: Hide, request: RequestId) -> R
     let erasure = Erasure {
         people: people.collect(),
         blocked: hide.blocked,
-        planned_rows: planned_rows(context, &before, search.as_ref()).await?,
+        planned_rows: row_hashes(context, &before, search.as_ref()).await?,
         suppression: hide.suppression,
         dead_letters: hide.dead_letters,
         ..Erasure::default()
@@ -43,7 +56,7 @@ pub(super) async fn hide(context: &Context, hide: Hide, request: RequestId) -> R
 /// Adds the rows that arrived after the first search, at `searched`, and before the entry.
 async fn add_late_rows(
     context: &Context,
-    mut search: PlannedSearch,
+    mut search: RowSearch,
     searched: LogIndex,
     request: &RequestId,
 ) -> Result<()> {
@@ -52,10 +65,10 @@ async fn add_late_rows(
     if producers.all(|producer| producer.last_index <= searched) {
         return Ok(());
     }
-    search.from = RowSeq::end_of(searched).0;
+    search.rows.from = RowSeq::end_of(searched).0;
     let late = Erasure {
-        planned_rows: planned_rows(context, &catalog, Some(&search)).await?,
-        suppression: Some(Suppression::Before(search.cutoff_us)),
+        planned_rows: row_hashes(context, &catalog, Some(&search)).await?,
+        suppression: Some(search.suppression),
         ..Erasure::default()
     };
     if !late.planned_rows.is_empty() {
@@ -64,30 +77,79 @@ async fn add_late_rows(
     Ok(())
 }
 
-/// `None` unless a newer row can bring one of the people back.
-fn planned_search(context: &Context, hide: &Hide) -> Option<PlannedSearch> {
-    let Some(Suppression::Before(cutoff_us)) = hide.suppression else {
-        return None;
-    };
+/// `None` if later rows of the people are accepted.
+fn row_search(context: &Context, hide: &Hide) -> Option<RowSearch> {
+    let suppression = hide.suppression?;
     let people = hide.people.iter();
     let oneids = people.flat_map(|person| person.merged.iter().chain([&person.oneid]));
     let mut oneids = Vec::from_iter(oneids.map(|oneid| oneid.get()));
     oneids.sort_unstable();
-    (!oneids.is_empty()).then(|| PlannedSearch {
+    let rows = PlannedSearch {
         people: RowSet::of(&oneids),
         map: context.directory.snapshot(),
         key: context.directory.key().clone(),
-        cutoff_us,
+        cutoff_us: match suppression {
+            Suppression::Before(cutoff_us) => cutoff_us,
+            Suppression::Permanent => i64::MAX,
+        },
         from: 0,
-    })
+    };
+    (!oneids.is_empty()).then_some(RowSearch { rows, suppression })
+}
+
+async fn row_hashes(
+    context: &Context,
+    catalog: &Catalog,
+    search: Option<&RowSearch>,
+) -> Result<Vec<IdentifierHash>> {
+    let Some(search) = search else {
+        return Ok(Vec::new());
+    };
+    let every_version = RelatedRows::ParentKeys {
+        people: search.rows.people.clone(),
+        from: search.rows.from,
+    };
+    let mut hashes = parent_keys(context, catalog, &every_version).await?;
+    // Otherwise no row can bring one of the people back, whatever its date.
+    if let Suppression::Before(_) = search.suppression {
+        hashes.extend(planned_rows(context, catalog, &search.rows).await?);
+    }
+    Ok(hashes.into_iter().collect())
+}
+
+/// The hashes of the keys of the rows `wanted` in all tables with children.
+pub(super) async fn parent_keys(
+    context: &Context,
+    catalog: &Catalog,
+    wanted: &RelatedRows,
+) -> Result<BTreeSet<IdentifierHash>> {
+    let mut hashes = BTreeSet::new();
+    let mut searched = BTreeSet::new();
+    for tables in related_tables(catalog) {
+        if !searched.insert(&tables.parent.name) {
+            continue;
+        }
+        let scan = RelatedScan {
+            parent: tables.parent.clone(),
+            child: None,
+            rows: wanted.clone(),
+        };
+        let mut found = context.router.scan_related(catalog, &scan).await?;
+        while let Some(rows) = found.try_next().await? {
+            let parent = tables.parent.clone();
+            let key = context.directory.key().clone();
+            hashes.extend(blocking(move || parent_key_hashes(&parent, &key, rows)).await?);
+        }
+    }
+    Ok(hashes)
 }
 
 async fn planned_rows(
     context: &Context,
     catalog: &Catalog,
-    search: Option<&PlannedSearch>,
+    search: &PlannedSearch,
 ) -> Result<Vec<IdentifierHash>> {
-    let readers = search.map_or(Ok(Vec::new()), |search| search.readers(catalog))?;
+    let readers = search.readers(catalog)?;
     let shards = Vec::from_iter(catalog.shards.keys().copied());
     let mut scans = Vec::with_capacity(readers.len());
     for reader in readers {

@@ -7,17 +7,22 @@ use tagma_core::{
     ErrorKind, LogIndex, OneId, ToMessage,
     catalog::{Catalog, Command},
     message,
+    row_changes::{RelatedRows, RowSet},
 };
 use tagma_identity::{IdentifierHash, IdentityMap, Normalized, TypeRule};
 use tagma_journal::IdentifierScanner;
 use tagma_privacy::{Lookup, Person, quoted_literals, redacted_definitions};
 
+use super::hide::parent_keys;
 use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
     service::{
         Context,
-        identity::lookup::{IdentityService, PersonName, type_rule},
+        identity::{
+            child_placement::related_tables,
+            lookup::{IdentityService, PersonName, type_rule},
+        },
         ingest::{dead_letters::DeadLetter, erasure::find_dead_letters},
         read::point::{ReadPoint, ReadRequest},
     },
@@ -185,7 +190,8 @@ pub(super) async fn identifier_values(
     Ok(all)
 }
 
-/// The dead letters that contain one of the identifiers. A shared one may be another person's.
+/// The dead letters that contain one of the identifiers, or are children of a row that one of their
+/// owners has. A shared identifier may be another person's.
 pub(super) async fn dead_letters(
     context: &Context,
     identifiers: &[IdentifierHash],
@@ -196,7 +202,39 @@ pub(super) async fn dead_letters(
     if own.is_empty() {
         return Ok(Vec::new());
     }
+    let keys = own_parent_keys(context, &map, &own).await?;
+    own.extend(keys);
     find_dead_letters(context, &own).await
+}
+
+/// The hashes of the parent keys that the owners of `identifiers` have now.
+#[tagma_macros::boxed]
+async fn own_parent_keys(
+    context: &Context,
+    map: &IdentityMap,
+    identifiers: &[IdentifierHash],
+) -> Result<BTreeSet<IdentifierHash>> {
+    let catalog = context.catalog();
+    if related_tables(&catalog).is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    let mut roots = BTreeSet::new();
+    for hash in identifiers {
+        let origin = map.lookup(*hash);
+        let origin = origin.map_err(|error| Error::wrap(error.kind(), &error))?;
+        roots.extend(origin.map(|origin| map.forest().root(origin.oneid)));
+    }
+    let mut oneids = Vec::new();
+    for root in roots {
+        oneids.extend(map.forest().subtree(root).into_iter().map(OneId::get));
+    }
+    if oneids.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    oneids.sort_unstable();
+    let people = RowSet::of(&oneids);
+    let wanted = RelatedRows::OwnParents { people };
+    parent_keys(context, &catalog, &wanted).await
 }
 
 /// The definitions with a literal that is one of the identifiers, such as `segment vip`.

@@ -22,7 +22,14 @@ use crate::{
     error::{Error, Result},
     query::PurgeCall,
     sequencer::Erasure,
-    service::{Context, archive, identity::erase::erase},
+    service::{
+        Context, archive,
+        identity::{
+            child_placement::{children_placed, related_tables},
+            erase::erase,
+        },
+        ingest::erased_children::erase_children,
+    },
 };
 
 /// The prefixes whose objects [`Needed`] judges. Shards delete their own.
@@ -108,6 +115,12 @@ pub(in crate::service) async fn purge_shards(
 }
 
 async fn start(context: &Context, through: LogIndex) -> Result<ShardPurge> {
+    // The rows of an erased person may include children of a parent that is now another person's.
+    let catalog = context.catalog();
+    children_placed(context, catalog.applied).await?;
+    for tables in related_tables(&catalog) {
+        erase_children(context, &tables.child.name).await?;
+    }
     let erased = erase_older_versions(context).await?;
     let catalog = context.catalog();
     Ok(ShardPurge {

@@ -26,6 +26,11 @@ impl SqlSnapshot {
             &point.cluster_zone,
         );
         snapshot.workload = Workload::AdHoc;
+        snapshot.reads_guests = true;
+        snapshot.is_user_sql = true;
+        let metrics = point.catalog.metrics_at(point.index);
+        snapshot.metrics = Some(metrics.into_iter().cloned().collect());
+        snapshot.offer_identifiers(sql.unwrap_or_default());
         let plain = sql
             .map(str::to_lowercase)
             .filter(|sql| !CATALOG_WORDS.iter().any(|word| sql.contains(word)));

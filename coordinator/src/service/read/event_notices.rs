@@ -1,5 +1,5 @@
 //! Finds the lines that business events exclude without the user having decided so, and
-//! amounts in several currencies.
+//! amounts in several currencies. `order_notices` finds the problems of their orders.
 //!
 //! Each coordinator keeps the last result per event. While that is empty, only newer rows are
 //! read. Otherwise the lines are counted again after every change of the event's tables, and for
@@ -12,7 +12,8 @@ use tagma_cache::WeightedCache;
 use tagma_core::{
     ErrorKind, LogIndex, Message, RowSeq, ToMessage, Value,
     business_event::{
-        Branch, BusinessEvent, EventRead, Expansion, Lines, NO_TIME, UNCLASSIFIED, column, expand,
+        Branch, BusinessEvent, EventRead, Expansion, Grain, Lines, NO_TIME, UNCLASSIFIED, column,
+        expand,
     },
     event_notice::{EventNotice, EventWarning, ExcludedLines},
     job::SqlRowScope,
@@ -29,6 +30,8 @@ use super::{
     global_sql::SqlSnapshot,
     internal_sql::{Row, select_unscoped},
     notice_limits::{BackgroundSearches, PendingNotices, warnings_within_timeout},
+    order_notices::order_problems,
+    order_queries::stored_form,
     point::ReadPoint,
     selections::sql_row_scope,
 };
@@ -77,11 +80,54 @@ pub(in crate::service) async fn event_notices(
     let mut notices = Vec::new();
     for name in names {
         if let Some(event) = point.catalog.business_event_at(name.as_str(), point.index) {
-            let search = Search::new(context, point, event)?;
-            notices.push(search.notice().await?);
+            notices.push(notice(context, point, event).await?);
         }
     }
     Ok(notices)
+}
+
+async fn notice(
+    context: &Context,
+    point: &ReadPoint,
+    event: &BusinessEvent,
+) -> Result<EventNotice> {
+    let groups = excluded_groups(context, point, event).await?;
+    let mixed = currency_warning(context, point, event).await?;
+    let name = &event.name;
+    let version = point
+        .catalog
+        .business_event_version(name.as_str(), point.index);
+    let orders = order_problems(context, point, event).await?;
+    let of_class = |class| Vec::from_iter(groups.iter().filter_map(|row| excluded(row, class)));
+    Ok(EventNotice {
+        event: name.clone(),
+        version: version.unwrap_or_default(),
+        confirmed: event.confirmed,
+        unclassified: of_class(UNCLASSIFIED),
+        without_time: of_class(NO_TIME),
+        mixes_currencies: mixed.is_some(),
+        order_problems: orders.problems,
+        has_unchecked_orders: !orders.is_complete,
+    })
+}
+
+/// Statuses and times are those of stored rows. Orders are joined only for the amounts of the
+/// lines that are excluded.
+async fn excluded_groups(
+    context: &Context,
+    point: &ReadPoint,
+    event: &BusinessEvent,
+) -> Result<Vec<Row>> {
+    let stored = stored_form(event, &point.catalog.event_scope(point.index));
+    let groups = Search::new(context, point, &stored)?.in_row_scope().await?;
+    let mut joined = event.clone();
+    for source in &mut joined.sources {
+        source.matches_refunds = false;
+    }
+    if groups.is_empty() || joined == stored {
+        return Ok(groups);
+    }
+    Search::new(context, point, &joined)?.in_row_scope().await
 }
 
 /// The warnings about `events`, and about the events that `tags` read, directly or not. A search
@@ -142,15 +188,13 @@ pub(in crate::service) async fn currency_warning(
 }
 
 /// The counted lines with their [`CURRENCY`]; `None` if no source has a currency to compare.
-pub(in crate::service) fn currency_lines(
-    point: &ReadPoint,
-    event: &BusinessEvent,
-) -> Result<Option<Expansion>> {
+fn currency_lines(point: &ReadPoint, event: &BusinessEvent) -> Result<Option<Expansion>> {
+    let scope = CatalogScope::new(&point.catalog, point.index, &point.cluster_zone);
     let mut extended: Option<BusinessEvent> = None;
     for (position, source) in event.sources.iter().enumerate() {
         let table = point.catalog.table_at(source.table.as_str(), point.index);
         if let Some(name) = table.and_then(|table| currency_column(table, source)) {
-            let copy = extended.get_or_insert_with(|| event.clone());
+            let copy = extended.get_or_insert_with(|| stored_form(event, &scope));
             let property = Name::new(CURRENCY).expect("a valid name");
             copy.sources[position]
                 .properties
@@ -160,7 +204,6 @@ pub(in crate::service) fn currency_lines(
     let Some(extended) = extended else {
         return Ok(None);
     };
-    let scope = CatalogScope::new(&point.catalog, point.index, &point.cluster_zone);
     let lines = expand(
         &extended,
         &scope,
@@ -169,6 +212,17 @@ pub(in crate::service) fn currency_lines(
     lines
         .map(Some)
         .map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))
+}
+
+/// The last entry that may have changed the rows of an event. An array table has its parent's.
+pub(super) fn last_write(point: &ReadPoint, event: &BusinessEvent) -> LogIndex {
+    let mut names = event.tables();
+    for name in event.tables() {
+        let table = point.whole.table_at(name.as_str(), point.index);
+        let parent = table.and_then(|table| table.parent.as_ref());
+        names.extend(parent.map(|parent| &parent.table));
+    }
+    point.whole.input_changes.last_of_rows(names)
 }
 
 /// The search for the excluded lines of one event, or for its currencies.
@@ -185,7 +239,8 @@ struct Search {
 impl Search {
     fn new(context: &Context, point: &ReadPoint, event: &BusinessEvent) -> Result<Self> {
         let scope = CatalogScope::new(&point.catalog, point.index, &point.cluster_zone);
-        let read = EventRead::new(&needed_columns(event), Lines::All);
+        let mut read = EventRead::new(&needed_columns(event), Lines::All);
+        read.grain = Grain::Orders;
         let mut lines = expand(event, &scope, &read)
             .map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))?;
         let branches = lines.branches.iter();
@@ -215,36 +270,27 @@ impl Search {
         self.run(None, within).await
     }
 
-    async fn notice(&self) -> Result<EventNotice> {
-        let point = &self.point;
-        let groups = self.in_row_scope().await?;
-        let mixed = currency_warning(&self.context, point, &self.event).await?;
-        let name = &self.event.name;
-        let version = point
-            .catalog
-            .business_event_version(name.as_str(), point.index);
-        let of_class = |class| Vec::from_iter(groups.iter().filter_map(|row| excluded(row, class)));
-        Ok(EventNotice {
-            event: name.clone(),
-            version: version.unwrap_or_default(),
-            confirmed: self.event.confirmed,
-            unclassified: of_class(UNCLASSIFIED),
-            without_time: of_class(NO_TIME),
-            mixes_currencies: mixed.is_some(),
-        })
+    /// Whether a new row can change the lines of earlier rows.
+    fn reads_derived(&self) -> bool {
+        let mut branches = self.lines.branches.iter();
+        branches.any(|branch| branch.table.derivation.is_some())
     }
 
     async fn of_all_people(&self) -> Result<Vec<Row>> {
         let point = &self.point;
         let sql = self.sql(&Vec::from_iter(&self.lines.branches), None);
         // The clearance decides which rows of the outcomes table are visible.
-        let key = format!("{:?} {sql}", point.caller.label_limit());
+        let mut key = format!("{:?} {sql}", point.caller.label_limit());
+        if self.reads_derived() {
+            // The SQL does not show how a table is derived.
+            key += &format!("{:?}", self.event.sources);
+        }
         let searches = self.context.state::<LastSearches>();
         let entry = searches.0.get_or_insert_with(key, 1, Arc::default);
         // Concurrent requests wait for one search.
         let last = entry.lock_owned().await;
         let removal = last_removal(&point.whole);
-        let written = point.whole.input_changes.last_of_rows(self.event.tables());
+        let written = last_write(point, &self.event);
         let mut clean_at = None;
         if let Some(known) = last.as_ref().filter(|known| known.removal == removal) {
             let is_unchanged =
@@ -252,7 +298,8 @@ impl Search {
             if is_unchanged || known.index == point.index {
                 return Ok(known.groups.clone());
             }
-            let only_appended = (self.last_rewrite()..point.index).contains(&known.index);
+            let only_appended =
+                !self.reads_derived() && (self.last_rewrite()..point.index).contains(&known.index);
             clean_at = (only_appended && self.is_clean(&known.groups)).then_some(known.index);
         }
         // The search outlives a request that stops waiting, so that the next one has its result.
@@ -309,6 +356,7 @@ impl Search {
         snapshot.within = within;
         snapshot.published.clear();
         snapshot.manifests.clear();
+        snapshot.declare(self.lines.branches.iter().map(|one| one.table.clone()));
         for table in &mut snapshot.tables {
             if after.is_some() && table.kind.is_of_people() {
                 table.columns.push(Column {
@@ -341,7 +389,7 @@ impl Search {
         if after.is_some_and(|index| changes.last_of_rows([&branch.rows.table]) <= index) {
             return Ok(false);
         }
-        if self.finds_currencies || needs_merge(&branch.table) {
+        if self.finds_currencies || self.reads_derived() || needs_merge(&branch.table) {
             return Ok(true);
         }
         let sql = format!("SELECT count(*) {}", self.clauses(branch, after));

@@ -5,14 +5,14 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use arrow::datatypes::SchemaRef;
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, ShardId,
-    business_event::{BusinessEvent, Definitions},
+    AsOf, ErrorKind, LogIndex, Message, ShardId,
+    business_event::{BusinessEvent, Definitions, Metric},
     catalog::{Catalog, FEATURE_LEVEL},
     job::{SqlQuestion, SqlRowScope, Workload},
     schema::{Name, TableSchema, TagKind},
     segment::{Scope, TagSlot},
     sql_summary::SqlSummary,
-    sql_views::declare_views,
+    sql_views::{declare_guest_views, declare_views},
     time::zone,
 };
 use tagma_sql::{
@@ -24,7 +24,11 @@ use tagma_sql::{
     session::Stop,
 };
 
-use super::refusals::scope_for_training;
+use super::{
+    derived_tables::{is_named_in, require_derived_level},
+    refusals::scope_for_training,
+    sql_metrics::declare_metrics,
+};
 use crate::{
     error::{Error, Result},
     query::{CatalogScope, ShardRows},
@@ -42,8 +46,11 @@ pub(in crate::service) struct SqlSnapshot {
     pub(in crate::service) as_of: AsOf,
     /// The cluster's zone.
     pub(in crate::service) cluster_zone: String,
-    /// Every table.
+    /// Every table of the catalog.
     pub(in crate::service) tables: Vec<TableSchema>,
+    /// The tables of orders, guests and waiting rows. A query gets only those that it names, so
+    /// catalogs omit them.
+    pub(in crate::service) derived: Vec<TableSchema>,
     /// The views of `events` and of saved segments, which planners list as tables.
     pub(in crate::service) views: Vec<TableSchema>,
     events: Vec<BusinessEvent>,
@@ -61,6 +68,14 @@ pub(in crate::service) struct SqlSnapshot {
     pub(in crate::service) interleaves_shards: bool,
     /// Whether a query adds to the usage counts of the tags that it names.
     pub(in crate::service) counts_usage: bool,
+    /// Whether tables and events also have their guests' rows, unless `within` selects people.
+    pub(super) reads_guests: bool,
+    /// Whether a user writes the SQL, which then cannot name `derived` tables.
+    pub(super) is_user_sql: bool,
+    /// The stored metrics; `None` if the SQL cannot call `metric()`.
+    pub(super) metrics: Option<Vec<Metric>>,
+    /// Whether `views` has the built-in view of identifiers.
+    pub(super) has_identifiers: bool,
     /// The members of those `views` that are saved segments, if the query reads them.
     pub(super) segments: Vec<(Name, SqlRowScope)>,
     /// The comments of catalogs, by `table` or `table.column`.
@@ -86,6 +101,7 @@ impl SqlSnapshot {
             as_of,
             cluster_zone: cluster_zone.to_owned(),
             tables: tables.cloned().collect(),
+            derived: catalog.derived_tables_at(index),
             views: catalog.event_views_at(index),
             events: Vec::from_iter(catalog.business_events_at(index).into_iter().cloned()),
             manifests: manifests.collect(),
@@ -95,8 +111,23 @@ impl SqlSnapshot {
             workload: Workload::Batch,
             interleaves_shards: false,
             counts_usage: false,
+            reads_guests: false,
+            is_user_sql: false,
+            metrics: None,
+            has_identifiers: false,
             segments: Vec::new(),
             comments: BTreeMap::new(),
+        }
+    }
+
+    /// Adds or replaces derived tables, such as those of an event that is not saved. Stored tables
+    /// and array tables among `tables` are ignored.
+    pub(in crate::service) fn declare(&mut self, tables: impl IntoIterator<Item = TableSchema>) {
+        for table in tables {
+            if table.derivation.is_some() && table.parent_array().is_none() {
+                self.derived.retain(|known| known.name != table.name);
+                self.derived.push(table);
+            }
         }
     }
 
@@ -134,6 +165,7 @@ impl SqlSnapshot {
         }
         let mut question = self.question(asked);
         question.sql.clone_from(&planned.sql);
+        question.tables.clone_from(&planned.tables);
         if summary.trains_model {
             question.within = scope_for_training(context, question.within, self.as_of).await?;
         }
@@ -179,7 +211,7 @@ impl SqlSnapshot {
         let analyzed = stop.within(threads.run(analysis)).await;
         let analyzed = analyzed.map_err(|late| failed(late.into()))?;
         let (summary, mut planned) = analyzed.map_err(|broken| failed(broken.into()))?;
-        let summary = summary.map_err(|rejected| failed(rejected.into()))?;
+        let mut summary = summary.map_err(|rejected| failed(rejected.into()))?;
         let mut tables = self.tables.clone();
         for table in &mut tables {
             table
@@ -188,12 +220,38 @@ impl SqlSnapshot {
         }
         let scope = Definitions {
             tables: &tables,
-            ..Definitions::default()
+            events: &self.events,
+            metrics: self.metrics.as_deref().unwrap_or_default(),
         };
-        let expanded = declare_views(&planned.sql, &summary, &self.events, &scope);
+        let mut metrics = String::new();
+        if self.metrics.is_some() {
+            metrics = declare_metrics(&mut summary, &scope, context.catalog().level)?;
+        }
+        let mut derived = Vec::from_iter(&self.derived);
+        derived.retain(|table| planned.tables.iter().all(|known| known.name != table.name));
+        if self.is_user_sql
+            && let Some(table) = derived
+                .iter()
+                .find(|one| summary.tables.contains(&one.name))
+        {
+            let message = Message::unknown("table", &table.name);
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        let expanded = if self.reads_guests && self.within.is_none() && !summary.trains_model {
+            declare_guest_views(&planned.sql, &summary, &self.events, &scope)
+        } else {
+            declare_views(&planned.sql, &summary, &self.events, &scope)
+        };
         planned.sql = expanded
             .map_err(|problem| Error::new(ErrorKind::Invalid, problem))?
             .sql;
+        derived.retain(|table| is_named_in(table, &planned.sql));
+        if !derived.is_empty() {
+            require_derived_level(context.catalog().level)?;
+        }
+        planned.tables.extend(derived.into_iter().cloned());
+        planned.sql.insert_str(0, &metrics);
+        self.declare_identifiers(context, &summary, &mut planned)?;
         Ok((planned, summary))
     }
 

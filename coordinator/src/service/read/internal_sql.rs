@@ -42,6 +42,37 @@ pub(in crate::service) async fn select(
     select_in(context, point, snapshot, sql).await
 }
 
+/// [`select`] in which these `derived` tables replace those of the saved events.
+///
+/// # Errors
+/// As [`select`].
+pub(in crate::service) async fn select_over(
+    context: &Context,
+    point: &ReadPoint,
+    derived: Vec<TableSchema>,
+    sql: &str,
+) -> Result<Vec<Row>> {
+    let at = (point.index, point.as_of);
+    let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+    snapshot.declare(derived);
+    select_in(context, point, snapshot, sql).await
+}
+
+/// [`select`] that also reads the rows of guests, with a NULL `oneid`, unless there is a row scope.
+///
+/// # Errors
+/// As [`select`].
+pub(in crate::service) async fn select_with_guests(
+    context: &Context,
+    point: &ReadPoint,
+    sql: &str,
+) -> Result<Vec<Row>> {
+    let at = (point.index, point.as_of);
+    let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+    snapshot.reads_guests = true;
+    select_in(context, point, snapshot, sql).await
+}
+
 /// [`select`] over a snapshot of `point` in which the caller has chosen other versions of tags.
 ///
 /// # Errors

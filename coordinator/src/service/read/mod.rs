@@ -2,14 +2,20 @@
 
 pub(super) mod active_queries;
 mod ad_hoc_tables;
+pub(super) mod derived_tables;
 pub(super) mod event_notices;
 mod excluded_lines;
 pub(super) mod freshness;
 pub(super) mod global_sql;
 pub(super) mod internal_sql;
 mod notice_limits;
+pub(super) mod order_notices;
+pub(super) mod order_queries;
+mod person_identifiers;
 pub(super) mod point;
+pub(super) mod raw_sums;
 pub(super) mod refusals;
 pub(super) mod result_cache;
 pub(super) mod selections;
 pub(super) mod sql;
+mod sql_metrics;

@@ -108,6 +108,8 @@ mod tests {
             unclassified: Vec::new(),
             without_time: Vec::new(),
             mixes_currencies: true,
+            order_problems: Vec::new(),
+            has_unchecked_orders: false,
         };
         let cached = PendingNotices {
             event: name("sale"),

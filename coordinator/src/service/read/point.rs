@@ -18,7 +18,12 @@ use tagma_core::{
 };
 use tagma_tag_health::is_coverage_query;
 
-use super::{event_notices::event_warnings, freshness::stale_tags};
+use super::{
+    derived_tables::{reads_derived, require_derived_level},
+    event_notices::event_warnings,
+    freshness::stale_tags,
+    raw_sums::sums_in_plan,
+};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -174,6 +179,9 @@ impl ReadPoint {
         });
         let bound = bind_within(exprs, row_scope.as_ref(), self.as_of, &self.zone);
         let mut bound = bound.map_err(|error| refused(&error))?;
+        if reads_derived(&bound.rows) {
+            require_derived_level(self.whole.level)?;
+        }
         for source in &mut bound.rows.sources {
             self.reset_unranked_scope(&mut source.table);
         }
@@ -183,10 +191,12 @@ impl ReadPoint {
     /// Shards trust that table-wide keys are ranked at the index. A planned or outdated schema for
     /// which they are not is read with keys per person.
     pub(in crate::service) fn reset_unranked_scope(&self, table: &mut TableSchema) {
-        let stored = self.whole.table_at(table.name.as_str(), self.index);
-        if table.has_table_keys() && !stored.is_some_and(|stored| table.shares_key_map(stored)) {
-            table.key_scope = None;
-        }
+        table.change_stored(&|table| {
+            let stored = self.whole.table_at(table.name.as_str(), self.index);
+            if table.has_table_keys() && !stored.is_some_and(|own| table.shares_key_map(own)) {
+                table.key_scope = None;
+            }
+        });
     }
 
     /// Marks the request as a reveal if values of these inputs, which its response is about to
@@ -199,8 +209,9 @@ impl ReadPoint {
             .tags
             .iter()
             .map(|tag| DataObject::Tag(tag.name.clone()));
-        let mut sources = bound.rows.sources.iter();
-        if tags.any(|tag| view.hides(&tag)) || sources.any(|source| source.table.keep_ids) {
+        let sources = bound.rows.sources.iter();
+        let mut tables = sources.flat_map(|source| source.table.stored_tables());
+        if tags.any(|tag| view.hides(&tag)) || tables.any(|table| table.keep_ids) {
             self.caller.note_reveal();
         }
     }
@@ -228,6 +239,7 @@ impl ReadPoint {
             .chain(stale)
             .chain(notices)
             .chain(self.unparsed_values(bound))
+            .chain(sums_in_plan(&self.catalog, self.index, &bound.rows))
             .collect()
     }
 

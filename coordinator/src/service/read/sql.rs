@@ -32,6 +32,7 @@ use super::{
     freshness::{stale_tags, tag_graph},
     global_sql::{SqlSnapshot, failed},
     point::{ReadPoint, ReadRequest},
+    raw_sums::sums_in_sql,
     selections::sql_row_scope,
 };
 use crate::{
@@ -121,6 +122,8 @@ impl SqlService {
         seen.counts_usage = true;
         if self.context.serves_job {
             seen.workload = Workload::Batch;
+            // A connector also reads the rows that wait for their parent.
+            seen.is_user_sql = false;
         }
         let mut warnings = seen
             .bind_segments(&self.context, &point, &query.sql)
@@ -128,11 +131,14 @@ impl SqlService {
         let limit = query.time_max.unwrap_or(Duration::MAX);
         let asked = (query.sql.as_str(), point.zone.as_str(), None);
         let (answer, summary) = seen.ask_with_summary(&self.context, asked, limit).await?;
+        if seen.reads_identifiers(&summary) {
+            self.context.caller.note_reveal();
+        }
         // The recorded text of a long query ends before its tables.
         let tables = Vec::from_iter(summary.tables.iter().map(Name::as_str));
         self.context.caller.note("tables", tables.join(","));
         warnings.extend(answer.warnings.into_iter().map(Message::from));
-        for notice in self.notices(&point, &summary).await {
+        for notice in self.notices(&point, &query.sql, &summary).await {
             if !warnings.contains(&notice) {
                 warnings.push(notice);
             }
@@ -169,7 +175,7 @@ impl SqlService {
     }
 
     /// The warnings about lost rows, unparsed values, and the events that a query or its tags read.
-    async fn notices(&self, point: &ReadPoint, summary: &SqlSummary) -> Vec<Message> {
+    async fn notices(&self, point: &ReadPoint, sql: &str, summary: &SqlSummary) -> Vec<Message> {
         let mut events = BTreeSet::new();
         for table in &summary.tables {
             let view = point.catalog.event_view_at(table.as_str(), point.index);
@@ -194,6 +200,10 @@ impl SqlService {
                 warnings
                     .extend(table.unparsed_warnings(&|column| summary.columns.contains(column)));
             }
+        }
+        warnings.extend(sums_in_sql(&point.catalog, point.index, sql, summary));
+        if point.caller.row_scope().is_some() {
+            warnings.extend(omitted_guests(point, summary));
         }
         let missing = point.catalog.missing_at(point.index);
         warnings.extend(missing.map(|(entry, shards)| Warning::MissingRows { entry, shards }));
@@ -299,6 +309,22 @@ impl SqlService {
         let point = ReadPoint::resolve(&self.context, read).await?;
         SqlSnapshot::ad_hoc(&point, None).table_columns(&point.zone)
     }
+}
+
+/// A warning for each table or view of a query that has guests.
+fn omitted_guests(point: &ReadPoint, summary: &SqlSummary) -> Vec<Warning> {
+    let catalog = &point.catalog;
+    let has_guests = |table: &Name| catalog.guests_of(table, point.index).is_some();
+    let mut warnings = Vec::new();
+    for name in &summary.tables {
+        let view = catalog.event_view_at(name.as_str(), point.index);
+        let in_event = view.is_some_and(|(event, _)| event.tables().into_iter().any(has_guests));
+        if in_event || has_guests(name) {
+            let table = name.clone();
+            warnings.push(Warning::GuestsOmitted { table });
+        }
+    }
+    warnings
 }
 
 fn rejected(error: guard::Error) -> Error {

@@ -68,6 +68,7 @@ impl ExpiryCheck {
             table: table.clone(),
             from: self.next_seq,
             rows: ScannedRows::People,
+            places: false,
         });
         let reader = PeopleReader {
             scans: scans.collect(),

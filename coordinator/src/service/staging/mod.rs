@@ -1,6 +1,7 @@
 //! Definitions before they are applied: whether they are valid, and what they read.
 
 pub(super) mod live_tags;
+mod order_tables;
 pub(super) mod sql_dependencies;
 pub(super) mod staged;
 pub(super) mod tag_rules;

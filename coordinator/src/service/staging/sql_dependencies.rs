@@ -10,6 +10,7 @@ use tagma_core::{
 use tagma_sql::{SqlRuntime, analyse::summarize, tables::PEOPLE};
 
 use super::staged::StagedCatalog;
+use crate::service::read::derived_tables::resolve_reads;
 
 /// What each of the tags that are computed by SQL of their own reads, by the definitions in
 /// `staged`.
@@ -50,11 +51,13 @@ pub(in crate::service) async fn planned_reads(
     let columns = query.reads_columns.iter();
     let columns =
         columns.filter_map(|(table, name)| Name::new(table).ok().zip(Name::new(name).ok()));
-    Some(SqlReads {
+    let mut reads = SqlReads {
         columns: columns.collect(),
         tables: names(query.reads_tables),
         tags: names(query.reads_tags),
-    })
+    };
+    resolve_reads(&mut reads, &staged.derived_tables(&[tag.executed_sql()]));
+    Some(reads)
 }
 
 /// What SQL that cannot be planned may read: the tags and the whole tables that it refers to.
@@ -64,7 +67,11 @@ pub(in crate::service) fn presumed_reads(
     tag: &TagDefinition,
 ) -> SqlReads {
     let summary = summarize(tag.executed_sql());
-    let tables = &names(staged.table_names()) & &summary.tables;
+    let mut tables = &names(staged.table_names()) & &summary.tables;
+    for derived in staged.derived_tables(&[tag.executed_sql()]) {
+        let stored = derived.stored_tables().into_iter();
+        tables.extend(stored.map(|table| table.name.clone()));
+    }
     let mut tags = names(staged.retained_tag_names());
     tags.retain(|name| summary.names_tag(name));
     let mut columns = BTreeSet::new();

@@ -28,6 +28,7 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     query::CatalogScope,
+    service::read::derived_tables::{reads_derived, require_derived_level, resolve_reads},
 };
 
 /// Fewer tags than this are planned one by one.
@@ -36,7 +37,7 @@ const PLANNED_TOGETHER_MIN: usize = 64;
 /// The catalog with the documents on top.
 pub(in crate::service) struct StagedCatalog<'a> {
     current: CatalogScope<'a>,
-    catalog: &'a Catalog,
+    pub(super) catalog: &'a Catalog,
     documents: &'a ApplyDocuments,
     /// The documents' tags by name. The check of each SQL tag looks up every other tag.
     staged_tags: BTreeMap<&'a str, &'a TagDefinition>,
@@ -66,7 +67,8 @@ impl<'a> StagedCatalog<'a> {
         let names = self.business_event_names();
         let events = Vec::from_iter(names.iter().filter_map(|name| self.business_event(name)));
         let wrong = tags.iter_mut().filter_map(|tag| {
-            let problem = tag.expand_events(&events, self, summarize).err()?;
+            let expanded = tag.expand_events(&events, self, summarize);
+            let problem = expanded.err().or_else(|| self.derived_problem(tag))?;
             Some(problem.about("tag", &tag.name))
         });
         wrong.collect()
@@ -95,7 +97,7 @@ impl<'a> StagedCatalog<'a> {
         let sql_tags = tags.iter().filter(|tag| !tag.has_conditions() && !tag.live);
         let specs = sql_tags.filter_map(|tag| TagSpec::of(tag, self.zone).ok());
         let specs: Vec<TagSpec> = specs.collect();
-        let valid = check_tags_together(sql, &specs, &self.tables()).await;
+        let valid = check_tags_together(sql, &specs, &self.planned_tables(&specs)).await;
         let mut specs = specs.iter().zip(valid).peekable();
         let mut results = Vec::with_capacity(tags.len());
         for tag in tags {
@@ -121,11 +123,14 @@ impl<'a> StagedCatalog<'a> {
             tags.iter()
                 .filter_map(|tag| TagSpec::of(tag, self.zone).ok()),
         );
-        let reads = simple_reads(sql, &specs, &self.tables()).await;
+        let reads = simple_reads(sql, &specs, &self.planned_tables(&specs)).await;
         let found = specs.into_iter().zip(reads);
-        found
-            .filter_map(|(spec, reads)| Some((spec.sql, reads?)))
-            .collect()
+        let found = found.filter_map(|(spec, reads)| {
+            let mut reads = reads?;
+            resolve_reads(&mut reads, &self.derived_tables(&[spec.sql.as_str()]));
+            Some((spec.sql, reads))
+        });
+        found.collect()
     }
 
     /// `known` has the warnings about SQL that has already been found valid.
@@ -179,8 +184,13 @@ impl<'a> StagedCatalog<'a> {
             let bound = tag
                 .conditions()
                 .filter_map(|expr| bind(expr, self, as_of, zone).ok());
-
-            let warnings = bound.flat_map(|(_, warnings)| warnings).collect();
+            let mut warnings = Vec::new();
+            for (plan, found) in bound {
+                if reads_derived(&plan.rows) {
+                    require_derived_level(self.catalog.level)?;
+                }
+                warnings.extend(found);
+            }
             return Ok(Self::date_warnings("tag", &tag.name, warnings));
         }
         if let Some(source) = &tag.source {
@@ -214,7 +224,9 @@ impl<'a> StagedCatalog<'a> {
         let shown = warnings.filter(|warning| {
             matches!(
                 warning,
-                Warning::DateIsMidnight { .. } | Warning::CountsLines { .. }
+                Warning::DateIsMidnight { .. }
+                    | Warning::CountsLines { .. }
+                    | Warning::TestsLineAmount { .. }
             )
         });
         Vec::from_iter(shown.map(|warning| warning.to_message().about(kind, name)))
@@ -246,7 +258,8 @@ impl<'a> StagedCatalog<'a> {
         if self.catalog.level >= LIVE_TAGS_LEVEL {
             spec.part = TagPart::Values;
         }
-        let checked = tagma_sql::check_tag(sql, &spec, &self.tables(), tags).await;
+        let tables = self.planned_tables(std::slice::from_ref(&spec));
+        let checked = tagma_sql::check_tag(sql, &spec, &tables, tags).await;
         checked
             .map_err(|error| Error::wrap(error.kind(), &error).with_diagnostic(error.diagnostic()))
     }
@@ -370,7 +383,7 @@ impl<'a> StagedCatalog<'a> {
         Err(Error::new(ErrorKind::Invalid, problem))
     }
 
-    fn tables(&self) -> Vec<TableSchema> {
+    pub(super) fn tables(&self) -> Vec<TableSchema> {
         let known = self
             .catalog
             .tables

@@ -23,11 +23,13 @@ use tagma_sql::{
 use crate::{
     error::{Error, Result},
     query::CatalogScope,
+    service::read::derived_tables::{is_named_in, may_name_derived},
 };
 
 /// What the SQL or the rules of a tag read.
 #[derive(Debug, Clone, Default)]
 pub(super) struct TagReads {
+    /// Of the catalog. A derived table stands for those that it reads.
     pub(super) tables: BTreeSet<Name>,
     pub(super) tags: BTreeSet<Name>,
     /// Whether its SQL needs the data of all shards.
@@ -51,9 +53,16 @@ pub(super) fn job_spec(
     let scope = CatalogScope::new(catalog, index, zone);
     let names = catalog.tag_names_at(index).into_iter();
     let tables = catalog.tables.values().filter_map(|table| table.at(index));
+    let mut tables = Vec::from_iter(tables.cloned());
+    let mut texts = Vec::from_iter(tags.iter().map(TagDefinition::executed_sql));
+    texts.retain(|sql| may_name_derived(sql));
+    if !texts.is_empty() {
+        let derived = catalog.derived_tables_at(index).into_iter();
+        tables.extend(derived.filter(|table| texts.iter().any(|sql| is_named_in(table, sql))));
+    }
     TagJobSpec {
         tags,
-        tables: tables.cloned().collect(),
+        tables,
         published: names.filter_map(|name| scope.tag(name.as_str())).collect(),
         zone: zone.to_owned(),
         rules,
@@ -76,8 +85,13 @@ pub(super) fn filter_outcomes(job: &mut TagJobSpec, catalog: &Catalog, labels: &
         };
         let plans = job.rules.iter_mut().filter(|plan| plan.tag == tag.name);
         let sources = plans.flat_map(|plan| &mut plan.conditions.rows.sources);
-        for source in sources.filter(|source| is_outcomes(&source.table)) {
-            source.table.outcome_filter = Some(Arc::clone(&filter));
+        let set_filter = |table: &mut TableSchema| {
+            if is_outcomes(table) {
+                table.outcome_filter = Some(Arc::clone(&filter));
+            }
+        };
+        for source in sources {
+            source.table.change_stored(&set_filter);
         }
         let filtered = TableSchema {
             outcome_filter: Some(filter),
@@ -98,22 +112,36 @@ pub(super) async fn run_reads(threads: &SqlThreads, job: &TagJobSpec) -> Result<
     let part = TagPart::Values;
     let specs: Vec<TagSpec> = specs.map(|spec| TagSpec { part, ..spec }).collect();
     let names: Vec<Name> = specs.iter().map(|spec| spec.name.clone()).collect();
-    let (sql, job) = (threads.sql().clone(), job.clone());
+    let sql = threads.sql().clone();
+    let planned = job.clone();
     let outlines = threads.run(async move {
-        let columns = |reader: &Name| job.people_columns(reader);
-        outline_tags(&sql, &specs, &job.tables, &columns).await
+        let columns = |reader: &Name| planned.people_columns(reader);
+        outline_tags(&sql, &specs, &planned.tables, &columns).await
     });
     let outlines = outlines.await;
     let outlines = outlines.map_err(|broken| Error::wrap(ErrorKind::Internal, &broken))?;
     for (name, outline) in names.into_iter().zip(outlines) {
-        reads.extend(outline.ok().map(|outline| (name, of_sql(outline))));
+        reads.extend(outline.ok().map(|outline| (name, of_sql(outline, job))));
     }
     Ok(reads)
 }
 
-fn of_sql(outline: TagOutline) -> TagReads {
+/// The catalog's tables whose rows or definitions determine the rows of `table`.
+fn input_names(table: &TableSchema) -> Vec<Name> {
+    let mut tables = table.stored_tables();
+    tables.extend(table.parent_array().map(|_| table));
+    tables.into_iter().map(|one| one.name.clone()).collect()
+}
+
+fn of_sql(outline: TagOutline, job: &TagJobSpec) -> TagReads {
+    let mut tables = names(outline.reads_tables);
+    for table in job.tables.iter().filter(|one| one.derivation.is_some()) {
+        if tables.remove(&table.name) {
+            tables.extend(input_names(table));
+        }
+    }
     TagReads {
-        tables: names(outline.reads_tables),
+        tables,
         tags: names(outline.reads_tags.unwrap_or_default()),
         is_global: outline.reach == Reach::Everybody,
         reads_clock: outline.reads_clock,
@@ -122,7 +150,7 @@ fn of_sql(outline: TagOutline) -> TagReads {
 
 fn of_rules(plan: &RulePlan) -> (Name, TagReads) {
     let sources = plan.conditions.rows.sources.iter();
-    let tables = sources.flat_map(|source| source.tables().map(|table| table.name.clone()));
+    let tables = sources.flat_map(|source| source.tables().flat_map(input_names));
     let tags = plan.conditions.tags.iter().map(|slot| slot.name.clone());
     let reads = TagReads {
         tables: tables.collect(),

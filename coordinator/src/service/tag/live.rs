@@ -21,7 +21,10 @@ use crate::{
     error::{Error, Result},
     service::{
         Context,
-        read::global_sql::{SqlSnapshot, failed},
+        read::{
+            derived_tables::is_named_in,
+            global_sql::{SqlSnapshot, failed},
+        },
         staging::live_tags::not_per_person,
     },
 };
@@ -169,8 +172,10 @@ fn recipe(
     // The reads of SQL over `people` omit what the optimizer removes, but planning needs it.
     let sql = summarize_tag(tag);
     let tables = job.tables.iter();
-    let tables = tables
-        .filter(|table| reads.tables.contains(&table.name) || sql.tables.contains(&table.name));
+    let tables = tables.filter(|table| {
+        let is_derived_input = table.derivation.is_some() && is_named_in(table, tag.executed_sql());
+        is_derived_input || reads.tables.contains(&table.name) || sql.tables.contains(&table.name)
+    });
     let mut columns = job.people_columns(&tag.name);
     columns.retain(|(name, _)| reads.tags.contains(name) || sql.names_tag(name));
     LiveRecipe {

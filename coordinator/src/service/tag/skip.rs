@@ -18,6 +18,7 @@ use super::{
     inputs::{RunReads, TagReads},
     manifests::ManifestReader,
 };
+use crate::service::read::derived_tables::is_named_in;
 
 /// Compares the inputs of a run's tags with those of their current versions.
 pub(super) struct ChangeDetector<'a> {
@@ -98,7 +99,12 @@ impl ChangeDetector<'_> {
 
     /// The tables whose rows can change a tag's values. A model chooses among all of them.
     fn tables(&self, tag: &TagDefinition, reads: &TagReads) -> BTreeSet<Name> {
-        let all = self.job.tables.iter().map(|table| &table.name);
+        let stored = self
+            .job
+            .tables
+            .iter()
+            .filter(|one| one.derivation.is_none());
+        let all = stored.map(|table| &table.name);
         let chosen =
             all.filter(|name| tag.model().is_some() && self.catalog.check_user_table(name).is_ok());
         chosen.chain(&reads.tables).cloned().collect()
@@ -147,7 +153,14 @@ impl ChangeDetector<'_> {
             let filtered = filtered.filter(|table| table.name == name);
             filtered.or(self.catalog.table_at(name.as_str(), self.index))
         });
-        let tables: Vec<_> = tables.collect::<Option<_>>()?;
+        let mut tables: Vec<_> = tables.collect::<Option<_>>()?;
+        // The same SQL has another result if an event derives a table differently.
+        let derived = self
+            .job
+            .tables
+            .iter()
+            .filter(|one| one.derivation.is_some());
+        tables.extend(derived.filter(|table| is_named_in(table, tag.executed_sql())));
         // Without `as_of` and the versions of the slots, which differ in every run.
         let rules = self.job.rules.iter().find(|plan| plan.tag == tag.name);
         // A model reads the rows before the day of the run.

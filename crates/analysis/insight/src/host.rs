@@ -90,6 +90,9 @@ pub trait Snapshot: tagma_host::Snapshot {
     /// The rows of an SQL query with a small result. Acquires its own permit.
     async fn select(&self, sql: &str) -> Result<Vec<Vec<Value>>>;
 
+    /// As [`Self::select`], with the rows of guests unless there is a row scope.
+    async fn select_with_guests(&self, sql: &str) -> Result<Vec<Vec<Value>>>;
+
     /// SQL that sees only the people of one set.
     async fn sql_within(&self, audience: &Bound) -> Result<Box<dyn AudienceSql>>;
 }

@@ -5,7 +5,7 @@ use tagma_core::{
     insight::{PERIODS_MAX, Periods, cells, shared, within},
     message,
     segment::{DateUnit, Expr, ExpressionInput, Predicate, Rows, Scalar, print},
-    time::{TimeError, local_date, print_date, zone},
+    time::{TimeError, WeekStart, local_date, print_date, zone},
 };
 
 use crate::{
@@ -26,6 +26,8 @@ pub struct RetentionQuery {
     pub unit: DateUnit,
     /// The number of periods, up to and including the current one.
     pub periods: usize,
+    /// The first day of a week.
+    pub week_start: WeekStart,
 }
 
 /// The people who did something in one period.
@@ -68,7 +70,8 @@ pub async fn retention(host: &dyn Host, query: RetentionQuery) -> Result<Insight
         .map_or(Ok(Expr::All), ExpressionInput::read)?;
     let wrong_time = |error: TimeError| Error::wrap(ErrorKind::Invalid, &error);
     let zone = zone(point.zone()).map_err(wrong_time)?;
-    let periods = Periods::until(point.as_of(), (query.unit, query.periods), zone);
+    let length = (query.unit, query.periods);
+    let periods = Periods::until(point.as_of(), length, query.week_start, zone);
     let periods: Vec<(i64, i64)> = periods.map_err(wrong_time)?.iter().collect();
     let begun = periods.iter();
     let begun = begun.map(|period| of_audience(&audience, within(&first, *period)));

@@ -125,6 +125,12 @@ fn unexpired_visitors(host: &dyn Host) -> VisitorWindow {
     });
     let kept_days = u32::try_from(expiry.max_age.micros() / MICROS_PER_DAY).unwrap_or(u32::MAX);
     let mut tables = Vec::from_iter(tables.map(|table| table.name));
+    // A child's rows expire with the people of its parent.
+    for child in host.tables() {
+        if child.parent.is_some_and(|one| tables.contains(&one.table)) {
+            tables.push(child.name);
+        }
+    }
     for event in host.business_events() {
         if event.sources.iter().any(|one| tables.contains(&one.table)) {
             tables.push(event.name);

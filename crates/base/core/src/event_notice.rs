@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Diagnostic, LogIndex, Message, ToMessage, schema::Name, segment::Warning,
+    Diagnostic, LogIndex, Message, ToMessage, message, schema::Name, segment::Warning,
     sql_text::string_literal,
 };
 
@@ -22,6 +22,41 @@ pub struct EventNotice {
     pub without_time: Vec<ExcludedLines>,
     /// Whether the counted lines have several currencies.
     pub mixes_currencies: bool,
+    /// The lines and refunds that do not fit their orders.
+    pub order_problems: Vec<OrderProblem>,
+    /// Whether the search for those is pending or has failed, so that they may be incomplete.
+    pub has_unchecked_orders: bool,
+}
+
+/// How some rows of a source do not fit their orders.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum OrderProblemKind {
+    /// Lines whose order has not arrived. They do not count.
+    WaitingLines,
+    /// Refunds whose order is missing. They are subtracted.
+    RefundWithoutOrder,
+    /// Refunds that are subtracted although their order does not count.
+    RefundOfUncountedOrder,
+    /// Refunds of which some are positive and some negative. All are subtracted.
+    MixedRefundSigns,
+    /// Orders that another source has too. They count twice.
+    SharedOrders,
+}
+
+/// Rows of one source that do not fit their orders.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct OrderProblem {
+    /// What is wrong.
+    pub kind: OrderProblemKind,
+    /// The source.
+    pub source: Name,
+    /// The other source of shared orders.
+    pub other: Option<Name>,
+    /// The number of lines, refunds or orders.
+    pub rows: u64,
+    /// Their total amount as decimal text, if it is known.
+    pub amount: Option<String>,
 }
 
 /// Lines of one source that an event does not count.
@@ -50,6 +85,10 @@ pub enum EventWarning {
     Unchecked(Name),
     /// Its amounts have several currencies.
     MixedCurrencies(Name),
+    /// These rows do not fit their orders.
+    Order(Name, OrderProblem),
+    /// The search for such rows is pending or has failed.
+    OrdersUnchecked(Name),
 }
 
 impl EventNotice {
@@ -74,6 +113,12 @@ impl EventNotice {
         for lines in &self.without_time {
             found.push(EventWarning::WithoutTime(event(), lines.clone()));
         }
+        for problem in &self.order_problems {
+            found.push(EventWarning::Order(event(), problem.clone()));
+        }
+        if self.has_unchecked_orders {
+            found.push(EventWarning::OrdersUnchecked(event()));
+        }
         found.into_iter().map(Warning::Event).collect()
     }
 }
@@ -86,6 +131,74 @@ impl ExcludedLines {
             Some(amount) => format!("{rows} (amount {amount})"),
             None => rows,
         }
+    }
+}
+
+impl OrderProblemKind {
+    /// The name in responses.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::WaitingLines => "waiting_lines",
+            Self::RefundWithoutOrder => "refund_without_order",
+            Self::RefundOfUncountedOrder => "refund_of_uncounted_order",
+            Self::MixedRefundSigns => "mixed_refund_signs",
+            Self::SharedOrders => "shared_orders",
+        }
+    }
+}
+
+impl OrderProblem {
+    fn message(&self, event: &Name) -> Message {
+        let Self { source, rows, .. } = self;
+        let mut message = match self.kind {
+            OrderProblemKind::WaitingLines => message!(
+                "event_waiting_lines",
+                "event `{event}` excludes lines of `{source}` whose order has not arrived \
+                 ({rows}): load their orders",
+                event,
+                source,
+                rows
+            ),
+            OrderProblemKind::RefundWithoutOrder => message!(
+                "event_refund_without_order",
+                "event `{event}` subtracts refunds of `{source}` whose order is missing ({rows}): \
+                 load their orders",
+                event,
+                source,
+                rows
+            ),
+            OrderProblemKind::RefundOfUncountedOrder => message!(
+                "event_refund_of_uncounted_order",
+                "event `{event}` subtracts refunds of `{source}` whose order is not counted \
+                 ({rows}): check its statuses and refunds, and apply it again",
+                event,
+                source,
+                rows
+            ),
+            OrderProblemKind::MixedRefundSigns => message!(
+                "event_mixed_refund_signs",
+                "event `{event}` subtracts both positive and negative refunds of `{source}` \
+                 ({rows}): check whether some of them reverse a refund",
+                event,
+                source,
+                rows
+            ),
+            OrderProblemKind::SharedOrders => message!(
+                "event_shared_orders",
+                "event `{event}` counts orders twice that are in both `{source}` and `{other}` \
+                 ({rows}): set `yields_to` in the source that must not count them",
+                event,
+                source,
+                other = self.other.as_ref().unwrap_or(source),
+                rows
+            ),
+        };
+        if let Some(amount) = &self.amount {
+            message.text = message
+                .text
+                .replacen("): ", &format!(", amount {amount}): "), 1);
+        }
+        message.with_optional("amount", self.amount.as_ref())
     }
 }
 
@@ -130,10 +243,37 @@ impl ToMessage for EventWarning {
                 ),
                 Diagnostic::new("event_mixes_currencies").with("event", event),
             ),
+            Self::Order(event, problem) => problem.message(event),
+            Self::OrdersUnchecked(event) => message!(
+                "event_orders_not_checked",
+                "the newest rows of event `{event}` have not been checked for orders that count \
+                 twice, or for lines and refunds without an order: repeat the request later",
+                event
+            ),
             Self::Unchecked(event) => Message::new(
                 format!("event `{event}` could not be checked for unclassified statuses"),
                 Diagnostic::new("event_not_checked").with("event", event),
             ),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shared_orders_name_both_sources_and_their_amount() {
+        let name = |text: &str| Name::new(text).expect("a name");
+        let problem = OrderProblem {
+            kind: OrderProblemKind::SharedOrders,
+            source: name("erp"),
+            other: Some(name("web")),
+            rows: 2,
+            amount: Some("600.00".to_owned()),
+        };
+        let message = EventWarning::Order(name("purchase"), problem).to_message();
+        let expected = "in both `erp` and `web` (2, amount 600.00): set `yields_to`";
+        assert!(message.text.contains(expected), "{}", message.text);
     }
 }

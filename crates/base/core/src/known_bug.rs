@@ -76,6 +76,8 @@ pub const COMPONENT_BUGS: &[&str] = &[
     "bug.reuses_unknown_coupons",
     // An erasure leaves the person's dead letters in the shards' runs.
     "bug.keeps_erased_dead_letters",
+    // A child row is copied to its parent although another row has outranked it.
+    "bug.copies_outranked_children",
 ];
 
 #[cfg(feature = "failpoints")]

@@ -8,6 +8,7 @@ use std::{
 };
 
 use crate::{
+    business_event::MetricRef,
     catalog::{Catalog, TagState},
     schema::{Name, TagDefinition, ViewDefinition},
     sql_text::PEOPLE,
@@ -62,6 +63,8 @@ pub struct SqlSummary {
     pub reads_unnamed_columns: bool,
     /// Those of `tables` that it reads somewhere without `WHERE NOT is_refund`.
     pub tables_with_refunds: BTreeSet<Name>,
+    /// The metrics that it names in `metric(…)`.
+    pub metrics: BTreeSet<MetricRef>,
     /// Its string literals.
     pub strings: BTreeSet<String>,
     /// How it depends on `as_of`.

@@ -8,9 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     Message, ToMessage,
-    business_event::{BusinessEvent, EventRead, EventView, Lines, expand},
+    business_event::{
+        BusinessEvent, EventRead, EventView, Expansion, Lines, NULL_ONEID, columns::ORDER_AMOUNT,
+        expand, has_guests,
+    },
     message,
-    schema::Name,
+    schema::{ARRIVAL, Derivation, Name, TableSchema},
     segment::{BindError, Scope, nearest},
     sql_summary::SqlSummary,
     sql_text::string_literal,
@@ -18,10 +21,13 @@ use crate::{
 
 const DECLARATION: &str = "SET VIEW ";
 
+/// Precedes the name of a metric that is declared like a view, as `SELECT aggregate FROM event`.
+pub const METRIC_PREFIX: &str = "metric:";
+
 /// A query after the declarations of the views that it reads.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ExpandedSql {
-    /// The text to run. Without `events`, it is the query itself.
+    /// The text to run. Without views, it is the query itself.
     pub sql: String,
     /// The events of those views.
     pub events: BTreeSet<Name>,
@@ -37,6 +43,62 @@ pub fn declare_views(
     events: &[BusinessEvent],
     scope: &dyn Scope,
 ) -> Result<ExpandedSql, Message> {
+    declare_events(sql, summary, events, scope, Expansion::sql)
+}
+
+/// As [`declare_views`], for ad hoc SQL. Guests' rows, with a NULL `oneid`, are in the views of
+/// events, and in a view with the name of each table that keeps them.
+///
+/// # Errors
+/// As [`declare_views`].
+pub fn declare_guest_views(
+    sql: &str,
+    summary: &SqlSummary,
+    events: &[BusinessEvent],
+    scope: &dyn Scope,
+) -> Result<ExpandedSql, Message> {
+    let mut expanded = declare_events(sql, summary, events, scope, Expansion::sql_with_guests)?;
+    for name in &summary.tables {
+        let table = scope.table(name.as_str());
+        if let Some(table) = table.filter(|table| has_guests(table, scope)) {
+            let view = declaration(name, &table_with_guests(&table));
+            expanded.sql.insert_str(0, &view);
+        }
+    }
+    Ok(expanded)
+}
+
+/// The text that declares `view`, to be put before a query.
+pub fn declaration(view: &dyn std::fmt::Display, query: &str) -> String {
+    format!("{DECLARATION}{view} = {};\n", string_literal(query))
+}
+
+/// The columns that SQL sees of a table, for its people and then its guests.
+fn table_with_guests(table: &TableSchema) -> String {
+    let mut names = Vec::from_iter(table.columns.iter().map(|column| column.name.as_str()));
+    names.retain(|name| *name != ARRIVAL || !table.is_internal_column(name));
+    for (alias, source) in [("ts", &table.time), ("event", &table.event)] {
+        if source.is_some() && table.column(alias).is_none() {
+            names.push(alias);
+        }
+    }
+    let columns = String::from_iter(names.iter().map(|name| format!(", \"{name}\"")));
+    format!(
+        "SELECT \"oneid\"{columns} FROM \"{name}\" UNION ALL \
+         SELECT {NULL_ONEID}{columns} FROM \"{prefix}{name}\"",
+        name = table.name,
+        prefix = Derivation::GUESTS_PREFIX
+    )
+}
+
+/// `query` is the SQL of an event's lines.
+fn declare_events(
+    sql: &str,
+    summary: &SqlSummary,
+    events: &[BusinessEvent],
+    scope: &dyn Scope,
+    query: fn(&Expansion) -> String,
+) -> Result<ExpandedSql, Message> {
     if sql.starts_with(DECLARATION) {
         return Err(message!(
             "sql_declares_view",
@@ -49,13 +111,17 @@ pub fn declare_views(
             if !summary.tables.contains(&view) {
                 continue;
             }
-            let query = if view == event.name {
-                lines_sql(event, summary, scope)
+            let text = if view == event.name {
+                lines(event, summary, scope).map(|lines| query(&lines))
             } else {
-                event.view_sql(EventView::Occurrences, scope)
+                event.view_query(EventView::Occurrences, scope, query)
             };
-            let query = string_literal(&query.map_err(|error| error.to_message())?);
-            expanded.sql += &format!("{DECLARATION}{view} = {query};\n");
+            let mut text = text.map_err(|error| error.to_message())?;
+            if event.uses_related_tables() {
+                // The text must change with the definitions of the derived tables that it names.
+                text += &format!(" /* {:016x} */", digest(event));
+            }
+            expanded.sql += &declaration(&view, &text);
             expanded.events.insert(event.name.clone());
         }
     }
@@ -63,29 +129,42 @@ pub fn declare_views(
     Ok(expanded)
 }
 
+/// The FNV-1a hash of an event's sources.
+fn digest(event: &BusinessEvent) -> u64 {
+    let bytes = rmp_serde::to_vec_named(&event.sources).expect("sources can be serialized");
+    bytes.into_iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
+        (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
+    })
+}
+
 /// The event's view without the columns, lookups and refund lines that a query cannot read.
-fn lines_sql(
+fn lines(
     event: &BusinessEvent,
     summary: &SqlSummary,
     scope: &dyn Scope,
-) -> Result<String, BindError> {
-    if summary.reads_unnamed_columns {
-        return event.view_sql(EventView::Lines, scope);
-    }
+) -> Result<Expansion, BindError> {
     let schema = event.view_schema(EventView::Lines, scope)?;
     let known = || schema.columns.iter().map(|column| column.name.as_str());
-    // The planner can correct a misspelled name only if the view has the intended column.
-    let named = summary.columns.iter().filter_map(|name| {
+    let mut named = Vec::new();
+    if summary.reads_unnamed_columns {
+        named.extend(known());
+    }
+    for name in &summary.columns {
+        // The planner can correct a misspelled name only if the view has the intended column.
         let exact = known().find(|known| *known == name.as_str());
-        exact.or_else(|| nearest(name.as_str(), known()))
-    });
-    let lines = if summary.tables_with_refunds.contains(&event.name) {
+        named.extend(exact.or_else(|| nearest(name.as_str(), known())));
+    }
+    if summary.columns.contains(ORDER_AMOUNT) && event.has_amount() {
+        named.push(ORDER_AMOUNT);
+    }
+    let has_refunds =
+        summary.reads_unnamed_columns || summary.tables_with_refunds.contains(&event.name);
+    let lines = if has_refunds {
         Lines::WithRefunds
     } else {
         Lines::Counted
     };
-    let read = EventRead::new(&Vec::from_iter(named), lines);
-    Ok(expand(event, scope, &read)?.sql())
+    expand(event, scope, &EventRead::new(&named, lines))
 }
 
 /// The SQL of each view that `sql` declares, and the query after the declarations.

@@ -67,6 +67,11 @@ pub const CRASH_POINTS: &[&str] = &[
     "reresolve.after_change",  // some people are as the rules say
     "reresolve.before_finish", // all are, the catalog does not know
     "reresolve.after_finish",  // it does, who waits was not told
+    // The leader moving child rows to their parents.
+    "children.after_hints",   // the hints are taken, and exist only in memory
+    "children.after_refresh", // the parent's key map has the rewritten origins
+    "children.after_scan",    // the rows to move are known, and none is copied
+    "children.after_copy",    // one request of copies is committed
     // The leader deleting objects that nothing names.
     "clean.before_delete", // chosen, still there
     "clean.after_delete",  // gone

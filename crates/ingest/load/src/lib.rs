@@ -37,8 +37,8 @@ pub mod upload;
 pub use self::error::LoadError;
 pub use self::load_list::{list_loads, table_loads};
 pub use self::options::{
-    IdColumn, LoadMode, LoadOptions, RenamedColumn, TextOptions, TypedColumn, parse_column,
-    parse_encoding,
+    IdColumn, LinkColumn, LoadMode, LoadOptions, RenamedColumn, TextOptions, TypedColumn,
+    parse_column, parse_encoding,
 };
 pub use self::progress::{LoadProgress, LoadStep, NoProgress};
 pub use self::read::chunk::ROWS_PER_CHUNK;
@@ -58,6 +58,7 @@ pub use self::send::load_files::{Session, draft_table, load_files};
 pub use self::send::merges::merges_landed;
 pub use self::send::quarantined::{Quarantined, QuarantinedValue};
 pub use self::send::staged::{NamedFile, load_named};
+pub use self::send::waiting::WaitingChildren;
 pub use self::table::convert::{
     Conversion, Converted, MaxAgeChange, allow_widening, convert_table, rename_table, set_max_age,
 };

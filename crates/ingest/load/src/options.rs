@@ -41,6 +41,27 @@ impl FromStr for IdColumn {
     }
 }
 
+/// A column of a child table that holds a part of the parent's key: `--on COLUMN[=KEY]`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LinkColumn {
+    /// The child's column.
+    pub column: Name,
+    /// The parent's key column. `None`: the one with the same name, or else the same position.
+    pub key: Option<Name>,
+}
+
+impl FromStr for LinkColumn {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let parts = text.split_once('=');
+        Ok(Self {
+            column: parse_column(parts.map_or(text, |(column, _)| column))?,
+            key: parts.map(|(_, key)| parse_column(key)).transpose()?,
+        })
+    }
+}
+
 /// The column that a flag names, by its name or by its header in the file.
 ///
 /// # Errors
@@ -210,6 +231,12 @@ pub struct LoadOptions {
     pub version: Option<Name>,
     /// Where the key of a keyed table is unique; `None`: as the rows of a new table allow.
     pub key_scope: Option<KeyScope>,
+    /// The table whose rows the rows belong to, instead of identifiers.
+    pub parent: Option<Name>,
+    /// The columns that hold the parent's key. Empty: they are named like it.
+    pub on: Vec<LinkColumn>,
+    /// The columns that the rows of one guest order share. Empty: a new table keeps no guests.
+    pub guests_by: Vec<Name>,
     /// What the rows do to the table.
     pub mode: LoadMode,
     /// Whether to reject a file whose `_deleted` column would delete rows.
@@ -257,6 +284,9 @@ impl LoadOptions {
             key: Vec::new(),
             version: None,
             key_scope: None,
+            parent: None,
+            on: Vec::new(),
+            guests_by: Vec::new(),
             mode: LoadMode::Add,
             rejects_deletions: false,
             taken_at_us: None,

@@ -30,6 +30,9 @@ pub struct LoadReport {
     /// Rows of erased people that were dropped. Omitted: none.
     #[serde(skip_serializing_if = "is_zero")]
     pub suppressed: u64,
+    /// Those of `rows` that belong to guests, not to people. Omitted: none.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub guests: u64,
     /// People created.
     pub created: u64,
     /// Index from which all rows are readable; 0: the source has none.
@@ -330,6 +333,8 @@ pub struct LoadOutcome {
     pub quarantined: Option<crate::Quarantined>,
     /// Warnings about the table's rows, such as keys under several people.
     pub warnings: Vec<String>,
+    /// The rows without a parent, in the table or in its children.
+    pub waiting: Vec<crate::WaitingChildren>,
     /// The key scope of the table that was created.
     pub key_scope: Option<KeyScope>,
     /// A key for the events table that was created.

@@ -199,10 +199,7 @@ impl PurchaseMapper<'_> {
                 };
                 let proposed = property_with(&source, &value).unwrap_or(name).clone();
                 let name = property_names.entry(name).or_insert(proposed).clone();
-                source
-                    .properties
-                    .retain(|old| old.0 != name && old.1 != value);
-                source.properties.push((name, value));
+                set_property(&mut source, name, value);
             }
             event.sources.push(source);
         }
@@ -224,7 +221,9 @@ impl PurchaseMapper<'_> {
                 .clone(),
             None => EventSource::new(table.name.clone()),
         };
+        // Another column may belong to a line, and so cannot replace an order's total.
         if let Some(amount) = &wanted.amount
+            && !source.has_orders()
             && (source.amount.is_none() || self.choices.contains_key(&key_of(wanted, amount)))
         {
             source.amount = self.inputs.scalar(wanted, amount);
@@ -244,11 +243,11 @@ impl PurchaseMapper<'_> {
                 if let Some(Refunds::Where(rows)) = &wanted.refunds
                     && let Some(rows) = self.inputs.scalar(wanted, rows)
                 {
-                    source.refunds = Some(Refunds::Where(rows));
+                    set_refund_rows(&mut source, rows)?;
                 }
             }
         }
-        if source.amount.is_none() {
+        if !source.has_amount() {
             source.refunds = None;
         }
         Some(source)
@@ -294,7 +293,9 @@ impl PurchaseMapper<'_> {
             return;
         };
         let key = key_of(wanted, amount);
-        if self.choices.contains_key(&key) && self.inputs.scalar(wanted, amount) != source.amount {
+        let defined = source.amount.as_ref().or(source.total.as_ref());
+        let is_chosen = self.choices.contains_key(&key);
+        if is_chosen && self.inputs.scalar(wanted, amount).as_ref() != defined {
             self.mapped.notes.push(message!(
                 "template_amount_defined",
                 "the choice for `{key}` has no effect, because `{event}` already defines the \
@@ -303,7 +304,7 @@ impl PurchaseMapper<'_> {
                 event
             ));
         }
-        if let Some(Scalar::Column(found)) = &source.amount {
+        if let Some(Scalar::Column(found)) = defined {
             self.mapped.targets.insert(key, found.name.to_string());
         }
     }
@@ -402,8 +403,44 @@ fn key_of(source: &EventSource, column: &Scalar) -> String {
 }
 
 fn property_with<'s>(source: &'s EventSource, value: &Scalar) -> Option<&'s Name> {
-    let found = source.properties.iter().find(|(_, own)| own == value);
+    let found = source.all_properties().find(|(_, own)| own == value);
     found.map(|(name, _)| name)
+}
+
+/// Names a column, where the source or its lines already have it.
+fn set_property(source: &mut EventSource, name: Name, value: Scalar) {
+    let is_other = |old: &(Name, Scalar)| old.0 != name && old.1 != value;
+    source.properties.retain(is_other);
+    let mut properties = &mut source.properties;
+    if let Some(lines) = &mut source.lines {
+        let is_of_lines = lines.properties.iter().any(|old| old.1 == value);
+        lines.properties.retain(is_other);
+        if is_of_lines {
+            properties = &mut lines.properties;
+        }
+    }
+    properties.push((name, value));
+}
+
+/// Makes the rows that satisfy `rows` refunds. A source of orders reads them as a table.
+fn set_refund_rows(source: &mut EventSource, rows: Scalar) -> Option<()> {
+    if !source.has_orders() {
+        source.refunds = Some(Refunds::Where(rows));
+        return Some(());
+    }
+    let all = print_scalar(source.filter.as_ref()?);
+    let orders = format!("({all}) AND NOT ({})", print_scalar(&rows));
+    source.filter = Some(parse_expression(&orders).ok()?);
+    if source.total.is_some() {
+        source.refunds = Some(Refunds::Table(Box::new(EventSource {
+            filter: Some(rows),
+            time: source.time.clone(),
+            occurrence: source.occurrence.clone(),
+            amount: source.total.clone(),
+            ..EventSource::new(source.table.clone())
+        })));
+    }
+    Some(())
 }
 
 fn reads_event(value: &Scalar, table: &TableSchema) -> bool {

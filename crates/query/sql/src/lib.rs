@@ -26,6 +26,7 @@ mod dense;
 pub mod global;
 pub mod guard;
 pub mod metrics;
+mod orders;
 pub mod person_rows;
 pub mod run;
 pub mod session;

@@ -114,6 +114,9 @@ pub(crate) fn table(table_name: &str, kind: TableKind) -> TableSchema {
         outcome_filter: None,
         key: Vec::new(),
         version: None,
+        parent: None,
+        guests: None,
+        derivation: None,
     }
 }
 
@@ -258,6 +261,9 @@ impl World {
             retracted: Arc::default(),
             erased: Arc::default(),
             hidden: Default::default(),
+            owners: Default::default(),
+            inputs: Vec::new(),
+            before: None,
         });
     }
 

@@ -272,7 +272,11 @@ impl ingest::ingest_service_server::IngestService for Fake {
         known.profile = request.profile;
         let load = Some(known.load.clone());
         let quality = self.closed.lock().expect("not poisoned").clone();
-        Ok(Response::new(ingest::CloseLoadResponse { load, quality }))
+        Ok(Response::new(ingest::CloseLoadResponse {
+            load,
+            quality,
+            waiting: Vec::new(),
+        }))
     }
 
     async fn await_merges(
@@ -285,6 +289,7 @@ impl ingest::ingest_service_server::IngestService for Fake {
             settled_log_index,
             pending: 0,
             quarantined: None,
+            waiting: Vec::new(),
         }))
     }
 
@@ -333,6 +338,7 @@ impl ingest::quality_service_server::QualityService for Fake {
             loads,
             warnings: Vec::new(),
             proposed_sensitive: Vec::new(),
+            warning_details: Vec::new(),
         }))
     }
 }

@@ -64,6 +64,7 @@ fn rows_from(
         Ok(Join {
             table: name_from(&join.table, place)?,
             on: on.collect::<Result<_>>()?,
+            through: None,
         })
     });
     Ok(Rows {

@@ -24,7 +24,7 @@ const NEW_ORDERS_MIN: usize = 5;
 const EXPORT_START_DAY: i64 = MONTH_STARTS[2];
 
 /// `lost` is not classified.
-const STATES: [&str; 10] = [
+pub(super) const STATES: [&str; 10] = [
     "paid", "paid", "paid", "paid", "shipped", "shipped", "shipped", "unpaid", "closed", "lost",
 ];
 
@@ -34,7 +34,7 @@ const COMMON_FLAGS: &[&str] = &["--shards=2", "--timezone=Asia/Shanghai"];
 pub(super) const BY_MONTH: &[&str] = &["--partition-rows=1"];
 
 /// Every entry is flushed and compacted, and keys are mostly in files.
-const FILES: &[&str] = &[
+pub(super) const FILES: &[&str] = &[
     "--flush-rows=1",
     "--flush-interval=50ms",
     "--compact-runs=1",
@@ -43,7 +43,7 @@ const FILES: &[&str] = &[
 ];
 
 /// New rows stay in memory.
-const MEMORY: &[&str] = &["--flush-interval=1h"];
+pub(super) const MEMORY: &[&str] = &["--flush-interval=1h"];
 
 /// `known` keeps every person alive, whatever is undone. `version` can be appended to `orders`.
 const TABLES: &str = "identifier: crm

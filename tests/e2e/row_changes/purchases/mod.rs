@@ -3,5 +3,6 @@
 mod history;
 mod queries;
 mod random;
+mod related;
 mod repartition;
 mod sales;

@@ -1,6 +1,6 @@
 //! The queries of the purchase, the tags that they read, and the result that each must have.
 
-use std::cmp::Reverse;
+use std::{cmp::Reverse, collections::BTreeSet};
 
 use tagma_core::time::print_date;
 use tagma_proto::pb::profile::v1::{PersonEventSummary, TimelineEntry};
@@ -12,11 +12,11 @@ use super::sales::{
 
 /// The end of 20 June 2025 in Shanghai. Some orders are later.
 pub(super) const AS_OF: &str = "--as-of=2025-06-20T15:59:59.999999Z";
-const TODAY: i64 = 20_259;
+pub(super) const TODAY: i64 = 20_259;
 
-const MARCH: usize = 2;
-const MAY: usize = 4;
-const MONTHS: usize = 6;
+pub(super) const MARCH: usize = 2;
+pub(super) const MAY: usize = 4;
+pub(super) const MONTHS: usize = 6;
 
 /// Live tags use the real clock, so none has a window that moves. `live_g1` starts in March.
 pub(super) const TAGS: &str = r#"
@@ -84,7 +84,7 @@ pub(super) struct Query {
 
 impl Query {
     /// `command` has spaces only between its arguments.
-    fn new(command: &str, shape: &str, expected: Vec<String>) -> Self {
+    pub(super) fn new(command: &str, shape: &str, expected: Vec<String>) -> Self {
         Self {
             arguments: command.split(' ').map(str::to_owned).collect(),
             shape: shape.to_owned(),
@@ -93,7 +93,7 @@ impl Query {
     }
 
     /// `columns` are the names of the result's columns.
-    fn sql(statement: &str, columns: &[&str], expected: Vec<String>) -> Self {
+    pub(super) fn sql(statement: &str, columns: &[&str], expected: Vec<String>) -> Self {
         Self {
             arguments: vec!["sql".to_owned(), statement.to_owned()],
             shape: format!("/rows /{}", columns.join(" /")),
@@ -101,7 +101,7 @@ impl Query {
         }
     }
 
-    fn count(expression: &str, expected: usize) -> Self {
+    pub(super) fn count(expression: &str, expected: usize) -> Self {
         Self {
             arguments: vec!["count".to_owned(), expression.to_owned()],
             shape: "/ /count".to_owned(),
@@ -110,15 +110,19 @@ impl Query {
     }
 }
 
-fn date(day: i64) -> String {
+pub(super) fn date(day: i64) -> String {
     print_date(day as i32)
 }
 
-fn cell(value: Option<impl ToString>) -> String {
+pub(super) fn cell(value: Option<impl ToString>) -> String {
     value.map(|value| value.to_string()).unwrap_or_default()
 }
 
-fn category_name(category: Option<i64>) -> String {
+pub(super) fn sku_name(sku: Option<i64>) -> String {
+    cell(sku.map(|number| format!("s{number}")))
+}
+
+pub(super) fn category_name(category: Option<i64>) -> String {
     cell(category.map(|number| format!("g{number}")))
 }
 
@@ -160,7 +164,7 @@ fn top_products(sales: &[Sale]) -> Query {
     let mut expected = String::new();
     for (place, (sku, own)) in products.iter().take(3).enumerate() {
         shape += &format!(" /rows/{place}/sku /rows/{place}/n /rows/{place}/net");
-        expected += &format!("|s{sku}|{}|{}", own.len(), money(net(own)));
+        expected += &format!("|{}|{}|{}", sku_name(*sku), own.len(), money(net(own)));
     }
     let statement = format!(
         "SELECT sku, count(*) AS n, sum(net_amount) AS net FROM purchase WHERE ts >= {} \
@@ -180,7 +184,12 @@ pub(super) fn statements(snapshot: &Snapshot, sales: &[Sale]) -> Vec<Query> {
     let mut products = Vec::new();
     for (sku, own) in group(&spring, |sale| sale.sku) {
         let numbers = group(&own, |sale| sale.number).into_keys().flatten();
-        products.push(format!("s{sku}|{}|{}", numbers.count(), money(net(&own))));
+        products.push(format!(
+            "{}|{}|{}",
+            sku_name(sku),
+            numbers.count(),
+            money(net(&own))
+        ));
     }
     let by_product = format!(
         "SELECT sku, count(DISTINCT occurrence) AS n, sum(net_amount) AS net FROM purchase \
@@ -259,23 +268,27 @@ pub(super) fn analyses(sales: &[Sale]) -> Vec<Query> {
             format!("purchase.repeat_buyers|{repeat_buyers}"),
         ],
     );
+    let so_far = select(sales, |sale| sale.day <= TODAY);
+    vec![
+        overview,
+        funnel(sales),
+        months(&so_far),
+        categories(&so_far),
+        retention(&so_far, "--by=month", &MONTH_STARTS[..MONTHS]),
+    ]
+}
+
+/// The buyers, and those who order again within a week.
+pub(super) fn funnel(sales: &[Sale]) -> Query {
     let steps = [
         buyers(sales, |_| true),
         buyers(sales, |own| orders_again(own, 7, |_| true)),
     ];
-    let funnel = Query::new(
+    Query::new(
         "funnel TRUE TRUE --table=purchase --window=7d",
         "/steps /count",
         steps.iter().map(usize::to_string).collect(),
-    );
-    let so_far = select(sales, |sale| sale.day <= TODAY);
-    vec![
-        overview,
-        funnel,
-        months(&so_far),
-        categories(&so_far),
-        retention(&so_far),
-    ]
+    )
 }
 
 fn months(sales: &[Sale]) -> Query {
@@ -305,25 +318,28 @@ fn categories(sales: &[Sale]) -> Query {
     )
 }
 
-fn retention(sales: &[Sale]) -> Query {
-    let bought_in = |own: &[Sale], month: usize| own.iter().any(|sale| sale.month() == month);
-    let cohort = |month: usize| {
-        let returned = [month + 1, month + 2, month].map(|later| {
-            let people = buyers(sales, |own| bought_in(own, month) && bought_in(own, later));
-            cell((later < MONTHS).then_some(people))
+/// `starts` are the first days of the periods that `flags` select. `sales` end today.
+pub(super) fn retention(sales: &[Sale], flags: &str, starts: &[i64]) -> Query {
+    let periods = starts.len();
+    let begun = |sale: &Sale| starts.partition_point(|start| *start <= sale.day);
+    let bought_in = |own: &[Sale], period: usize| own.iter().any(|sale| begun(sale) == period + 1);
+    let cohort = |period: usize| {
+        let returned = [period + 1, period + 2, period].map(|later| {
+            let people = buyers(sales, |own| bought_in(own, period) && bought_in(own, later));
+            cell((later < periods).then_some(people))
         });
-        format!("{}|{}", date(MONTH_STARTS[month]), returned.join("|"))
+        format!("{}|{}", date(starts[period]), returned.join("|"))
     };
     Query::new(
-        "retention --table=purchase --by=month --periods=6",
+        &format!("retention --table=purchase {flags} --periods={periods}"),
         "/cohorts /day /returned/1 /returned/2 /count",
-        (0..MONTHS).map(cohort).collect(),
+        (0..periods).map(cohort).collect(),
     )
 }
 
 /// Everyone's values of `tags`. `values` computes them from the sales of one buyer.
 fn tag_values<const N: usize>(
-    snapshot: &Snapshot,
+    everyone: &BTreeSet<i64>,
     sales: &[Sale],
     tags: [&str; N],
     values: impl Fn(&[Sale]) -> [String; N],
@@ -338,7 +354,7 @@ fn tag_values<const N: usize>(
     Query::sql(
         &format!("SELECT {} FROM people", columns.join(", ")),
         &columns,
-        snapshot.people().into_iter().map(row).collect(),
+        everyone.iter().copied().map(row).collect(),
     )
 }
 
@@ -352,8 +368,8 @@ fn rfm_class(is_good: [bool; 3]) -> String {
     class
 }
 
-pub(super) fn live_tags(snapshot: &Snapshot, sales: &[Sale]) -> Query {
-    tag_values(snapshot, sales, LIVE_TAGS, |own| {
+pub(super) fn live_tags(everyone: &BTreeSet<i64>, sales: &[Sale]) -> Query {
+    tag_values(everyone, sales, LIVE_TAGS, |own| {
         let order_count = orders(own).len();
         let g1 = select(own, |sale| {
             sale.category == Some(1) && sale.month() >= MARCH
@@ -381,8 +397,8 @@ fn favorite(own: &[Sale]) -> Option<i64> {
     ranked.min().map(|(_, category)| category)
 }
 
-/// The tags that are not live, after a run at `snapshot`.
-pub(super) fn run_tags(snapshot: &Snapshot, sales: &[Sale]) -> Query {
+/// The tags that are not live, after a run on these sales.
+pub(super) fn run_tags(everyone: &BTreeSet<i64>, sales: &[Sale]) -> Query {
     let people = group(sales, |sale| sale.oneid);
     let all = Vec::from_iter(people.values().filter_map(|own| rfm_measures(own)));
     let class = |measures: [i64; 3]| {
@@ -391,7 +407,7 @@ pub(super) fn run_tags(snapshot: &Snapshot, sales: &[Sale]) -> Query {
             measures[measure] * all.len() as i64 >= total
         }))
     };
-    tag_values(snapshot, sales, RUN_TAGS, |own| {
+    tag_values(everyone, sales, RUN_TAGS, |own| {
         let totals = Vec::from_iter(orders(own).iter().map(|order| paid(order)));
         let recent_orders = orders(&last_days(own, 60)).len();
         let so_far = select(own, |sale| sale.day <= TODAY);
@@ -400,7 +416,11 @@ pub(super) fn run_tags(snapshot: &Snapshot, sales: &[Sale]) -> Query {
             money(net(own)),
             cell(totals.iter().copied().max().map(money)),
             (paid(own) as f64 / 100.0 / totals.len() as f64).to_string(),
-            group(own, |sale| sale.sku).len().to_string(),
+            group(own, |sale| sale.sku)
+                .keys()
+                .flatten()
+                .count()
+                .to_string(),
             cell(last_day(&so_far).map(|day| TODAY - day)),
             category_name(favorite(own)),
             cell(rfm_measures(own).map(class)),

@@ -11,6 +11,7 @@ use super::history::{BY_MONTH, Shop};
 use super::queries::{self, AS_OF, LIVE_TAGS, Query, RUN_TAGS, TAGS};
 use super::sales::{Sale, Snapshot, select};
 use crate::event_analysis::result_rows::{Rows, compare, extract};
+use crate::row_changes::api::Api;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Step {
@@ -164,15 +165,20 @@ fn run(test: &str, has_versions: bool, plan: fn(&mut Shop) -> Vec<(Step, Check)>
 }
 
 pub(super) fn define_tags(shop: Shop) -> Result<Shop> {
-    shop.api.apply(TAGS)?;
+    apply_tags(&shop.api)?;
+    Ok(shop)
+}
+
+pub(super) fn apply_tags(api: &Api) -> Result<()> {
+    api.apply(TAGS)?;
     for tag in LIVE_TAGS {
         wait_until("the tag is live", || {
-            let shown = shop.api.ask(&["tag", "show", tag])?;
+            let shown = api.ask(&["tag", "show", tag])?;
             let is_live = shown["tag"]["live_index"].is_u64();
             Ok(is_live.then_some(()).ok_or(shown.to_string()))
         })?;
     }
-    Ok(shop)
+    Ok(())
 }
 
 fn perform(shop: &mut Shop, step: Step) -> Result<()> {
@@ -213,7 +219,7 @@ pub(super) fn check_present(shop: &mut Shop, check: Check) -> Result<()> {
     let snapshot = shop.snapshot()?;
     check_snapshot(shop, &snapshot, check)?;
     if check == Check::Everything {
-        let tags = queries::run_tags(&snapshot, &snapshot.sales());
+        let tags = queries::run_tags(&snapshot.people(), &snapshot.sales());
         check_query(shop, &tags, snapshot.index)?;
         // A tag that groups by order or category has another plan if it runs alone.
         let lone = ["favorite", "largest_order"][shop.past.len() % 2];
@@ -236,7 +242,10 @@ pub(super) fn check_past(shop: &mut Shop) -> Result<()> {
 fn check_snapshot(shop: &Shop, snapshot: &Snapshot, check: Check) -> Result<()> {
     let sales = snapshot.sales();
     ensure!(!sales.is_empty(), "the oracle has no sales to compare");
-    let mut all = vec![queries::lines(&sales), queries::live_tags(snapshot, &sales)];
+    let mut all = vec![
+        queries::lines(&sales),
+        queries::live_tags(&snapshot.people(), &sales),
+    ];
     if check == Check::Everything {
         all.extend(queries::statements(snapshot, &sales));
         all.extend(queries::audiences(&sales));
@@ -268,14 +277,19 @@ fn check_pages(shop: &Shop, snapshot: &Snapshot, sales: &[Sale]) -> Result<()> {
 }
 
 fn check_query(shop: &Shop, query: &Query, index: u64) -> Result<()> {
+    let found = result_rows(&shop.api, query, index)?;
+    compare(found, cells(&query.expected))
+        .with_context(|| format!("tagma {:?} at {index}", query.arguments))
+}
+
+pub(super) fn result_rows(api: &Api, query: &Query, index: u64) -> Result<Rows> {
     let at = format!("--at={index}");
     let mut arguments = Vec::from_iter(query.arguments.iter().map(String::as_str));
     arguments.extend([at.as_str(), AS_OF]);
-    let found = extract(&shop.api.ask(&arguments)?, &query.shape)?;
-    compare(found, cells(&query.expected)).with_context(|| format!("tagma {arguments:?}"))
+    extract(&api.ask(&arguments)?, &query.shape)
 }
 
-fn cells(rows: &[String]) -> Rows {
+pub(super) fn cells(rows: &[String]) -> Rows {
     let split = |row: &String| Vec::from_iter(row.split('|').map(str::to_owned));
     rows.iter().map(split).collect()
 }

@@ -49,7 +49,8 @@ pub(super) struct Sale {
     pub(super) time_us: i64,
     /// The local date, in days since 1970.
     pub(super) day: i64,
-    pub(super) sku: i64,
+    /// `None` in an adjustment line.
+    pub(super) sku: Option<i64>,
     pub(super) category: Option<i64>,
     pub(super) paid: i64,
     pub(super) net: i64,
@@ -100,8 +101,8 @@ impl Snapshot {
                 key: line.key,
                 number: line.number(),
                 time_us,
-                day: (time_us + UTC_OFFSET_US).div_euclid(MICROS_PER_DAY),
-                sku: line.sku,
+                day: local_day(time_us),
+                sku: Some(line.sku),
                 category: self.catalogue.get(&line.sku).copied(),
                 paid: line.paid,
                 net: line.paid - line.returned.unwrap_or(0),
@@ -123,8 +124,13 @@ pub(super) fn midnight_us(day: i64) -> i64 {
     day * MICROS_PER_DAY - UTC_OFFSET_US
 }
 
+pub(super) fn local_day(time_us: i64) -> i64 {
+    (time_us + UTC_OFFSET_US).div_euclid(MICROS_PER_DAY)
+}
+
 pub(super) fn money(cents: i64) -> String {
-    format!("{}.{:02}", cents / 100, cents % 100)
+    let sign = if cents < 0 { "-" } else { "" };
+    format!("{sign}{}.{:02}", cents.abs() / 100, cents.abs() % 100)
 }
 
 pub(super) fn select(sales: &[Sale], keep: impl Fn(&Sale) -> bool) -> Vec<Sale> {

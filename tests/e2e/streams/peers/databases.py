@@ -69,9 +69,9 @@ class Database:
 
 def postgres() -> Database:
     programs = installed("postgresql=17")
-    data = DIRECTORY / "postgres"
+    data = tempfile.mkdtemp(dir=DIRECTORY)
     port = int(free_address().split(":")[1])
-    create = [*UNPRIVILEGED, f"{programs}/initdb", "-N", "-Upostgres", "-EUTF8", str(data)]
+    create = [*UNPRIVILEGED, f"{programs}/initdb", "-N", "-Upostgres", "-EUTF8", data]
     subprocess.run(create, check=True, capture_output=True)
     flags = ["-F", "-h127.0.0.1", f"-p{port}", "--unix-socket-directories=", "--wal-level=logical"]
     server = Process(*UNPRIVILEGED, programs / "postgres", f"-D{data}", *flags)
@@ -91,7 +91,8 @@ def postgres() -> Database:
 def mysql() -> Database:
     program = installed("mysql-server=8.4") / "mysqld"
     port = int(free_address().split(":")[1])
-    command = [str(program), "--no-defaults", "--user=root", f"--datadir={DIRECTORY}/mysql"]
+    data = tempfile.mkdtemp(dir=DIRECTORY)
+    command = [str(program), "--no-defaults", "--user=root", f"--datadir={data}"]
     subprocess.run([*command, "--initialize-insecure"], check=True, capture_output=True)
     flags = ["--bind-address=127.0.0.1", f"--port={port}", "--socket=", "--mysqlx=OFF"]
     server = Process(*command, *flags, "--default-time-zone=+00:00")

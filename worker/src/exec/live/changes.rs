@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tagma_core::id::RowSeq;
+use tagma_core::id::{Owners, RowSeq};
 use tagma_core::schema::{Name, TableSchema};
 use tagma_core::time::Zone;
 use tagma_core::{LogIndex, OneId, Ordinal};
@@ -79,7 +79,9 @@ pub(super) fn changed_in_memory(
             if people.len() + batch.num_rows() > PEOPLE_MIN {
                 return None;
             }
-            for oneid in hot_oneids(batch) {
+            let oneids = hot_oneids(batch).iter();
+            // No tag reads the rows of guests, or those that wait for their parent.
+            for oneid in oneids.filter(|oneid| Owners::People.includes(**oneid)) {
                 // A row of a reference table has no person, and may change any.
                 people.push(OneId::from_i64(*oneid)?.ordinal());
             }

@@ -74,6 +74,7 @@ impl Computation<'_> {
             tables.push(TableAt {
                 hot: Vec::new(),
                 runs: Vec::new(),
+                inputs: Vec::new(),
                 ..table.clone()
             });
         }

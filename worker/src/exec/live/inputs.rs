@@ -40,7 +40,7 @@ impl Input {
 pub(super) struct Step {
     pub(super) tag: Arc<LiveTag>,
     pub(super) inputs: BTreeMap<Name, Input>,
-    /// The tables that it reads, itself or through live inputs.
+    /// The stored tables that it reads: itself, through derived tables or through live inputs.
     pub(super) tables: Vec<Arc<TableSchema>>,
     /// Whether it or a live input may have a value for a person without rows.
     pub(super) reads_people: bool,
@@ -228,7 +228,8 @@ impl<'a> Schedule<'a> {
         version: &VersionKey,
         is_base_valid: bool,
     ) -> Result<Step> {
-        let (mut tables, mut reads_people) = (tag.tables.clone(), tag.reads_people);
+        let mut tables = stored_tables(&tag.tables);
+        let mut reads_people = tag.reads_people;
         // SQL cannot read the arrival, but a funnel breaks ties by it.
         let of_people = tables.iter().filter(|table| table.kind.is_of_people());
         let mut interleaves_tables = tag.recipe.rules.is_some() && of_people.count() > 1;
@@ -285,6 +286,18 @@ impl<'a> Schedule<'a> {
         let stored = self.tags.section(&version.manifest, name, tag.key.shard);
         stored.await?.map_or_else(|| empty_section(tag), Ok)
     }
+}
+
+/// The tables whose rows `tables` consist of, each once.
+fn stored_tables(tables: &[Arc<TableSchema>]) -> Vec<Arc<TableSchema>> {
+    let mut stored = tables.to_vec();
+    stored.retain(|table| table.derivation.is_none());
+    for input in tables.iter().flat_map(|table| table.stored_tables()) {
+        if stored.iter().all(|known| known.name != input.name) {
+            stored.push(Arc::new(input.clone()));
+        }
+    }
+    stored
 }
 
 /// A section of the tag in which no person has a value.

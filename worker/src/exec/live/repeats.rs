@@ -308,14 +308,26 @@ fn split_off_person<'a>(entries: &mut &'a [RowEntry], oneid: i64) -> &'a [RowEnt
     own
 }
 
-/// The columns of `table` that the steps read or rank by; all for a tag that has no plan yet.
+/// The columns of `table` that the steps read or rank by; all for a tag that has no plan yet, or
+/// that reads it through a derived table.
 /// `None`: a step was run under a definition that ranks rows differently.
 fn compared_columns(steps: &[Step], table: &TableSchema) -> Option<Vec<Column>> {
     let mut columns = Vec::new();
     for step in steps {
         let known = Arc::clone(&step.tag.columns.lock());
-        let read = known.get(table.name.as_str());
-        for own in step.tag.tables.iter().filter(|own| own.name == table.name) {
+        let mut definitions = Vec::new();
+        for named in &step.tag.tables {
+            let read = known.get(named.name.as_str());
+            let read = read.filter(|_| named.derivation.is_none());
+            definitions.extend(
+                named
+                    .stored_definitions()
+                    .into_iter()
+                    .map(|own| (own, read)),
+            );
+        }
+        definitions.retain(|(own, _)| own.name == table.name);
+        for (own, read) in definitions {
             if own.kind != table.kind || own.ranking_rule() != table.ranking_rule() {
                 return None;
             }

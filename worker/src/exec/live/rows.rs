@@ -42,7 +42,7 @@ struct Selection {
     declared: Arc<TableSchema>,
     people: Vec<Ordinal>,
     oneids: FewPeople,
-    /// All runs, and the people's rows in memory.
+    /// All runs, and the people's rows in memory. A derived table has them in its inputs.
     table: TableAt,
     /// The columns that were read, and the rows; `None` inside: they are too many.
     read: Option<(BTreeSet<String>, Option<TableAt>)>,
@@ -119,11 +119,12 @@ impl<'a> RowReader<'a> {
             let others = others.get(wanted.table.name.as_str());
             all.extend(others.into_iter().flatten().cloned());
         }
-        let (table, people) = (&selection.table, selection.oneids.all());
-        let rows = if table.schema.kind.is_of_people() {
-            self.cache.rows_of(table, people, &all).await?
+        let table = &selection.table;
+        let people = selection.oneids.all();
+        let rows = if table.schema.derivation.is_some() {
+            derived_rows(self.cache, table, people).await?
         } else {
-            Some(table.clone())
+            stored_rows(self.cache, table, people, &all).await?
         };
         (selection.read, selection.exposed) = (Some((all, rows)), None);
         Ok(number)
@@ -140,12 +141,11 @@ impl<'a> RowReader<'a> {
         let oneid = |ordinal: &Ordinal| OneId::new(snapshot.shard, *ordinal).get();
         let oneids = FewPeople::new(people.iter().map(oneid).collect());
         let mut table = snapshot.table_of_runs(Arc::clone(&declared), wanted.zone)?;
-        for batch in snapshot.hot_batches(&declared.name, LogIndex::ZERO, snapshot.index) {
-            if !is_of_people {
-                table.hot.push(batch.clone());
-            } else if hot_oneids(batch).iter().any(|oneid| oneids.has(*oneid)) {
-                table.hot.extend(oneids.rows_in(batch)?);
-            }
+        if declared.derivation.is_none() {
+            add_hot_rows(snapshot, &mut table, &oneids)?;
+        }
+        for input in &mut table.inputs {
+            add_hot_rows(snapshot, input, &oneids)?;
         }
         if self.selections.len() == SELECTIONS_MAX {
             self.selections.remove(0);
@@ -160,6 +160,55 @@ impl<'a> RowReader<'a> {
         });
         Ok(self.selections.len() - 1)
     }
+}
+
+/// Gives a stored table its rows in memory: those of `people`, or all of a reference table.
+fn add_hot_rows(snapshot: &Snapshot, table: &mut TableAt, people: &FewPeople) -> Result<()> {
+    let schema = Arc::clone(&table.schema);
+    for batch in snapshot.hot_batches(&schema.name, LogIndex::ZERO, snapshot.index) {
+        if !schema.kind.is_of_people() {
+            table.hot.push(batch.clone());
+        } else if hot_oneids(batch).iter().any(|oneid| people.has(*oneid)) {
+            table.hot.extend(people.rows_in(batch)?);
+        }
+    }
+    Ok(())
+}
+
+/// A stored table with only the rows of `people`; `None`: they are too many.
+async fn stored_rows(
+    cache: &RowCache,
+    table: &TableAt,
+    people: &[i64],
+    columns: &BTreeSet<String>,
+) -> Result<Option<TableAt>> {
+    if !table.schema.kind.is_of_people() {
+        return Ok(Some(table.clone()));
+    }
+    Ok(cache.rows_of(table, people, columns).await?)
+}
+
+/// The same for each input of a derived table, with all its columns.
+async fn derived_rows(
+    cache: &RowCache,
+    table: &TableAt,
+    people: &[i64],
+) -> Result<Option<TableAt>> {
+    let definitions = table.schema.stored_definitions();
+    let mut narrowed = table.clone();
+    for input in &mut narrowed.inputs {
+        let mut columns = BTreeSet::new();
+        for own in &definitions {
+            if own.name == input.schema.name {
+                columns.extend(own.columns.iter().map(|column| column.name.to_string()));
+            }
+        }
+        match stored_rows(cache, input, people, &columns).await? {
+            Some(rows) => *input = rows,
+            None => return Ok(None),
+        }
+    }
+    Ok(Some(narrowed))
 }
 
 /// The columns of `table` that the SQL of a step names. Reading them before the step has a plan
@@ -184,6 +233,7 @@ pub(super) fn hot_oneids(batch: &RecordBatch) -> &[i64] {
 
 /// A table's columns may have become wider since a tag's run, which its rows show.
 pub(super) fn widened(mut table: TableAt) -> TableAt {
+    table.inputs = table.inputs.into_iter().map(widened).collect();
     let mut schemas: Vec<SchemaRef> = Vec::new();
     for batch in &table.hot {
         if !schemas.contains(batch.schema_ref()) {

@@ -77,7 +77,7 @@ impl Updater<'_> {
     async fn update(&mut self, computation: &Computation<'_>) -> Result<Arc<TagSection>> {
         let (snapshot, step) = (self.snapshot, computation.step);
         let (tag, index, state) = (&step.tag, snapshot.index, &snapshot.state);
-        for table in &tag.tables {
+        for table in tag.tables.iter().flat_map(|table| table.stored_tables()) {
             snapshot.check_not_deleted(&table.name, tag.recipe.index)?;
         }
         let mut plan = tag.plan.lock().await;

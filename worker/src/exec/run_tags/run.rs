@@ -9,7 +9,7 @@ use std::sync::Arc;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use tagma_core::limits::PACK_BYTES_MAX;
-use tagma_core::schema::OnMissing;
+use tagma_core::schema::{OnMissing, TableSchema};
 use tagma_core::time;
 use tagma_engine::deciles::deciles;
 use tagma_sql::tables::{EnginePeople, EngineTag};
@@ -212,9 +212,8 @@ impl ShardRun<'_> {
                 }
                 let mut runner = self.sql_runner(position, columns)?;
                 if let Some(filtered) = job.spec.filtered_tables.get(&tag.name) {
-                    let tables = runner.shard.tables.iter_mut();
-                    for table in tables.filter(|table| table.schema.name == filtered.name) {
-                        table.schema = Arc::new(filtered.clone());
+                    for table in &mut runner.shard.tables {
+                        filter_outcomes(table, filtered);
                     }
                 }
                 if *prefers_scan
@@ -267,5 +266,21 @@ impl ShardRun<'_> {
             source,
         })?;
         Ok(computed)
+    }
+}
+
+/// Applies the outcome filter of `filtered` wherever `table` reads that table.
+fn filter_outcomes(table: &mut TableAt, filtered: &TableSchema) {
+    let stored = table.schema.stored_tables();
+    if stored.iter().all(|own| own.name != filtered.name) {
+        return;
+    }
+    Arc::make_mut(&mut table.schema).change_stored(&|own| {
+        if own.name == filtered.name {
+            own.outcome_filter.clone_from(&filtered.outcome_filter);
+        }
+    });
+    for input in &mut table.inputs {
+        filter_outcomes(input, filtered);
     }
 }

@@ -64,6 +64,9 @@ fn checkpoint() -> Checkpoint {
         outcome_filter: None,
         key: Vec::new(),
         version: None,
+        parent: None,
+        guests: None,
+        derivation: None,
     };
     let mut checkpoint = Checkpoint::empty(shard, ShardEpoch(7));
     checkpoint.manifest.flushed = LogIndex(42);

@@ -1,6 +1,7 @@
 // Chooses an event with conditions on its details, and a column of its table.
 import { Button, Group, Input, Select, Stack, Text, Textarea } from "@mantine/core";
 import { useState } from "react";
+import { isOrderAmount } from "@/api/businessEvents";
 import {
   EventPicker,
   emptyRows,
@@ -129,7 +130,10 @@ export function ColumnInput({
 }: ColumnProps) {
   const { f, tables } = useVocabulary();
   const columns = tables.get(table)?.columns ?? [];
-  const keys = columns.filter(({ name, type }) => name === value || types.test(type));
+  const keys = columns.filter(
+    ({ name, type }) =>
+      name === value || (types.test(type) && !isOrderAmount(tables.get(table), name)),
+  );
   return (
     <Select
       {...texts}

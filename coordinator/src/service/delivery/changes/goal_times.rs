@@ -17,7 +17,7 @@ use crate::{
 
 /// The corrections for the conversions of one period.
 pub(in crate::service::delivery) struct GoalTimes {
-    /// By the arrival of a row's newest version: the earliest and the latest time of its event.
+    /// By the arrival of a current row or line: the earliest and the latest time of its event.
     times: HashMap<i64, (i64, i64)>,
     /// The period, widened to the own times of the rows whose event is in it.
     pub(in crate::service::delivery) span: Range<i64>,
@@ -67,7 +67,11 @@ impl GoalTimes {
         let times = source.times(line)?;
         // A planned event, such as an appointment, does not happen when it is confirmed.
         if times.0 >= own || source.is_timed_by_version() {
-            let last = self.times.entry(newest).or_insert(times);
+            let derived = source.derived.as_ref();
+            let arrival = derived
+                .and_then(|rows| rows.arrival(line))
+                .unwrap_or(newest);
+            let last = self.times.entry(arrival).or_insert(times);
             *last = times.max(*last);
             if period.contains(&times.1) {
                 self.span = self.span.start.min(own)..self.span.end.max(own + 1);

@@ -4,6 +4,7 @@
 //! them all. Changes are derived from those versions, so they need no state of their own, and an
 //! undo takes them back.
 
+mod derived;
 mod goal_times;
 mod row_states;
 mod source;

@@ -82,8 +82,20 @@ impl Search<'_> {
         for (slot, row) in wanted {
             let mut lines = lines_of(&current, row);
             lines.retain(|line| self.source.is_keyed() || line.arrival >= row.arrival);
-            let has_matched =
+            let mut has_matched =
                 lines.iter().any(|line| line.holds(MATCHES)) || matches(&versions, row);
+            if let Some(derived) = &self.source.derived {
+                let is_order = |line: &&Line| derived.arrival(line).is_some();
+                if lines.iter().any(is_order) {
+                    // The other rows of a flat order do not say whether it is cancelled.
+                    lines.retain(is_order);
+                    has_matched |= lines.iter().any(|line| derived.is_yielded(line));
+                } else {
+                    // An order that is gone has no lines with which a version could match.
+                    let earlier = lines_of(&versions, row);
+                    has_matched |= earlier.iter().any(|line| derived.counts(line));
+                }
+            }
             states[*slot] = if lines.is_empty() && Some(row.time) <= expired_before {
                 RowState::Unknown
             } else if has_matched {
@@ -168,6 +180,7 @@ impl Search<'_> {
             let arrivals = Vec::from_iter(wanted.iter().map(|one| one.1.arrival.to_string()));
             format!("{SEQ} IN ({})", arrivals.join(", "))
         };
+        let condition = self.source.narrowed(self.reader, condition).await?;
         let sql = self.source.lines_sql(&condition);
         let mut pages = self.source.lines(self.reader, Versions::All, &sql).await?;
         let key = |values: Vec<String>, arrival: i64| (values, (!is_wide).then_some(arrival));

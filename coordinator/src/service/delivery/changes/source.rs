@@ -8,18 +8,19 @@ use tagma_core::{
     ErrorKind, OneId, ToMessage, Value,
     business_event::{
         Branch, BusinessEvent, EventRead, Lines,
-        columns::{CLASS, IS_COUNTED},
+        columns::{CLASS, IS_COUNTED, ORDER_AMOUNT},
         expand,
     },
     catalog::Catalog,
     limits::SEGMENT_TEXT_BYTES_MAX,
-    schema::{Column, ColumnType, KeyScope, Name, TableKind, TableSchema},
+    schema::{ARRIVAL, Column, ColumnType, KeyScope, Name, TableKind, TableSchema},
     segment::{ColumnRef, Literal, Scalar},
     sql_text::{quoted, string_literal},
     time::{Zone, print_date, print_timestamp, zone},
 };
 use tagma_delivery::{EventQuery, RowKey, RowOrigin};
 
+use super::derived::DerivedRows;
 use crate::{
     error::{Error, Result},
     service::delivery::{
@@ -45,8 +46,12 @@ const NULL: &str = "CAST(NULL AS INT)";
 
 /// A table of a valid query.
 pub(in crate::service::delivery) struct Source {
+    /// The table of the catalog.
     pub(super) table: TableSchema,
-    references: Vec<TableSchema>,
+    /// The other tables that its queries read.
+    pub(super) references: Vec<TableSchema>,
+    /// `None`: its rows are those of `table`.
+    pub(super) derived: Option<DerivedRows>,
     /// The table, or a subquery with the columns of a business event.
     from: String,
     pub(super) is_business_event: bool,
@@ -171,6 +176,7 @@ impl Source {
         let first_property = columns.len() - query.properties.len();
         Ok(Self {
             references: Vec::new(),
+            derived: None,
             from: quoted(&table.name),
             is_business_event: false,
             time: table.time.clone(),
@@ -195,8 +201,11 @@ impl Source {
     ) -> Result<Vec<Arc<Self>>> {
         let point = &reader.point;
         let mut read = EventRead::new(&[CLASS, IS_COUNTED], Lines::All);
+        // The amount of a flat order needs all of its lines.
+        let names_amount = columns.iter().any(|sql| sql.contains(ORDER_AMOUNT));
+        let names = view.columns.iter().map(|one| one.name.clone());
         read.columns
-            .extend(view.columns.iter().map(|one| one.name.clone()));
+            .extend(names.filter(|name| names_amount || name.as_str() != ORDER_AMOUNT));
         let expansion = expand(event, &point.catalog.event_scope(point.index), &read);
         let expansion =
             expansion.map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))?;
@@ -205,14 +214,22 @@ impl Source {
         columns[CANCELLED] +=
             &format!(" OR NOT _selected OR \"{CLASS}\" IN ('cancelled', 'refunded')");
         let mut sources = Vec::new();
-        for branch in expansion.branches.iter().filter(|one| !one.is_refund) {
-            let table = point.named_table(branch.table.name.as_str())?;
+        for mut branch in expansion.branches.into_iter().filter(|one| !one.is_refund) {
+            let declared = &event.sources[branch.source_number];
+            let table = point.named_table(declared.table.as_str())?;
             let mut source = Self::new(reader, query, table, columns.clone())?;
-            source.from = event_lines(branch.clone(), expansion.columns.clone(), &source.table);
-            source.references.clone_from(&branch.references);
             source.is_business_event = true;
+            let mut relation = None;
+            let mut passed = Vec::new();
+            if branch.table.name != declared.table {
+                (relation, passed) = source.add_derived(reader, declared, &mut branch)?;
+            }
+            let read = expansion.columns.clone();
+            let relation = relation.as_deref();
+            source.from = event_lines(branch.clone(), read, &source.table, relation, &passed);
+            source.references.extend_from_slice(&branch.references);
             source.time = Some(branch.time.clone());
-            let name = format!("{}.{}", branch.table.name, branch.source);
+            let name = format!("{}.{}", declared.table, branch.source);
             source.add_keys(query, &name, &branch.occurrence);
             sources.push(Arc::new(source));
         }
@@ -220,14 +237,20 @@ impl Source {
     }
 
     /// A stored column as SQL.
-    fn stored(&self, name: &Name) -> String {
+    pub(super) fn stored(&self, name: &Name) -> String {
         match self.table.columns.iter().position(|one| one.name == *name) {
             Some(number) if self.is_business_event => format!("_stored_{number}"),
             _ => quoted(name),
         }
     }
 
-    fn add_stored(&mut self, names: &[Name]) -> Range<usize> {
+    /// Adds a column, and returns its position.
+    pub(super) fn add_column(&mut self, sql: String) -> usize {
+        self.columns.push(sql);
+        self.columns.len() - 1
+    }
+
+    pub(super) fn add_stored(&mut self, names: &[Name]) -> Range<usize> {
         let first = self.columns.len();
         let columns = Vec::from_iter(names.iter().map(|name| self.stored(name)));
         self.columns.extend(columns);
@@ -259,6 +282,9 @@ impl Source {
         if self.is_keyed() {
             self.line = self.add_key(name, &self.table.key.clone());
             self.identity = self.line.clone().chain(entry_key).collect();
+            if let Some(derived) = &self.derived {
+                self.identity.extend(&derived.line_identity);
+            }
             return;
         }
         let column = entry_key.unwrap_or(TIME);
@@ -333,13 +359,11 @@ impl Source {
         versions: Versions,
         sql: &str,
     ) -> Result<BoxStream<'static, Result<RecordBatch>>> {
-        let mut table = self.table.clone();
-        if versions == Versions::All && self.is_keyed() {
-            table.kind = TableKind::Events;
-            table.key.clear();
-            table.version = None;
-            table.key_scope = None;
-        }
+        let mut table = if versions == Versions::All && self.is_keyed() {
+            all_versions(&self.table)
+        } else {
+            self.table.clone()
+        };
         add_arrival_column(&mut table);
         let mut tables = self.references.clone();
         tables.push(table);
@@ -358,9 +382,32 @@ impl Source {
     }
 }
 
-/// A subquery for all rows of a branch's table, with the event's `columns` and the stored ones. The
-/// branch's filter becomes the column `_selected`, because a row can start or cease to pass it.
-fn event_lines(mut branch: Branch, mut columns: Vec<Column>, table: &TableSchema) -> String {
+/// The schema by which a query reads every version of the rows of a `keyed` table.
+pub(super) fn all_versions(table: &TableSchema) -> TableSchema {
+    TableSchema {
+        kind: TableKind::Events,
+        key: Vec::new(),
+        version: None,
+        key_scope: None,
+        ..table.clone()
+    }
+}
+
+/// Whether SQL has a column of `table`. It lacks the arrival of a child's copies.
+pub(super) fn is_in_sql(table: &TableSchema, column: &Column) -> bool {
+    column.name.as_str() != ARRIVAL || !table.is_internal_column(ARRIVAL)
+}
+
+/// A subquery for all rows of `relation`, or else of the branch's table, with the event's
+/// `columns`, those of the stored `table`, and `passed`. The branch's filter becomes the column
+/// `_selected`, because a row can start or cease to pass it.
+fn event_lines(
+    mut branch: Branch,
+    mut columns: Vec<Column>,
+    table: &TableSchema,
+    relation: Option<&str>,
+    passed: &[String],
+) -> String {
     let boolean = |flag| Scalar::Literal(Literal::Bool(flag));
     let filter = branch.rows.filter.take().unwrap_or(boolean(true));
     let mut add = |name: &str, column_type, value| {
@@ -373,14 +420,20 @@ fn event_lines(mut branch: Branch, mut columns: Vec<Column>, table: &TableSchema
         ColumnType::Bool,
         Scalar::Coalesce(vec![filter, boolean(false)]),
     );
-    for (number, column) in table.columns.iter().enumerate() {
+    let stored = table.columns.iter().enumerate();
+    for (number, column) in stored.filter(|(_, column)| is_in_sql(table, column)) {
         let value = Scalar::Column(ColumnRef {
             table: None,
             name: column.name.clone(),
         });
         add(&format!("_stored_{number}"), column.column_type, value);
     }
-    format!("({}) AS event_lines", branch.sql(&columns, &[SEQ]))
+    let extra = Vec::from_iter(passed.iter().map(String::as_str).chain([SEQ]));
+    let sql = match relation {
+        Some(relation) => branch.sql_over(relation, &columns, &extra),
+        None => branch.sql(&columns, &extra),
+    };
+    format!("({sql}) AS event_lines")
 }
 
 fn decode(batch: &RecordBatch) -> Result<Vec<Line>> {

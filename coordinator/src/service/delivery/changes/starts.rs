@@ -61,20 +61,39 @@ impl Source {
     pub(super) async fn related(&self, reader: &PeopleReader, condition: &str) -> Result<String> {
         let table = quoted(&self.table.name);
         let sql = format!("SELECT oneid FROM {table} WHERE {condition}");
-        let mut batches = self.batches(reader, Versions::All, &sql).await?;
+        self.among_people(reader, &sql).await
+    }
+
+    /// A condition that is true for the people whom the query `sql` returns.
+    async fn among_people(&self, reader: &PeopleReader, sql: &str) -> Result<String> {
+        Ok(match self.people_ranges(reader, sql).await? {
+            Some(people) if people == "FALSE" => people,
+            Some(people) => format!("{people} AND oneid IN ({sql})"),
+            None => format!("oneid IN ({sql})"),
+        })
+    }
+
+    /// A condition that is true for the people whom `sql` returns, and for few others. `None`: it
+    /// returns too many.
+    pub(super) async fn people_ranges(
+        &self,
+        reader: &PeopleReader,
+        sql: &str,
+    ) -> Result<Option<String>> {
+        let mut batches = self.batches(reader, Versions::All, sql).await?;
         let mut people = Vec::new();
         while let Some(batch) = batches.try_next().await? {
             people.extend(oneids(&batch)?);
             if people.len() > NEW_EVENTS_MAX {
-                return Ok(format!("oneid IN ({sql})"));
+                return Ok(None);
             }
         }
         people.sort_unstable();
-        Ok(if people.is_empty() {
+        Ok(Some(if people.is_empty() {
             "FALSE".to_owned()
         } else {
-            format!("({}) AND oneid IN ({sql})", ranges(&people))
-        })
+            format!("({})", ranges(&people))
+        }))
     }
 
     /// A query for the versions that start to match, among the rows that `among` selects. `extra`
@@ -163,17 +182,19 @@ impl Source {
     async fn arrived_sql(&self, reader: &PeopleReader, arrivals: &Range<i64>) -> Result<String> {
         let Range { start, end } = arrivals;
         let mut among = format!("{SEQ} >= {start}");
-        if !self.identity.is_empty() {
-            among = self.related(reader, &among).await?;
+        if !self.identity.is_empty() || self.derived.is_some() {
+            let people = self.arrived_people_sql(*start);
+            among = self.among_people(reader, &people).await?;
         }
         let mut first = String::new();
         if self.is_keyed() {
             first = format!(", min(_arrival) OVER ({}) AS _first", self.window());
         }
-        Ok(format!(
-            "{} AND _arrival >= {start} AND _arrival < {end}",
-            self.starts_sql(&among, &first)
-        ))
+        let starts = self.starts_sql(&among, &first);
+        Ok(match self.positioned_sql(&starts, &among) {
+            Some(sql) => format!("{sql} WHERE _position >= {start} AND _position < {end}"),
+            None => format!("{starts} AND _arrival >= {start} AND _arrival < {end}"),
+        })
     }
 
     /// A condition that skips old versions in a search for the earlier versions of new rows. A row
@@ -285,24 +306,24 @@ impl Source {
             .boxed())
     }
 
-    /// One call's events among `arrivals`. Shortens `arrivals` to what they cover.
+    /// One call's events among `arrivals`, each after its position there. Shortens `arrivals` to
+    /// what they cover.
     pub(in crate::service::delivery) async fn new_events(
         &self,
         reader: &PeopleReader,
         query: &EventQuery,
         arrivals: &mut Range<i64>,
-    ) -> Result<Vec<EventRow>> {
+    ) -> Result<Vec<(i64, EventRow)>> {
         let arrived = self.arrived_sql(reader, arrivals).await?;
         let sql = format!("{arrived} AND {}", self.recent_arrival(query.since)?);
         let mut pages = self.lines(reader, Versions::All, &sql).await?;
         let mut lines: Vec<Line> = Vec::new();
         while let Some(page) = pages.try_next().await? {
-            lines.extend(page.into_iter().filter(|line| line.arrival < arrivals.end));
+            let is_covered = |line: &Line| self.position(line) < arrivals.end;
+            lines.extend(page.into_iter().filter(is_covered));
             if lines.len() > NEW_EVENTS_MAX {
-                arrivals.end = lines
-                    .select_nth_unstable_by_key(NEW_EVENTS_MAX, |line| line.arrival)
-                    .1
-                    .arrival;
+                lines.select_nth_unstable_by_key(NEW_EVENTS_MAX, |line| self.position(line));
+                arrivals.end = self.position(&lines[NEW_EVENTS_MAX]);
                 lines.truncate(NEW_EVENTS_MAX);
             }
         }
@@ -311,12 +332,19 @@ impl Source {
             for chunk in lines.chunks(LIST_MAX) {
                 moved.extend(self.moved(reader, chunk, arrivals.start).await?);
             }
-            lines.retain(|line| !moved.contains(&line.arrival));
+            lines.retain(|line| !moved.contains(&self.position(line)));
         }
-        self.events_since(&lines, query.since)
+        let mut rows = Vec::with_capacity(lines.len());
+        for line in &lines {
+            let row = self.event(line)?;
+            if query.since.is_none_or(|since| row.time >= since) {
+                rows.push((self.position(line), row));
+            }
+        }
+        Ok(rows)
     }
 
-    /// The arrivals of those `starts` whose row last matched under another OneID, before `first`:
+    /// The positions of those `starts` whose row last matched under another OneID, before `first`:
     /// that of its former person, or an alias whose rows a merge has yet to move.
     async fn moved(&self, reader: &PeopleReader, starts: &[Line], first: i64) -> Result<Vec<i64>> {
         let directory = &reader.context.directory;
@@ -339,7 +367,8 @@ impl Source {
             merged.sort_unstable();
             among += &format!(" AND ({})", ranges(&merged));
         }
-        let sql = self.lines_sql(&format!("{SEQ} < {first} AND {among}"));
+        let earlier = format!("{SEQ} < {first} AND {among}");
+        let sql = self.lines_sql(&self.narrowed(reader, earlier).await?);
         let mut pages = self.lines(reader, Versions::All, &sql).await?;
         while let Some(page) = pages.try_next().await? {
             for line in page {
@@ -354,9 +383,17 @@ impl Source {
         }
         let moved = starts.iter().filter(|start| {
             let old = last[&key(start)].as_ref();
-            old.is_some_and(|old| old.holds(MATCHES) && old.oneid != start.oneid)
+            // The former person no longer has the lines. A later line can be new, so it is left to
+            // the engine, which knows the orders that have had their entry.
+            let has_matched = |old: &Line| match &self.derived {
+                Some(derived) if derived.arrival(old).is_none() => {
+                    derived.counts(old) && self.position(start) == start.arrival
+                }
+                _ => old.holds(MATCHES),
+            };
+            old.is_some_and(|old| has_matched(old) && old.oneid != start.oneid)
         });
-        Ok(moved.map(|start| start.arrival).collect())
+        Ok(moved.map(|start| self.position(start)).collect())
     }
 
     /// The number of events among `arrivals` that are before `since`.

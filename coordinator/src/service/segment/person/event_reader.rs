@@ -115,8 +115,9 @@ impl<'a> EventReader<'a> {
         columns: &[Column],
     ) -> Result<BoxStream<'static, Result<Vec<Row>>>> {
         let mut snapshot = self.sql_snapshot();
+        snapshot.declare([branch.table.clone()]);
         // Shards read the columns of the schema in the query by name, including hidden ones.
-        for table in &mut snapshot.tables {
+        for table in snapshot.tables.iter_mut().chain(&mut snapshot.derived) {
             if table.kind.is_of_people() {
                 table.columns.push(Column {
                     name: name(SEQUENCE),

@@ -6,8 +6,8 @@ use futures::TryStreamExt;
 use tagma_core::{
     ErrorKind, Value,
     business_event::{
-        Branch, BusinessEvent,
-        columns::{AMOUNT, CLASS, IS_COUNTED, REFUND, STATUS, TS},
+        Branch, BusinessEvent, EventSource,
+        columns::{AMOUNT, CLASS, IS_ADJUSTMENT, IS_COUNTED, REFUND, STATUS, TS},
     },
     number::Decimal,
     schema::{Column, Name},
@@ -18,7 +18,10 @@ use tagma_sql::person_rows::RowPosition;
 use super::event_reader::{
     EventReader, add_stored, amount_in, key_in, position_of, text_in, time_in,
 };
-use crate::error::{Error, Result};
+use crate::{
+    error::{Error, Result},
+    service::read::order_queries::stored_form,
+};
 
 /// With more lines of one event, such as an account for all walk-in sales, they stay plain rows.
 const LINES_MAX: usize = 10_000;
@@ -49,7 +52,7 @@ pub(crate) struct OccurrenceLine {
     pub(crate) is_counted: bool,
     pub(crate) amount: Option<Decimal>,
     pub(crate) refund: Option<Decimal>,
-    /// Names and values, without NULLs.
+    /// Names and values, without NULLs. An adjustment line has `is_adjustment`.
     pub(crate) properties: Vec<(String, String)>,
 }
 
@@ -77,6 +80,9 @@ impl Occurrences {
                 columns.extend([AMOUNT, REFUND]);
             }
             columns.extend(event.properties().into_iter().map(Name::as_str));
+            if event.has_lines() {
+                columns.push(IS_ADJUSTMENT);
+            }
             let expansion = reader.all_lines(event, &columns)?;
             let mut branches = Vec::new();
             for branch in expansion.branches {
@@ -89,17 +95,51 @@ impl Occurrences {
             for lines in branches {
                 found.add(lines)?;
             }
-            let unfiltered = event.parts().filter(|part| part.filter.is_none());
-            found
-                .whole_tables
-                .extend(unfiltered.map(|part| part.table.clone()));
+            found.add_order_rows(&reader, event).await?;
+            for part in event.parts().filter(|part| part.filter.is_none()) {
+                found.whole_tables.insert(part.table.clone());
+                let all_lines = part.lines.as_ref().filter(|lines| lines.filter.is_none());
+                let child = all_lines.and_then(|lines| lines.table.clone());
+                found.whole_tables.extend(child);
+            }
         }
         Ok(found)
     }
 
+    /// Adds the rows that an order stands for although they are not its lines: the parent row, and
+    /// the repetitions of a total. A source without a filter is a whole table instead.
+    async fn add_order_rows(
+        &mut self,
+        reader: &EventReader<'_>,
+        event: &BusinessEvent,
+    ) -> Result<()> {
+        let has_other_rows = |source: &EventSource| source.filter.is_some() && source.has_orders();
+        if !event.sources.iter().any(has_other_rows) {
+            return Ok(());
+        }
+        let point = reader.point;
+        let stored = stored_form(event, &point.catalog.event_scope(point.index));
+        let expansion = reader.all_lines(&stored, &[TS])?;
+        for branch in &expansion.branches {
+            if branch.is_refund || !has_other_rows(&event.sources[branch.source_number]) {
+                continue;
+            }
+            let mut batches = reader.lines(branch, &expansion.columns).await?;
+            while let Some(rows) = batches.try_next().await? {
+                for row in &rows {
+                    self.rows.insert(sequence_in(row)?);
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Groups the lines of one branch, each of which is given as an occurrence of its own.
     fn add(&mut self, mut lines: Vec<(RowPosition, Occurrence)>) -> Result<()> {
-        lines.retain(|(position, _)| self.rows.insert(position.sequence));
+        // An adjustment line and the elements of an array have the number of their order's row.
+        lines.retain(|(position, _)| !self.rows.contains(&position.sequence));
+        let sequences = lines.iter().map(|(position, _)| position.sequence);
+        self.rows.extend(sequences);
         lines.sort_by_key(|(position, _)| (position.at.is_none(), *position));
         let mut starts = BTreeMap::new();
         for (mut position, line) in lines {
@@ -144,6 +184,9 @@ async fn read_lines(
 
     let place = |name: &str| position_of(&columns, name);
     let properties = event.properties();
+    let has_own_flag = event.has_property(IS_ADJUSTMENT);
+    let source = &event.sources[branch.source_number];
+    let part = source.refund_table().filter(|_| branch.is_refund);
     let mut lines = Vec::new();
     for row in &rows {
         let text = |name: &str| text_in(row, place(name)?);
@@ -151,27 +194,23 @@ async fn read_lines(
         let values = properties
             .iter()
             .filter_map(|name| Some((name.to_string(), text(name.as_str())?)));
+        let adjustment = text(IS_ADJUSTMENT).filter(|flag| flag == "true" && !has_own_flag);
+        let adjustment = adjustment.map(|flag| (IS_ADJUSTMENT.to_owned(), flag));
         let line = OccurrenceLine {
             status: text(STATUS),
             class: text(CLASS).unwrap_or_default(),
             is_counted: text(IS_COUNTED).as_deref() == Some("true"),
             amount: number(AMOUNT),
             refund: number(REFUND),
-            properties: values.collect(),
-        };
-        let Some(Value::Int(sequence)) = row.last() else {
-            return Err(Error::new(
-                ErrorKind::Internal,
-                "a row has no arrival number",
-            ));
+            properties: values.chain(adjustment).collect(),
         };
         let position = RowPosition {
             at: place(TS).and_then(|place| time_in(row, place)),
-            sequence: *sequence as i64,
+            sequence: sequence_in(row)?,
         };
         let occurrence = Occurrence {
             event: event.name.clone(),
-            table: branch.table.name.clone(),
+            table: part.unwrap_or(source).table.clone(),
             key: key_in(row, key.clone()),
             is_refund: branch.is_refund,
             date: match row.get(stored_time) {
@@ -185,6 +224,17 @@ async fn read_lines(
         lines.push((position, occurrence));
     }
     Ok(lines)
+}
+
+/// The arrival number of a row of [`EventReader::lines`].
+fn sequence_in(row: &[Value]) -> Result<i64> {
+    match row.last() {
+        Some(Value::Int(sequence)) => Ok(*sequence as i64),
+        _ => Err(Error::new(
+            ErrorKind::Internal,
+            "a row has no arrival number",
+        )),
+    }
 }
 
 fn sum(left: Option<Decimal>, right: Option<Decimal>) -> Result<Option<Decimal>> {

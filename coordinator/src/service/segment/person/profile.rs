@@ -206,7 +206,14 @@ impl ProfileService {
             before: None,
         };
         let (router, catalog) = (&self.context.router, &point.catalog);
-        router.recent_rows(catalog, point.index, &recent).await
+        let mut found = router.recent_rows(catalog, point.index, &recent).await?;
+        for (table, rows) in shown.tables.iter().zip(&mut found) {
+            for row in rows {
+                row.values
+                    .retain(|(column, _)| !table.is_internal_column(column));
+            }
+        }
+        Ok(found)
     }
 }
 
@@ -250,6 +257,7 @@ impl Shown {
         let Some(template) = template else {
             let tables = catalog.table_names_at(index).into_iter();
             let tables = tables.filter_map(|name| point.table(name.as_str()));
+            let tables = tables.filter(|table| table.parent_array().is_none());
             return Self {
                 tables: tables.filter(|t| t.kind == TableKind::Events).collect(),
                 segments: point.saved_segments(),

@@ -119,7 +119,11 @@ async fn event_summary(reader: &EventReader<'_>, event: &BusinessEvent) -> Resul
             compute_only_if_counted(&mut branch, value);
         }
         let mut columns = expansion.columns.clone();
-        let currency = currency_column(&branch.table, &event.sources[branch.source_number]);
+        let source = &event.sources[branch.source_number];
+        let orders = reader.point.table(source.table.as_str());
+        let currency = orders
+            .as_ref()
+            .and_then(|table| currency_column(table, source));
         if let Some(stored) = currency.filter(|_| !branch.is_refund) {
             branch.columns.insert(name(CURRENCY), column(stored));
             columns.push(Column {

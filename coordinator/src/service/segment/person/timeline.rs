@@ -165,7 +165,8 @@ fn timeline_tables(point: &ReadPoint, names: &[String]) -> Result<Vec<TableSchem
         let names = point.catalog.table_names_at(point.index).into_iter();
         let tables = names.filter_map(|name| point.table(name.as_str()));
         let tables = tables.filter(|table| match table.kind {
-            TableKind::Events => true,
+            // The parent's row already shows the elements of an array table.
+            TableKind::Events => table.parent_array().is_none(),
             TableKind::Keyed => table.time.is_some(),
             TableKind::Attributes | TableKind::Reference => false,
         });
@@ -207,7 +208,9 @@ fn row_entries(
     let mut entries = Vec::new();
     for (table, rows) in tables.iter().zip(rows) {
         let event_column = table.event.as_ref().map(Name::as_str);
-        for row in rows {
+        for mut row in rows {
+            row.values
+                .retain(|(column, _)| !table.is_internal_column(column));
             let Some(sequence) = row.sequence else {
                 let message = "a worker is too old to serve timelines: finish the upgrade";
                 return Err(Error::new(ErrorKind::Incompatible, message));

@@ -31,6 +31,7 @@ impl Batches {
             tables.clear();
             for part in event.parts() {
                 tables.push(part.table.to_string());
+                tables.extend(part.lines_table().map(ToString::to_string));
             }
         }
         let loads = tables

@@ -4,10 +4,11 @@ use std::cmp::Reverse;
 
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, Value,
-    business_event::ResolvedMetric,
+    business_event::{BuyerType, ResolvedMetric},
+    catalog::RELATED_TABLES_LEVEL,
     insight::{
-        EventCell, EventFigure, EventMeasure, EventQuery, EventSpec, EventTally, SeriesKind,
-        TallySpec,
+        BuyerFilter, EventCell, EventFigure, EventMeasure, EventQuery, EventSpec, EventTally,
+        SeriesKind, TallySpec,
     },
     message,
     segment::{Bound, Expr, ExpressionInput, Key, KeyCuts, Warning},
@@ -18,7 +19,7 @@ use super::{
     calendar::{Range, out_of_range, ranges},
     coverage::{Coverage, align},
     event_plan,
-    plan::{Operand, Plan, bind_error, invalid},
+    plan::{Operand, Pass, Plan, bind_error, invalid, omit_guests},
     series::{Series, SeriesBuilder},
     split::{is_event, split_tag},
     table_plan::TableRows,
@@ -40,6 +41,8 @@ pub struct EventAnalysis {
     pub all: Series,
     /// The largest values of the split, the other values, and the rows without a value or a match.
     pub groups: Vec<Series>,
+    /// The guests' part of `all`, if any of their rows were counted.
+    pub guests: Option<Series>,
     /// The results of each metric of the query.
     pub metrics: Vec<MetricSeries>,
     /// The time zone of the periods.
@@ -61,6 +64,8 @@ pub struct MetricSeries {
     pub all: Series,
     /// The same groups as in [`EventAnalysis::groups`].
     pub groups: Vec<Series>,
+    /// As [`EventAnalysis::guests`].
+    pub guests: Option<Series>,
 }
 
 /// A tally in which only `named` and NULL have a series.
@@ -98,7 +103,10 @@ pub async fn analyze(
     let mut warnings = point.warnings(&read).await;
     let zone = time::zone(point.zone()).map_err(|error| Error::wrap(error.kind(), &error))?;
     let mut bound = point.bind_saved(&[&audience])?;
-    let (plan, mut ranges, coverage) = plan(point, query, metrics, &mut bound, zone).await?;
+    let (mut plan, mut ranges, coverage) = plan(point, query, metrics, &mut bound, zone).await?;
+    if audience != Expr::All || bound.within.is_some() {
+        warnings.extend(keep_only_people(&mut plan.passes));
+    }
 
     let _permit = point.admit().await?;
     let shards = point.prepare(&bound).await?;
@@ -111,6 +119,13 @@ pub async fn analyze(
     for other in &plan.passes[1..] {
         tallies.push(named_pass(&*shards, other.spec.clone(), &found.named).await?);
     }
+    if query.split_buyers {
+        for (own, tally) in plan.passes.iter().zip(&mut tallies) {
+            tally.new_buyers = buyer_cells(&*shards, own, tally, BuyerType::New).await?;
+            tally.returning_buyers =
+                buyer_cells(&*shards, own, tally, BuyerType::Returning).await?;
+        }
+    }
     // They report values that no person has, also outside a row scope.
     if bound.within.is_none() {
         warnings.append(&mut found.warnings);
@@ -122,6 +137,7 @@ pub async fn analyze(
         ranges: &ranges,
         audience: &audience,
         named: &found.named,
+        splits_buyers: query.split_buyers,
     };
     let mut metrics = Vec::new();
     for output in &plan.outputs {
@@ -130,6 +146,7 @@ pub async fn analyze(
                 metric,
                 all: builder.series(output, SeriesKind::All)?,
                 groups: builder.groups(output)?,
+                guests: builder.guests(output)?,
             });
         }
     }
@@ -144,6 +161,7 @@ pub async fn analyze(
     Ok(EventAnalysis {
         all,
         groups,
+        guests: builder.guests(&plan.outputs[0])?,
         metrics,
         coverage,
         range: ranges.pop().expect("the requested range is the last"),
@@ -200,7 +218,52 @@ async fn plan(
             pass.split = Some(named.clone());
         }
     }
+    if point.catalog().level < RELATED_TABLES_LEVEL && plan.passes.iter().any(needs_new_workers) {
+        let problem = message!(
+            "events_needs_upgrade",
+            "new and returning buyers and `order_amount` require feature level {level}: finish \
+             the upgrade, and retry",
+            level = RELATED_TABLES_LEVEL,
+        );
+        return Err(invalid(problem));
+    }
     Ok((plan, ranges, coverage))
+}
+
+/// Whether a worker of version 0.4.0 would ignore a part of the pass.
+fn needs_new_workers(pass: &Pass) -> bool {
+    let mut sources = pass.spec.branches().flat_map(|branch| &branch.rows.sources);
+    pass.spec.buyers.is_some()
+        || !pass.first.is_empty()
+        || sources.any(|source| source.table.derivation.is_some())
+}
+
+/// Omits guests, and returns a warning for each table or event that has them.
+fn keep_only_people(passes: &mut [Pass]) -> Vec<Warning> {
+    let mut warnings = Vec::new();
+    for pass in passes {
+        let warning = Warning::GuestsOmitted {
+            table: pass.rows.table.clone(),
+        };
+        if omit_guests(&mut pass.spec) && !warnings.contains(&warning) {
+            warnings.push(warning);
+        }
+    }
+    warnings
+}
+
+/// The part of the `tally` of a pass that belongs to one type of buyers.
+async fn buyer_cells(
+    shards: &dyn PreparedQuery,
+    pass: &Pass,
+    tally: &EventTally,
+    wanted: BuyerType,
+) -> Result<Vec<EventCell>> {
+    match &pass.spec.buyers {
+        Some(own) if own.wanted == wanted => Ok(tally.all.clone()),
+        Some(_) => Ok(Vec::new()),
+        None => Ok(named_pass(shards, pass.of_buyers(wanted), &[]).await?.all),
+    }
 }
 
 /// One pass is enough unless the split has too many values to keep all their periods, or the
@@ -243,6 +306,10 @@ fn totals_of(spec: &EventSpec) -> EventSpec {
     EventSpec {
         ranges: spec.ranges.iter().map(ends).collect(),
         others: spec.others.iter().map(totals_of).collect(),
+        buyers: spec.buyers.as_ref().map(|own| BuyerFilter {
+            wanted: own.wanted,
+            first: own.first.iter().map(totals_of).collect(),
+        }),
         ..spec.clone()
     }
 }

@@ -5,7 +5,7 @@ use tagma_core::{
     insight::{EVENT_PERIODS_MAX, EventQuery},
     message,
     segment::DateUnit,
-    time::{TimeError, check_date, date_trunc_date, shift_date},
+    time::{TimeError, check_date, shift_date},
 };
 
 use crate::{Error, Result};
@@ -43,7 +43,7 @@ pub(super) fn ranges(query: &EventQuery, today: i32) -> Result<Vec<Range>> {
     let to = query.to.unwrap_or(today);
     let from = first_day(query, to).map_err(out_of_range)?;
     EventQuery::check_order(from, to).map_err(|problem| Error::new(ErrorKind::Invalid, problem))?;
-    let current = divide(query.period, from, to).map_err(out_of_range)?;
+    let current = divide(query, from, to).map_err(out_of_range)?;
     if current.len() > EVENT_PERIODS_MAX as usize {
         let problem = message!(
             "events_too_many_periods",
@@ -76,7 +76,7 @@ fn first_day(query: &EventQuery, to: i32) -> Result<i32, TimeError> {
     };
     // One period too many is enough to report the limit.
     let periods = query.periods.unwrap_or(default).min(EVENT_PERIODS_MAX + 1);
-    let last = date_trunc_date(query.period, to)?;
+    let last = query.week_start.truncate(query.period, to)?;
     shift(query.period, last, -before_last(periods)?)
 }
 
@@ -89,16 +89,16 @@ fn shift(unit: DateUnit, day: i32, periods: i32) -> Result<i32, TimeError> {
 }
 
 /// The first and last day of the whole period that contains `day`.
-fn around(unit: DateUnit, day: i32) -> Result<(i32, i32), TimeError> {
-    let first = date_trunc_date(unit, day)?;
-    Ok((first, shift(unit, first, 1)? - 1))
+fn around(query: &EventQuery, day: i32) -> Result<(i32, i32), TimeError> {
+    let first = query.week_start.truncate(query.period, day)?;
+    Ok((first, shift(query.period, first, 1)? - 1))
 }
 
 /// The periods of a range, up to one more than is allowed.
-fn divide(unit: DateUnit, mut from: i32, to: i32) -> Result<Vec<Days>, TimeError> {
+fn divide(query: &EventQuery, mut from: i32, to: i32) -> Result<Vec<Days>, TimeError> {
     let mut periods = Vec::new();
     while from <= to && periods.len() <= EVENT_PERIODS_MAX as usize {
-        let (first, last) = around(unit, from)?;
+        let (first, last) = around(query, from)?;
         periods.push((from, last.min(to), first < from || to < last));
         from = last + 1;
     }
@@ -111,7 +111,7 @@ fn divide(unit: DateUnit, mut from: i32, to: i32) -> Result<Vec<Days>, TimeError
 fn previous(query: &EventQuery, current: &[Days]) -> Result<Vec<Days>, TimeError> {
     let (unit, from) = (query.period, current[0].0);
     let (_, to, is_cut) = current[current.len() - 1];
-    if query.days.is_some() || date_trunc_date(unit, from)? != from {
+    if query.days.is_some() || query.week_start.truncate(unit, from)? != from {
         let days = to - from + 1;
         check_date(from - days)?;
         let earlier = |&(from, to, is_cut): &Days| (from - days, to - days, is_cut);
@@ -123,7 +123,7 @@ fn previous(query: &EventQuery, current: &[Days]) -> Result<Vec<Days>, TimeError
     } else {
         from - 1
     };
-    divide(unit, shift(unit, from, back)?, last)
+    divide(query, shift(unit, from, back)?, last)
 }
 
 fn range(days: &[Days], today: i32) -> Range {

@@ -56,7 +56,8 @@ pub(super) async fn align(
         if is_event(point, table) {
             sql += &format!(" AND NOT {IS_REFUND}");
         }
-        match point.select(&sql).await?.first().map(Vec::as_slice) {
+        let rows = point.select_with_guests(&sql).await?;
+        match rows.first().map(Vec::as_slice) {
             Some([Value::Timestamp(first), Value::Timestamp(last)]) => spans.push((*first, *last)),
             Some([Value::Date(first), Value::Date(last)]) => {
                 spans.push((i64::from(*first), i64::from(*last)))

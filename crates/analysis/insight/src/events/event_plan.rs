@@ -3,12 +3,15 @@
 use tagma_core::{
     Value, ValueType,
     business_event::{
-        self, EventAggregate, EventMeasure as Measure, Lines, ResolvedMetric, columns,
+        self, BuyerType, EventAggregate, EventMeasure as Measure, Lines, ResolvedMetric, columns,
     },
-    insight::{EventFigure, EventMeasure, EventQuery, EventSpec, EventSplit},
+    insight::{BuyerFilter, EventFigure, EventMeasure, EventQuery, EventSpec, EventSplit},
     message,
-    schema::{ColumnType, Name},
-    segment::{BoundBranch, ColumnRef, Node, NodeKind, RowSource, Rows, Scalar, bind_branches},
+    schema::{ColumnType, LineJoin, Name},
+    segment::{
+        BoundBranch, ColumnRef, Node, NodeKind, RowColumn, RowSource, Rows, Scalar, bind_branches,
+        bind_order_branches,
+    },
     time::{self, TimeError, Zone, local_date, local_midnight},
 };
 
@@ -24,6 +27,7 @@ use crate::{Result, Snapshot};
 /// The measures of one pass.
 struct Selection {
     rows: Rows,
+    buyers: Option<BuyerType>,
     measures: Vec<Measure>,
 }
 
@@ -62,11 +66,14 @@ pub(super) fn plan(
             join: None,
             filter: conjunction(filter.into_iter().chain(&measure.filter)),
         };
-        match selections.iter_mut().find(|known| known.rows == rows) {
+        let buyers = measure.buyers;
+        let mut known = selections.iter_mut();
+        match known.find(|known| known.rows == rows && known.buyers == buyers) {
             Some(known) if known.measures.contains(measure) => {}
             Some(known) => known.measures.push(measure.clone()),
             None => selections.push(Selection {
                 rows,
+                buyers,
                 measures: vec![measure.clone()],
             }),
         }
@@ -74,7 +81,13 @@ pub(super) fn plan(
     let mut passes = Vec::new();
     let mut planned = Vec::new();
     for (number, selection) in selections.iter().enumerate() {
-        let (pass, operands) = selection.pass(point, query.split_column.as_ref(), window)?;
+        let (mut pass, operands) = selection.pass(point, query.split_column.as_ref(), window)?;
+        if let Some(wanted) = selection.buyers {
+            let first = first_occurrences(point, &selection.rows.table, window)?;
+            pass.spec.buyers = Some(BuyerFilter { wanted, first });
+        } else if query.split_buyers {
+            pass.first = first_occurrences(point, &selection.rows.table, window)?;
+        }
         let operands = operands.into_iter().map(|operand| (number, operand));
         planned.extend(selection.measures.iter().zip(operands));
         passes.push(pass);
@@ -108,12 +121,68 @@ fn measures_of(query: &EventQuery, event: &Name) -> Vec<Measure> {
         event: event.clone(),
         aggregate,
         filter: None,
+        buyers: None,
     };
     sum.chain(count).map(measure).collect()
 }
 
-fn reads_refunds(measure: &Measure) -> bool {
-    matches!(measure.read().lines, Lines::WithRefunds)
+/// The branches that date each person's first occurrence, which no condition of the query affects.
+fn first_occurrences(
+    point: &dyn Snapshot,
+    event: &Name,
+    window: &Window,
+) -> Result<Vec<EventSpec>> {
+    let rows = Rows {
+        table: event.clone(),
+        join: None,
+        filter: Some(window.before_end()),
+    };
+    let names = point.names();
+    let branches = bind_order_branches(
+        &rows,
+        &[],
+        Lines::Counted,
+        false,
+        &*names,
+        point.as_of(),
+        point.zone(),
+    );
+    let mut specs = Vec::new();
+    for branch in branches.map_err(bind_error)? {
+        let ranges = bounds(&branch.rows.sources[0], branch.time, window);
+        specs.push(EventSpec {
+            ranges: ranges.map_err(out_of_range)?,
+            rows: branch.rows,
+            time: branch.time,
+            ..EventSpec::default()
+        });
+    }
+    Ok(specs)
+}
+
+fn is_amount(column: &Name) -> bool {
+    columns::AMOUNTS.contains(&column.as_str())
+}
+
+/// Whether one row per order gives the same result as its lines.
+fn fits_orders(measure: &Measure) -> bool {
+    match &measure.aggregate {
+        EventAggregate::Occurrences | EventAggregate::People { .. } => true,
+        EventAggregate::Sum(column) => is_amount(column),
+        EventAggregate::Distinct(_) => false,
+    }
+}
+
+/// The place of the column that marks adjustment lines, if the source has them.
+fn adjustment_column(source: &mut RowSource) -> Option<usize> {
+    source.table.derivation.as_ref()?;
+    let name = source.table.column(LineJoin::IS_ADJUSTMENT)?.name.clone();
+    Some(source.place(RowColumn {
+        joined: false,
+        lookup: None,
+        name,
+        column_type: ColumnType::Bool,
+    }))
 }
 
 fn counts_occurrences(measure: &Measure) -> bool {
@@ -135,6 +204,13 @@ impl Selection {
         if let Some(split) = split {
             split_type(point, &self.rows.table, &split.name)?;
         }
+        let names = point.names();
+        let event = names.business_event(self.rows.table.as_str());
+        let splits_lines = split
+            .zip(event)
+            .is_some_and(|(split, event)| event.is_line_property(split.name.as_str()));
+        let reads_orders =
+            self.measures.iter().all(fits_orders) && !split.is_some_and(|own| is_amount(&own.name));
         let split = split.cloned().map(Scalar::Column);
         let values = self
             .measures
@@ -144,15 +220,19 @@ impl Selection {
                 EventAggregate::Occurrences | EventAggregate::People { .. } => None,
             });
         let values = Vec::from_iter(values.map(business_event::column).chain(split.clone()));
-        let lines = if self.measures.iter().any(reads_refunds) {
+        let lines = if self.measures.iter().any(Measure::reads_refunds) {
             Lines::WithRefunds
         } else {
             Lines::Counted
         };
         let rows = window.restrict(&self.rows);
-        let names = point.names();
         let by_occurrence = self.measures.iter().any(counts_occurrences);
-        let branches = bind_branches(
+        let bind = if reads_orders {
+            bind_order_branches
+        } else {
+            bind_branches
+        };
+        let branches = bind(
             &rows,
             &values,
             lines,
@@ -168,7 +248,10 @@ impl Selection {
         let mut specs = Vec::new();
         let mut operands = Vec::new();
         for branch in branches {
-            let (spec, own) = self.spec(point, branch, has_key, window)?;
+            let (mut spec, own) = self.spec(point, branch, has_key, window)?;
+            if splits_lines {
+                spec.adjustment = adjustment_column(&mut spec.rows.sources[0]);
+            }
             specs.push(spec);
             operands = own;
         }
@@ -182,6 +265,7 @@ impl Selection {
             rows: self.rows.clone(),
             keeps_unmatched: false,
             split,
+            first: Vec::new(),
         };
         Ok((pass, operands))
     }
@@ -201,6 +285,7 @@ impl Selection {
             time: branch.time,
             ranges: ranges.map_err(out_of_range)?,
             is_refund: branch.is_refund,
+            counts_guests: branch.has_guests && self.buyers.is_none(),
             ..EventSpec::default()
         };
         let mut values = branch.values.into_iter();
@@ -208,7 +293,7 @@ impl Selection {
         for measure in &self.measures {
             let mut value = || {
                 let mut node = values.next().expect("each measured column was bound");
-                if branch.is_refund && !reads_refunds(measure) {
+                if branch.is_refund && !measure.reads_refunds() {
                     node.kind = NodeKind::Literal(Value::Null);
                 }
                 node

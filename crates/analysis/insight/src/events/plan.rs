@@ -2,8 +2,8 @@
 
 use tagma_core::{
     ErrorKind, Message,
-    business_event::ResolvedMetric,
-    insight::EventSpec,
+    business_event::{BuyerType, ResolvedMetric},
+    insight::{BuyerFilter, EventSpec},
     message,
     schema::Name,
     segment::{BindError, ColumnRef, CompareOp, Literal, Rows, Scalar, print_scalar},
@@ -29,6 +29,31 @@ pub(super) struct Pass {
     pub(super) keeps_unmatched: bool,
     /// The column or tag of the split, as an expression names it.
     pub(super) split: Option<Scalar>,
+    /// For a split by buyers, the [`BuyerFilter::first`] of its event; otherwise empty.
+    pub(super) first: Vec<EventSpec>,
+}
+
+impl Pass {
+    /// Its request for one type of buyers, in a split by buyers.
+    pub(super) fn of_buyers(&self, wanted: BuyerType) -> EventSpec {
+        let mut spec = self.spec.clone();
+        omit_guests(&mut spec);
+        spec.buyers = Some(BuyerFilter {
+            wanted,
+            first: self.first.clone(),
+        });
+        spec
+    }
+}
+
+/// Returns whether any branch would have counted guests.
+pub(super) fn omit_guests(spec: &mut EventSpec) -> bool {
+    let had_guests = spec.branches().any(|branch| branch.counts_guests);
+    spec.counts_guests = false;
+    for other in &mut spec.others {
+        other.counts_guests = false;
+    }
+    had_guests
 }
 
 /// One result. Without a metric, it is its only operand, or the average from a sum and a count.
@@ -109,6 +134,11 @@ impl Clock {
 }
 
 impl Window {
+    /// The condition for a row before the end of the window.
+    pub(super) fn before_end(&self) -> Scalar {
+        self.within[1].clone()
+    }
+
     /// The part of `rows` that is in the window.
     pub(super) fn restrict(&self, rows: &Rows) -> Rows {
         Rows {

@@ -56,6 +56,8 @@ pub(super) struct SeriesBuilder<'a> {
     pub(super) audience: &'a Expr,
     /// The values that have a series of their own.
     pub(super) named: &'a [Value],
+    /// Whether the split is into new and returning buyers.
+    pub(super) splits_buyers: bool,
 }
 
 impl Operand {
@@ -130,13 +132,24 @@ impl Output {
 impl SeriesBuilder<'_> {
     /// The series of the split, which are the same for all outputs.
     pub(super) fn groups(&self, output: &Output) -> Result<Vec<Series>> {
-        if self.passes[0].split.is_none() {
-            return Ok(Vec::new());
-        }
-        let named = self.named.iter().cloned().map(SeriesKind::Value);
-        let rest = [SeriesKind::Other, SeriesKind::NoValue, SeriesKind::NoMatch];
-        let kinds = named.chain(rest.into_iter().filter(|kind| self.has_rows(kind)));
+        use SeriesKind::{Adjustment, Guests, NewBuyers, NoMatch, NoValue, Other, ReturningBuyers};
+        let named = Vec::from_iter(self.named.iter().cloned().map(SeriesKind::Value));
+        let (always, rest) = match &self.passes[0].split {
+            Some(Scalar::Tag(_)) => (named, vec![Other, NoValue, Guests]),
+            Some(_) => (named, vec![Other, NoValue, NoMatch, Adjustment]),
+            None if self.splits_buyers => (vec![NewBuyers, ReturningBuyers], vec![Guests]),
+            None => return Ok(Vec::new()),
+        };
+        let rest = rest.into_iter().filter(|kind| self.has_rows(kind));
+        let kinds = always.into_iter().chain(rest);
         kinds.map(|kind| self.series(output, kind)).collect()
+    }
+
+    /// The guests' part of all rows, if they have any.
+    pub(super) fn guests(&self, output: &Output) -> Result<Option<Series>> {
+        let has_guests = self.has_rows(&SeriesKind::Guests);
+        let series = has_guests.then(|| self.series(output, SeriesKind::Guests));
+        series.transpose()
     }
 
     fn has_rows(&self, kind: &SeriesKind) -> bool {
@@ -179,12 +192,23 @@ impl SeriesBuilder<'_> {
     fn segment_start(&self, pass: &Pass, kind: &SeriesKind) -> String {
         // In a segment, a JOIN drops unmatched rows, and a business event gives them NULL.
         let has_join = pass.rows.join.is_some();
-        let is_inexpressible = match kind {
-            SeriesKind::NoMatch => has_join || self.has_rows(&SeriesKind::NoValue),
-            SeriesKind::NoValue => !has_join && self.has_rows(&SeriesKind::NoMatch),
-            _ => false,
+        let shares_null = || {
+            let kinds = [
+                SeriesKind::NoValue,
+                SeriesKind::NoMatch,
+                SeriesKind::Adjustment,
+            ];
+            kinds
+                .iter()
+                .any(|other| other != kind && self.has_rows(other))
         };
-        if is_inexpressible {
+        let is_inexpressible = match kind {
+            SeriesKind::NoMatch => has_join || shares_null(),
+            SeriesKind::NoValue | SeriesKind::Adjustment => !has_join && shares_null(),
+            SeriesKind::Guests | SeriesKind::NewBuyers | SeriesKind::ReturningBuyers => true,
+            SeriesKind::All | SeriesKind::Value(_) | SeriesKind::Other => false,
+        };
+        if is_inexpressible || pass.spec.buyers.is_some() {
             return String::new();
         }
         let mut sets = match self.audience {
@@ -219,7 +243,10 @@ impl SeriesBuilder<'_> {
     fn condition(&self, pass: &Pass, kind: &SeriesKind) -> Option<Scalar> {
         let value = Box::new(pass.split.clone()?);
         Some(match kind {
-            SeriesKind::All => return None,
+            SeriesKind::All
+            | SeriesKind::Guests
+            | SeriesKind::NewBuyers
+            | SeriesKind::ReturningBuyers => return None,
             SeriesKind::Value(own) => Scalar::Compare {
                 op: CompareOp::Eq,
                 left: value,
@@ -234,7 +261,7 @@ impl SeriesBuilder<'_> {
                 list: self.named.iter().map(literal).collect(),
                 negated: true,
             },
-            SeriesKind::NoValue | SeriesKind::NoMatch => Scalar::IsNull {
+            SeriesKind::NoValue | SeriesKind::NoMatch | SeriesKind::Adjustment => Scalar::IsNull {
                 value,
                 negated: false,
             },

@@ -5,7 +5,7 @@ use tagma_core::{
     business_event::{self, Lines, columns},
     insight::EventSplit,
     message,
-    schema::{ColumnType, Name, TableSchema, TagKind},
+    schema::{ColumnType, Derivation, LineJoin, Name, TableSchema, TagKind},
     segment::{
         Bound, BoundBranch, ColumnRef, JoinedTable, Node, NodeKind, RowColumn, RowSource, Rows,
         Scalar, bind_branches,
@@ -103,11 +103,12 @@ pub(super) fn check_split(
     for place in shown_columns(value) {
         let column = &source.columns[place];
         let table = reference(source, column).map_or(&source.table, |join| &join.table);
-        let is_key = !column.joined && table.key == [column.name.clone()];
-        if is_key || is_identifier(source, column) || is_unique_text(point, table, &column.name) {
+        let (table, stored) = stored_column(table, &column.name);
+        let is_key = !column.joined && table.key == [stored.clone()];
+        if is_key || is_identifier(source, column) || is_unique_text(point, table, &stored) {
             return Err(identifying(name));
         }
-        note_column(point, table, &column.name);
+        note_column(point, table, &stored);
     }
     Ok(column_type)
 }
@@ -155,9 +156,30 @@ fn reference<'a>(source: &'a RowSource, column: &RowColumn) -> Option<&'a Joined
     }
 }
 
+/// The table and column of the catalog that a column of a derived table copies.
+fn stored_column<'a>(table: &'a TableSchema, name: &Name) -> (&'a TableSchema, Name) {
+    match table.derivation.as_deref() {
+        Some(Derivation::Unowned { table: rows, .. } | Derivation::Facts { rows, .. }) => {
+            stored_column(rows, name)
+        }
+        Some(Derivation::Lines(join)) => {
+            let of_line = name.as_str().strip_prefix(LineJoin::LINE_PREFIX);
+            let of_line = of_line.and_then(|own| Name::new(own).ok());
+            match join.lines.as_ref().zip(of_line) {
+                Some((lines, own)) => stored_column(&lines.rows.sources[0].table, &own),
+                None => stored_column(&join.orders.rows.sources[0].table, name),
+            }
+        }
+        Some(Derivation::Elements { .. }) | None => (table, name.clone()),
+    }
+}
+
 /// Whether the column has identifiers, or is joined to one that has.
 fn is_identifier(source: &RowSource, column: &RowColumn) -> bool {
-    let is_own = |name: &Name| source.table.identifiers.iter().any(|(_, own)| own == name);
+    let is_own = |name: &Name| {
+        let (table, stored) = stored_column(&source.table, name);
+        table.identifiers.iter().any(|(_, own)| *own == stored)
+    };
     match reference(source, column) {
         Some(join) => join
             .on

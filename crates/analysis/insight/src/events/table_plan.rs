@@ -57,6 +57,15 @@ impl TableRows<'_> {
 
     /// Plans a checked query, except for a split by a tag.
     pub(super) fn plan(&self, query: &EventQuery, clock: &Clock, window: &Window) -> Result<Plan> {
+        if query.split_buyers {
+            return Err(invalid(message!(
+                "events_buyers_need_event",
+                "`{table}` is a table: only a business event has new and returning buyers",
+                table = self.rows.table,
+            )));
+        }
+        let catalog = self.point.catalog();
+        let guests = catalog.guests_of(&self.rows.table, self.point.index());
         let mut selected = self.bind(Scalar::Exists(Box::new(window.restrict(self.rows))))?;
         let source = &mut selected.sources[0];
         let time = source.place(self.column(&clock.column)?);
@@ -82,6 +91,7 @@ impl TableRows<'_> {
             matched,
             ranges: window.bounds.clone(),
             counts_people: query.measure == EventMeasure::People,
+            counts_guests: guests.is_some(),
             ..EventSpec::default()
         };
         let sum = Operand::Sum {
@@ -100,6 +110,7 @@ impl TableRows<'_> {
                 rows: self.rows.clone(),
                 keeps_unmatched,
                 split: named,
+                first: Vec::new(),
             }],
             outputs: vec![Output {
                 metric: None,

@@ -5,6 +5,7 @@ use tagma_core::{
     insight::{Group, Tally},
     schema::Name,
     segment::{DateUnit, Warning},
+    time::WeekStart,
 };
 use tagma_insight::{Baseline, RetentionQuery, compare, distribution, funnel, retention, tgi};
 
@@ -139,6 +140,7 @@ async fn retention_requires_an_event() {
         audience: None,
         unit: DateUnit::Day,
         periods: 2,
+        week_start: WeekStart::Monday,
     };
     let error = retention(&FakeHost::new(), query).await.unwrap_err();
     assert!(error.to_string().starts_with("a retention event must be"));

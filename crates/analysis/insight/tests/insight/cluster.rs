@@ -179,6 +179,10 @@ impl Snapshot for Cluster {
         Ok(self.next_rows(sql))
     }
 
+    async fn select_with_guests(&self, sql: &str) -> Result<Vec<Vec<Value>>> {
+        Ok(self.next_rows(sql))
+    }
+
     async fn sql_within(&self, _: &Bound) -> Result<Box<dyn AudienceSql>> {
         Ok(Box::new(self.clone()))
     }

@@ -4,8 +4,8 @@ use tagma_core::{
     ErrorKind, Value,
     insight::{EventCell, EventMeasure, EventQuery, EventTally, Tally},
     schema::{Name, WrittenExpr},
-    segment::{ColumnRef, DateUnit, parse},
-    time::{MICROS_PER_DAY, parse_date, print_date},
+    segment::{ColumnRef, DateUnit, Warning, parse},
+    time::{MICROS_PER_DAY, WeekStart, parse_date, print_date},
 };
 use tagma_insight::events::{EventAnalysis, Range, Series, SeriesKind, analyze};
 
@@ -192,6 +192,59 @@ async fn the_previous_range_compares_like_with_like() {
         assert_eq!(points.len(), found.range.periods.len());
         assert_eq!((points[0].value.as_deref(), points[0].rows), (Some("0"), 0));
     }
+}
+
+#[tokio::test]
+async fn weeks_can_start_on_sunday() {
+    let host = host();
+    let query = EventQuery {
+        period: DateUnit::Week,
+        week_start: WeekStart::Sunday,
+        periods: Some(2),
+        compare: true,
+        ..of("orders")
+    };
+    script(&host, EventTally::default());
+    script_coverage(&host, [Value::Null, Value::Null]);
+    let found = analyze(&host, &query, None).await.unwrap();
+    assert_eq!(days(&found.range), "03-22..03-28 03-29..03-30*");
+    assert_eq!(days(&found.previous.unwrap()), "03-08..03-14 03-15..03-16*");
+}
+
+#[tokio::test]
+async fn an_audience_omits_guests_with_a_warning() {
+    let host = host();
+    host.node().define(
+        "{table: sales, kind: events, time: at, identifiers: {member: member}, \
+         guests: {by: number}, columns: {number: text, at: timestamp}}",
+    );
+    let audience = "EXISTS (SELECT 1 FROM orders)";
+    for (table, audience, warns) in [
+        ("sales", Some(audience), true),
+        ("sales", None, false),
+        ("orders", Some(audience), false),
+    ] {
+        script(&host, EventTally::default());
+        let found = analyze(&host, &of(table), audience.map(text)).await;
+        let omitted = Warning::GuestsOmitted {
+            table: Name::new(table).unwrap(),
+        };
+        let warnings = found.unwrap().warnings;
+        assert_eq!(warnings.contains(&omitted), warns, "{table} {audience:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_table_has_no_new_buyers() {
+    let query = EventQuery {
+        split_buyers: true,
+        ..of("orders")
+    };
+    let error = analyze(&host(), &query, None).await.unwrap_err();
+    assert!(
+        error.to_string().contains("only a business event"),
+        "{error}"
+    );
 }
 
 #[tokio::test]

@@ -86,7 +86,7 @@ fn is_sensitive(table: &TableSchema, column: &Name) -> bool {
 
 /// Whether reading any row of the table would make a prediction sensitive.
 fn is_sensitive_table(table: &TableSchema) -> bool {
-    let (mut required, mut all) = (table.structural_columns(), table.columns.iter());
+    let (mut required, mut all) = (table.structural_columns(), table.source_columns());
     required.any(|name| is_sensitive(table, name)) || all.all(|one| is_sensitive(table, &one.name))
 }
 
@@ -123,9 +123,10 @@ impl PredictionSpec {
             TableKind::Events => table.time.is_some(),
             _ => self.rewinds(table),
         };
-        let mut columns = Vec::from_iter(table.columns.iter().filter(|column| {
+        let mut columns = Vec::from_iter(table.source_columns().filter(|column| {
             let identifiers = table.identifiers.iter().map(|(_, source)| source);
-            let mut technical = table.structural_columns().chain(identifiers);
+            let links = identifiers.chain(table.parent_key().into_iter().flatten());
+            let mut technical = table.structural_columns().chain(links);
             let is_technical = technical.any(|name| *name == column.name)
                 || is_code(column)
                 || table.source_of_unparsed(&column.name).is_some();

@@ -58,15 +58,19 @@ fn subject<'a>(
     events: &[&'a BusinessEvent],
 ) -> (&'a Name, Topic<'a>) {
     for &event in events {
-        let Some(source) = event.sources.iter().find(|one| one.table == *table) else {
+        let mut sources = event.sources.iter();
+        let source = sources.find(|one| one.table == *table || one.lines_table() == Some(table));
+        let Some(source) = source else {
             continue;
         };
         let rename = |name: &'a Name| -> &'a str {
             let value = column(name);
-            if source.amount.as_ref() == Some(&value) {
+            let of_lines = source.lines.iter().flat_map(|lines| &lines.amount);
+            let mut amounts = source.amount.iter().chain(&source.total).chain(of_lines);
+            if amounts.any(|amount| *amount == value) {
                 return columns::AMOUNT;
             }
-            let property = source.properties.iter().find(|(_, own)| *own == value);
+            let property = source.all_properties().find(|(_, own)| *own == value);
             property.map_or(name, |(name, _)| name).as_str()
         };
         return (&event.name, Topic::of(measure, &rename));

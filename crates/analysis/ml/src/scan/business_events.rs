@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
-    business_event::{BusinessEvent, Definitions, EventRead, EventView, Lines, columns, expand},
+    business_event::{
+        BusinessEvent, Definitions, EventRead, EventView, Expansion, Lines, columns, expand,
+    },
     catalog::DataObject,
     schema::{Name, Sensitivity, TableKind, TableSchema},
 };
@@ -14,11 +16,12 @@ use crate::{
 };
 
 /// The columns that describe no person.
-const TECHNICAL_COLUMNS: [&str; 4] = [
+const TECHNICAL_COLUMNS: [&str; 5] = [
     columns::EVENT,
     columns::OCCURRENCE,
     columns::STATUS,
     columns::IS_REFUND,
+    columns::IS_ADJUSTMENT,
 ];
 
 /// The schema of an event's counted lines. Its rows change if those of any source do, and it can be
@@ -70,24 +73,27 @@ fn sensitivities(event: &BusinessEvent, tables: &[TableSchema]) -> Vec<(Name, Se
     levels.into_iter().collect()
 }
 
-/// The SQL of these columns of an event.
-pub(super) fn event_sql(
+/// The read of these columns of an event.
+pub(super) fn event_read(
     event: &BusinessEvent,
     tables: &[TableSchema],
     columns: BTreeSet<Name>,
-) -> Result<String> {
+) -> Result<Expansion> {
     let has_refunds = columns.iter().any(|one| one.as_str() == columns::IS_REFUND);
     let lines = if has_refunds {
         Lines::WithRefunds
     } else {
         Lines::Counted
     };
-    let expansion = expand(event, &scope(tables), &EventRead { columns, lines });
-    let expansion = expansion.map_err(|problem| Error::Filter {
+    let read = EventRead {
+        columns,
+        ..EventRead::new(&[], lines)
+    };
+    let expansion = expand(event, &scope(tables), &read);
+    expansion.map_err(|problem| Error::Filter {
         table: event.name.clone(),
         problem: problem.to_string(),
-    })?;
-    Ok(expansion.sql())
+    })
 }
 
 fn scope(tables: &[TableSchema]) -> Definitions<'_> {

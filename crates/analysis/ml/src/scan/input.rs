@@ -15,7 +15,7 @@ use tagma_core::{
     sql_text::{quoted, string_literal},
 };
 
-use super::{business_events::event_sql, calendar::Calendar};
+use super::{business_events::event_read, calendar::Calendar};
 use crate::{
     Error, Result,
     features::{dating_column, find_table, is_activity},
@@ -45,7 +45,8 @@ pub struct InputQuery {
     pub has_time: bool,
     /// If set, the table is read as it was before this value of its rank column.
     pub before: Option<i64>,
-    /// For a business event: the tables that `sql` reads instead, each with its own `before`.
+    /// For a business event: the tables that `sql` reads instead, each with its own `before`. A
+    /// derived table has none: it reads its inputs as they are listed here.
     pub sources: Vec<(TableSchema, Option<i64>)>,
 }
 
@@ -323,9 +324,15 @@ impl Inputs {
     /// Replaces the names of business events by their SQL, once all their columns are known.
     pub(super) fn expand_events(&mut self) -> Result<()> {
         for input in &mut self.all {
-            if let Some(event) = self.events.iter().find(|one| one.name == input.table.name) {
-                let sql = event_sql(event, &self.tables, input.names.clone())?;
-                input.relation = format!("({sql}) AS {}", quoted(&event.name));
+            let Some(event) = self.events.iter().find(|one| one.name == input.table.name) else {
+                continue;
+            };
+            let read = event_read(event, &self.tables, input.names.clone())?;
+            input.relation = format!("({}) AS {}", read.sql(), quoted(&event.name));
+            for table in read.branches.into_iter().map(|branch| branch.table) {
+                if input.sources.iter().all(|(own, _)| own.name != table.name) {
+                    input.sources.push((table, None));
+                }
             }
         }
         Ok(())

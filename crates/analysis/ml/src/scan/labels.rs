@@ -172,6 +172,9 @@ impl KeyReader {
             max_age: None,
             widen: Default::default(),
             outcome_filter: None,
+            parent: None,
+            guests: None,
+            derivation: None,
         }
     }
 

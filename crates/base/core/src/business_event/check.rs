@@ -2,6 +2,7 @@
 
 use super::{
     definition::BusinessEvent,
+    derived_tables::name_taken,
     metric::{Metric, MetricRef},
     resolved_metric::resolve_definition,
     view::{OCCURRENCES_SUFFIX, TypedEvent},
@@ -11,7 +12,7 @@ use crate::{
     journal::BUILT_IN,
     limits::NAME_BYTES_MAX,
     message,
-    schema::{ManualForm, Name},
+    schema::{Derivation, ManualForm, Name},
     segment::{BindError, Scope, nearest},
     sql_text::PEOPLE,
 };
@@ -85,7 +86,26 @@ impl BusinessEvent {
     /// The first problem.
     pub fn check(&self, scope: &dyn Scope) -> Result<(), DefinitionError> {
         self.check_name(scope).under(&["business_event"])?;
-        TypedEvent::new(self, scope).map(drop)
+        TypedEvent::new(self, scope)?;
+        if self.uses_related_tables() {
+            self.check_derived_tables(scope).under(&["sources"])?;
+        }
+        Ok(())
+    }
+
+    fn check_derived_tables(&self, scope: &dyn Scope) -> Result<(), Message> {
+        let tables = self.derived_tables(scope);
+        for table in tables.map_err(|error| error.to_message())? {
+            let known = scope.table(table.name.as_str());
+            if known.is_some_and(|known| known.derivation.is_none()) {
+                return Err(name_taken(table.name.as_str()));
+            }
+            let of_guests = format!("{}{}", Derivation::GUESTS_PREFIX, table.name);
+            if of_guests.len() > NAME_BYTES_MAX {
+                return Err(name_taken(&of_guests));
+            }
+        }
+        Ok(())
     }
 
     /// Checks that the names of both views are free.

@@ -18,18 +18,30 @@ pub const AMOUNT: &str = "amount";
 pub const REFUND: &str = "refund";
 /// `coalesce(amount, 0) - refund`.
 pub const NET_AMOUNT: &str = "net_amount";
-/// Only with `Lines::All`: the name of the status class, `unclassified` or `no_time`.
+/// The sum of `amount` over the occurrence's counted lines, over all time. It is read only by
+/// name, and a property of this name replaces it.
+pub const ORDER_AMOUNT: &str = "order_amount";
+/// Whether the line is an adjustment line. It exists if a source has `lines`, and a property of
+/// this name replaces it.
+pub const IS_ADJUSTMENT: &str = "is_adjustment";
+/// Only with `Lines::All`: the name of the status class, `unclassified`, `no_time`, `yielded` or
+/// `order_not_counted`.
 pub const CLASS: &str = "class";
 /// Only with `Lines::All`: whether the line is in the event's view.
 pub const IS_COUNTED: &str = "is_counted";
 /// Only with `Lines::All`: whether any lookup has no row for the line.
 pub const IS_UNMATCHED: &str = "is_unmatched";
+/// Only with `Lines::All`: whether a refund line's order is present in its source. NULL on other
+/// lines, and if the refunds have no `occurrence`.
+pub const HAS_ORDER: &str = "_has_order";
+/// Only with `Lines::All`: whether that order counts. NULL where [`HAS_ORDER`] is.
+pub const HAS_COUNTED_ORDER: &str = "_has_counted_order";
 
 /// The columns that exist only if the event has an amount.
 pub const AMOUNTS: [&str; 3] = [AMOUNT, REFUND, NET_AMOUNT];
 
 /// The names that a property cannot have.
-pub const RESERVED: [&str; 12] = [
+pub const RESERVED: [&str; 14] = [
     TS,
     EVENT,
     SOURCE,
@@ -42,4 +54,6 @@ pub const RESERVED: [&str; 12] = [
     CLASS,
     IS_COUNTED,
     IS_UNMATCHED,
+    HAS_ORDER,
+    HAS_COUNTED_ORDER,
 ];

@@ -7,6 +7,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
+use super::expression::NULL;
 use crate::{
     schema::Name,
     segment::{Join, Scalar},
@@ -17,6 +18,12 @@ pub const UNCLASSIFIED: &str = "unclassified";
 
 /// The class of a line that would count if it had a time.
 pub const NO_TIME: &str = "no_time";
+
+/// The class of a refund line whose order is present, but does not count.
+pub const ORDER_NOT_COUNTED: &str = "order_not_counted";
+
+/// The class of a line that would count if the source of `yields_to` did not have its order.
+pub const YIELDED: &str = "yielded";
 
 /// A named union of filtered tables.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,7 +79,8 @@ pub struct EventSource {
     pub filter: Option<Scalar>,
     /// A date or timestamp column; `None`: the table's time.
     pub time: Option<Name>,
-    /// The columns that identify an occurrence; empty: each line is one.
+    /// The columns that identify an occurrence. Empty: the table's key if `lines` names a table,
+    /// and otherwise each line is one.
     pub occurrence: Vec<Name>,
     /// The amount of one line.
     pub amount: Option<Scalar>,
@@ -83,6 +91,36 @@ pub struct EventSource {
     /// Left joins of reference tables.
     pub lookups: Vec<Join>,
     /// Further columns of the event.
+    pub properties: Vec<(Name, Scalar)>,
+    /// The amount of the whole order, which counts once. It is NULL where amounts are hidden.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub total: Option<Scalar>,
+    /// The lines of each order. With them or a total, the other fields describe the order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lines: Option<Box<SourceLines>>,
+    /// The source in which an order counts if both have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub yields_to: Option<Name>,
+    /// Whether a refund line is excluded if its order is present, but does not count. It has no key
+    /// in documents: see [`Self::can_match_refunds`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub matches_refunds: bool,
+}
+
+/// The lines of a source's orders. Expressions read the lines' table and these lookups.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SourceLines {
+    /// A child of the source's table; `None`: the rows of that table itself.
+    pub table: Option<Name>,
+    /// Selects the lines.
+    pub filter: Option<Scalar>,
+    /// The amount of one line.
+    pub amount: Option<Scalar>,
+    /// The amount refunded of one line. Its sign is ignored.
+    pub refund: Option<Scalar>,
+    /// Left joins of reference tables.
+    pub lookups: Vec<Join>,
+    /// Further columns of the event, which are NULL on adjustment lines.
     pub properties: Vec<(Name, Scalar)>,
 }
 
@@ -193,24 +231,59 @@ impl BusinessEvent {
         sources.flat_map(|source| once(source).chain(source.refund_table()))
     }
 
-    /// Every table that it reads, including refund tables and reference tables.
+    /// Every table that it reads, including child tables, refund tables and reference tables.
     pub fn tables(&self) -> BTreeSet<&Name> {
         let mut tables = BTreeSet::new();
         for part in self.parts() {
             tables.insert(&part.table);
-            tables.extend(part.lookups.iter().map(|lookup| &lookup.table));
+            tables.extend(part.lines_table());
+            tables.extend(part.all_lookups().map(|lookup| &lookup.table));
         }
         tables
     }
 
     /// Whether it has the columns `amount`, `refund` and `net_amount`.
     pub fn has_amount(&self) -> bool {
-        self.sources.iter().any(|source| source.amount.is_some())
+        self.sources.iter().any(EventSource::has_amount)
     }
 
     /// Whether an occurrence can have several lines.
     pub fn has_key(&self) -> bool {
-        self.sources.iter().any(|one| !one.occurrence.is_empty())
+        self.sources.iter().any(EventSource::has_key)
+    }
+
+    /// Whether any source has `lines`, so that the event can have adjustment lines.
+    pub fn has_lines(&self) -> bool {
+        self.sources.iter().any(|source| source.lines.is_some())
+    }
+
+    /// Whether any source takes this property from its `lines`.
+    pub fn is_line_property(&self, name: &str) -> bool {
+        let lines = self.sources.iter().filter_map(|one| one.lines.as_deref());
+        let mut properties = lines.flat_map(|lines| &lines.properties);
+        properties.any(|(known, _)| known.as_str() == name)
+    }
+
+    /// The position of the source that the source at `position` yields to.
+    pub(super) fn yielded_to(&self, position: usize) -> Option<usize> {
+        let name = self.sources[position].yields_to.as_ref()?;
+        self.sources.iter().position(|other| other.name == *name)
+    }
+
+    /// Whether it has a property of this name.
+    pub fn has_property(&self, name: &str) -> bool {
+        let mut properties = self.parts().flat_map(EventSource::all_properties);
+        properties.any(|(known, _)| known.as_str() == name)
+    }
+
+    /// Whether it has a field that nodes without related tables would ignore.
+    pub fn uses_related_tables(&self) -> bool {
+        self.parts().any(|part| {
+            part.has_orders()
+                || part.yields_to.is_some()
+                || part.matches_refunds
+                || part.lookups.iter().any(|lookup| lookup.through.is_some())
+        })
     }
 
     /// Whether any source records refunds as lines of their own.
@@ -221,7 +294,7 @@ impl BusinessEvent {
     /// The names of its properties, in order of first appearance.
     pub fn properties(&self) -> Vec<&Name> {
         let mut seen = BTreeSet::new();
-        let properties = self.parts().flat_map(|part| &part.properties);
+        let properties = self.parts().flat_map(EventSource::all_properties);
         let names = properties.map(|(name, _)| name);
         names.filter(|name| seen.insert(*name)).collect()
     }
@@ -241,7 +314,54 @@ impl EventSource {
             refunds: None,
             lookups: Vec::new(),
             properties: Vec::new(),
+            total: None,
+            lines: None,
+            yields_to: None,
+            matches_refunds: false,
         }
+    }
+
+    /// Whether it has `lines` or `total`, so that its other fields describe an order.
+    pub fn has_orders(&self) -> bool {
+        self.lines.is_some() || self.total.is_some()
+    }
+
+    /// Whether its occurrences have a key.
+    pub fn has_key(&self) -> bool {
+        !self.occurrence.is_empty() || self.has_orders()
+    }
+
+    /// Whether it has `amount`, `total` or `lines.amount`.
+    pub fn has_amount(&self) -> bool {
+        self.amount.is_some()
+            || self.total.as_ref().is_some_and(|total| *total != NULL)
+            || self.lines.as_ref().is_some_and(|one| one.amount.is_some())
+    }
+
+    /// The child table that has its lines.
+    pub fn lines_table(&self) -> Option<&Name> {
+        self.lines.as_ref()?.table.as_ref()
+    }
+
+    /// Its lookups, followed by those of its lines.
+    pub fn all_lookups(&self) -> impl Iterator<Item = &Join> {
+        let of_lines = self.lines.iter().flat_map(|lines| &lines.lookups);
+        self.lookups.iter().chain(of_lines)
+    }
+
+    /// Its properties, followed by those of its lines.
+    pub fn all_properties(&self) -> impl Iterator<Item = &(Name, Scalar)> {
+        let of_lines = self.lines.iter().flat_map(|lines| &lines.properties);
+        self.properties.iter().chain(of_lines)
+    }
+
+    /// Whether its refund lines name orders that have a status. A document sets
+    /// [`Self::matches_refunds`] to this.
+    pub fn can_match_refunds(&self) -> bool {
+        self.status.is_some()
+            && self.has_key()
+            && self.has_refund_lines()
+            && self.refund_table().is_none_or(Self::has_key)
     }
 
     /// The other table that has its refunds.

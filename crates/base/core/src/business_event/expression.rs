@@ -114,6 +114,18 @@ pub(super) fn minus(left: Scalar, right: Scalar) -> Scalar {
     }
 }
 
+pub(super) fn plus(left: Scalar, right: Scalar) -> Scalar {
+    Scalar::Arithmetic {
+        op: ArithmeticOp::Add,
+        left: Box::new(left),
+        right: Box::new(right),
+    }
+}
+
+pub(super) fn not(condition: Scalar) -> Scalar {
+    Scalar::Not(Box::new(condition))
+}
+
 pub(super) fn case(branches: Vec<(Scalar, Scalar)>, otherwise: Scalar) -> Scalar {
     if branches.is_empty() {
         return otherwise;

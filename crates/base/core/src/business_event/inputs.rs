@@ -5,9 +5,9 @@
 use std::collections::BTreeSet;
 
 use super::{
-    columns::AMOUNTS,
+    columns::{AMOUNTS, IS_ADJUSTMENT, ORDER_AMOUNT},
     definition::{BusinessEvent, EventSource, Refunds},
-    expression::fixed_name,
+    expression::{NULL, fixed_name},
     metric::{Metric, MetricDefinition, MetricRef},
 };
 use crate::{
@@ -20,24 +20,66 @@ fn column_of(table: &Name, column: &Name) -> DataObject {
     DataObject::Column(table.clone(), column.clone())
 }
 
-fn lookup_inputs(table: &Name, lookup: &Join) -> Vec<DataObject> {
-    let own = lookup.on.iter().map(|(own, _)| column_of(table, own));
-    // A table includes its key.
-    own.chain([DataObject::Table(lookup.table.clone())])
-        .collect()
+/// A table of a source, with the lookups that its expressions can read.
+#[derive(Clone, Copy)]
+struct ExpressionTables<'a> {
+    own: &'a Name,
+    lookups: &'a [Join],
+}
+
+impl ExpressionTables<'_> {
+    fn lookup_inputs(self, table: &Name) -> Vec<DataObject> {
+        let Some(position) = self.lookups.iter().position(|one| one.table == *table) else {
+            return Vec::new();
+        };
+        let lookup = &self.lookups[position];
+        let keys = lookup.through.as_ref().unwrap_or(self.own);
+        let earlier = Self {
+            lookups: &self.lookups[..position],
+            ..self
+        };
+        let mut inputs = earlier.lookup_inputs(keys);
+        inputs.extend(lookup.on.iter().map(|(own, _)| column_of(keys, own)));
+        // A table includes its key.
+        inputs.push(DataObject::Table(table.clone()));
+        inputs
+    }
+
+    fn value_inputs<'v>(self, values: impl IntoIterator<Item = &'v Scalar>) -> Vec<DataObject> {
+        let mut inputs = Vec::new();
+        for read in values.into_iter().flat_map(Scalar::columns) {
+            let table = read.table.as_ref().unwrap_or(self.own);
+            inputs.push(column_of(table, &read.name));
+            inputs.extend(self.lookup_inputs(table));
+        }
+        inputs
+    }
+
+    fn visible_lookups(self, hidden: &BTreeSet<DataObject>) -> Vec<Join> {
+        let is_visible = |lookup: &&Join| {
+            let inputs = self.lookup_inputs(&lookup.table);
+            !inputs.iter().any(|input| hidden.contains(input))
+        };
+        self.lookups.iter().filter(is_visible).cloned().collect()
+    }
 }
 
 impl EventSource {
-    fn value_inputs(&self, value: &Scalar) -> Vec<DataObject> {
-        let mut inputs = Vec::new();
-        for read in value.columns() {
-            let table = read.table.as_ref().unwrap_or(&self.table);
-            inputs.push(column_of(table, &read.name));
-            if let Some(lookup) = self.lookups.iter().find(|one| one.table == *table) {
-                inputs.extend(lookup_inputs(&self.table, lookup));
-            }
+    fn order_tables(&self) -> ExpressionTables<'_> {
+        ExpressionTables {
+            own: &self.table,
+            lookups: &self.lookups,
         }
-        inputs
+    }
+
+    fn line_tables(&self) -> ExpressionTables<'_> {
+        ExpressionTables {
+            own: self.lines_table().unwrap_or(&self.table),
+            lookups: self
+                .lines
+                .as_ref()
+                .map_or(&[], |one| one.lookups.as_slice()),
+        }
     }
 
     /// What decides which lines and occurrences exist.
@@ -50,27 +92,45 @@ impl EventSource {
         let mut inputs = vec![DataObject::Table(self.table.clone())];
         let columns = self.time.iter().chain(&self.occurrence);
         inputs.extend(columns.map(|column| column_of(&self.table, column)));
-        inputs.extend(values.into_iter().flat_map(|one| self.value_inputs(one)));
+        inputs.extend(self.order_tables().value_inputs(values));
+        if let Some(lines) = &self.lines {
+            inputs.extend(lines.table.clone().map(DataObject::Table));
+            inputs.extend(self.line_tables().value_inputs(&lines.filter));
+        }
         inputs
     }
 
     fn amount_inputs(&self) -> Vec<DataObject> {
-        let mut values = Vec::from_iter(&self.amount);
+        let mut values = Vec::from_iter(self.amount.iter().chain(&self.total));
         if let Some(Refunds::Column(refund)) = &self.refunds {
             values.push(refund);
         }
-        Vec::from_iter(values.into_iter().flat_map(|one| self.value_inputs(one)))
+        let mut inputs = self.order_tables().value_inputs(values);
+        if let Some(lines) = &self.lines {
+            let values = lines.amount.iter().chain(&lines.refund);
+            inputs.extend(self.line_tables().value_inputs(values));
+        }
+        inputs
     }
 
     fn hide(&mut self, event: &Name, hidden: &BTreeSet<DataObject>) {
         let is_hidden = |column: &Name| hidden.contains(&column_of(event, column));
         self.properties.retain(|(name, _)| !is_hidden(name));
-        self.lookups.retain(|lookup| {
-            let inputs = lookup_inputs(&self.table, lookup);
-            !inputs.iter().any(|input| hidden.contains(input))
-        });
-        if AMOUNTS.map(fixed_name).iter().any(is_hidden) {
+        self.lookups = self.order_tables().visible_lookups(hidden);
+        let hides_amounts = AMOUNTS.map(fixed_name).iter().any(is_hidden);
+        let line_lookups = self.line_tables().visible_lookups(hidden);
+        if let Some(lines) = &mut self.lines {
+            lines.properties.retain(|(name, _)| !is_hidden(name));
+            lines.lookups = line_lookups;
+            if hides_amounts {
+                lines.amount = None;
+                lines.refund = None;
+            }
+        }
+        if hides_amounts {
             self.amount = None;
+            // A total still makes one order of the rows with one key.
+            self.total = self.total.is_some().then_some(NULL);
             self.refunds
                 .take_if(|one| matches!(one, Refunds::Column(_)));
         }
@@ -103,10 +163,22 @@ impl BusinessEvent {
                 add(column_of(&self.name, &name), inputs.clone());
                 add(column_of(&occurrences, &name), inputs.clone());
             }
+            if !self.has_property(ORDER_AMOUNT) {
+                add(column_of(&self.name, &fixed_name(ORDER_AMOUNT)), inputs);
+            }
+        }
+        if self.has_lines() && !self.has_property(IS_ADJUSTMENT) {
+            let name = fixed_name(IS_ADJUSTMENT);
+            add(column_of(&self.name, &name), Vec::new());
         }
         for part in self.parts() {
             for (name, value) in &part.properties {
-                add(column_of(&self.name, name), part.value_inputs(value));
+                let inputs = part.order_tables().value_inputs([value]);
+                add(column_of(&self.name, name), inputs);
+            }
+            for (name, value) in part.lines.iter().flat_map(|lines| &lines.properties) {
+                let inputs = part.line_tables().value_inputs([value]);
+                add(column_of(&self.name, name), inputs);
             }
         }
         for metric in self.built_in_metrics() {
@@ -122,7 +194,8 @@ impl BusinessEvent {
         objects
     }
 
-    /// A copy without hidden amounts, properties and lookups. It has the same lines.
+    /// A copy without hidden amounts, properties and lookups. It has the same lines, except for
+    /// the adjustment lines that only amounts cause.
     pub(crate) fn hiding(&self, hidden: &BTreeSet<DataObject>) -> Self {
         let mut visible = self.clone();
         for source in &mut visible.sources {

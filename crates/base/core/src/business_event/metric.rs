@@ -93,6 +93,32 @@ pub struct EventMeasure {
     pub aggregate: EventAggregate,
     /// A condition on the columns of the event's view.
     pub filter: Option<Scalar>,
+    /// Only the lines of these people; `None`: all lines.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub buyers: Option<BuyerType>,
+}
+
+/// People by their first occurrence of an event, whatever else selects the lines. Guests have none.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum BuyerType {
+    /// It is in the period that is measured.
+    New,
+    /// It is not.
+    Returning,
+}
+
+impl BuyerType {
+    /// Every type.
+    pub const ALL: [Self; 2] = [Self::New, Self::Returning];
+
+    /// The name in documents.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::New => "new",
+            Self::Returning => "returning",
+        }
+    }
 }
 
 /// What a measure counts or adds. Without any line, each is 0.
@@ -139,7 +165,19 @@ impl MetricFormat {
     }
 }
 
+impl Metric {
+    /// Whether it has a key that version 0.4.0 would ignore.
+    pub fn needs_related_tables_level(&self) -> bool {
+        matches!(&self.definition, MetricDefinition::Measure(own) if own.buyers.is_some())
+    }
+}
+
 impl EventMeasure {
+    /// Whether refund lines add to it.
+    pub fn reads_refunds(&self) -> bool {
+        self.read().lines == Lines::WithRefunds
+    }
+
     /// The columns and lines that it needs. Refund lines are never occurrences, so only a sum, or a
     /// distinct count that names `is_refund`, reads them.
     pub fn read(&self) -> EventRead {
@@ -174,13 +212,17 @@ impl BusinessEvent {
 
     pub(super) fn built_in_metrics(&self) -> Vec<Metric> {
         use MetricFormat::{Money, Number, Percent};
-        let measure = |aggregate| {
+        let of_buyers = |buyers, aggregate| {
             MetricDefinition::Measure(EventMeasure {
                 event: self.name.clone(),
                 aggregate,
                 filter: None,
+                buyers,
             })
         };
+        let measure = |aggregate| of_buyers(None, aggregate);
+        let buyers = |kind| of_buyers(Some(kind), EventAggregate::People { at_least: 1 });
+        let sales = |kind| of_buyers(Some(kind), EventAggregate::Sum(fixed_name(AMOUNT)));
         let sum = |column: &str| measure(EventAggregate::Sum(fixed_name(column)));
         let people = |at_least| measure(EventAggregate::People { at_least });
         let count = || measure(EventAggregate::Occurrences);
@@ -222,6 +264,26 @@ impl BusinessEvent {
             add("repeat_buyers", "Repeat buyers", "复购人数", Number, repeat);
             let rate = ratio("repeat_buyers", "buyers");
             add("repeat_rate", "Repeat rate", "复购率", Percent, rate);
+            let new = buyers(BuyerType::New);
+            add("new_buyers", "New buyers", "新客", Number, new);
+            let old = buyers(BuyerType::Returning);
+            add("returning_buyers", "Returning buyers", "老客", Number, old);
+            let new = sales(BuyerType::New);
+            add(
+                "new_buyer_sales",
+                "Sales to new buyers",
+                "新客销售额",
+                Money,
+                new,
+            );
+            let old = sales(BuyerType::Returning);
+            add(
+                "returning_buyer_sales",
+                "Sales to returning buyers",
+                "老客销售额",
+                Money,
+                old,
+            );
         }
         add("count", "Count", "次数", Number, count());
         add("people", "People", "人数", Number, people(1));

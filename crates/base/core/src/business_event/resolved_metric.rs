@@ -9,7 +9,6 @@ use super::{
     expression::column,
     metric::{EventAggregate, EventMeasure, Metric, MetricDefinition, MetricFormat, MetricRef},
     typed_source::SourceTables,
-    view::EventView,
 };
 use crate::{
     Message, ToMessage, Value, message,
@@ -143,7 +142,7 @@ impl Resolver<'_> {
 
     fn measure(&mut self, measure: &EventMeasure) -> Checked<usize> {
         let event = find_event(&measure.event, self.scope).under(&["of"])?;
-        let schema = event.view_schema(EventView::Lines, self.scope);
+        let schema = event.full_schema(self.scope);
         let view = SourceTables {
             own: schema.map_err(|error| error.to_message()).under(&["of"])?,
             lookups: Vec::new(),

@@ -3,7 +3,8 @@
 use super::{
     columns::{AMOUNT, NET_AMOUNT, REFUND},
     definition::{BusinessEvent, EventKind, EventSource, Refunds},
-    metric::{EventAggregate, EventMeasure},
+    expression::NULL,
+    metric::{BuyerType, EventAggregate, EventMeasure},
     resolved_metric::{Formula, ResolvedMetric},
 };
 use crate::{
@@ -74,6 +75,7 @@ fn source_phrase(source: &EventSource) -> Message {
             amount
         );
     }
+    rows = order_phrase(rows, source);
     match &source.refunds {
         None => rows,
         Some(Refunds::Column(refund)) => message!(
@@ -95,6 +97,53 @@ fn source_phrase(source: &EventSource) -> Message {
             table = refunds.table
         ),
     }
+}
+
+/// Adds `lines`, `total` and `yields_to`.
+fn order_phrase(mut rows: Message, source: &EventSource) -> Message {
+    if let Some(lines) = &source.lines {
+        let table = lines.table.as_ref().unwrap_or(&source.table);
+        rows = message!(
+            "event_phrase_lines",
+            "{rows}, with lines from `{table}`",
+            rows,
+            table
+        );
+        rows = filtered(rows, lines.filter.as_ref());
+        if let Some(amount) = &lines.amount {
+            rows = message!(
+                "event_phrase_amount",
+                "{rows}, with the amount `{amount}`",
+                rows,
+                amount
+            );
+        }
+        if let Some(refund) = &lines.refund {
+            rows = message!(
+                "event_phrase_refund_column",
+                "{rows} and the refund `{refund}`, dated at the purchase",
+                rows,
+                refund
+            );
+        }
+    }
+    if let Some(total) = source.total.as_ref().filter(|total| **total != NULL) {
+        rows = message!(
+            "event_phrase_total",
+            "{rows}, with the order total `{total}`",
+            rows,
+            total
+        );
+    }
+    if let Some(other) = &source.yields_to {
+        rows = message!(
+            "event_phrase_yields_to",
+            "{rows}, except orders that `{other}` also has",
+            rows,
+            other
+        );
+    }
+    rows
 }
 
 impl ResolvedMetric {
@@ -119,11 +168,12 @@ impl ResolvedMetric {
     }
 
     fn formula_phrase(&self, formula: &Formula) -> Message {
+        let is_plain = |own: &EventMeasure| own.filter.is_none() && own.buyers.is_none();
         let operand = |operand: &Formula| {
             let value = self.formula_phrase(operand);
             match operand {
                 Formula::Number(_) => value,
-                Formula::Measure(position) if self.measures[*position].filter.is_none() => value,
+                Formula::Measure(position) if is_plain(&self.measures[*position]) => value,
                 _ => message!("metric_phrase_group", "({value})", value),
             }
         };
@@ -175,6 +225,19 @@ impl ResolvedMetric {
                 NET_AMOUNT => message!("metric_phrase_net", "the amount after refunds"),
                 _ => message!("metric_phrase_sum", "the sum of `{column}`", column),
             },
+        };
+        let value = match measure.buyers {
+            Some(BuyerType::New) => message!(
+                "metric_phrase_new_buyers",
+                "{value}, among people whose first occurrence is in the period",
+                value
+            ),
+            Some(BuyerType::Returning) => message!(
+                "metric_phrase_returning_buyers",
+                "{value}, among people whose first occurrence is before the period",
+                value
+            ),
+            None => value,
         };
         self.of_event(filtered(value, measure.filter.as_ref()), &measure.event)
     }

@@ -11,10 +11,13 @@ use super::{
 };
 use crate::{
     number::FLOAT_SCALE,
-    schema::{Column, ColumnType, Name, operand_with},
+    schema::{Column, ColumnType, Derivation, Name, operand_with},
     segment::{BindError, ColumnRef, Literal, Scalar, Scope},
     sql_text::{quoted, string_literal},
 };
+
+/// The first item of a select list over the rows of guests.
+pub(crate) const NULL_ONEID: &str = "CAST(NULL AS BIGINT) AS \"oneid\"";
 
 impl BusinessEvent {
     /// The query of a view: `oneid`, then the columns of [`Self::view_schema`].
@@ -22,23 +25,31 @@ impl BusinessEvent {
     /// # Errors
     /// [`BindError::Definition`] if the event does not fit the tables of `scope`.
     pub fn view_sql(&self, view: EventView, scope: &dyn Scope) -> Result<String, BindError> {
+        self.view_query(view, scope, Expansion::sql)
+    }
+
+    /// As [`Self::view_sql`], with `query` as the SQL of its lines.
+    pub(crate) fn view_query(
+        &self,
+        view: EventView,
+        scope: &dyn Scope,
+        query: fn(&Expansion) -> String,
+    ) -> Result<String, BindError> {
         let columns = self.view_schema(view, scope)?.columns;
-        let mut read = EventRead {
-            columns: columns.iter().map(|column| column.name.clone()).collect(),
-            lines: Lines::WithRefunds,
-        };
-        read.columns.insert(fixed_name(IS_REFUND));
+        let mut read = EventRead::new(&[IS_REFUND], Lines::WithRefunds);
+        let names = columns.iter().map(|column| column.name.clone());
+        read.columns.extend(names);
         let mut expansion = expand(self, scope, &read)?;
         if view == EventView::Lines {
-            return Ok(expansion.sql());
+            return Ok(query(&expansion));
         }
-        let all_lines = expansion.sql();
+        let all_lines = query(&expansion);
         expansion.branches.retain(|branch| !branch.is_refund);
         let single = format!(
             "SELECT oneid, ts, \"source\", occurrence{} FROM ({}) AS event_lines \
              WHERE occurrence IS NULL",
             amounts(&columns, ""),
-            expansion.sql()
+            query(&expansion)
         );
         if !self.has_key() {
             return Ok(single);
@@ -72,6 +83,10 @@ impl EventMeasure {
     /// # Errors
     /// As [`expand`].
     pub fn total_sql(&self, event: &BusinessEvent, scope: &dyn Scope) -> Result<String, BindError> {
+        // Over all time, everyone is new.
+        if self.buyers == Some(super::BuyerType::Returning) {
+            return Ok("SELECT 0".to_owned());
+        }
         let mut read = self.read();
         read.columns.extend([SOURCE, OCCURRENCE].map(fixed_name));
         let mut lines = format!("({}) AS event_lines", expand(event, scope, &read)?.sql());
@@ -106,12 +121,38 @@ impl Expansion {
         let branches = self.branches.iter();
         Vec::from_iter(branches.map(|one| one.sql(&self.columns, &[]))).join(" UNION ALL ")
     }
+
+    /// As [`Self::sql`], followed by the lines of guests, whose `oneid` is NULL.
+    pub fn sql_with_guests(&self) -> String {
+        let mut queries = vec![self.sql()];
+        for branch in self.branches.iter().filter(|branch| branch.has_guests) {
+            let table = &branch.rows.table;
+            let from = format!(
+                "\"{}{table}\" AS {}",
+                Derivation::GUESTS_PREFIX,
+                quoted(table)
+            );
+            queries.push(branch.select(NULL_ONEID, &from, &self.columns, &[]));
+        }
+        queries.join(" UNION ALL ")
+    }
 }
 
 impl Branch {
     /// A `SELECT` of `oneid`, of `columns` of its expansion, and of `extra` columns of its table.
     pub fn sql(&self, columns: &[Column], extra: &[&str]) -> String {
-        let mut items = vec![self.own_sql("oneid")];
+        let from = quoted(&self.rows.table);
+        self.select(&self.own_sql("oneid"), &from, columns, extra)
+    }
+
+    /// As [`Self::sql`], over a `relation` that has the columns of its table.
+    pub fn sql_over(&self, relation: &str, columns: &[Column], extra: &[&str]) -> String {
+        let from = format!("{relation} AS {}", quoted(&self.rows.table));
+        self.select(&self.own_sql("oneid"), &from, columns, extra)
+    }
+
+    fn select(&self, oneid: &str, from: &str, columns: &[Column], extra: &[&str]) -> String {
+        let mut items = vec![oneid.to_owned()];
         for column in columns {
             items.push(format!(
                 "{} AS {}",
@@ -120,15 +161,15 @@ impl Branch {
             ));
         }
         items.extend(extra.iter().map(|name| self.own_sql(name)));
-        let mut sql = format!(
-            "SELECT {} FROM {}",
-            items.join(", "),
-            quoted(&self.rows.table)
-        );
+        let mut sql = format!("SELECT {} FROM {from}", items.join(", "));
         for lookup in &self.lookups {
             let table = quoted(&lookup.table);
             let pairs = lookup.on.iter().map(|(own, key)| {
-                format!("{} = {table}.{}", self.own_sql(own.as_str()), quoted(key))
+                let own = match &lookup.through {
+                    Some(earlier) => format!("{}.{}", quoted(earlier), quoted(own)),
+                    None => self.own_sql(own.as_str()),
+                };
+                format!("{own} = {table}.{}", quoted(key))
             });
             let on = Vec::from_iter(pairs).join(" AND ");
             sql += &format!(" LEFT JOIN {table} ON {on}");

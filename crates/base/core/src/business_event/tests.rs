@@ -6,7 +6,9 @@ use super::*;
 use crate::{
     LogIndex, Value,
     access::Label,
-    catalog::{ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog, DataObject, Lineage},
+    catalog::{
+        ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog, DataObject, Lineage, RELATED_TABLES_LEVEL,
+    },
     document::{Declarations, Document, ToDocument, parse_documents, parse_json_document},
     schema::{Name, Sensitivity},
     time::{last_days, local_midnight, parse_date, zone},
@@ -143,7 +145,13 @@ fn documents_survive_yaml_json_and_the_log() {
             assert_eq!(parse_documents(&node.to_yaml(), "").unwrap(), [document]);
         }
         let entry = documents(&text);
-        assert_eq!(entry.level(), BUSINESS_EVENTS_LEVEL);
+        // These refund lines name their orders, which have a status.
+        let level = if refunds.starts_with("where") {
+            RELATED_TABLES_LEVEL
+        } else {
+            BUSINESS_EVENTS_LEVEL
+        };
+        assert_eq!(entry.level(), level);
         let bytes = rmp_serde::to_vec_named(&entry).unwrap();
         assert_eq!(
             crate::msgpack::from_slice::<ApplyDocuments>(&bytes).unwrap(),

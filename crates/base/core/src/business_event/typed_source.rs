@@ -6,13 +6,16 @@ use super::{
     check::{Checked, Located, unknown},
     columns::RESERVED,
     definition::{EventSource, Refunds, StatusClass, Statuses},
-    expression::{column, is_null},
+    expression::{NULL, column, is_not_null, is_null},
     scope::Definitions,
+    typed_lines::{TypedLines, occurrence},
 };
 use crate::{
     AsOf, Message, ToMessage, ValueType, message,
     number::FLOAT_SCALE,
-    schema::{Column, ColumnType, HIDDEN_COLUMNS, Name, TableKind, TableSchema, operand_with},
+    schema::{
+        Column, ColumnType, HIDDEN_COLUMNS, LineLink, Name, TableKind, TableSchema, operand_with,
+    },
     segment::{
         Aggregate, ArithmeticOp, BindError, ColumnRef, Expr, Join, Literal, RowFigure, Rows,
         Scalar, Scope, Subquery, bind, nearest,
@@ -45,11 +48,16 @@ pub(super) struct TypedSource {
     pub(super) filter: Option<Scalar>,
     pub(super) time: Name,
     pub(super) key: Vec<Column>,
+    /// `amount` or `total`.
     pub(super) amount: Option<TypedValue>,
     pub(super) status: Option<TypedStatuses>,
     pub(super) refund_column: Option<TypedValue>,
     pub(super) refund_condition: Option<Scalar>,
     pub(super) properties: BTreeMap<Name, TypedValue>,
+    pub(super) lines: Option<TypedLines>,
+    /// How a join makes orders of the stored rows; `None` if those are the event's lines.
+    pub(super) link: Option<LineLink>,
+    pub(super) has_guests: bool,
 }
 
 impl TypedSource {
@@ -64,28 +72,36 @@ impl TypedSource {
             );
             return Err(problem).under(&["table"]);
         }
-        let mut tables = SourceTables {
-            own,
-            lookups: Vec::new(),
-        };
-        for (position, lookup) in source.lookups.iter().enumerate() {
-            let added = tables.add_lookup(lookup, scope);
-            added.under(&["lookups", &position.to_string()])?;
-        }
+        check_order_keys(source)?;
+        let tables = SourceTables::new(own, &source.lookups, &[], scope)?;
+        let lines = source.lines.as_deref();
+        let lines = lines.map(|lines| TypedLines::new(lines, &tables, scope));
+        let lines = lines.transpose().under(&["lines"])?;
+        let link = lines.as_ref().map(|lines| lines.link);
+        let key = occurrence(source, &tables.own, link).and_then(|key| tables.key(key));
         let filter = source.filter.as_ref().map(|one| tables.condition(one));
-        let amount = source.amount.as_ref().map(|one| tables.number(one));
+        let total = source.total.as_ref().filter(|total| **total != NULL);
+        let amount = total.or(source.amount.as_ref());
+        let amount = amount.map(|one| tables.number(one));
+        let amount_key = if total.is_some() { "total" } else { "amount" };
         let status = source.status.as_ref().map(|one| tables.statuses(one));
         let mut typed = Self {
             filter: filter.transpose().under(&["where"])?,
             time: tables.time(source.time.as_ref()).under(&["time"])?,
-            key: tables.key(&source.occurrence).under(&["occurrence"])?,
-            amount: amount.transpose().under(&["amount"])?,
+            key: key.under(&["occurrence"])?,
+            amount: amount.transpose().under(&[amount_key])?,
             status: status.transpose().under(&["status"])?,
             refund_column: None,
             refund_condition: None,
-            properties: BTreeMap::new(),
+            properties: tables.properties(&source.properties)?,
+            lines,
+            link,
+            has_guests: has_guests(&tables.own, scope),
             tables,
         };
+        if link.is_none() && source.total.is_some() && typed.has_several_lines() {
+            typed.link = Some(LineLink::SameTable);
+        }
         match &source.refunds {
             Some(Refunds::Column(value)) => {
                 let value = typed.tables.number(value);
@@ -97,28 +113,90 @@ impl TypedSource {
             }
             Some(Refunds::Table(_)) | None => {}
         }
-        for (name, value) in &source.properties {
-            let added = typed.add_property(name, value);
-            added.under(&["properties", name.as_str()])?;
+        let is_repeated = |name: &&Name| typed.properties.contains_key(*name);
+        let of_lines = typed.lines.as_ref().map(|lines| &lines.properties);
+        if let Some(name) = of_lines.and_then(|own| own.keys().find(is_repeated)) {
+            return Err(reserved(name)).under(&["lines", "properties", name.as_str()]);
         }
         Ok(typed)
     }
 
-    fn add_property(&mut self, name: &Name, value: &Scalar) -> Result<(), Message> {
-        if RESERVED.contains(&name.as_str())
-            || HIDDEN_COLUMNS.contains(&name.as_str())
-            || self.properties.contains_key(name)
-        {
-            return Err(message!(
-                "event_property_reserved",
-                "the event already has a column `{name}`: give the property another name",
-                name
-            ));
+    /// Whether an occurrence can be several rows of the event.
+    pub(super) fn has_several_lines(&self) -> bool {
+        if self.link.is_some() {
+            return self.lines.is_some();
         }
-        let value = self.tables.value(value)?;
-        self.properties.insert(name.clone(), value);
-        Ok(())
+        let own = &self.tables.own;
+        let is_in_key = |name: &Name| self.key.iter().any(|part| part.name == *name);
+        let is_unique = own.kind == TableKind::Keyed && own.key.iter().all(is_in_key);
+        !self.key.is_empty() && !is_unique
     }
+
+    /// The type of the amount of a whole order, if there is one.
+    pub(super) fn sum_type(&self) -> Option<ColumnType> {
+        let of_lines = self.lines.iter().flat_map(|lines| &lines.amount);
+        sum_type(self.amount.iter().chain(of_lines))
+    }
+
+    /// The condition that a row has a time, and a status in one of these classes.
+    pub(super) fn counts(&self, classes: &[StatusClass]) -> Scalar {
+        self.with_status(classes, is_not_null(column(&self.time)))
+    }
+
+    pub(super) fn with_status(&self, classes: &[StatusClass], condition: Scalar) -> Scalar {
+        match &self.status {
+            Some(status) => Scalar::And(vec![status.is_in(classes), condition]),
+            None => condition,
+        }
+    }
+}
+
+/// Rejects the keys that describe a line in a source whose keys describe an order.
+fn check_order_keys(source: &EventSource) -> Checked<()> {
+    if source.has_orders() && source.amount.is_some() {
+        let problem = message!(
+            "event_amount_with_lines",
+            "`amount` cannot be combined with `lines` or `total`: use `lines.amount` for the \
+             amount of a line"
+        );
+        return Err(problem).under(&["amount"]);
+    }
+    if source.has_orders() && matches!(source.refunds, Some(Refunds::Where(_))) {
+        let problem = message!(
+            "event_refund_rows_with_lines",
+            "`refunds.where` cannot be combined with `lines` or `total`: use `refunds.table` with \
+             `where`, and exclude those rows in the source's `where`"
+        );
+        return Err(problem).under(&["refunds", "where"]);
+    }
+    Ok(())
+}
+
+fn reserved(name: &Name) -> Message {
+    message!(
+        "event_property_reserved",
+        "the event already has a column `{name}`: give the property another name",
+        name
+    )
+}
+
+/// The type that holds sums of these numbers; `None` without any.
+pub(super) fn sum_type<'v>(values: impl IntoIterator<Item = &'v TypedValue>) -> Option<ColumnType> {
+    let scales = values.into_iter().map(|value| match value.column_type {
+        ColumnType::Decimal { scale, .. } => Some(scale),
+        _ => None,
+    });
+    Some(scales.max()?.map_or(ColumnType::Int, decimal))
+}
+
+/// Whether a table or its parent keeps guests.
+pub(crate) fn has_guests(table: &TableSchema, scope: &dyn Scope) -> bool {
+    let parent = parent_of(table, scope);
+    parent.as_ref().unwrap_or(table).guests.is_some()
+}
+
+fn parent_of(table: &TableSchema, scope: &dyn Scope) -> Option<TableSchema> {
+    scope.table(table.parent.as_ref()?.table.as_str())
 }
 
 impl TypedStatuses {
@@ -143,9 +221,51 @@ impl TypedStatuses {
 }
 
 impl SourceTables {
-    fn add_lookup(&mut self, lookup: &Join, scope: &dyn Scope) -> Checked<()> {
+    /// `used` are the source's other lookups, whose tables these cannot repeat.
+    pub(super) fn new(
+        own: TableSchema,
+        lookups: &[Join],
+        used: &[(Join, TableSchema)],
+        scope: &dyn Scope,
+    ) -> Checked<Self> {
+        let mut tables = Self {
+            own,
+            lookups: Vec::new(),
+        };
+        for (position, lookup) in lookups.iter().enumerate() {
+            let added = tables.add_lookup(lookup, used, scope);
+            added.under(&["lookups", &position.to_string()])?;
+        }
+        Ok(tables)
+    }
+
+    pub(super) fn properties(
+        &self,
+        written: &[(Name, Scalar)],
+    ) -> Checked<BTreeMap<Name, TypedValue>> {
+        let mut properties = BTreeMap::new();
+        for (name, value) in written {
+            let path = ["properties", name.as_str()];
+            if RESERVED.contains(&name.as_str())
+                || HIDDEN_COLUMNS.contains(&name.as_str())
+                || properties.contains_key(name)
+            {
+                return Err(reserved(name)).under(&path);
+            }
+            properties.insert(name.clone(), self.value(value).under(&path)?);
+        }
+        Ok(properties)
+    }
+
+    fn add_lookup(
+        &mut self,
+        lookup: &Join,
+        used: &[(Join, TableSchema)],
+        scope: &dyn Scope,
+    ) -> Checked<()> {
         let reference = table(&lookup.table, scope).under(&["table"])?;
-        let is_repeated = self.lookups.iter().any(|one| one.0.table == lookup.table);
+        let mut known = self.lookups.iter().chain(used);
+        let is_repeated = known.any(|one| one.0.table == lookup.table);
         if reference.kind != TableKind::Reference || is_repeated {
             let problem = message!(
                 "event_lookup_table",
@@ -155,10 +275,19 @@ impl SourceTables {
             );
             return Err(problem).under(&["table"]);
         }
+        let through = lookup.through.clone().filter(|name| *name != self.own.name);
         let mut on = Vec::new();
         for (own, other) in &lookup.on {
-            let path = ["on", own.as_str()];
-            let own = stored(&self.own, own).under(&path)?;
+            let read = ColumnRef {
+                table: lookup.through.clone(),
+                name: own.clone(),
+            };
+            let written = match &read.table {
+                Some(table) => format!("{table}.{own}"),
+                None => own.to_string(),
+            };
+            let path = ["on", written.as_str()];
+            let (_, own) = self.find(&read).under(&path)?;
             let other = stored(&reference, other).under(&path)?;
             if own.column_type.tag_kind() != other.column_type.tag_kind()
                 || !own.column_type.fits_key()
@@ -181,7 +310,7 @@ impl SourceTables {
             return Err(problem).under(&["on"]);
         }
         let table = lookup.table.clone();
-        self.lookups.push((Join { table, on }, reference));
+        self.lookups.push((Join { table, on, through }, reference));
         Ok(())
     }
 
@@ -341,9 +470,17 @@ pub(super) fn decimal(scale: u8) -> ColumnType {
     }
 }
 
-fn table(name: &Name, scope: &dyn Scope) -> Result<TableSchema, Message> {
+pub(super) fn table(name: &Name, scope: &dyn Scope) -> Result<TableSchema, Message> {
     match scope.table(name.as_str()) {
-        Some(table) => Ok(table),
+        Some(mut table) => {
+            // A child in a document does not have its parent's time yet.
+            if table.time.is_none()
+                && let Some(parent) = parent_of(&table, scope)
+            {
+                table.inherit_from(&parent);
+            }
+            Ok(table)
+        }
         None if scope.business_event(name.as_str()).is_some() => Err(message!(
             "event_reads_event",
             "`{name}` is a business event, and an event can read only tables",

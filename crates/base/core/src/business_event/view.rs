@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 use super::{
     check::{Checked, Located},
     columns::{
-        AMOUNT, AMOUNTS, EVENT, IS_REFUND, NET_AMOUNT, OCCURRENCE, REFUND, SOURCE, STATUS, TS,
+        AMOUNT, AMOUNTS, EVENT, IS_ADJUSTMENT, IS_REFUND, NET_AMOUNT, OCCURRENCE, ORDER_AMOUNT,
+        REFUND, SOURCE, STATUS, TS,
     },
     definition::{BusinessEvent, EventKind, EventSource},
     expression::fixed_name,
-    typed_source::{PRECISION, TypedSource, wrong_type},
+    typed_lines::TypedLines,
+    typed_source::{PRECISION, TypedSource, TypedValue, wrong_type},
 };
 use crate::{
-    message,
+    Message, message,
     schema::{Column, ColumnType, Name, TableKind, TableLabels, TableSchema},
     segment::{BindError, Scalar, Scope},
 };
@@ -58,7 +60,30 @@ impl TypedEvent {
             let added = typed.add_source(source, &event.sources[..position], scope);
             added.under(&["sources", &position.to_string()])?;
         }
+        for position in 0..event.sources.len() {
+            let checked = typed.check_yields_to(event, position);
+            checked.under(&["sources", &position.to_string(), "yields_to"])?;
+        }
         Ok(typed)
+    }
+
+    fn check_yields_to(&self, event: &BusinessEvent, position: usize) -> Result<(), Message> {
+        let Some(name) = &event.sources[position].yields_to else {
+            return Ok(());
+        };
+        let first = event.yielded_to(position);
+        let chain = std::iter::successors(first, |next| event.yielded_to(*next));
+        let is_cycle = chain.take(event.sources.len()).any(|next| next == position);
+        let length = |number: usize| self.sources[number].0.key.len();
+        if is_cycle || length(position) == 0 || first.map(length) != Some(length(position)) {
+            return Err(message!(
+                "event_yields_to",
+                "cannot yield to `{name}`: it must be another source of the event that does not \
+                 yield to this one, and both need an `occurrence` with the same number of columns",
+                name
+            ));
+        }
+        Ok(())
     }
 
     fn add_source(
@@ -92,14 +117,22 @@ impl TypedEvent {
 
     fn part(&mut self, source: &EventSource, scope: &dyn Scope) -> Checked<TypedSource> {
         let typed = TypedSource::new(source, scope)?;
-        for (name, value) in &typed.properties {
+        self.add_properties(&typed.properties)?;
+        if let Some(lines) = &typed.lines {
+            self.add_properties(&lines.properties).under(&["lines"])?;
+        }
+        Ok(typed)
+    }
+
+    fn add_properties(&mut self, properties: &BTreeMap<Name, TypedValue>) -> Checked<()> {
+        for (name, value) in properties {
             let found = value.column_type;
             let known = self.property_types.entry(name.clone()).or_insert(found);
             let common = common_type(*known, found);
             let common = common.ok_or_else(|| wrong_type(name, found, &known.to_string()));
             *known = common.under(&["properties", name.as_str()])?;
         }
-        Ok(typed)
+        Ok(())
     }
 
     fn parts(&self) -> impl Iterator<Item = &TypedSource> {
@@ -126,8 +159,23 @@ impl TypedEvent {
     fn amount_type(&self) -> Option<ColumnType> {
         let parts = self.parts();
         let amounts = parts.flat_map(|part| part.amount.iter().chain(&part.refund_column));
-        let types = amounts.map(|amount| amount.column_type);
+        let refunds = self.lines().flat_map(|lines| &lines.refund);
+        let types = amounts.chain(refunds).map(|amount| amount.column_type);
+        // An adjustment line has the difference to a sum.
+        let with_lines = self.parts().filter(|part| part.lines.is_some());
+        let types = types.chain(with_lines.filter_map(TypedSource::sum_type));
         types.reduce(|left, right| common_type(left, right).unwrap_or(left))
+    }
+
+    fn lines(&self) -> impl Iterator<Item = &TypedLines> {
+        self.parts().flat_map(|part| &part.lines)
+    }
+
+    /// The column `order_amount`, unless the event has no amount or a property of that name.
+    pub(super) fn order_amount(&self, event: &BusinessEvent) -> Option<Column> {
+        let exists = event.has_amount() && !event.has_property(ORDER_AMOUNT);
+        let amount = self.amount_type().filter(|_| exists)?;
+        Some(fixed_column(ORDER_AMOUNT, widened(amount, PRECISION)))
     }
 
     /// The columns of the view of lines.
@@ -141,12 +189,16 @@ impl TypedEvent {
             fixed_column(IS_REFUND, ColumnType::Bool),
         ];
         if let Some(amount) = self.amount_type().filter(|_| event.has_amount()) {
-            let subtracts = self.parts().any(|part| part.refund_column.is_some());
+            let subtracts = self.parts().any(|part| part.refund_column.is_some())
+                || self.lines().any(|lines| lines.refund.is_some());
             columns.extend([
                 fixed_column(AMOUNT, amount),
                 fixed_column(REFUND, amount),
                 fixed_column(NET_AMOUNT, widened(amount, u8::from(subtracts))),
             ]);
+        }
+        if event.has_lines() && !event.has_property(IS_ADJUSTMENT) {
+            columns.push(fixed_column(IS_ADJUSTMENT, ColumnType::Bool));
         }
         columns.extend(event.properties().into_iter().map(|name| Column {
             name: name.clone(),
@@ -157,12 +209,13 @@ impl TypedEvent {
 
     /// Gives a property the display names of the first column that it copies.
     fn label_property(&self, name: &Name, view: &mut TableSchema) {
-        let copied = self
-            .parts()
-            .find_map(|part| match &part.properties.get(name)?.scalar {
-                Scalar::Column(read) => part.tables.find(read).ok(),
-                _ => None,
-            });
+        let of_orders = self.parts().map(|part| (&part.tables, &part.properties));
+        let of_lines = self.lines().map(|lines| (&lines.tables, &lines.properties));
+        let mut all = of_orders.chain(of_lines);
+        let copied = all.find_map(|(tables, properties)| match &properties.get(name)?.scalar {
+            Scalar::Column(read) => tables.find(read).ok(),
+            _ => None,
+        });
         let Some((table, column)) = copied else {
             return;
         };
@@ -222,6 +275,21 @@ impl BusinessEvent {
         Ok(schema)
     }
 
+    /// The view of lines, followed by `order_amount`: every column that a query can name.
+    ///
+    /// # Errors
+    /// As [`Self::view_schema`].
+    pub fn full_schema(&self, scope: &dyn Scope) -> Result<TableSchema, BindError> {
+        let typed = TypedEvent::new(self, scope).map_err(|error| error.in_event(&self.name))?;
+        let mut schema = self.view_schema(EventView::Lines, scope)?;
+        if let Some(column) = typed.order_amount(self) {
+            let label = bilingual("Order amount", "订单金额");
+            schema.labels.columns.insert(column.name.clone(), label);
+            schema.columns.push(column);
+        }
+        Ok(schema)
+    }
+
     fn label(&self, column: &Name) -> Option<BTreeMap<String, String>> {
         let is_purchase = self.kind == EventKind::Purchase;
         Some(match column.as_str() {
@@ -235,6 +303,9 @@ impl BusinessEvent {
             AMOUNT if is_purchase => bilingual("Amount paid", "实付金额"),
             AMOUNT => bilingual("Amount", "金额"),
             REFUND => bilingual("Refund", "退款金额"),
+            IS_ADJUSTMENT if !self.has_property(IS_ADJUSTMENT) => {
+                bilingual("Is shipping or an adjustment", "是否运费及调整")
+            }
             NET_AMOUNT => bilingual("Net amount", "净额"),
             _ => return None,
         })
@@ -311,5 +382,8 @@ fn events_table(name: Name, columns: Vec<Column>) -> TableSchema {
         max_age: None,
         widen: Default::default(),
         outcome_filter: None,
+        parent: None,
+        guests: None,
+        derivation: None,
     }
 }

@@ -16,6 +16,7 @@ use super::{
     objects::{CheckpointRef, ManifestRef, ObjectRef, SectionRef},
     readers::DefinitionRef,
     records::RecordChange,
+    related::{RequestGuests, RowCopies},
     rewrites::ObjectReplacement,
     scaling::ScalingChange,
     skipped::SkipEntry,
@@ -369,6 +370,12 @@ pub struct Batch {
     /// The position of each request with dropped rows of erased people, and their number.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub suppressed: Vec<(u32, u64)>,
+    /// The requests whose rows are copies of child rows, ascending.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub copies: Vec<RowCopies>,
+    /// The requests with rows of guests, ascending.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub guests: Vec<RequestGuests>,
 }
 
 /// A request whose rows are dead letters that were read again.

@@ -79,6 +79,7 @@ impl Catalog {
 
     /// The new cutoffs of the tables for which one is due once `defined` are applied.
     pub fn due_cutoffs(&self, defined: &[TableSchema], now_us: i64) -> Vec<(Name, RowCutoff)> {
+        let defined = &self.with_inheritance(defined);
         let current = self.tables.values().filter_map(History::current);
         let others = current.filter(|table| defined.iter().all(|new| new.name != table.name));
         let (none, mut due) = (RowCutoff::default(), Vec::new());

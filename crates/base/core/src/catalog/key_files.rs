@@ -33,6 +33,9 @@ pub struct KeyHeader {
     pub scanned_us: i64,
     /// The number of files in each generation, newest first.
     pub generations: Vec<usize>,
+    /// The index through which its entries' origins and times are current. `None`: they have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub places: Option<LogIndex>,
 }
 
 /// A checkpoint of a key map in the store.

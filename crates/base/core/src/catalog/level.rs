@@ -22,6 +22,10 @@ use crate::{
 /// The newest level that this version knows.
 pub const FEATURE_LEVEL: u32 = 8;
 
+/// The level from which tables may have a parent or guests, and events may have lines or totals.
+/// Workers must support it too.
+pub const RELATED_TABLES_LEVEL: u32 = 8;
+
 /// The level from which business events and metrics may be defined. Workers must support it too,
 /// because an older one would ignore parts of the plans that read them.
 pub const BUSINESS_EVENTS_LEVEL: u32 = 7;
@@ -96,6 +100,9 @@ impl Command {
         match self {
             Self::PublishTags(publish) if !publish.live.is_empty() => LIVE_TAGS_LEVEL,
             Self::PublishTags(publish) if !publish.skipped.is_empty() => TAG_REUSE_LEVEL,
+            Self::Batch(batch) if !batch.copies.is_empty() || !batch.guests.is_empty() => {
+                RELATED_TABLES_LEVEL
+            }
             Self::Batch(batch) if batch.changes_rows => ROW_CHANGES_LEVEL,
             Self::Batch(batch) if !batch.suppressed.is_empty() => PRIVACY_LEVEL,
             Self::KeepList(keep) if keep.list.creator.is_some() => GUARDS_LEVEL,
@@ -236,6 +243,9 @@ impl ApplyDocuments {
     /// The level from which on they may be proposed: older versions overlook templates, patterns of
     /// columns, which segments are standing, what goes, and the sensitivity of columns.
     pub fn level(&self) -> u32 {
+        if self.needs_related_tables_level() {
+            return RELATED_TABLES_LEVEL;
+        }
         if self.tables.iter().any(|table| !table.widen.is_empty()) {
             return BUSINESS_EVENTS_LEVEL;
         }

@@ -15,7 +15,7 @@ use crate::{
     access::Label,
     business_event::{Metric, MetricRef},
     id::LogIndex,
-    schema::{Name, TableSchema, TagDefinition},
+    schema::{Name, POSITION, ParentLink, TableSchema, TagDefinition},
     segment::{Expr, lists, parse, references},
     sql_summary::SqlSummaries,
 };
@@ -119,6 +119,12 @@ impl Lineage {
         }
         for table in catalog.tables.values().filter_map(|table| table.current()) {
             lineage.add_table(table);
+        }
+        for child in catalog.tables.values().filter_map(|table| table.current()) {
+            let link = child.parent.as_ref();
+            if let Some(parent) = link.and_then(|link| catalog.tables.get(&link.table)?.current()) {
+                lineage.add_parent(child, parent);
+            }
         }
         lineage.add_events(catalog);
         for (name, tag) in &catalog.tags {
@@ -290,7 +296,10 @@ impl Lineage {
             let source = table.source_of_unparsed(name).unwrap_or(name);
             declared(name).max(declared(source))
         };
-        let names = || table.columns.iter().map(|column| &column.name);
+        for own in &table.columns {
+            self.add(column(&own.name), Label::LOWEST, BTreeSet::new());
+        }
+        let names = || table.declared_columns().map(|column| &column.name);
         for name in names() {
             let label = Label {
                 sensitivity: level(name),
@@ -310,6 +319,36 @@ impl Lineage {
         let required = table.structural_columns().map(column).chain([rows]);
         let whole = DataObject::Table(table.name.clone());
         self.add(whole, Label::LOWEST, required.collect());
+    }
+
+    /// Makes a child at least as confidential as what it repeats of its parent.
+    fn add_parent(&mut self, child: &TableSchema, parent: &TableSchema) {
+        let Some(link) = &child.parent else {
+            return;
+        };
+        let own = |name: &Name| DataObject::Column(child.name.clone(), name.clone());
+        let theirs = |name: &Name| DataObject::Column(parent.name.clone(), name.clone());
+        let rows = DataObject::Rows(child.name.clone());
+        let mut reads = |reader, input| {
+            self.inputs.entry(reader).or_default().insert(input);
+        };
+        reads(rows.clone(), DataObject::Table(parent.name.clone()));
+        match &link.link {
+            ParentLink::Key(key) => {
+                let times = child.time.iter().zip(&parent.time);
+                for (column, source) in key.iter().zip(&parent.key).chain(times) {
+                    reads(own(column), theirs(source));
+                    reads(DataObject::Table(child.name.clone()), own(column));
+                }
+            }
+            ParentLink::Array(array) => {
+                reads(rows, theirs(array));
+                for name in child.columns.iter().map(|column| &column.name) {
+                    let is_copy = child.is_inherited_column(name) && name.as_str() != POSITION;
+                    reads(own(name), theirs(if is_copy { name } else { array }));
+                }
+            }
+        }
     }
 
     fn add_events(&mut self, catalog: &Catalog) {

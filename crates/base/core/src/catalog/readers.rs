@@ -163,6 +163,11 @@ impl Catalog {
     pub(super) fn readers(&self, sql: &BTreeMap<Name, SqlReads>) -> Readers {
         use DefinitionKind::{BusinessEvent, Metric, Segment, Table, Tag, Template};
         let mut readers = Readers::default();
+        for table in self.tables.values().filter_map(History::current) {
+            let parent = table.parent.as_ref();
+            let parent = parent.map(|parent| DefinitionRef::new(Table, &parent.table));
+            readers.add(&DefinitionRef::new(Table, &table.name), parent);
+        }
         for event in self.business_events.values().filter_map(History::current) {
             let tables = event.tables().into_iter();
             let tables = tables.map(|name| DefinitionRef::new(Table, name));

@@ -153,10 +153,15 @@ impl Catalog {
         let last = self.last_replacement(table);
         for (id, load) in self.loads_of(table) {
             let rows = load.rows_at.as_ref().filter(|_| !new.loads.contains(&id));
-            let Some((first, end)) = rows.and_then(|rows| Some((rows.front()?.0, rows.back()?.1)))
-            else {
+            // Copies of a child's rows extend its load after the load's last batch.
+            let last_batch = self.producers.get(&id).map(|one| one.last_index);
+            let limit = RowSeq::end_of(last_batch.unwrap_or(self.applied)).0;
+            let own = rows.and_then(|rows| rows.iter().rfind(|(start, _)| *start < limit));
+            let Some(((first, _), (_, end))) = rows.and_then(|rows| rows.front()).zip(own) else {
                 continue;
             };
+            let first = *first;
+            let end = limit.min(*end);
             let is_between = last_start.is_some_and(|start| end <= start);
             let is_of_dump = last.is_some_and(|(_, last)| last.loads.contains(&id));
             if first >= new.before && (is_between || is_of_dump) {

@@ -1,10 +1,12 @@
 //! Everything that the log decides.
 
+mod reresolution;
 mod tag_runs;
 
 use imbl::{OrdMap, OrdSet, Vector};
 use serde::{Deserialize, Serialize};
 
+pub use self::reresolution::{Reresolution, ReresolvedPeople};
 pub use self::tag_runs::{EndedRun, Job, RunEnd};
 use super::{
     accounts::Accounts,
@@ -246,6 +248,9 @@ pub struct Catalog {
     /// The last entry that outdated the key files of each table.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub reranked: OrdMap<Name, LogIndex>,
+    /// The last entry that may have rewritten origins: an undo's repair, or a re-resolution.
+    #[serde(default, skip_serializing_if = "super::related::is_before_log")]
+    pub origins_changed: LogIndex,
 }
 
 /// How much ever came to a table, copies not counted.
@@ -459,6 +464,9 @@ pub struct Producer {
     /// Rows of erased people that were dropped.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub suppressed: u64,
+    /// Those of its rows that were stored as guests.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub guests: u64,
 }
 
 /// A file that was or is being loaded.
@@ -521,51 +529,6 @@ impl SettledPeople {
         self.parted += other.parted;
         self.identifiers += other.identifiers;
         self.kept += other.kept;
-    }
-}
-
-/// People resolved anew by the rules of an index.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Reresolution {
-    /// The entry that began it.
-    pub begun: LogIndex,
-    /// The entry that ended it; `None`: it goes on.
-    pub finished: Option<LogIndex>,
-    /// What it has changed so far.
-    pub people: ReresolvedPeople,
-    /// People alive when it ended.
-    pub population: u64,
-}
-
-/// What resolving people anew does to them.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ReresolvedPeople {
-    /// People who are part of another one.
-    pub merged: u64,
-    /// People who have become several.
-    pub split: u64,
-    /// People who live and did not: new ones, and ones who had been merged away.
-    pub created: u64,
-    /// People who are not as before: the merged and split ones, and who has gained or lost
-    /// identifiers or rows by it.
-    pub changed: u64,
-    /// People with too many rows to be joined or parted: they stay as they are.
-    pub kept: u64,
-}
-
-impl ReresolvedPeople {
-    /// Adds another's.
-    pub fn add(&mut self, other: &Self) {
-        self.merged += other.merged;
-        self.split += other.split;
-        self.created += other.created;
-        self.changed += other.changed;
-        self.kept += other.kept;
-    }
-
-    /// People who are as before, of `population` who live now.
-    pub fn unchanged(&self, population: u64) -> u64 {
-        (population + self.merged).saturating_sub(self.created + self.changed)
     }
 }
 

@@ -20,6 +20,7 @@ mod placement;
 mod previews;
 mod quality;
 mod records;
+mod related;
 mod removal;
 mod reresolve;
 mod retention;
@@ -153,6 +154,8 @@ fn batch(chain: u64, first: u32, requests: Vec<BatchRequest>) -> Command {
         replays: Vec::new(),
         changes_rows: false,
         suppressed: Vec::new(),
+        copies: Vec::new(),
+        guests: Vec::new(),
     }))
 }
 

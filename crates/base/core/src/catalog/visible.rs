@@ -48,7 +48,7 @@ impl Catalog {
             // Identifier types and the state of people, which cannot be hidden.
             identifiers: _, implicit_identifiers: _, deleted_identifiers: _, people: _, rules: _,
             pending_merges: _, moved_portions: _, pending_unmerges: _, rows_moved: _,
-            rows_returned: _, pending_undos: _, reresolution: _, erasures: _,
+            rows_returned: _, pending_undos: _, reresolution: _, erasures: _, origins_changed: _,
             // The state of the log, the storage and the cluster, which names no definition.
             applied: _, term: _, stamp: _, stamps: _, old_stamps: _, floor: _, chain: _, level: _,
             defined: _, expired_letters: _, journal: _, trimmed: _, checkpoint: _, rows_end: _,
@@ -204,6 +204,9 @@ fn without_column(table: &TableSchema, column: &Name) -> TableSchema {
     table.sensitivity.retain(|(name, _)| name != column);
     table.display_names.remove(column);
     table.widen.remove(column);
+    if let Some(guests) = &mut table.guests {
+        guests.by.retain(|name| name != column);
+    }
     table.labels.columns.remove(column);
     table
 }

@@ -10,7 +10,8 @@ use super::{
 };
 use crate::{
     business_event::{
-        BusinessEvent, EventKind, EventSource, Refunds, StatusClass, Statuses, parse_expression,
+        BusinessEvent, EventKind, EventSource, Refunds, SourceLines, StatusClass, Statuses,
+        parse_expression,
     },
     message,
     schema::Name,
@@ -62,12 +63,33 @@ fn at_most(fields: &mut Fields<'_>, key: &str, count: usize, limit: usize) {
 
 fn source(fields: &mut Fields<'_>) -> Option<EventSource> {
     let name = fields.optional_name("name");
-    if fields.has("refunds") {
+    let has_refunds = fields.has("refunds");
+    let has_total = fields.has("total");
+    if has_refunds && !has_total && !fields.has("lines") {
         fields.require("amount");
     }
     let refunds = fields.record("refunds", REFUNDS_HINT, refunds);
-    let mut source = table_lines(fields)?;
-    source.refunds = refunds;
+    let total = expression(fields, "total");
+    let hint = "for example {table: order_items, amount: price * quantity}";
+    let lines = fields.record("lines", hint, |fields| {
+        if !has_total && (has_refunds || fields.has("refund")) {
+            fields.require("amount");
+        }
+        // An empty map would not be written again.
+        if fields.remaining().next().is_none() {
+            fields.require("amount");
+        }
+        Some(Box::new(source_lines(fields)))
+    });
+    let yields_to = fields.optional_name("yields_to").map(|(name, _)| name);
+    let mut source = EventSource {
+        refunds,
+        total,
+        lines,
+        yields_to,
+        ..table_lines(fields)?
+    };
+    source.matches_refunds = source.can_match_refunds();
     if let Some((name, _)) = name {
         source.name = name;
     }
@@ -84,16 +106,8 @@ fn table_lines(fields: &mut Fields<'_>) -> Option<EventSource> {
     let amount = expression(fields, "amount");
     let hint = "for example {value: state, counted: [paid], cancelled: [closed]}";
     let status = fields.record("status", hint, statuses);
-    let hint = "for example [{table: products, on: {sku: product_code}}]";
-    let lookups = fields.records("lookups", ("lookup", hint), lookup);
-    at_most(fields, "lookups", lookups.len(), LOOKUPS_MAX);
-    let mut properties = Vec::new();
-    for (name, text, line) in fields.map("properties").unwrap_or_default() {
-        let value = parsed(fields, &name, &text, line);
-        properties.extend(fields.name(&name, line).zip(value));
-    }
-    // JSON does not keep the order of keys, and both formats must give the same definition.
-    properties.sort();
+    let lookups = lookups(fields);
+    let properties = properties(fields);
     Some(EventSource {
         filter,
         time,
@@ -104,6 +118,35 @@ fn table_lines(fields: &mut Fields<'_>) -> Option<EventSource> {
         properties,
         ..EventSource::new(table?)
     })
+}
+
+fn source_lines(fields: &mut Fields<'_>) -> SourceLines {
+    SourceLines {
+        table: fields.optional_name("table").map(|(name, _)| name),
+        filter: expression(fields, "where"),
+        amount: expression(fields, "amount"),
+        refund: expression(fields, "refund"),
+        lookups: lookups(fields),
+        properties: properties(fields),
+    }
+}
+
+fn lookups(fields: &mut Fields<'_>) -> Vec<Join> {
+    let hint = "for example [{table: products, on: {sku: product_code}}]";
+    let lookups = fields.records("lookups", ("lookup", hint), lookup);
+    at_most(fields, "lookups", lookups.len(), LOOKUPS_MAX);
+    lookups
+}
+
+fn properties(fields: &mut Fields<'_>) -> Vec<(Name, Scalar)> {
+    let mut properties = Vec::new();
+    for (name, text, line) in fields.map("properties").unwrap_or_default() {
+        let value = parsed(fields, &name, &text, line);
+        properties.extend(fields.name(&name, line).zip(value));
+    }
+    // JSON does not keep the order of keys, and both formats must give the same definition.
+    properties.sort();
+    properties
 }
 
 fn refunds(fields: &mut Fields<'_>) -> Option<Refunds> {
@@ -158,11 +201,29 @@ fn lookup(fields: &mut Fields<'_>) -> Option<Join> {
     let table = fields.required_name("table");
     fields.require("on");
     let mut on: Vec<(Name, Name)> = Vec::new();
+    let mut through = None;
     for (own, key, line) in fields.map_like("on", "for example {sku: product_code}")? {
-        on.extend(fields.name(&own, line).zip(fields.name(&key, line)));
+        let (earlier, own) = match own.split_once('.') {
+            Some((earlier, own)) => (fields.name(earlier, line), own),
+            None => (None, own.as_str()),
+        };
+        if !on.is_empty() && earlier != through {
+            let problem = message!(
+                "event_lookup_through",
+                "the columns of a lookup must all be of the source's table, or all of one earlier \
+                 lookup"
+            );
+            fields.fault(line, problem, "for example {products.category_id: id}");
+        }
+        through = earlier;
+        on.extend(fields.name(own, line).zip(fields.name(&key, line)));
     }
     on.sort();
-    Some(Join { table: table?, on })
+    Some(Join {
+        table: table?,
+        on,
+        through,
+    })
 }
 
 /// The row expression under a key that may be absent.
@@ -219,6 +280,10 @@ fn write_source(keys: Keys, source: &EventSource) -> Node {
         refunds,
         lookups,
         properties,
+        total,
+        lines,
+        yields_to,
+        matches_refunds: _,
     } = source;
     let occurrence = match occurrence.as_slice() {
         [only] => Node::Text(only.to_string()),
@@ -229,20 +294,50 @@ fn write_source(keys: Keys, source: &EventSource) -> Node {
         Refunds::Where(condition) => map([("where", condition)]),
         Refunds::Table(table) => write_source(Keys::default(), table),
     });
-    let lookups = lookups.iter().map(|Join { table, on }| {
-        let keys = Keys::default().text("table", table);
-        keys.with("on", map(on.clone())).done()
-    });
     keys.text("table", table)
         .optional("where", filter.as_ref())
         .optional("time", time.as_ref())
         .with("occurrence", occurrence)
         .optional("amount", amount.as_ref())
+        .optional("total", total.as_ref())
+        .optional("yields_to", yields_to.as_ref())
         .maybe("status", status.as_ref().map(write_statuses))
         .maybe("refunds", refunds)
-        .with("lookups", Node::List(lookups.collect()))
+        .with("lookups", write_lookups(lookups))
+        .with("properties", map(properties.clone()))
+        .maybe("lines", lines.as_deref().map(write_lines))
+        .done()
+}
+
+fn write_lines(lines: &SourceLines) -> Node {
+    let SourceLines {
+        table,
+        filter,
+        amount,
+        refund,
+        lookups,
+        properties,
+    } = lines;
+    Keys::default()
+        .optional("table", table.as_ref())
+        .optional("where", filter.as_ref())
+        .optional("amount", amount.as_ref())
+        .optional("refund", refund.as_ref())
+        .with("lookups", write_lookups(lookups))
         .with("properties", map(properties.clone()))
         .done()
+}
+
+fn write_lookups(lookups: &[Join]) -> Node {
+    let lookups = lookups.iter().map(|Join { table, on, through }| {
+        let prefix = through
+            .as_ref()
+            .map_or(String::new(), |earlier| format!("{earlier}."));
+        let on = on.iter().map(|(own, key)| (format!("{prefix}{own}"), key));
+        let keys = Keys::default().text("table", table);
+        keys.with("on", map(on)).done()
+    });
+    Node::List(lookups.collect())
 }
 
 fn write_statuses(statuses: &Statuses) -> Node {

@@ -6,7 +6,7 @@ use super::{
     yaml::{Content, Root, Yaml, documents},
 };
 use crate::{
-    business_event::{BusinessEvent, Definitions, EventView, Metric},
+    business_event::{BusinessEvent, Definitions, Metric},
     catalog::{Catalog, History},
     schema::TableSchema,
 };
@@ -29,7 +29,19 @@ impl Declarations {
                 declared.add(document);
             }
         }
+        declared.inherit();
         declared
+    }
+
+    /// Gives each child what it takes from its parent, if that is declared.
+    fn inherit(&mut self) {
+        for position in 0..self.tables.len() {
+            let link = self.tables[position].parent.as_ref();
+            let parent = link.and_then(|link| self.tables.iter().find(|t| t.name == link.table));
+            if let Some(parent) = parent.cloned() {
+                self.tables[position].inherit_from(&parent);
+            }
+        }
     }
 
     /// Adds a document, if it is an event or a metric.
@@ -50,6 +62,7 @@ impl Declarations {
         }
         let tables = catalog.tables.values().filter_map(History::current);
         self.tables.extend(tables.cloned());
+        self.inherit();
         let events = catalog.business_events_at(catalog.applied);
         self.events.extend(events.into_iter().cloned());
         let metrics = catalog.metrics_at(catalog.applied);
@@ -67,7 +80,7 @@ impl Declarations {
 
     /// The tables and the views of the valid events, from which the kinds of tags are inferred.
     pub fn relations(&self) -> Vec<TableSchema> {
-        let view = |event: &BusinessEvent| event.view_schema(EventView::Lines, &self.scope()).ok();
+        let view = |event: &BusinessEvent| event.full_schema(&self.scope()).ok();
         let views = self.events.iter().filter_map(view);
         self.tables.iter().cloned().chain(views).collect()
     }

@@ -1,6 +1,10 @@
 //! The `events` record of a `view:` document.
 
-use super::{fields::Fields, node::Node, view::PERIODS};
+use super::{
+    fields::Fields,
+    node::Node,
+    view::{PERIODS, week_start},
+};
 use crate::{
     Message,
     insight::{EVENT_GROUPS_MAX, EVENT_PERIODS_MAX, EventMeasure, EventQuery},
@@ -53,6 +57,8 @@ pub(super) fn read(fields: &mut Fields<'_>) -> Option<EventQuery> {
     let split_tag = fields.optional_name("split_tag");
     let groups = fields.count("groups", 1, EVENT_GROUPS_MAX);
     let compare = fields.flag("compare");
+    let week_start = week_start(fields);
+    let split_buyers = fields.flag("split_buyers");
     if rows.is_none() && metrics.is_empty() {
         return None;
     }
@@ -71,6 +77,8 @@ pub(super) fn read(fields: &mut Fields<'_>) -> Option<EventQuery> {
         groups,
         compare: compare.is_some_and(|(compare, _)| compare),
         metrics,
+        week_start,
+        split_buyers: split_buyers.is_some_and(|(split, _)| split),
     };
     if let Err(problem) = query.check() {
         fields.fault(fields.first_line(), problem.text, "");
@@ -110,6 +118,8 @@ pub(super) fn write(query: &EventQuery) -> Node {
         groups,
         compare,
         metrics,
+        week_start,
+        split_buyers,
     } = query;
     let text = |text: &str| Node::Text(text.to_owned());
     let named = |ColumnRef { table, name }: &ColumnRef| match table {
@@ -130,6 +140,10 @@ pub(super) fn write(query: &EventQuery) -> Node {
         ("column", column.as_ref().map(named)),
         ("time", time.as_ref().map(named)),
         ("period", period.map(|(name, _)| text(name))),
+        (
+            "week_start",
+            (!week_start.is_default()).then(|| text(week_start.name())),
+        ),
         ("periods", periods.map(Node::Number)),
         ("days", days.map(Node::Number)),
         ("from", from.map(print_date).map(Node::Text)),
@@ -139,6 +153,7 @@ pub(super) fn write(query: &EventQuery) -> Node {
             "split_tag",
             split_tag.as_ref().map(|tag| text(tag.as_str())),
         ),
+        ("split_buyers", split_buyers.then_some(Node::Flag(true))),
         ("groups", groups.map(Node::Number)),
         ("compare", compare.then_some(Node::Flag(true))),
     ];

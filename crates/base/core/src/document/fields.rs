@@ -152,6 +152,11 @@ impl<'a> Fields<'a> {
         }
     }
 
+    /// Removes a key that the document cannot have. Returns its line if it was there.
+    pub(super) fn discard(&mut self, key: &str) -> Option<u32> {
+        self.entries.remove(key).map(|entry| entry.line)
+    }
+
     fn take(&mut self, key: &'static str) -> Option<Entry> {
         self.known.push(key);
         self.entries.remove(key)

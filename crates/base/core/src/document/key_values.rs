@@ -101,7 +101,7 @@ impl Definition for TableSchema {
         let Self {
             name: _,
             kind,
-            columns,
+            columns: _,
             time,
             event,
             timezone,
@@ -120,21 +120,34 @@ impl Definition for TableSchema {
             max_age,
             widen,
             outcome_filter: _,
+            parent,
+            guests,
+            derivation: _,
         } = self;
-        let columns = columns
-            .iter()
+        let columns = self
+            .declared_columns()
             .map(|column| format!("{}: {}", column.name, column.column_type));
         let identifiers = identifiers
             .iter()
             .map(|(name, column)| format!("{name}: {column}"));
         let mut said = vec![("kind", kind.name().to_owned())];
+        said.extend(optional(
+            "parent",
+            parent.as_ref().map(super::related::parent_text),
+        ));
+        said.extend(
+            guests
+                .as_ref()
+                .and_then(|guests| list("guests", &guests.by)),
+        );
         said.extend(list("key", key));
         said.extend(key_scope.map(|scope| ("key_scope", scope.name().to_owned())));
         said.extend(decimal_mark.map(|mark| ("decimal_mark", mark.name().to_owned())));
         said.extend(date_order.map(|order| ("date_order", order.name().to_owned())));
         said.extend(max_age.map(|age| ("max_age", age.to_string())));
         said.extend(optional("version", version.as_ref().map(Name::to_string)));
-        said.extend(optional("time", time.as_ref().map(Name::to_string)));
+        let time = time.as_ref().filter(|_| parent.is_none());
+        said.extend(optional("time", time.map(Name::to_string)));
         said.extend(optional("event", event.as_ref().map(Name::to_string)));
         said.extend(optional("timezone", timezone.clone()));
         said.extend(list("identifiers", &identifiers.collect::<Vec<_>>()));

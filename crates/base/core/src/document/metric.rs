@@ -7,7 +7,9 @@ use super::{
     node::Node,
     write::{Keys, ToDocument},
 };
-use crate::business_event::{EventAggregate, EventMeasure, Metric, MetricDefinition, MetricFormat};
+use crate::business_event::{
+    BuyerType, EventAggregate, EventMeasure, Metric, MetricDefinition, MetricFormat,
+};
 
 /// The keys that say what a metric computes.
 const METHODS: [&str; 4] = ["count", "sum", "distinct", "formula"];
@@ -42,6 +44,7 @@ fn measure(fields: &mut Fields<'_>) -> Option<EventMeasure> {
     let filter = expression(fields, "where");
     let sum = fields.optional_name("sum");
     let distinct = fields.optional_name("distinct");
+    let buyers = fields.choice("buyers", &BuyerType::ALL.map(|one| (one.name(), one)));
     let counts_people = fields.choice("count", &[("occurrences", false), ("people", true)]);
     let aggregate = match (counts_people, sum) {
         (Some(true), _) => EventAggregate::People {
@@ -55,6 +58,7 @@ fn measure(fields: &mut Fields<'_>) -> Option<EventMeasure> {
         event: event?,
         aggregate,
         filter,
+        buyers,
     })
 }
 
@@ -91,12 +95,13 @@ fn write_measure(keys: Keys, measure: &EventMeasure) -> Keys {
         EventAggregate::Distinct(column) => keys.text("distinct", column),
     };
     keys.optional("where", measure.filter.as_ref())
+        .optional("buyers", measure.buyers.map(BuyerType::name))
 }
 
 impl Definition for Metric {
     fn said(&self) -> Said {
         let described = ["display", "owner", "description", "format"];
-        let measured = ["of", "at_least", "where"];
+        let measured = ["of", "at_least", "where", "buyers"];
         said_by_keys(self, &[&described[..], &measured, &METHODS].concat())
     }
 }

@@ -4,6 +4,7 @@
 //! instead. Needs no catalog: whether the names in them exist is decided where they are applied.
 
 mod business_event;
+mod column_notes;
 mod dashboard;
 mod declarations;
 mod error;
@@ -26,6 +27,7 @@ mod origin;
 mod policy;
 mod read;
 mod recommend;
+mod related;
 mod retyped;
 mod segment;
 mod table;

@@ -129,16 +129,17 @@ pub fn parse_documents(text: &str, file_name: &str) -> Result<Vec<Document>, Doc
 pub fn declared_tables(text: &str) -> Vec<TableSchema> {
     let roots = documents(text, &mut Vec::new()).into_iter();
     let tables = roots.filter_map(|root| match root.tree.content {
-        Content::Map(entries) if is_of_kind(&entries, "table") => {
-            table(&mut Fields::new(root.number, 0, entries, &mut Vec::new()))
-        }
+        Content::Map(entries) if is_of_kind(&entries, "table") => table(
+            &mut Fields::new(root.number, 0, entries, &mut Vec::new()),
+            &[],
+        ),
         _ => None,
     });
     tables.collect()
 }
 
-/// As [`parse_documents`], inferring the kinds of tags from the columns of `tables`. Where several
-/// tables have the same name, the first one that has the column counts.
+/// As [`parse_documents`], finding parents and inferring the kinds of tags in `tables`. Where
+/// several tables have the same name, the first one that has the column counts.
 ///
 /// # Errors
 /// [`DocumentError`] with everything that is wrong.
@@ -256,7 +257,7 @@ fn read(kind: &str, mut fields: Fields<'_>, tables: &[TableSchema]) -> Option<Do
         "connector" => return opaque("connector", fields).map(Document::Connector),
         "message" => return opaque("message", fields).map(Document::Message),
         "identifier" => identifier(&mut fields).map(Document::Identifier),
-        "table" => table(&mut fields).map(Document::Table),
+        "table" => table(&mut fields, tables).map(Document::Table),
         "tag" => tag(&mut fields, tables).map(Document::Tag),
         "view" => view(&mut fields).map(|view| Document::View(Box::new(view))),
         "export" => export(&mut fields).map(|export| Document::Export(Box::new(export))),

@@ -1,13 +1,15 @@
 //! `table:` documents.
 
-use std::collections::BTreeMap;
-
-use super::fields::Fields;
+use super::{
+    column_notes::{display_names, labels, patterns, sensitivity},
+    fields::Fields,
+    related::{ParentClause, guests},
+};
 use crate::{
     message,
     schema::{
         CLEAR_COLUMN, Column, ColumnType, DateOrder, DecimalMark, HIDDEN_COLUMNS, KeyScope, MaxAge,
-        Name, Sensitivity, TableKind, TableLabels, TableSchema, ValuePattern,
+        Name, TableKind, TableSchema,
     },
     segment::nearest,
 };
@@ -19,16 +21,27 @@ const KEY_COLUMNS_MAX: usize = 16;
 const TIME_ALIAS: &str = "ts";
 const EVENT_ALIAS: &str = "event";
 
-/// Reads the document; `None` where something is wrong, which is noted.
-pub(super) fn table(fields: &mut Fields<'_>) -> Option<TableSchema> {
+/// Reads the document; `None` where something is wrong, which is noted. A parent is looked up in
+/// `tables`.
+pub(super) fn table(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<TableSchema> {
     let name = fields.required_name("table");
-    let kind = kind(fields);
+    let parent = ParentClause::read(fields, tables);
+    let kind = match &parent {
+        Some(parent) => Some(parent.kind(fields)),
+        None => kind(fields),
+    };
     let mut columns = columns(fields);
+    if let Some(parent) = &parent {
+        parent.check_columns(fields, &mut columns);
+    }
     check_clear(fields, &columns, kind);
     let time = fields.optional_name("time");
     let event = fields.optional_name("event");
     let timezone = fields.timezone("timezone");
-    let identifiers = identifiers(fields, kind);
+    let identifiers = match &parent {
+        Some(_) => Vec::new(),
+        None => identifiers(fields, kind),
+    };
     let keep_ids = fields.flag("keep_ids").is_some_and(|(keep, _)| keep);
     let listed = columns.iter().map(|(column, _)| column.name.clone());
     let sources = identifiers.iter().map(|((_, source), _)| source.clone());
@@ -44,7 +57,12 @@ pub(super) fn table(fields: &mut Fields<'_>) -> Option<TableSchema> {
     let display_names = display_names(fields, &columns, &identifiers);
     let labels = labels(fields, &columns, event.is_some());
     let add_columns = fields.flag("add_columns").is_some_and(|(add, _)| add);
-    let key_scope = key_scope(fields, kind);
+    let key_scope = match &parent {
+        Some(parent) => parent.key_scope(fields),
+        None => key_scope(fields, kind),
+    };
+    let allows_guests = kind == Some(TableKind::Events) || key_scope == Some(KeyScope::Table);
+    let guests = guests(fields, &columns, allows_guests);
     let marks = DecimalMark::ALL.map(|mark| (mark.name(), mark));
     let decimal_mark = fields.choice("decimal_mark", &marks);
     let orders = DateOrder::ALL.map(|order| (order.name(), order));
@@ -52,13 +70,8 @@ pub(super) fn table(fields: &mut Fields<'_>) -> Option<TableSchema> {
     let max_age = max_age(fields, kind);
     let timely = [ColumnType::Timestamp, ColumnType::Date];
     check_role(fields, &columns, time.as_ref(), TIME_ALIAS, &timely);
-    check_role(
-        fields,
-        &columns,
-        event.as_ref(),
-        EVENT_ALIAS,
-        &[ColumnType::Text],
-    );
+    let textual = [ColumnType::Text];
+    check_role(fields, &columns, event.as_ref(), EVENT_ALIAS, &textual);
     if keep_ids {
         check_kept(fields, &columns, &identifiers);
     } else {
@@ -87,7 +100,13 @@ pub(super) fn table(fields: &mut Fields<'_>) -> Option<TableSchema> {
         max_age,
         widen: Default::default(),
         outcome_filter: None,
+        parent: None,
+        guests,
+        derivation: None,
     };
+    if let Some(parent) = &parent {
+        parent.attach(fields, &mut table)?;
+    }
     // A listed column may since have become text, or a part of the key.
     table.widen = widened
         .into_iter()
@@ -179,7 +198,7 @@ fn check_clear(fields: &mut Fields<'_>, columns: &[(Column, u32)], kind: Option<
     }
 }
 
-type Mapped = ((Name, Name), u32);
+pub(super) type Mapped = ((Name, Name), u32);
 
 fn identifiers(fields: &mut Fields<'_>, kind: Option<TableKind>) -> Vec<Mapped> {
     let line = fields.line_of("identifiers");
@@ -322,7 +341,7 @@ fn key(
 /// Adds a column that has a role and is not among `columns`, with the type that the role implies. A
 /// name that is almost one of `named`, which the document lists or maps to identifiers, is a
 /// mistake, and an identifier column does not stay. Roles may be alike: `created_at`, `updated_at`.
-fn imply(
+pub(super) fn imply(
     columns: &mut Vec<(Column, u32)>,
     named: &[Name],
     (name, line): (&Name, u32),
@@ -347,109 +366,8 @@ fn instead(columns: &[(Column, u32)], name: &Name, else_write: &str) -> String {
     }
 }
 
-/// What the values of columns look like.
-fn patterns(fields: &mut Fields<'_>, columns: &[(Column, u32)]) -> Vec<(Name, String)> {
-    let mut patterns: Vec<(Name, String)> = Vec::new();
-    let written = fields.map_like("patterns", "for example {postcode: '[0-9]{6}'}");
-    for (column, pattern, line) in written.unwrap_or_default() {
-        let Some(name) = fields.name(&column, line) else {
-            continue;
-        };
-        let is_text = |column_type: ColumnType| column_type == ColumnType::Text;
-        check_column(
-            fields,
-            columns,
-            (&name, line),
-            "patterns apply only to text columns",
-            is_text,
-        );
-        if let Err(error) = ValuePattern::new(&pattern) {
-            fields.fault(line, error.to_string(), "");
-        } else if patterns.iter().any(|(known, _)| *known == name) {
-            let problem = format!("the column `{name}` has two patterns");
-            fields.fault(line, problem, "names are case-insensitive");
-        } else {
-            patterns.push((name, pattern));
-        }
-    }
-    patterns
-}
-
-/// The sensitivity of the columns that declare one.
-fn sensitivity(fields: &mut Fields<'_>, columns: &[(Column, u32)]) -> Vec<(Name, Sensitivity)> {
-    let mut levels: Vec<(Name, Sensitivity)> = Vec::new();
-    let written = fields.map_like("sensitivity", "for example {income: sensitive}");
-    for (column, text, line) in written.unwrap_or_default() {
-        let Some(name) = fields.name(&column, line) else {
-            continue;
-        };
-        check_column(fields, columns, (&name, line), "", |_| true);
-        let Some(level) = Sensitivity::from_name(&text) else {
-            let known = Sensitivity::ALL.map(Sensitivity::name).join(", ");
-            let problem = format!("invalid sensitivity `{text}` for the column `{name}`");
-            fields.fault(line, problem, &format!("expected one of {known}"));
-            continue;
-        };
-        if levels.iter().any(|(known, _)| *known == name) {
-            let problem = format!("the column `{name}` has two sensitivities");
-            fields.fault(line, problem, "names are case-insensitive");
-        } else {
-            levels.push((name, level));
-        }
-    }
-    levels
-}
-
-/// Display names of stored columns and identifier columns.
-fn display_names(
-    fields: &mut Fields<'_>,
-    columns: &[(Column, u32)],
-    identifiers: &[Mapped],
-) -> BTreeMap<Name, String> {
-    let mut names = BTreeMap::new();
-    let written = fields.map_like("display_names", "for example {order_no: 'Order No.'}");
-    for (column, text, line) in written.unwrap_or_default() {
-        let Some(name) = fields.name(&column, line) else {
-            continue;
-        };
-        if !identifiers.iter().any(|((_, source), _)| *source == name) {
-            check_column(fields, columns, (&name, line), "", |_| true);
-        }
-        if text.is_empty() {
-            let problem = format!("the display name of the column `{name}` is empty");
-            fields.fault(line, problem, "remove it");
-        } else if names.insert(name.clone(), text).is_some() {
-            let problem = format!("the column `{name}` has two display names");
-            fields.fault(line, problem, "names are case-insensitive");
-        }
-    }
-    names
-}
-
-/// Display names by language: of the table, its stored columns and its events.
-fn labels(fields: &mut Fields<'_>, columns: &[(Column, u32)], has_event: bool) -> TableLabels {
-    let mut labels = TableLabels {
-        display: fields.display(),
-        ..TableLabels::default()
-    };
-    for (column, names, line) in fields.displays("column_display") {
-        if let Some(name) = fields.name(&column, line) {
-            check_column(fields, columns, (&name, line), "", |_| true);
-            labels.columns.insert(name, names);
-        }
-    }
-    if !has_event && fields.has("event_display") {
-        let line = fields.line_of("event_display");
-        fields.fault(line, "`event_display` requires `event`", "");
-    }
-    for (event, names, _) in fields.displays("event_display") {
-        labels.events.insert(event, names);
-    }
-    labels
-}
-
 /// A column that the key, the version or a pattern names: it is stored, and of a type that fits.
-fn check_column(
+pub(super) fn check_column(
     fields: &mut Fields<'_>,
     columns: &[(Column, u32)],
     (name, line): (&Name, u32),

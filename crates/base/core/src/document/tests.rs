@@ -1,6 +1,7 @@
 //! Documents, good and bad.
 
 mod forms;
+mod related;
 mod tables;
 mod tags;
 mod written;

@@ -7,6 +7,7 @@ use crate::{
     insight::PERIODS_MAX,
     schema::{ViewDefinition, ViewQuery, WrittenExpr},
     segment::{DateUnit, Expr, Scalar, parse},
+    time::WeekStart,
 };
 
 const QUERY_KEYS: [&str; 6] = ["events", "funnel", "retention", "paths", "sql", "tiles"];
@@ -100,12 +101,20 @@ fn retention(fields: &mut Fields<'_>) -> Option<ViewQuery> {
     let again = expression(fields, "again", ("EXISTS (…)", is_exists));
     let period = fields.choice("period", &PERIODS);
     let periods = fields.count("periods", 2, PERIODS_MAX as u32);
+    let week_start = week_start(fields);
     Some(ViewQuery::Retention {
         first: first?,
         again: again.map(Box::new),
         period: period?,
         periods: periods?,
+        week_start,
     })
+}
+
+/// The key `week_start`, or its default.
+pub(super) fn week_start(fields: &mut Fields<'_>) -> WeekStart {
+    let choices = WeekStart::ALL.map(|one| (one.name(), one));
+    fields.choice("week_start", &choices).unwrap_or_default()
 }
 
 /// An expression that `fits` the `form` which errors name.

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{dashboard, event_query, node::Node, view::PERIODS};
+use super::{dashboard, event_query, node::Node, related, view::PERIODS};
 use crate::{
     limits::TAG_HISTORY_DEFAULT,
     schema::{
@@ -403,12 +403,15 @@ impl ToDocument for ViewDefinition {
                 again,
                 period,
                 periods,
+                week_start,
             } => {
+                let week_start = (!week_start.is_default()).then_some(week_start.name());
                 let period = PERIODS.iter().find(|(_, unit)| unit == period);
                 let retention = Keys::default()
                     .text("first", &first.text)
                     .optional("again", again.as_ref().map(|again| &again.text))
                     .optional("period", period.map(|(name, _)| name))
+                    .optional("week_start", week_start)
                     .with("periods", Node::Number(*periods));
                 keys.with("retention", retention.done())
             }
@@ -425,7 +428,7 @@ impl ToDocument for TableSchema {
         let Self {
             name,
             kind,
-            columns,
+            columns: _,
             time,
             event,
             timezone,
@@ -444,6 +447,9 @@ impl ToDocument for TableSchema {
             max_age,
             widen,
             outcome_filter: _,
+            parent,
+            guests,
+            derivation: _,
         } = self;
         let TableLabels {
             display,
@@ -451,23 +457,29 @@ impl ToDocument for TableSchema {
             events,
         } = labels;
         let identifiers = identifiers.iter().map(|(name, column)| (name, column));
-        let columns = columns.iter().map(|one| (&one.name, one.column_type));
+        let columns = self.declared_columns();
+        let columns = columns.map(|one| (&one.name, one.column_type));
+        // A child has these from its parent.
+        let is_own = parent.is_none();
+        let kind = self.parent_array().is_none().then_some(kind.name());
         let patterns = patterns.iter().map(|(column, pattern)| (column, pattern));
         let levels = sensitivity.iter().map(|(name, level)| (name, level.name()));
         Keys::default()
             .text("table", name)
-            .text("kind", kind.name())
+            .optional("kind", kind)
+            .maybe("parent", parent.as_ref().map(related::parent_node))
             .with("display", map(display))
             .with("key", list(key))
             .optional("key_scope", key_scope.map(|scope| scope.name()))
             .optional("version", version.as_ref())
-            .optional("time", time.as_ref())
+            .optional("time", time.as_ref().filter(|_| is_own))
             .optional("event", event.as_ref())
-            .optional("timezone", timezone.as_ref())
+            .optional("timezone", timezone.as_ref().filter(|_| is_own))
             .optional("decimal_mark", decimal_mark.map(|mark| mark.name()))
             .optional("date_order", date_order.map(|order| order.name()))
-            .optional("max_age", max_age.as_ref())
+            .optional("max_age", max_age.as_ref().filter(|_| is_own))
             .with("identifiers", map(identifiers))
+            .maybe("guests", guests.as_ref().map(related::guests_node))
             .with("keep_ids", Node::Flag(*keep_ids))
             .with("add_columns", Node::Flag(*add_columns))
             .with("columns", map(columns))

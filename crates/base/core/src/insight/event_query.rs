@@ -8,7 +8,7 @@ use crate::{
     message,
     schema::{Name, WrittenExpr},
     segment::{Aggregate, BindError, ColumnRef, DateUnit, Expr, Rows, Scalar, Scope, Subquery},
-    time::{parse_date, print_date},
+    time::{WeekStart, parse_date, print_date},
 };
 
 /// Maximum number of periods in the range of an event analysis.
@@ -67,6 +67,12 @@ pub struct EventQuery {
     /// What is computed instead of `measure`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<MetricRef>,
+    /// The first day of a week.
+    #[serde(default, skip_serializing_if = "WeekStart::is_default")]
+    pub week_start: WeekStart,
+    /// Whether the result is split into new buyers, returning buyers and guests.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub split_buyers: bool,
 }
 
 impl EventQuery {
@@ -87,6 +93,8 @@ impl EventQuery {
             groups: None,
             compare: false,
             metrics: Vec::new(),
+            week_start: WeekStart::Monday,
+            split_buyers: false,
         }
     }
 
@@ -182,6 +190,12 @@ impl EventQuery {
             return Err(message!(
                 "events_two_splits",
                 "split by a column or by a tag, not by both"
+            ));
+        }
+        if self.split_buyers && (self.split_column.is_some() || self.split_tag.is_some()) {
+            return Err(message!(
+                "events_buyers_and_split",
+                "split by new and returning buyers, or by a column or a tag, not by both"
             ));
         }
         if let Some(groups) = self.groups.filter(|n| !(1..=EVENT_GROUPS_MAX).contains(n)) {

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{event_query::EVENT_GROUPS_MAX, tally::VALUES_MAX};
 use crate::{
+    business_event::BuyerType,
     segment::{Node, RowPlan},
     value::Value,
 };
@@ -45,6 +46,26 @@ pub struct EventSpec {
     /// same periods and kinds of figures; their own `named` and `others` are ignored.
     #[serde(default)]
     pub others: Vec<EventSpec>,
+    /// Whether the rows of this branch's guests are read too. They are never people.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub counts_guests: bool,
+    /// The place of a column that is true on adjustment lines, if the event has them and the split
+    /// is by a column.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub adjustment: Option<usize>,
+    /// If set, only the rows of these people count. That of another branch is ignored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub buyers: Option<BuyerFilter>,
+}
+
+/// Selects new or returning buyers, separately for each period and for the total of each range.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BuyerFilter {
+    /// Whose rows count.
+    pub wanted: BuyerType,
+    /// The branches whose earliest row is a person's first occurrence. Only their `rows`, `time`
+    /// and `ranges` are read.
+    pub first: Vec<EventSpec>,
 }
 
 /// A result that is returned in [`EventCell::sum`] of its layer.
@@ -73,6 +94,14 @@ pub enum SeriesKind {
     NoValue,
     /// The rows without a match in the reference table of the split.
     NoMatch,
+    /// The adjustment lines without a value: what orders' totals have besides their lines.
+    Adjustment,
+    /// The rows without a person.
+    Guests,
+    /// The rows of [`BuyerType::New`].
+    NewBuyers,
+    /// The rows of [`BuyerType::Returning`].
+    ReturningBuyers,
 }
 
 /// What the rows of an event analysis are grouped by.
@@ -120,6 +149,18 @@ pub struct EventTally {
     /// By series and value of an [`EventFigure::Distinct`], the cells in which it occurs.
     #[serde(default)]
     pub distinct: BTreeMap<(SeriesKind, Value), BTreeSet<u32>>,
+    /// The part of `all` that has no person.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub guests: Vec<EventCell>,
+    /// The rows for which [`EventSpec::adjustment`] is true and the split is NULL.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub adjustments: Vec<EventCell>,
+    /// The new buyers' part of `all`. Shards do not set it: it is `all` of another request.
+    #[serde(skip)]
+    pub new_buyers: Vec<EventCell>,
+    /// The same for returning buyers.
+    #[serde(skip)]
+    pub returning_buyers: Vec<EventCell>,
 }
 
 impl EventSpec {
@@ -138,6 +179,12 @@ impl EventSpec {
     /// This branch and the others.
     pub fn branches(&self) -> impl Iterator<Item = &Self> {
         std::iter::once(self).chain(&self.others)
+    }
+
+    /// The branches of [`BuyerFilter::first`].
+    pub fn first_branches(&self) -> impl Iterator<Item = &Self> {
+        let first = self.buyers.as_ref().map(|buyers| buyers.first.as_slice());
+        first.unwrap_or_default().iter()
     }
 
     /// Whether the series of two values add up to the series of both.
@@ -200,6 +247,8 @@ impl EventTally {
         EventCell::add_series(&mut self.all, &other.all);
         EventCell::add_series(&mut self.other, &other.other);
         EventCell::add_series(&mut self.unmatched, &other.unmatched);
+        EventCell::add_series(&mut self.guests, &other.guests);
+        EventCell::add_series(&mut self.adjustments, &other.adjustments);
         for (key, cells) in other.distinct {
             self.distinct.entry(key).or_default().extend(cells);
         }
@@ -224,6 +273,10 @@ impl EventTally {
             SeriesKind::All => return &self.all,
             SeriesKind::Other => return &self.other,
             SeriesKind::NoMatch => return &self.unmatched,
+            SeriesKind::Adjustment => return &self.adjustments,
+            SeriesKind::Guests => return &self.guests,
+            SeriesKind::NewBuyers => return &self.new_buyers,
+            SeriesKind::ReturningBuyers => return &self.returning_buyers,
             SeriesKind::NoValue => &Value::Null,
             SeriesKind::Value(value) => value,
         };
@@ -237,6 +290,10 @@ impl EventTally {
                 SeriesKind::All => &mut self.all,
                 SeriesKind::Other => &mut self.other,
                 SeriesKind::NoMatch => &mut self.unmatched,
+                SeriesKind::Adjustment => &mut self.adjustments,
+                SeriesKind::Guests => &mut self.guests,
+                SeriesKind::NewBuyers => &mut self.new_buyers,
+                SeriesKind::ReturningBuyers => &mut self.returning_buyers,
                 SeriesKind::NoValue => self.groups.entry(Value::Null).or_default(),
                 SeriesKind::Value(value) => self.groups.entry(value).or_default(),
             };

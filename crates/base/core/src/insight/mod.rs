@@ -30,7 +30,7 @@ pub use self::discovery::adjusted;
 pub use self::error::InsightError;
 pub use self::event_query::{EVENT_GROUPS_MAX, EVENT_PERIODS_MAX, EventMeasure, EventQuery};
 pub use self::event_tally::{
-    EventCell, EventFigure, EventSpec, EventSplit, EventTally, SeriesKind,
+    BuyerFilter, EventCell, EventFigure, EventSpec, EventSplit, EventTally, SeriesKind,
 };
 pub use self::group::{Group, GroupBy};
 pub use self::inquiry::{Counted, Inquiry, TagAsked, TagCounts};

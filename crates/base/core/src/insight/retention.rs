@@ -4,7 +4,7 @@ use crate::{
     id::AsOf,
     schema::Name,
     segment::{ColumnRef, CompareOp, DateUnit, Expr, Interval, Literal, Rows, Scalar},
-    time::{TimeError, Zone, date_trunc_timestamp, shift},
+    time::{TimeError, WeekStart, Zone, local_date, local_midnight, shift},
 };
 
 use super::overlap::Cell;
@@ -28,9 +28,11 @@ impl Periods {
     pub fn until(
         as_of: AsOf,
         (unit, count): (DateUnit, usize),
+        week_start: WeekStart,
         zone: Zone,
     ) -> Result<Self, TimeError> {
-        let running = date_trunc_timestamp(unit, as_of.0, zone)?;
+        let first_day = week_start.truncate(unit, local_date(as_of.0, zone)?)?;
+        let running = local_midnight(first_day, zone)?;
         let mut bounds = Vec::with_capacity(count + 1);
         for back in (0..count as i32).rev() {
             let by = match unit {
@@ -99,7 +101,8 @@ mod tests {
 
     fn begins(unit: DateUnit, count: usize) -> Vec<String> {
         let berlin = zone("Europe/Berlin").expect("a zone");
-        let periods = Periods::until(NOON, (unit, count), berlin).expect("in range");
+        let periods =
+            Periods::until(NOON, (unit, count), WeekStart::Monday, berlin).expect("in range");
         assert_eq!(periods.iter().last().map(|(_, to)| to), Some(NOON.0 + 1));
         periods
             .iter()
@@ -119,6 +122,15 @@ mod tests {
         assert_eq!(begins(DateUnit::Week, 2), weeks);
         let months = ["2026-01-31T23:00:00Z", "2026-02-28T23:00:00Z"];
         assert_eq!(begins(DateUnit::Month, 2), months);
+    }
+
+    #[test]
+    fn weeks_can_start_on_sunday() {
+        let berlin = zone("Europe/Berlin").expect("a zone");
+        let periods = Periods::until(NOON, (DateUnit::Week, 2), WeekStart::Sunday, berlin);
+        let periods = periods.expect("in range");
+        let starts = Vec::from_iter(periods.iter().map(|(from, _)| print_timestamp(from)));
+        assert_eq!(starts, ["2026-03-21T23:00:00Z", "2026-03-28T23:00:00Z"]);
     }
 
     #[test]

@@ -275,6 +275,9 @@ fn values_of_identifiers_and_what_is_too_much_are_not_admitted() {
         outcome_filter: None,
         key: Vec::new(),
         version: None,
+        parent: None,
+        guests: None,
+        derivation: None,
     };
     let told = |text: &str| ColumnProfile {
         min: Some("13800138000".to_owned()),

@@ -20,6 +20,9 @@ pub struct KeyScan {
     pub from: i64,
     /// Which rows to return.
     pub rows: ScannedRows,
+    /// Whether the result also has `_origin` and the time column: the place of a parent's row.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub places: bool,
 }
 
 /// The rows that a [`KeyScan`] returns.

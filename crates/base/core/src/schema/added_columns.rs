@@ -67,7 +67,7 @@ impl TableSchema {
             "event" => self.event.is_some(),
             CLEAR_COLUMN | ROW_COLUMN => true,
             DELETED_COLUMN => self.accepts_deletions(),
-            other => HIDDEN_COLUMNS.contains(&other),
+            other => HIDDEN_COLUMNS.contains(&other) || self.is_internal_column(other),
         }
     }
 
@@ -136,6 +136,7 @@ impl TableSchema {
             let column_type = new.column_type;
             table.columns.push(Column { name, column_type });
         }
+        table.keep_internal_columns_last();
         Ok(table)
     }
 
@@ -144,7 +145,10 @@ impl TableSchema {
     pub fn keep_columns_of(&mut self, current: &Self) {
         self.keep_scales_of(current);
         let listed: BTreeSet<Name> = self.columns.iter().map(|c| c.name.clone()).collect();
-        for column in current.columns.iter().filter(|c| !listed.contains(&c.name)) {
+        for column in current
+            .declared_columns()
+            .filter(|c| !listed.contains(&c.name))
+        {
             let name = &column.name;
             if !self.add_columns && current.source_of_unparsed(name).is_none() {
                 continue;
@@ -164,6 +168,7 @@ impl TableSchema {
                 self.sensitivity.push((name.clone(), level));
             }
         }
+        self.keep_internal_columns_last();
     }
 }
 

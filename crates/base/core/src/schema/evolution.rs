@@ -378,6 +378,9 @@ mod tests {
             outcome_filter: None,
             key: vec![name("a")],
             version: None,
+            parent: None,
+            guests: None,
+            derivation: None,
         }
     }
 

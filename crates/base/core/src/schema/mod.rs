@@ -3,15 +3,18 @@
 mod added_columns;
 mod blocked;
 mod dashboard;
+mod derivation;
 mod evolution;
 mod form;
 mod identifier;
+mod inheritance;
 mod live_tag;
 mod max_age;
 mod name;
 mod outcome_filter;
 mod pattern;
 mod personal_data;
+mod related;
 mod table;
 mod tag;
 mod tag_test;
@@ -23,6 +26,7 @@ mod widening;
 pub use self::added_columns::{AddColumnError, NewColumn};
 pub use self::blocked::{BlockedPatterns, InvalidPattern};
 pub use self::dashboard::{TILES_MAX, Tile, TileKind};
+pub use self::derivation::{Derivation, LineJoin, LineLink, OrderFacts};
 pub use self::evolution::NoSuccessor;
 pub(crate) use self::form::operand_with;
 pub use self::form::{
@@ -34,11 +38,13 @@ pub use self::form::{
 pub use self::identifier::{
     HashOf, IdentifierType, LimitWindow, Normalizer, PersonLimit, PhoneSpelling,
 };
+pub use self::inheritance::POSITION;
 pub use self::max_age::MaxAge;
 pub use self::name::{InvalidName, Name};
 pub use self::outcome_filter::OutcomeFilter;
 pub use self::pattern::ValuePattern;
 pub use self::personal_data::{looks_like_free_text, looks_sensitive};
+pub use self::related::{ARRIVAL, Guests, PARENT_TIME, Parent, ParentLink};
 pub use self::table::{
     CLEAR_COLUMN, Column, ColumnType, DELETED_COLUMN, DateOrder, DecimalMark, HIDDEN_COLUMNS,
     KeyScope, TableKind, TableLabels, TableSchema, cleared_names,

@@ -8,7 +8,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{MaxAge, Name, OutcomeFilter, Sensitivity};
+use super::{Derivation, Guests, MaxAge, Name, OutcomeFilter, Parent, Sensitivity};
 
 /// Columns that every table has and no file may bring.
 ///
@@ -303,6 +303,15 @@ pub struct TableSchema {
     /// schema, and never in the replicated catalog.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outcome_filter: Option<Arc<OutcomeFilter>>,
+    /// The table whose rows this table's rows belong to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub parent: Option<Parent>,
+    /// Whether rows without a person are kept. A child has its parent's, and declares none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guests: Option<Guests>,
+    /// How the rows are computed from stored tables. In the catalog, only an array table has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub derivation: Option<Arc<Derivation>>,
 }
 
 /// The display names of a table, its columns and its events, each by language code.

@@ -9,6 +9,7 @@ use crate::{
     business_event::{MetricRef, resolve_metric},
     insight::EventQuery,
     segment::{DateUnit, Expr, Scalar, Scope},
+    time::WeekStart,
 };
 
 /// A saved analysis or a dashboard. It does not prevent the deletion of what it reads.
@@ -48,6 +49,9 @@ pub enum ViewQuery {
         period: DateUnit,
         /// The number of periods.
         periods: u32,
+        /// The first day of a week.
+        #[serde(default, skip_serializing_if = "WeekStart::is_default")]
+        week_start: WeekStart,
     },
     /// One `SELECT`.
     Sql(String),
@@ -96,6 +100,15 @@ impl ViewDefinition {
             self.query,
             ViewQuery::Events(_) | ViewQuery::Paths { .. } | ViewQuery::Dashboard(_)
         )
+    }
+
+    /// Whether it has a key that version 0.4.0 would ignore.
+    pub fn needs_related_tables_level(&self) -> bool {
+        match &self.query {
+            ViewQuery::Retention { week_start, .. } => !week_start.is_default(),
+            ViewQuery::Events(query) => query.split_buyers || !query.week_start.is_default(),
+            _ => false,
+        }
     }
 
     /// The metrics of an event analysis; none for another view.

@@ -32,6 +32,8 @@ impl TableSchema {
         let column = self.column(name.as_str());
         column.is_some_and(|column| column.column_type.with_scale(0).is_some())
             && self.structural_columns().all(|other| other != name)
+            && !self.is_placement_column(name)
+            && !self.is_inherited_column(name)
     }
 
     /// Gives a column of `widen` at least so many decimal places. Returns whether it has them.

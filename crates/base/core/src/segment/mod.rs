@@ -32,7 +32,7 @@ mod warning;
 
 pub use self::bind::{
     BindError, Bound, BoundBranch, LinePlan, RowScope, SavedSegment, Scope, bind, bind_branches,
-    bind_each, bind_lines, bind_many, bind_within, rows_are_disjoint,
+    bind_each, bind_lines, bind_many, bind_order_branches, bind_within, rows_are_disjoint,
 };
 pub use self::calendar_field::{CalendarField, DatePart};
 pub use self::conjuncts::{conjuncts, leaves, lists, references};

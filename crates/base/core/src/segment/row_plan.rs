@@ -53,6 +53,10 @@ pub struct JoinedTable {
     /// Columns that are equal: (of the table of people, of the reference table), one for each
     /// column of the key, of the same type.
     pub on: Vec<(Name, Name)>,
+    /// The position in [`RowSource::lookups`] of the earlier lookup whose table has the first
+    /// column of each pair.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub through: Option<usize>,
 }
 
 /// A column that is read.
@@ -215,7 +219,8 @@ impl RowSource {
     /// The table's columns that a scan must read besides the declared time. Names may repeat.
     pub fn stored_columns(&self) -> impl Iterator<Item = &Name> {
         let own = self.columns.iter().filter(|column| !column.joined);
-        let keys = self.references().flat_map(|join| &join.on);
+        let direct = self.references().filter(|join| join.through.is_none());
+        let keys = direct.flat_map(|join| &join.on);
         own.map(|column| &column.name)
             .chain(keys.map(|(own, _)| own))
             .chain(&self.time)

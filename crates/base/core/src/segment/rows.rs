@@ -86,6 +86,10 @@ pub struct Join {
     pub table: Name,
     /// Columns that are equal: (of the table of people, of the reference table). At least one.
     pub on: Vec<(Name, Name)>,
+    /// Only in a lookup of a business event: the earlier lookup whose table has the first column of
+    /// each pair.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub through: Option<Name>,
 }
 
 /// `[table.]column`.

@@ -71,6 +71,23 @@ pub enum Warning {
         /// The column.
         column: Name,
     },
+    /// A condition tests `amount` of an event whose orders can have several lines.
+    TestsLineAmount {
+        /// The event.
+        event: Name,
+    },
+    /// An audience or a row scope excludes the rows of guests.
+    GuestsOmitted {
+        /// The table or event that keeps guests.
+        table: Name,
+    },
+    /// The query sums a table's rows, some of which a confirmed event over it does not count.
+    SumBesideEvent {
+        /// The table.
+        table: Name,
+        /// The event.
+        event: Name,
+    },
     /// The warning of a worker that is too old to send more than its text.
     Text(String),
 }
@@ -107,6 +124,13 @@ impl Warning {
                 .with("table", table)
                 .with("column", column),
             Self::OutdatedTag(tag) => Diagnostic::new("outdated_tag").with("tag", tag),
+            Self::TestsLineAmount { event } => {
+                Diagnostic::new("tests_line_amount").with("event", event)
+            }
+            Self::GuestsOmitted { table } => Diagnostic::new("guests_omitted").with("table", table),
+            Self::SumBesideEvent { table, event } => Diagnostic::new("sum_beside_event")
+                .with("table", table)
+                .with("event", event),
             Self::Text(_) => Diagnostic::default(),
         }
     }
@@ -176,6 +200,21 @@ impl fmt::Display for Warning {
             Self::OutdatedTag(tag) => write!(
                 f,
                 "tag `{tag}` is out of date: run `tagma tag run`, or set `refresh: on_load`"
+            ),
+            Self::TestsLineAmount { event } => write!(
+                f,
+                "`amount` is the amount of one line of `{event}`, and an order can have several; \
+                 to test the whole order, use `order_amount`"
+            ),
+            Self::GuestsOmitted { table } => write!(
+                f,
+                "the result omits the guests of `{table}`, because an audience or a row scope \
+                 contains only people"
+            ),
+            Self::SumBesideEvent { table, event } => write!(
+                f,
+                "a sum over `{table}` includes rows that the event `{event}` does not count, such \
+                 as cancelled orders; to omit them, read `{event}`"
             ),
             Self::Text(text) => f.write_str(text),
         }

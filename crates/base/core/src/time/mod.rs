@@ -11,6 +11,7 @@ mod calendar;
 mod duration;
 mod error;
 mod text;
+mod week;
 mod zone;
 mod zone_offsets;
 
@@ -29,6 +30,7 @@ pub use self::error::TimeError;
 pub use self::text::{
     TimestampText, parse_date, parse_timestamp, print_date, print_local_timestamp, print_timestamp,
 };
+pub use self::week::WeekStart;
 pub use self::zone::{Zone, local_to_utc, utc_to_local, zone};
 pub use self::zone_offsets::ZoneOffsets;
 

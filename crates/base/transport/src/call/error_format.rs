@@ -3,7 +3,7 @@
 use base64::{Engine, engine::general_purpose::STANDARD_NO_PAD};
 use http::{HeaderMap, HeaderValue, header::USER_AGENT};
 use prost::Message;
-use tagma_proto::{detail_of, standard_details};
+use tagma_proto::{detail_of, standard_details, trailer_message};
 use tonic::Status;
 
 /// Request header by which a client chooses the form.
@@ -41,6 +41,7 @@ impl ErrorDetailsForm {
 pub(crate) struct ErrorFormat {
     pub(crate) form: ErrorDetailsForm,
     pub(crate) hides_leader_address: bool,
+    pub(crate) shortens_message: bool,
 }
 
 impl ErrorFormat {
@@ -50,7 +51,7 @@ impl ErrorFormat {
         if !trailers.contains_key(DETAILS_TRAILER) {
             return;
         }
-        let Some(status) = Status::from_header_map(trailers) else {
+        let Some(mut status) = Status::from_header_map(trailers) else {
             return;
         };
         let Some(mut detail) = detail_of(&status) else {
@@ -58,6 +59,13 @@ impl ErrorFormat {
         };
         if self.hides_leader_address {
             detail.leader_address.clear();
+        }
+        if self.shortens_message {
+            let is_repeated = self.form == ErrorDetailsForm::Standard;
+            let message = trailer_message(status.message(), &detail, is_repeated);
+            status = Status::new(status.code(), message);
+            let written = status.add_header(trailers);
+            written.expect("the message is percent-encoded");
         }
         let details = match self.form {
             ErrorDetailsForm::Legacy => detail.encode_to_vec(),

@@ -24,6 +24,8 @@ pub struct CallSettings {
     pub error_details: ErrorDetailsForm,
     /// Whether to omit the leader's address from errors, because clients cannot reach it.
     pub hides_leader_address: bool,
+    /// Whether errors must fit in trailers that cross a network, whose size clients limit.
+    pub shortens_errors: bool,
     /// The fraction of calls without a `traceparent` that start a trace. `None`: no tracing.
     pub trace_sample: Option<f64>,
 }

@@ -52,6 +52,7 @@ impl ServedCall {
         let error_format = ErrorFormat {
             form: settings.error_details.for_request(request),
             hides_leader_address: settings.hides_leader_address,
+            shortens_message: settings.shortens_errors,
         };
         Self {
             method,

@@ -43,6 +43,7 @@ pub(super) async fn reject(socket: TcpStream) {
         let format = ErrorFormat {
             form: ErrorDetailsForm::Legacy.for_request(&request),
             hides_leader_address: false,
+            shortens_message: false,
         };
         format.rewrite(response.headers_mut());
         ready(Ok::<_, Infallible>(response))

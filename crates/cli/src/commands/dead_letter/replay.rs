@@ -86,7 +86,7 @@ pub(crate) async fn run(
         }
     }
     bar.done();
-    merges_landed(connection, &bars, answer.index).await?;
+    merges_landed(connection, &bars, &request.table, answer.index).await?;
     if answer.created > 0 && deletes_by_person(&request.table, connection).await {
         console.note(&format!("warning: {MISSED_DELETIONS}"));
         answer.warnings.push(MISSED_DELETIONS.to_owned());

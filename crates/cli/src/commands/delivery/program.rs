@@ -68,7 +68,7 @@ pub(super) async fn totals(
     let report = connection.get_program_report(request).await?;
     let mut rows = Vec::from_iter(report.sources.iter().map(result));
     let mut total = result(&report.total.unwrap_or_default());
-    let measures = Vec::from_iter(
+    let mut measures = Vec::from_iter(
         report
             .control
             .iter()
@@ -83,6 +83,7 @@ pub(super) async fn totals(
     let answer = json!({
         "sources": rows,
         "total": total,
+        "has_revenue": !report.omits_revenue,
         "simulated": report.simulated,
         "control": control,
         "warnings": warnings,
@@ -92,7 +93,7 @@ pub(super) async fn totals(
     }
     total["title"] = json!("total");
     rows.push(total);
-    let keys = [
+    let mut keys = vec![
         "title",
         "campaign",
         "delivery",
@@ -101,6 +102,10 @@ pub(super) async fn totals(
         "revenue",
         "cost",
     ];
+    if report.omits_revenue {
+        keys.retain(|key| *key != "revenue");
+        measures.retain(|one| one["measure"] != "revenue");
+    }
     console.grid(&object_grid(&rows, &keys, 2))?;
     if let Some(control) = &report.control {
         let keys = [

@@ -288,11 +288,9 @@ fn print(answer: &Answer, console: &mut Console) -> Result<(), Failure> {
         console.summary(&channel_grid(&answer.channels));
     }
     if !answer.days.is_empty() {
-        console.summary(&object_grid(
-            &answer.days,
-            &["day", "converted", "revenue"],
-            2,
-        ));
+        let mut keys = vec!["day", "converted"];
+        keys.extend(answer.has_revenue.then_some("revenue"));
+        console.summary(&object_grid(&answer.days, &keys, 2));
     }
     if !answer.coupons.is_empty() {
         console.summary(&object_grid(
@@ -456,10 +454,12 @@ pub(super) fn object_grid(objects: &[Value], keys: &[&'static str], decimals: us
 fn grid(answer: &Answer) -> Grid {
     let mut heading = vec!["group", "name", "people", "sent", "delivered"];
     if answer.has_goal {
-        heading.extend(["converted", "rate", "revenue", "uplift, points (95% CI)"]);
+        heading.extend(["converted", "rate"]);
     }
     let first_columns = heading.len();
     let later = [
+        ("revenue", answer.has_revenue),
+        ("uplift, points (95% CI)", answer.has_goal),
         ("paid", answer.has_amounts),
         ("after refunds", answer.has_amounts),
         ("clicked", answer.has_links),
@@ -489,11 +489,11 @@ fn grid(answer: &Answer) -> Grid {
                 row.delivered.count.to_string(),
                 row.converted.count.to_string(),
                 format!("{:.1}%", row.conversion_rate * 100.0),
-                format!("{:.2}", row.revenue),
-                uplift(row),
             ];
             cells.truncate(first_columns);
             let values = [
+                format!("{:.2}", row.revenue),
+                uplift(row),
                 format!("{:.2}", row.paid_revenue),
                 format!("{:.2}", row.net_revenue),
                 row.clicked.count.to_string(),

@@ -68,6 +68,10 @@ pub(crate) struct EventsArgs {
     /// Length of a period
     #[arg(long, visible_alias = "period", value_enum, default_value_t = Period::Day)]
     by: Period,
+    /// First day of a week
+    #[arg(long, value_name = "DAY", default_value = "monday")]
+    #[arg(value_parser = ["monday", "sunday"])]
+    week_start: String,
     /// Length of the range in periods, at most 400
     #[arg(long, value_name = "N", group = "start", value_parser = positive())]
     periods: Option<u32>,
@@ -86,6 +90,9 @@ pub(crate) struct EventsArgs {
     /// Tag whose current values split the result
     #[arg(long, value_name = "TAG", conflicts_with = "split")]
     split_tag: Option<String>,
+    /// Split a business event into new and returning buyers, as of each period
+    #[arg(long, conflicts_with_all = ["split", "split_tag"])]
+    split_buyers: bool,
     /// Number of values that are shown separately, from 1 to 100; the rest is `(other)`
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = positive())]
     groups: u32,
@@ -102,7 +109,7 @@ pub(crate) struct EventsArgs {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Period {
     Day,
-    /// Weeks start on Monday
+    /// Weeks start on Monday, or on --week-start
     Week,
     Month,
 }
@@ -111,6 +118,8 @@ enum Period {
 struct Answer<'a> {
     all: SeriesAnswer<'a>,
     groups: Vec<SeriesAnswer<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    guests: Option<SeriesAnswer<'a>>,
     metrics: Vec<MetricAnswer<'a>>,
     coverage: Option<CoverageAnswer<'a>>,
     timezone: &'a str,
@@ -127,6 +136,8 @@ struct MetricAnswer<'a> {
     sentence: &'a str,
     all: SeriesAnswer<'a>,
     groups: Vec<SeriesAnswer<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    guests: Option<SeriesAnswer<'a>>,
 }
 
 #[derive(Debug, Serialize)]
@@ -140,7 +151,8 @@ struct CoverageAnswer<'a> {
 
 #[derive(Debug, Serialize)]
 struct SeriesAnswer<'a> {
-    /// `all`, `value`, `other`, `no_value` or `no_match`.
+    /// `all`, `value`, `other`, `no_value`, `no_match`, `adjustment`, `guests`, `new_buyers` or
+    /// `returning_buyers`.
     kind: &'static str,
     value: Option<&'a str>,
     current: Option<RangeAnswer<'a>>,
@@ -187,6 +199,9 @@ pub(crate) async fn run(
     for metric in &answer.metrics {
         console.note(&format!("{}: {}", metric.name, metric.sentence));
     }
+    if let Some(note) = guests_note(&answer) {
+        console.note(&note);
+    }
     if let Some(CoverageAnswer {
         from,
         to,
@@ -208,6 +223,27 @@ pub(crate) async fn run(
     let moment = moment(found.log_index, found.as_of_unix_us, found.elapsed_us);
     console.note(&format!("days in {}; {moment}", found.timezone));
     Ok(())
+}
+
+/// The guests' part of each total.
+fn guests_note(answer: &Answer<'_>) -> Option<String> {
+    let mut parts = Vec::new();
+    for metric in &answer.metrics {
+        let own = total(metric.guests.as_ref()?).unwrap_or("none");
+        parts.push(format!("{} {own}", metric.name));
+    }
+    if parts.is_empty() {
+        let own = total(answer.guests.as_ref()?).unwrap_or("none");
+        parts.push(own.to_owned());
+    }
+    Some(format!(
+        "the totals include guests, who alone have: {}",
+        parts.join(", ")
+    ))
+}
+
+fn total<'a>(series: &SeriesAnswer<'a>) -> Option<&'a str> {
+    series.current.as_ref()?.total.value
 }
 
 fn positive() -> RangedI64ValueParser<u32> {
@@ -243,6 +279,7 @@ fn rows(args: &EventsArgs) -> Result<Option<Audience>, Failure> {
     rows.join = args.join.clone().map(|table| Join {
         table,
         on: args.on.clone(),
+        through: None,
     });
     let exists = Expr::Leaf(Scalar::Exists(Box::new(rows)));
     Ok(Some(audience(print(&exists))))
@@ -276,6 +313,8 @@ fn query(args: &EventsArgs) -> Result<EventQuery, Failure> {
         split_tag: text(&args.split_tag),
         groups: args.groups,
         compare: args.compare,
+        week_start: args.week_start.clone(),
+        split_buyers: args.split_buyers,
     })
 }
 
@@ -286,10 +325,18 @@ fn answer(found: &AnalyzeEventsResponse) -> Answer<'_> {
         sentence: &metric.sentence,
         all: series_answer(found, metric.all.as_ref()),
         groups: group_answers(found, &metric.groups),
+        guests: metric
+            .guests
+            .as_ref()
+            .map(|own| series_answer(found, Some(own))),
     });
     Answer {
         all: series_answer(found, found.all.as_ref()),
         groups: group_answers(found, &found.groups),
+        guests: found
+            .guests
+            .as_ref()
+            .map(|own| series_answer(found, Some(own))),
         metrics: metrics.collect(),
         coverage: found.coverage.as_ref().map(|own| CoverageAnswer {
             from: &own.from,
@@ -325,6 +372,10 @@ fn series_answer<'a>(
         Some(EventSeriesKind::Other) => "other",
         Some(EventSeriesKind::NoValue) => "no_value",
         Some(EventSeriesKind::NoMatch) => "no_match",
+        Some(EventSeriesKind::Adjustment) => "adjustment",
+        Some(EventSeriesKind::Guests) => "guests",
+        Some(EventSeriesKind::NewBuyers) => "new_buyers",
+        Some(EventSeriesKind::ReturningBuyers) => "returning_buyers",
         _ => "all",
     };
     let (range, previous) = (found.range.as_ref(), found.previous_range.as_ref());
@@ -423,6 +474,7 @@ fn heading(series: &SeriesAnswer<'_>) -> String {
     match (series.value, series.kind) {
         (Some(value), _) => value.to_owned(),
         (None, "all") => "all".to_owned(),
+        (None, "adjustment") => "(shipping and adjustments)".to_owned(),
         (None, kind) => format!("({})", kind.replace('_', " ")),
     }
 }
@@ -454,10 +506,12 @@ mod tests {
             sentence: "",
             all: series("all", None),
             groups: groups(),
+            guests: None,
         });
         let answer = Answer {
             all: series("all", None),
             groups: groups(),
+            guests: None,
             metrics: metrics.collect(),
             coverage: None,
             timezone: "UTC",

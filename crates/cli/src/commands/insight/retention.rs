@@ -50,6 +50,10 @@ pub(crate) struct RetentionArgs {
     /// Length of a period
     #[arg(long, visible_alias = "period", value_enum, default_value_t = Period::Week)]
     by: Period,
+    /// First day of a week
+    #[arg(long, value_name = "DAY", default_value = "monday")]
+    #[arg(value_parser = ["monday", "sunday"])]
+    week_start: String,
     /// Number of periods, from 2 to 31, ending with the current one
     #[arg(long, value_name = "N", default_value_t = 8)]
     periods: u32,
@@ -64,7 +68,7 @@ pub(crate) struct RetentionArgs {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Period {
     Day,
-    /// Weeks start on Monday
+    /// Weeks start on Monday, or on --week-start
     Week,
     Month,
 }
@@ -114,6 +118,7 @@ pub(crate) async fn run(
         .into(),
         periods: args.periods,
         at: Some(args.at.resolve(connection).await?),
+        week_start: args.week_start.clone(),
     };
     let came = connection.retention(request).await?;
     if console.json(&answer(&came))? {

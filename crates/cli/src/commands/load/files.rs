@@ -10,9 +10,9 @@ use tagma_client::{Connection, Failure};
 use tagma_core::schema::{KeyScope, Name, Sensitivity, TableKind};
 use tagma_core::time::{TimestampText, parse_timestamp};
 use tagma_load::{
-    Delimiter, FailedFile, IdColumn, LoadEvent, LoadMode, LoadOptions, LoadReport, Normalization,
-    ProposedKey, RenamedColumn, Replacement, Session, TextOptions, TypedColumn, draft_table,
-    load_files, parse_column,
+    Delimiter, FailedFile, IdColumn, LinkColumn, LoadEvent, LoadMode, LoadOptions, LoadReport,
+    Normalization, ProposedKey, RenamedColumn, Replacement, Session, TextOptions, TypedColumn,
+    WaitingChildren, draft_table, load_files, parse_column,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -38,6 +38,7 @@ use crate::{
 ///     tagma load 客户.xlsx --table customers --sheet 2026
 ///     tagma load orders.csv --table order_lines --kind keyed --create --id phone \
 ///         --key order_id --key line --version updated_at
+///     tagma load items.csv --table items --create --parent orders --on order_id
 ///     tagma load stores.csv --table stores --kind reference --create --key store_id
 ///     tagma load members.csv --table members --replace
 ///     tagma load cancelled.csv --table order_lines --delete
@@ -93,6 +94,23 @@ pub(crate) struct LoadArgs {
     /// --create: table, unless the files have one key under several customers]
     #[arg(long, value_name = "SCOPE")]
     key_scope: Option<Scope>,
+    /// Parent table for --create: each row belongs to the parent row with its key, and so to that
+    /// row's person and time. Without --key, the table's own key is detected
+    #[arg(
+        long,
+        value_name = "TABLE",
+        value_parser = Name::new,
+        conflicts_with_all = ["ids", "keep_ids", "time", "timezone", "guests_by"]
+    )]
+    parent: Option<Name>,
+    /// Column that holds the parent's key; repeat it for a key of several columns [default: the
+    /// names of the parent's key]
+    #[arg(long, value_name = "COLUMN[=KEY]", requires = "parent")]
+    on: Vec<LinkColumn>,
+    /// Column that the rows of one order share, such as its number: with it, the table that
+    /// --create creates keeps rows without an identifier as guests; can be repeated
+    #[arg(long, value_name = "COLUMN", value_parser = parse_column)]
+    guests_by: Vec<Name>,
     /// Delete the rows with these keys; the files need only the key columns, and an identifier if
     /// keys are per person
     #[arg(long, conflicts_with_all = ["create", "print_table", "replace", "null_clears"])]
@@ -271,6 +289,8 @@ struct Answer {
     failed: Vec<FailedFile>,
     #[serde(skip_serializing_if = "Option::is_none")]
     quarantined: Option<tagma_load::Quarantined>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    waiting: Vec<WaitingChildren>,
     #[serde(skip_serializing_if = "Option::is_none")]
     key_scope: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -345,6 +365,7 @@ pub(crate) async fn run(
         loads: done.loads,
         failed: done.failed,
         quarantined: done.quarantined,
+        waiting: done.waiting,
         key_scope: done.key_scope.map(KeyScope::name),
         proposed_key: done.proposed_key,
         replacement: done.replacement,
@@ -386,6 +407,9 @@ impl LoadArgs {
             key: self.key.clone(),
             version: self.version.clone(),
             key_scope: self.key_scope.map(KeyScope::from),
+            parent: self.parent.clone(),
+            on: self.on.clone(),
+            guests_by: self.guests_by.clone(),
             mode: match (self.delete, self.replace, self.allow_deletions) {
                 (true, _, _) => LoadMode::Delete,
                 (_, true, allow_deletions) => LoadMode::Replace { allow_deletions },

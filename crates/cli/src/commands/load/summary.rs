@@ -59,6 +59,7 @@ pub(super) fn closing_lines(done: &LoadOutcome) -> Vec<String> {
             "`{file}`{others}: not checked for rows that the table already has: {reason}"
         ));
     }
+    lines.extend(done.waiting.iter().flat_map(|waiting| waiting.lines()));
     lines.extend(done.warnings.iter().map(|text| format!("warning: {text}")));
     let replaced = done.replacement.iter().filter(|r| r.held.is_none());
     lines.extend(replaced.map(|replacement| replacement.summary()));
@@ -106,8 +107,12 @@ pub(super) fn loaded_line(report: &LoadReport, mode: LoadMode) -> String {
         0 => String::new(),
         rows => format!(", {} dropped (erased people)", thousands(rows)),
     };
+    let guests = match report.guests {
+        0 => String::new(),
+        rows => format!(" ({} of guests)", thousands(rows)),
+    };
     let counts = format!(
-        "{rows}, {} rejected{suppressed}, {} created",
+        "{rows}{guests}, {} rejected{suppressed}, {} created",
         thousands(report.rejected),
         quantity(report.created, "person", "people"),
     );

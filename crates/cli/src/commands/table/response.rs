@@ -25,6 +25,12 @@ pub(super) struct TableAnswer {
     /// Absent if rows are kept for ever.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) max_age: Option<String>,
+    /// Absent unless it is a child table.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) parent: Option<ParentAnswer>,
+    /// Absent unless it declares `guests`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) guests_by: Vec<String>,
     pub(super) version: Option<String>,
     pub(super) rows: u64,
     /// Absent unless loads and streams may add columns.
@@ -32,6 +38,17 @@ pub(super) struct TableAnswer {
     pub(super) add_columns: bool,
     pub(super) identifiers: Vec<IdentifierAnswer>,
     pub(super) columns: Vec<ColumnAnswer>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(super) struct ParentAnswer {
+    pub(super) table: String,
+    /// The columns that hold its key; absent with `array`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) on: Vec<String>,
+    /// Its column with the rows; absent if they are stored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) array: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -83,6 +100,12 @@ impl From<&Table> for TableAnswer {
             decimal_mark: text(&table.decimal_mark),
             date_order: text(&table.date_order),
             max_age: text(&table.max_age),
+            parent: table.parent.as_ref().map(|parent| ParentAnswer {
+                table: parent.table.clone(),
+                on: parent.columns.clone(),
+                array: text(&parent.array),
+            }),
+            guests_by: table.guests_by.clone(),
             version: text(&table.version),
             rows: table.rows,
             add_columns: table.add_columns,

@@ -100,8 +100,14 @@ pub(super) fn display_names(table: &TableAnswer) -> Option<Grid> {
 
 fn meaning(table: &TableAnswer, column: &ColumnAnswer) -> String {
     let is = |named: &Option<String>| named.as_ref() == Some(&column.name);
+    let mut parents = table.parent.iter();
     let roles = [
         (table.key.contains(&column.name), "key"),
+        (
+            parents.any(|one| one.on.contains(&column.name)),
+            "parent key",
+        ),
+        (table.guests_by.contains(&column.name), "groups guests"),
         (is(&table.version), "version"),
         (is(&table.time), "time, also ts"),
         (is(&table.event), "also event"),

@@ -65,7 +65,9 @@ pub(crate) async fn run(
     let zone = answer.table.timezone.as_deref();
     let adds = answer.table.add_columns;
     let adds = if adds { ", adds new columns" } else { "" };
+    let parent = answer.table.parent.as_ref().map(|one| one.table.clone());
     let declared = [
+        ("parent", &parent),
         ("key scope", &answer.table.key_scope),
         ("decimal mark", &answer.table.decimal_mark),
         ("date order", &answer.table.date_order),

@@ -143,6 +143,8 @@ impl Leader {
             replays: Vec::new(),
             changes_rows: false,
             suppressed: Vec::new(),
+            copies: Vec::new(),
+            guests: Vec::new(),
         })));
     }
 

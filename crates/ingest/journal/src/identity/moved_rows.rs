@@ -16,6 +16,7 @@ use arrow::{
 use tagma_cells::columns::numbers;
 use tagma_core::{
     ErrorKind, OneId, ShardId,
+    id::WAITING,
     schema::{HIDDEN_COLUMNS, Name},
 };
 
@@ -46,10 +47,35 @@ impl MovedRows {
                 continue;
             };
             let part = shards.entry(person.shard()).or_default();
-            part.take.push(row);
-            part.people.push(person.get());
-            part.origins.push(origin.get());
+            part.push(row, person.get(), origin.get());
         }
+        self.write(batch, shards)
+    }
+
+    /// Adds the children that have a shard in `waiting`. They wait there for a parent.
+    ///
+    /// # Errors
+    /// As [`MovedRows::add`].
+    pub(super) fn add_waiting(
+        &mut self,
+        batch: &RecordBatch,
+        waiting: &[Option<ShardId>],
+    ) -> Result<(), ArrowError> {
+        let mut shards: BTreeMap<ShardId, Part> = BTreeMap::new();
+        for (row, shard) in (0..).zip(waiting) {
+            if let Some(shard) = shard {
+                let part = shards.entry(*shard).or_default();
+                part.push(row, WAITING, WAITING);
+            }
+        }
+        self.write(batch, shards)
+    }
+
+    fn write(
+        &mut self,
+        batch: &RecordBatch,
+        shards: BTreeMap<ShardId, Part>,
+    ) -> Result<(), ArrowError> {
         for (shard, part) in shards {
             let rows = part.of(batch)?;
             let writer = match self.writers.entry(shard) {
@@ -84,6 +110,12 @@ struct Part {
 }
 
 impl Part {
+    fn push(&mut self, row: u32, oneid: i64, origin: i64) {
+        self.take.push(row);
+        self.people.push(oneid);
+        self.origins.push(origin);
+    }
+
     fn of(self, batch: &RecordBatch) -> Result<RecordBatch, ArrowError> {
         let [oneid, _, _, origin, _] = HIDDEN_COLUMNS;
         let taken = take_record_batch(batch, &UInt32Array::from(self.take))?;

@@ -2,7 +2,7 @@
 //!
 //! Reads only: whose each row is, what it came in under, which identifier it tells of.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use arrow::{array::RecordBatch, error::ArrowError};
 use bytes::Bytes;
@@ -30,6 +30,8 @@ pub struct PeopleContext {
     /// The hashed forms of the types that have any, by name.
     pub(crate) forms: BTreeMap<String, Vec<HashedForm>>,
     pub(crate) key: HashKey,
+    /// The tables that are stored children.
+    pub(crate) children: BTreeSet<Name>,
 }
 
 impl PeopleContext {
@@ -41,7 +43,10 @@ impl PeopleContext {
             let forms = HashedForm::all_of(plain, &catalog.identifiers);
             (!forms.is_empty()).then(|| (plain.name.to_string(), forms))
         });
+        let tables = catalog.tables.values().filter_map(|table| table.current());
+        let children = tables.filter(|table| table.parent_key().is_some());
         Self {
+            children: children.map(|table| table.name.clone()).collect(),
             forms: forms.collect(),
             shard_count: cluster.map_or(0, |cluster| cluster.shard_count),
             types: types.map(|t| (t.name.to_string(), t.number)).collect(),
@@ -130,6 +135,8 @@ pub(crate) struct Rows<'a> {
     pub(crate) table: &'a Name,
     /// Set for tables about people themselves.
     pub(super) about: Option<About>,
+    /// Whether the table is a child, whose rows are never dropped with a person.
+    pub(super) is_child: bool,
     pub(crate) batches: Vec<Batch>,
 }
 
@@ -190,6 +197,7 @@ impl<'a> Rows<'a> {
         Ok(Self {
             table,
             about,
+            is_child: ground.children.contains(table),
             batches: batches.collect::<ArrowResult<_>>()?,
         })
     }

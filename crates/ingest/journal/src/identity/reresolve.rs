@@ -251,6 +251,7 @@ impl Writing<'_> {
                 Some(hash) => self.outcome.identifier(hash),
                 None => meant(),
             },
+            None if rows.is_child => meant(),
             None => {
                 let after = after?;
                 let is_lost = |hash| after.left_out.iter().any(|one| one.hash == hash);

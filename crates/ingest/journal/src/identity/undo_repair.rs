@@ -2,7 +2,8 @@
 //! load that was undone.
 //!
 //! Owns which rows go where. Who is who is decided by [`tagma_identity::operate::regroup`]. Rows
-//! that keep their person and what they came in under stay where they lie.
+//! that keep their person and what they came in under stay where they lie. A child row whose
+//! origin means no person any more waits for a parent, because it may belong to another load.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -68,8 +69,15 @@ pub fn build_settling(
     let placement = map.placement(ground.shard_count);
     let mut placement = placement.map_err(|error| Error::wrap(error.kind(), &error))?;
     let mut layer = LayerBuilder::new(ground.shard_count, map.creation_count());
-    let left = rows_left(touched, &tables, ground)?;
-    let (people, skipped) = regroup(touched, left, map, (&mut placement, &mut layer))?;
+    let mut left = rows_left(touched, &tables, ground)?;
+    let mut deferred = BTreeSet::new();
+    if touched.hidden_only {
+        deferred = with_loose_children(&tables);
+        deferred.retain(|person| left.remove(person).is_some());
+    }
+    let (people, mut skipped) = regroup(touched, left, map, (&mut placement, &mut layer))?;
+    skipped.extend(deferred);
+    skipped.sort_unstable();
     if people.is_empty() {
         return Ok((None, skipped));
     }
@@ -136,6 +144,24 @@ fn rows_left(
     Ok(left)
 }
 
+/// The people who have a child row under an origin that no evidence has. Only such a child can lose
+/// its person in a repair that moves no other row.
+fn with_loose_children(tables: &[Rows<'_>]) -> BTreeSet<OneId> {
+    let children = tables.iter().filter(|rows| rows.is_child);
+    let batches = children.flat_map(|rows| &rows.batches);
+    let mut loose = BTreeSet::from_iter(batches.flat_map(|batch| &batch.places));
+    if loose.is_empty() {
+        return BTreeSet::new();
+    }
+    let declared = tables.iter().filter(|rows| rows.about.is_none());
+    let batches = declared.flat_map(|rows| &rows.batches);
+    let evidence = batches.filter(|batch| !batch.is_addressed_by_oneid());
+    for place in evidence.flat_map(|batch| &batch.places) {
+        loose.remove(place);
+    }
+    loose.into_iter().map(|(person, _)| *person).collect()
+}
+
 /// Who people are by the rows that are left, without those who are as before; and who is skipped.
 fn regroup(
     touched: &AffectedPeople,
@@ -183,7 +209,7 @@ impl RepairEntry {
             let follows_oneid = batch.is_addressed_by_oneid();
             for (row, place) in batch.places.iter().enumerate() {
                 let address = settling.address(about, batch, row);
-                // A row that follows a OneID is dropped with it.
+                // A row that follows a OneID leaves with it: it is dropped, or a child waits.
                 let is_dropped = follows_oneid && settling.people.contains_key(&place.0);
                 if address.map_or(is_dropped, |address| address != *place) {
                     let origins = settling.moving.entry(place.0).or_default();
@@ -251,6 +277,12 @@ impl RepairEntry {
             });
             let addresses: Vec<Option<Address>> = addresses.collect();
             moved.add(&batch.rows, &addresses)?;
+            if rows.is_child {
+                let waiting = batch.places.iter().zip(&addresses).map(|(place, address)| {
+                    (address.is_none() && self.leaves(*place)).then(|| place.0.shard())
+                });
+                moved.add_waiting(&batch.rows, &Vec::from_iter(waiting))?;
+            }
         }
         for (shard, stream) in moved.finish()? {
             let section = self.sections.entry(shard).or_default();

@@ -6,7 +6,8 @@ use arrow::{
     array::{ArrayRef, BinaryArray, Int64Array, RecordBatch, StringArray},
     ipc::writer::StreamWriter,
 };
-use tagma_core::groups::ADDRESSED_BY_ONEID;
+use tagma_cells::columns::numbers;
+use tagma_core::{groups::ADDRESSED_BY_ONEID, id::WAITING, journal::decode_section};
 use tagma_identity::{ForestChange, HashKey, RecordIdentifier, Records, Resolver, Rules};
 
 use super::*;
@@ -86,6 +87,7 @@ fn hidden_columns_repair_all_people_whose_rows_do_not_move() {
         types: [("letter".to_owned(), 1)].into(),
         forms: BTreeMap::new(),
         key: key(),
+        children: BTreeSet::new(),
     };
     let repair = |people: &[u32], hidden_only| {
         let affected = AffectedPeople {
@@ -125,4 +127,47 @@ fn hidden_columns_repair_all_people_whose_rows_do_not_move() {
     let (moved, skipped) = repair(&[1], false);
     assert_eq!(moved.unwrap().0, operation(0, 1, 0));
     assert!(skipped.is_empty());
+}
+
+#[test]
+fn children_of_a_removed_person_wait() {
+    // The load is the last three records. It creates 1, and creates 2 in order to merge it into 0.
+    let map = resolve(&["a", "b", "c", "ac"]);
+    let orders = [(0, 0, "a")];
+    let lines = [(0, 0, ""), (0, 2, ""), (1, 1, "")];
+    let identities = [(0, 0, "a"), (1, 1, "b"), (0, 2, "c")];
+    let context = PeopleContext {
+        shard_count: 1,
+        types: [("letter".to_owned(), 1)].into(),
+        forms: BTreeMap::new(),
+        key: key(),
+        children: [Name::new("lines").expect("a name")].into(),
+    };
+    let repair = |hidden_only| {
+        let affected = AffectedPeople {
+            load: ProducerId(1),
+            people: vec![person(0), person(1)],
+            read_at: map.index(),
+            tables: vec![
+                table(IDENTITIES, &identities, false),
+                table("orders", &orders, hidden_only),
+                table("lines", &lines, hidden_only),
+            ],
+            hidden_only,
+        };
+        build_settling(&affected, &context, &map, (Term(1), 1)).unwrap()
+    };
+    let (built, skipped) = repair(true);
+    assert!(built.is_none(), "their lines must be read whole");
+    assert_eq!(skipped, [person(0), person(1)]);
+
+    let object = repair(false).0.expect("an entry").object;
+    let (_, part) = &object.layout.sections[0];
+    let bytes = &object.bytes[part.offset as usize..][..part.length as usize];
+    let mut moved = decode_section(bytes).expect("a section").moved.into_iter();
+    let lines = moved.find(|(table, _)| table.as_str() == "lines");
+    let lines = tagma_cells::from_ipc(Bytes::copy_from_slice(lines.unwrap().1)).unwrap();
+    let values = |name: &str| numbers(&lines, name).unwrap().values().to_vec();
+    assert_eq!(values("oneid"), [WAITING; 2]);
+    assert_eq!(values("_seq"), [2, 3]);
 }

@@ -73,11 +73,13 @@ impl DumpComparison {
             _ => None,
         };
         for row in new.winners() {
-            let next = self.dump_rows.partition_point(|(_, end)| *end <= row.seq);
+            let next = self
+                .dump_rows
+                .partition_point(|(_, end)| *end <= row.arrived());
             if self
                 .dump_rows
                 .get(next)
-                .is_some_and(|(start, _)| *start <= row.seq)
+                .is_some_and(|(start, _)| *start <= row.arrived())
             {
                 self.latest = self.latest.max(time(row.version));
             }
@@ -89,16 +91,16 @@ impl DumpComparison {
                 None => has_times || row.is_deletion,
             };
             if !is_ordered {
-                self.last_change = self.last_change.max(Some(row.seq));
+                self.last_change = self.last_change.max(Some(row.arrived()));
             }
             self.total += u64::from(!row.is_deletion);
             match dumped {
                 None if !row.is_deletion => {
-                    self.add_missing(row.seq, time(row.version), table.has_table_keys())
+                    self.add_missing(row.arrived(), time(row.version), table.has_table_keys())
                 }
                 Some(Cell::Null) => {}
-                Some(version) if version < row.version && row.seq >= self.changed_from => {
-                    self.changed.insert(row.seq);
+                Some(version) if version < row.version && row.arrived() >= self.changed_from => {
+                    self.changed.insert(row.arrived());
                 }
                 _ => {}
             }

@@ -6,10 +6,13 @@
 //! | 1 | flags, which say which fields follow |
 //! | 8 | the `_seq` of the last reset |
 //! | 8 | the `_seq` of the winner |
+//! | 16 | its place, in a parent's map: the origin, and the time or `i64::MIN` |
+//! | 8 | its `_arrival`, if it is a copy |
 //! | 8, 16 or 4 + n | its version: an i64, an i128, or a length and text |
 
 use super::{
     key_map::Candidate,
+    places::{ParentState, Place},
     row_keys::{Cell, KeyHash},
 };
 
@@ -21,6 +24,10 @@ const DELETION: u8 = 4;
 const NUMBER: u8 = 8;
 const LONG_NUMBER: u8 = 16;
 const TEXT: u8 = 32;
+const PLACE: u8 = 64;
+const COPY: u8 = 128;
+
+const NO_TIME: i64 = i64::MIN;
 
 /// Everything that is needed to rank another row of a key.
 #[derive(Debug, Clone, Copy, Default)]
@@ -44,17 +51,26 @@ pub(super) fn field<const N: usize>(bytes: &[u8], offset: usize) -> [u8; N] {
     *bytes[offset..].first_chunk().expect("entries are verified")
 }
 
-fn version_offset(flags: u8) -> usize {
-    HEADER_BYTES + 8 * (usize::from(flags & RESET != 0) + usize::from(flags & WINNER != 0))
+/// The offset after those of the reset, winner, place and arrival that `flags` has.
+fn offset_after(flags: u8) -> usize {
+    let fields = (flags & (RESET | WINNER | PLACE | COPY)).count_ones() as usize;
+    HEADER_BYTES + 8 * (fields + usize::from(flags & PLACE != 0))
 }
 
 impl KeyState<'_> {
     /// Whether the reset or the winner outranks `row`.
     pub(super) fn outranks(&self, row: &Candidate<'_>) -> bool {
-        self.reset.is_some_and(|seq| seq > row.seq)
-            || self
-                .winner
-                .is_some_and(|one| (one.version, one.seq) > (row.version, row.seq))
+        self.reset.is_some_and(|seq| seq > row.arrived())
+            || self.winner.is_some_and(|one| {
+                (one.version, one.arrived(), one.seq) > (row.version, row.arrived(), row.seq)
+            })
+    }
+
+    /// What it says about a parent, in a map with places.
+    pub(super) fn parent_state(&self) -> ParentState {
+        let winner = self.winner.filter(|winner| !winner.is_deletion);
+        let place = winner.and_then(|winner| winner.place);
+        place.map_or(ParentState::Deleted, ParentState::At)
     }
 
     /// Replaces the contents of `out` by the entry.
@@ -74,6 +90,13 @@ impl KeyState<'_> {
         };
         let deletion = if winner.is_deletion { DELETION } else { 0 };
         add(WINNER | deletion, &winner.seq.to_le_bytes());
+        if let Some(place) = winner.place.filter(|_| !winner.is_deletion) {
+            add(PLACE, &place.origin.to_le_bytes());
+            add(PLACE, &place.time.unwrap_or(NO_TIME).to_le_bytes());
+        }
+        if let Some(arrival) = winner.arrival {
+            add(COPY, &arrival.to_le_bytes());
+        }
         match winner.version {
             Cell::Null => {}
             Cell::Number(number) => match i64::try_from(number) {
@@ -93,7 +116,7 @@ impl<'a> Entry<'a> {
     pub(super) fn first(bytes: &'a [u8]) -> Self {
         let word = |offset| u32::from_le_bytes(field(bytes, offset));
         let flags = bytes[HEADER_BYTES - 1];
-        let version = version_offset(flags);
+        let version = offset_after(flags);
         let length = match flags & (NUMBER | LONG_NUMBER | TEXT) {
             NUMBER => 8,
             LONG_NUMBER => 16,
@@ -120,19 +143,26 @@ impl<'a> Entry<'a> {
         let Self { key, bytes } = self;
         let number = |offset| i64::from_le_bytes(field(bytes, offset));
         let flags = bytes[HEADER_BYTES - 1];
-        let at = version_offset(flags);
+        let at = offset_after(flags);
         let version = match flags & (NUMBER | LONG_NUMBER | TEXT) {
             NUMBER => Cell::Number(number(at).into()),
             LONG_NUMBER => Cell::Number(i128::from_le_bytes(field(bytes, at))),
             TEXT => Cell::Text(str::from_utf8(&bytes[at + 4..]).expect("entries are verified")),
             _ => Cell::Null,
         };
+        let after_seq = offset_after(flags & (RESET | WINNER));
+        let place = (flags & PLACE != 0).then(|| Place {
+            origin: number(after_seq),
+            time: Some(number(after_seq + 8)).filter(|time| *time != NO_TIME),
+        });
         KeyState {
             reset: (flags & RESET != 0).then(|| number(HEADER_BYTES)),
             winner: (flags & WINNER != 0).then(|| Candidate {
                 key,
                 version,
-                seq: number(at - 8),
+                seq: number(after_seq - 8),
+                arrival: (flags & COPY != 0).then(|| number(at - 8)),
+                place,
                 is_deletion: flags & DELETION != 0,
             }),
         }

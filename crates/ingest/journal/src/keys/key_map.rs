@@ -3,6 +3,8 @@
 //! A deletion without a version *resets* its key: rows that arrived before it no longer compete.
 //! Of the other rows and deletions, the highest (version, `_seq`) wins. The result does not depend
 //! on the order in which rows are offered, as long as each reset precedes the rows after it.
+//!
+//! A copy of a child row ranks as if it had arrived directly after its original (ADR 135).
 
 use std::{
     hash::{BuildHasher, RandomState},
@@ -20,6 +22,7 @@ use super::{
     checkpoint::{KeyCheckpoint, KeyFlush, KeySpace},
     entry::{Entry, KeyState, merge},
     generation::Generation,
+    places::{ParentState, Place, PlacementHints},
     recent::RecentKeys,
     row_keys::{Cell, KeyHash, RowKeys},
 };
@@ -45,6 +48,10 @@ pub struct KeyMap {
     keys: u64,
     /// The rows that were offered since the last checkpoint.
     pub(super) unsaved_rows: usize,
+    /// Set if winners have places: they include all rewritten origins up to this index.
+    pub(super) places: Option<LogIndex>,
+    /// How the places have changed.
+    pub(super) hints: PlacementHints,
     buffer: Vec<u8>,
 }
 
@@ -54,7 +61,18 @@ pub(super) struct Candidate<'a> {
     pub(super) key: KeyHash,
     pub(super) version: Cell<'a>,
     pub(super) seq: i64,
+    /// Set for a copy: the `_seq` of its first original.
+    pub(super) arrival: Option<i64>,
+    /// Set in a map with places.
+    pub(super) place: Option<Place>,
     pub(super) is_deletion: bool,
+}
+
+impl Candidate<'_> {
+    /// The `_seq` by which it is ranked and replaced.
+    pub(super) fn arrived(&self) -> i64 {
+        self.arrival.unwrap_or(self.seq)
+    }
 }
 
 impl KeyMap {
@@ -74,6 +92,8 @@ impl KeyMap {
             recent: RecentKeys::default(),
             frozen: None,
             keys: stored.header.keys,
+            places: stored.header.places,
+            hints: PlacementHints::overflowed(),
             stored,
             unsaved_rows: 0,
             buffer: Vec::new(),
@@ -86,6 +106,14 @@ impl KeyMap {
         let header = &mut Arc::make_mut(&mut self.stored).header;
         header.scanned = catalog.applied;
         header.scanned_us = catalog.stamp;
+        self
+    }
+
+    /// Makes an empty map store the place of each winner, for the table's children. Its rows must
+    /// be read at the index `through`, or later.
+    #[must_use]
+    pub fn with_places(mut self, through: LogIndex) -> Self {
+        self.places = Some(through);
         self
     }
 
@@ -161,20 +189,55 @@ impl KeyMap {
         self.state(row.key).is_some_and(|state| state.outranks(row))
     }
 
+    /// The state of a parent, in a map with places.
+    pub(super) fn parent_state(&self, key: KeyHash) -> ParentState {
+        let state = self.state(key);
+        state.map_or(ParentState::Unknown, |state| state.parent_state())
+    }
+
+    /// The `_seq` of the winner, which may be a deletion or an erased row.
+    pub(super) fn winner_seq(&self, key: KeyHash) -> Option<i64> {
+        Some(self.state(key)?.winner?.seq)
+    }
+
+    /// Sets the place of a key's winner, if that is still the row `seq`.
+    pub(super) fn move_winner(&mut self, key: KeyHash, seq: i64, place: Place) {
+        let mut state = self.state(key).unwrap_or_default();
+        let old = state.parent_state();
+        let new = ParentState::At(place);
+        let winner = state.winner.as_mut().filter(|one| one.seq == seq);
+        let Some(winner) = winner.filter(|one| !one.is_deletion && old != new) else {
+            return;
+        };
+        winner.place = Some(place);
+        let mut entry = Vec::new();
+        state.encode(key, &mut entry);
+        self.recent.set(key, &entry);
+        self.unsaved_rows += 1;
+        self.hints.record(old, new);
+        // The repair may have left its children waiting.
+        self.hints.has_new_keys = true;
+    }
+
     /// Adds a row. Returns the `_seq` of the row that is outranked as a result, which may be its
     /// own. Deletions are never returned: they are not in effect even if they win.
     pub(super) fn offer(&mut self, row: &Candidate<'_>) -> Option<i64> {
         if row.seq < self.from {
             return None;
         }
+        if row.arrived() < self.from {
+            // The replacement has hidden its original, but not this copy.
+            return (!row.is_deletion).then_some(row.seq);
+        }
         self.unsaved_rows += 1;
         let mut buffer = std::mem::take(&mut self.buffer);
         let known = self.state(row.key);
         let is_new = known.is_none();
+        let old = known.map_or(ParentState::Unknown, |state| state.parent_state());
         let mut state = known.unwrap_or_default();
         let loser = if self.is_reset(row) {
             state.reset = state.reset.max(Some(row.seq));
-            state.winner.take_if(|winner| winner.seq <= row.seq)
+            state.winner.take_if(|winner| winner.arrived() <= row.seq)
         } else if state.outranks(row) {
             self.buffer = buffer;
             return (!row.is_deletion).then_some(row.seq);
@@ -182,10 +245,14 @@ impl KeyMap {
             state.winner.replace(*row)
         };
         let loser = loser.filter(|one| !one.is_deletion).map(|one| one.seq);
+        let new = state.parent_state();
         state.encode(row.key, &mut buffer);
         self.recent.set(row.key, &buffer);
         self.buffer = buffer;
         self.keys += u64::from(is_new);
+        if self.places.is_some() {
+            self.hints.record(old, new);
+        }
         loser
     }
 
@@ -232,6 +299,7 @@ impl KeyMap {
         let mut base = KeyCheckpoint::clone(&self.stored);
         base.header.index = index;
         base.header.keys = self.keys;
+        base.header.places = self.places;
         KeyFlush {
             recent,
             base,

@@ -19,7 +19,8 @@ use tagma_core::{
 use super::{
     checkpoint::{KeyCheckpoint, KeyFlush, KeySpace},
     key_map::{Candidate, KeyMap, PREFETCHED_KEYS},
-    row_keys::KeyHash,
+    places::Place,
+    row_keys::{KeyHash, NumberColumn},
 };
 use crate::{Error, PreparedWrite, Result};
 
@@ -48,6 +49,17 @@ pub(crate) struct BatchChanges {
     tables: BTreeMap<Name, ChangedRows>,
 }
 
+/// A row of a write that can change other rows.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct StoredRow {
+    /// Its position in the write.
+    pub(crate) row: usize,
+    /// Its `_seq` if it was a dead letter, and otherwise its number in the entry.
+    pub(crate) number: i64,
+    /// Its origin or guest slot; 0 for a deletion of a table-wide key.
+    pub(crate) origin: i64,
+}
+
 #[derive(Debug, Default)]
 struct ChangedRows {
     outranked: Vec<i64>,
@@ -64,7 +76,21 @@ fn placed(number: i64, index: LogIndex) -> i64 {
     (index.0.cast_signed() << ROW_BITS) + number % i64::from(ROWS_PER_ENTRY_MAX)
 }
 
+/// The error for a map that the caller should have loaded.
+pub(super) fn not_loaded(table: &Name) -> Error {
+    let message = format!("the keys of table `{table}` are not loaded");
+    Error::new(ErrorKind::Internal, message)
+}
+
 impl KeyMaps {
+    pub(super) fn get(&self, table: &Name) -> Option<&KeyMap> {
+        Some(&self.0.get(table)?.map)
+    }
+
+    pub(super) fn get_mut(&mut self, table: &Name) -> Option<&mut KeyMap> {
+        Some(&mut self.0.get_mut(table)?.map)
+    }
+
     /// Whether it has the map of a table.
     pub fn has(&self, table: &Name) -> bool {
         self.0.contains_key(table)
@@ -165,8 +191,7 @@ impl BatchChanges {
         Self { chain, tables }
     }
 
-    /// Adds a write. `stored` has the position in the write and the number of each stored row: its
-    /// `_seq` if it was a dead letter, and otherwise its number in the entry.
+    /// Adds the stored rows of a write.
     ///
     /// # Errors
     /// Internal if the table has table-wide keys and no map.
@@ -174,7 +199,7 @@ impl BatchChanges {
         &mut self,
         maps: &mut KeyMaps,
         write: &PreparedWrite,
-        stored: &[(usize, i64)],
+        stored: &[StoredRow],
     ) -> Result<()> {
         if stored.is_empty() {
             return Ok(());
@@ -184,21 +209,25 @@ impl BatchChanges {
             None => PROVISIONAL + (self.chain.cast_signed() << ROW_BITS),
         };
         let changed = self.tables.entry(write.table.name.clone()).or_default();
-        let deletions = stored.iter().filter(|(row, _)| write.is_deletion(*row));
-        let deletions = deletions.map(|(_, number)| base + number);
+        let deletions = stored.iter().filter(|one| write.is_deletion(one.row));
+        let deletions = deletions.map(|one| base + one.number);
         changed.deletions.extend(deletions.clone());
         if !write.table.has_table_keys() {
             return Ok(());
         }
         // These markers belong to no person, so readers must not see them.
         changed.outranked.extend(deletions);
-        let tracked = maps.0.get_mut(&write.table.name).ok_or_else(|| {
-            let message = format!("the keys of table `{}` are not loaded", write.table.name);
-            Error::new(ErrorKind::Internal, message)
-        })?;
+        // The map would not report an original that it takes for a deletion.
+        changed.outranked.extend(write.copied_seqs());
+        let tracked = maps.0.get_mut(&write.table.name);
+        let tracked = tracked.ok_or_else(|| not_loaded(&write.table.name))?;
+        let has_places = tracked.map.places.is_some();
+        let time = write.table.time.as_ref().filter(|_| has_places);
+        let times = NumberColumn::new(&write.columns, time.map(Name::as_str))?;
+        let arrivals = NumberColumn::arrivals(&write.columns, &write.table)?;
         let mut keys = tracked.map.keys_of(&write.columns)?;
-        let hashes = Vec::from_iter(stored.iter().map(|(row, _)| keys.hash(*row)));
-        for (position, (row, number)) in stored.iter().enumerate() {
+        let hashes = Vec::from_iter(stored.iter().map(|one| keys.hash(one.row)));
+        for (position, one) in stored.iter().enumerate() {
             if position.is_multiple_of(PREFETCHED_KEYS) {
                 let end = hashes.len().min(position + PREFETCHED_KEYS);
                 tracked.map.prefetch(&hashes[position..end]);
@@ -208,9 +237,14 @@ impl BatchChanges {
             };
             changed.outranked.extend(tracked.map.offer(&Candidate {
                 key,
-                version: keys.version(*row),
-                seq: base + number,
-                is_deletion: write.is_deletion(*row),
+                version: keys.version(one.row),
+                seq: base + one.number,
+                arrival: arrivals.get(one.row),
+                place: has_places.then(|| Place {
+                    origin: one.origin,
+                    time: times.get(one.row),
+                }),
+                is_deletion: write.is_deletion(one.row),
             }));
         }
         let hashes = hashes.into_iter().flatten().collect();

@@ -2,11 +2,14 @@
 
 mod accounts;
 pub(crate) mod checkpoint;
+pub(crate) mod children;
 pub(crate) mod dump;
 mod entry;
 mod generation;
 pub(crate) mod key_map;
 pub(crate) mod key_maps;
+pub(crate) mod parent_keys;
+pub(crate) mod places;
 mod recent;
 mod row_keys;
 pub(crate) mod scans;

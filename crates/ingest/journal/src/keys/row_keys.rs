@@ -7,7 +7,10 @@ use arrow::{
     buffer::NullBuffer,
     datatypes::{DataType, Date32Type, Decimal128Type, Int64Type, TimestampMicrosecondType},
 };
-use tagma_core::ErrorKind;
+use tagma_core::{
+    ErrorKind,
+    schema::{ARRIVAL, Name, TableSchema},
+};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::{Error, Result};
@@ -38,6 +41,9 @@ pub(super) struct RowKeys<'a> {
     seed: u64,
     buffer: Vec<u8>,
 }
+
+/// An optional column of integers, dates or timestamps.
+pub(super) struct NumberColumn<'a>(Option<Column<'a>>);
 
 struct Column<'a> {
     nulls: Option<&'a NullBuffer>,
@@ -90,14 +96,7 @@ impl<'a> RowKeys<'a> {
         version: Option<&str>,
         seed: u64,
     ) -> Result<Self> {
-        let column = |name: &str| {
-            rows.column_by_name(name)
-                .and_then(Column::of)
-                .ok_or_else(|| {
-                    let message = format!("the rows have no key or version column `{name}`");
-                    Error::new(ErrorKind::Internal, message)
-                })
-        };
+        let column = |name: &str| Column::named(rows, name);
         Ok(Self {
             key: key.iter().map(|name| column(name)).collect::<Result<_>>()?,
             version: version.map(column).transpose()?,
@@ -106,8 +105,24 @@ impl<'a> RowKeys<'a> {
         })
     }
 
+    /// The keys in the columns `key`, without versions.
+    ///
+    /// # Errors
+    /// As [`RowKeys::new`].
+    pub(super) fn of_columns(rows: &'a RecordBatch, key: &[Name], seed: u64) -> Result<Self> {
+        let key = Vec::from_iter(key.iter().map(ToString::to_string));
+        Self::new(rows, &key, None, seed)
+    }
+
     /// `None` if the key has a null. Key files store these hashes.
     pub(super) fn hash(&mut self, row: usize) -> Option<KeyHash> {
+        let seed = self.seed;
+        let hash = xxh3_128_with_seed(self.encoded(row)?, seed);
+        Some(KeyHash([0, 32, 64].map(|shift| (hash >> shift) as u32)))
+    }
+
+    /// The bytes that are hashed; `None` if the key has a null.
+    pub(super) fn encoded(&mut self, row: usize) -> Option<&[u8]> {
         self.buffer.clear();
         for column in &self.key {
             match column.cell(row) {
@@ -120,8 +135,7 @@ impl<'a> RowKeys<'a> {
                 }
             }
         }
-        let hash = xxh3_128_with_seed(&self.buffer, self.seed);
-        Some(KeyHash([0, 32, 64].map(|shift| (hash >> shift) as u32)))
+        Some(self.buffer.as_slice())
     }
 
     /// Null in a table without a version.
@@ -131,7 +145,41 @@ impl<'a> RowKeys<'a> {
     }
 }
 
+impl<'a> NumberColumn<'a> {
+    /// Without a name, every value is null.
+    ///
+    /// # Errors
+    /// As [`RowKeys::new`].
+    pub(super) fn new(rows: &'a RecordBatch, name: Option<&str>) -> Result<Self> {
+        Ok(Self(
+            name.map(|name| Column::named(rows, name)).transpose()?,
+        ))
+    }
+
+    /// The `_arrival` of rows of `table`, which only a child has.
+    ///
+    /// # Errors
+    /// As [`RowKeys::new`].
+    pub(super) fn arrivals(rows: &'a RecordBatch, table: &TableSchema) -> Result<Self> {
+        Self::new(rows, table.parent_key().map(|_| ARRIVAL))
+    }
+
+    pub(super) fn get(&self, row: usize) -> Option<i64> {
+        match self.0.as_ref()?.cell(row) {
+            Cell::Number(number) => i64::try_from(number).ok(),
+            Cell::Null | Cell::Text(_) => None,
+        }
+    }
+}
+
 impl<'a> Column<'a> {
+    fn named(rows: &'a RecordBatch, name: &str) -> Result<Self> {
+        rows.column_by_name(name).and_then(Self::of).ok_or_else(|| {
+            let message = format!("the rows have no key or version column `{name}`");
+            Error::new(ErrorKind::Internal, message)
+        })
+    }
+
     fn of(array: &'a ArrayRef) -> Option<Self> {
         let values = match array.data_type() {
             DataType::Boolean => Values::Bool(array.as_boolean()),

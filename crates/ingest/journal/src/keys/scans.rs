@@ -15,7 +15,8 @@ use super::{
     checkpoint::KeySpace,
     dump::DumpComparison,
     key_map::{Candidate, KeyMap},
-    row_keys::ByKey,
+    places::StoredPlaces,
+    row_keys::{ByKey, NumberColumn},
 };
 use crate::{Error, Result};
 
@@ -58,6 +59,10 @@ fn visit_rows(
         return Err(Error::new(ErrorKind::Corrupt, message));
     };
     let mut row_keys = keys.keys_of(&rows)?;
+    let arrivals = NumberColumn::arrivals(&rows, keys.table())?;
+    let time = keys.table().time.as_ref();
+    let places = keys.places.map(|_| StoredPlaces::new(&rows, time));
+    let places = places.transpose()?;
     let mut keyless = Vec::new();
     for row in 0..rows.num_rows() {
         let Some(key) = row_keys.hash(row) else {
@@ -68,6 +73,8 @@ fn visit_rows(
             key,
             version: row_keys.version(row),
             seq: seqs[row],
+            arrival: arrivals.get(row),
+            place: places.as_ref().map(|places| places.get(row)),
             is_deletion: deletions.value(row),
         };
         let has_person = oneids[row] != 0;
@@ -86,6 +93,7 @@ fn scan(map: &KeyMap, rows: ScannedRows) -> KeyScan {
         table: map.table().clone(),
         from: map.first_seq(),
         rows,
+        places: map.places.is_some(),
     }
 }
 
@@ -162,7 +170,11 @@ impl KeyReader for KeyRebuild {
     fn next_scan(&mut self) -> Option<KeyScan> {
         self.is_collecting = self.ranked.is_some() && self.scans == 0 && !self.is_collecting;
         if let Some(ranked) = self.ranked.as_ref().filter(|_| self.is_collecting) {
-            return Some(scan(ranked, ScannedRows::NotOutranked));
+            // `map` reads this scan too.
+            return Some(KeyScan {
+                from: ranked.first_seq(),
+                ..scan(&self.map, ScannedRows::NotOutranked)
+            });
         }
         self.scans += 1;
         let rows = match self.scans {
@@ -201,7 +213,7 @@ impl KeyReader for KeyRebuild {
             }
             let is_early = end.is_some_and(|end| row.seq < end);
             let has_lost_winner = ranked.is_some_and(|keys| {
-                row.seq >= keys.first_seq() && keys.version_of(row.key).is_none()
+                row.arrived() >= keys.first_seq() && keys.version_of(row.key).is_none()
             });
             let loser = if has_lost_winner {
                 Some(row.seq)
@@ -273,7 +285,7 @@ impl KeyReader for ReplacedKeys {
                 _ => {}
             }
             if old.is_reset(row) == resets_only {
-                if row.seq < before {
+                if row.arrived() < before {
                     old.offer(row);
                 } else {
                     new.offer(row);
@@ -375,7 +387,12 @@ impl KeyReader for ErasedKeys {
             _ => return None,
         };
         let table = self.keys.table().clone();
-        Some(KeyScan { table, from, rows })
+        Some(KeyScan {
+            table,
+            from,
+            rows,
+            places: false,
+        })
     }
 
     fn add(&mut self, rows: Bytes) -> Result<()> {
@@ -386,7 +403,7 @@ impl KeyReader for ErasedKeys {
             if number == 1 {
                 gone.insert(row.key, ());
                 own.insert(row.seq);
-            } else if number == 2 && !row.is_deletion {
+            } else if number == 2 && !row.is_deletion && !own.contains(&row.seq) {
                 gone.remove(&row.key);
             } else if number == 3 && gone.contains_key(&row.key) && !own.contains(&row.seq) {
                 others.push(row.seq);

@@ -7,13 +7,17 @@ use rand::{Rng, SeedableRng, rngs::StdRng, seq::SliceRandom};
 use tagma_core::{
     ErrorKind, LogIndex, RowSeq,
     row_changes::{HiddenRows, IS_DELETION, ScannedRows},
-    schema::{Column, ColumnType, KeyScope, Name, TableKind, TableSchema},
+    schema::{
+        ARRIVAL, Column, ColumnType, KeyScope, Name, Parent, ParentLink, TableKind, TableSchema,
+    },
 };
 use tagma_identity::file::MapDirectory;
 
 use super::{
+    entry::{Entry, KeyState},
     key_map::Candidate,
-    key_maps::BatchChanges,
+    key_maps::{BatchChanges, StoredRow},
+    places::{ParentState, Place},
     row_keys::{Cell, KeyHash},
 };
 use crate::{
@@ -28,6 +32,7 @@ struct Row {
     key: i64,
     version: Option<i64>,
     is_deletion: bool,
+    arrival: Option<i64>,
 }
 
 fn table(scope: KeyScope, version: ColumnType) -> TableSchema {
@@ -56,14 +61,24 @@ fn batch(table: &TableSchema, rows: &[Row]) -> RecordBatch {
         _ => numbers(|row| row.version),
     };
     let flags = Vec::from_iter(rows.iter().map(|row| row.is_deletion));
-    let columns: [(&str, ArrayRef); 5] = [
+    let columns: [(&str, ArrayRef); 6] = [
         ("oneid", numbers(|row| Some(row.oneid))),
         ("_seq", numbers(|row| Some(row.seq))),
         ("k", numbers(|row| Some(row.key))),
         ("v", versions),
+        (ARRIVAL, numbers(|row| row.arrival)),
         (IS_DELETION, Arc::new(BooleanArray::from(flags))),
     ];
     RecordBatch::try_from_iter(columns).expect("columns of equal length")
+}
+
+fn stored_rows(count: usize) -> Vec<StoredRow> {
+    let stored = (0..count).zip(0..).map(|(row, number)| StoredRow {
+        row,
+        number,
+        origin: 1,
+    });
+    stored.collect()
 }
 
 fn space(directory: &Path, rows: usize) -> KeySpace {
@@ -105,6 +120,7 @@ fn random_rows(random: &mut StdRng, index: LogIndex) -> Vec<Row> {
             key: random.random_range(0..12),
             version: random.random_bool(0.8).then(|| random.random_range(0..5)),
             is_deletion,
+            arrival: None,
         }
     };
     (0..6).map(row).collect()
@@ -144,7 +160,7 @@ fn batches_in_flight_and_rebuilds_outrank_exactly_the_rows_that_are_not_in_effec
             let mut write = fixture::write(1, chain, 0);
             (write.table, write.columns) = (Arc::new(table.clone()), batch(&table, &rows));
             write.deleted = rows.iter().map(|row| row.is_deletion).collect();
-            let stored = Vec::from_iter((0..rows.len()).zip(0..));
+            let stored = stored_rows(rows.len());
             let mut changes = BatchChanges::new(chain);
             changes.add(&mut maps, &write, &stored).expect("added");
             let needed = changes.waits_for().unwrap_or(0);
@@ -173,6 +189,144 @@ fn batches_in_flight_and_rebuilds_outrank_exactly_the_rows_that_are_not_in_effec
     }
 }
 
+fn arrived(row: &Row) -> i64 {
+    row.arrival.unwrap_or(row.seq)
+}
+
+/// The arrivals of the rows from `from` on that are not `outranked`, ascending.
+fn shown_arrivals(rows: &[Row], from: i64, outranked: &dyn Fn(i64) -> bool) -> Vec<i64> {
+    let shown = rows.iter().filter(|row| row.seq >= from);
+    let shown = shown.filter(|row| !row.is_deletion && !outranked(row.seq));
+    let mut arrivals = Vec::from_iter(shown.map(arrived));
+    arrivals.sort_unstable();
+    arrivals
+}
+
+/// The rows that are no copies, in their order of arrival.
+fn originals(rows: &[Row]) -> Vec<Row> {
+    let mut rows = Vec::from_iter(rows.iter().copied().filter(|row| row.arrival.is_none()));
+    rows.sort_by_key(|row| row.seq);
+    rows
+}
+
+/// Random rows with copies of winners among them, in the order in which a map has accepted them.
+/// Some rows are dead letters that are replayed later.
+fn history_with_copies(table: &TableSchema, seed: u64) -> Vec<Row> {
+    let mut random = StdRng::seed_from_u64(seed);
+    let mut map = KeyMap::new(table, 0);
+    let mut outranked: BTreeSet<i64> = BTreeSet::new();
+    let mut all: Vec<Row> = Vec::new();
+    let mut letters: Vec<Row> = Vec::new();
+    for index in 1..15 {
+        let replayed = std::mem::take(&mut letters);
+        let winners = all.iter().filter(|row| !row.is_deletion);
+        let winners = winners.filter(|row| !outranked.contains(&row.seq));
+        let copies = (0..).zip(winners).map(|(number, row)| Row {
+            seq: RowSeq::new(LogIndex(index * 2), number).unwrap().0,
+            arrival: Some(arrived(row)),
+            ..*row
+        });
+        let mut rows = Vec::from_iter(copies.filter(|_| random.random_bool(0.5)));
+        rows.extend(replayed);
+        rows.extend(random_rows(&mut random, LogIndex(index * 2 + 1)));
+        letters.extend(rows.pop_if(|row| !row.is_deletion));
+        for row in &rows {
+            outranked.extend(
+                map.offer(&Candidate {
+                    key: KeyHash([row.key as u32; 3]),
+                    version: row
+                        .version
+                        .map_or(Cell::Null, |one| Cell::Number(one.into())),
+                    seq: row.seq,
+                    arrival: row.arrival,
+                    place: None,
+                    is_deletion: row.is_deletion,
+                }),
+            );
+        }
+        all.extend(rows);
+        let shown = shown_arrivals(&all, 0, &|seq| outranked.contains(&seq));
+        let expected = Vec::from_iter(in_effect(&originals(&all)));
+        assert_eq!(shown, expected, "seed {seed}, batch {index}");
+    }
+    all
+}
+
+#[test]
+fn a_copy_ranks_like_its_original() {
+    let mut table = table(KeyScope::Table, ColumnType::Int);
+    table.parent = Some(Parent {
+        table: Name::new("orders").expect("a name"),
+        link: ParentLink::Key(table.key.clone()),
+    });
+    let space = KeySpace::default();
+    let end_of = |index| RowSeq::end_of(LogIndex(index)).0;
+    for seed in 0..20 {
+        let mut all = history_with_copies(&table, seed);
+        all.shuffle(&mut StdRng::seed_from_u64(seed));
+        let from = end_of(seed);
+        let effect = |rows: &[Row]| {
+            let mut replaced = ReplacedKeys::new(&table, 0, from, &space);
+            read(&mut replaced, rows).expect("read");
+            let mut comparison = DumpComparison::new(Vec::new(), 0, 0);
+            replaced.add_to(&mut comparison);
+            comparison.effect(from)
+        };
+        assert_eq!(effect(&all), effect(&originals(&all)), "seed {seed}");
+
+        // An undo takes the copies of its rows along.
+        let undone = end_of(20)..end_of(25);
+        all.retain(|row| !undone.contains(&arrived(row)));
+        let map = KeyMap::new(&table, from);
+        let mut rebuild = KeyRebuild::of_map(map, &space).with_outranked(Vec::new(), 0);
+        read(&mut rebuild, &all).expect("read");
+        let (_, outranked) = rebuild.finish();
+        let shown = shown_arrivals(&all, from, &|seq| outranked.contains(seq));
+        let mut kept = originals(&all);
+        kept.retain(|row| row.seq >= from);
+        assert_eq!(shown, Vec::from_iter(in_effect(&kept)), "seed {seed}");
+    }
+}
+
+#[test]
+fn places_and_arrivals_have_a_stable_format() {
+    let key = KeyHash([0; 3]);
+    let place = Place {
+        origin: 3,
+        time: None,
+    };
+    let winner = Candidate {
+        key,
+        version: Cell::Text("v"),
+        seq: 2,
+        arrival: Some(4),
+        place: Some(place),
+        is_deletion: false,
+    };
+    let state = KeyState {
+        reset: Some(1),
+        winner: Some(winner),
+    };
+    let mut bytes = Vec::new();
+    state.encode(key, &mut bytes);
+    let fields = [
+        "e3",
+        "0100000000000000",
+        "0200000000000000",
+        "0300000000000000",
+        "0000000000000080",
+        "0400000000000000",
+        "0100000076",
+    ];
+    assert_eq!(hex::encode(&bytes[12..]), fields.concat());
+    bytes.push(0);
+    let state = Entry::first(&bytes).state();
+    assert_eq!(state.parent_state(), ParentState::At(place));
+    let winner = state.winner.expect("a winner");
+    let found = (winner.seq, winner.arrival, winner.version);
+    assert_eq!(found, (2, Some(4), Cell::Text("v")));
+}
+
 /// Rows of (OneID, key, version), numbered from 1. OneID 0 makes a deletion.
 fn numbered(rows: &[(i64, i64, i64)]) -> Vec<Row> {
     let row = |(seq, (oneid, key, version)): (i64, &(i64, i64, i64))| Row {
@@ -181,6 +335,7 @@ fn numbered(rows: &[(i64, i64, i64)]) -> Vec<Row> {
         key: *key,
         version: Some(*version),
         is_deletion: *oneid == 0,
+        arrival: None,
     };
     (1..).zip(rows).map(row).collect()
 }
@@ -234,6 +389,8 @@ fn memory_and_files_stay_bounded_while_every_key_is_rewritten() {
             key: *key,
             version: Cell::Number(i128::from(seq) << 48),
             seq,
+            arrival: None,
+            place: None,
             is_deletion: false,
         };
         assert_eq!(map.offer(&row), (seq >= 10_000).then_some(seq - 10_000));

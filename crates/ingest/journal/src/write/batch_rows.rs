@@ -7,6 +7,9 @@
 //! have such numbers for what they tell of people; they themselves keep the `_seq` that they have,
 //! and move.
 
+#[path = "related_rows.rs"]
+mod related_rows;
+
 use std::collections::BTreeMap;
 
 use arrow::error::ArrowError;
@@ -27,6 +30,7 @@ use super::{
     request::{PreparedWrite, RowIdentifier},
     section_draft::{Addressed, Arrival, SectionDrafts},
 };
+use crate::keys::key_maps::StoredRow;
 
 /// Rows of a batch by shard and table.
 pub(super) struct BatchRows<'a> {
@@ -45,8 +49,10 @@ pub(super) struct BatchRows<'a> {
     merges: BTreeMap<ShardId, Merges>,
     dead: DeadLetters,
     reread: BTreeMap<ShardId, ReplayedRanges>,
-    /// The position and number of each stored row of the last write, if it can change other rows.
-    pub(super) stored: Vec<(usize, i64)>,
+    /// The stored rows of the last write that can change other rows.
+    pub(super) stored: Vec<StoredRow>,
+    /// The number of rows of the last write that are stored as guests' rows.
+    pub(super) guests: u64,
 }
 
 /// Identifiers that rules have left out, given out record by record.
@@ -143,6 +149,7 @@ impl<'a> BatchRows<'a> {
             dead: DeadLetters::default(),
             reread: BTreeMap::new(),
             stored: Vec::new(),
+            guests: 0,
         }
     }
 
@@ -155,6 +162,7 @@ impl<'a> BatchRows<'a> {
         write: &PreparedWrite,
         resolutions: &[Resolution],
     ) -> Result<BatchRequest, ArrowError> {
+        self.guests = 0;
         if self.is_plain(write, resolutions) {
             return Ok(self.add_plain(write, resolutions));
         }
@@ -251,6 +259,9 @@ impl<'a> BatchRows<'a> {
                 Resolution::Rejected(Rejection::NoIdentifier) if write.is_deletion(row) => {
                     self.add_without_person(write, row, &mut shards);
                 }
+                Resolution::Rejected(Rejection::NoIdentifier) if write.table.guests.is_some() => {
+                    self.add_guest(write, row, &mut shards)?;
+                }
                 Resolution::Rejected(rejection) => {
                     rejected += 1;
                     let source_row = write.source_rows[row];
@@ -267,7 +278,7 @@ impl<'a> BatchRows<'a> {
                     let rows = shards.entry(oneid.shard());
                     let rows = rows.or_insert_with(|| Addressed::of(write));
                     rows.take.push(row as u32);
-                    let own = self.store(write, row, number);
+                    let own = self.store(write, row, number, origin.get());
                     rows.hidden.push(oneid, own, origin);
                     rows.hidden
                         .name(named.kept().map(|known| known.identifier.hash));
@@ -312,17 +323,21 @@ impl<'a> BatchRows<'a> {
         let rows = shards.entry(self.dead_shard);
         let rows = rows.or_insert_with(|| Addressed::of(write));
         rows.take.push(row as u32);
-        rows.hidden.push_nobody(self.store(write, row, number));
+        rows.hidden.push_nobody(self.store(write, row, number, 0));
         rows.hidden.name([]);
     }
 
     /// Records that a row is stored. Returns `number`, or its `_seq` if it was a dead letter.
-    fn store(&mut self, write: &PreparedWrite, row: usize, number: i64) -> i64 {
-        let own = self.leave_letters(write, row).unwrap_or(number);
+    fn store(&mut self, write: &PreparedWrite, row: usize, number: i64, origin: i64) -> i64 {
+        let number = self.leave_letters(write, row).unwrap_or(number);
         if write.is_deletion(row) || write.table.has_table_keys() {
-            self.stored.push((row, own));
+            self.stored.push(StoredRow {
+                row,
+                number,
+                origin,
+            });
         }
-        own
+        number
     }
 
     /// Adds the rows of a write that are addressed by OneID, before [`BatchRows::add`] counts them.
@@ -358,7 +373,7 @@ impl<'a> BatchRows<'a> {
         for row in 0..write.source_rows.len() {
             self.dead_rows_before(write, row, dead);
             let number = self.number();
-            hidden.push_nobody(self.store(write, row, number));
+            hidden.push_nobody(self.store(write, row, number, 0));
         }
         let rows = hidden.before(&write.columns)?;
         if rows.num_rows() == 0 {

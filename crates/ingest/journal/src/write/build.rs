@@ -9,7 +9,8 @@ use arrow::error::ArrowError;
 use tagma_core::{
     ErrorKind, OneId, ShardId, Term,
     catalog::{
-        BatchRequest, CreatedPeople, LetterReplay, PeopleList, ProducerId, RuleCounts, TableRows,
+        BatchRequest, CreatedPeople, LetterReplay, PeopleList, ProducerId, RequestGuests,
+        RowCopies, RuleCounts, TableRows,
     },
     known_bug,
     quality::LoadCounts,
@@ -23,7 +24,7 @@ use tagma_store::Nonce;
 use super::{
     batch_rows::BatchRows,
     built_in_rows::MergeRow,
-    deletions,
+    child_rows, deletions,
     request::PreparedWrite,
     section_draft::SectionDrafts,
     suppression::{ARRIVED_EARLY, SuppressionFilter},
@@ -101,6 +102,10 @@ pub struct BuiltBatch {
     pub replays: Vec<LetterReplay>,
     /// The position of each write with dropped rows of erased people, and their number.
     pub suppressed: Vec<(u32, u64)>,
+    /// Those of the writes whose rows are copies of children, ascending.
+    pub copies: Vec<RowCopies>,
+    /// Those of the writes that store guests' rows, ascending.
+    pub guests: Vec<RequestGuests>,
 }
 
 /// What a batch is built upon.
@@ -130,12 +135,11 @@ pub fn build_batch(
     ground: &mut BatchContext,
     keys: &mut KeyMaps,
 ) -> Result<(BuiltBatch, ObjectDraft)> {
-    let filtered = SuppressionFilter::new(&ground.map, ground.now_us).apply(writes)?;
+    let suppressed = SuppressionFilter::new(&ground.map, ground.now_us).apply(writes)?;
     deletions::skip_unknown_people(writes, &ground.map)?;
-    let writes = &*writes;
     let mut changes = BatchChanges::new(ground.chain);
     let mut resolved = resolve(writes, ground)?;
-    resolved.layer.suppress(&filtered.early_rows, ARRIVED_EARLY);
+    resolved.layer.suppress(&suppressed, ARRIVED_EARLY);
     let mut batch = BatchRows::new(
         ground.placement.shard_count,
         ground.chain,
@@ -146,17 +150,30 @@ pub fn build_batch(
     let mut counts = BTreeMap::new();
     let mut rest = resolved.resolutions.as_slice();
     let merges = BatchMerges::of(&resolved);
-    for write in writes {
+    let survivor = |person: OneId| merges.survivor(ground.map.forest().root(person));
+    let mut guests = Vec::new();
+    for (request, write) in (0..).zip(writes.iter_mut()) {
         if let Some(people) = write.people() {
-            let survivor = |person| merges.survivor(ground.map.forest().root(person));
             batch.add_addressed(write, people, survivor);
         }
         let (own, later) = rest.split_at(write.ends.len());
         rest = later;
-        requests.push(batch.add(write, own).map_err(internal)?);
+        if write.table.parent_key().is_some() {
+            let places = child_rows::place(write, keys, &ground.map, &suppressed)?;
+            requests.push(batch.add_children(write, &places, survivor));
+        } else {
+            requests.push(batch.add(write, own).map_err(internal)?);
+        }
         changes.add(keys, write, &batch.stored)?;
         tally::add(&mut counts, write, own);
+        if write.relations.has_children && write.suppressed > 0 {
+            // The children that wait for a dropped parent must be erased.
+            keys.recount_waiting(&write.table.name);
+        }
+        let rows = batch.guests;
+        guests.extend((rows > 0).then_some(RequestGuests { request, rows }));
     }
+    let writes = &*writes;
     for merge in merge_rows(writes, &resolved, &merges) {
         batch.merged(&merge);
     }
@@ -181,7 +198,9 @@ pub fn build_batch(
         positions: positions(writes),
         counts: counts.into_iter().collect(),
         replays: replays(writes),
-        suppressed: filtered.dropped,
+        suppressed: dropped_rows(writes),
+        copies: copies(writes),
+        guests,
     };
     let draft = ObjectDraft {
         place: (ground.term, ground.chain),
@@ -205,6 +224,19 @@ fn replays(writes: &[PreparedWrite]) -> Vec<LetterReplay> {
         })
     });
     replays.collect()
+}
+
+fn dropped_rows(writes: &[PreparedWrite]) -> Vec<(u32, u64)> {
+    let counts = (0..).zip(writes.iter().map(|write| write.suppressed));
+    counts.filter(|(_, rows)| *rows > 0).collect()
+}
+
+fn copies(writes: &[PreparedWrite]) -> Vec<RowCopies> {
+    let copies = (0..).zip(writes).filter_map(|(request, write)| {
+        let of = write.copied()?.of;
+        Some(RowCopies { request, of })
+    });
+    copies.collect()
 }
 
 /// The last position that each producer told.
@@ -305,8 +337,10 @@ fn table_rows(writes: &[PreparedWrite], requests: &[BatchRequest]) -> Vec<TableR
     let mut tables: BTreeMap<&Name, (u64, u64, bool)> = BTreeMap::new();
     for (write, request) in writes.iter().zip(requests) {
         let (rows, bytes, has_deletions) = tables.entry(&write.table.name).or_default();
-        *rows += request.rows;
-        *bytes += write.bytes as u64;
+        if write.copied().is_none() {
+            *rows += request.rows;
+            *bytes += write.bytes as u64;
+        }
         *has_deletions |= write.deleted.contains(&true);
     }
     let tables = tables.into_iter();

@@ -50,6 +50,9 @@ pub(crate) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite
         outcome_filter: None,
         key: Vec::new(),
         version: None,
+        parent: None,
+        guests: None,
+        derivation: None,
     };
     let raw = RawWrite {
         producer: ProducerId(producer),
@@ -64,6 +67,7 @@ pub(crate) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite
         position: None,
         people: None,
         letters: None,
+        copies: None,
         reservation: None,
     };
     PreparedWrite {
@@ -74,6 +78,7 @@ pub(crate) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite
         sequence,
         source: String::new(),
         table: Arc::new(table),
+        relations: Default::default(),
         columns: RecordBatch::new_empty(Arc::new(Schema::empty())),
         source_rows: Vec::new(),
         request_rows: Vec::new(),

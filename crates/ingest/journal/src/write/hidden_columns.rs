@@ -86,7 +86,12 @@ impl HiddenColumns {
 
     /// A row of nobody.
     pub(super) fn push_nobody(&mut self, row: i64) {
-        self.oneids.push(0);
+        self.push_unowned(0, row);
+    }
+
+    /// A row whose `oneid` is no person's: a guest's row, or a child that waits.
+    pub(super) fn push_unowned(&mut self, oneid: i64, row: i64) {
+        self.oneids.push(oneid);
         self.rows.push(row);
     }
 

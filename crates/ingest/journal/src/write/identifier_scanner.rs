@@ -1,7 +1,8 @@
 //! Finds the identifiers in rows that were not resolved: dead letters and rows of a source.
 //!
 //! A dead letter has no OneID, so an erasure finds it by these hashes. If it has a usable value in
-//! an identifier column, only those columns count. Otherwise every field and word does.
+//! an identifier column, only those columns count. Otherwise every field and word does. The
+//! dead letter of a child is also found by the hash of its parent's key.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,6 +11,8 @@ use imbl::OrdMap;
 use tagma_cells::{cells, key_column};
 use tagma_core::schema::{IdentifierType, Name, Normalizer, TableSchema};
 use tagma_identity::{HashKey, IdentifierHash, Normalized, RecordIdentifier, TypeRule};
+
+use super::parent_suppression::key_of_letter;
 
 /// A shorter number outside an identifier column is probably a quantity or a year.
 const NUMBER_DIGITS_MIN: usize = 5;
@@ -58,6 +61,14 @@ impl IdentifierScanner {
             self.add_tokens(table, original, first, &mut found);
             return found;
         };
+        let value_of = |column: &str| {
+            let is_own = |name: &Name| name.as_str() == column;
+            let cell = cells
+                .iter()
+                .find(|cell| cell.0.as_ref().is_some_and(is_own));
+            cell.map(|(_, value)| value.as_str())
+        };
+        found.extend(table.and_then(|table| key_of_letter(table, &self.key, value_of)));
         let mut has_usable = false;
         for (kind, column) in table.iter().flat_map(|table| &table.identifiers) {
             let own = cells.iter().filter(|cell| cell.0.as_ref() == Some(column));

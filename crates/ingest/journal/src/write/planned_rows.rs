@@ -139,6 +139,7 @@ impl PlannedSearch {
                     table: table.clone(),
                     from: self.from,
                     rows: ScannedRows::Planned { people, earliest },
+                    places: false,
                 }),
                 table: table.clone(),
                 zone,

@@ -23,10 +23,11 @@ use tagma_identity::{HashKey, TypeRule};
 
 use super::{
     checks::Checks,
+    child_rows,
     dead_row::DeadRow,
-    deletions,
+    deletions, guest_rows,
     identifier_column::{IdentifierCell, IdentifierColumn},
-    request::{PreparedWrite, RawWrite, RowIdentifier},
+    request::{PreparedWrite, RawWrite, Relations, RowIdentifier},
     single_rows::{self, SingleRows},
     stored_columns,
     tally::Tally,
@@ -66,6 +67,9 @@ impl<'a> Preparer<'a> {
         let bytes = raw.bytes();
         refuse_long_position(&raw)?;
         let mut read = self.read(&raw, &table)?;
+        if table.parent_key().is_some() {
+            read.rows = child_rows::checked_rows(&table, &read.rows, raw.copies.as_ref())?;
+        }
         let (rows, dead) = (&read.rows, std::mem::take(&mut read.dead));
         refuse_too_many(rows.num_rows() + dead.len())?;
         let columns = stored_columns::stored_columns(&table, rows)?;
@@ -78,6 +82,7 @@ impl<'a> Preparer<'a> {
             level: self.catalog.level,
             key: self.key.clone(),
             zone: table_zone(self.catalog, &table)?,
+            relations: Relations::of(self.catalog, &table),
             table,
             columns: columns.slice(0, 0),
             source_rows: Vec::with_capacity(rows.num_rows()),
@@ -117,7 +122,8 @@ impl<'a> Preparer<'a> {
         let table = Arc::clone(&write.table);
         let deleted = deletions::flags(&table, &rows, self.catalog.level)?;
         write.account_type = deletions::account_type(&table, self.catalog);
-        let is_resolved = table.kind.is_of_people() && write.raw.people.is_none();
+        let is_child = table.parent_key().is_some();
+        let is_resolved = table.kind.is_of_people() && write.raw.people.is_none() && !is_child;
         let identifier_columns = self.identifier_columns(write, &rows, is_resolved)?;
         let capacity = rows.num_rows() * identifier_columns.len();
         write.identifiers.reserve(capacity);
@@ -127,12 +133,18 @@ impl<'a> Preparer<'a> {
         for (row, number) in numbers.into_iter().enumerate() {
             let verdict = match checks.unfit(row) {
                 Some(unfit) => Err(unfit),
-                None if !is_resolved => Ok(()),
+                None if !is_resolved && !is_child => Ok(()),
                 // It deletes the key whoever has it, so its identifiers are ignored.
                 None if deleted.get(row) == Some(&true) && table.has_table_keys() => {
                     deletions::check_table_wide(write, columns, row)
                 }
+                None if is_child => child_rows::check_parent_key(&table, columns, row),
                 None if identify(row, &identifier_columns, &mut write.identifiers, &mut tally) => {
+                    Ok(())
+                }
+                None if table.guests.is_some()
+                    && guest_rows::is_guest(row, &identifier_columns) =>
+                {
                     Ok(())
                 }
                 None => Err(unidentified(row, &identifier_columns)),
@@ -221,6 +233,14 @@ impl<'a> Preparer<'a> {
             return Ok(table);
         }
         self.catalog.check_user_table(&table.name)?;
+        if let Some((parent, array)) = table.parent.as_ref().zip(table.parent_array()) {
+            let message = format!(
+                "table `{}` shows the elements of column `{array}`, and stores no rows: load them \
+                 into table `{}`",
+                table.name, parent.table
+            );
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
         if self.catalog.outcomes_writer() == Some(raw.producer) {
             let message = format!("producer {} is internal: open your own", raw.producer.0);
             return Err(Error::new(ErrorKind::Invalid, message));

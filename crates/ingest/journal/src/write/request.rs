@@ -2,10 +2,13 @@
 
 use std::sync::Arc;
 
-use arrow::array::{Array, RecordBatch};
+use arrow::{
+    array::{Array, BooleanArray, RecordBatch},
+    compute::filter_record_batch,
+};
 use imbl::OrdMap;
 use tagma_core::{
-    OneId,
+    ErrorKind, OneId,
     catalog::{Catalog, ProducerId},
     quality::LoadCounts,
     schema::{IdentifierType, Name, TableSchema},
@@ -14,6 +17,7 @@ use tagma_core::{
 use tagma_identity::{HashKey, RecordIdentifier};
 
 use super::{dead_letter_rows::ReplayedLetters, dead_row::DeadRow, single_rows::SingleRow};
+use crate::{Error, Result};
 
 /// A client's request as it came.
 #[derive(Debug)]
@@ -42,8 +46,39 @@ pub struct RawWrite {
     pub letters: Option<ReplayedLetters>,
     /// The OneID of each row of the outcomes table; `None` for rows that name identifiers.
     pub people: Option<Vec<OneId>>,
+    /// Set if the rows are copies of stored children, which move to their parents.
+    pub copies: Option<CopiedRows>,
     /// Keeps its memory reserved while it is queued, even after the client has given up.
     pub reservation: Option<Arc<dyn std::fmt::Debug + Send + Sync>>,
+}
+
+/// The originals of a request's rows. The rows have all their columns, `_arrival` too.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CopiedRows {
+    /// The load that they came with, if it is known.
+    pub of: Option<ProducerId>,
+    /// The `_seq` of each row's original.
+    pub seqs: Vec<i64>,
+}
+
+/// What the definitions of other tables mean for the rows of a table.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Relations {
+    /// Whether the table has a stored child.
+    pub(crate) has_children: bool,
+    /// The number of shards that store its guests, or its parent's; 0 without guests.
+    pub(crate) guest_shards: u16,
+}
+
+impl Relations {
+    pub(crate) fn of(catalog: &Catalog, table: &TableSchema) -> Self {
+        let guests = catalog.guests_of(&table.name, catalog.applied);
+        Self {
+            has_children: table.has_table_keys()
+                && !catalog.children_of(&table.name, catalog.applied).is_empty(),
+            guest_shards: guests.map_or(0, |guests| guests.shards),
+        }
+    }
 }
 
 impl RawWrite {
@@ -69,6 +104,7 @@ pub struct PreparedWrite {
     pub(crate) level: u32,
     /// The table.
     pub(crate) table: Arc<TableSchema>,
+    pub(crate) relations: Relations,
     /// Stored columns of the rows that count, in the schema's order.
     pub columns: RecordBatch,
     /// Source row numbers of the same rows. Rows of one message share a number.
@@ -138,6 +174,7 @@ impl PreparedWrite {
     pub fn is_current(&self, catalog: &Catalog) -> bool {
         let table = catalog.table_at(self.table.name.as_str(), catalog.applied);
         table == Some(self.table.as_ref())
+            && self.relations == Relations::of(catalog, &self.table)
             && (self.types.ptr_eq(&catalog.identifiers) || self.types == catalog.identifiers)
     }
 
@@ -155,6 +192,39 @@ impl PreparedWrite {
     /// The OneID of each row, if the rows are addressed by OneID and not resolved.
     pub(crate) fn people(&self) -> Option<&[OneId]> {
         self.raw.people.as_deref()
+    }
+
+    /// The originals, if its rows are copies.
+    pub(crate) fn copied(&self) -> Option<&CopiedRows> {
+        self.raw.copies.as_ref()
+    }
+
+    /// The `_seq` of each row's original; nothing unless the rows are copies.
+    pub(crate) fn copied_seqs(&self) -> impl Iterator<Item = i64> {
+        let seqs = self.copied().map(|copies| copies.seqs.as_slice());
+        let positions = self.request_rows.iter();
+        positions.map_while(move |position| Some(seqs?[*position as usize]))
+    }
+
+    /// Counts a row or a dead letter that is dropped because of an erasure.
+    pub(super) fn count_dropped(&mut self, source_row: u64) {
+        self.suppressed += 1;
+        if self.letters().is_some() {
+            self.suppressed_letters.push(source_row);
+        }
+    }
+
+    /// Removes the rows that are not `kept`. The caller removes their identifiers.
+    ///
+    /// # Errors
+    /// Internal for those of Arrow.
+    pub(super) fn retain_rows(&mut self, kept: Vec<bool>) -> Result<()> {
+        retain(&mut self.source_rows, &kept);
+        retain(&mut self.request_rows, &kept);
+        retain(&mut self.deleted, &kept);
+        let columns = filter_record_batch(&self.columns, &BooleanArray::from(kept));
+        self.columns = columns.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
+        Ok(())
     }
 
     /// Whether writing it would change anything.
@@ -178,6 +248,11 @@ impl PreparedWrite {
         let start = if row == 0 { 0 } else { self.ends[row - 1] };
         &self.identifiers[start..self.ends[row]]
     }
+}
+
+fn retain<T>(values: &mut Vec<T>, kept: &[bool]) {
+    let mut kept = kept.iter();
+    values.retain(|_| kept.next() == Some(&true));
 }
 
 /// An identifier of a row: the hash that counts, and the value for the `identities` table.

@@ -136,8 +136,7 @@ pub(super) fn columns(
 /// Every column that a row may bring: the stored ones, identifiers as text, and `_deleted`.
 pub(crate) fn wanted(table: &TableSchema) -> Vec<(&str, ColumnType)> {
     let stored = table
-        .columns
-        .iter()
+        .source_columns()
         .map(|c| (c.name.as_str(), c.column_type));
     let mut wanted: Vec<_> = stored.collect();
     for (_, column) in &table.identifiers {

@@ -49,6 +49,9 @@ fn table() -> TableSchema {
         outcome_filter: None,
         key: Vec::new(),
         version: None,
+        parent: None,
+        guests: None,
+        derivation: None,
     }
 }
 

@@ -14,14 +14,10 @@
 
 use std::collections::HashMap;
 
-use arrow::{
-    array::{BooleanArray, RecordBatch},
-    compute::filter_record_batch,
-};
+use arrow::array::RecordBatch;
 use tagma_cells::{CellRules, ColumnBuilder, Spelling};
 use tagma_core::{
-    ErrorKind,
-    catalog::Catalog,
+    catalog::{Catalog, RELATED_TABLES_LEVEL},
     schema::TableSchema,
     time::{MICROS_PER_SECOND, Zone},
 };
@@ -30,9 +26,10 @@ use tagma_identity::{HashKey, IdentifierHash, IdentityMap, RecordIdentifier, Sup
 use super::{
     identifier_columns::IdentifierColumns,
     identifier_scanner::{IdentifierScanner, letter_cells},
+    parent_suppression::unsuppressed_key,
     planned_rows::{DatedRow, instant},
     prepare::table_zone,
-    request::PreparedWrite,
+    request::{PreparedWrite, Relations},
     sign_up::{SignUpEvidence, creation_time, is_dated_by_changes, stores_messages},
     stored_columns::with_nulls,
 };
@@ -52,17 +49,9 @@ pub struct SuppressionFilter<'a> {
     horizon_us: i64,
     /// For the identifiers of rows that name a suppressed one: whether a kept row has named it.
     named_in_batch: HashMap<[u8; 16], bool>,
-    /// The hashes of the rows that have arrived before their date for the first time.
+    /// The hashes of the rows that have arrived before their date for the first time, and of the
+    /// keys of dropped parents.
     early_rows: Vec<IdentifierHash>,
-}
-
-/// What the filter did to a batch.
-#[derive(Default)]
-pub(super) struct FilteredBatch {
-    /// The position of each write that lost rows, and how many.
-    pub(super) dropped: Vec<(u32, u64)>,
-    /// The hashes to mark with [`ARRIVED_EARLY`], ascending.
-    pub(super) early_rows: Vec<IdentifierHash>,
 }
 
 /// What a row says about when it was made.
@@ -99,39 +88,32 @@ impl<'a> SuppressionFilter<'a> {
         }
     }
 
-    /// Filters the writes of a batch.
+    /// Filters the writes of a batch. Returns the hashes to mark with [`ARRIVED_EARLY`], ascending.
     ///
     /// # Errors
     /// Corrupt if the identity map is.
-    pub(super) fn apply(mut self, writes: &mut [PreparedWrite]) -> Result<FilteredBatch> {
+    pub(super) fn apply(mut self, writes: &mut [PreparedWrite]) -> Result<Vec<IdentifierHash>> {
         if !self.map.has_erased() && !self.map.has_suppressions() {
-            return Ok(FilteredBatch::default());
+            return Ok(Vec::new());
         }
         for write in writes.iter() {
             self.watch(write);
         }
-        let mut counts = Vec::new();
-        for (position, write) in (0..).zip(writes) {
+        for write in writes {
             if write.people().is_some() {
                 self.filter_addressed(write)?;
             } else if self.map.has_suppressions() {
                 self.filter_rows(write)?;
                 self.filter_rejected(write)?;
             }
-            if write.suppressed > 0 {
-                counts.push((position, write.suppressed));
-            }
         }
         self.early_rows.sort_unstable();
         self.early_rows.dedup();
-        Ok(FilteredBatch {
-            dropped: counts,
-            early_rows: self.early_rows,
-        })
+        Ok(self.early_rows)
     }
 
     /// Rows of a source as a write would store them, and whether each need not be sent. A dropped
-    /// row with a date in the future must be sent once, so that it is remembered.
+    /// parent, or row with a date in the future, must be sent once, so that it is remembered.
     ///
     /// # Errors
     /// Corrupt if the identity map is.
@@ -148,12 +130,16 @@ impl<'a> SuppressionFilter<'a> {
         let scanner = IdentifierScanner::new(&catalog.identifiers, key);
         let columns = IdentifierColumns::of(table, &catalog.identifiers);
         let zone = table_zone(catalog, table)?;
+        let has_children = Relations::of(catalog, table).has_children;
         let (mut verdicts, mut dropped) = (Vec::with_capacity(rows.num_rows()), Vec::new());
         for row in 0..rows.num_rows() {
             let named = scanner.in_row(table, rows, row);
             let age = RowAge::of_row(table, zone, key, rows, row);
             let verdict = self.verdict(&named, age, &columns)?;
-            dropped.push(verdict == Verdict::Drop && self.new_early_rows(&named, age)?.is_empty());
+            let is_known = verdict == Verdict::Drop
+                && self.new_early_rows(&named, age)?.is_empty()
+                && (!has_children || unsuppressed_key(table, key, rows, row, self.map)?.is_none());
+            dropped.push(is_known);
             verdicts.push(verdict);
         }
         Ok((columns.strip(rows, &verdicts)?, dropped))
@@ -241,6 +227,8 @@ impl<'a> SuppressionFilter<'a> {
         if self.named_in_batch.is_empty() && !has_markers {
             return Ok(());
         }
+        // Its first child is often declared after the dump of the parent is loaded.
+        let can_be_parent = table.has_table_keys() && write.level >= RELATED_TABLES_LEVEL;
         let scanner = has_markers.then(|| IdentifierScanner::new(&write.types, &write.key));
         let columns = IdentifierColumns::of(table, &write.types);
         let (mut verdicts, mut named) = (Vec::with_capacity(write.ends.len()), Vec::new());
@@ -261,6 +249,10 @@ impl<'a> SuppressionFilter<'a> {
             } else {
                 Verdict::Keep
             };
+            if verdict == Verdict::Drop && can_be_parent && !is_deletion {
+                let key = unsuppressed_key(table, &write.key, &write.columns, row, self.map)?;
+                self.early_rows.extend(key);
+            }
             let kept = named.iter().filter(|one| verdict.keeps(one.type_number));
             for one in kept.filter(|_| !is_deletion) {
                 if let Some(is_named) = self.named_in_batch.get_mut(&one.hash.0) {
@@ -280,7 +272,7 @@ impl<'a> SuppressionFilter<'a> {
         let scanner = IdentifierScanner::new(&write.types, &write.key);
         for dead in std::mem::take(&mut write.dead) {
             if self.blocks_text(&scanner, Some(&write.table), write.zone, &dead.original)? {
-                count_dropped(write, dead.source_row);
+                write.count_dropped(dead.source_row);
             } else {
                 write.dead.push(dead);
             }
@@ -503,7 +495,7 @@ fn carry_out(write: &mut PreparedWrite, verdicts: &[Verdict]) -> Result<()> {
     for (row, verdict) in verdicts.iter().enumerate() {
         if *verdict == Verdict::Drop {
             let source_row = write.source_rows[row];
-            count_dropped(write, source_row);
+            write.count_dropped(source_row);
         } else if !write.ends.is_empty() {
             let named = write.identifiers_of(row).iter().copied();
             identifiers.extend(named.filter(|one| verdict.keeps(one.identifier.type_number)));
@@ -511,25 +503,8 @@ fn carry_out(write: &mut PreparedWrite, verdicts: &[Verdict]) -> Result<()> {
         }
     }
     (write.identifiers, write.ends) = (identifiers, ends);
-    let kept = Vec::from_iter(verdicts.iter().map(|verdict| *verdict != Verdict::Drop));
-    retain(&mut write.source_rows, &kept);
-    retain(&mut write.request_rows, &kept);
-    retain(&mut write.deleted, &kept);
-    let columns = filter_record_batch(&write.columns, &BooleanArray::from(kept));
-    write.columns = columns.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
-    Ok(())
-}
-
-fn count_dropped(write: &mut PreparedWrite, source_row: u64) {
-    write.suppressed += 1;
-    if write.letters().is_some() {
-        write.suppressed_letters.push(source_row);
-    }
-}
-
-fn retain<T>(values: &mut Vec<T>, kept: &[bool]) {
-    let mut kept = kept.iter();
-    values.retain(|_| kept.next() == Some(&true));
+    let kept = verdicts.iter().map(|verdict| *verdict != Verdict::Drop);
+    write.retain_rows(kept.collect())
 }
 
 /// The earliest date of a rejected row that can be read.

@@ -115,6 +115,7 @@ fn request(table: &str, rows: &[&str]) -> RawWrite {
         position: None,
         letters: None,
         people: None,
+        copies: None,
         reservation: None,
     }
 }

@@ -78,6 +78,9 @@ pub(crate) fn add(
     for (row, resolution) in resolutions.iter().enumerate() {
         let reason = match resolution {
             Resolution::Rejected(Rejection::NoIdentifier) if write.is_deletion(row) => continue,
+            Resolution::Rejected(Rejection::NoIdentifier) if write.table.guests.is_some() => {
+                continue;
+            }
             Resolution::Rejected(Rejection::NoIdentifier) => Reason::NoIdentifier,
             Resolution::Rejected(Rejection::Quarantined) => Reason::Quarantined,
             Resolution::Created { .. } | Resolution::Existing { .. } => continue,

@@ -22,7 +22,9 @@ pub struct ContactRun {
 /// What one value of an identifier column means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum IdentifierMatch {
-    /// It is empty, invalid, blocked or quarantined.
+    /// It is empty or blocked, as the values of a guest are.
+    Absent,
+    /// It is invalid or quarantined.
     Unusable,
     /// No person has it.
     Unknown,

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use futures::{StreamExt, stream::FuturesOrdered};
 use tagma_client::Failure;
 use tagma_core::schema::{ColumnType, TableSchema};
+use tagma_proto::pb::ingest::v1::WaitingRows;
 
 use super::{
     attempt::choose_suffix,
@@ -16,6 +17,7 @@ use super::{
     merges::merges_landed,
     omitted::OmittedColumns,
     one_file::OneFile,
+    waiting::WaitingChildren,
 };
 use crate::{
     LoadEvent, LoadMode, LoadStep,
@@ -83,7 +85,7 @@ impl Run<'_> {
             omitted = stop.run_until_cancelled(counting).await.flatten();
         }
         let sent = self.send(&planned, target).await?;
-        self.settle().await?;
+        self.done.waiting = WaitingChildren::of(&table.name, self.settle().await?);
         self.done.quarantined = crate::Quarantined::by(connection, &self.done.loads).await?;
         let scans: Vec<&Scan> = planned.iter().map(|(file, _)| &file.scan).collect();
         if self.options.mode == LoadMode::Add
@@ -144,6 +146,7 @@ impl Run<'_> {
         let mut waiting = planned.iter().zip(opened_after(planned)).enumerate();
         let mut loads = FuturesOrdered::new();
         let mut sent = Vec::new();
+        let mut guests_hint = None;
         for (file, _) in planned {
             while loads.len() < FILES_AT_ONCE
                 && let Some((position, ((next, plan), opens_after))) = waiting.next()
@@ -173,6 +176,7 @@ impl Run<'_> {
                 Ok(loaded) => {
                     self.tell(LoadEvent::Loaded(&loaded.report));
                     self.note_wrong(&loaded.wrong);
+                    guests_hint = guests_hint.or(loaded.guests_hint);
                     self.done.loads.push(loaded.report);
                     sent.extend(loaded.sent);
                 }
@@ -180,18 +184,22 @@ impl Run<'_> {
             }
             turns.told();
         }
+        if let Some(hint) = guests_hint {
+            self.tell(LoadEvent::Note(&hint));
+        }
         Ok(sent)
     }
 
     /// Waits until the merges that all files decided have landed, and everything is served.
-    async fn settle(&self) -> Result<(), Failure> {
+    async fn settle(&self) -> Result<Vec<WaitingRows>, Failure> {
         let indexes = self.done.loads.iter().map(|load| load.index);
         let Some(through) = indexes.filter(|index| *index > 0).max() else {
-            return Ok(());
+            return Ok(Vec::new());
         };
         let connection = self.session.connection;
+        let table = self.options.table.as_str();
         tokio::select! {
-            done = merges_landed(connection, self.session.progress, through) => done,
+            done = merges_landed(connection, self.session.progress, table, through) => done,
             () = self.session.stop.cancelled() => {
                 let message = "interrupted: all rows are loaded, and merging of people continues \
                                in the background; run the same command again to wait for it";

@@ -222,8 +222,9 @@ impl Run<'_> {
 
     fn note_passed_over(&mut self, argument: &Path, count: usize) {
         if count > 0 {
+            let files = if count == 1 { "file" } else { "files" };
             self.tell(LoadEvent::Note(&format!(
-                "`{}`: skipped {count} files with an unknown extension",
+                "`{}`: skipped {count} {files} with an unknown extension",
                 argument.display()
             )));
         }

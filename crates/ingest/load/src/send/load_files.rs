@@ -15,7 +15,7 @@ use tagma_core::{
 use tagma_proto::pb::ingest::v1::ListQualityRequest;
 use tokio_util::sync::CancellationToken;
 
-use super::modes;
+use super::{merges::merges_landed, modes, waiting::WaitingChildren};
 use crate::{
     FailedFile, LoadEvent, LoadMode, LoadOptions, LoadOutcome, LoadProgress, LoadReport, LoadStep,
     Replacement,
@@ -30,7 +30,7 @@ use crate::{
     table::{
         add_columns::add_columns,
         declare::{self, Draft},
-        plan, schema, sensitivity,
+        plan, related, schema, sensitivity,
         target::Target,
         widen::{fixed_column_warnings, missing_scales, widen_column},
     },
@@ -89,6 +89,7 @@ pub async fn draft_table(
     let mut run = Run::new(session, options, tell);
     let sources = run.find(files).await?;
     let scanned = run.scan(sources, None).await?;
+    run.propose_parent(&scanned).await?;
     let scanned = run.check(scanned, None)?;
     if scanned.is_empty() {
         let message = "cannot infer a table: none of the files can be loaded";
@@ -126,7 +127,9 @@ fn exclude_empty_columns(
     let ids = options.ids.iter().map(|id| &id.column);
     let typed = options.types.iter().map(|typed| &typed.column);
     let roles = [&options.time, &options.event, &options.version];
+    let links = options.on.iter().map(|link| &link.column);
     let named = ids.chain(typed).chain(&options.key);
+    let named = named.chain(links).chain(&options.guests_by);
     let named: BTreeSet<_> = named.chain(roles.into_iter().flatten()).collect();
     for scan in scans {
         scan.exclude_empty(|name| types.contains_key(name) || named.contains(name));
@@ -172,7 +175,15 @@ impl<'a> Run<'a> {
         let table = known.as_ref().map(|known| &known.table);
         modes::check(self.session.connection, self.options, table).await?;
         let scanned = self.scan(sources, table).await?;
+        if table.is_none() {
+            self.propose_parent(&scanned).await?;
+        }
         Ok((self.check(scanned, table)?, known))
+    }
+
+    async fn propose_parent(&self, scanned: &[Scanned]) -> Result<(), Failure> {
+        let scans = Vec::from_iter(scanned.iter().map(|file| &file.scan));
+        related::propose_parent(self.session.connection, self.options, scans).await
     }
 
     /// Loads the files, after creating or extending the table if necessary.
@@ -195,6 +206,7 @@ impl<'a> Run<'a> {
         }
         let replaced = modes::replace(self.session.connection, self.options, &self.done.loads);
         self.done.replacement = replaced.await?;
+        self.recount_waiting().await;
         if may_have_warnings && self.options.finds_duplicates {
             self.add_warnings().await;
         }
@@ -205,6 +217,20 @@ impl<'a> Run<'a> {
             .and_then(Replacement::warning);
         self.done.warnings.extend(warning.map(|one| one.text));
         Ok(self.done)
+    }
+
+    /// A replacement deletes parents and children. The load is complete, with or without the count.
+    async fn recount_waiting(&mut self) {
+        let index = self.done.replacement.as_ref().map(|one| one.index);
+        let Some(index) = index.filter(|index| *index > 0) else {
+            return;
+        };
+        let session = self.session;
+        let table = self.options.table.as_str();
+        let placed = merges_landed(session.connection, session.progress, table, index);
+        let waiting = session.stop.run_until_cancelled(placed).await;
+        let waiting = waiting.and_then(Result::ok).unwrap_or_default();
+        self.done.waiting = WaitingChildren::of(&self.options.table, waiting);
     }
 
     /// The load is complete, with or without them.
@@ -384,19 +410,24 @@ impl<'a> Run<'a> {
     /// The table that holds all rows; what is doubtful about it is told.
     async fn draft(&mut self, scanned: &[Scanned]) -> Result<Draft, Failure> {
         let scans: Vec<Scan> = scanned.iter().map(|scanned| scanned.scan.clone()).collect();
+        let connection = self.session.connection;
+        let options = self.new_table_options(scanned, &scans).await?;
         for scan in &scans {
-            for doubt in schema::doubts(self.options, scan) {
+            for doubt in schema::doubts(&options, scan) {
                 self.tell(LoadEvent::Note(&doubt));
             }
         }
-        let inferred = schema::infer(self.options, &scans)?;
+        let inferred = schema::infer(&options, &scans)?;
         if self.options.finds_duplicates {
             self.done.proposed_key = self.propose_key(scanned, &inferred).await?;
         }
-        let key_scope = self.key_scope(scanned, inferred).await?;
+        let key_scope = if options.parent.is_some() {
+            options.key_scope
+        } else {
+            self.key_scope(scanned, inferred).await?
+        };
         self.done.key_scope = key_scope;
-        let draft =
-            declare::draft(self.session.connection, self.options, &scans, key_scope).await?;
+        let draft = declare::draft(connection, &options, &scans, key_scope).await?;
         for note in &draft.notes {
             self.tell(LoadEvent::Note(note));
         }

@@ -17,4 +17,5 @@ pub(super) mod one_file;
 pub(crate) mod quarantined;
 mod sample;
 pub(super) mod staged;
+pub(super) mod waiting;
 mod window;

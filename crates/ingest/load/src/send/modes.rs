@@ -33,7 +33,9 @@ pub(super) async fn check(
         None if deletes => {
             format!("--delete requires an existing table, and `{name}` is none").into()
         }
-        None if options.kind.is_none_or(|kind| kind == TableKind::Events) => {
+        None if options.parent.is_none()
+            && options.kind.is_none_or(|kind| kind == TableKind::Events) =>
+        {
             "--create --replace requires --kind keyed, attributes or reference".into()
         }
         Some(table) if table.kind == TableKind::Events => message!(

@@ -16,6 +16,7 @@ use super::{
     duplicates::{OutlineBuilder, SentFile},
     earlier::{EarlierLoads, advice, is_plain},
     file_order::FileTurn,
+    waiting::guests_hint,
 };
 use crate::{
     Format, LoadDrift, LoadError, LoadMode, LoadOptions, LoadReport, Session,
@@ -36,6 +37,8 @@ pub(super) struct LoadedFile {
     pub(super) wrong: Vec<RejectedRow>,
     /// Set if its rows are to be compared with those that the table had.
     pub(super) sent: Option<SentFile>,
+    /// How the table could keep the rows that have no identifier.
+    pub(super) guests_hint: Option<String>,
 }
 
 /// What one file of several needs to be loaded.
@@ -97,6 +100,7 @@ impl OneFile<'_> {
                     rows: 0,
                     rejected: 0,
                     suppressed: 0,
+                    guests: 0,
                     created: 0,
                     ..report
                 };
@@ -105,6 +109,7 @@ impl OneFile<'_> {
                 report,
                 wrong: Vec::new(),
                 sent: None,
+                guests_hint: None,
             });
         }
         if source.answer.is_some() && mode == LoadMode::Add {
@@ -144,6 +149,7 @@ impl OneFile<'_> {
             report,
             wrong,
             sent,
+            guests_hint: guests_hint(table, done.quality.as_ref()),
         })
     }
 
@@ -190,6 +196,7 @@ impl OneFile<'_> {
             rows: load.rows,
             rejected: load.rejected,
             suppressed: load.suppressed,
+            guests: load.guests,
             created: load.created,
             producer: load.producer,
             index: load.last_log_index,

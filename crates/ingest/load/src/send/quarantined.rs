@@ -41,6 +41,7 @@ impl Quarantined {
         let request = AwaitMergesRequest {
             log_index: 0,
             report_producers: sent.map(|load| load.producer).collect(),
+            table: String::new(),
         };
         if request.report_producers.is_empty() {
             return Ok(None);

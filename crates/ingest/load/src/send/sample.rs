@@ -1,9 +1,9 @@
 //! What the first rows of the files say about the key of a table that does not exist yet.
 
 use arrow::array::RecordBatch;
-use tagma_client::Failure;
+use tagma_client::{Failure, thousands};
 use tagma_core::{
-    schema::{KeyScope, TableKind, TableSchema},
+    schema::{KeyScope, Name, TableKind, TableSchema},
     time::Zone,
 };
 
@@ -12,12 +12,17 @@ use super::{
     one_file::open_chunks,
 };
 use crate::{
-    LoadError, LoadEvent, ProposedKey,
-    read::chunk::{Chunks, arrow_schema},
+    LoadError, LoadEvent, LoadOptions, ProposedKey,
+    read::{
+        chunk::{Chunks, arrow_schema},
+        scan::Scan,
+    },
     table::{
         key_scope::{KeyOwners, SCOPE_ROWS_MAX, supports_row_changes, unsupported},
         plan::{self, FilePlan},
-        row_key::KeyFinder,
+        related,
+        row_key::{KEY_ROWS_MAX, KeyFinder, hash_rows},
+        schema,
     },
 };
 
@@ -90,6 +95,66 @@ impl Run<'_> {
         let (scope, note) = owners.scope(&table);
         self.tell(LoadEvent::Note(&note));
         Ok(Some(scope))
+    }
+
+    /// The options of a new table. A child's have what its parent decides, and its own key.
+    ///
+    /// # Errors
+    /// A parent that does not fit the options; those of inferring the table.
+    pub(super) async fn new_table_options(
+        &mut self,
+        scanned: &[Scanned],
+        scans: &[Scan],
+    ) -> Result<LoadOptions, Failure> {
+        let connection = self.session.connection;
+        let mut options = related::completed_options(connection, self.options).await?;
+        if options.parent.is_some() && options.key.is_empty() {
+            options.key = self.child_key(scanned, &options, scans).await?;
+        }
+        Ok(options)
+    }
+
+    /// The key of a new child table, from the longest file; empty if none is plausible. `options`
+    /// are completed from the parent.
+    async fn child_key(
+        &mut self,
+        scanned: &[Scanned],
+        options: &LoadOptions,
+        scans: &[Scan],
+    ) -> Result<Vec<Name>, Failure> {
+        let link = Vec::from_iter(options.on.iter().map(|one| one.column.clone()));
+        for scan in scans {
+            schema::check(options, scan)?;
+        }
+        let mut by_link = options.clone();
+        by_link.key.clone_from(&link);
+        let table = schema::infer(&by_link, scans)?;
+        let longest = scanned.iter().max_by_key(|file| file.scan.rows);
+        let Some(mut batches) = longest.and_then(|file| self.batches(file, &table)) else {
+            return Ok(Vec::new());
+        };
+        let mut finder = KeyFinder::for_table(&batches.plan, &table);
+        let read = tokio::task::spawn_blocking(move || {
+            let mut parents = Vec::new();
+            while finder.wants_rows()
+                && let Ok(Some(batch)) = batches.next()
+            {
+                let column = |name: &Name| batch.column_by_name(name.as_str()).cloned();
+                parents.extend(hash_rows(&Vec::from_iter(link.iter().filter_map(column))));
+                finder.add(&batch);
+            }
+            finder.finish_child(&link, parents)
+        });
+        let key = read.await.map_err(unreadable)?;
+        if let Some(file) = longest.filter(|_| !key.is_empty()) {
+            self.tell(LoadEvent::Note(&format!(
+                "the key is `{}`, which is unique in the first {} rows: a row replaces the row \
+                 with the same key (--key)",
+                Vec::from_iter(key.iter().map(Name::as_str)).join("` with `"),
+                thousands(file.scan.rows.min(KEY_ROWS_MAX as u64))
+            )));
+        }
+        Ok(key)
     }
 
     /// The columns that identify the rows of the longest file, if `table` is of kind `events`.

@@ -87,16 +87,17 @@ pub(crate) async fn check_staged(
     let mut run = Run::new(session, options, &mut ignore);
     run.is_one = true;
     let source = run.open(file.name(), file.content()).await?;
-    let (scanned, known) = run.scan_for_table(Vec::from_iter(source)).await?;
+    let (files, known) = run.scan_for_table(Vec::from_iter(source)).await?;
     let mut checked = CheckedRows::default();
-    let Some(scanned) = scanned.first() else {
+    let Some(scanned) = files.first() else {
         return Ok(checked);
     };
     let scans = std::slice::from_ref(&scanned.scan);
     let mut table = match known {
         Some(target) => target.table,
         None => {
-            declare::draft(session.connection, options, scans, options.key_scope)
+            let completed = run.new_table_options(&files, scans).await?;
+            declare::draft(session.connection, &completed, scans, completed.key_scope)
                 .await?
                 .table
         }

@@ -75,8 +75,7 @@ impl RowsBuilder {
     pub(super) fn new(options: &StreamOptions) -> Self {
         let table = &options.table;
         let stored = table
-            .columns
-            .iter()
+            .source_columns()
             .map(|c| (c.name.clone(), c.column_type));
         let mut columns: Vec<(Name, ColumnType)> = stored.collect();
         for (_, column) in &table.identifiers {

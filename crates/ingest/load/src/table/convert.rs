@@ -312,6 +312,7 @@ async fn choose_scope(connection: &Connection, table: &TableSchema) -> Result<Ke
     );
     let problem = match numbers(connection, sql, QueryOptions::default()).await {
         Ok([0]) => return Ok(KeyScope::Table),
+        Ok([1]) => format!("1 key of table `{name}` appears under several people"),
         Ok([shared]) => {
             let shared = thousands(shared.unsigned_abs());
             format!("{shared} keys of table `{name}` appear under several people")

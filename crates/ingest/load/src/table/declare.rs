@@ -2,17 +2,15 @@
 
 use tagma_client::{Connection, Failure};
 use tagma_core::{
-    ErrorKind,
     catalog::BUSINESS_EVENTS_LEVEL,
-    message,
     schema::{KeyScope, Name, TableKind, TableSchema},
 };
-use tagma_proto::pb::catalog::v1::{
-    ApplyRequest, ListIdentifierTypesRequest, ListTablesRequest, SourceFile,
-};
+use tagma_proto::pb::catalog::v1::{ApplyRequest, ListIdentifierTypesRequest, SourceFile};
 
 use super::{
-    document, normalization, schema, sensitivity,
+    document, normalization,
+    related::{listed_tables, unknown_table},
+    schema, sensitivity,
     target::{self, FirstTypes, Target},
 };
 use crate::{
@@ -42,10 +40,8 @@ async fn declared(
     connection: &Connection,
     options: &LoadOptions,
 ) -> Result<Option<Target>, Failure> {
-    let request = ListTablesRequest { for_writing: true };
-    let listed = connection.list_tables(request).await?;
-    let table = listed
-        .tables
+    let tables = listed_tables(connection).await?;
+    let table = tables
         .iter()
         .find(|table| table.name == options.table.as_str());
     let Some(table) = table else {
@@ -96,14 +92,10 @@ pub(crate) async fn find(
     if declared.is_some() || options.create {
         return Ok(declared);
     }
-    let message = message!(
-        "unknown_name",
-        "table `{name}` does not exist: add --create to create it from the file, or declare it in \
-         YAML and run `tagma apply`",
-        name = options.table,
-        kind = "table"
-    );
-    Err(Failure::local(ErrorKind::NotFound, message))
+    let tables = listed_tables(connection).await?;
+    let remedy =
+        "add --create to create it from the file, or declare it in YAML and run `tagma apply`";
+    Err(unknown_table(&options.table, &tables, remedy))
 }
 
 /// A table that can be made.

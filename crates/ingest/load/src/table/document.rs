@@ -29,11 +29,13 @@ pub(crate) fn render(
 fn table_document(table: &TableSchema) -> String {
     let kind = table.kind.name();
     let mut text = format!("table: {}\nkind: {kind}\n", quoted(table.name.as_str()));
+    // A child has its parent's.
+    let timezone = table.timezone.as_deref().filter(|_| table.parent.is_none());
     let settings = [
         ("time", table.time.as_ref().map(Name::as_str)),
         ("event", table.event.as_ref().map(Name::as_str)),
         ("version", table.version.as_ref().map(Name::as_str)),
-        ("timezone", table.timezone.as_deref()),
+        ("timezone", timezone),
         ("key_scope", table.key_scope.map(|scope| scope.name())),
         ("decimal_mark", table.decimal_mark.map(|mark| mark.name())),
         ("date_order", table.date_order.map(|order| order.name())),
@@ -48,13 +50,14 @@ fn table_document(table: &TableSchema) -> String {
         text.push_str("add_columns: true\n");
     }
     if !table.key.is_empty() {
-        let key: Vec<String> = table
-            .key
-            .iter()
-            .map(|column| quoted(column.as_str()))
-            .collect();
-        // Writing to a string cannot fail.
-        let _always = writeln!(text, "key: [{}]", key.join(", "));
+        text += &format!("key: {}\n", list(&table.key));
+    }
+    if let Some((parent, link)) = table.parent.as_ref().zip(table.parent_key()) {
+        let parent = quoted(parent.table.as_str());
+        text += &format!("parent: {{table: {parent}, on: {}}}\n", list(link));
+    }
+    if let Some(guests) = &table.guests {
+        text += &format!("guests: {{by: {}}}\n", list(&guests.by));
     }
     if !table.identifiers.is_empty() {
         text.push_str("identifiers:\n");
@@ -98,6 +101,11 @@ fn table_document(table: &TableSchema) -> String {
 fn push_entry(text: &mut String, key: &str, value: &str) {
     // Writing to a string cannot fail.
     let _always = writeln!(text, "  {}: {}", quoted(key), quoted(value));
+}
+
+fn list(columns: &[Name]) -> String {
+    let columns = Vec::from_iter(columns.iter().map(|column| quoted(column.as_str())));
+    format!("[{}]", columns.join(", "))
 }
 
 /// JSON strings are YAML strings.

@@ -92,7 +92,9 @@ impl KeyOwners {
     /// The scope that fits, and a sentence that says why.
     pub(crate) fn scope(&self, table: &TableSchema) -> (KeyScope, String) {
         let shared = self.owners.values().filter(|(_, shared)| *shared).count();
-        let reason = if shared > 0 {
+        let reason = if shared == 1 {
+            "1 key appears under several customers".to_owned()
+        } else if shared > 0 {
             format!(
                 "{} keys appear under several customers",
                 thousands(shared as u64)

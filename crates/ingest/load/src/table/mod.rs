@@ -13,6 +13,7 @@ mod look;
 pub(super) mod mapping;
 pub(super) mod normalization;
 pub(super) mod plan;
+pub(super) mod related;
 pub(super) mod row_key;
 pub(super) mod schema;
 pub(super) mod sensitivity;

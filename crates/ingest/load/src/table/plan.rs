@@ -294,6 +294,12 @@ pub(crate) fn require_needed(
         };
         require(file, headings, column, &role)?;
     }
+    if let Some(parent) = table.parent.as_ref().filter(|_| !only_deletes) {
+        let role = format!("holds the key of the parent table {}", parent.table);
+        for column in table.parent_key().unwrap_or_default() {
+            require(file, headings, column, &role)?;
+        }
+    }
     if let Some(time) = table.time.as_ref().filter(|_| !only_deletes) {
         require(
             file,

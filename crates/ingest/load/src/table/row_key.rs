@@ -224,6 +224,42 @@ impl KeyFinder {
             .unwrap_or_default()
     }
 
+    /// The most plausible key of a child table; empty if there is none. `parents` has a hash of
+    /// each row's values in `link`. The link alone is no key: a parent can get more rows later.
+    pub(crate) fn finish_child(&self, link: &[Name], mut parents: Vec<u64>) -> Vec<Name> {
+        let Some(name) = link.first() else {
+            return Vec::new();
+        };
+        parents.truncate(self.rows);
+        let parent = Candidate {
+            position: 0,
+            name: name.clone(),
+            role: Role::Record,
+            hashes: parents,
+        };
+        let own = Vec::from_iter(self.candidates.iter().filter(|c| !link.contains(&c.name)));
+        let alone = |fits: &dyn Fn(&Candidate) -> bool| {
+            let found = own.iter().find(|one| fits(one) && is_unique(&[**one]))?;
+            Some(vec![found.name.clone()])
+        };
+        let with_link = |role: Role| {
+            let mut columns = own.iter().filter(|one| one.role == role);
+            let found = columns.find(|one| is_unique(&[&parent, **one]))?;
+            Some(Vec::from_iter(link.iter().chain([&found.name]).cloned()))
+        };
+        // With one row for each parent, another ID may be the parent's, such as its invoice.
+        let has_siblings = !is_unique(&[&parent]);
+        let is_row_id = |one: &Candidate| {
+            let is_long = one.role.rows_min().is_some_and(|min| self.rows >= min);
+            has_siblings && is_long && matches!(one.role, Role::Record | Role::Id)
+        };
+        alone(&|one| one.name.as_str() == "id")
+            .or_else(|| with_link(Role::Line))
+            .or_else(|| alone(&is_row_id))
+            .or_else(|| with_link(Role::Shared))
+            .unwrap_or_default()
+    }
+
     fn with_role(&self, role: Role) -> impl Iterator<Item = &Candidate> {
         self.candidates.iter().filter(move |c| c.role == role)
     }

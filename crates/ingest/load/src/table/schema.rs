@@ -8,7 +8,8 @@ use std::{
 use tagma_core::{
     Message, message,
     schema::{
-        CLEAR_COLUMN, Column, ColumnType, DELETED_COLUMN, Name, NewColumn, TableKind, TableSchema,
+        CLEAR_COLUMN, Column, ColumnType, DELETED_COLUMN, Guests, Name, NewColumn, Parent,
+        ParentLink, TableKind, TableSchema,
     },
 };
 
@@ -44,7 +45,7 @@ struct Origin {
 pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema, LoadError> {
     let kind = options.kind.unwrap_or(TableKind::Events);
     check_flags(options, kind)?;
-    if options.ids.is_empty() && kind.is_of_people() {
+    if options.ids.is_empty() && options.parent.is_none() && kind.is_of_people() {
         let message = message!(
             "identifier_required",
             "--create requires --id TYPE[=COLUMN], the column that identifies the person in each \
@@ -61,6 +62,7 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
             column_type: ColumnType::Text,
         });
     }
+    let link = Vec::from_iter(options.on.iter().map(|one| one.column.clone()));
     Ok(TableSchema {
         name: options.table.clone(),
         kind,
@@ -83,6 +85,15 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
         max_age: None,
         widen: Default::default(),
         outcome_filter: None,
+        parent: options.parent.clone().map(|table| Parent {
+            table,
+            link: ParentLink::Key(link),
+        }),
+        guests: (!options.guests_by.is_empty()).then(|| Guests {
+            by: options.guests_by.clone(),
+            shards: 0,
+        }),
+        derivation: None,
     })
 }
 
@@ -335,8 +346,11 @@ fn require_named(options: &LoadOptions, scan: &Scan) -> Result<(), LoadError> {
         .version
         .iter()
         .map(|name| (name, "is required by --version".to_owned()));
+    let links = (options.on.iter()).map(|one| (&one.column, "is required by --on".to_owned()));
+    let guests = options.guests_by.iter();
+    let guests = guests.map(|name| (name, "is required by --guests-by".to_owned()));
     let named = ids.chain(time).chain(event).chain(key).chain(version);
-    for (name, role) in named {
+    for (name, role) in links.chain(named).chain(guests) {
         plan::require(&scan.file, &headings, name, &role)?;
     }
     Ok(())

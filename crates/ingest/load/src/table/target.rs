@@ -6,16 +6,17 @@ use tagma_client::{Connection, Failure};
 use tagma_core::{
     message,
     schema::{
-        CLEAR_COLUMN, Column, DecimalMark, KeyScope, Name, Sensitivity, TableKind, TableSchema,
+        CLEAR_COLUMN, Column, DecimalMark, Guests, KeyScope, Name, Parent, ParentLink, Sensitivity,
+        TableKind, TableSchema,
     },
     time::{self, Zone},
 };
 use tagma_proto::pb::{catalog::v1::Table, cluster::v1::StatusRequest};
 
-use super::{column_type, schema};
+use super::{column_type, related, schema};
 use crate::{LoadError, LoadOptions};
 
-/// A table as the catalog lists it.
+/// A table as the catalog lists it. A child lacks the columns that the server fills.
 ///
 /// # Errors
 /// What this version does not know.
@@ -53,8 +54,20 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
     for identifier in &table.identifiers {
         identifiers.push((name(&identifier.r#type)?, name(&identifier.column)?));
     }
-    let key = table.key.iter().map(|column| name(column));
-    let key = key.collect::<Result<Vec<_>, _>>()?;
+    let names = |texts: &[String]| -> Result<Vec<Name>, Failure> {
+        texts.iter().map(|text| name(text)).collect()
+    };
+    let key = names(&table.key)?;
+    let mut parent = None;
+    if let Some(own) = &table.parent {
+        let link = match optional(&own.array)? {
+            Some(array) => ParentLink::Array(array),
+            None => ParentLink::Key(names(&own.columns)?),
+        };
+        let table = name(&own.table)?;
+        parent = Some(Parent { table, link });
+    }
+    let by = names(&table.guests_by)?;
     let stored = table.columns.iter().map(|c| (&c.name, &c.display_name));
     let sources = table.identifiers.iter();
     let sources = sources.map(|id| (&id.column, &id.display_name));
@@ -89,6 +102,9 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
         identifiers,
         key,
         version: optional(&table.version)?,
+        parent,
+        guests: (!by.is_empty()).then_some(Guests { by, shards: 0 }),
+        derivation: None,
     })
 }
 
@@ -126,6 +142,17 @@ pub(crate) struct Target {
 pub(crate) fn check(options: &LoadOptions, table: &TableSchema) -> Result<(), LoadError> {
     let name = &table.name;
     let differs = |what: String| Err(difference(name, &what));
+    if let Some((parent, array)) = table.parent.as_ref().zip(table.parent_array()) {
+        let parent = &parent.table;
+        let text = format!(
+            "table `{name}` stores no rows: it reads the arrays in column `{array}` of `{parent}`, \
+             so load that table"
+        );
+        return Err(LoadError::Options(text.into()));
+    }
+    if let Some(what) = related::difference(options, table) {
+        return differs(what);
+    }
     if options.kind.is_some_and(|kind| kind != table.kind) {
         return differs(format!("its --kind is {}", table.kind.name()));
     }

@@ -161,10 +161,15 @@ impl LoadJob {
 
     async fn loaded(&self, mut outcome: LoadOutcome, notes: Vec<String>) -> JobOutcome {
         let report = outcome.loads.pop().unwrap_or_default();
+        let guests = (report.guests > 0)
+            .then(|| format!("rows stored as guests: {}", thousands(report.guests)));
+        let waiting = outcome.waiting.iter().flat_map(|one| one.lines());
+        let unowned = Vec::from_iter(guests.into_iter().chain(waiting));
         let mut report = UploadReport {
             table: self.target.table.to_string(),
             load: report.producer,
             rows: report.rows,
+            guests: report.guests,
             rejected: report.rejected,
             suppressed: report.suppressed,
             expired_before: report.expired_before.unwrap_or_default(),
@@ -181,7 +186,7 @@ impl LoadJob {
                 message: found.message,
             }),
             duplicates_unchecked: report.duplicates_unchecked.unwrap_or_default(),
-            notes: [notes, outcome.warnings].concat(),
+            notes: [notes, unowned, outcome.warnings].concat(),
             key_scope: outcome
                 .key_scope
                 .map_or("", |scope| scope.name())

@@ -10,8 +10,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::StagedFile;
 use crate::{
-    Delimiter, Format, IdColumn, LoadError, LoadMode, LoadOptions, Normalization, RenamedColumn,
-    TextOptions, TypedColumn, parse_column, parse_encoding,
+    Delimiter, Format, IdColumn, LinkColumn, LoadError, LoadMode, LoadOptions, Normalization,
+    RenamedColumn, TextOptions, TypedColumn, parse_column, parse_encoding,
     read::{detect::scan_file, open::OpenFile, scan::ScanRules},
 };
 
@@ -142,6 +142,7 @@ pub(super) fn target_options(target: &UploadTarget) -> Result<LoadOptions, Failu
         key_scope: optional("key_scope", &target.key_scope, |text| {
             KeyScope::named(text).ok_or("expected table or person")
         })?,
+        parent: optional("parent", &target.parent, Name::new)?,
         mode: mode(target)?,
         rejects_deletions: target.reject_deletions,
         finds_duplicates: true,
@@ -159,6 +160,15 @@ pub(super) fn target_options(target: &UploadTarget) -> Result<LoadOptions, Failu
     }
     for key in &target.key {
         options.key.push(column("key", key)?);
+    }
+    for link in &target.parent_columns {
+        let link = link.parse::<LinkColumn>();
+        options
+            .on
+            .push(link.map_err(|why| invalid("parent_columns", why))?);
+    }
+    for name in &target.guests_by {
+        options.guests_by.push(column("guests_by", name)?);
     }
     for (name, column_type) in &target.types {
         let typed = format!("{name}={column_type}").parse::<TypedColumn>();

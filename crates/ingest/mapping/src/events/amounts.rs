@@ -27,6 +27,8 @@ enum Basis {
     Paid,
     /// It is named like some amount.
     Named,
+    /// An order's total that is on every line, and counts once.
+    Total,
     /// An order's total that is on every line, and is read from line 1.
     FirstLine,
     /// A price, times the quantity if there is one.
@@ -37,6 +39,8 @@ enum Basis {
     Absent,
     /// Any other number.
     Unnamed,
+    /// What looks like a [`Self::Total`], added up over the lines.
+    Summed,
 }
 
 /// A possible amount: the product of some columns.
@@ -58,8 +62,10 @@ pub(super) fn money_columns(table: &TableSchema) -> Vec<&Name> {
 /// The column with the currency of a source's amount, unless the amount converts it.
 pub fn currency_column<'t>(table: &'t TableSchema, source: &EventSource) -> Option<&'t Name> {
     let column = *words::CURRENCY.columns(table, is_text).first()?;
-    let read = source.amount.as_ref()?.columns();
-    let has_rate = source.lookups.iter().any(|lookup| {
+    let of_lines = source.lines.as_ref().and_then(|one| one.amount.as_ref());
+    let amount = source.amount.as_ref().or(source.total.as_ref());
+    let read = amount.or(of_lines)?.columns();
+    let has_rate = source.all_lookups().any(|lookup| {
         lookup.on.iter().any(|(own, _)| own == column)
             && read
                 .iter()
@@ -90,10 +96,20 @@ fn repeated_option(column: &str, has_line_number: bool) -> (String, Message) {
 }
 
 impl Amount<'_> {
+    fn product(&self) -> String {
+        Vec::from_iter(self.factors.iter().copied().map(quoted)).join(" * ")
+    }
+
     fn option(&self) -> (String, Message) {
         let text = Vec::from_iter(self.factors.iter().map(|name| name.as_str())).join(" * ");
         match self.basis {
             Basis::Absent => none_option(),
+            Basis::Total => {
+                let column = text.as_str();
+                let text = message!("proposal_total", "{column}, once for each order", column);
+                (column.to_owned(), text)
+            }
+            Basis::Summed => (format!("sum({text})"), repeated_option(&text, false).1),
             Basis::FirstLine => repeated_option(&text, true),
             Basis::Repeated => repeated_option(&text, false),
             _ => plain_option(&text),
@@ -104,11 +120,16 @@ impl Amount<'_> {
 impl<'a> SourceDraft<'a, '_> {
     pub(super) async fn choose_amounts(&mut self) -> Result<()> {
         let amount = self.choose_amount()?;
-        if amount.factors.is_empty() || self.is_refund_table || self.source.refunds.is_some() {
+        let has_amount = !amount.factors.is_empty() || self.child.is_some();
+        if !has_amount || self.is_refund_table || self.source.refunds.is_some() {
             return Ok(());
         }
         let mut signed = amount.factors.clone();
         signed.extend(self.quantity());
+        if self.needs_order_keys() {
+            // Refund lines would repeat a negative total. It reduces sales instead.
+            signed.clear();
+        }
         let mut negative = None;
         for name in signed {
             if self.host.has_negative(&self.table.name, name).await? {
@@ -117,31 +138,53 @@ impl<'a> SourceDraft<'a, '_> {
             }
         }
         self.choose_refunds(&amount, negative)?;
+        if self.has_order_keys() {
+            return Ok(());
+        }
         self.keep_refunded_lines(&amount)
     }
 
     /// If each line has its own refund, a refunded line must count even without the order's total.
     fn keep_refunded_lines(&mut self, amount: &Amount<'_>) -> Result<()> {
-        let Some(Refunds::Column(Scalar::Column(refund))) = &self.source.refunds else {
-            return Ok(());
-        };
         let Some(line) = &self.total_line else {
             return Ok(());
         };
         let total = amount.factors[0];
+        if let Some(refund) = self.line_refund(total).map(quoted) {
+            let value = format!("CASE WHEN {line} THEN {} ELSE 0 END", quoted(total));
+            self.total_line = Some(format!("({line} OR {refund} <> 0)"));
+            self.source.amount = Some(expression(&value)?);
+        }
+        Ok(())
+    }
+
+    /// The column of the refunds, if each line of an order with this total has its own.
+    pub(super) fn line_refund(&self, total: &Name) -> Option<&Name> {
+        let Some(Refunds::Column(Scalar::Column(refund))) = &self.source.refunds else {
+            return None;
+        };
         let name = &refund.name;
         let sample = &self.sample;
-        let is_per_line = if amount.basis == Basis::FirstLine {
+        let is_per_line = if sample.spread(total) == Spread::Repeated {
             !sample.spreads(name).is_empty()
         } else {
             sample.any(&|row| sample.text(total, row).is_none() && sample.number(name, row) != 0.0)
         };
-        if is_per_line && sample.spread(name) != Spread::Repeated {
-            let value = format!("CASE WHEN {line} THEN {} ELSE 0 END", quoted(total));
-            self.total_line = Some(format!("({line} OR {} <> 0)", quoted(name)));
-            self.source.amount = Some(expression(&value)?);
-        }
-        Ok(())
+        (is_per_line && sample.spread(name) != Spread::Repeated).then_some(name)
+    }
+
+    /// The most likely amount of one line, beside the order's total.
+    pub(super) fn line_amount(&self) -> Option<String> {
+        let amount = self.amounts().into_iter().find(|one| match one.basis {
+            Basis::Paid | Basis::Named => self.sample.spread(one.factors[0]) == Spread::PerLine,
+            other => other == Basis::Price,
+        });
+        amount.map(|amount| amount.product())
+    }
+
+    /// Whether the source may have `total`.
+    fn supports_total(&self) -> bool {
+        self.host.supports_orders() && !self.is_refund_table
     }
 
     fn quantity(&self) -> Option<&'a Name> {
@@ -182,6 +225,8 @@ impl<'a> SourceDraft<'a, '_> {
             } else {
                 Basis::Unnamed
             }
+        } else if sample.spread(name) == Spread::Repeated && self.supports_total() {
+            Basis::Total
         } else if sample.spread(name) == Spread::Repeated {
             self.first_line()
                 .map_or(Basis::Repeated, |_| Basis::FirstLine)
@@ -214,6 +259,12 @@ impl<'a> SourceDraft<'a, '_> {
                 let factors = vec![name, quantity];
                 amounts.push(Amount { factors, basis });
             }
+            if basis == Basis::Total {
+                amounts.push(Amount {
+                    factors: vec![name],
+                    basis: Basis::Summed,
+                });
+            }
             let factors = vec![name];
             amounts.push(Amount { factors, basis });
         }
@@ -229,28 +280,36 @@ impl<'a> SourceDraft<'a, '_> {
         let best = &amounts[0];
         let is_rival = |other: &Amount<'_>| {
             let differs = |row| (self.value(best, row) - self.value(other, row)).abs() > TOLERANCE;
-            let is_total = matches!(other.basis, Basis::FirstLine | Basis::Repeated);
+            let is_total = matches!(
+                other.basis,
+                Basis::Total | Basis::FirstLine | Basis::Repeated
+            );
             let competes = other.basis == best.basis || (is_total && best.basis != Basis::Paid);
             competes && self.sample.any(&differs)
         };
         let is_once =
             matches!(best.factors[..], [only] if self.sample.spread(only) == Spread::Once);
-        let is_doubtful = is_once || best.basis > Basis::Named || amounts[1..].iter().any(is_rival);
+        let has_amount_in_lines = self.child.is_some() && best.basis == Basis::Absent;
+        let is_guess = best.basis > Basis::Named && !has_amount_in_lines;
+        let is_doubtful = is_once || is_guess || amounts[1..].iter().any(is_rival);
         let options = amounts.iter().map(Amount::option).collect();
         let text = message!("proposal_amount", "Which amount was actually paid?");
         let amount = amounts.swap_remove(self.decide("amount", text, options, is_doubtful)?);
         if let [only] = amount.factors[..] {
             self.used.push(only);
-            self.total_line = if amount.basis == Basis::FirstLine {
+            self.total_line = if matches!(amount.basis, Basis::Total | Basis::FirstLine) {
                 self.first_line()
             } else {
                 let has_head = self.sample.spread(only) == Spread::Once;
                 has_head.then(|| format!("{} IS NOT NULL", quoted(only)))
             };
+            let is_total = amount.basis == Basis::Total
+                || self.total_line.is_some()
+                || (amount.basis != Basis::Summed && self.is_order_event(only));
+            self.total = Some(only).filter(|_| is_total && self.supports_total());
         }
         if !amount.factors.is_empty() {
-            let factors = Vec::from_iter(amount.factors.iter().copied().map(quoted));
-            self.source.amount = Some(expression(&factors.join(" * "))?);
+            self.source.amount = Some(expression(&amount.product())?);
         }
         Ok(amount)
     }
@@ -291,8 +350,8 @@ impl<'a> SourceDraft<'a, '_> {
             let mut is_likely = !self.is_net_of(amount, name);
             // A line's own refund never exceeds its amount.
             let exceeds = |row| self.sample.number(name, row) > self.value(amount, row) + TOLERANCE;
-            let is_repeated =
-                self.total_line.is_none() && self.sample.spread(name) == Spread::Repeated;
+            let counts_once = self.total_line.is_some() || self.needs_order_keys();
+            let is_repeated = !counts_once && self.sample.spread(name) == Spread::Repeated;
             if is_repeated {
                 let first_line = self.first_line();
                 option = repeated_option(name.as_str(), first_line.is_some());

@@ -23,7 +23,9 @@ const EVERY_ROW: Scalar = Scalar::Literal(Literal::Bool(true));
 
 /// The current tags, segments and views that can read `event`, each with its rewritten document.
 pub fn conversions(catalog: &Catalog, event: &BusinessEvent) -> Vec<(DefinitionRef, Node)> {
-    let converters = Vec::from_iter(event.sources.iter().filter_map(|source| {
+    // With `lines`, the event repeats the values of an order's row on each of its lines.
+    let sources = event.sources.iter().filter(|one| one.lines.is_none());
+    let converters = Vec::from_iter(sources.filter_map(|source| {
         let table = catalog.table_at(source.table.as_str(), catalog.applied)?;
         Some(Converter {
             event,
@@ -164,7 +166,10 @@ impl Converter<'_> {
                 columns::TS,
                 source.time.as_ref().or(self.table.time.as_ref()) == Some(&stored),
             ),
-            (columns::AMOUNT, source.amount.as_ref() == Some(&value)),
+            (
+                columns::AMOUNT,
+                source.amount.as_ref().or(source.total.as_ref()) == Some(&value),
+            ),
             (
                 columns::STATUS,
                 source.status.as_ref().is_some_and(|one| one.value == value),

@@ -6,6 +6,8 @@
 mod amounts;
 mod conversion;
 mod host;
+mod lines;
+mod lookups;
 mod preview;
 mod properties;
 mod propose;
@@ -13,6 +15,7 @@ mod questions;
 mod sample;
 mod source;
 mod statuses;
+mod totals;
 mod value_changes;
 mod words;
 

@@ -24,7 +24,7 @@ use super::{
 pub struct Preview {
     /// By source, the most frequent first.
     pub statuses: Vec<StatusTotal>,
-    /// The counted lines.
+    /// The counted lines, without adjustment lines.
     pub lines: u64,
     /// The occurrences.
     pub occurrences: u64,
@@ -57,7 +57,8 @@ fn rejected(error: BindError) -> ServiceError {
     invalid(error.to_message())
 }
 
-/// Computes the figures of a definition, which need not be saved.
+/// Computes the figures of a definition, which need not be saved. `engine` must know its derived
+/// tables.
 ///
 /// # Errors
 /// Invalid if it does not fit the tables of `scope`; those of the queries.
@@ -110,10 +111,12 @@ impl Preview {
         } else {
             &part.name
         };
-        let amount = match part.amount {
-            None => "",
-            Some(_) if is_refund_table => ", sum(refund)",
-            Some(_) => ", sum(coalesce(amount, -refund))",
+        let amount = if !part.has_amount() {
+            ""
+        } else if is_refund_table {
+            ", sum(refund)"
+        } else {
+            ", sum(coalesce(amount, -refund))"
         };
         let (status, grouping) = match part.status {
             None => ("''", String::new()),
@@ -154,7 +157,7 @@ impl Preview {
             ));
         }
         if let rows @ 1.. = total(3) {
-            let tables = Vec::from_iter(part.lookups.iter().map(|lookup| lookup.table.as_str()));
+            let tables = Vec::from_iter(part.all_lookups().map(|lookup| lookup.table.as_str()));
             self.warnings.push(message!(
                 "preview_unmatched",
                 "{rows} counted rows of `{source}` have a key that is NULL or has no match in \
@@ -182,10 +185,12 @@ impl Preview {
             let rows = event.view_sql(view, &scope).map_err(rejected);
             rows.map(|rows| format!("SELECT {counts}{sums} FROM ({rows}) AS counted"))
         };
-        let lines = query(
-            "count(CASE WHEN NOT is_refund THEN 1 END)",
-            EventView::Lines,
-        )?;
+        let counts = if event.has_lines() && !event.has_property(columns::IS_ADJUSTMENT) {
+            "count(CASE WHEN NOT is_refund AND NOT is_adjustment THEN 1 END)"
+        } else {
+            "count(CASE WHEN NOT is_refund THEN 1 END)"
+        };
+        let lines = query(counts, EventView::Lines)?;
         let orders = query("count(*), count(DISTINCT oneid)", EventView::Occurrences)?;
         let lines = engine.select(&lines).await?.pop().unwrap_or_default();
         let orders = engine.select(&orders).await?.pop().unwrap_or_default();

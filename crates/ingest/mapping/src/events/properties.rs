@@ -2,19 +2,11 @@
 
 use tagma_core::{
     business_event::{BusinessEvent, Definitions, EventSource, Refunds},
-    error::ServiceResult as Result,
     schema::{ColumnType, Name, TableKind, TableSchema},
     segment::{ColumnRef, Join, Scalar},
 };
 
-use super::{
-    host::Host,
-    sample::Sample,
-    words::{self, Role, data_columns, is_code, is_number, is_text},
-};
-
-/// The percentage of a column's values that must be keys of a table with another key name.
-pub(super) const MATCH_PERCENT_MIN: usize = 50;
+use super::words::{self, Role, is_number, is_text};
 
 /// The number of properties that are proposed from one table.
 const PROPERTIES_MAX: usize = 40;
@@ -65,11 +57,37 @@ pub fn catalogue_key<'a>(columns: &[FileColumn<'a>]) -> Option<&'a str> {
     ranked.min().map(|(_, name)| name)
 }
 
-/// Adds columns of `from`, which is the source's table or one of its lookups, as properties. A
+/// A source of an event, or its `lines`. Each has its own lookups and properties.
+#[derive(Clone, Copy)]
+pub(super) struct SourcePart {
+    /// The position of the source.
+    pub(super) source: usize,
+    pub(super) is_lines: bool,
+}
+
+impl SourcePart {
+    pub(super) fn properties(self, event: &mut BusinessEvent) -> &mut Vec<(Name, Scalar)> {
+        let source = &mut event.sources[self.source];
+        match source.lines.as_mut().filter(|_| self.is_lines) {
+            Some(lines) => &mut lines.properties,
+            None => &mut source.properties,
+        }
+    }
+
+    pub(super) fn lookups(self, event: &mut BusinessEvent) -> &mut Vec<Join> {
+        let source = &mut event.sources[self.source];
+        match source.lines.as_mut().filter(|_| self.is_lines) {
+            Some(lines) => &mut lines.lookups,
+            None => &mut source.lookups,
+        }
+    }
+}
+
+/// Adds columns of `from`, which is the part's table or one of its lookups, as properties. A
 /// name that is reserved, or has another type in another source, gets the table's as a prefix.
 pub(super) fn add_properties(
     event: &mut BusinessEvent,
-    source: usize,
+    part: SourcePart,
     from: &TableSchema,
     mut columns: Vec<Name>,
     scope: &Definitions<'_>,
@@ -87,15 +105,15 @@ pub(super) fn add_properties(
         let prefixed = Name::new(&format!("{}_{column}", from.name)).ok();
         let is_vague = is_lookup && ["name", "名称"].contains(&column.as_str());
         for name in (!is_vague).then_some(column).into_iter().chain(prefixed) {
-            let properties = &mut event.sources[source].properties;
-            if properties.iter().any(|(known, _)| *known == name) {
+            let source = &event.sources[part.source];
+            if source.all_properties().any(|(known, _)| *known == name) {
                 break;
             }
-            properties.push((name, value.clone()));
+            part.properties(event).push((name, value.clone()));
             if event.check(scope).is_ok() {
                 break;
             }
-            event.sources[source].properties.pop();
+            part.properties(event).pop();
         }
     }
 }
@@ -114,7 +132,11 @@ pub(super) fn share_with_refunds(source: &mut EventSource, scope: &Definitions<'
     let is_shared = |column: &Name| type_of(&table, column) == type_of(&source.table, column);
     for lookup in &source.lookups {
         let is_new = refunds.lookups.iter().all(|one| one.table != lookup.table);
-        if is_new && lookup.on.iter().all(|(own, _)| is_shared(own)) {
+        let is_readable = match &lookup.through {
+            Some(earlier) => refunds.lookups.iter().any(|one| one.table == *earlier),
+            None => lookup.on.iter().all(|(own, _)| is_shared(own)),
+        };
+        if is_new && is_readable {
             refunds.lookups.push(lookup.clone());
         }
     }
@@ -133,50 +155,4 @@ pub(super) fn share_with_refunds(source: &mut EventSource, scope: &Definitions<'
             refunds.properties.push((name.clone(), value.clone()));
         }
     }
-}
-
-/// The columns of `table` that are named as if they held the key of `reference`.
-pub(super) fn link_columns<'t>(table: &'t TableSchema, reference: &TableSchema) -> Vec<&'t Name> {
-    let [key] = reference.key.as_slice() else {
-        return Vec::new();
-    };
-    let key_type = reference.column(key.as_str()).map(|key| key.column_type);
-    let stem = reference.name.as_str().trim_end_matches('s');
-    let is_catalogue =
-        words::PRODUCT_KEY.fits(reference, key) || words::CATALOGUE.fits_table(reference);
-    let columns = data_columns(table).filter(|one| {
-        let is_product = [words::PRODUCT_KEY, words::ITEM]
-            .iter()
-            .any(|role| role.fits(table, &one.name));
-        let is_named = (one.name == *key && key.as_str() != "id")
-            || one.name.as_str().split('_').next() == Some(stem)
-            || (is_catalogue && is_product);
-        is_named && is_code(one.column_type) && Some(one.column_type) == key_type
-    });
-    columns.map(|one| &one.name).collect()
-}
-
-/// The lookup by whichever of `columns` matches the most keys of `reference`.
-pub(super) async fn find_lookup(
-    host: &dyn Host,
-    sample: &Sample,
-    columns: &[&Name],
-    reference: &TableSchema,
-) -> Result<Option<Join>> {
-    let mut found = None;
-    let mut best = 0;
-    for &column in columns {
-        let key = &reference.key[0];
-        let percent = sample
-            .match_percent(host, column, &reference.name, key)
-            .await?;
-        if percent > best && (percent >= MATCH_PERCENT_MIN || column == key) {
-            best = percent;
-            found = Some(Join {
-                table: reference.name.clone(),
-                on: vec![(column.clone(), key.clone())],
-            });
-        }
-    }
-    Ok(found)
 }

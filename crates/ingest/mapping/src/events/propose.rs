@@ -1,10 +1,10 @@
 //! Combines tables of orders, refunds and products into the definition of a purchase.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, iter::once};
 
 use tagma_core::{
     ErrorKind, Message,
-    business_event::{BusinessEvent, Definitions, EventKind, EventSource, Refunds, column},
+    business_event::{BusinessEvent, Definitions, EventKind, EventSource, Refunds},
     error::{ServiceError, ServiceResult as Result},
     message,
     schema::{Name, TableKind, TableSchema},
@@ -14,13 +14,13 @@ use tagma_core::{
 use super::{
     amounts::money_columns,
     host::Host,
-    properties::{
-        MATCH_PERCENT_MIN, add_properties, find_lookup, link_columns, share_with_refunds,
-    },
+    lines::{line_tables, orders_of},
+    lookups::{Linker, MATCH_PERCENT_MIN, link_columns},
+    properties::{SourcePart, add_properties, share_with_refunds},
     questions::{Question, Questionnaire, invalid, none_option, plain_option},
     sample::Sample,
     source::{DerivedSource, derive, order_columns, time_columns},
-    words::{self, data_columns, is_number},
+    words::{self, is_number},
 };
 
 /// What to propose.
@@ -48,7 +48,7 @@ pub struct Proposal {
 /// What a table contributes to a purchase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TableRole {
-    /// A source.
+    /// A source, or its lines.
     Orders,
     /// The refunds of a source.
     Refunds,
@@ -73,19 +73,34 @@ pub fn table_role(saved: &Definitions<'_>, table: &TableSchema) -> Option<TableR
     if events.any(|event| event.tables().contains(&&table.name)) {
         return None;
     }
+    if let Some(orders) = orders_of(saved, table) {
+        // A proposal does not change a confirmed source.
+        let mut confirmed = saved.events.iter().filter(|event| event.confirmed);
+        let is_kept = confirmed.any(|event| event.tables().contains(&&orders.name));
+        let is_likely = !is_kept && order_likeness(saved, orders).is_some();
+        return is_likely.then_some(TableRole::Orders);
+    }
     let Some(purchase) = saved_purchase(saved) else {
-        return order_likeness(table).map(|_| TableRole::Orders);
+        return order_likeness(saved, table).map(|_| TableRole::Orders);
     };
     if table.kind == TableKind::Reference {
-        let sources = purchase.sources.iter();
-        let mut tables = sources.filter_map(|source| named_table(saved, &source.table).ok());
+        let mut names = Vec::new();
+        for source in &purchase.sources {
+            names.push(&source.table);
+            names.extend(source.lines_table());
+            let lookups = source.lines.iter().flat_map(|lines| &lines.lookups);
+            names.extend(lookups.map(|lookup| &lookup.table));
+        }
+        let mut tables = names
+            .iter()
+            .filter_map(|name| named_table(saved, name).ok());
         let is_linked = tables.any(|own| !link_columns(own, table).is_empty());
         is_linked.then_some(TableRole::Products)
     } else if holds_refunds(table) {
         Some(TableRole::Refunds)
     } else {
         // An amount alone does not make a second source: it could be a top-up.
-        let is_likely = order_likeness(table).is_some_and(|[is_named, ..]| is_named);
+        let is_likely = order_likeness(saved, table).is_some_and(|[is_named, ..]| is_named);
         is_likely.then_some(TableRole::Orders)
     }
 }
@@ -120,12 +135,13 @@ fn holds_refunds(table: &TableSchema) -> bool {
 }
 
 /// The signs that a table holds orders, the strongest first; `None` if it probably does not.
-fn order_likeness(table: &TableSchema) -> Option<[bool; 4]> {
+fn order_likeness(saved: &Definitions<'_>, table: &TableSchema) -> Option<[bool; 4]> {
     let has_order_name = words::ORDER_TABLE.fits_table(table);
     let is_named = has_order_name || !order_columns(table).is_empty();
-    let amount = *money_columns(table).first()?;
-    let is_paid = words::PAID.fits(table, amount);
-    let is_likely = is_named || is_paid || words::AMOUNT.fits(table, amount);
+    let mut tables = once(table).chain(line_tables(saved, table));
+    let (owner, amount) = tables.find_map(|one| Some((one, *money_columns(one).first()?)))?;
+    let is_paid = words::PAID.fits(owner, amount);
+    let is_likely = is_named || is_paid || words::AMOUNT.fits(owner, amount);
     let signs = [is_named, has_order_name, is_paid, table.event.is_none()];
     (is_likely && can_be_source(table) && !holds_refunds(table)).then_some(signs)
 }
@@ -174,6 +190,7 @@ pub async fn propose(
     let mut refunds = Vec::new();
     for name in &names {
         let table = named_table(saved, name)?;
+        let table = orders_of(saved, table).unwrap_or(table);
         if table.kind == TableKind::Reference || orders.contains(&table) {
             continue;
         }
@@ -191,12 +208,9 @@ pub async fn propose(
         }
     }
     if orders.is_empty() && event.sources.is_empty() {
-        let likely = saved
-            .tables
-            .iter()
-            .rev()
-            .filter(|one| order_likeness(one).is_some());
-        let Some(best) = likely.max_by_key(|one| order_likeness(one)) else {
+        let tables = saved.tables.iter().rev();
+        let likely = tables.filter(|one| order_likeness(saved, one).is_some());
+        let Some(best) = likely.max_by_key(|one| order_likeness(saved, one)) else {
             return Ok(None);
         };
         orders.push(best);
@@ -231,6 +245,9 @@ pub async fn propose(
         if !before.contains(&draft.event.sources[source]) {
             share_with_refunds(&mut draft.event.sources[source], saved);
         }
+        // As its document will say when it is saved.
+        let source = &mut draft.event.sources[source];
+        source.matches_refunds = host.supports_orders() && source.can_match_refunds();
     }
     draft
         .event
@@ -264,7 +281,9 @@ impl EventDraft<'_> {
         if known.is_some() && self.event.confirmed {
             return Ok(());
         }
-        let mut derived = derive(self.host, table, false, &mut self.questionnaire).await?;
+        let children = line_tables(self.saved, table);
+        let questionnaire = &mut self.questionnaire;
+        let mut derived = derive(self.host, table, &children, false, questionnaire).await?;
         if let Some(known) = known {
             keep_choices(self.event.sources.remove(known), &mut derived.source);
         } else if let Some(other) = self.source_with_orders_of(&derived).await? {
@@ -292,14 +311,13 @@ impl EventDraft<'_> {
             }
         }
         let position = known.unwrap_or(self.event.sources.len());
-        self.event.sources.insert(position, derived.source);
-        add_properties(
-            &mut self.event,
-            position,
-            table,
-            derived.properties,
-            self.saved,
-        );
+        let saved = self.saved;
+        let of_lines = lines_table(saved, &derived.source)?;
+        let event = &mut self.event;
+        event.sources.insert(position, derived.source);
+        let [lines, own] = parts(position);
+        add_properties(event, lines, of_lines, derived.line_properties, saved);
+        add_properties(event, own, table, derived.properties, saved);
         self.samples.insert(position, derived.sample);
         self.warnings.extend(derived.warning);
         Ok(())
@@ -345,7 +363,7 @@ impl EventDraft<'_> {
         if self.event.tables().contains(&&table.name) {
             return Ok(());
         }
-        let mut derived = derive(self.host, table, true, &mut self.questionnaire).await?;
+        let mut derived = derive(self.host, table, &[], true, &mut self.questionnaire).await?;
         let matched = self.source_with_orders_of(&derived).await?;
         let sources = &mut self.event.sources;
         // A source that has refunds may record the same ones.
@@ -353,7 +371,7 @@ impl EventDraft<'_> {
         let mut targets = vec![None];
         targets.extend(
             (0..sources.len())
-                .filter(|one| sources[*one].amount.is_some())
+                .filter(|one| sources[*one].has_amount())
                 .map(Some),
         );
         targets.sort_by_key(|target| *target != likely);
@@ -383,37 +401,35 @@ impl EventDraft<'_> {
     /// Links a derived source with any reference table, and a saved one with the requested ones.
     async fn add_lookups(&mut self, position: usize, requested: &[Name]) -> Result<()> {
         let saved = self.saved;
-        let table = named_table(saved, &self.event.sources[position].table)?;
-        let mut cached = self.samples.remove(&position);
-        let links_all = cached.is_some() || requested.is_empty();
-        for reference in saved.tables {
-            let source = &self.event.sources[position];
-            let mut columns = link_columns(table, reference);
-            // A filter may keep one line per order, whose product says nothing about the others.
-            columns.retain(|name| {
-                let mut properties = source.properties.iter();
-                source.filter.is_none() || properties.any(|(_, value)| *value == column(name))
-            });
-            let is_wanted = reference.kind == TableKind::Reference
-                && (links_all || requested.contains(&reference.name))
-                && source.lookups.iter().all(|one| one.table != reference.name);
-            if !is_wanted || columns.is_empty() {
-                continue;
-            }
-            let sample = match cached.take() {
-                Some(sample) => sample,
-                None => Sample::read(self.host, table).await?,
-            };
-            if let Some(lookup) = find_lookup(self.host, &sample, &columns, reference).await? {
-                self.event.sources[position].lookups.push(lookup);
-                let names = data_columns(reference).map(|one| one.name.clone());
-                let names = names.filter(|name| !reference.key.contains(name)).collect();
-                add_properties(&mut self.event, position, reference, names, saved);
-            }
-            cached = Some(sample);
+        let sample = self.samples.remove(&position);
+        let links_all = sample.is_some() || requested.is_empty();
+        let references = saved.tables.iter().filter(|table| {
+            table.kind == TableKind::Reference && (links_all || requested.contains(&table.name))
+        });
+        let linker = Linker {
+            host: self.host,
+            saved,
+            references: references.collect(),
+        };
+        let source = &self.event.sources[position];
+        let table = named_table(saved, &source.table)?;
+        let [lines, own] = parts(position);
+        if source.lines.is_some() {
+            let table = lines_table(saved, source)?;
+            linker.link(&mut self.event, lines, table, None).await?;
         }
-        Ok(())
+        linker.link(&mut self.event, own, table, sample).await
     }
+}
+
+/// The lines of a source, and the source itself.
+fn parts(source: usize) -> [SourcePart; 2] {
+    [true, false].map(|is_lines| SourcePart { source, is_lines })
+}
+
+/// The table whose rows are the lines of a source.
+fn lines_table<'s>(saved: &Definitions<'s>, source: &EventSource) -> Result<&'s TableSchema> {
+    named_table(saved, source.lines_table().unwrap_or(&source.table))
 }
 
 /// Carries over what cannot be derived from the source's own table.
@@ -424,7 +440,7 @@ fn keep_choices(old: EventSource, new: &mut EventSource) {
     {
         status.classes.extend(before.classes);
     }
-    if matches!(old.refunds, Some(Refunds::Table(_))) && new.amount.is_some() {
+    if matches!(old.refunds, Some(Refunds::Table(_))) && new.has_amount() {
         new.refunds = old.refunds;
     }
 }

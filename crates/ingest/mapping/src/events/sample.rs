@@ -141,13 +141,23 @@ impl Sample {
         table: &Name,
         other: &Name,
     ) -> Result<usize> {
-        let mut values = self.distinct(column, &self.rows);
-        values.retain(|value| value.len() <= PROBE_BYTES_MAX);
-        if values.is_empty() {
-            return Ok(0);
-        }
-        let step = values.len().div_ceil(PROBES_MAX);
-        let probes = Vec::from_iter(values.into_iter().step_by(step));
-        Ok(100 * host.count_contained(table, other, &probes).await? / probes.len())
+        let values = Vec::from_iter(self.distinct(column, &self.rows));
+        match_percent(host, values, table, other).await
     }
+}
+
+/// The percentage of some distinct values that a column contains.
+pub(super) async fn match_percent(
+    host: &dyn Host,
+    mut values: Vec<&str>,
+    table: &Name,
+    column: &Name,
+) -> Result<usize> {
+    values.retain(|value| value.len() <= PROBE_BYTES_MAX);
+    if values.is_empty() {
+        return Ok(0);
+    }
+    let step = values.len().div_ceil(PROBES_MAX);
+    let probes = Vec::from_iter(values.into_iter().step_by(step));
+    Ok(100 * host.count_contained(table, column, &probes).await? / probes.len())
 }

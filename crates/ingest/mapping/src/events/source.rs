@@ -25,8 +25,10 @@ use super::{
 pub(super) struct DerivedSource {
     pub(super) source: EventSource,
     pub(super) sample: Sample,
-    /// The columns that describe its lines.
+    /// The columns that describe its rows.
     pub(super) properties: Vec<Name>,
+    /// The columns of the table of its `lines` that describe those.
+    pub(super) line_properties: Vec<Name>,
     pub(super) warning: Option<Message>,
 }
 
@@ -41,15 +43,27 @@ pub(super) struct SourceDraft<'a, 'q> {
     pub(super) conditions: Vec<String>,
     /// If the amount is an order's total, the condition for the line from which it is read.
     pub(super) total_line: Option<String>,
+    /// The column with the total of an order, if it is to become the source's `total`.
+    pub(super) total: Option<&'a Name>,
+    /// The child table that has the lines.
+    pub(super) child: Option<&'a TableSchema>,
+    /// See [`DerivedSource::line_properties`].
+    pub(super) line_properties: Vec<Name>,
+    /// Whether the first of `conditions` selects events of a log.
+    pub(super) selects_event: bool,
+    /// In a log with refund events: the condition for the purchases without those.
+    pub(super) without_refunds: Option<String>,
     pub(super) status: Option<&'a Name>,
     /// The columns that have a role, and so are not properties.
     pub(super) used: Vec<&'a Name>,
     questionnaire: &'a mut Questionnaire<'q>,
 }
 
+/// `children` are the tables that may have its lines, the most likely first.
 pub(super) async fn derive(
     host: &dyn Host,
     table: &TableSchema,
+    children: &[&TableSchema],
     is_refund_table: bool,
     questionnaire: &mut Questionnaire<'_>,
 ) -> Result<DerivedSource> {
@@ -61,6 +75,11 @@ pub(super) async fn derive(
         is_refund_table,
         conditions: Vec::new(),
         total_line: None,
+        total: None,
+        child: None,
+        line_properties: Vec::new(),
+        selects_event: false,
+        without_refunds: None,
         status: None,
         used: Vec::new(),
         questionnaire,
@@ -69,11 +88,14 @@ pub(super) async fn derive(
         draft.choose_event().await?;
     }
     let time = draft.choose_time()?;
+    draft.choose_child(children)?;
     draft.choose_order(time)?;
     draft.choose_status().await?;
     draft.choose_payment_time()?;
     draft.choose_cancel_time()?;
     draft.choose_amounts().await?;
+    draft.read_child().await?;
+    draft.use_total()?;
     draft.finish()
 }
 
@@ -121,6 +143,16 @@ fn is_one_of(column: &Name, values: &[&str]) -> String {
         [only] => format!("{} = {only}", quoted(column)),
         _ => format!("{} IN ({})", quoted(column), list.join(", ")),
     }
+}
+
+/// Unlike `NOT IN`, it holds for NULL.
+pub(super) fn is_none_of(column: &Name, values: &[&str]) -> String {
+    let column = quoted(column);
+    let list = Vec::from_iter(values.iter().copied().map(string_literal));
+    format!(
+        "({column} IS NULL OR {column} NOT IN ({}))",
+        list.join(", ")
+    )
 }
 
 impl<'a> SourceDraft<'a, '_> {
@@ -184,10 +216,16 @@ impl<'a> SourceDraft<'a, '_> {
         let mut kept = vec![events[chosen]];
         if !refunds.is_empty() && !money.is_empty() {
             self.source.refunds = Some(Refunds::Where(expression(&is_one_of(name, &refunds))?));
+            self.without_refunds = Some(if chosen == place {
+                is_none_of(name, &refunds)
+            } else {
+                is_one_of(name, &kept)
+            });
             kept.extend(refunds);
         }
         if chosen != place {
             self.conditions.push(is_one_of(name, &kept));
+            self.selects_event = true;
             self.sample.rows = self.sample.rows_with(name, events[chosen]);
             self.used.push(name);
         }
@@ -208,6 +246,10 @@ impl<'a> SourceDraft<'a, '_> {
     }
 
     fn choose_order(&mut self, time: &Name) -> Result<()> {
+        if self.child.is_some_and(|child| child.parent_key().is_some()) {
+            self.source.occurrence.clone_from(&self.table.key);
+            return Ok(());
+        }
         let (mut keys, is_doubtful) = self.likely_keys(time);
         keys.push(Vec::new());
         for other in data_columns(self.table).filter(|one| is_code(one.column_type)) {
@@ -226,6 +268,9 @@ impl<'a> SourceDraft<'a, '_> {
         let chosen = self.decide("order", text, options.collect(), is_doubtful)?;
         self.source.occurrence = keys.swap_remove(chosen);
         self.sample.orders = self.sample.groups(&self.source.occurrence);
+        if self.source.occurrence.is_empty() {
+            self.child = None;
+        }
         Ok(())
     }
 
@@ -391,6 +436,9 @@ impl<'a> SourceDraft<'a, '_> {
     /// What the source cannot report about the lines of an order.
     fn line_warning(&self) -> Option<Message> {
         let table = &self.table.name;
+        if self.has_line_amount() {
+            return None;
+        }
         match self.head_status() {
             Some(column) => Some(message!(
                 "proposal_status_on_one_line",
@@ -400,7 +448,7 @@ impl<'a> SourceDraft<'a, '_> {
                 table,
                 column
             )),
-            None if self.total_line.is_some() => Some(message!(
+            None if self.reads_one_line() => Some(message!(
                 "proposal_total_omits_products",
                 "the amount in `{table}` is the total of an order, so products are omitted. To \
                  analyze products, choose a line's amount, such as price times quantity",
@@ -416,16 +464,24 @@ impl<'a> SourceDraft<'a, '_> {
             self.source.filter = Some(expression(&self.conditions.join(" AND "))?);
         }
         let mut properties = Vec::from_iter(data_columns(self.table).map(|one| one.name.clone()));
-        properties.retain(|name| {
+        properties
+            .retain(|name| !(self.used.contains(&name) || self.source.occurrence.contains(name)));
+        if self.reads_one_line() {
             // The product of the first line would get the amount of the whole order.
-            let is_misleading = self.total_line.is_some() && self.describes_lines(name);
-            !(is_misleading || self.used.contains(&name) || self.source.occurrence.contains(name))
-        });
+            let (of_lines, own): (Vec<Name>, Vec<Name>) = properties
+                .into_iter()
+                .partition(|name| self.describes_lines(name));
+            properties = own;
+            if self.has_line_amount() {
+                self.line_properties = of_lines;
+            }
+        }
         Ok(DerivedSource {
             warning: self.line_warning(),
             source: self.source,
             sample: self.sample,
             properties,
+            line_properties: self.line_properties,
         })
     }
 }

@@ -16,8 +16,11 @@ use tagma_core::{
 
 use super::{conversion::Converter, source::expression, *};
 
+mod orders;
+
 #[derive(Default)]
 struct Shop {
+    supports_orders: bool,
     tables: Vec<TableSchema>,
     events: Vec<BusinessEvent>,
     cells: BTreeMap<(Name, Name), Vec<Option<String>>>,
@@ -40,7 +43,12 @@ impl Shop {
     }
 
     /// The first column is the customer and the second the time, except in `products`.
-    fn with(mut self, table: &str, csv: &str) -> Self {
+    fn with(self, table: &str, csv: &str) -> Self {
+        self.with_kind(table, csv, table == "products")
+    }
+
+    /// The first column of a reference table is its key.
+    fn with_kind(mut self, table: &str, csv: &str, is_reference: bool) -> Self {
         let mut rows = Vec::from_iter(csv.lines().map(|line| Vec::from_iter(line.split(','))));
         let names = Vec::from_iter(rows.remove(0).into_iter().map(name));
         let mut types = BTreeMap::new();
@@ -57,7 +65,7 @@ impl Shop {
             self.cells
                 .insert((name(table), column.clone()), cells.collect());
         }
-        let document = if table == "products" {
+        let document = if is_reference {
             json!({"table": table, "kind": "reference", "key": [names[0]], "columns": types})
         } else {
             types.remove(names[0].as_str());
@@ -111,9 +119,17 @@ impl Shop {
 
 #[async_trait]
 impl Host for Shop {
+    fn supports_orders(&self) -> bool {
+        self.supports_orders
+    }
+
     async fn sample(&self, table: &Name, columns: &[&Name]) -> Result<Vec<Vec<Value>>> {
         let schema = self.tables.iter().find(|one| one.name == *table).unwrap();
-        let mut all = vec![self.column(table, &schema.identifiers[0].1)];
+        let person = match schema.parent_key() {
+            Some(key) => &key[0],
+            None => &schema.identifiers[0].1,
+        };
+        let mut all = vec![self.column(table, person)];
         all.extend(columns.iter().map(|column| self.column(table, column)));
         let row = |row: usize| {
             Vec::from_iter(

@@ -66,13 +66,28 @@ pub(super) const AMOUNT: Role = Role(
      subtotal",
     NOT_PAID,
 );
-pub(super) const PRICE: Role = Role("成交价 单价 售价 价格 price item_cost", NOT_PAID);
+/// The amount of a whole order, and not of a line or a payment.
+pub(super) const ORDER_TOTAL: Role = Role(
+    "=total order_total grand_total order_value order_amount =revenue total_price total_amount \
+     订单金额 订单总额 总金额",
+    NOT_PAID,
+);
+pub(super) const DISCOUNT: Role = Role(
+    "优惠金额 折扣金额 discount",
+    "code id type after before price",
+);
+pub(super) const PERCENT: Role = Role("percent percentage pct", "");
+pub(super) const CENTS: Role = Role("cents fen", "");
+pub(super) const PRICE: Role = Role("成交价 单价 售价 价格 price item_cost unit_price", NOT_PAID);
 pub(super) const REFUND: Role = Role(
     "退款金额 退货金额 已退金额 退款 refunded refund refunds returned",
     "数量 单号 编号 状态 是否 quantity qty id no is status tax shipping",
 );
 pub(super) const QUANTITY: Role = Role("=数量 =quantity 数量 件数 quantity qty units", "退");
-pub(super) const CATEGORY: Role = Role("=category 品类 类目 类别 分类 category product_type", "id");
+pub(super) const CATEGORY: Role = Role(
+    "=category 品类 类目 类别 分类 category category_name categories_name product_type",
+    "id",
+);
 pub(super) const ITEM: Role = Role(
     "商品名称 产品名称 项目名称 品名 标题 product_name products_name item_name lineitem_name \
      =商品 =产品 =项目 =product =item =project =package =title =description",
@@ -88,7 +103,7 @@ pub(super) const PERSONAL: Role = Role(
     "手机 电话 邮箱 地址 姓名 收货人 会员名 会员号 会员id 卡号 账号 身份证 留言 phone mobile email \
      address address1 address2 street zip postcode first_name last_name billing_name \
      shipping_name customer_name customer_note customer_id member_id user_id openid unionid \
-     =customer =member",
+     ship_name ship_address =customer =member",
     "",
 );
 

@@ -51,10 +51,20 @@ pub(super) const ANALYZE_EVENTS: ToolSpec = ToolSpec {
             Kind::Choice(&["day", "week", "month"]),
             "Default: day.",
         ),
+        parameter(
+            "week_start",
+            Kind::Choice(&["monday", "sunday"]),
+            "Default: monday.",
+        ),
         parameter("from", Kind::Text, "First day, as YYYY-MM-DD."),
         parameter("to", Kind::Text, "Last day, as YYYY-MM-DD. Default: today."),
         parameter("split_column", Kind::Text, "A column to split by."),
         parameter("split_tag", Kind::Text, "A tag to split by instead."),
+        parameter(
+            "split_buyers",
+            Kind::Flag,
+            "Splits into new and returning buyers instead.",
+        ),
         parameter(
             "groups",
             Kind::Number {
@@ -111,6 +121,7 @@ async fn analyze_events(call: &ToolCall<'_>) -> Result<Value> {
         "timezone": response.timezone,
         "range": days(response.range.as_ref()),
         "total": total(all.current.as_ref()),
+        "total_of_guests": response.guests.as_ref().and_then(|own| total(own.current.as_ref())),
         "previous_range": days(response.previous_range.as_ref()),
         "previous_total": total(all.previous.as_ref()),
         "data_ends": response.coverage.as_ref().map(|data| &data.to),
@@ -181,6 +192,8 @@ fn query(call: &ToolCall<'_>) -> EventQuery {
         to: text("to"),
         split_column: text("split_column"),
         split_tag: text("split_tag"),
+        split_buyers: call.arguments.flag("split_buyers"),
+        week_start: text("week_start"),
         groups: call.arguments.number("groups"),
         compare: call.arguments.flag("compare"),
         ..EventQuery::default()
@@ -200,7 +213,10 @@ async fn shown_groups<'a>(
     };
     let disclosure = Disclosure::load(call).await?;
     let mut columns = possible_columns(call, "split_column").await?.into_iter();
-    if columns.any(|(table, name)| disclosure.is_personal_column(table.as_str(), name.as_str())) {
+    // No expression counts the new or returning buyers of a value.
+    if values.iter().any(|series| series.segment_start.is_empty())
+        || columns.any(|(table, name)| disclosure.is_personal_column(table.as_str(), name.as_str()))
+    {
         call.note_withheld();
         return Ok(rest);
     }
@@ -234,6 +250,10 @@ fn described(series: &EventSeries) -> Value {
         EventSeriesKind::Value => json!({"value": series.value}),
         EventSeriesKind::NoValue => json!({"rows": "without a value"}),
         EventSeriesKind::NoMatch => json!({"rows": "without a match in the reference table"}),
+        EventSeriesKind::Adjustment => json!({"rows": "shipping and adjustments"}),
+        EventSeriesKind::Guests => json!({"rows": "of guests"}),
+        EventSeriesKind::NewBuyers => json!({"rows": "of new buyers"}),
+        EventSeriesKind::ReturningBuyers => json!({"rows": "of returning buyers"}),
         _ => json!({"rows": "with other values"}),
     };
     group["total"] = json!(total(series.current.as_ref()));

@@ -19,7 +19,7 @@ use super::clock::time_use;
 use crate::global::{Question, table_columns};
 use crate::guard::syntax::{as_string, plain_name};
 use crate::guard::walk::{Node, Step, walk_query};
-use crate::guard::{Error, WithScopes, read_allowed_forms, translate_ad_hoc_query};
+use crate::guard::{Error, WithScopes, called_metric, read_allowed_forms, translate_ad_hoc_query};
 use crate::session::TRAIN_MODEL;
 
 /// The summary of the SQL of a tag or a saved view; [`SqlSummary::unknown`] if it is not one query
@@ -175,6 +175,7 @@ impl Collector {
 
     fn enter_call(&mut self, function: &Function) {
         self.summary.trains_model |= plain_name(&function.name) == TRAIN_MODEL;
+        self.summary.metrics.extend(called_metric(function));
         self.criteria
             .extend(function.filter.as_deref().map(address));
         if let Some(WindowType::WindowSpec(window)) = &function.over {

@@ -44,6 +44,9 @@ impl Question {
             retracted: Arc::default(),
             erased: Arc::default(),
             hidden: Default::default(),
+            owners: Default::default(),
+            inputs: Vec::new(),
+            before: None,
         };
         SessionSpec {
             shard: ShardId::new(1).expect("1 is a shard number"),

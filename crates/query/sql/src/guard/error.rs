@@ -93,7 +93,10 @@ pub enum Error {
         /// What the parser says, with its place.
         reason: String,
     },
-    /// None or several.
+    /// No statement, apart from comments and `;`.
+    #[error("the SQL is empty: write a SELECT query")]
+    Empty,
+    /// Several statements.
     #[error("the SQL must contain exactly one query, not several separated by `;`")]
     NotOneQuery,
     /// A statement that is no query.
@@ -140,6 +143,7 @@ impl Error {
     pub fn diagnostic(&self) -> Diagnostic {
         match self {
             Self::Syntax { reason } => Diagnostic::new("sql_syntax_error").with("problem", reason),
+            Self::Empty => Diagnostic::new("sql_empty"),
             Self::NotOneQuery | Self::NotAQuery { .. } => Diagnostic::new("sql_not_one_select"),
             Self::UnknownFunction { name, hint, .. } => {
                 let hint = hint.trim_start_matches([';', ':', ' ']);

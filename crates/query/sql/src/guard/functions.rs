@@ -11,6 +11,7 @@ use tagma_core::segment::nearest;
 
 use super::aliases;
 use super::error::{Error, Place, place_of, refused};
+use super::metrics::METRIC;
 use crate::session::{aggregate_names, scalar_names, window_names};
 
 /// Functions that are deliberately missing. Each line is `names: what to do instead`.
@@ -52,6 +53,11 @@ pub(super) fn check(function: &Function) -> Result<(), Error> {
         return Err(match aliases::TABLE.usage(&name) {
             Some(usage) => refused(what, place, &format!("write {usage}")),
             None if name == "multiif" => refused(what, place, "write multiIf(c1, a, c2, b, other)"),
+            None if name == METRIC => {
+                let instead = "write metric(NAME) or metric(EVENT.NAME) without FILTER or OVER, \
+                               and only in ad hoc SQL";
+                refused(what, place, instead)
+            }
             None if name == "map" => refused(what, place, "write map(k1, v1, k2, v2)"),
             None => unknown(&name, place),
         });

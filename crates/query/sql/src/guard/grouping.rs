@@ -4,12 +4,13 @@
 use std::mem::take;
 
 use sqlparser::ast::{
-    Distinct, Expr, GroupByExpr, GroupByWithModifier, Ident, Select, SelectItem, Value,
+    Distinct, Expr, GroupByExpr, GroupByWithModifier, Ident, Select, SelectItem, UnaryOperator,
+    Value,
 };
 
 use super::error::{Error, Place, place_of, refused};
 use super::rewrite::Rewriter;
-use super::syntax::{column_of, normalized};
+use super::syntax::{column_of, is_placeholder, normalized, shown};
 
 /// Every set is another copy of each input row.
 const SETS_MAX: usize = 256;
@@ -43,6 +44,38 @@ pub(super) fn rewrite(select: &mut Select) -> Result<(), Error> {
             place,
             "list the needed sets in GROUPING SETS",
         ));
+    }
+    Ok(())
+}
+
+/// Rejects a constant in DISTINCT ON that is not a position, which would select one row of all.
+/// Call it before literals are translated.
+pub(super) fn check_distinct_keys(select: &mut Select) -> Result<(), Error> {
+    let Some(Distinct::On(keys)) = &mut select.distinct else {
+        return Ok(());
+    };
+    for key in keys {
+        let mut inner = &*key;
+        let mut is_negated = false;
+        while let Expr::Nested(expr)
+        | Expr::UnaryOp {
+            op: UnaryOperator::Minus,
+            expr,
+        } = inner
+        {
+            is_negated |= matches!(inner, Expr::UnaryOp { .. });
+            inner = expr;
+        }
+        if !matches!(inner, Expr::Value(_)) || is_placeholder(inner) {
+            continue;
+        }
+        if is_negated || position_of(inner).is_none() {
+            let what = format!("the constant {} in DISTINCT ON", shown(key));
+            let instead = "write a column, an expression over columns, or a position from 1";
+            return Err(refused(what, place_of(inner), instead));
+        }
+        // A position in parentheses is still a position.
+        *key = inner.clone();
     }
     Ok(())
 }

@@ -9,7 +9,7 @@ use super::metadata::{self, TableList};
 use super::syntax::{arguments, is_placeholder, plain_name, string};
 use super::translate::{portability_warnings, translate};
 use super::walk::{Node, Step, walk_query};
-use super::{allowed, dialect, postgres, rewrite, size, tables, tokens, views};
+use super::{allowed, dialect, metrics, postgres, rewrite, size, tables, tokens, views};
 
 /// Whether `sql` is one query of the allowed forms, whatever tables there are.
 ///
@@ -75,6 +75,7 @@ pub(crate) fn read_with_placeholders(
     has_text_arguments: bool,
 ) -> Result<Box<Query>, Error> {
     let mut query = expanded(sql, visible)?.query;
+    metrics::replace_with_numbers(&mut query)?;
     allowed::check(&mut query, true)?;
     walk_query(&mut query, &mut |step| {
         if let Step::Enter(Node::Expr(Expr::Function(function))) = step
@@ -106,6 +107,7 @@ fn translated<'a>(
         }
         None => (rewritten(sql)?, None, None),
     };
+    metrics::expand(&mut query, &declared)?;
     views::inline(&mut query, &declared)?;
     let read = AdHocQuery {
         query,
@@ -164,10 +166,12 @@ fn parsed(
 }
 
 fn only_query(mut statements: Vec<Statement>) -> Result<Box<Query>, Error> {
-    let statement = statements.pop().filter(|_| statements.is_empty());
-    match statement {
+    if statements.len() > 1 {
+        return Err(Error::NotOneQuery);
+    }
+    match statements.pop() {
         Some(Statement::Query(query)) => Ok(query),
         Some(other) => Err(error::not_a_query(&other)),
-        None => Err(Error::NotOneQuery),
+        None => Err(Error::Empty),
     }
 }

@@ -58,7 +58,10 @@ fn name_columns(select: &mut Select) {
 impl Rewriter {
     fn step(&mut self, step: Step<'_>) -> Result<(), Error> {
         match step {
-            Step::Enter(Node::Select(select)) => name_columns(select),
+            Step::Enter(Node::Select(select)) => {
+                grouping::check_distinct_keys(select)?;
+                name_columns(select);
+            }
             Step::Leave(Node::Select(select)) => {
                 grouping::rewrite(select)?;
                 grouping::resolve_positions(select, self)?;

@@ -21,7 +21,9 @@ pub(super) fn refused_with(sql: &str, part: &str) {
 
 #[test]
 fn only_one_query_is_read() {
-    refused_with("", "exactly one query");
+    for empty in ["", " \n", ";", "-- nothing"] {
+        refused_with(empty, "the SQL is empty");
+    }
     refused_with("SELECT 1; SELECT 2", "exactly one query");
     for (sql, word) in [
         ("CREATE TABLE t (a INT)", "CREATE"),

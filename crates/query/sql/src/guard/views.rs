@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use sqlparser::ast::{Expr, Ident, ObjectName, ObjectNamePart, Query, TableAlias, TableFactor};
+use tagma_core::sql_views::METRIC_PREFIX;
 
 use super::error::{Error, place_of};
 use super::queries::check_table;
@@ -57,7 +58,8 @@ impl WithScopes {
 /// The SQL of each view, by name.
 type Views<'a> = BTreeMap<&'a str, String>;
 
-/// Replaces each reference to one of `views` with its query.
+/// Replaces each reference to one of `views` with its query. That query is not searched for views,
+/// so a view can read the table whose name it has.
 pub(super) fn inline(query: &mut Query, views: &Views<'_>) -> Result<(), Error> {
     if views.is_empty() {
         return Ok(());
@@ -100,8 +102,9 @@ impl Inliner<'_> {
         let [view] = without_schema(&parts) else {
             return Ok(());
         };
-        let sql = self.views.get(normalized(view).as_str());
-        let Some(sql) = sql.filter(|_| !self.scopes.defines(name)) else {
+        let key = normalized(view);
+        let is_view = !key.starts_with(METRIC_PREFIX) && !self.scopes.defines(name);
+        let Some(sql) = self.views.get(key.as_str()).filter(|_| is_view) else {
             return Ok(());
         };
         // A clause such as TABLESAMPLE would otherwise be dropped.

@@ -226,6 +226,9 @@ fn add_table(world: &mut World, schema: TableSchema, hot: RecordBatch, runs: &[R
         retracted: Arc::default(),
         erased: Arc::default(),
         hidden: Default::default(),
+        owners: Default::default(),
+        inputs: Vec::new(),
+        before: None,
     });
 }
 

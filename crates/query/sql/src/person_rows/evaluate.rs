@@ -157,11 +157,7 @@ async fn find_in_chunks(
     let (mut living, mut turn) = (ChunkSet::default(), Instant::now());
     let mut reused: Option<ChunkAnswers<'_>> = None;
     for chunk in chunks {
-        let range = Range {
-            shard: rows.shard,
-            first: join(chunk, 0),
-            people: chunk_len(rows.ordinals, chunk),
-        };
+        let range = Range::new(rows.shard, join(chunk, 0), chunk_len(rows.ordinals, chunk));
         let mut answers = match reused.take() {
             Some(mut answers) => {
                 answers.reset(range.people, &memory)?;
@@ -202,11 +198,7 @@ pub async fn count_paths(
     let mut paths: BTreeMap<Value, Vec<u64>> = BTreeMap::new();
     let mut members = ChunkSet::default();
     for chunk in 0..chunk_count(rows.ordinals) {
-        let range = Range {
-            shard: rows.shard,
-            first: join(chunk, 0),
-            people: chunk_len(rows.ordinals, chunk),
-        };
+        let range = Range::new(rows.shard, join(chunk, 0), chunk_len(rows.ordinals, chunk));
         people.chunk(chunk, &mut members);
         members.truncate(range.people);
         if members.is_empty() {
@@ -255,11 +247,7 @@ pub async fn ask_person(
         tables: rows.tables.iter().map(own).collect::<Result<_, _>>()?,
     };
     let context = scan_context(runtime);
-    let range = Range {
-        shard: rows.shard,
-        first: person,
-        people: 1,
-    };
+    let range = Range::new(rows.shard, person, 1);
     let memory = reserve(&context);
     let mut answers = ChunkAnswers::new(plan, range.people, &memory)?;
     let mut readers = open(&context, &rows, plan, Some(of_person(oneid)), None).await?;

@@ -3,7 +3,7 @@
 use arrow::array::RecordBatch;
 use datafusion::execution::TaskContext;
 use datafusion::logical_expr::Expr;
-use futures::TryStreamExt;
+use futures::{StreamExt, TryStreamExt, stream};
 use tagma_core::schema::Name;
 use tagma_core::segment::{RowFigure, RowQuery, RowSource};
 use tagma_core::time::Zone;
@@ -65,6 +65,19 @@ impl Feed {
             ..Self::new(rows)
         };
         Ok(streams.into_iter().map(feed).collect())
+    }
+
+    /// One feed for each of its batches. None of them may have been requested yet.
+    pub(super) async fn into_batches(mut self) -> Result<Vec<Self>, Error> {
+        let mut feeds = Vec::new();
+        while let Some(batch) = self.rows.try_next().await? {
+            feeds.push(Self {
+                rows: stream::empty().boxed(),
+                open: Some(batch),
+                times: self.times,
+            });
+        }
+        Ok(feeds)
     }
 
     /// The filter of one of its batches.

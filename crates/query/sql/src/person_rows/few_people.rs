@@ -26,15 +26,13 @@ pub async fn subqueries_of_people(
     let memory = MemoryConsumer::new("subqueries").register(context.memory_pool());
     let mut readers = Vec::with_capacity(plan.sources.len());
     for number in 0..plan.sources.len() {
-        readers.push(Reader::open(&context, plan, number, &rows.tables, None, None).await?);
+        let mut reader = Reader::open(&context, plan, number, &rows.tables, None, None).await?;
+        reader.separate_batches().await?;
+        readers.push(reader);
     }
     let mut results = Vec::with_capacity(people.len());
     for person in people {
-        let range = Range {
-            shard: rows.shard,
-            first: *person,
-            people: 1,
-        };
+        let range = Range::new(rows.shard, *person, 1);
         let mut answers = ChunkAnswers::new(plan, range.people, &memory)?;
         read_all(&mut readers, range, &mut answers, &memory).await?;
         let queries = plan.queries.iter().zip(&answers.answers);

@@ -22,6 +22,7 @@ use super::pruning::{needed, of_person};
 use super::reader::table;
 use crate::arrow_types::{ONEID, SEQ};
 use crate::columns::numbers;
+use crate::run::BlockReader;
 use crate::session::{SqlRuntime, scan_context};
 use crate::tables::{ShardTable, TableAt};
 
@@ -53,10 +54,7 @@ pub async fn person_lines(
         return Err(Error::Shape("lines need one source and one query"));
     };
     let mut own = table(tables, &source.table)?.of_person(person)?;
-    let reader = runtime.reader();
-    let runs = own.runs_to_read();
-    let runs = runs.filter(|run| !reader.sections_with_person(run, person.get()).is_empty());
-    own.runs = Vec::from_iter(runs.cloned());
+    retain_runs_with(person, &mut own, runtime.reader());
     let context = scan_context(runtime);
     let Some(batches) = stored_rows(&context, own, source, query, person).await? else {
         return Ok(None);
@@ -90,6 +88,18 @@ pub async fn person_lines(
         }
     }
     Ok(Some(lines))
+}
+
+/// Removes the runs that are known to have no row of `person`, also from a derived table's inputs.
+fn retain_runs_with(person: OneId, at: &mut TableAt, reader: &BlockReader) {
+    let runs = at.runs_to_read();
+    let runs = runs.filter(|run| !reader.sections_with_person(run, person.get()).is_empty());
+    at.runs = Vec::from_iter(runs.cloned());
+    for input in &mut at.inputs {
+        if input.schema.kind.is_of_people() {
+            retain_runs_with(person, input, reader);
+        }
+    }
 }
 
 /// At least the person's rows in effect that `query` selects; `None` beyond the limits.
@@ -141,6 +151,10 @@ async fn looked_up(
     source: &RowSource,
     stored: &RecordBatch,
 ) -> Result<Vec<TableAt>, Error> {
+    // The keys of a lookup through another are not known yet.
+    if source.lookups.iter().any(|join| join.through.is_some()) {
+        return Ok(tables.to_vec());
+    }
     let mut references = Vec::with_capacity(source.lookups.len());
     for (number, join) in source.lookups.iter().enumerate() {
         let mut keys = Vec::with_capacity(join.on.len());

@@ -90,8 +90,12 @@ fn shop(hot: &[Row], runs: &[&[Row]]) -> World {
 
 /// Each line as text, in the order of arrival.
 fn lines_of(world: &World, ordinal: u32, columns: &[&str]) -> Option<Vec<String>> {
+    event_lines(world, EVENT, ordinal, columns)
+}
+
+fn event_lines(world: &World, event: &str, ordinal: u32, columns: &[&str]) -> Option<Vec<String>> {
     let tables = Vec::from_iter(world.tables.iter().map(|at| TableSchema::clone(&at.schema)));
-    let mut documents = parse_documents_with(EVENT, "shop.yaml", &tables).expect("an event");
+    let mut documents = parse_documents_with(event, "shop.yaml", &tables).expect("an event");
     let Document::BusinessEvent(event) = documents.remove(0) else {
         panic!("not an event");
     };
@@ -166,4 +170,31 @@ fn too_many_lines_and_values_that_overflow_are_left_to_sql() {
     assert_eq!(lines_of(&world, 1, &["category"]), None);
     assert_eq!(lines_of(&world, 2, &["refund"]), None);
     assert_eq!(lines_of(&world, 2, &["category"]).expect("one"), ["food"]);
+}
+
+#[test]
+fn a_lookup_goes_through_another() {
+    let event = "
+business_event: purchase
+sources:
+  - table: lines
+    lookups:
+      - {table: products, on: {qty: qty}}
+      - {table: categories, on: {products.kind: kind}}
+    properties: {aisle: categories.qty}
+";
+    // Toys have no category row, and product 9 does not exist.
+    let products = [Some(1), Some(2), Some(9), None, Some(4)];
+    let lines = (11..).zip(products);
+    let lines = Vec::from_iter(lines.map(|(index, product)| line(1, index, "paid", product)));
+    let mut world = shop(&lines, &[]);
+    let categories = TableSchema {
+        key: vec![name("kind")],
+        time: None,
+        ..table("categories", TableKind::Reference)
+    };
+    let rows = [product(1, 2, "unsold"), product(2, 7, "food")];
+    world.add(categories, 100, &rows, &[]);
+    let aisles = event_lines(&world, event, 1, &["aisle"]).expect("few");
+    assert_eq!(aisles, ["7", "null", "null", "null", "2"]);
 }

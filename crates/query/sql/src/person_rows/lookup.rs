@@ -2,7 +2,10 @@
 //!
 //! A dictionary-coded key is looked up once per code. A text column of the reference table is not
 //! copied for each row: it becomes a dictionary for the key's codes, or for the matching rows.
+//!
+//! A lookup through another is joined to that one's rows when it is loaded, and then has its key.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arrow::array::{
@@ -40,11 +43,15 @@ struct Lookup {
     /// Columns of the table of people by which rows are looked up.
     own: Vec<Name>,
     types: Vec<DataType>,
-    rows: RowsByKey,
+    rows: Arc<RowsByKey>,
     /// By place in `RowSource::columns`; `None` for columns of other tables.
     columns: Vec<Option<ArrayRef>>,
+    /// The columns by which other lookups go through this one.
+    onward_keys: BTreeMap<Name, ArrayRef>,
+    /// The number of rows.
+    length: usize,
     /// Held as long as the rows are.
-    _memory: MemoryReservation,
+    memory: MemoryReservation,
 }
 
 /// The number of each key's row in a reference table.
@@ -60,14 +67,19 @@ impl Lookups {
         source: &RowSource,
         tables: &[TableAt],
     ) -> Result<Self, Error> {
-        let mut loaded = Vec::new();
+        let mut loaded: Vec<Lookup> = Vec::new();
         if let Some(join) = &source.join {
             let at = table(tables, &join.table)?;
             loaded.push(Lookup::load(context, source, join, None, &at).await?);
         }
         for (number, join) in source.lookups.iter().enumerate() {
             let at = table(tables, &join.table)?;
-            loaded.push(Lookup::load(context, source, join, Some(number), &at).await?);
+            let mut lookup = Lookup::load(context, source, join, Some(number), &at).await?;
+            if let Some(through) = join.through {
+                let earlier = loaded.get(usize::from(source.join.is_some()) + through);
+                lookup.join_to(earlier.ok_or(Error::Shape("a lookup follows a later one"))?)?;
+            }
+            loaded.push(lookup);
         }
         Ok(Self(loaded))
     }
@@ -229,7 +241,7 @@ impl Lookup {
         // A value that the reference table's type cannot hold is null, and has no partner.
         let keys = keys.map(|(key, data_type)| cast(key, data_type));
         let keys = keys.collect::<Result<Vec<ArrayRef>, _>>()?;
-        match &self.rows {
+        match self.rows.as_ref() {
             RowsByKey::Inline(rows) => {
                 let keys = inline_keys(&keys[0])?;
                 Ok(keys.iter().map(|key| rows.get(key).copied()).collect())
@@ -245,6 +257,30 @@ impl Lookup {
         }
     }
 
+    /// Replaces its rows by the match of each row of `earlier`, and its key by that of `earlier`.
+    fn join_to(&mut self, earlier: &Self) -> Result<(), Error> {
+        let mut keys = Vec::with_capacity(self.own.len());
+        for name in &self.own {
+            let key = earlier.onward_keys.get(name).cloned();
+            keys.push(key.ok_or(Error::Shape("a column was not read"))?);
+        }
+        let partners = self.find(&keys)?;
+        let columns = self.columns.iter_mut().flatten();
+        for column in columns.chain(self.onward_keys.values_mut()) {
+            *column = if self.length == 0 {
+                new_null_array(column.data_type(), earlier.length)
+            } else {
+                take(column.as_ref(), &partners, None)?
+            };
+            self.memory.try_grow(column.get_array_memory_size())?;
+        }
+        self.own.clone_from(&earlier.own);
+        self.types.clone_from(&earlier.types);
+        self.rows = Arc::clone(&earlier.rows);
+        self.length = earlier.length;
+        Ok(())
+    }
+
     /// `number` is the position among the source's lookups, or `None` for its JOIN.
     async fn load(
         context: &TaskContext,
@@ -257,7 +293,14 @@ impl Lookup {
         let read = source.columns.iter().filter(|column| is_read(column));
         let read = read.map(|column| column.name.as_str());
         let key = join.on.iter().map(|(_, of_reference)| of_reference);
-        let names: Vec<&str> = key.clone().map(Name::as_str).chain(read).collect();
+        let mut onward: Vec<&Name> = Vec::new();
+        for later in &source.lookups {
+            if number.is_some() && later.through == number {
+                onward.extend(later.on.iter().map(|(own, _)| own));
+            }
+        }
+        let mut names: Vec<&str> = key.clone().map(Name::as_str).chain(read).collect();
+        names.extend(onward.iter().map(|name| name.as_str()));
         let mut batches: Vec<RecordBatch> = Vec::new();
         for stream in ShardTable::new(at.clone(), Zone::UTC).streams(context, &names, &[])? {
             batches.extend(stream.try_collect::<Vec<_>>().await?);
@@ -280,12 +323,18 @@ impl Lookup {
             let joined = is_read(column).then(|| read(&column.name));
             joined.transpose()
         });
+        let mut onward_keys = BTreeMap::new();
+        for name in onward {
+            onward_keys.insert(name.clone(), read(name)?);
+        }
         Ok(Self {
             own: join.on.iter().map(|(own, _)| own.clone()).collect(),
             types: keys.iter().map(|key| key.data_type().clone()).collect(),
-            rows: RowsByKey::new(&keys)?,
+            rows: Arc::new(RowsByKey::new(&keys)?),
             columns: columns.collect::<Result<_, _>>()?,
-            _memory: memory,
+            onward_keys,
+            length: count,
+            memory,
         })
     }
 }

@@ -46,6 +46,7 @@ mod occurrences;
 #[cfg(test)]
 mod order_tests;
 mod paths;
+mod plan_reader;
 mod pruning;
 mod reader;
 mod recent;
@@ -60,7 +61,9 @@ mod uniform;
 pub(crate) use self::conditions::mask_where;
 pub use self::error::Error;
 pub use self::evaluate::{ShardRows, ask_person, count_paths, find_people, find_people_in_parts};
-pub use self::events::tally_events;
+pub(crate) use self::events::is_same;
+pub use self::events::{tally_events, tally_guests};
 pub use self::few_people::subqueries_of_people;
 pub use self::lines::person_lines;
+pub(crate) use self::plan_reader::{Numbers, PlanReader, not_computable};
 pub use self::recent::{RecentRow, RowPosition, recent_rows};

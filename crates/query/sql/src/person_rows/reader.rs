@@ -7,11 +7,13 @@ use std::time::{Duration, Instant};
 use datafusion::execution::TaskContext;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::logical_expr::Expr;
+use tagma_core::id::GUEST_SLOTS;
 use tagma_core::schema::TableSchema;
 use tagma_core::segment::{RowFigure, RowPlan, RowQuery, RowSource};
 use tagma_core::time::{Zone, zone as zone_named};
 use tagma_core::{OneId, Ordinal, ShardId};
 use tagma_engine::alive::AliveView;
+use tagma_engine::chunk::CHUNK_ORDINALS;
 use tagma_engine::eval::RowLeaves;
 use tagma_engine::timeline::Workspace;
 
@@ -32,20 +34,39 @@ use crate::tables::TableAt;
 /// After this time, other tasks get a turn and the query can be cancelled.
 pub(super) const YIELD_INTERVAL: Duration = Duration::from_millis(1);
 
-/// Consecutive people of a shard.
+/// Consecutive people of a shard, or consecutive guest slots.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Range {
-    pub(super) shard: ShardId,
+    /// The first stored `oneid`.
+    pub(super) start: i64,
+    /// The first ordinal, or the position among the guest slots.
     pub(super) first: Ordinal,
     /// How many, at least one; up to a chunk.
     pub(super) people: u32,
 }
 
 impl Range {
+    pub(super) fn new(shard: ShardId, first: Ordinal, people: u32) -> Self {
+        Self {
+            start: OneId::new(shard, first).get(),
+            first,
+            people,
+        }
+    }
+
+    /// All guest slots, in ascending chunks.
+    pub(super) fn guest_chunks() -> impl Iterator<Item = Self> {
+        let starts = GUEST_SLOTS.step_by(CHUNK_ORDINALS as usize);
+        starts.map(|start| Self {
+            start,
+            first: (start - GUEST_SLOTS.start) as Ordinal,
+            people: CHUNK_ORDINALS,
+        })
+    }
+
     /// OneIDs from the first person's to behind the last one's.
     pub(super) fn oneids(self) -> ops::Range<i64> {
-        let start = OneId::new(self.shard, self.first).get();
-        start..start + i64::from(self.people)
+        self.start..self.start + i64::from(self.people)
     }
 }
 
@@ -120,6 +141,7 @@ impl<'p> Reader<'p> {
         let (mut at, mut index) = (table(tables, &source.table)?, None);
         if let Some(pass) = pass
             && paths.is_empty()
+            && source.table.derivation.is_none()
             && !in_order.iter().any(InOrder::is_part)
             && let Some(plan) = IndexPlan::of(source, &asked)
             && !pass.has_split_people(&at)
@@ -149,6 +171,17 @@ impl<'p> Reader<'p> {
             codes: CodeResults::default(),
             turn_end: Instant::now(),
         })
+    }
+
+    /// Prepares for ranges that are smaller than a chunk, over rows that are in memory. The batches
+    /// of a derived table ascend only by chunk, so each becomes a feed of its own.
+    pub(super) async fn separate_batches(&mut self) -> Result<(), Error> {
+        if self.source.table.derivation.is_some() {
+            for feed in std::mem::take(&mut self.feeds) {
+                self.feeds.extend(feed.into_batches().await?);
+            }
+        }
+        Ok(())
     }
 
     /// Adds the rows of people to their answers, whose bytes `memory` holds. Ranges ascend.

@@ -42,6 +42,10 @@ pub(crate) struct Resorter {
 impl Resorter {
     /// `None` if `run` is known to be in the order of `table`.
     pub(crate) fn new(table: &TableSchema, run: &RunMeta) -> Option<Self> {
+        // A child is never converted. Its waiting rows have no time, and can be too many to sort.
+        if table.parent_key().is_some() {
+            return None;
+        }
         let is_by_time = run.sections.iter().any(|section| section.time.is_some());
         let differs = run.nulls_first != nulls_first(table) || is_by_time != table.time.is_some();
         differs.then(|| Self {

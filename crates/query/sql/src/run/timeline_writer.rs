@@ -5,6 +5,7 @@ use std::collections::HashMap;
 
 use arrow::array::{Array, AsArray, RecordBatch};
 use arrow::datatypes::TimestampMicrosecondType;
+use tagma_core::id::GUEST_SLOTS;
 use tagma_core::schema::{ColumnType, TableKind, TableSchema};
 use tagma_engine::chunk::CHUNK_ORDINALS;
 use tagma_engine::timeline::{Block, encode_block};
@@ -72,8 +73,14 @@ impl TimelineWriter {
             Some(_) => None,
             None => events(table, batch)?,
         };
+        let oneids: &[i64] = numbers(batch, ONEID)?.values();
+        // The index has only people's rows. Those of guests come before them.
+        let mut low = oneids.iter().take_while(|oneid| **oneid < GUEST_SLOTS.end);
+        if low.any(|oneid| GUEST_SLOTS.contains(oneid)) {
+            return Ok(None);
+        }
         let mut previous = None;
-        for (row, oneid) in numbers(batch, ONEID)?.values().iter().enumerate() {
+        for (row, oneid) in oneids.iter().enumerate() {
             let own = mixed.map_or(event, |all| all.is_valid(row).then(|| all.value(row)));
             let has_time = times.is_valid(row);
             let code = match previous {

@@ -189,6 +189,9 @@ fn every_index_is_read_by_its_own_schema_however_rows_are_stored() {
                     retracted: Arc::default(),
                     erased: Arc::default(),
                     hidden: Default::default(),
+                    owners: Default::default(),
+                    inputs: Vec::new(),
+                    before: None,
                 }];
                 let context = format!("seed {seed}, layout {number}, index {index}");
                 check(&world, &rows, index, &context);

@@ -24,6 +24,7 @@ use datafusion::physical_plan::{
     DisplayAs, DisplayFormatType, ExecutionPlan, Partitioning, PlanProperties, StatisticsArgs,
 };
 use futures::{StreamExt, TryStreamExt};
+use tagma_core::schema::TableSchema;
 
 use super::combine::{Absent, Combine, Counting};
 use super::event_filter::EventFilter;
@@ -48,7 +49,8 @@ pub(super) struct ScanRequest {
 /// What a scan reads and how it shows it.
 #[derive(Debug, Clone)]
 pub(super) struct ShardScan {
-    pub(super) table: String,
+    /// The table as the query names it. `stored` may read another in its place.
+    pub(super) table: Arc<TableSchema>,
     pub(super) request: Arc<ScanRequest>,
     pub(super) stored: Arc<StoredRows>,
     /// The stored columns to read, apart from those that only order the rows.
@@ -114,6 +116,7 @@ impl ShardScanExec {
     /// or compares columns with constants in a scan that reads text.
     pub(crate) fn absorbing(&self, filter: &FilterExec) -> Result<Option<Self>> {
         let only = EventFilter::new(filter.predicate().as_ref(), &self.scan);
+        let only = only.filter(|_| !self.scan.stored.is_derived());
         let is_plain = self.scan.combine == Combine::Each && self.scan.stored.only.is_none();
         if !is_plain || !self.scan.conditions.is_empty() {
             return Ok(None);
@@ -134,14 +137,14 @@ impl ShardScanExec {
 
     /// The name of its table.
     pub(crate) fn table(&self) -> &str {
-        &self.scan.table
+        self.scan.table.name.as_str()
     }
 
     /// The same scan of `table`, which may be of another shard, index or row scope. `None` if that
     /// has another definition, or if the scan has state of one execution.
     pub(crate) fn over(&self, table: &ShardTable) -> Result<Option<Self>> {
         let own = self.scan.as_ref();
-        let is_same = *own.stored.at.schema == *table.definition();
+        let is_same = *own.table == *table.definition();
         if !is_same || self.seen.is_some() || own.rewind.is_some() {
             return Ok(None);
         }
@@ -259,7 +262,7 @@ impl ShardScanExec {
         match (&self.seen, windows) {
             (Some(seen), _) => filtered(compact.beyond(&scan.columns, seen, context)?),
             (None, Some(size)) => {
-                let parts = compact.parts_for_windows(&scan.columns, context)?;
+                let parts = compact.parts_for_windows(&scan.columns, size, context)?;
                 let parts: Result<Vec<_>> = parts.into_iter().map(filtered).collect();
                 Ok(windowed(parts?, &kept, size, pool))
             }
@@ -323,7 +326,7 @@ impl DisplayAs for ShardScanExec {
         write!(
             f,
             "ShardScanExec: table={}, combine={:?}, windows={:?}",
-            self.scan.table, self.scan.combine, self.windows
+            self.scan.table.name, self.scan.combine, self.windows
         )?;
         if !self.scan.conditions.is_empty() {
             write!(f, ", conditions={}", self.scan.conditions.len())?;

@@ -15,8 +15,9 @@ use arrow::datatypes::DataType;
 use arrow::error::ArrowError;
 use arrow::row::{RowConverter, Rows, SortField};
 use tagma_core::groups::ADDRESSED_BY_ONEID;
+use tagma_core::id::Owners;
 use tagma_core::row_changes::{RowCutoff, RowSet, RowSetBuilder};
-use tagma_core::schema::{HIDDEN_COLUMNS, Name, TableKind, TableSchema};
+use tagma_core::schema::{ARRIVAL, HIDDEN_COLUMNS, Name, TableKind, TableSchema};
 use tagma_core::time::{DATE_MIN, TIMESTAMP_MIN};
 
 use super::expired::expired_rows;
@@ -62,6 +63,11 @@ impl ExpiredRemoval {
         reader: &BlockReader,
     ) -> Result<Self, Error> {
         let names = table.key.iter().chain(&table.version).chain(&table.time);
+        // A copy of a child row ranks by the arrival of its original.
+        let arrival = table
+            .column(ARRIVAL)
+            .filter(|_| table.parent_key().is_some());
+        let names = names.chain(arrival.map(|column| &column.name));
         let mut removal = Self {
             cutoff,
             ranking: Arc::new(with_columns(table, &Vec::from_iter(names))),
@@ -188,7 +194,9 @@ impl ExpiredRemoval {
         let mut ends: HashMap<_, [usize; 2]> = HashMap::new();
         for (row, place) in places.enumerate() {
             let seq = seqs[row];
-            needed[row] &= ids.row(row) != Some(ADDRESSED_BY_ONEID);
+            // Guests' and waiting rows link no identifiers.
+            needed[row] &= ids.row(row) != Some(ADDRESSED_BY_ONEID)
+                && Owners::People.includes(oneids.value(row));
             if !needed[row]
                 || seq >= self.cutoff.arrived_before
                 || distinct.incomplete.contains(seq)

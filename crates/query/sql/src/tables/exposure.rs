@@ -2,7 +2,7 @@
 //!
 //! Owns `ts` and `event`, and the label of timestamps: in a session they are labelled with the
 //! zone of the reader (the tag), so that DataFusion's calendar functions step its calendar. The
-//! hidden columns are not exposed, `oneid` excepted.
+//! hidden columns other than `oneid` are not exposed, and neither is a child's `_arrival`.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use arrow::array::{Array, ArrayRef, AsArray, Date32Array, RecordBatch, Timestamp
 use arrow::compute::cast;
 use arrow::datatypes::{DataType, Date32Type, Field, Schema, SchemaRef};
 use arrow::error::ArrowError;
-use tagma_core::schema::{ColumnType, TableSchema};
+use tagma_core::schema::{ARRIVAL, ColumnType, TableSchema};
 use tagma_core::time::{Zone, local_midnight};
 
 use crate::arrow_types::{ONEID, column_data_type, timestamp_type};
@@ -75,9 +75,15 @@ impl Exposure {
                 how,
             });
         };
+        let has_arrival = table
+            .stored_tables()
+            .iter()
+            .any(|own| own.is_internal_column(ARRIVAL));
         for column in &table.columns {
             let name = column.name.as_str();
-            expose(name, name, column.column_type, false);
+            if !has_arrival || name != ARRIVAL {
+                expose(name, name, column.column_type, false);
+            }
         }
         for (alias, source) in [(TS, &table.time), (EVENT, &table.event)] {
             let source = source.as_ref().filter(|_| table.column(alias).is_none());

@@ -1,7 +1,7 @@
 //! The visible rows in memory, in order.
 
 use arrow::array::{BooleanArray, RecordBatch};
-use arrow::compute::{and, concat_batches, filter_record_batch};
+use arrow::compute::{self, and, concat_batches, filter_record_batch};
 use tagma_core::schema::TableSchema;
 
 use super::hidden::HiddenSeqs;
@@ -28,9 +28,15 @@ pub(super) fn visible_hot(
     let mut visible = Vec::with_capacity(at.hot.len());
     for batch in &at.hot {
         let mut shown = visible_rows(at, batch)?;
+        let stored = columns::numbers(batch, ONEID)?;
+        if let Some((min, max)) = compute::min(stored).zip(compute::max(stored))
+            && let Some(owned) = at.owned(stored.values(), Bounds { min, max })
+        {
+            shown = and(&shown, &BooleanArray::new(owned, None))?;
+        }
         if let Some(Bounds { min, max }) = oneids {
             let is_within = |oneid| min <= oneid && oneid <= max;
-            let within = BooleanArray::from_unary(columns::numbers(batch, ONEID)?, is_within);
+            let within = BooleanArray::from_unary(stored, is_within);
             shown = and(&shown, &within)?;
         }
         // What is visible was written by a schema up to the index, and fits: the rest may not.

@@ -9,13 +9,15 @@ use arrow::error::ArrowError;
 use arrow::row::{RowConverter, SortField};
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt, TryStreamExt};
+use tagma_core::id::Owners;
 use tagma_core::row_changes::{HiddenAt, HiddenRows, IS_DELETION, KeyScan, RowSet, ScannedRows};
-use tagma_core::schema::{TableKind, TableSchema};
+use tagma_core::schema::{ARRIVAL, TableKind, TableSchema};
 
 use super::erased::Erased;
 use super::shard_table::ShardTable;
+use super::superseded::origins;
 use super::table_at::TableAt;
-use crate::arrow_types::{IDS, ONEID, SEQ};
+use crate::arrow_types::{IDS, ONEID, ORIGIN, SEQ};
 use crate::columns::numbers;
 use crate::person_rows::Error;
 use crate::session::{SqlRuntime, scan_context};
@@ -38,12 +40,16 @@ pub fn scan_keys(
     mut table: TableAt,
     scan: KeyScan,
 ) -> Result<BoxStream<'static, Result<RecordBatch, Error>>, Error> {
+    if scan.table.derivation.is_some() {
+        return Ok(stream::empty().boxed());
+    }
     if scan.rows == ScannedRows::People {
         return super::expired::scan_people(runtime, table, scan);
     }
     if let ScannedRows::Planned { people, earliest } = &scan.rows {
         return super::planned::scan_planned(runtime, table, &scan, people.clone(), *earliest);
     }
+    table.owners = Owners::All;
     let deletions = table.hidden.deletions().clone();
     let mut hidden = HiddenAt::default();
     let erased = Arc::clone(&table.erased);
@@ -74,11 +80,16 @@ pub fn scan_keys(
         runs.retain(|run| run.seq().is_some_and(|seq| seq.max >= scan.from));
     }
     let mut columns = vec![ONEID.to_owned(), SEQ.to_owned()];
-    for name in scan.table.key.iter().chain(scan.table.rank_column()) {
+    let ranking = scan.table.key.iter().chain(scan.table.rank_column());
+    let time = scan.table.time.iter().filter(|_| scan.places);
+    for name in ranking.chain(time) {
         if !columns.iter().any(|known| known == name.as_str()) {
             columns.push(name.to_string());
         }
     }
+    columns.extend(scan.places.then(|| ORIGIN.to_owned()));
+    let is_child = scan.table.parent_key().is_some();
+    columns.extend(is_child.then(|| ARRIVAL.to_owned()));
     columns.extend(needs_identifiers.then(|| IDS.to_owned()));
     let names = Vec::from_iter(columns.iter().map(String::as_str));
     let zone = table.zone;
@@ -120,7 +131,11 @@ impl KeyFilter {
         }
         let mut columns = Vec::with_capacity(self.columns.len() + 1);
         for name in &self.columns {
-            columns.push((name.as_str(), column(batch, name)?));
+            let values: ArrayRef = match name.as_str() {
+                ORIGIN => Arc::new(origins(batch)?),
+                _ => column(batch, name)?,
+            };
+            columns.push((name.as_str(), values));
         }
         columns.push((IS_DELETION, Arc::new(BooleanArray::from(is_deletion))));
         let rows = RecordBatch::try_from_iter(columns)?;
@@ -129,6 +144,9 @@ impl KeyFilter {
 
     /// Omits erased rows, or under table-wide keys turns them into deletions, so that they still
     /// outrank other people's rows. One without a version would reset its key, and is omitted.
+    ///
+    /// A child of an erased person is ranked as a row until the purge: its parent may be another
+    /// person's by now, and only a key's winner can be copied there.
     fn erased_as_deletions(
         &self,
         batch: &RecordBatch,
@@ -141,7 +159,15 @@ impl KeyFilter {
         let table = &self.scan.table;
         let versions = table.rank_column().map(|name| column(batch, name.as_str()));
         let versions = versions.transpose()?;
-        let erased = self.erased.hides_each(table.name.as_str(), batch)?;
+        let mut erased = self.erased.hides_each(table.name.as_str(), batch)?;
+        let is_ranking = !matches!(
+            self.scan.rows,
+            ScannedRows::Unexpired | ScannedRows::Sample { .. }
+        );
+        if is_ranking && table.parent_key().is_some() {
+            let rows = &self.erased.unpurged().rows;
+            erased = rows.contains_each(numbers(batch, SEQ)?.values());
+        }
         for row in (0..batch.num_rows()).filter(|row| erased[*row]) {
             let has_rank = versions.as_ref().is_none_or(|all| all.is_valid(row));
             wanted[row] = false;

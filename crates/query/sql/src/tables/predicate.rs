@@ -169,7 +169,7 @@ fn comparison(
     Some((exposed.source.clone(), Bounds { min, max }))
 }
 
-fn intersection(mut left: ColumnRanges, right: ColumnRanges) -> ColumnRanges {
+pub(super) fn intersection(mut left: ColumnRanges, right: ColumnRanges) -> ColumnRanges {
     for (column, bounds) in right {
         let both = left.entry(column).or_insert(bounds);
         both.min = both.min.max(bounds.min);

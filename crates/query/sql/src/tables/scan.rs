@@ -1,5 +1,5 @@
 //! The stored rows of a table that are visible at its index: as separate ordered streams, merged
-//! into one, or window by window.
+//! into one, or window by window. A derived table has one stream, which the order scan computes.
 
 use std::sync::Arc;
 
@@ -13,6 +13,7 @@ use datafusion::physical_plan::coop::make_cooperative;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use futures::future::{BoxFuture, join_all, try_join_all};
 use futures::{FutureExt, Stream, StreamExt, TryStreamExt, stream};
+use tagma_core::limits::CHUNK_ORDINALS;
 use tagma_core::schema::{TableKind, TableSchema};
 
 use super::event_filter::EventFilter;
@@ -24,13 +25,16 @@ use super::integer_column::is_integer;
 use super::integer_scan::{IntegerSection, integer_windows};
 use super::merge::merge;
 use super::outcome_filter::{FILTER_COLUMNS, shown_rows};
-use super::predicate::{ColumnRanges, column_ranges, events_wanted, null_columns, rows_within};
+use super::predicate::{
+    ColumnRanges, column_ranges, events_wanted, intersection, null_columns, rows_within,
+};
 use super::section_rows::SectionScan;
 use super::sections::{Section, needed_sections};
 use super::table_at::TableAt;
 use super::time_bounds::SeenTimes;
 use super::windows::{WindowSize, by_window};
 use crate::arrow_types::{ONEID, stored_schema};
+use crate::orders::{DerivedOrder, DerivedRead, derived_rows};
 use crate::run::{BlockReader, Bounds, CachePriority, sort_columns};
 
 /// The maximum number of rows in a batch.
@@ -56,6 +60,8 @@ pub(super) struct StoredRows {
     /// Its stored columns.
     pub(super) schema: SchemaRef,
     sections: Vec<Section>,
+    /// The filters that a derived table passes to its inputs. Empty for a stored table.
+    input_filters: Vec<Expr>,
     pub(super) ranges: ColumnRanges,
     /// Stored columns that are NULL in all matching rows.
     pub(super) null_columns: Vec<String>,
@@ -74,14 +80,21 @@ impl StoredRows {
     pub(super) fn new(at: &TableAt, exposure: &Exposure, filters: &[Expr]) -> Arc<Self> {
         let event = at.schema.event.as_ref().map(|event| event.as_str());
         let events = events_wanted(filters, exposure, event);
-        let ranges = column_ranges(filters, exposure);
+        let owners = at.owner_bounds().map(|bounds| (ONEID.to_owned(), bounds));
+        let ranges = intersection(
+            column_ranges(filters, exposure),
+            owners.into_iter().collect(),
+        );
         let table = at.reading_schema();
+        let input_filters = filters.iter().filter(|_| table.derivation.is_some());
+        let input_filters = input_filters.cloned().collect();
         Arc::new(Self {
             at: at.clone(),
             hidden: HiddenSeqs::of(at),
             schema: stored_schema(&table),
             table: Arc::new(table),
             sections: needed_sections(at, events.as_ref(), &ranges),
+            input_filters,
             ranges,
             null_columns: null_columns(filters, exposure),
             only: None,
@@ -134,17 +147,51 @@ impl StoredRows {
         Ok(all)
     }
 
-    /// One stream for each section and one for the hot rows, each in the table's order.
+    /// Whether the order scan computes the rows.
+    pub(super) fn is_derived(&self) -> bool {
+        self.at.schema.derivation.is_some()
+    }
+
+    /// The rows of a derived table.
+    fn derived(
+        &self,
+        columns: &[usize],
+        order: DerivedOrder,
+        context: &TaskContext,
+    ) -> Result<SendableRecordBatchStream> {
+        let schema = self.projected(columns)?;
+        if !self.at.may_have_rows() {
+            return Ok(with_schema(&schema, stream::empty()));
+        }
+        let time = self.table.time.as_ref();
+        let read = DerivedRead {
+            at: &self.at,
+            schema,
+            oneids: self.ranges.get(ONEID).copied(),
+            times: time.and_then(|time| self.ranges.get(time.as_str()).copied()),
+            filters: self.input_filters.clone(),
+            order,
+            keeps_dictionaries: self.keeps_dictionaries,
+        };
+        derived_rows(read, context)
+    }
+
+    /// One stream for each section and one for the hot rows, each in the table's order. In the
+    /// stream of a derived table, only the chunks ascend, and the OneIDs of each batch.
     pub(super) fn parts(
         self: &Arc<Self>,
         columns: &[usize],
         context: &TaskContext,
     ) -> Result<Vec<SendableRecordBatchStream>> {
+        if self.is_derived() {
+            let order = DerivedOrder::Windows(WindowSize(CHUNK_ORDINALS));
+            return Ok(vec![self.derived(columns, order, context)?]);
+        }
         let batch_rows = BATCH_ROWS.min(context.session_config().batch_size());
         self.parts_in_batches(columns, batch_rows, context)
     }
 
-    /// Every scan reads its rows here, so that none can miss the table's outcome filter.
+    /// Every scan reads stored rows here, so that none can miss the table's outcome filter.
     fn parts_in_batches(
         self: &Arc<Self>,
         columns: &[usize],
@@ -225,6 +272,9 @@ impl StoredRows {
         context: &TaskContext,
     ) -> Result<SendableRecordBatchStream> {
         let columns = self.with_sort_columns(columns)?;
+        if self.is_derived() {
+            return self.derived(&columns, DerivedOrder::Table, context);
+        }
         let mut parts = self.chained(self.parts(&columns, context)?);
         if parts.len() == 1 {
             return Ok(parts.remove(0));
@@ -316,12 +366,20 @@ impl StoredRows {
         Ok(with_schema(&self.projected(columns)?, opened.flatten()))
     }
 
-    /// [`Self::parts`] for a consumer that holds a batch of each.
+    /// [`Self::parts`] for a consumer that holds a batch of each, and reads windows of `size`.
     pub(super) fn parts_for_windows(
         self: &Arc<Self>,
         columns: &[usize],
+        size: WindowSize,
         context: &TaskContext,
     ) -> Result<Vec<SendableRecordBatchStream>> {
+        if self.is_derived() {
+            return Ok(vec![self.derived(
+                columns,
+                DerivedOrder::Windows(size),
+                context,
+            )?]);
+        }
         let share = WINDOWED_ROWS / self.sections.len().next_power_of_two();
         let batch_rows = share.clamp(WINDOWED_BATCH_ROWS_MIN, BATCH_ROWS);
         self.parts_in_batches(columns, batch_rows, context)
@@ -334,7 +392,7 @@ impl StoredRows {
         size: WindowSize,
         context: &TaskContext,
     ) -> Result<SendableRecordBatchStream> {
-        let parts = self.parts_for_windows(columns, context)?;
+        let parts = self.parts_for_windows(columns, size, context)?;
         let (schema, pool) = (self.projected(columns)?, Arc::clone(context.memory_pool()));
         let mut types = schema.fields().iter().map(|field| field.data_type());
         let are_integers = self.at.schema.outcome_filter.is_none() && types.all(is_integer);

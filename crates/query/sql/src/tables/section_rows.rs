@@ -9,6 +9,7 @@ use std::vec;
 use arrow::array::{
     ArrayRef, BooleanArray, MutableArrayData, RecordBatch, StringArray, make_array, new_null_array,
 };
+use arrow::buffer::BooleanBuffer;
 use arrow::compute::{CastOptions, cast_with_options, filter_record_batch};
 use arrow::datatypes::{DataType, Field, FieldRef, Schema, SchemaRef};
 use arrow::error::ArrowError;
@@ -28,9 +29,10 @@ use super::pages::{GroupPages, Pages, needed_pages};
 use super::row_group::{GroupRows, SectionColumns};
 use super::scan::StoredRows;
 use crate::arrow_types::{FROM, ONEID, SEQ};
+use crate::columns::numbers;
 use crate::run::{
-    BlockReader, CacheAccess, CachePriority, Error, Resorter, RunMeta, SectionFile, plain_type,
-    sort_columns, widened,
+    BlockReader, Bounds, CacheAccess, CachePriority, Error, Resorter, RunMeta, SectionFile,
+    plain_type, sort_columns, widened,
 };
 
 /// Larger row groups are not fetched ahead: no memory pool accounts for them.
@@ -57,6 +59,8 @@ struct OpenSection {
     /// For each of them, its declared type, and its place among `columns` if it is read.
     sources: Vec<(FieldRef, Option<usize>)>,
     is_all_visible: bool,
+    /// Whether it may have rows of other owners than the scan's.
+    has_other_owners: bool,
     /// Whether the consumer reads compact types.
     stays_compact: bool,
     shown: SectionMask,
@@ -112,7 +116,12 @@ impl SectionScan {
         let footer = file.metadata().await.map_err(|error| self.failed(error))?;
         let pages = self.pages(&mut file, &footer).await?;
         let shown = SectionMask::new(&self, &reader, pages.positions);
-        let is_all_visible = self.stored.at.shows_all(&self.run.sections[self.section]);
+        let is_all_visible = self
+            .stored
+            .at
+            .is_all_present(&self.run.sections[self.section]);
+        let oneids = self.run.sections[self.section].oneid;
+        let has_other_owners = !self.stored.at.owners.includes_all(oneids.min, oneids.max);
         let mut fields = self.schema.fields().to_vec();
         let time = self.stored.at.expiry_column();
         for name in [SEQ, FROM].into_iter().chain(time) {
@@ -154,6 +163,7 @@ impl SectionScan {
             decoded: Arc::new(Schema::new(fields)),
             sources,
             is_all_visible,
+            has_other_owners,
             stays_compact,
             shown,
             event,
@@ -249,6 +259,12 @@ impl OpenSection {
                 None => visible.values().clone(),
             });
         }
+        if let Some(owned) = self.owned(&batch)? {
+            shown = Some(match &shown {
+                Some(shown) => shown & &owned,
+                None => owned,
+            });
+        }
         let rows = batch.num_rows();
         if let Some(shown) = shown {
             let own = batch.project(&Vec::from_iter(0..self.scan.schema.fields().len()))?;
@@ -268,6 +284,16 @@ impl OpenSection {
             Arc::clone(&self.scan.schema),
             columns?,
         )?)
+    }
+
+    /// Which rows of `batch` belong to the scan's owners; `None`: all.
+    fn owned(&self, batch: &RecordBatch) -> Result<Option<BooleanBuffer>> {
+        if !self.has_other_owners {
+            return Ok(None);
+        }
+        let oneids: &[i64] = numbers(batch, ONEID)?.values();
+        let ends = oneids.first().copied().zip(oneids.last().copied());
+        Ok(ends.and_then(|(min, max)| self.scan.stored.at.owned(oneids, Bounds { min, max })))
     }
 
     /// All decoded columns, each with its declared type or the compact form of that.
@@ -297,7 +323,7 @@ impl OpenSection {
 }
 
 /// A column as the reader has it: another schema may have stored it with another type.
-fn converted(column: &ArrayRef, declared: &DataType) -> Result<ArrayRef> {
+pub(super) fn converted(column: &ArrayRef, declared: &DataType) -> Result<ArrayRef> {
     if plain_type(column.data_type()) == *declared {
         return Ok(Arc::clone(column));
     }
@@ -314,7 +340,7 @@ fn converted(column: &ArrayRef, declared: &DataType) -> Result<ArrayRef> {
 
 /// DataFusion's operators would account for all of a cached column with each slice of it. A slice
 /// that has most of its buffers is not copied.
-pub(super) fn copied(slice: &ArrayRef) -> Result<ArrayRef, ArrowError> {
+pub(crate) fn copied(slice: &ArrayRef) -> Result<ArrayRef, ArrowError> {
     let data = slice.to_data();
     if data.get_buffer_memory_size() <= 2 * data.get_slice_memory_size()? {
         return Ok(Arc::clone(slice));

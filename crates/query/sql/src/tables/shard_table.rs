@@ -10,7 +10,7 @@ use datafusion::common::Result;
 use datafusion::execution::TaskContext;
 use datafusion::logical_expr::{Expr, TableProviderFilterPushDown, TableType};
 use datafusion::physical_plan::ExecutionPlan;
-use tagma_core::schema::CLEAR_COLUMN;
+use tagma_core::schema::{CLEAR_COLUMN, TableSchema};
 use tagma_core::time::Zone;
 use tagma_engine::OrdinalSet;
 
@@ -27,6 +27,8 @@ use crate::run::{Bounds, sort_columns};
 /// `event` where the table declares them and no column has that name.
 #[derive(Debug)]
 pub struct ShardTable {
+    definition: Arc<TableSchema>,
+    /// See [`TableAt::resolved`].
     at: TableAt,
     exposure: Exposure,
     row_scope: Option<Arc<OrdinalSet>>,
@@ -39,11 +41,15 @@ impl ShardTable {
     /// `at`, its timestamps labelled `zone` (the reader's).
     pub fn new(at: TableAt, zone: Zone) -> Self {
         let exposure = Exposure::new(&at.schema, at.zone, zone);
+        let definition = Arc::clone(&at.schema);
+        let mut at = at.resolved();
+        let rewind = at.before.and_then(|before| Rewind::of(&mut at, before));
         Self {
+            definition,
             at,
             exposure,
             row_scope: None,
-            rewind: None,
+            rewind,
             keeps_dictionaries: false,
             reads_sort_columns: true,
         }
@@ -68,15 +74,9 @@ impl ShardTable {
         Self { row_scope, ..self }
     }
 
-    /// The same table as SQL would have read it before this value of its rank column, if any.
-    pub(crate) fn before(mut self, before: Option<i64>) -> Self {
-        self.rewind = before.and_then(|before| Rewind::of(&mut self.at, before));
-        self
-    }
-
     /// The table's definition.
-    pub(crate) fn definition(&self) -> &tagma_core::schema::TableSchema {
-        &self.at.schema
+    pub(crate) fn definition(&self) -> &TableSchema {
+        &self.definition
     }
 
     /// Under table-wide keys, all versions of a key but one are hidden as outranked (ADR 78). Such
@@ -151,7 +151,8 @@ impl ShardTable {
 
     /// The rows of people that count, as streams that are each in the order of OneIDs: stored
     /// columns `names`, with `oneid`, `_seq` and the declared time. Several streams hold different
-    /// rows, which nobody merges. `filters` may skip rows.
+    /// rows, which nobody merges. `filters` may skip rows. With dictionaries or without sort
+    /// columns, a derived table is in order only by chunk and within each batch.
     pub(crate) fn streams(
         &self,
         context: &TaskContext,
@@ -188,13 +189,19 @@ impl ShardTable {
         }
         let parts = match combine {
             Combine::Each if !self.reads_sort_columns => stored.parts(&columns, context)?,
+            Combine::Each if stored.is_derived() && !self.keeps_dictionaries => {
+                vec![stored.merged(&columns, context)?]
+            }
             Combine::Each => stored.parts(&stored.with_sort_columns(&columns)?, context)?,
             _ => vec![stored.merged(&columns, context)?],
         };
         let absent = Absent::after_scan(&self.at, self.row_scope.clone());
         let mut times = stored.section_times().filter(|_| combine == Combine::Each);
         let mut streams = Vec::with_capacity(parts.len());
-        for rows in parts {
+        for mut rows in parts {
+            if let Some(rewind) = &self.rewind {
+                rows = rewind.apply(rows);
+            }
             let rows = combine.counting(rows, &absent, context.memory_pool())?;
             streams.push((rows, times.next().flatten()));
         }
@@ -207,7 +214,7 @@ impl ShardTable {
         let is_pushed = |filter: &&Expr| self.row_scope.is_none() && self.may_skip_by(filter);
         let filters: Vec<Expr> = request.filters.iter().filter(is_pushed).cloned().collect();
         Ok(ShardScan {
-            table: self.at.schema.name.to_string(),
+            table: Arc::clone(&self.definition),
             stored: StoredRows::new(&self.at, &self.exposure, &filters),
             columns: self.stored_columns(&request.projection)?,
             conditions: Vec::new(),
@@ -217,7 +224,7 @@ impl ShardTable {
             combine: self.combine(),
             rewind: self.rewind.clone(),
             time_options: self.time_options(),
-            rows: self.rows(),
+            rows: usize::try_from(self.at.row_count()).unwrap_or(usize::MAX),
             request,
         })
     }
@@ -229,12 +236,6 @@ impl ShardTable {
             .iter()
             .find(|(name, _)| Some(name.as_str()) == time.map(|t| t.as_str()));
         column.map_or(SortOptions::new(false, false), |(_, options)| *options)
-    }
-
-    fn rows(&self) -> usize {
-        let hot: usize = self.at.hot.iter().map(|b| b.num_rows()).sum();
-        let runs: u64 = self.at.runs_to_read().map(|r| r.rows).sum();
-        hot.saturating_add(usize::try_from(runs).unwrap_or(usize::MAX))
     }
 }
 

@@ -268,7 +268,7 @@ fn column(rows: &RecordBatch, name: &str) -> Result<ArrayRef, ArrowError> {
 }
 
 /// The OneID under which each row arrived.
-fn origins(rows: &RecordBatch) -> Result<Int64Array, ArrowError> {
+pub(super) fn origins(rows: &RecordBatch) -> Result<Int64Array, ArrowError> {
     let both = numbers(rows, ORIGIN)?.iter().zip(numbers(rows, ONEID)?);
     Ok(both.map(|(origin, oneid)| origin.or(oneid)).collect())
 }

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use arrow::array::{BooleanArray, RecordBatch};
+use arrow::buffer::BooleanBuffer;
 use arrow::compute::filter_record_batch;
 use arrow::error::ArrowError;
-use tagma_core::id::RowSeq;
+use tagma_core::id::{DETACHED, GUEST_SLOTS, Owners, RowSeq, WAITING};
 use tagma_core::row_changes::{HiddenAt, HiddenRows};
-use tagma_core::schema::{TableKind, TableSchema};
+use tagma_core::schema::{Derivation, TableKind, TableSchema};
 use tagma_core::time::Zone;
 use tagma_core::{LogIndex, OneId};
 
@@ -16,7 +17,7 @@ use super::erased::Erased;
 use super::retracted::Retracted;
 use crate::arrow_types::ONEID;
 use crate::columns;
-use crate::run::{RunMeta, SectionMeta};
+use crate::run::{Bounds, RunMeta, SectionMeta};
 
 /// A table of a shard as of an index: what a worker hands over, immutable and cheap to clone.
 ///
@@ -41,6 +42,15 @@ pub struct TableAt {
     pub erased: Arc<Erased>,
     /// Rows that are replaced or outranked, and deletion markers.
     pub hidden: HiddenRows,
+    /// Whose rows are read. It does not depend on the schema, so a reader that does not know of
+    /// guests and waiting rows never sees them.
+    pub owners: Owners,
+    /// For a derived table, the tables of [`TableSchema::stored_tables`], in that order. A derived
+    /// table has no rows of its own.
+    pub inputs: Vec<TableAt>,
+    /// If set, a table with a rank column is read as it was before this value of that column, which
+    /// is in microseconds or in days.
+    pub before: Option<i64>,
 }
 
 impl TableAt {
@@ -63,12 +73,82 @@ impl TableAt {
         self.schema.widened_by(stored)
     }
 
+    /// The same table and inputs with the rows of `owners`. Reference tables stay whole.
+    #[must_use]
+    pub fn with_owners(mut self, owners: Owners) -> Self {
+        if self.schema.kind.is_of_people() {
+            self.owners = owners;
+        }
+        let inputs = self.inputs.into_iter();
+        self.inputs = inputs.map(|input| input.with_owners(owners)).collect();
+        self
+    }
+
+    /// The table that a scan reads in the place of this one: a stored table, or one that the order
+    /// scan computes. Rows are omitted from the inputs of that, and never from its result.
+    pub(super) fn resolved(mut self) -> Self {
+        let Some(derivation) = self.schema.derivation.clone() else {
+            return self;
+        };
+        if let Derivation::Unowned { table, owners } = derivation.as_ref() {
+            let mut inputs = self.inputs.iter();
+            // A session that only plans has no inputs.
+            let at = match inputs.position(|input| input.schema.name == table.name) {
+                Some(stored) => self.inputs.swap_remove(stored),
+                None => Self {
+                    schema: Arc::new(table.clone()),
+                    ..self
+                },
+            };
+            return at.with_owners(*owners).resolved();
+        }
+        if let Some(before) = self.before.take()
+            && let Some(orders) = self.inputs.first().map(|first| first.schema.name.clone())
+        {
+            let inputs = self.inputs.iter_mut();
+            for input in inputs.filter(|input| input.schema.name == orders) {
+                input.before = Some(before);
+            }
+        }
+        let owners = self.owners;
+        Self {
+            departed: Arc::default(),
+            retracted: Arc::default(),
+            erased: Arc::default(),
+            hidden: HiddenRows::default(),
+            ..self.with_owners(owners)
+        }
+    }
+
+    /// The bounds of its owners' `oneid`s, if they exclude all people.
+    pub(super) fn owner_bounds(&self) -> Option<Bounds> {
+        match self.owners {
+            Owners::Guests => Some(Bounds {
+                min: GUEST_SLOTS.start,
+                max: GUEST_SLOTS.end - 1,
+            }),
+            Owners::Waiting => Some(Bounds {
+                min: WAITING,
+                max: DETACHED,
+            }),
+            Owners::People | Owners::All => None,
+        }
+    }
+
     /// The same table with those hot rows alone that are a person's: sorting them is what a
     /// question about one person would cost.
     ///
     /// # Errors
     /// `SchemaError` where hot rows have no OneIDs.
     pub(crate) fn of_person(&self, person: OneId) -> Result<Self, ArrowError> {
+        let mut inputs = Vec::with_capacity(self.inputs.len());
+        for input in &self.inputs {
+            inputs.push(if input.schema.kind.is_of_people() {
+                input.of_person(person)?
+            } else {
+                input.clone()
+            });
+        }
         let mut hot = Vec::new();
         for batch in &self.hot {
             let oneids = columns::numbers(batch, ONEID)?;
@@ -79,8 +159,16 @@ impl TableAt {
         }
         Ok(Self {
             hot,
+            inputs,
             ..self.clone()
         })
+    }
+
+    /// Which of `oneids`, which are all within `bounds`, belong to its owners; `None`: all.
+    pub(super) fn owned(&self, oneids: &[i64], bounds: Bounds) -> Option<BooleanBuffer> {
+        let is_owned = |row: usize| self.owners.includes(oneids[row]);
+        let is_mixed = !self.owners.includes_all(bounds.min, bounds.max);
+        is_mixed.then(|| BooleanBuffer::collect_bool(oneids.len(), is_owned))
     }
 
     /// The first `_seq` that is not visible.
@@ -96,18 +184,43 @@ impl TableAt {
     /// Whether there may be a row to read.
     pub fn may_have_rows(&self) -> bool {
         let sections = self.runs.iter().flat_map(|run| &run.sections);
-        !self.hot.is_empty() || sections.into_iter().any(|section| self.may_show(section))
+        !self.hot.is_empty()
+            || sections.into_iter().any(|section| self.may_show(section))
+            || self.inputs.iter().any(Self::has_stored_rows)
+    }
+
+    /// Whether there are rows of any owner, in effect or not.
+    fn has_stored_rows(&self) -> bool {
+        !self.hot.is_empty() || !self.runs.is_empty()
+    }
+
+    /// The number of stored rows that a scan may have to read.
+    pub(crate) fn row_count(&self) -> u64 {
+        let hot: usize = self.hot.iter().map(RecordBatch::num_rows).sum();
+        let runs: u64 = self.runs_to_read().map(|run| run.rows).sum();
+        let inputs: u64 = self.inputs.iter().map(Self::row_count).sum();
+        hot as u64 + runs + inputs
     }
 
     /// Whether a section may hold a visible row.
     pub(super) fn may_show(&self, section: &SectionMeta) -> bool {
         let is_replaced = self.schema.kind != TableKind::Events
             && section.seq.max < self.hidden.replaced_before(self.index);
-        section.seq.min < self.end().0 && !is_replaced
+        let has_owner = match self.owner_bounds() {
+            Some(owners) => owners.overlaps(section.oneid),
+            None => section.oneid.min == 0 || self.owners.includes(section.oneid.max),
+        };
+        section.seq.min < self.end().0 && !is_replaced && has_owner
     }
 
     /// Whether every row of a section is visible.
     pub(crate) fn shows_all(&self, section: &SectionMeta) -> bool {
+        let Bounds { min, max } = section.oneid;
+        self.is_all_present(section) && self.owners.includes_all(min, max)
+    }
+
+    /// Whether every row of a section has arrived and has not expired, whoever owns it.
+    pub(super) fn is_all_present(&self, section: &SectionMeta) -> bool {
         section.seq.max < self.end().0
             && !self.omits_expired(section)
             && section.from.is_none_or(|from| from.max <= self.last_from())

@@ -58,7 +58,7 @@ pub async fn scan_rows(
                     _ => at,
                 };
                 let name = TableReference::bare(at.schema.name.as_str());
-                let provider = ShardTable::new(at, own.zone).before(before);
+                let provider = ShardTable::new(TableAt { before, ..at }, own.zone);
                 context.register_table(name, Arc::new(provider))?;
             }
             let written = written_plan(&context, query).await?;

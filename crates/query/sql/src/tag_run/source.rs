@@ -222,10 +222,12 @@ fn matched_column<'a>(join: &Join, condition: &'a Expr) -> Option<&'a str> {
     is_match.then_some(column.name.as_str())
 }
 
-/// The key of the table that `scan` reads, if the table is of this kind.
+/// The key of the table that `scan` reads, if the table is of this kind. A derived table stands for
+/// the stored table of its orders.
 pub(super) fn declared_key(scan: &TableScan, kind: TableKind) -> Option<Vec<Name>> {
     let provider = source_as_provider(&scan.source).ok()?;
-    let table = provider.downcast_ref::<ShardTable>()?.definition();
+    let definition = provider.downcast_ref::<ShardTable>()?.definition();
+    let table = *definition.stored_tables().first()?;
     (table.kind == kind).then(|| table.key.clone())
 }
 

@@ -115,6 +115,7 @@ impl Generator<'_> {
         Some(Join {
             table: name.clone(),
             on: pairs.collect(),
+            through: None,
         })
     }
 

@@ -101,14 +101,20 @@ impl Catalog {
             let outcome = recorded(index, batch, place as usize);
             producer.take(request, outcome)?;
             let replay = replays.next_if(|replay| replay.request == place);
+            let copies = batch.copies.iter().find(|copies| copies.request == place);
+            // The load of the originals may have been folded or removed meanwhile.
+            let copied = copies.and_then(|copies| copies.of);
+            let copied = copied.filter(|load| producers.contains_key(load));
             let of = replay.and_then(|replay| replay.of);
-            let owner = of.unwrap_or(request.producer);
+            let owner = of.or(copied).unwrap_or(request.producer);
             let Some(owner) = producers.get_mut(&owner) else {
                 return Err(unknown(owner));
             };
             if let Some(replay) = replay.filter(|replay| replay.of.is_some()) {
                 owner.take_back(outcome, replay.bytes);
             }
+            let guests = batch.guests.iter().find(|guests| guests.request == place);
+            owner.guests += guests.map_or(0, |guests| guests.rows);
             rows.give(owner, request.rows + request.rejected);
         }
         for (id, counts) in &batch.counts {

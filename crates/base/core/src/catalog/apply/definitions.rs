@@ -124,8 +124,17 @@ impl Catalog {
         self.refuse_table_deleted_since(documents)?;
         self.refuse_events_changed_since(documents.checked)?;
         let mut changes = self.declare_identifiers(index, documents)?;
-        for table in &documents.tables {
+        let tables = self.with_inheritance(&documents.tables);
+        let (defined, children) = tables.split_at(documents.tables.len());
+        for table in defined {
             changes.push(self.define_table(index, table)?);
+        }
+        // They are not reported as changes, because the caller may not see them.
+        for child in children {
+            replace(&mut self.tables, index, &child.name, child);
+        }
+        for table in &tables {
+            self.check_child(index, &table.name)?;
         }
         for event in &documents.business_events {
             let change = replace(&mut self.business_events, index, &event.name, event);
@@ -162,6 +171,7 @@ impl Catalog {
             changes.push(changed("tag", name, ChangeKind::Changed));
         }
         self.check_event_tables(index)?;
+        self.check_derived_names(index, documents)?;
         self.refuse_cycles(documents)?;
         self.refuse_unknown_lists(documents)?;
         Ok(changes)
@@ -248,6 +258,9 @@ impl Catalog {
             complete.keep_columns_of(known);
         }
         let new = &complete;
+        if let Some(old) = known {
+            self.check_placement_is_kept(index, old, new)?;
+        }
         if let Some(Err(unfit)) = known.map(|known| known.check_successor(new)) {
             return Err(Refusal::new(ErrorKind::Conflict, unfit.to_message()));
         }

@@ -273,8 +273,12 @@ impl Catalog {
         let words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
         let words: BTreeSet<&str> = words.collect();
         let is_named = |name: &Name| words.contains(name.as_str());
+        let indirect = self.tables_behind(&words);
         self.tables.iter().find_map(|(name, history)| {
             let (old, new) = (history.at(version.source_index)?, history.current()?);
+            if indirect.contains(name) && old.is_reinterpreted_by(new) {
+                return Some(name);
+            }
             (is_named(&old.name) && old.outdates_live_reader(new, &is_named)).then_some(name)
         })
     }

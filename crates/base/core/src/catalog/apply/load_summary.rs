@@ -120,6 +120,7 @@ impl Catalog {
         summary.rejected += old.rejected;
         summary.created += old.created;
         summary.suppressed += old.suppressed;
+        summary.guests += old.guests;
         if old.rows > 0 {
             summary.first_index = summary.first_index.min(old.first_index);
         }

@@ -127,6 +127,7 @@ impl Catalog {
                 created: 0,
                 position: String::new(),
                 suppressed: 0,
+                guests: 0,
             },
         );
         id

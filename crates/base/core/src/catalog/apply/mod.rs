@@ -20,6 +20,7 @@ mod outcomes_table;
 mod people;
 mod quality;
 mod records;
+mod related;
 mod removal;
 mod reresolve;
 mod retention;

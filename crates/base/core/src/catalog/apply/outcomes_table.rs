@@ -82,6 +82,9 @@ impl Catalog {
             max_age: None,
             widen: Default::default(),
             outcome_filter: None,
+            parent: None,
+            guests: None,
+            derivation: None,
         }
     }
 

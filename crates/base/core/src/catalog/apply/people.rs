@@ -7,6 +7,7 @@ use imbl::OrdMap;
 
 use super::super::{
     change_people::{ChangePeople, PeopleOperation},
+    level::RELATED_TABLES_LEVEL,
     outcome::{Outcome, PeopleChanged, Refusal},
     state::{Catalog, JournalRef, PendingUnmerge},
 };
@@ -46,6 +47,13 @@ impl Catalog {
         self.undo(index, change);
         self.count_reresolved(operation);
         self.record_erasure(index, operation);
+        let rewrites_origins = matches!(
+            operation,
+            Some(PeopleOperation::Settle { .. } | PeopleOperation::Reresolve { .. })
+        );
+        if rewrites_origins && self.level >= RELATED_TABLES_LEVEL {
+            self.origins_changed = index;
+        }
         if change.moves_rows() {
             self.rows_moved = index;
         }

@@ -32,6 +32,7 @@ impl Catalog {
                 Message::unknown("table", &table),
             ));
         }
+        self.check_has_no_children(table)?;
         if delete.checked != self.defined {
             return Err(conflict(message!(
                 "definitions_changed",

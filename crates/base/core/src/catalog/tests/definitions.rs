@@ -203,6 +203,9 @@ fn tables_of_tagmas_own_cannot_be_declared() {
             outcome_filter: None,
             key: Vec::new(),
             version: None,
+            parent: None,
+            guests: None,
+            derivation: None,
         };
         let documents = ApplyDocuments {
             chain: 1,

@@ -410,3 +410,50 @@ fn old_loads_are_folded_and_their_files_stay_known() {
     }
     assert!(world.log.catalog.loaded_rows(&name("orders")).is_empty());
 }
+
+#[test]
+fn copies_belong_to_the_load_of_their_originals() {
+    let mut world = World::new();
+    let lines = open(&mut world.log, "lines");
+    let other = open(&mut world.log, "other");
+    let first = world.take(&[(lines.producer, 1, 5, 0)]);
+    world.close(&lines, 1);
+    let second = world.take(&[(other.producer, 1, 1, 0)]);
+    let request = |sequence, rows| BatchRequest::from((other.producer, 1, sequence, rows, 0, 0));
+    let requests = vec![request(2, 2), request(3, 4), request(4, 3)];
+    let Command::Batch(mut entry) = batch(world.chain + 1, 0, requests) else {
+        panic!("no batch");
+    };
+    let copies = |request, of| RowCopies {
+        request,
+        of: Some(of),
+    };
+    entry.copies = vec![copies(0, lines.producer), copies(1, ProducerId(999))];
+    entry.guests = vec![RequestGuests {
+        request: 2,
+        rows: 2,
+    }];
+    let entry = Command::Batch(entry);
+    assert_eq!(entry.level(), RELATED_TABLES_LEVEL);
+    assert!(!world.log.apply(entry).is_refusal());
+    let third = world.log.index;
+    assert_eq!(
+        world.ranges(&lines),
+        [
+            (seq(first, 0), seq(first, 5)),
+            (seq(third, 0), seq(third, 2))
+        ]
+    );
+    // Copies of an unknown load stay with their writer.
+    assert_eq!(
+        world.ranges(&other),
+        [
+            (seq(second, 0), seq(second, 1)),
+            (seq(third, 2), seq(third, 9))
+        ]
+    );
+    let producers = &world.log.catalog.producers;
+    assert_eq!(producers[&lines.producer].rows, 5);
+    assert_eq!(producers[&lines.producer].last_index, LogIndex(first));
+    assert_eq!(producers[&other.producer].guests, 2);
+}

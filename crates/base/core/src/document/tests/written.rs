@@ -60,6 +60,12 @@ sections: [{heading: Basics, tags: [a], segments: [b]}, {heading: Rows, tables: 
 view: back
 retention:
   {first: EXISTS (SELECT 1 FROM a), again: EXISTS (SELECT 1 FROM b), period: day, periods: 2}
+---
+view: sundays
+retention: {first: EXISTS (SELECT 1 FROM a), period: week, periods: 2, week_start: sunday}
+---
+view: new_and_returning
+events: {metrics: purchase.sales, period: week, week_start: sunday, split_buyers: true}
 ";
 
 /// Short texts of the characters that YAML treats specially.

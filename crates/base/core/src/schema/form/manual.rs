@@ -102,6 +102,9 @@ impl TagDefinition {
             max_age: None,
             widen: Default::default(),
             outcome_filter: None,
+            parent: None,
+            guests: None,
+            derivation: None,
         })
     }
 }

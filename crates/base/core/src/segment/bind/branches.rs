@@ -2,12 +2,12 @@
 
 use super::{
     error::BindError,
-    events::{event_read, is_empty},
+    events::{event_read, grain, is_empty},
     scope::Scope,
     set::Binder,
 };
 use crate::{
-    business_event::Lines,
+    business_event::{EventRead, Lines},
     id::AsOf,
     segment::{
         plan::Node,
@@ -28,6 +28,8 @@ pub struct BoundBranch {
     pub values: Vec<Node>,
     /// Whether these are refund lines, which are not occurrences.
     pub is_refund: bool,
+    /// Whether its table also has the rows of guests.
+    pub has_guests: bool,
 }
 
 /// Binds `rows` of a business event, and `values` over its columns. Branches that the filter
@@ -45,17 +47,48 @@ pub fn bind_branches(
     as_of: AsOf,
     zone: &str,
 ) -> Result<Vec<BoundBranch>, BindError> {
+    let mut read = event_read(&Vec::from_iter(values.iter().chain(&rows.filter)));
+    read.lines = lines;
+    let binder = Binder::new(scope, as_of, zone)?;
+    bind_read(binder, rows, values, &read, by_occurrence)
+}
+
+/// As [`bind_branches`], for a reader that only counts occurrences or people, or sums amounts. A
+/// row can then stand for a whole order, unless the filter names an amount.
+///
+/// # Errors
+/// As [`bind_branches`].
+pub fn bind_order_branches(
+    rows: &Rows,
+    values: &[Scalar],
+    lines: Lines,
+    by_occurrence: bool,
+    scope: &dyn Scope,
+    as_of: AsOf,
+    zone: &str,
+) -> Result<Vec<BoundBranch>, BindError> {
+    let mut read = event_read(&Vec::from_iter(values.iter().chain(&rows.filter)));
+    read.lines = lines;
+    read.grain = grain(&Scalar::Exists(Box::new(rows.clone())), by_occurrence);
+    let binder = Binder::new(scope, as_of, zone)?;
+    bind_read(binder, rows, values, &read, by_occurrence)
+}
+
+fn bind_read(
+    mut binder: Binder<'_>,
+    rows: &Rows,
+    values: &[Scalar],
+    read: &EventRead,
+    by_occurrence: bool,
+) -> Result<Vec<BoundBranch>, BindError> {
     let call = Scalar::Exists(Box::new(rows.clone()));
     Expr::Leaf(call.clone()).check().map_err(BindError::Tree)?;
-    let Some(event) = scope.business_event(rows.table.as_str()) else {
+    let Some(event) = binder.scope.business_event(rows.table.as_str()) else {
         let problem = format!("`{}` is not a business event", rows.table);
         return Err(Binder::misfit(&call, problem, ""));
     };
-    let mut read = event_read(&Vec::from_iter(values.iter().chain(&rows.filter)));
-    read.lines = lines;
-    let mut binder = Binder::new(scope, as_of, zone)?;
     let mut bound = Vec::new();
-    for branch in binder.branches(&event, rows, &read, &call)? {
+    for branch in binder.branches(&event, rows, read, &call)? {
         binder.open_branch(&branch);
         let values = values.iter().map(|value| binder.value(value, None));
         let values = values.collect::<Result<_, _>>()?;
@@ -74,6 +107,7 @@ pub fn bind_branches(
             time,
             values,
             is_refund: branch.expanded.is_refund,
+            has_guests: branch.expanded.has_guests,
         });
         // Another branch of the same table reads only its own columns.
         plan.sources[branch.source].columns.clear();

@@ -11,6 +11,13 @@ use crate::{
     },
 };
 
+impl crate::segment::RowSource {
+    /// Whether `node`, an expression over this source, has no error for any row.
+    pub fn is_certain(&self, node: &Node) -> bool {
+        is_certain(node, &self.columns)
+    }
+}
+
 /// Whether the value exists for every row: columns, constants, and what compares or tests them.
 /// What computes may fail, and so may reading a float as a decimal.
 pub(super) fn is_certain(node: &Node, columns: &[RowColumn]) -> bool {

@@ -10,15 +10,15 @@ use super::{
     set::Binder,
 };
 use crate::{
-    business_event::{Branch, BusinessEvent, EventRead, Lines, columns, expand},
+    business_event::{Branch, BusinessEvent, EventRead, Grain, Lines, columns, expand_in_zone},
     schema::{Column, Name},
     segment::{
         conjuncts::EVENT,
         plan::{Node, NodeKind},
-        row_plan::{OccurrenceKey, RowFigure, RowQuery, RowSource},
+        row_plan::{OccurrenceKey, RowFigure, RowQuery},
         rows::{Aggregate, ColumnRef, Rows},
         timeline::{FunnelMode, FunnelStep},
-        tree::Scalar,
+        tree::{Literal, Scalar},
         warning::Warning,
     },
     value::{Value, ValueType},
@@ -102,7 +102,11 @@ impl Binder<'_> {
         by_occurrence: bool,
     ) -> Result<Vec<RowQuery>, BindError> {
         let mut parts = Vec::new();
-        for branch in self.branches(event, rows, read, call)? {
+        let read = EventRead {
+            grain: grain(call, by_occurrence),
+            ..read.clone()
+        };
+        for branch in self.branches(event, rows, &read, call)? {
             self.open_branch(&branch);
             let query = self.query(branch.source, rows, call)?;
             parts.push(self.close_branch(&branch, query, by_occurrence)?);
@@ -134,25 +138,28 @@ impl Binder<'_> {
             let hint = "add the reference table to the event's `lookups` and `properties`";
             return Err(Self::misfit(call, problem, hint));
         }
-        let expansion = expand(event, self.scope, read)?;
+        let expansion = expand_in_zone(event, self.scope, read, self.outermost.name())?;
         if expansion.branches.is_empty() {
             return Err(Self::misfit(call, "the business event has no sources", ""));
         }
         self.rows.plan.events.insert(event.name.clone());
+        let warning = Warning::TestsLineAmount {
+            event: event.name.clone(),
+        };
+        if expansion.branches.iter().any(|one| one.has_several_lines)
+            && names_amount(read)
+            && compares_amount(call)
+            && !self.warnings.contains(&warning)
+        {
+            self.warnings.push(warning);
+        }
         let mut branches = Vec::new();
         for expanded in expansion.branches {
-            let table = self.table(&expanded.rows.table)?;
-            let lookups = expanded.lookups.iter();
-            let lookups = lookups.map(|join| self.joined(&table, join, call));
-            let lookups = lookups.collect::<Result<_, _>>()?;
-            let has_own_time = table.time.as_ref() != Some(&expanded.time);
-            let source = self.rows.source_number(RowSource {
-                table,
-                join: None,
-                columns: Vec::new(),
-                lookups,
-                time: has_own_time.then(|| expanded.time.clone()),
-            });
+            let mut source = self.branch_source(&expanded, call)?;
+            if source.table.time.as_ref() != Some(&expanded.time) {
+                source.time = Some(expanded.time.clone());
+            }
+            let source = self.rows.source_number(source);
             branches.push(Rc::new(EventBranch {
                 event: event.name.clone(),
                 columns: expansion.columns.clone(),
@@ -272,7 +279,56 @@ pub(super) fn event_read(scalars: &[&Scalar]) -> EventRead {
         } else {
             Lines::Counted
         },
+        grain: Grain::Lines,
     }
+}
+
+fn is_amount(value: &Scalar) -> bool {
+    matches!(value, Scalar::Column(read) if columns::AMOUNTS.contains(&read.name.as_str()))
+}
+
+fn names_amount(read: &EventRead) -> bool {
+    let is_read = |name: &&str| read.columns.contains(*name);
+    columns::AMOUNTS.iter().any(is_read)
+}
+
+/// Whether one row per order gives `call` the same result as its lines.
+pub(super) fn grain(call: &Scalar, by_occurrence: bool) -> Grain {
+    let reads_amount = |value: &Scalar| names_amount(&event_read(&[value]));
+    let needs_lines = match call {
+        Scalar::Subquery(query) => match (query.aggregate, &query.argument) {
+            (Aggregate::Sum, Some(argument)) if is_amount(argument) => {
+                query.rows.filter.as_ref().is_some_and(reads_amount)
+            }
+            (Aggregate::Count, None) if by_occurrence => reads_amount(call),
+            (Aggregate::Min | Aggregate::Max | Aggregate::CountDistinct, _) => reads_amount(call),
+            _ => true,
+        },
+        _ => reads_amount(call),
+    };
+    if needs_lines {
+        Grain::Lines
+    } else {
+        Grain::Orders
+    }
+}
+
+/// Whether it compares the amount with something other than 0, which only tests the sign.
+fn compares_amount(value: &Scalar) -> bool {
+    let is_paid = |value: &Scalar| {
+        let names = [columns::AMOUNT, columns::NET_AMOUNT];
+        matches!(value, Scalar::Column(read) if names.contains(&read.name.as_str()))
+    };
+    let is_zero = |value: &Scalar| *value == Scalar::Literal(Literal::Int(0));
+    let mut found = match value {
+        Scalar::Compare { left, right, .. } => {
+            (is_paid(left) && !is_zero(right)) || (is_paid(right) && !is_zero(left))
+        }
+        Scalar::Between { value, .. } => is_paid(value),
+        _ => false,
+    };
+    value.each_child(&mut |child| found |= compares_amount(child));
+    found
 }
 
 /// Whether constants keep every row from contributing to the query's result.

@@ -2,7 +2,7 @@
 
 use super::{
     error::BindError,
-    events::{event_read, without_empty},
+    events::{event_read, grain, without_empty},
     set::Binder,
 };
 use crate::{
@@ -37,7 +37,8 @@ impl Binder<'_> {
             };
             let steps = funnel.conditions().map(|step| funnel.rows_of(step));
             let own = steps.filter_map(|(named, condition)| condition.filter(|_| named == table));
-            let read = event_read(&Vec::from_iter(own.chain(&funnel.filter)));
+            let mut read = event_read(&Vec::from_iter(own.chain(&funnel.filter)));
+            read.grain = grain(call, true);
             let mut queries = Vec::new();
             for branch in self.branches(&event, &rows, &read, call)? {
                 self.open_branch(&branch);

@@ -9,7 +9,7 @@ use crate::{
     schema::Column,
     segment::{
         plan::{Node, NodeKind},
-        row_plan::{RowPlan, RowSource},
+        row_plan::RowPlan,
         tree::Scalar,
     },
     value::ValueType,
@@ -38,18 +38,9 @@ pub fn bind_lines(
 ) -> Result<LinePlan, BindError> {
     let call = Scalar::Exists(Box::new(branch.rows.clone()));
     let mut binder = Binder::new(scope, as_of, zone)?;
-    let table = binder.table(&branch.rows.table)?;
-    let table_zone = table.timezone.clone().unwrap_or_default();
-    let lookups = branch.lookups.iter();
-    let lookups = lookups.map(|join| binder.joined(&table, join, &call));
-    let lookups = lookups.collect::<Result<_, _>>()?;
-    let source = binder.rows.source_number(RowSource {
-        table,
-        join: None,
-        columns: Vec::new(),
-        lookups,
-        time: None,
-    });
+    let source = binder.branch_source(branch, &call)?;
+    let table_zone = source.table.timezone.clone().unwrap_or_default();
+    let source = binder.rows.source_number(source);
     let query = binder.query(source, &branch.rows, &call)?;
     binder.rows.open = Some(source);
     let mut values = Vec::with_capacity(columns.len());

@@ -31,6 +31,11 @@ impl Binder<'_> {
             ));
         };
         let metric = resolve_metric(&MetricRef::from(name), self.scope)?;
+        if metric.measures.iter().any(|own| own.buyers.is_some()) {
+            let problem = "new and returning buyers are defined only for a period";
+            let hint = "use `tagma events --metric`, or compare min(ts) with a date";
+            return Err(Self::misfit(call, problem, hint));
+        }
         let event = self.scope.business_event(query.rows.table.as_str());
         let mut values = Vec::new();
         for measure in &metric.measures {

@@ -30,7 +30,7 @@ mod timeline;
 mod value;
 
 pub use self::bound::{Bound, RowScope, bind, bind_each, bind_many, bind_within};
-pub use self::branches::{BoundBranch, bind_branches};
+pub use self::branches::{BoundBranch, bind_branches, bind_order_branches};
 pub use self::disjoint::rows_are_disjoint;
 pub use self::error::BindError;
 pub use self::lines::{LinePlan, bind_lines};

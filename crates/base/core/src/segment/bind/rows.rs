@@ -11,6 +11,7 @@ use super::{
     set::Binder,
 };
 use crate::{
+    business_event::Branch,
     number::{FLOAT_SCALE, avg_scale},
     schema::{Column, ColumnType, Name, TableSchema},
     segment::{
@@ -247,7 +248,7 @@ impl Binder<'_> {
         }
         let join = rows.join.as_ref();
         let join = join
-            .map(|join| self.joined(&table, join, part))
+            .map(|join| Self::joined(&table, self.table(&join.table)?, join, part))
             .transpose()?;
         Ok(self.rows.source_number(RowSource {
             table,
@@ -259,7 +260,7 @@ impl Binder<'_> {
     }
 
     pub(super) fn table(&self, name: &Name) -> Result<TableSchema, BindError> {
-        let Some(mut table) = self.scope.table(name.as_str()) else {
+        let Some(table) = self.scope.table(name.as_str()) else {
             let mut known = self.scope.table_names();
             known.extend(self.scope.business_event_names());
             let near = nearest(name.as_str(), known.iter().map(String::as_str));
@@ -268,18 +269,45 @@ impl Binder<'_> {
                 nearest: near.map(str::to_owned),
             });
         };
-        let zone = || self.outermost.name().to_owned();
-        table.timezone.get_or_insert_with(zone);
-        Ok(table)
+        Ok(self.with_zone(table))
     }
 
-    pub(super) fn joined(
+    fn with_zone(&self, mut table: TableSchema) -> TableSchema {
+        let zone = || self.outermost.name().to_owned();
+        table.timezone.get_or_insert_with(zone);
+        table
+    }
+
+    /// The table and the lookups of a branch of a business event.
+    pub(super) fn branch_source(
         &self,
+        branch: &Branch,
+        part: &Scalar,
+    ) -> Result<RowSource, BindError> {
+        let table = self.with_zone(branch.table.clone());
+        let mut lookups: Vec<JoinedTable> = Vec::new();
+        for (join, reference) in branch.lookups.iter().zip(&branch.references) {
+            let is_earlier = |one: &JoinedTable| join.through.as_ref() == Some(&one.table.name);
+            let through = lookups.iter().position(is_earlier);
+            let keys = through.map_or(&table, |earlier| &lookups[earlier].table);
+            let joined = Self::joined(keys, self.with_zone(reference.clone()), join, part)?;
+            lookups.push(JoinedTable { through, ..joined });
+        }
+        Ok(RowSource {
+            table,
+            join: None,
+            columns: Vec::new(),
+            lookups,
+            time: None,
+        })
+    }
+
+    fn joined(
         people: &TableSchema,
+        table: TableSchema,
         join: &Join,
         part: &Scalar,
     ) -> Result<JoinedTable, BindError> {
-        let table = self.table(&join.table)?;
         if table.kind.is_of_people() {
             let problem = format!("`{}` is not a reference table", table.name);
             let hint =
@@ -320,7 +348,11 @@ impl Binder<'_> {
             (left.clone(), of_reference.clone())
         });
         let on = on.collect();
-        Ok(JoinedTable { table, on })
+        Ok(JoinedTable {
+            table,
+            on,
+            through: None,
+        })
     }
 
     fn column(&mut self, column: &ColumnRef, part: &Scalar) -> Result<Node, BindError> {

@@ -202,7 +202,11 @@ impl Grammar {
             return Err(problem.hint(hint).at(self.offset()));
         }
         let table = reference;
-        Ok(Some(Join { table, on }))
+        Ok(Some(Join {
+            table,
+            on,
+            through: None,
+        }))
     }
 
     fn side(&mut self) -> Parsed<Side> {

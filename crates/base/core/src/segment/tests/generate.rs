@@ -250,6 +250,7 @@ impl Random {
         let join = (self.below(3) == 0).then(|| Join {
             table: named("products"),
             on: vec![(named("sku"), named("sku"))],
+            through: None,
         });
         let rows = Rows {
             table: named("events"),

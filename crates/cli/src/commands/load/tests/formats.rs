@@ -443,7 +443,7 @@ async fn one_bad_file_of_a_directory_does_not_keep_the_others_out() {
     ];
     assert_eq!(summary, expected, "{rest}");
     assert!(
-        rest.contains("skipped 1 files with an unknown extension"),
+        rest.contains("skipped 1 file with an unknown extension"),
         "{rest}"
     );
     assert!(

@@ -116,7 +116,11 @@ impl Listener {
 
     /// Starts serving `routes` and the health service.
     pub(in super::super) fn serve(self, routes: Routes, health: &Health) -> RunningListener {
-        let service = ObservedRoutes::new(routes.add_service(health.service()), self.calls);
+        let calls = CallSettings {
+            shortens_errors: true,
+            ..self.calls
+        };
+        let service = ObservedRoutes::new(routes.add_service(health.service()), calls);
         let stop = CancellationToken::new();
         let stopped = stop.clone().cancelled_owned();
         let sockets = TcpIncoming::from(self.socket).with_nodelay(Some(true));

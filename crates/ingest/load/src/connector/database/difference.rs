@@ -2,6 +2,7 @@
 //!
 //! Both sides are reduced to fingerprints and grouped on disk. The table does not store
 //! identifiers, so the person of a source row is looked up in the identity map at the same index.
+//! A child's rows are compared by their values alone, including those that wait for a parent.
 
 use arrow::{
     array::{Array, ArrayRef, AsArray, RecordBatch},
@@ -12,6 +13,7 @@ use arrow::{
 use tagma_client::Failure;
 use tagma_core::{
     LogIndex,
+    id::Owners,
     schema::{Column, ColumnType, DELETED_COLUMN, Name, TableKind, TableSchema},
 };
 use tagma_proto::pb::{
@@ -24,7 +26,7 @@ use super::{
     DatabaseSource,
     decide::Differences,
     deletions::StoredKeys,
-    fingerprint::{ComparedColumns, EncodedColumn, NO_OWNER, RowKind, arrow_failure, typed},
+    fingerprint::{ComparedColumns, EncodedColumn, GUEST, NO_OWNER, RowKind, arrow_failure, typed},
     partitions::{PARTITIONS, Partitions},
     row_set::RowSet,
 };
@@ -63,7 +65,8 @@ impl<'a> RowComparer<'a> {
         table: &'a TableSchema,
         page: Option<&'a PlannedSource>,
     ) -> Result<Self, Failure> {
-        merges_landed(&job.connection, &NoProgress, job.host.catalog().applied.0).await?;
+        let applied = job.host.catalog().applied.0;
+        merges_landed(&job.connection, &NoProgress, table.name.as_str(), applied).await?;
         let request = CountRequest {
             expression: Some("TRUE".to_owned().into()),
             at: Some(ReadAt {
@@ -95,7 +98,7 @@ impl<'a> RowComparer<'a> {
     /// needed to delete rows of the table. Without, the deletions of the result are meaningless.
     pub(super) async fn compare(
         &mut self,
-        keys: Option<&mut StoredKeys>,
+        mut keys: Option<&mut StoredKeys>,
     ) -> Result<Differences, Failure> {
         if let Some(page) = self.page {
             let mut chunks = open_chunks(&page.source, &page.scan, &page.plan)?;
@@ -106,7 +109,13 @@ impl<'a> RowComparer<'a> {
             }
         }
         if keys.is_some() || !self.identities.is_empty() {
-            self.add_stored_rows(keys).await?;
+            let table = self.table;
+            let waiting = (table.parent_key()).and_then(|_| table.unowned(Owners::Waiting));
+            if let Some(waiting) = waiting {
+                self.add_stored_rows(&waiting.name, keys.as_deref_mut())
+                    .await?;
+            }
+            self.add_stored_rows(&table.name, keys).await?;
         }
         for partition in 0..PARTITIONS {
             let rows = self.partitions.take(partition)?;
@@ -186,8 +195,21 @@ impl<'a> RowComparer<'a> {
     }
 
     /// For each row, the person of its strongest known identifier, and whether another identifier
-    /// is new or belongs to another person. `None`: it has no usable identifier.
+    /// is new or belongs to another person. `None`: it has no usable identifier and is no guest's,
+    /// or it names no parent.
     fn people(&self, batch: &RecordBatch) -> Result<Vec<Option<(i64, bool)>>, Failure> {
+        if let Some(link) = self.table.parent_key() {
+            let has_value = |row: usize, name: &Name| {
+                let column = batch.column_by_name(name.as_str());
+                column.is_some_and(|column| column.is_valid(row))
+            };
+            let has_parent = |row: usize| link.iter().all(|name| has_value(row, name));
+            let rows = 0..batch.num_rows();
+            return Ok(Vec::from_iter(
+                rows.map(|row| has_parent(row).then_some((NO_OWNER, false))),
+            ));
+        }
+        let mut is_guest = vec![self.table.guests.is_some(); batch.num_rows()];
         let unowned = (!self.table.kind.is_of_people()).then_some((NO_OWNER, false));
         let mut people = vec![unowned; batch.num_rows()];
         for (kind, column) in &self.table.identifiers {
@@ -196,9 +218,10 @@ impl<'a> RowComparer<'a> {
                 continue;
             };
             let matches = self.job.host.look_up(kind, values, self.index)?;
-            for (person, found) in people.iter_mut().zip(matches) {
+            for ((person, is_guest), found) in people.iter_mut().zip(&mut is_guest).zip(matches) {
+                *is_guest &= found == IdentifierMatch::Absent;
                 *person = match (*person, found) {
-                    (known, IdentifierMatch::Unusable) => known,
+                    (known, IdentifierMatch::Absent | IdentifierMatch::Unusable) => known,
                     (None, IdentifierMatch::Unknown) => Some((NO_OWNER, true)),
                     (None, IdentifierMatch::Person(own)) => Some((own, false)),
                     (Some((owner, _)), IdentifierMatch::Unknown) => Some((owner, true)),
@@ -208,6 +231,9 @@ impl<'a> RowComparer<'a> {
                     }
                 };
             }
+        }
+        for (person, _) in people.iter_mut().zip(is_guest).filter(|(_, guest)| *guest) {
+            *person = Some((GUEST, false));
         }
         Ok(people)
     }
@@ -223,9 +249,13 @@ impl<'a> RowComparer<'a> {
         Ok(())
     }
 
-    async fn add_stored_rows(&mut self, mut keys: Option<&mut StoredKeys>) -> Result<(), Failure> {
+    async fn add_stored_rows(
+        &mut self,
+        from: &Name,
+        mut keys: Option<&mut StoredKeys>,
+    ) -> Result<(), Failure> {
         let request = QueryRequest {
-            sql: self.query()?,
+            sql: self.query(from)?,
             at: Some(ReadAt {
                 log_index: Some(self.index.0),
                 ..ReadAt::default()
@@ -241,7 +271,8 @@ impl<'a> RowComparer<'a> {
             let owners = match batch.column_by_name("oneid") {
                 Some(oneids) => {
                     let oneids = cast(oneids, &DataType::Int64).map_err(arrow_failure)?;
-                    oneids.as_primitive::<Int64Type>().values().to_vec()
+                    let oneids = oneids.as_primitive::<Int64Type>().iter();
+                    Vec::from_iter(oneids.map(|oneid| oneid.unwrap_or(GUEST)))
                 }
                 None => vec![NO_OWNER; batch.num_rows()],
             };
@@ -258,11 +289,12 @@ impl<'a> RowComparer<'a> {
         Ok(())
     }
 
-    fn query(&self) -> Result<String, Failure> {
-        let oneid = self.table.kind.is_of_people().then(|| "oneid".to_owned());
+    fn query(&self, from: &Name) -> Result<String, Failure> {
+        let has_owner = self.table.kind.is_of_people() && self.table.parent.is_none();
+        let oneid = has_owner.then(|| "oneid".to_owned());
         let names = self.columns.all().map(|own| format!("\"{}\"", own.name));
         let list = Vec::from_iter(oneid.into_iter().chain(names)).join(", ");
-        let mut sql = format!("SELECT {list} FROM \"{}\"", self.table.name);
+        let mut sql = format!("SELECT {list} FROM \"{from}\"");
         if let (Some((_, lowest)), Some(cursor)) = (&self.lowest, self.columns.key.first())
             && let Some(literal) = literal(cursor, lowest)?
         {

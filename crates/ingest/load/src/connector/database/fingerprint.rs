@@ -14,6 +14,9 @@ use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128};
 /// The `owner` of a row that has no person, or whose person does not exist yet.
 pub(super) const NO_OWNER: i64 = 0;
 
+/// The `owner` of a guest's row.
+pub(super) const GUEST: i64 = -1;
+
 /// The hash of NULL. No value has it.
 pub(super) const NULL_HASH: u64 = 0;
 

@@ -92,6 +92,9 @@ fn profiler_with(patterns: Vec<(Name, String)>) -> FileProfiler {
         outcome_filter: None,
         key: Vec::new(),
         version: None,
+        parent: None,
+        guests: None,
+        derivation: None,
     };
     FileProfiler::new(&plan, &table)
 }

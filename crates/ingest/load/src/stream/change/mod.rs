@@ -29,6 +29,8 @@ mod unchanged;
 mod warnings;
 
 #[cfg(test)]
+mod related_tests;
+#[cfg(test)]
 mod tests;
 
 pub(super) use self::clock::ChangeClock;

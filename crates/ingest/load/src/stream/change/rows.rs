@@ -166,11 +166,7 @@ impl<'a> RowEncoder<'a> {
             if self.needs_owner() && !self.identifiers().any(|column| self.is_primary(column)) {
                 return Err(self.unknown_owner("the update has no old row"));
             }
-            // A row that has lost its person becomes a dead letter, and must not stay with them.
-            let is_orphan = self
-                .identifiers()
-                .all(|column| after.identifier(column).is_none());
-            return Ok((self.table.has_table_keys() && is_orphan).then_some(after));
+            return Ok((self.table.has_table_keys() && self.is_orphan(after)).then_some(after));
         };
         let is_same = |column: &Name| before.identifier(column) == after.identifier(column);
         let has_moved = if self.table.kind == TableKind::Attributes {
@@ -178,9 +174,20 @@ impl<'a> RowEncoder<'a> {
             !identifiers.any(|column| is_same(column) && after.identifier(column).is_some())
         } else {
             !self.identifiers().chain(&self.table.key).all(is_same)
+                || self.table.parent.is_some() && self.is_orphan(after)
         };
         // A row without a key or a person was never stored.
         Ok((has_moved && self.check_deletable(before).is_ok()).then_some(before))
+    }
+
+    /// Whether a row has lost its person or its parent. It becomes a dead letter, so the old row
+    /// must not stay with them.
+    fn is_orphan(&self, row: &Image<'_>) -> bool {
+        if let Some(link) = self.table.parent_key() {
+            return link.iter().any(|column| row.get(column).is_none());
+        }
+        let mut identifiers = self.identifiers();
+        self.table.guests.is_none() && identifiers.all(|column| row.identifier(column).is_none())
     }
 
     /// A deletion takes the table's own version from the row that replaces the old one. Without

@@ -17,6 +17,8 @@ use arrow::{
 use tagma_cells::key_column;
 use tagma_client::{Connection, Failure};
 use tagma_core::{
+    ErrorKind,
+    id::Owners,
     schema::{DELETED_COLUMN, Name, TableSchema},
     sql_text::{self, string_literal},
 };
@@ -143,13 +145,31 @@ impl<'a> UnchangedValues<'a> {
         connection: &Connection,
         zone: &str,
     ) -> Result<(), Failure> {
+        let table = self.table;
+        // First, because a row that stops waiting meanwhile is then found in the table itself.
+        if let Some(waiting) = (table.parent_key()).and_then(|_| table.unowned(Owners::Waiting))
+            && let Err(failure) = self.read_table(connection, zone, &waiting.name).await
+            // Only a connector can read waiting rows.
+            && !matches!(failure.kind(), ErrorKind::Invalid | ErrorKind::NotFound)
+        {
+            return Err(failure);
+        }
+        self.read_table(connection, zone, &table.name).await
+    }
+
+    async fn read_table(
+        &mut self,
+        connection: &Connection,
+        zone: &str,
+        from: &Name,
+    ) -> Result<(), Failure> {
         let mut columns = Vec::from_iter(self.columns.iter().cloned());
         columns.retain(|name| self.table.column(name.as_str()).is_some());
         let mut keys = Vec::from_iter(self.values.keys().cloned());
         keys.retain(|key| key.len() == self.table.key.len() && !columns.is_empty());
         for keys in keys.chunks(KEYS_MAX) {
             let request = QueryRequest {
-                sql: self.query(keys, &columns),
+                sql: self.query(from, keys, &columns),
                 at: Some(ReadAt {
                     linearizable: true,
                     timezone: zone.to_owned(),
@@ -170,7 +190,7 @@ impl<'a> UnchangedValues<'a> {
     }
 
     /// Selects the position of a row's key among `keys`, and `columns`.
-    fn query(&self, keys: &[Key], columns: &[Name]) -> String {
+    fn query(&self, from: &Name, keys: &[Key], columns: &[Name]) -> String {
         let table = self.table;
         let key_columns = Vec::from_iter(
             table
@@ -196,7 +216,7 @@ impl<'a> UnchangedValues<'a> {
             "SELECT * FROM (SELECT CASE{cases} END AS _key_position, {} FROM {} WHERE {} IN ({})) \
              found WHERE _key_position IS NOT NULL",
             Vec::from_iter(columns.iter().map(sql_text::quoted)).join(", "),
-            sql_text::quoted(&table.name),
+            sql_text::quoted(from),
             sql_text::quoted(&table.key[0]),
             first_values.join(", ")
         )

@@ -260,6 +260,9 @@ fn shard_at(shard: ShardId, people: &[Person], shards: u16, question: &Question)
             retracted: Arc::default(),
             erased: Arc::default(),
             hidden: Default::default(),
+            owners: Default::default(),
+            inputs: Vec::new(),
+            before: None,
         });
     let values = |value: &dyn Fn(&Person) -> Option<Value>| -> BTreeMap<u32, Value> {
         let there = own

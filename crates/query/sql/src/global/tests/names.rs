@@ -163,6 +163,59 @@ fn a_position_means_any_column_of_the_select() {
 }
 
 #[test]
+fn a_constant_in_distinct_on_must_be_a_position() {
+    let fixture = Fixture::new();
+    for dialect in ["", "SET dialect = postgres; "] {
+        let query = |key: &str| format!("{dialect}SELECT DISTINCT ON ({key}) g FROM t ORDER BY 1");
+        for key in ["1.5", "1e0", "'g'", "NULL", "true", "-1", "(1.5)", "g, 2.0"] {
+            let error = fixture.ask(&query(key), 1).expect_err(key);
+            assert!(error.contains("in DISTINCT ON is not allowed"), "{error}");
+        }
+        let rows = |key: &str| fixture.ordered(&query(key), 1).expect(key).1;
+        assert_eq!(rows("(1)"), rows("g"));
+    }
+}
+
+#[test]
+fn a_view_can_read_the_table_whose_name_it_has() {
+    let fixture = Fixture::new();
+    let rows = |sql: &str| fixture.ordered(sql, 3).expect(sql).1;
+    let view = "SET VIEW t = 'SELECT id FROM t UNION ALL SELECT id FROM t';\n";
+    assert_eq!(
+        rows(&format!("{view}SELECT count(*) FROM t")),
+        rows("SELECT 2 * count(*) FROM t")
+    );
+}
+
+#[test]
+fn a_metric_aggregates_the_view_in_its_own_from_clause() {
+    let fixture = Fixture::new();
+    let declared = "SET VIEW metric:sale.total = 'SELECT sum(n) AS metric FROM sale';\n\
+                    SET VIEW sale = 'SELECT id, g, n FROM t';\n";
+    let sql = format!(
+        "{declared}SELECT v.g, metric(sale.total) FROM t JOIN sale v ON v.id = t.id \
+         GROUP BY 1 HAVING metric(sale.total) <> 0 ORDER BY metric(sale.total), 1"
+    );
+    let (names, rows) = fixture.ordered(&sql, 3).expect("valid");
+    assert_eq!(names, ["g", "metric(sale.total)"]);
+    let plain = "SELECT g, sum(n) FROM t GROUP BY 1 HAVING sum(n) <> 0 ORDER BY 2, 1";
+    assert_eq!(rows, fixture.ordered(plain, 1).expect("valid").1);
+    for (sql, words) in [
+        ("SELECT metric(sale.total) FROM t", "name `sale`"),
+        ("SELECT metric(sale.total) FROM sale a, sale b", "once"),
+        (
+            "WITH sale AS (SELECT 1 AS n) SELECT metric(sale.total) FROM sale",
+            "name `sale`",
+        ),
+        ("SELECT metric(sale.total) OVER () FROM sale", "or OVER"),
+        ("SELECT * FROM \"metric:sale.total\"", "not files"),
+    ] {
+        let error = fixture.ask(&format!("{declared}{sql}"), 1).expect_err(sql);
+        assert!(error.contains(words), "{sql}: {error}");
+    }
+}
+
+#[test]
 fn other_queries_keep_their_names() {
     let sql = "SELECT a.id, b.id, CAST(a.n AS TEXT), 1 FROM t a JOIN t b ON a.id = b.id";
     let (names, _) = Fixture::new().ordered(sql, 1).expect("valid");

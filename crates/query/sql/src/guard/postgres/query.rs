@@ -20,6 +20,7 @@ use super::types::{CHAR_OID, OID_OID, type_oid};
 use super::views::{derived, own_query, view_of};
 use crate::guard::dialect::parse_postgres;
 use crate::guard::error::{self, Error};
+use crate::guard::grouping::check_distinct_keys;
 use crate::guard::metadata::TableList;
 use crate::guard::rewrite::{Rewriter, limit_depth};
 use crate::guard::syntax::{argument, call, column_of, number, plain_name, positional, take};
@@ -87,6 +88,7 @@ impl Translator<'_> {
                 Step::Enter(Node::Query(query)) => fetch_as_limit(query),
                 Step::Leave(Node::Query(query)) => resolve_sort_keys(query)?,
                 Step::Enter(Node::Select(select)) => {
+                    check_distinct_keys(select)?;
                     name_columns(select);
                     self.words.take_if(|_| selects_all_of_catalog(select));
                 }

@@ -8,8 +8,9 @@ use tagma_engine::alive::AliveView;
 use tagma_engine::chunk::{ChunkSet, split};
 use tagma_engine::eval::Sections;
 
+use super::buyers::FirstOccurrences;
 use super::duplicates::remove_adjacent;
-use super::groups::{CodeCache, Groups, NO_MATCH, TagChunk};
+use super::groups::{ADJUSTMENT, CodeCache, Groups, NO_MATCH, TagChunk};
 use super::periods::{OUTSIDE, PeriodTable};
 use super::totals::Totals;
 use crate::person_rows::batch::RowBatch;
@@ -23,6 +24,8 @@ pub(super) struct Branch<'p> {
     pub(super) source: &'p RowSource,
     pub(super) query: &'p RowQuery,
     periods: PeriodTable,
+    /// If its rows only date each person's first occurrence, the bounds of all ranges.
+    first_bounds: Option<Vec<i64>>,
 }
 
 pub(super) struct Aggregator<'p> {
@@ -37,6 +40,8 @@ pub(super) struct Aggregator<'p> {
     people: u64,
     /// `None` also for a tag that has never been published.
     tag: Option<TagChunk>,
+    /// Only if new or returning buyers are selected.
+    firsts: Option<FirstOccurrences>,
     groups: Groups<'p>,
     totals: Totals,
 }
@@ -51,6 +56,7 @@ impl<'p> Branch<'p> {
             source,
             query,
             periods: PeriodTable::new(&spec.ranges)?,
+            first_bounds: None,
         };
         if branch
             .places()
@@ -62,29 +68,61 @@ impl<'p> Branch<'p> {
         Ok(branch)
     }
 
+    /// One of [`EventSpec::first_branches`].
+    pub(super) fn of_first_occurrences(spec: &'p EventSpec) -> Result<Self, Error> {
+        Ok(Self {
+            first_bounds: Some(spec.ranges.concat()),
+            ..Self::new(spec)?
+        })
+    }
+
     /// The columns that the request names by their places, except the time.
     pub(super) fn places(&self) -> impl Iterator<Item = usize> {
         let split = match self.spec.split {
             Some(EventSplit::Column(place)) => Some(place),
             _ => None,
         };
-        [self.spec.value, self.spec.matched, split]
-            .into_iter()
-            .flatten()
+        [
+            self.spec.value,
+            self.spec.matched,
+            self.spec.adjustment,
+            split,
+        ]
+        .into_iter()
+        .flatten()
     }
 }
 
 impl<'p> Aggregator<'p> {
     pub(super) fn new(spec: &'p EventSpec, sections: &Sections) -> Result<Self, Error> {
-        let shape = |own: &EventSpec| (own.periods(), own.figures.len());
-        if spec.others.iter().any(|other| shape(other) != shape(spec)) {
-            return Err(Error::Shape("branches have different periods or figures"));
-        }
-        let mut tag = None;
+        let mut aggregator = Self::without_tag(spec)?;
         if let Some(EventSplit::Tag(slot)) = spec.split {
             let section = sections.get(slot);
             let section = section.ok_or(Error::Shape("a tag was not provided"))?;
-            tag = section.clone().map(TagChunk::new);
+            aggregator.tag = section.clone().map(TagChunk::new);
+        }
+        Ok(aggregator)
+    }
+
+    /// For the rows of guests, which need no [`Self::start`]: they have no audience and no tags.
+    pub(super) fn of_guests(spec: &'p EventSpec) -> Result<Self, Error> {
+        if spec.buyers.is_some() {
+            return Err(Error::Shape("guests are neither new nor returning"));
+        }
+        let mut aggregator = Self::without_tag(spec)?;
+        aggregator.has_all_people = true;
+        aggregator.totals.has_people = false;
+        Ok(aggregator)
+    }
+
+    fn without_tag(spec: &'p EventSpec) -> Result<Self, Error> {
+        let shape = |own: &EventSpec| (own.periods(), own.figures.len());
+        if spec.others.iter().any(|other| shape(other) != shape(spec))
+            || spec
+                .first_branches()
+                .any(|own| own.periods() != spec.periods())
+        {
+            return Err(Error::Shape("branches have different periods or figures"));
         }
         Ok(Self {
             spec,
@@ -93,7 +131,8 @@ impl<'p> Aggregator<'p> {
             members: ChunkSet::default(),
             has_all_people: false,
             people: 0,
-            tag,
+            tag: None,
+            firsts: FirstOccurrences::new(spec),
             groups: Groups::new(spec.named.as_deref(), spec.values_max()),
             totals: Totals::new(spec),
         })
@@ -101,7 +140,7 @@ impl<'p> Aggregator<'p> {
 
     /// Whether all rows of a chunk must be added between one [`Self::start`] and its [`Self::end`].
     pub(super) fn needs_whole_chunks(&self) -> bool {
-        self.needs_visits() || self.tag.is_some()
+        self.needs_visits() || self.tag.is_some() || self.firsts.is_some()
     }
 
     fn needs_visits(&self) -> bool {
@@ -131,6 +170,9 @@ impl<'p> Aggregator<'p> {
         if let Some(tag) = self.tag.as_mut().filter(|_| people > 0) {
             tag.load(chunk, range.people)?;
         }
+        if let Some(firsts) = &mut self.firsts {
+            firsts.start(range.people);
+        }
         Ok(people > 0)
     }
 
@@ -159,7 +201,32 @@ impl<'p> Aggregator<'p> {
         if let Some(error) = failed {
             return Err(Error::Row(error));
         }
+        if let (Some(bounds), Some(firsts)) = (&branch.first_bounds, &mut self.firsts) {
+            for row in self.rows.iter().map(|row| *row as usize) {
+                firsts.add(bounds, position(row), time(row));
+            }
+            return Ok(());
+        }
         self.find_periods(&branch.periods, time);
+        let Some(firsts) = &self.firsts else {
+            return self.add_to_cells(branch, batch, codes, &position);
+        };
+        for selected in firsts.select(&self.rows, &self.cells, &position) {
+            self.rows = selected.rows;
+            self.cells = selected.cells;
+            self.add_to_cells(branch, batch, codes, &position)?;
+        }
+        Ok(())
+    }
+
+    /// Adds [`Self::rows`], whose cells are still those of the first series.
+    fn add_to_cells(
+        &mut self,
+        branch: &Branch<'_>,
+        batch: &RowBatch,
+        codes: &mut CodeCache,
+        position: &impl Fn(usize) -> u16,
+    ) -> Result<(), Error> {
         if let Some(tag) = &mut self.tag {
             let width = self.totals.layout.width;
             for (row, cell) in self.rows.iter().zip(&mut self.cells) {
@@ -222,6 +289,15 @@ impl<'p> Aggregator<'p> {
             }
             Some(EventSplit::Tag(_)) | None => {}
         }
+        if let Some(place) = branch.spec.adjustment {
+            let flags = batch.columns[place].as_boolean_opt();
+            let flags = flags.ok_or(Error::Shape("adjustment lines are not marked by a bool"))?;
+            for (row, cell) in rows.iter().zip(cells.iter_mut()) {
+                if *cell < width && flags.value(*row as usize) {
+                    *cell += ADJUSTMENT * width;
+                }
+            }
+        }
         if let Some(place) = branch.spec.matched {
             let is_unmatched = null_test(&batch.columns[place]);
             for (row, cell) in rows.iter().zip(cells) {
@@ -254,7 +330,8 @@ impl<'p> Aggregator<'p> {
     }
 
     pub(super) fn bytes(&self) -> usize {
-        self.groups.bytes + self.totals.bytes()
+        let firsts = self.firsts.as_ref().map_or(0, FirstOccurrences::bytes);
+        self.groups.bytes + self.totals.bytes() + firsts
     }
 
     pub(super) fn finish(self) -> EventTally {

@@ -81,7 +81,7 @@ fn require_equal<T: Copy>(
 
 /// `a == b`, without a call for the usual lengths of order numbers.
 #[inline]
-pub(super) fn is_same(a: &[u8], b: &[u8]) -> bool {
+pub(crate) fn is_same(a: &[u8], b: &[u8]) -> bool {
     match a.len() {
         length if length != b.len() => false,
         8..=16 => has_same_ends::<8>(a, b),

@@ -28,8 +28,10 @@ pub(super) const OTHER: u32 = 1;
 pub(super) const ALL: u32 = 2;
 /// The series of rows without a match in the reference table.
 pub(super) const NO_MATCH: u32 = 3;
+/// The series of adjustment lines without a value.
+pub(super) const ADJUSTMENT: u32 = 4;
 /// The series of the first value.
-const FIRST_VALUE: u32 = 4;
+const FIRST_VALUE: u32 = 5;
 
 /// In a cache of series: not looked up yet.
 const UNKNOWN: u32 = u32::MAX;
@@ -85,6 +87,7 @@ impl<'p> Groups<'p> {
         kinds[OTHER as usize] = SeriesKind::Other;
         kinds[ALL as usize] = SeriesKind::All;
         kinds[NO_MATCH as usize] = SeriesKind::NoMatch;
+        kinds[ADJUSTMENT as usize] = SeriesKind::Adjustment;
         for (value, series) in &self.by_value {
             kinds[*series as usize] = SeriesKind::Value(value.clone());
         }

@@ -9,6 +9,7 @@
 //! read once per row group. The branches of a business event add to the same cells.
 
 mod aggregator;
+mod buyers;
 mod duplicates;
 mod groups;
 mod periods;
@@ -19,4 +20,5 @@ mod tests;
 mod totals;
 mod visits;
 
-pub use self::scan::tally_events;
+pub(crate) use self::duplicates::is_same;
+pub use self::scan::{tally_events, tally_guests};

@@ -7,7 +7,8 @@ use datafusion::execution::TaskContext;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::logical_expr::Expr;
 use tagma_core::OneId;
-use tagma_core::insight::{EventSpec, EventTally};
+use tagma_core::id::{GUEST_SLOTS, Owners};
+use tagma_core::insight::{EventSpec, EventSplit, EventTally, SeriesKind};
 use tagma_engine::alive::AliveView;
 use tagma_engine::chunk::{CHUNK_ORDINALS, chunk_count, chunk_len, join};
 use tagma_engine::eval::Sections;
@@ -65,6 +66,12 @@ struct BranchInput<'p> {
     indexed: Option<IndexedSource>,
 }
 
+/// The readers of one branch.
+struct BranchReaders<'p> {
+    indexed: Option<Indexed<'p>>,
+    scanned: Scanned<'p>,
+}
+
 /// The state that all readers of one pass share.
 struct Pass<'p> {
     aggregator: Aggregator<'p>,
@@ -87,27 +94,21 @@ pub async fn tally_events(
     chunks: ops::Range<u32>,
 ) -> Result<EventTally, Error> {
     let context = scan_context(runtime);
-    let mut pass = Pass {
-        aggregator: Aggregator::new(spec, sections)?,
-        memory: MemoryConsumer::new("event analysis").register(context.memory_pool()),
-        turn: Instant::now(),
-    };
+    let mut pass = Pass::new(&context, Aggregator::new(spec, sections)?);
     let first = OneId::new(rows.shard, 0).get();
     let oneid = |chunk: u32| first + i64::from(chunk) * i64::from(CHUNK_ORDINALS);
     let oneids = oneid(chunks.start)..oneid(chunks.end);
     let is_part = chunks != (0..chunk_count(rows.ordinals));
     let mut inputs = Vec::new();
-    for branch in spec.branches() {
-        let branch = Branch::new(branch)?;
-        let lookups = Lookups::load(&context, branch.source, &rows.tables).await?;
-        inputs.push(BranchInput {
-            indexed: IndexedSource::of(&branch),
-            branch,
-            lookups,
-        });
+    // Each chunk's first occurrences must be known before its rows are added.
+    for first in spec.first_branches() {
+        let branch = Branch::of_first_occurrences(first)?;
+        inputs.push(BranchInput::load(&context, branch, rows).await?);
     }
-    let mut indexed: Vec<Indexed<'_>> = Vec::new();
-    let mut scanned = Vec::new();
+    for own in spec.branches() {
+        inputs.push(BranchInput::load(&context, Branch::new(own)?, rows).await?);
+    }
+    let mut readers = Vec::new();
     for input in &inputs {
         let mut at = table(&rows.tables, &input.branch.source.table)?;
         // Only a scan can tell which rows a person has lost to another, as in an unmerge.
@@ -115,32 +116,32 @@ pub async fn tally_events(
             .departed
             .people_in(oneids.clone())
             .any(|person| audience.contains(person.ordinal()));
+        let mut indexed = None;
         if !has_split_people {
             let opened = Indexed::open(runtime.reader(), input, &pass, &mut at, oneids.clone());
-            indexed.extend(opened.await?);
+            indexed = opened.await?;
         }
         let own = is_part.then(|| of_people(&oneids));
-        scanned.push(Scanned::open(&context, input, at, own)?);
+        let scanned = Scanned::open(&context, input, at, own)?;
+        readers.push(BranchReaders { indexed, scanned });
     }
-    let range_of = |chunk| Range {
-        shard: rows.shard,
-        first: join(chunk, 0),
-        people: chunk_len(rows.ordinals, chunk),
-    };
+    let range_of = |chunk| Range::new(rows.shard, join(chunk, 0), chunk_len(rows.ordinals, chunk));
     let ranges = Vec::from_iter(chunks.map(range_of));
     if !pass.aggregator.needs_whole_chunks() {
-        for runs in std::mem::take(&mut indexed) {
-            runs.read_all(&ranges, audience, &mut pass).await?;
+        for reader in &mut readers {
+            if let Some(runs) = reader.indexed.take() {
+                runs.read_all(&ranges, audience, &mut pass).await?;
+            }
         }
     }
     for range in ranges {
         let has_people = pass.aggregator.start(range, audience)?;
-        for runs in &mut indexed {
-            runs.read(range, has_people, &mut pass).await?;
-        }
-        if has_people {
-            for rest in &mut scanned {
-                rest.read(range, &mut pass).await?;
+        for reader in &mut readers {
+            if let Some(runs) = &mut reader.indexed {
+                runs.read(range, has_people, &mut pass).await?;
+            }
+            if has_people {
+                reader.scanned.read(range, &mut pass).await?;
             }
         }
         pass.aggregator.end();
@@ -151,7 +152,90 @@ pub async fn tally_events(
     Ok(pass.aggregator.finish())
 }
 
-impl Pass<'_> {
+/// Aggregates the guests' rows of the branches that count them. The result is to be added to that
+/// of [`tally_events`].
+///
+/// # Errors
+/// As [`tally_events`].
+#[tagma_macros::boxed]
+pub async fn tally_guests(
+    runtime: &SqlRuntime,
+    rows: &ShardRows,
+    spec: &EventSpec,
+) -> Result<EventTally, Error> {
+    let context = scan_context(runtime);
+    let mut pass = Pass::new(&context, Aggregator::of_guests(spec)?);
+    let mut inputs = Vec::new();
+    for own in spec.branches() {
+        if own.counts_guests {
+            inputs.push(BranchInput::load(&context, Branch::new(own)?, rows).await?);
+        }
+    }
+    let mut readers = Vec::new();
+    for input in &inputs {
+        let at = table(&rows.tables, &input.branch.source.table)?.with_owners(Owners::Guests);
+        readers.push(Scanned::open(
+            &context,
+            input,
+            at,
+            Some(of_people(&GUEST_SLOTS)),
+        )?);
+    }
+    for range in Vec::from_iter(Range::guest_chunks()) {
+        for reader in &mut readers {
+            reader.read(range, &mut pass).await?;
+        }
+        pass.aggregator.end();
+        if pass.aggregator.has_too_many() {
+            break;
+        }
+    }
+    Ok(as_guests(pass.aggregator.finish(), spec))
+}
+
+/// Copies all rows to the guests' series. Under a split by a tag, they are in no other.
+fn as_guests(mut tally: EventTally, spec: &EventSpec) -> EventTally {
+    if matches!(spec.split, Some(EventSplit::Tag(_))) {
+        tally.groups.clear();
+        tally
+            .distinct
+            .retain(|(kind, _), _| *kind == SeriesKind::All);
+    }
+    tally.guests.clone_from(&tally.all);
+    let mut copies = Vec::new();
+    for ((kind, value), cells) in &tally.distinct {
+        if *kind == SeriesKind::All {
+            copies.push(((SeriesKind::Guests, value.clone()), cells.clone()));
+        }
+    }
+    tally.distinct.extend(copies);
+    tally
+}
+
+impl<'p> BranchInput<'p> {
+    async fn load(
+        context: &TaskContext,
+        branch: Branch<'p>,
+        rows: &ShardRows,
+    ) -> Result<Self, Error> {
+        let lookups = Lookups::load(context, branch.source, &rows.tables).await?;
+        Ok(Self {
+            indexed: IndexedSource::of(&branch),
+            branch,
+            lookups,
+        })
+    }
+}
+
+impl<'p> Pass<'p> {
+    fn new(context: &TaskContext, aggregator: Aggregator<'p>) -> Self {
+        Self {
+            aggregator,
+            memory: MemoryConsumer::new("event analysis").register(context.memory_pool()),
+            turn: Instant::now(),
+        }
+    }
+
     /// Accounts for memory, and lets other tasks run when it is their turn.
     async fn pause(&mut self) -> Result<(), Error> {
         self.memory.try_resize(self.aggregator.bytes())?;

@@ -56,11 +56,18 @@ impl IndexedSource {
         let is_ambiguous = |own: &RowColumn| own.joined && declared.contains(&Some(&own.name));
         if declared[0] != Some(&source.columns[branch.spec.time].name)
             || source.columns.iter().any(is_ambiguous)
+            || source.table.derivation.is_some()
         {
             return None;
         }
-        let mut keys = Vec::new();
+        let mut keys: Vec<Vec<usize>> = Vec::new();
         for lookup in std::mem::take(&mut source.lookups) {
+            // It is keyed like the first lookup of its chain.
+            if let Some(earlier) = lookup.through {
+                let places = keys.get(earlier)?.clone();
+                keys.push(places);
+                continue;
+            }
             let mut places = Vec::new();
             for (name, _) in lookup.on {
                 let column_type = source.table.column(name.as_str())?.column_type;

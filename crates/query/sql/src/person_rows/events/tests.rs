@@ -3,22 +3,28 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use arrow::array::{BooleanArray, Int64Array, RecordBatch};
+use arrow::datatypes::{DataType, Field, Schema};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-use tagma_core::insight::{EventCell, EventFigure, EventSpec, EventSplit, EventTally, SeriesKind};
+use tagma_core::business_event::BuyerType;
+use tagma_core::id::GUEST_SLOTS;
+use tagma_core::insight::{
+    BuyerFilter, EventCell, EventFigure, EventSpec, EventSplit, EventTally, SeriesKind,
+};
 use tagma_core::number::from_f64;
-use tagma_core::schema::{ColumnType, TableKind, TagKind};
+use tagma_core::schema::{Column, ColumnType, TableKind, TagKind};
 use tagma_core::segment::{ArithmeticOp, JoinedTable, Node, NodeKind, OccurrenceKey, RowColumn};
 use tagma_core::{LogIndex, Value, ValueType};
 use tagma_engine::alive::LiveBitmap;
 use tagma_engine::eval::Sections;
 use tagma_engine::section::{SectionBuilder, TagSection};
 
-use super::tally_events;
+use super::{tally_events, tally_guests};
 use crate::person_rows::index_tests::{MINUTE, PEOPLE, random_rows, world};
 use crate::person_rows::tests::plan;
 use crate::person_rows::{Error, ShardRows};
-use crate::test_world::{MARCH, Row, World, block_on, name, row, shard, table};
+use crate::test_world::{MARCH, Row, World, batch, block_on, name, row, shard, table};
 
 /// Minutes after the start of March. There is a gap between the two ranges.
 const RANGES: [&[i64]; 2] = [&[2, 9, 15], &[18, 19, 30, 38]];
@@ -212,6 +218,7 @@ fn keyed_spec(world: &World, key: &[&str]) -> EventSpec {
     source.lookups.push(JoinedTable {
         table: (*world.tables[1].schema).clone(),
         on: vec![(name("kind"), name("label"))],
+        through: None,
     });
     let mut place = |column: &str, lookup: Option<usize>| {
         let column_type = source
@@ -344,6 +351,145 @@ fn with_quantities(quantities: impl Iterator<Item = i64>) -> World {
     let (mut world, rows) = (World::new(), Vec::from_iter(rows));
     world.add(table("events", TableKind::Events), 100, &[], &[&rows]);
     world
+}
+
+#[test]
+fn a_buyer_is_new_only_in_the_period_of_the_first_order() {
+    let world = world(8, 10_000);
+    let rows = random_rows(&mut StdRng::seed_from_u64(8), 10_000);
+    let mut firsts = BTreeMap::new();
+    for (ordinal, at) in rows.iter().filter_map(|row| Some((row.ordinal, row.at?))) {
+        let first = firsts.entry(ordinal).or_insert(at);
+        *first = at.min(*first);
+    }
+    let mut spec = spec(&world, ("event <> 'a'", is_not_a, "amount", "kind"));
+    let text = "EXISTS (SELECT 1 FROM events WHERE ts < '2026-03-01 00:38')";
+    let mut earlier = plan(&world, text).rows;
+    let first = EventSpec {
+        time: earlier.sources[0].place(spec.rows.sources[0].columns[spec.time].clone()),
+        rows: earlier,
+        ranges: spec.ranges.clone(),
+        ..EventSpec::default()
+    };
+    let cells = [
+        (2, 9),
+        (9, 15),
+        (18, 19),
+        (19, 30),
+        (30, 38),
+        (2, 15),
+        (18, 38),
+    ];
+    for wanted in BuyerType::ALL {
+        spec.buyers = Some(BuyerFilter {
+            wanted,
+            first: vec![first.clone()],
+        });
+        let found = tally(&world, &spec).expect("a tally");
+        assert_eq!(found.all.len(), cells.len());
+        assert!(found.all[6].people > 0, "{wanted:?}");
+        for (cell, (from, to)) in cells.into_iter().enumerate() {
+            let times = MARCH + from * MINUTE..MARCH + to * MINUTE;
+            let is_wanted = |row: &&Row| {
+                let is_new = firsts
+                    .get(&row.ordinal)
+                    .is_some_and(|at| times.contains(at));
+                is_member(row.ordinal) && is_not_a(row) && is_new == (wanted == BuyerType::New)
+            };
+            let mut lines = Vec::from_iter(rows.iter().filter(is_wanted));
+            assert_eq!(
+                found.all[cell],
+                series(&lines, "amount")[cell],
+                "{wanted:?} {cell}"
+            );
+            lines.retain(|row| row.event == Some("c"));
+            let of_c = found.series(&SeriesKind::Value(Value::Text("c".into())));
+            assert_eq!(
+                of_c[cell],
+                series(&lines, "amount")[cell],
+                "{wanted:?} {cell}"
+            );
+        }
+    }
+}
+
+#[test]
+fn guests_count_in_sales_and_orders_but_not_in_buyers() {
+    let mut world = with_quantities([5].into_iter());
+    let line = |number| Row {
+        row: number,
+        qty: Some(10),
+        at: Some(MARCH + 20 * MINUTE),
+        ..row(0, 2, "a")
+    };
+    let lines = batch(&world.tables[0].schema, &[0, 1, 2].map(line));
+    let slots = vec![GUEST_SLOTS.start, GUEST_SLOTS.start, GUEST_SLOTS.end - 1];
+    let mut columns = lines.columns().to_vec();
+    columns[0] = Arc::new(Int64Array::from(slots));
+    let lines = RecordBatch::try_new(lines.schema(), columns).expect("the same types");
+    world.tables[0].hot.push(lines);
+    let mut spec = spec(&world, ("TRUE", |_| true, "qty", "tag"));
+    let columns = Vec::from_iter(spec.value);
+    spec.rows.queries[0].occurrence = Some(OccurrenceKey { source: 0, columns });
+    spec.figures = vec![EventFigure::Occurrences, EventFigure::Repeaters(1)];
+    spec.counts_guests = true;
+    let rows = ShardRows {
+        shard: shard(),
+        ordinals: PEOPLE,
+        tables: world.tables.clone(),
+    };
+    let mut found = tally(&world, &spec).expect("a tally");
+    found.add(block_on(tally_guests(&world.runtime, &rows, &spec)).expect("a tally"));
+    // Sales, buyers, orders, and buyers with at least one order.
+    let figures = |kind: SeriesKind| {
+        let cells = found.series(&kind);
+        (cells[3].sum, cells[3].people, cells[10].sum, cells[17].sum)
+    };
+    assert_eq!(figures(SeriesKind::All), (35, 1, 3, 1));
+    assert_eq!(figures(SeriesKind::Guests), (30, 0, 2, 0));
+    assert_eq!(figures(SeriesKind::NoValue), (0, 0, 0, 0));
+}
+
+#[test]
+fn adjustment_lines_are_apart_from_other_lines_without_a_value() {
+    let mut world = with_quantities([0].into_iter());
+    let line = |(number, event, qty)| Row {
+        row: number,
+        event,
+        qty: Some(qty),
+        at: Some(MARCH + 20 * MINUTE),
+        ..row(1, 2, "a")
+    };
+    let lines = [(0, Some("a"), 1), (1, None, 10), (2, None, 100)].map(line);
+    let stored = &mut world.tables[0];
+    stored.runs.clear();
+    let lines = batch(&stored.schema, &lines);
+    let mut fields = lines.schema().fields().to_vec();
+    fields.push(Arc::new(Field::new("flag", DataType::Boolean, true)));
+    let mut columns = lines.columns().to_vec();
+    columns.push(Arc::new(BooleanArray::from(vec![false, false, true])));
+    let lines = RecordBatch::try_new(Arc::new(Schema::new(fields)), columns);
+    stored.hot = vec![lines.expect("the same types")];
+    Arc::make_mut(&mut stored.schema).columns.push(Column {
+        name: name("flag"),
+        column_type: ColumnType::Bool,
+    });
+    let mut spec = spec(&world, ("TRUE", |_| true, "qty", "kind"));
+    spec.adjustment = Some(spec.rows.sources[0].place(RowColumn {
+        joined: false,
+        lookup: None,
+        name: name("flag"),
+        column_type: ColumnType::Bool,
+    }));
+    let found = tally(&world, &spec).expect("a tally");
+    let kinds = [
+        SeriesKind::Value(Value::Text("a".into())),
+        SeriesKind::NoValue,
+        SeriesKind::Adjustment,
+        SeriesKind::All,
+    ];
+    let sums = kinds.map(|kind| found.series(&kind)[3].sum);
+    assert_eq!(sums, [1, 10, 100, 111]);
 }
 
 #[test]

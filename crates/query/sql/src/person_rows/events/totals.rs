@@ -10,7 +10,7 @@ use tagma_core::insight::{EventCell, EventFigure, EventSpec, EventTally, SeriesK
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::segment::{Node, NodeKind};
 
-use super::groups::{ALL, Groups, NO_MATCH, NO_VALUE, OTHER};
+use super::groups::{ADJUSTMENT, ALL, Groups, NO_MATCH, NO_VALUE, OTHER};
 use super::visits::Visits;
 use crate::person_rows::batch::RowBatch;
 use crate::person_rows::cells::{Cell, Cells};
@@ -28,8 +28,11 @@ struct Running {
 
 /// How cells are numbered: the series times `width`, plus the period.
 pub(super) struct CellLayout {
-    /// The cells of a series: its periods, and one total per range.
+    /// The cells of a series: its periods, and one total per range. If buyers are selected, rows
+    /// are added to those totals as to periods, and one more cell is the unused total of them all.
     pub(super) width: u32,
+    /// The cells of a series that are returned.
+    returned: usize,
     /// For each period, where the total of its range is in a series.
     total_of: Vec<u32>,
     /// 2^64 divided by `width`, rounded up.
@@ -54,6 +57,8 @@ struct DistinctValues {
 pub(super) struct Totals {
     pub(super) layout: CellLayout,
     pub(super) visits: Visits,
+    /// False for guests, who are never counted as people.
+    pub(super) has_people: bool,
     layers: Vec<Layer>,
     /// By layer.
     distinct: BTreeMap<usize, DistinctValues>,
@@ -62,12 +67,19 @@ pub(super) struct Totals {
 impl CellLayout {
     fn new(spec: &EventSpec) -> Self {
         let periods = spec.periods();
-        let width = (periods + spec.ranges.len()) as u32;
-        let ranges = spec.ranges.iter().zip(periods as u32..);
-        let total_of = ranges.flat_map(|(bounds, total)| bounds.iter().skip(1).map(move |_| total));
+        let returned = periods + spec.ranges.len();
+        let width = returned as u32 + u32::from(spec.buyers.is_some());
+        let total_of = if spec.buyers.is_some() {
+            vec![returned as u32; returned]
+        } else {
+            let ranges = spec.ranges.iter().zip(periods as u32..);
+            let totals = ranges.flat_map(|(bounds, own)| bounds.iter().skip(1).map(move |_| own));
+            totals.collect()
+        };
         Self {
             width,
-            total_of: total_of.collect(),
+            returned,
+            total_of,
             reciprocal: (u64::MAX / u64::from(width.max(1))).wrapping_add(1),
         }
     }
@@ -96,6 +108,7 @@ impl Totals {
         Self {
             layout: CellLayout::new(spec),
             visits: Visits::new(spec),
+            has_people: true,
             layers: vec![Layer::default(); 1 + spec.figures.len()],
             distinct: BTreeMap::new(),
         }
@@ -177,10 +190,15 @@ impl Totals {
         self.copy_visit_counts(spec);
         let width = self.layout.width as usize;
         let series = |number: u32| -> Vec<EventCell> {
+            let start = number as usize * width;
             let layers = self.layers.iter();
-            let cells = layers.flat_map(|layer| &layer.cells[number as usize * width..][..width]);
+            let cells = layers.flat_map(|layer| &layer.cells[start..start + self.layout.returned]);
             cells.copied().collect()
         };
+        let mut adjustments = Vec::new();
+        if spec.branches().any(|own| own.adjustment.is_some()) {
+            adjustments = series(ADJUSTMENT);
+        }
         let distinct = self.distinct_cells(&groups);
         let values = groups.by_value.into_iter().chain([(Value::Null, NO_VALUE)]);
         EventTally {
@@ -189,17 +207,21 @@ impl Totals {
             unmatched: series(NO_MATCH),
             groups: values.map(|(value, own)| (value, series(own))).collect(),
             distinct,
+            adjustments,
             ..EventTally::default()
         }
     }
 
     fn copy_visit_counts(&mut self, spec: &EventSpec) {
         for (cell, counts) in self.visits.counts.iter().enumerate() {
-            self.layers[0].cells[cell].people = counts.people.into();
+            if self.has_people {
+                self.layers[0].cells[cell].people = counts.people.into();
+            }
             let mut repeaters = self.visits.repeaters.iter().map(|(_, people)| people[cell]);
             for (layer, figure) in self.layers[1..].iter_mut().zip(&spec.figures) {
                 layer.cells[cell].sum = match figure {
                     EventFigure::Occurrences => counts.occurrences.into(),
+                    EventFigure::Repeaters(_) if !self.has_people => 0,
                     EventFigure::Repeaters(_) => repeaters.next().map_or(0, i128::from),
                     EventFigure::Sum(_) | EventFigure::Distinct(_) => continue,
                 };
@@ -210,6 +232,7 @@ impl Totals {
     /// See [`EventTally::distinct`].
     fn distinct_cells(&self, groups: &Groups<'_>) -> BTreeMap<(SeriesKind, Value), BTreeSet<u32>> {
         let width = self.layout.width as usize;
+        let returned = self.layout.returned;
         let mut found = BTreeMap::<_, BTreeSet<u32>>::new();
         for (layer, distinct) in &self.distinct {
             let kinds = groups.kinds();
@@ -218,11 +241,12 @@ impl Totals {
                 let SeriesKind::Value(value) = &values[*number as usize] else {
                     continue;
                 };
-                for cell in self.layout.with_totals(*cell) {
+                let own_cells = self.layout.with_totals(*cell).into_iter();
+                for cell in own_cells.filter(|cell| cell % width < returned) {
                     let cells = found.entry((kinds[cell / width].clone(), value.clone()));
                     cells
                         .or_default()
-                        .insert((layer * width + cell % width) as u32);
+                        .insert((layer * returned + cell % width) as u32);
                 }
             }
         }

@@ -189,7 +189,8 @@ fn filter_bit(seq: i64) -> usize {
 
 impl RowCache {
     /// The OneIDs of the `changed` rows among the runs and hot rows of `at`, ascending; 0 for a row
-    /// without a person. `None`: there are more than `limit`.
+    /// without an owner. Other owners than those of `at` are omitted. `None`: there are more than
+    /// `limit`.
     ///
     /// # Errors
     /// A run cannot be read.
@@ -202,6 +203,7 @@ impl RowCache {
     ) -> Result<Option<Vec<i64>>, Error> {
         let mut oneids = Vec::new();
         let exceeds_limit = |oneids: &mut Vec<i64>| {
+            oneids.retain(|oneid| at.owners.includes(*oneid));
             oneids.sort_unstable();
             oneids.dedup();
             oneids.len() > limit

@@ -122,6 +122,45 @@ fn counts_of_occurrences_and_days_share_a_scan() {
 }
 
 #[test]
+fn tags_over_joined_lines_share_a_scan_with_or_without_a_lookup() {
+    let [(world, _), _] = worlds();
+    let lines = TableSchema {
+        key: vec![name("kind")],
+        ..table("lines", TableKind::Keyed)
+    };
+    let products = TableSchema {
+        key: vec![name("qty")],
+        time: None,
+        ..table("products", TableKind::Reference)
+    };
+    let stored = vec![lines, products];
+    let source = "{table: lines, occurrence: qty, total: amount, lines: {amount: amount, \
+                  lookups: [{table: products, on: {qty: qty}}], \
+                  properties: {category: products.kind}}}";
+    let specs = ["sum, column: amount", "count_distinct, column: category"].map(|keys| {
+        let form = format!("kind: int\naggregate: {{table: purchase, function: {keys}}}");
+        let tag = tag_over(stored.clone(), source, &form).expect(keys);
+        world.spec(tag.kind, tag.executed_sql())
+    });
+    let text = format!("business_event: purchase\nsources: [{source}]");
+    let documents = parse_documents_with(&text, "f", &stored).expect("an event");
+    let Document::BusinessEvent(event) = &documents[0] else {
+        panic!("not an event");
+    };
+    let scope = Definitions {
+        tables: &stored,
+        ..Definitions::default()
+    };
+    let mut tables = event.derived_tables(&scope).expect("fits");
+    tables.extend_from_slice(&stored);
+    let no_tags = |_: &_| Vec::new();
+    let outlines = block_on(outline_tags(&world.runtime, &specs, &tables, &no_tags));
+    let scans = Vec::from_iter(outlines.into_iter().map(|own| own.expect("valid").scan));
+    assert!(scans[0].is_some());
+    assert_eq!(scans[0], scans[1]);
+}
+
+#[test]
 fn views_resolve_like_tables() {
     let lines = "1:4 2:4 3:2 4:1";
     for (start, from, expected) in [

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/common/v1/event_notice.proto.
  */
 export const file_tagma_common_v1_event_notice: GenFile = /*@__PURE__*/
-  fileDesc("CiJ0YWdtYS9jb21tb24vdjEvZXZlbnRfbm90aWNlLnByb3RvEg90YWdtYS5jb21tb24udjEi9AEKC0V2ZW50Tm90aWNlEg0KBWV2ZW50GAEgASgJEg8KB3ZlcnNpb24YAiABKAQSEQoJY29uZmlybWVkGAMgASgIEjQKDHVuY2xhc3NpZmllZBgEIAMoCzIeLnRhZ21hLmNvbW1vbi52MS5FeGNsdWRlZExpbmVzEjQKDHdpdGhvdXRfdGltZRgFIAMoCzIeLnRhZ21hLmNvbW1vbi52MS5FeGNsdWRlZExpbmVzEhAKCHdhcm5pbmdzGAYgAygJEjQKD3dhcm5pbmdfZGV0YWlscxgHIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljIm0KDUV4Y2x1ZGVkTGluZXMSDgoGc291cmNlGAEgASgJEhMKBnN0YXR1cxgCIAEoCUgAiAEBEgwKBHJvd3MYAyABKAQSEwoGYW1vdW50GAQgASgJSAGIAQFCCQoHX3N0YXR1c0IJCgdfYW1vdW50QkEKE2Rldi50YWdtYS5jb21tb24udjFQAVoodGFnbWEuZGV2L3Byb3RvL3RhZ21hL2NvbW1vbi92MTtjb21tb252MWIGcHJvdG8z", [file_tagma_common_v1_error]);
+  fileDesc("CiJ0YWdtYS9jb21tb24vdjEvZXZlbnRfbm90aWNlLnByb3RvEg90YWdtYS5jb21tb24udjEiqwIKC0V2ZW50Tm90aWNlEg0KBWV2ZW50GAEgASgJEg8KB3ZlcnNpb24YAiABKAQSEQoJY29uZmlybWVkGAMgASgIEjQKDHVuY2xhc3NpZmllZBgEIAMoCzIeLnRhZ21hLmNvbW1vbi52MS5FeGNsdWRlZExpbmVzEjQKDHdpdGhvdXRfdGltZRgFIAMoCzIeLnRhZ21hLmNvbW1vbi52MS5FeGNsdWRlZExpbmVzEhAKCHdhcm5pbmdzGAYgAygJEjQKD3dhcm5pbmdfZGV0YWlscxgHIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEjUKDm9yZGVyX3Byb2JsZW1zGAggAygLMh0udGFnbWEuY29tbW9uLnYxLk9yZGVyUHJvYmxlbSJpCgxPcmRlclByb2JsZW0SDAoEa2luZBgBIAEoCRIOCgZzb3VyY2UYAiABKAkSDQoFb3RoZXIYAyABKAkSDAoEcm93cxgEIAEoBBITCgZhbW91bnQYBSABKAlIAIgBAUIJCgdfYW1vdW50Im0KDUV4Y2x1ZGVkTGluZXMSDgoGc291cmNlGAEgASgJEhMKBnN0YXR1cxgCIAEoCUgAiAEBEgwKBHJvd3MYAyABKAQSEwoGYW1vdW50GAQgASgJSAGIAQFCCQoHX3N0YXR1c0IJCgdfYW1vdW50QkEKE2Rldi50YWdtYS5jb21tb24udjFQAVoodGFnbWEuZGV2L3Byb3RvL3RhZ21hL2NvbW1vbi92MTtjb21tb252MWIGcHJvdG8z", [file_tagma_common_v1_error]);
 
 /**
  * Why the figures of a business event may be wrong. It covers all rows within the caller's row
@@ -71,6 +71,13 @@ export type EventNotice = Message<"tagma.common.v1.EventNotice"> & {
    * @generated from field: repeated tagma.common.v1.Diagnostic warning_details = 7;
    */
   warningDetails: Diagnostic[];
+
+  /**
+   * Orders, lines and refunds that may make the event's sums wrong. Empty: none.
+   *
+   * @generated from field: repeated tagma.common.v1.OrderProblem order_problems = 8;
+   */
+  orderProblems: OrderProblem[];
 };
 
 /**
@@ -79,6 +86,56 @@ export type EventNotice = Message<"tagma.common.v1.EventNotice"> & {
  */
 export const EventNoticeSchema: GenMessage<EventNotice> = /*@__PURE__*/
   messageDesc(file_tagma_common_v1_event_notice, 0);
+
+/**
+ * Rows of one source of a business event that need the user's attention.
+ *
+ * @generated from message tagma.common.v1.OrderProblem
+ */
+export type OrderProblem = Message<"tagma.common.v1.OrderProblem"> & {
+  /**
+   * `waiting_lines`, `refund_without_order`, `refund_of_uncounted_order`, `mixed_refund_signs` or
+   * `shared_orders`.
+   *
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * Name of the source.
+   *
+   * @generated from field: string source = 2;
+   */
+  source: string;
+
+  /**
+   * The other source or table that is involved. Empty: none.
+   *
+   * @generated from field: string other = 3;
+   */
+  other: string;
+
+  /**
+   * Number of affected rows or orders.
+   *
+   * @generated from field: uint64 rows = 4;
+   */
+  rows: bigint;
+
+  /**
+   * The sum of their amounts, as a decimal number. Absent: it is unknown, or they have none.
+   *
+   * @generated from field: optional string amount = 5;
+   */
+  amount?: string | undefined;
+};
+
+/**
+ * Describes the message tagma.common.v1.OrderProblem.
+ * Use `create(OrderProblemSchema)` to create a new message.
+ */
+export const OrderProblemSchema: GenMessage<OrderProblem> = /*@__PURE__*/
+  messageDesc(file_tagma_common_v1_event_notice, 1);
 
 /**
  * Lines of one source that a business event does not count.
@@ -120,5 +177,5 @@ export type ExcludedLines = Message<"tagma.common.v1.ExcludedLines"> & {
  * Use `create(ExcludedLinesSchema)` to create a new message.
  */
 export const ExcludedLinesSchema: GenMessage<ExcludedLines> = /*@__PURE__*/
-  messageDesc(file_tagma_common_v1_event_notice, 1);
+  messageDesc(file_tagma_common_v1_event_notice, 2);
 

@@ -22,7 +22,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/ingest/v1/ingest_service.proto.
  */
 export const file_tagma_ingest_v1_ingest_service: GenFile = /*@__PURE__*/
-  fileDesc("CiR0YWdtYS9pbmdlc3QvdjEvaW5nZXN0X3NlcnZpY2UucHJvdG8SD3RhZ21hLmluZ2VzdC52MSLOAgoETG9hZBIQCghwcm9kdWNlchgBIAEoBBINCgVlcG9jaBgCIAEoBBIVCg1sYXN0X3NlcXVlbmNlGAMgASgEEhAKCGZpbmlzaGVkGAQgASgIEhcKD2ZpcnN0X2xvZ19pbmRleBgFIAEoBBIWCg5sYXN0X2xvZ19pbmRleBgGIAEoBBIMCgRyb3dzGAcgASgEEhAKCHJlamVjdGVkGAggASgEEg8KB2NyZWF0ZWQYCSABKAQSDQoFdGFibGUYCiABKAkSDAoEZmlsZRgLIAEoCRISCgpmaWxlX2J5dGVzGAwgASgEEhkKEXNldHRsZWRfbG9nX2luZGV4GA0gASgEEhgKEHVuZG9uZV9sb2dfaW5kZXgYDiABKAQSDwoHY29udGVudBgPIAEoCRIPCgdtYXBwaW5nGBAgASgJEhIKCnN1cHByZXNzZWQYESABKAQiZAoPT3BlbkxvYWRSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEg8KB21hcHBpbmcYAiABKAkSDwoHY29udGVudBgDIAEoCRIMCgRmaWxlGAQgASgJEhIKCmZpbGVfYnl0ZXMYBSABKAQiNwoQT3BlbkxvYWRSZXNwb25zZRIjCgRsb2FkGAEgASgLMhUudGFnbWEuaW5nZXN0LnYxLkxvYWQiIwoTT3BlblByb2R1Y2VyUmVxdWVzdBIMCgRuYW1lGAEgASgJIoUBChRPcGVuUHJvZHVjZXJSZXNwb25zZRIQCghwcm9kdWNlchgBIAEoBBINCgVlcG9jaBgCIAEoBBIVCg1sYXN0X3NlcXVlbmNlGAMgASgEEhAKCHBvc2l0aW9uGAQgASgJEgwKBG5hbWUYBSABKAkSFQoNZmVhdHVyZV9sZXZlbBgGIAEoDSKBAgoMV3JpdGVSZXF1ZXN0EhAKCHByb2R1Y2VyGAEgASgEEg0KBWVwb2NoGAIgASgEEhAKCHNlcXVlbmNlGAMgASgEEg0KBXRhYmxlGAQgASgJEhAKCHJvd3NfaXBjGAUgASgMEhEKCWZpcnN0X3JvdxgGIAEoBBITCgtzb3VyY2Vfcm93cxgHIAMoBBItCghyZWplY3RlZBgIIAMoCzIbLnRhZ21hLmluZ2VzdC52MS5EZWFkTGV0dGVyEiIKBHJvd3MYCSADKAsyFC50YWdtYS5pbmdlc3QudjEuUm93EhUKCHBvc2l0aW9uGAogASgJSACIAQFCCwoJX3Bvc2l0aW9uIn4KA1JvdxIwCgZ2YWx1ZXMYASADKAsyIC50YWdtYS5pbmdlc3QudjEuUm93LlZhbHVlc0VudHJ5GkUKC1ZhbHVlc0VudHJ5EgsKA2tleRgBIAEoCRIlCgV2YWx1ZRgCIAEoCzIWLnRhZ21hLmluZ2VzdC52MS5WYWx1ZToCOAEihAEKBVZhbHVlEhQKCmJvb2xfdmFsdWUYASABKAhIABITCglpbnRfdmFsdWUYAiABKANIABIVCgtmbG9hdF92YWx1ZRgDIAEoAUgAEhQKCnRleHRfdmFsdWUYBCABKAlIABIbChF0aW1lc3RhbXBfdW5peF91cxgFIAEoA0gAQgYKBGtpbmQidgoKRGVhZExldHRlchISCgpzb3VyY2Vfcm93GAEgASgEEg4KBnJlYXNvbhgCIAEoCRIQCghvcmlnaW5hbBgDIAEoCRIyCg1yZWFzb25fZGV0YWlsGAQgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiewoNV3JpdGVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSDAoEcm93cxgCIAEoBBIQCghyZWplY3RlZBgDIAEoBBIPCgdjcmVhdGVkGAQgASgEEhIKCmR1cmFiaWxpdHkYBSABKAkSEgoKc3VwcHJlc3NlZBgGIAEoBCKAAQoNU3RyZWFtUmVxdWVzdBI0CgRvcGVuGAEgASgLMiQudGFnbWEuaW5nZXN0LnYxLk9wZW5Qcm9kdWNlclJlcXVlc3RIABIuCgV3cml0ZRgCIAEoCzIdLnRhZ21hLmluZ2VzdC52MS5Xcml0ZVJlcXVlc3RIAEIJCgdtZXNzYWdlInkKDlN0cmVhbVJlc3BvbnNlEjcKBm9wZW5lZBgBIAEoCzIlLnRhZ21hLmluZ2VzdC52MS5PcGVuUHJvZHVjZXJSZXNwb25zZUgAEiMKA2FjaxgCIAEoCzIULnRhZ21hLmluZ2VzdC52MS5BY2tIAEIJCgdtZXNzYWdlIkgKA0FjaxIQCghzZXF1ZW5jZRgBIAEoBBIvCgdvdXRjb21lGAIgASgLMh4udGFnbWEuaW5nZXN0LnYxLldyaXRlUmVzcG9uc2UiFgoUTGlzdFByb2R1Y2Vyc1JlcXVlc3QiRQoVTGlzdFByb2R1Y2Vyc1Jlc3BvbnNlEiwKCXByb2R1Y2VycxgBIAMoCzIZLnRhZ21hLmluZ2VzdC52MS5Qcm9kdWNlciLYAQoIUHJvZHVjZXISDAoEbmFtZRgBIAEoCRIQCghwcm9kdWNlchgCIAEoBBINCgVlcG9jaBgDIAEoBBIVCg1sYXN0X3NlcXVlbmNlGAQgASgEEhAKCHBvc2l0aW9uGAUgASgJEhYKDmxhc3RfbG9nX2luZGV4GAYgASgEEgwKBHJvd3MYByABKAQSEAoIcmVqZWN0ZWQYCCABKAQSDwoHY3JlYXRlZBgJIAEoBBIXCg91bnBhcnNlZF92YWx1ZXMYCiABKAQSEgoKc3VwcHJlc3NlZBgLIAEoBCKMAQoQQ2xvc2VMb2FkUmVxdWVzdBIQCghwcm9kdWNlchgBIAEoBBINCgVlcG9jaBgCIAEoBBIRCglzZXF1ZW5jZXMYAyABKAQSFQoNbGVhdmVzX21lcmdlcxgFIAEoCBItCgdwcm9maWxlGAQgASgLMhwudGFnbWEuaW5nZXN0LnYxLkZpbGVQcm9maWxlImcKEUNsb3NlTG9hZFJlc3BvbnNlEiMKBGxvYWQYASABKAsyFS50YWdtYS5pbmdlc3QudjEuTG9hZBItCgdxdWFsaXR5GAIgASgLMhwudGFnbWEuaW5nZXN0LnYxLkxvYWRRdWFsaXR5IkEKEkF3YWl0TWVyZ2VzUmVxdWVzdBIRCglsb2dfaW5kZXgYASABKAQSGAoQcmVwb3J0X3Byb2R1Y2VycxgCIAMoBCJ5ChNBd2FpdE1lcmdlc1Jlc3BvbnNlEhkKEXNldHRsZWRfbG9nX2luZGV4GAEgASgEEg8KB3BlbmRpbmcYAiABKAQSNgoLcXVhcmFudGluZWQYAyABKAsyIS50YWdtYS5pbmdlc3QudjEuUXVhcmFudGluZVJlcG9ydCJlChBRdWFyYW50aW5lUmVwb3J0Eg0KBWNvdW50GAEgASgEEg8KB3Vuc3BsaXQYAiABKAQSMQoGdmFsdWVzGAMgAygLMiEudGFnbWEuaW5nZXN0LnYxLlF1YXJhbnRpbmVkVmFsdWUiYAoQUXVhcmFudGluZWRWYWx1ZRIXCg9pZGVudGlmaWVyX3R5cGUYASABKAkSEgoFdmFsdWUYAiABKAlIAIgBARIVCg1zdHJvbmdlcl90eXBlGAMgASgJQggKBl92YWx1ZSJWChBMaXN0TG9hZHNSZXF1ZXN0EhAKCGNvbnRlbnRzGAEgAygJEg0KBXRhYmxlGAIgASgJEhEKCXBhZ2Vfc2l6ZRgDIAEoDRIOCgZiZWZvcmUYBCABKAQihgEKEUxpc3RMb2Fkc1Jlc3BvbnNlEiQKBWxvYWRzGAEgAygLMhUudGFnbWEuaW5nZXN0LnYxLkxvYWQSEwoLbmV4dF9iZWZvcmUYAiABKAQSHwoSbGFzdF93cml0ZV91bml4X3VzGAMgASgDSACIAQFCFQoTX2xhc3Rfd3JpdGVfdW5peF91cyIjCg9VbmRvTG9hZFJlcXVlc3QSEAoIcHJvZHVjZXIYASABKAQi0QEKEFVuZG9Mb2FkUmVzcG9uc2USIwoEbG9hZBgBIAEoCzIVLnRhZ21hLmluZ2VzdC52MS5Mb2FkEhIKCndhc191bmRvbmUYAiABKAgSGQoRc2V0dGxlZF9sb2dfaW5kZXgYAyABKAQSEwoLcGVvcGxlX2xlZnQYBCABKAQSEwoLcGVvcGxlX2dvbmUYBSABKAQSFQoNcGVvcGxlX3BhcnRlZBgGIAEoBBITCgtpZGVudGlmaWVycxgHIAEoBBITCgtwZW9wbGVfa2VwdBgIIAEoBCJgChNSZXBsYWNlVGFibGVSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEg0KBWxvYWRzGAIgAygEEhcKD2FsbG93X2RlbGV0aW9ucxgDIAEoCBISCgprZWVwX25ld2VyGAQgASgIIscBChRSZXBsYWNlVGFibGVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSDAoEaGVsZBgCIAEoCRIPCgdkZWxldGVkGAMgASgEEg0KBXRvdGFsGAQgASgEEhAKCHJlamVjdGVkGAUgASgEEhQKDHdhc19yZXBsYWNlZBgGIAEoCBIMCgRrZXB0GAcgASgEEiAKE2xhc3RfY2hhbmdlX3VuaXhfdXMYCCABKANIAIgBAUIWChRfbGFzdF9jaGFuZ2VfdW5peF91czLkBgoNSW5nZXN0U2VydmljZRJPCghPcGVuTG9hZBIgLnRhZ21hLmluZ2VzdC52MS5PcGVuTG9hZFJlcXVlc3QaIS50YWdtYS5pbmdlc3QudjEuT3BlbkxvYWRSZXNwb25zZRJbCgxPcGVuUHJvZHVjZXISJC50YWdtYS5pbmdlc3QudjEuT3BlblByb2R1Y2VyUmVxdWVzdBolLnRhZ21hLmluZ2VzdC52MS5PcGVuUHJvZHVjZXJSZXNwb25zZRJGCgVXcml0ZRIdLnRhZ21hLmluZ2VzdC52MS5Xcml0ZVJlcXVlc3QaHi50YWdtYS5pbmdlc3QudjEuV3JpdGVSZXNwb25zZRJNCgZTdHJlYW0SHi50YWdtYS5pbmdlc3QudjEuU3RyZWFtUmVxdWVzdBofLnRhZ21hLmluZ2VzdC52MS5TdHJlYW1SZXNwb25zZSgBMAESXgoNTGlzdFByb2R1Y2VycxIlLnRhZ21hLmluZ2VzdC52MS5MaXN0UHJvZHVjZXJzUmVxdWVzdBomLnRhZ21hLmluZ2VzdC52MS5MaXN0UHJvZHVjZXJzUmVzcG9uc2USUgoJQ2xvc2VMb2FkEiEudGFnbWEuaW5nZXN0LnYxLkNsb3NlTG9hZFJlcXVlc3QaIi50YWdtYS5pbmdlc3QudjEuQ2xvc2VMb2FkUmVzcG9uc2USWAoLQXdhaXRNZXJnZXMSIy50YWdtYS5pbmdlc3QudjEuQXdhaXRNZXJnZXNSZXF1ZXN0GiQudGFnbWEuaW5nZXN0LnYxLkF3YWl0TWVyZ2VzUmVzcG9uc2USUgoJTGlzdExvYWRzEiEudGFnbWEuaW5nZXN0LnYxLkxpc3RMb2Fkc1JlcXVlc3QaIi50YWdtYS5pbmdlc3QudjEuTGlzdExvYWRzUmVzcG9uc2USTwoIVW5kb0xvYWQSIC50YWdtYS5pbmdlc3QudjEuVW5kb0xvYWRSZXF1ZXN0GiEudGFnbWEuaW5nZXN0LnYxLlVuZG9Mb2FkUmVzcG9uc2USWwoMUmVwbGFjZVRhYmxlEiQudGFnbWEuaW5nZXN0LnYxLlJlcGxhY2VUYWJsZVJlcXVlc3QaJS50YWdtYS5pbmdlc3QudjEuUmVwbGFjZVRhYmxlUmVzcG9uc2VCQQoTZGV2LnRhZ21hLmluZ2VzdC52MVABWih0YWdtYS5kZXYvcHJvdG8vdGFnbWEvaW5nZXN0L3YxO2luZ2VzdHYxYgZwcm90bzM", [file_tagma_common_v1_error, file_tagma_ingest_v1_quality_service]);
+  fileDesc("CiR0YWdtYS9pbmdlc3QvdjEvaW5nZXN0X3NlcnZpY2UucHJvdG8SD3RhZ21hLmluZ2VzdC52MSLeAgoETG9hZBIQCghwcm9kdWNlchgBIAEoBBINCgVlcG9jaBgCIAEoBBIVCg1sYXN0X3NlcXVlbmNlGAMgASgEEhAKCGZpbmlzaGVkGAQgASgIEhcKD2ZpcnN0X2xvZ19pbmRleBgFIAEoBBIWCg5sYXN0X2xvZ19pbmRleBgGIAEoBBIMCgRyb3dzGAcgASgEEhAKCHJlamVjdGVkGAggASgEEg8KB2NyZWF0ZWQYCSABKAQSDQoFdGFibGUYCiABKAkSDAoEZmlsZRgLIAEoCRISCgpmaWxlX2J5dGVzGAwgASgEEhkKEXNldHRsZWRfbG9nX2luZGV4GA0gASgEEhgKEHVuZG9uZV9sb2dfaW5kZXgYDiABKAQSDwoHY29udGVudBgPIAEoCRIPCgdtYXBwaW5nGBAgASgJEhIKCnN1cHByZXNzZWQYESABKAQSDgoGZ3Vlc3RzGBIgASgEImQKD09wZW5Mb2FkUmVxdWVzdBINCgV0YWJsZRgBIAEoCRIPCgdtYXBwaW5nGAIgASgJEg8KB2NvbnRlbnQYAyABKAkSDAoEZmlsZRgEIAEoCRISCgpmaWxlX2J5dGVzGAUgASgEIjcKEE9wZW5Mb2FkUmVzcG9uc2USIwoEbG9hZBgBIAEoCzIVLnRhZ21hLmluZ2VzdC52MS5Mb2FkIiMKE09wZW5Qcm9kdWNlclJlcXVlc3QSDAoEbmFtZRgBIAEoCSKFAQoUT3BlblByb2R1Y2VyUmVzcG9uc2USEAoIcHJvZHVjZXIYASABKAQSDQoFZXBvY2gYAiABKAQSFQoNbGFzdF9zZXF1ZW5jZRgDIAEoBBIQCghwb3NpdGlvbhgEIAEoCRIMCgRuYW1lGAUgASgJEhUKDWZlYXR1cmVfbGV2ZWwYBiABKA0igQIKDFdyaXRlUmVxdWVzdBIQCghwcm9kdWNlchgBIAEoBBINCgVlcG9jaBgCIAEoBBIQCghzZXF1ZW5jZRgDIAEoBBINCgV0YWJsZRgEIAEoCRIQCghyb3dzX2lwYxgFIAEoDBIRCglmaXJzdF9yb3cYBiABKAQSEwoLc291cmNlX3Jvd3MYByADKAQSLQoIcmVqZWN0ZWQYCCADKAsyGy50YWdtYS5pbmdlc3QudjEuRGVhZExldHRlchIiCgRyb3dzGAkgAygLMhQudGFnbWEuaW5nZXN0LnYxLlJvdxIVCghwb3NpdGlvbhgKIAEoCUgAiAEBQgsKCV9wb3NpdGlvbiJ+CgNSb3cSMAoGdmFsdWVzGAEgAygLMiAudGFnbWEuaW5nZXN0LnYxLlJvdy5WYWx1ZXNFbnRyeRpFCgtWYWx1ZXNFbnRyeRILCgNrZXkYASABKAkSJQoFdmFsdWUYAiABKAsyFi50YWdtYS5pbmdlc3QudjEuVmFsdWU6AjgBIoQBCgVWYWx1ZRIUCgpib29sX3ZhbHVlGAEgASgISAASEwoJaW50X3ZhbHVlGAIgASgDSAASFQoLZmxvYXRfdmFsdWUYAyABKAFIABIUCgp0ZXh0X3ZhbHVlGAQgASgJSAASGwoRdGltZXN0YW1wX3VuaXhfdXMYBSABKANIAEIGCgRraW5kInYKCkRlYWRMZXR0ZXISEgoKc291cmNlX3JvdxgBIAEoBBIOCgZyZWFzb24YAiABKAkSEAoIb3JpZ2luYWwYAyABKAkSMgoNcmVhc29uX2RldGFpbBgEIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljInsKDVdyaXRlUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEEgwKBHJvd3MYAiABKAQSEAoIcmVqZWN0ZWQYAyABKAQSDwoHY3JlYXRlZBgEIAEoBBISCgpkdXJhYmlsaXR5GAUgASgJEhIKCnN1cHByZXNzZWQYBiABKAQigAEKDVN0cmVhbVJlcXVlc3QSNAoEb3BlbhgBIAEoCzIkLnRhZ21hLmluZ2VzdC52MS5PcGVuUHJvZHVjZXJSZXF1ZXN0SAASLgoFd3JpdGUYAiABKAsyHS50YWdtYS5pbmdlc3QudjEuV3JpdGVSZXF1ZXN0SABCCQoHbWVzc2FnZSJ5Cg5TdHJlYW1SZXNwb25zZRI3CgZvcGVuZWQYASABKAsyJS50YWdtYS5pbmdlc3QudjEuT3BlblByb2R1Y2VyUmVzcG9uc2VIABIjCgNhY2sYAiABKAsyFC50YWdtYS5pbmdlc3QudjEuQWNrSABCCQoHbWVzc2FnZSJICgNBY2sSEAoIc2VxdWVuY2UYASABKAQSLwoHb3V0Y29tZRgCIAEoCzIeLnRhZ21hLmluZ2VzdC52MS5Xcml0ZVJlc3BvbnNlIhYKFExpc3RQcm9kdWNlcnNSZXF1ZXN0IkUKFUxpc3RQcm9kdWNlcnNSZXNwb25zZRIsCglwcm9kdWNlcnMYASADKAsyGS50YWdtYS5pbmdlc3QudjEuUHJvZHVjZXIi2AEKCFByb2R1Y2VyEgwKBG5hbWUYASABKAkSEAoIcHJvZHVjZXIYAiABKAQSDQoFZXBvY2gYAyABKAQSFQoNbGFzdF9zZXF1ZW5jZRgEIAEoBBIQCghwb3NpdGlvbhgFIAEoCRIWCg5sYXN0X2xvZ19pbmRleBgGIAEoBBIMCgRyb3dzGAcgASgEEhAKCHJlamVjdGVkGAggASgEEg8KB2NyZWF0ZWQYCSABKAQSFwoPdW5wYXJzZWRfdmFsdWVzGAogASgEEhIKCnN1cHByZXNzZWQYCyABKAQijAEKEENsb3NlTG9hZFJlcXVlc3QSEAoIcHJvZHVjZXIYASABKAQSDQoFZXBvY2gYAiABKAQSEQoJc2VxdWVuY2VzGAMgASgEEhUKDWxlYXZlc19tZXJnZXMYBSABKAgSLQoHcHJvZmlsZRgEIAEoCzIcLnRhZ21hLmluZ2VzdC52MS5GaWxlUHJvZmlsZSKWAQoRQ2xvc2VMb2FkUmVzcG9uc2USIwoEbG9hZBgBIAEoCzIVLnRhZ21hLmluZ2VzdC52MS5Mb2FkEi0KB3F1YWxpdHkYAiABKAsyHC50YWdtYS5pbmdlc3QudjEuTG9hZFF1YWxpdHkSLQoHd2FpdGluZxgDIAMoCzIcLnRhZ21hLmluZ2VzdC52MS5XYWl0aW5nUm93cyJWCgtXYWl0aW5nUm93cxINCgV0YWJsZRgBIAEoCRIOCgZwYXJlbnQYAiABKAkSDAoEcm93cxgDIAEoBBIaChJvZl9kZWxldGVkX3BhcmVudHMYBCABKAQiUAoSQXdhaXRNZXJnZXNSZXF1ZXN0EhEKCWxvZ19pbmRleBgBIAEoBBIYChByZXBvcnRfcHJvZHVjZXJzGAIgAygEEg0KBXRhYmxlGAMgASgJIqgBChNBd2FpdE1lcmdlc1Jlc3BvbnNlEhkKEXNldHRsZWRfbG9nX2luZGV4GAEgASgEEg8KB3BlbmRpbmcYAiABKAQSNgoLcXVhcmFudGluZWQYAyABKAsyIS50YWdtYS5pbmdlc3QudjEuUXVhcmFudGluZVJlcG9ydBItCgd3YWl0aW5nGAQgAygLMhwudGFnbWEuaW5nZXN0LnYxLldhaXRpbmdSb3dzImUKEFF1YXJhbnRpbmVSZXBvcnQSDQoFY291bnQYASABKAQSDwoHdW5zcGxpdBgCIAEoBBIxCgZ2YWx1ZXMYAyADKAsyIS50YWdtYS5pbmdlc3QudjEuUXVhcmFudGluZWRWYWx1ZSJgChBRdWFyYW50aW5lZFZhbHVlEhcKD2lkZW50aWZpZXJfdHlwZRgBIAEoCRISCgV2YWx1ZRgCIAEoCUgAiAEBEhUKDXN0cm9uZ2VyX3R5cGUYAyABKAlCCAoGX3ZhbHVlIlYKEExpc3RMb2Fkc1JlcXVlc3QSEAoIY29udGVudHMYASADKAkSDQoFdGFibGUYAiABKAkSEQoJcGFnZV9zaXplGAMgASgNEg4KBmJlZm9yZRgEIAEoBCKGAQoRTGlzdExvYWRzUmVzcG9uc2USJAoFbG9hZHMYASADKAsyFS50YWdtYS5pbmdlc3QudjEuTG9hZBITCgtuZXh0X2JlZm9yZRgCIAEoBBIfChJsYXN0X3dyaXRlX3VuaXhfdXMYAyABKANIAIgBAUIVChNfbGFzdF93cml0ZV91bml4X3VzIiMKD1VuZG9Mb2FkUmVxdWVzdBIQCghwcm9kdWNlchgBIAEoBCLRAQoQVW5kb0xvYWRSZXNwb25zZRIjCgRsb2FkGAEgASgLMhUudGFnbWEuaW5nZXN0LnYxLkxvYWQSEgoKd2FzX3VuZG9uZRgCIAEoCBIZChFzZXR0bGVkX2xvZ19pbmRleBgDIAEoBBITCgtwZW9wbGVfbGVmdBgEIAEoBBITCgtwZW9wbGVfZ29uZRgFIAEoBBIVCg1wZW9wbGVfcGFydGVkGAYgASgEEhMKC2lkZW50aWZpZXJzGAcgASgEEhMKC3Blb3BsZV9rZXB0GAggASgEImAKE1JlcGxhY2VUYWJsZVJlcXVlc3QSDQoFdGFibGUYASABKAkSDQoFbG9hZHMYAiADKAQSFwoPYWxsb3dfZGVsZXRpb25zGAMgASgIEhIKCmtlZXBfbmV3ZXIYBCABKAgixwEKFFJlcGxhY2VUYWJsZVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIMCgRoZWxkGAIgASgJEg8KB2RlbGV0ZWQYAyABKAQSDQoFdG90YWwYBCABKAQSEAoIcmVqZWN0ZWQYBSABKAQSFAoMd2FzX3JlcGxhY2VkGAYgASgIEgwKBGtlcHQYByABKAQSIAoTbGFzdF9jaGFuZ2VfdW5peF91cxgIIAEoA0gAiAEBQhYKFF9sYXN0X2NoYW5nZV91bml4X3VzMuQGCg1Jbmdlc3RTZXJ2aWNlEk8KCE9wZW5Mb2FkEiAudGFnbWEuaW5nZXN0LnYxLk9wZW5Mb2FkUmVxdWVzdBohLnRhZ21hLmluZ2VzdC52MS5PcGVuTG9hZFJlc3BvbnNlElsKDE9wZW5Qcm9kdWNlchIkLnRhZ21hLmluZ2VzdC52MS5PcGVuUHJvZHVjZXJSZXF1ZXN0GiUudGFnbWEuaW5nZXN0LnYxLk9wZW5Qcm9kdWNlclJlc3BvbnNlEkYKBVdyaXRlEh0udGFnbWEuaW5nZXN0LnYxLldyaXRlUmVxdWVzdBoeLnRhZ21hLmluZ2VzdC52MS5Xcml0ZVJlc3BvbnNlEk0KBlN0cmVhbRIeLnRhZ21hLmluZ2VzdC52MS5TdHJlYW1SZXF1ZXN0Gh8udGFnbWEuaW5nZXN0LnYxLlN0cmVhbVJlc3BvbnNlKAEwARJeCg1MaXN0UHJvZHVjZXJzEiUudGFnbWEuaW5nZXN0LnYxLkxpc3RQcm9kdWNlcnNSZXF1ZXN0GiYudGFnbWEuaW5nZXN0LnYxLkxpc3RQcm9kdWNlcnNSZXNwb25zZRJSCglDbG9zZUxvYWQSIS50YWdtYS5pbmdlc3QudjEuQ2xvc2VMb2FkUmVxdWVzdBoiLnRhZ21hLmluZ2VzdC52MS5DbG9zZUxvYWRSZXNwb25zZRJYCgtBd2FpdE1lcmdlcxIjLnRhZ21hLmluZ2VzdC52MS5Bd2FpdE1lcmdlc1JlcXVlc3QaJC50YWdtYS5pbmdlc3QudjEuQXdhaXRNZXJnZXNSZXNwb25zZRJSCglMaXN0TG9hZHMSIS50YWdtYS5pbmdlc3QudjEuTGlzdExvYWRzUmVxdWVzdBoiLnRhZ21hLmluZ2VzdC52MS5MaXN0TG9hZHNSZXNwb25zZRJPCghVbmRvTG9hZBIgLnRhZ21hLmluZ2VzdC52MS5VbmRvTG9hZFJlcXVlc3QaIS50YWdtYS5pbmdlc3QudjEuVW5kb0xvYWRSZXNwb25zZRJbCgxSZXBsYWNlVGFibGUSJC50YWdtYS5pbmdlc3QudjEuUmVwbGFjZVRhYmxlUmVxdWVzdBolLnRhZ21hLmluZ2VzdC52MS5SZXBsYWNlVGFibGVSZXNwb25zZUJBChNkZXYudGFnbWEuaW5nZXN0LnYxUAFaKHRhZ21hLmRldi9wcm90by90YWdtYS9pbmdlc3QvdjE7aW5nZXN0djFiBnByb3RvMw", [file_tagma_common_v1_error, file_tagma_ingest_v1_quality_service]);
 
 /**
  * The state of a file load.
@@ -150,6 +150,13 @@ export type Load = Message<"tagma.ingest.v1.Load"> & {
    * @generated from field: uint64 suppressed = 17;
    */
   suppressed: bigint;
+
+  /**
+   * Number of `rows` that were stored as guests, without a person.
+   *
+   * @generated from field: uint64 guests = 18;
+   */
+  guests: bigint;
 };
 
 /**
@@ -867,6 +874,13 @@ export type CloseLoadResponse = Message<"tagma.ingest.v1.CloseLoadResponse"> & {
    * @generated from field: tagma.ingest.v1.LoadQuality quality = 2;
    */
   quality?: LoadQuality | undefined;
+
+  /**
+   * The child tables that have rows without a parent after the load. Empty: none.
+   *
+   * @generated from field: repeated tagma.ingest.v1.WaitingRows waiting = 3;
+   */
+  waiting: WaitingRows[];
 };
 
 /**
@@ -875,6 +889,48 @@ export type CloseLoadResponse = Message<"tagma.ingest.v1.CloseLoadResponse"> & {
  */
 export const CloseLoadResponseSchema: GenMessage<CloseLoadResponse> = /*@__PURE__*/
   messageDesc(file_tagma_ingest_v1_ingest_service, 17);
+
+/**
+ * The rows of a child table that have no parent row, and so belong to no person.
+ *
+ * @generated from message tagma.ingest.v1.WaitingRows
+ */
+export type WaitingRows = Message<"tagma.ingest.v1.WaitingRows"> & {
+  /**
+   * Name of the child table.
+   *
+   * @generated from field: string table = 1;
+   */
+  table: string;
+
+  /**
+   * Name of its parent table.
+   *
+   * @generated from field: string parent = 2;
+   */
+  parent: string;
+
+  /**
+   * Number of rows whose parent has not arrived.
+   *
+   * @generated from field: uint64 rows = 3;
+   */
+  rows: bigint;
+
+  /**
+   * Number of rows whose parent was deleted. They are not included in `rows`.
+   *
+   * @generated from field: uint64 of_deleted_parents = 4;
+   */
+  ofDeletedParents: bigint;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.WaitingRows.
+ * Use `create(WaitingRowsSchema)` to create a new message.
+ */
+export const WaitingRowsSchema: GenMessage<WaitingRows> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_ingest_service, 18);
 
 /**
  * @generated from message tagma.ingest.v1.AwaitMergesRequest
@@ -895,6 +951,14 @@ export type AwaitMergesRequest = Message<"tagma.ingest.v1.AwaitMergesRequest"> &
    * @generated from field: repeated uint64 report_producers = 2;
    */
   reportProducers: bigint[];
+
+  /**
+   * The table that was written to. Unless it is a parent or a child, the call does not wait for
+   * the rows of child tables, and `waiting` is empty. Empty: any table.
+   *
+   * @generated from field: string table = 3;
+   */
+  table: string;
 };
 
 /**
@@ -902,7 +966,7 @@ export type AwaitMergesRequest = Message<"tagma.ingest.v1.AwaitMergesRequest"> &
  * Use `create(AwaitMergesRequestSchema)` to create a new message.
  */
 export const AwaitMergesRequestSchema: GenMessage<AwaitMergesRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_ingest_service, 18);
+  messageDesc(file_tagma_ingest_v1_ingest_service, 19);
 
 /**
  * @generated from message tagma.ingest.v1.AwaitMergesResponse
@@ -916,7 +980,8 @@ export type AwaitMergesResponse = Message<"tagma.ingest.v1.AwaitMergesResponse">
   settledLogIndex: bigint;
 
   /**
-   * Number of merges and splits up to the requested index that are not applied yet.
+   * Number of merges and splits up to the requested index that are not applied yet. At least 1
+   * while rows of child tables are moving to their parents.
    *
    * @generated from field: uint64 pending = 2;
    */
@@ -929,6 +994,13 @@ export type AwaitMergesResponse = Message<"tagma.ingest.v1.AwaitMergesResponse">
    * @generated from field: tagma.ingest.v1.QuarantineReport quarantined = 3;
    */
   quarantined?: QuarantineReport | undefined;
+
+  /**
+   * The child tables with rows that have no parent. Empty while `pending` is not 0.
+   *
+   * @generated from field: repeated tagma.ingest.v1.WaitingRows waiting = 4;
+   */
+  waiting: WaitingRows[];
 };
 
 /**
@@ -936,7 +1008,7 @@ export type AwaitMergesResponse = Message<"tagma.ingest.v1.AwaitMergesResponse">
  * Use `create(AwaitMergesResponseSchema)` to create a new message.
  */
 export const AwaitMergesResponseSchema: GenMessage<AwaitMergesResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_ingest_service, 19);
+  messageDesc(file_tagma_ingest_v1_ingest_service, 20);
 
 /**
  * Identifiers that were quarantined for exceeding the `sharing_limit` of their type.
@@ -971,7 +1043,7 @@ export type QuarantineReport = Message<"tagma.ingest.v1.QuarantineReport"> & {
  * Use `create(QuarantineReportSchema)` to create a new message.
  */
 export const QuarantineReportSchema: GenMessage<QuarantineReport> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_ingest_service, 20);
+  messageDesc(file_tagma_ingest_v1_ingest_service, 21);
 
 /**
  * An identifier that exceeded the `sharing_limit` of its type.
@@ -1007,7 +1079,7 @@ export type QuarantinedValue = Message<"tagma.ingest.v1.QuarantinedValue"> & {
  * Use `create(QuarantinedValueSchema)` to create a new message.
  */
 export const QuarantinedValueSchema: GenMessage<QuarantinedValue> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_ingest_service, 21);
+  messageDesc(file_tagma_ingest_v1_ingest_service, 22);
 
 /**
  * @generated from message tagma.ingest.v1.ListLoadsRequest
@@ -1047,7 +1119,7 @@ export type ListLoadsRequest = Message<"tagma.ingest.v1.ListLoadsRequest"> & {
  * Use `create(ListLoadsRequestSchema)` to create a new message.
  */
 export const ListLoadsRequestSchema: GenMessage<ListLoadsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_ingest_service, 22);
+  messageDesc(file_tagma_ingest_v1_ingest_service, 23);
 
 /**
  * @generated from message tagma.ingest.v1.ListLoadsResponse
@@ -1081,7 +1153,7 @@ export type ListLoadsResponse = Message<"tagma.ingest.v1.ListLoadsResponse"> & {
  * Use `create(ListLoadsResponseSchema)` to create a new message.
  */
 export const ListLoadsResponseSchema: GenMessage<ListLoadsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_ingest_service, 23);
+  messageDesc(file_tagma_ingest_v1_ingest_service, 24);
 
 /**
  * @generated from message tagma.ingest.v1.UndoLoadRequest
@@ -1100,7 +1172,7 @@ export type UndoLoadRequest = Message<"tagma.ingest.v1.UndoLoadRequest"> & {
  * Use `create(UndoLoadRequestSchema)` to create a new message.
  */
 export const UndoLoadRequestSchema: GenMessage<UndoLoadRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_ingest_service, 24);
+  messageDesc(file_tagma_ingest_v1_ingest_service, 25);
 
 /**
  * @generated from message tagma.ingest.v1.UndoLoadResponse
@@ -1171,7 +1243,7 @@ export type UndoLoadResponse = Message<"tagma.ingest.v1.UndoLoadResponse"> & {
  * Use `create(UndoLoadResponseSchema)` to create a new message.
  */
 export const UndoLoadResponseSchema: GenMessage<UndoLoadResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_ingest_service, 25);
+  messageDesc(file_tagma_ingest_v1_ingest_service, 26);
 
 /**
  * @generated from message tagma.ingest.v1.ReplaceTableRequest
@@ -1212,7 +1284,7 @@ export type ReplaceTableRequest = Message<"tagma.ingest.v1.ReplaceTableRequest">
  * Use `create(ReplaceTableRequestSchema)` to create a new message.
  */
 export const ReplaceTableRequestSchema: GenMessage<ReplaceTableRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_ingest_service, 26);
+  messageDesc(file_tagma_ingest_v1_ingest_service, 27);
 
 /**
  * @generated from message tagma.ingest.v1.ReplaceTableResponse
@@ -1284,7 +1356,7 @@ export type ReplaceTableResponse = Message<"tagma.ingest.v1.ReplaceTableResponse
  * Use `create(ReplaceTableResponseSchema)` to create a new message.
  */
 export const ReplaceTableResponseSchema: GenMessage<ReplaceTableResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_ingest_service, 27);
+  messageDesc(file_tagma_ingest_v1_ingest_service, 28);
 
 /**
  * Exactly-once ingestion of rows from files (loads) and from streams. Any coordinator accepts the

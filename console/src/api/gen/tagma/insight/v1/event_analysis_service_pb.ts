@@ -26,7 +26,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/insight/v1/event_analysis_service.proto.
  */
 export const file_tagma_insight_v1_event_analysis_service: GenFile = /*@__PURE__*/
-  fileDesc("Ci10YWdtYS9pbnNpZ2h0L3YxL2V2ZW50X2FuYWx5c2lzX3NlcnZpY2UucHJvdG8SEHRhZ21hLmluc2lnaHQudjEixQIKCkV2ZW50UXVlcnkSKAoEcm93cxgBIAEoCzIaLnRhZ21hLmluc2lnaHQudjEuQXVkaWVuY2USLwoHbWVhc3VyZRgCIAEoDjIeLnRhZ21hLmluc2lnaHQudjEuRXZlbnRNZWFzdXJlEg4KBmNvbHVtbhgDIAEoCRIMCgR0aW1lGAQgASgJEioKBnBlcmlvZBgFIAEoDjIaLnRhZ21hLnNlZ21lbnQudjEuRGF0ZVVuaXQSDwoHcGVyaW9kcxgGIAEoDRIMCgRkYXlzGAcgASgNEgwKBGZyb20YCCABKAkSCgoCdG8YCSABKAkSFAoMc3BsaXRfY29sdW1uGAogASgJEhEKCXNwbGl0X3RhZxgLIAEoCRIOCgZncm91cHMYDCABKA0SDwoHY29tcGFyZRgNIAEoCBIPCgdtZXRyaWNzGA4gAygJIpcBChRBbmFseXplRXZlbnRzUmVxdWVzdBIrCgVxdWVyeRgBIAEoCzIcLnRhZ21hLmluc2lnaHQudjEuRXZlbnRRdWVyeRIsCghhdWRpZW5jZRgCIAEoCzIaLnRhZ21hLmluc2lnaHQudjEuQXVkaWVuY2USJAoCYXQYAyABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdCLRAwoVQW5hbHl6ZUV2ZW50c1Jlc3BvbnNlEisKBXJhbmdlGAEgASgLMhwudGFnbWEuaW5zaWdodC52MS5FdmVudFJhbmdlEjQKDnByZXZpb3VzX3JhbmdlGAIgASgLMhwudGFnbWEuaW5zaWdodC52MS5FdmVudFJhbmdlEioKA2FsbBgDIAEoCzIdLnRhZ21hLmluc2lnaHQudjEuRXZlbnRTZXJpZXMSLQoGZ3JvdXBzGAQgAygLMh0udGFnbWEuaW5zaWdodC52MS5FdmVudFNlcmllcxIQCgh0aW1lem9uZRgFIAEoCRIRCglsb2dfaW5kZXgYBiABKAQSFQoNYXNfb2ZfdW5peF91cxgHIAEoAxISCgplbGFwc2VkX3VzGAggASgEEhAKCHdhcm5pbmdzGAkgAygJEjQKD3dhcm5pbmdfZGV0YWlscxgKIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEi8KB21ldHJpY3MYCyADKAsyHi50YWdtYS5pbnNpZ2h0LnYxLk1ldHJpY1NlcmllcxIxCghjb3ZlcmFnZRgMIAEoCzIfLnRhZ21hLmluc2lnaHQudjEuRXZlbnRDb3ZlcmFnZSK9AgoMTWV0cmljU2VyaWVzEgwKBG5hbWUYASABKAkSPAoHZGlzcGxheRgCIAMoCzIrLnRhZ21hLmluc2lnaHQudjEuTWV0cmljU2VyaWVzLkRpc3BsYXlFbnRyeRIOCgZmb3JtYXQYAyABKAkSEAoIc2VudGVuY2UYBCABKAkSNAoPc2VudGVuY2VfZGV0YWlsGAUgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSKgoDYWxsGAYgASgLMh0udGFnbWEuaW5zaWdodC52MS5FdmVudFNlcmllcxItCgZncm91cHMYByADKAsyHS50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50U2VyaWVzGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBInwKDUV2ZW50Q292ZXJhZ2USDAoEZnJvbRgBIAEoCRIKCgJ0bxgCIAEoCRIZCgxsYXN0X3VuaXhfdXMYAyABKANIAIgBARIRCglzaG9ydGVuZWQYBCABKAgSEgoKY29tcGFyYWJsZRgFIAEoCEIPCg1fbGFzdF91bml4X3VzImoKCkV2ZW50UmFuZ2USLAoFd2hvbGUYASABKAsyHS50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50UGVyaW9kEi4KB3BlcmlvZHMYAiADKAsyHS50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50UGVyaW9kIk0KC0V2ZW50UGVyaW9kEgwKBGZyb20YASABKAkSCgoCdG8YAiABKAkSDwoHcGFydGlhbBgDIAEoCBITCgtzZWdtZW50X2VuZBgEIAEoCSLFAQoLRXZlbnRTZXJpZXMSLwoEa2luZBgBIAEoDjIhLnRhZ21hLmluc2lnaHQudjEuRXZlbnRTZXJpZXNLaW5kEg0KBXZhbHVlGAIgASgJEi4KB2N1cnJlbnQYAyABKAsyHS50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50VmFsdWVzEi8KCHByZXZpb3VzGAQgASgLMh0udGFnbWEuaW5zaWdodC52MS5FdmVudFZhbHVlcxIVCg1zZWdtZW50X3N0YXJ0GAUgASgJImgKC0V2ZW50VmFsdWVzEisKBXRvdGFsGAEgASgLMhwudGFnbWEuaW5zaWdodC52MS5FdmVudFBvaW50EiwKBnBvaW50cxgCIAMoCzIcLnRhZ21hLmluc2lnaHQudjEuRXZlbnRQb2ludCIpCgpFdmVudFBvaW50Eg0KBXZhbHVlGAEgASgJEgwKBHJvd3MYAiABKAQqkgEKDEV2ZW50TWVhc3VyZRIdChlFVkVOVF9NRUFTVVJFX1VOU1BFQ0lGSUVEEAASFwoTRVZFTlRfTUVBU1VSRV9DT1VOVBABEhgKFEVWRU5UX01FQVNVUkVfUEVPUExFEAISFQoRRVZFTlRfTUVBU1VSRV9TVU0QAxIZChVFVkVOVF9NRUFTVVJFX0FWRVJBR0UQBCrJAQoPRXZlbnRTZXJpZXNLaW5kEiEKHUVWRU5UX1NFUklFU19LSU5EX1VOU1BFQ0lGSUVEEAASGQoVRVZFTlRfU0VSSUVTX0tJTkRfQUxMEAESGwoXRVZFTlRfU0VSSUVTX0tJTkRfVkFMVUUQAhIbChdFVkVOVF9TRVJJRVNfS0lORF9PVEhFUhADEh4KGkVWRU5UX1NFUklFU19LSU5EX05PX1ZBTFVFEAQSHgoaRVZFTlRfU0VSSUVTX0tJTkRfTk9fTUFUQ0gQBTJ4ChRFdmVudEFuYWx5c2lzU2VydmljZRJgCg1BbmFseXplRXZlbnRzEiYudGFnbWEuaW5zaWdodC52MS5BbmFseXplRXZlbnRzUmVxdWVzdBonLnRhZ21hLmluc2lnaHQudjEuQW5hbHl6ZUV2ZW50c1Jlc3BvbnNlQkQKFGRldi50YWdtYS5pbnNpZ2h0LnYxUAFaKnRhZ21hLmRldi9wcm90by90YWdtYS9pbnNpZ2h0L3YxO2luc2lnaHR2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_insight_v1_insight_service, file_tagma_segment_v1_expression, file_tagma_segment_v1_segment_service]);
+  fileDesc("Ci10YWdtYS9pbnNpZ2h0L3YxL2V2ZW50X2FuYWx5c2lzX3NlcnZpY2UucHJvdG8SEHRhZ21hLmluc2lnaHQudjEi7wIKCkV2ZW50UXVlcnkSKAoEcm93cxgBIAEoCzIaLnRhZ21hLmluc2lnaHQudjEuQXVkaWVuY2USLwoHbWVhc3VyZRgCIAEoDjIeLnRhZ21hLmluc2lnaHQudjEuRXZlbnRNZWFzdXJlEg4KBmNvbHVtbhgDIAEoCRIMCgR0aW1lGAQgASgJEioKBnBlcmlvZBgFIAEoDjIaLnRhZ21hLnNlZ21lbnQudjEuRGF0ZVVuaXQSDwoHcGVyaW9kcxgGIAEoDRIMCgRkYXlzGAcgASgNEgwKBGZyb20YCCABKAkSCgoCdG8YCSABKAkSFAoMc3BsaXRfY29sdW1uGAogASgJEhEKCXNwbGl0X3RhZxgLIAEoCRIOCgZncm91cHMYDCABKA0SDwoHY29tcGFyZRgNIAEoCBIPCgdtZXRyaWNzGA4gAygJEhIKCndlZWtfc3RhcnQYDyABKAkSFAoMc3BsaXRfYnV5ZXJzGBAgASgIIpcBChRBbmFseXplRXZlbnRzUmVxdWVzdBIrCgVxdWVyeRgBIAEoCzIcLnRhZ21hLmluc2lnaHQudjEuRXZlbnRRdWVyeRIsCghhdWRpZW5jZRgCIAEoCzIaLnRhZ21hLmluc2lnaHQudjEuQXVkaWVuY2USJAoCYXQYAyABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdCKABAoVQW5hbHl6ZUV2ZW50c1Jlc3BvbnNlEisKBXJhbmdlGAEgASgLMhwudGFnbWEuaW5zaWdodC52MS5FdmVudFJhbmdlEjQKDnByZXZpb3VzX3JhbmdlGAIgASgLMhwudGFnbWEuaW5zaWdodC52MS5FdmVudFJhbmdlEioKA2FsbBgDIAEoCzIdLnRhZ21hLmluc2lnaHQudjEuRXZlbnRTZXJpZXMSLQoGZ3JvdXBzGAQgAygLMh0udGFnbWEuaW5zaWdodC52MS5FdmVudFNlcmllcxIQCgh0aW1lem9uZRgFIAEoCRIRCglsb2dfaW5kZXgYBiABKAQSFQoNYXNfb2ZfdW5peF91cxgHIAEoAxISCgplbGFwc2VkX3VzGAggASgEEhAKCHdhcm5pbmdzGAkgAygJEjQKD3dhcm5pbmdfZGV0YWlscxgKIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEi8KB21ldHJpY3MYCyADKAsyHi50YWdtYS5pbnNpZ2h0LnYxLk1ldHJpY1NlcmllcxIxCghjb3ZlcmFnZRgMIAEoCzIfLnRhZ21hLmluc2lnaHQudjEuRXZlbnRDb3ZlcmFnZRItCgZndWVzdHMYDSABKAsyHS50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50U2VyaWVzIuwCCgxNZXRyaWNTZXJpZXMSDAoEbmFtZRgBIAEoCRI8CgdkaXNwbGF5GAIgAygLMisudGFnbWEuaW5zaWdodC52MS5NZXRyaWNTZXJpZXMuRGlzcGxheUVudHJ5Eg4KBmZvcm1hdBgDIAEoCRIQCghzZW50ZW5jZRgEIAEoCRI0Cg9zZW50ZW5jZV9kZXRhaWwYBSABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIqCgNhbGwYBiABKAsyHS50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50U2VyaWVzEi0KBmdyb3VwcxgHIAMoCzIdLnRhZ21hLmluc2lnaHQudjEuRXZlbnRTZXJpZXMSLQoGZ3Vlc3RzGAggASgLMh0udGFnbWEuaW5zaWdodC52MS5FdmVudFNlcmllcxouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJ8Cg1FdmVudENvdmVyYWdlEgwKBGZyb20YASABKAkSCgoCdG8YAiABKAkSGQoMbGFzdF91bml4X3VzGAMgASgDSACIAQESEQoJc2hvcnRlbmVkGAQgASgIEhIKCmNvbXBhcmFibGUYBSABKAhCDwoNX2xhc3RfdW5peF91cyJqCgpFdmVudFJhbmdlEiwKBXdob2xlGAEgASgLMh0udGFnbWEuaW5zaWdodC52MS5FdmVudFBlcmlvZBIuCgdwZXJpb2RzGAIgAygLMh0udGFnbWEuaW5zaWdodC52MS5FdmVudFBlcmlvZCJNCgtFdmVudFBlcmlvZBIMCgRmcm9tGAEgASgJEgoKAnRvGAIgASgJEg8KB3BhcnRpYWwYAyABKAgSEwoLc2VnbWVudF9lbmQYBCABKAkixQEKC0V2ZW50U2VyaWVzEi8KBGtpbmQYASABKA4yIS50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50U2VyaWVzS2luZBINCgV2YWx1ZRgCIAEoCRIuCgdjdXJyZW50GAMgASgLMh0udGFnbWEuaW5zaWdodC52MS5FdmVudFZhbHVlcxIvCghwcmV2aW91cxgEIAEoCzIdLnRhZ21hLmluc2lnaHQudjEuRXZlbnRWYWx1ZXMSFQoNc2VnbWVudF9zdGFydBgFIAEoCSJoCgtFdmVudFZhbHVlcxIrCgV0b3RhbBgBIAEoCzIcLnRhZ21hLmluc2lnaHQudjEuRXZlbnRQb2ludBIsCgZwb2ludHMYAiADKAsyHC50YWdtYS5pbnNpZ2h0LnYxLkV2ZW50UG9pbnQiKQoKRXZlbnRQb2ludBINCgV2YWx1ZRgBIAEoCRIMCgRyb3dzGAIgASgEKpIBCgxFdmVudE1lYXN1cmUSHQoZRVZFTlRfTUVBU1VSRV9VTlNQRUNJRklFRBAAEhcKE0VWRU5UX01FQVNVUkVfQ09VTlQQARIYChRFVkVOVF9NRUFTVVJFX1BFT1BMRRACEhUKEUVWRU5UX01FQVNVUkVfU1VNEAMSGQoVRVZFTlRfTUVBU1VSRV9BVkVSQUdFEAQq0wIKD0V2ZW50U2VyaWVzS2luZBIhCh1FVkVOVF9TRVJJRVNfS0lORF9VTlNQRUNJRklFRBAAEhkKFUVWRU5UX1NFUklFU19LSU5EX0FMTBABEhsKF0VWRU5UX1NFUklFU19LSU5EX1ZBTFVFEAISGwoXRVZFTlRfU0VSSUVTX0tJTkRfT1RIRVIQAxIeChpFVkVOVF9TRVJJRVNfS0lORF9OT19WQUxVRRAEEh4KGkVWRU5UX1NFUklFU19LSU5EX05PX01BVENIEAUSIAocRVZFTlRfU0VSSUVTX0tJTkRfQURKVVNUTUVOVBAGEhwKGEVWRU5UX1NFUklFU19LSU5EX0dVRVNUUxAHEiAKHEVWRU5UX1NFUklFU19LSU5EX05FV19CVVlFUlMQCBImCiJFVkVOVF9TRVJJRVNfS0lORF9SRVRVUk5JTkdfQlVZRVJTEAkyeAoURXZlbnRBbmFseXNpc1NlcnZpY2USYAoNQW5hbHl6ZUV2ZW50cxImLnRhZ21hLmluc2lnaHQudjEuQW5hbHl6ZUV2ZW50c1JlcXVlc3QaJy50YWdtYS5pbnNpZ2h0LnYxLkFuYWx5emVFdmVudHNSZXNwb25zZUJEChRkZXYudGFnbWEuaW5zaWdodC52MVABWip0YWdtYS5kZXYvcHJvdG8vdGFnbWEvaW5zaWdodC92MTtpbnNpZ2h0djFiBnByb3RvMw", [file_tagma_common_v1_error, file_tagma_insight_v1_insight_service, file_tagma_segment_v1_expression, file_tagma_segment_v1_segment_service]);
 
 /**
  * An event analysis. Its range consists of whole days in the request's time zone. At most one of
@@ -66,8 +66,7 @@ export type EventQuery = Message<"tagma.insight.v1.EventQuery"> & {
   time: string;
 
   /**
-   * Length of a period: `DATE_UNIT_DAY`, `DATE_UNIT_WEEK` (from Monday) or `DATE_UNIT_MONTH`.
-   * Absent: a day.
+   * Length of a period: `DATE_UNIT_DAY`, `DATE_UNIT_WEEK` or `DATE_UNIT_MONTH`. Absent: a day.
    *
    * @generated from field: tagma.segment.v1.DateUnit period = 5;
    */
@@ -138,6 +137,21 @@ export type EventQuery = Message<"tagma.insight.v1.EventQuery"> & {
    * @generated from field: repeated string metrics = 14;
    */
   metrics: string[];
+
+  /**
+   * First day of a week: `monday` or `sunday`. Empty: Monday.
+   *
+   * @generated from field: string week_start = 15;
+   */
+  weekStart: string;
+
+  /**
+   * If true, the result is split into new and returning buyers, instead of by `split_column` or
+   * `split_tag`. It requires a business event.
+   *
+   * @generated from field: bool split_buyers = 16;
+   */
+  splitBuyers: boolean;
 };
 
 /**
@@ -271,6 +285,13 @@ export type AnalyzeEventsResponse = Message<"tagma.insight.v1.AnalyzeEventsRespo
    * @generated from field: tagma.insight.v1.EventCoverage coverage = 12;
    */
   coverage?: EventCoverage | undefined;
+
+  /**
+   * The guests' part of `all`. Absent: no guests were counted.
+   *
+   * @generated from field: tagma.insight.v1.EventSeries guests = 13;
+   */
+  guests?: EventSeries | undefined;
 };
 
 /**
@@ -334,6 +355,13 @@ export type MetricSeries = Message<"tagma.insight.v1.MetricSeries"> & {
    * @generated from field: repeated tagma.insight.v1.EventSeries groups = 7;
    */
   groups: EventSeries[];
+
+  /**
+   * The guests' part of `all`. Absent: no guests were counted.
+   *
+   * @generated from field: tagma.insight.v1.EventSeries guests = 8;
+   */
+  guests?: EventSeries | undefined;
 };
 
 /**
@@ -668,6 +696,34 @@ export enum EventSeriesKind {
    * @generated from enum value: EVENT_SERIES_KIND_NO_MATCH = 5;
    */
   NO_MATCH = 5,
+
+  /**
+   * The differences between the orders' totals and their lines, such as shipping.
+   *
+   * @generated from enum value: EVENT_SERIES_KIND_ADJUSTMENT = 6;
+   */
+  ADJUSTMENT = 6,
+
+  /**
+   * The rows of guests, who have no tags and are neither new nor returning.
+   *
+   * @generated from enum value: EVENT_SERIES_KIND_GUESTS = 7;
+   */
+  GUESTS = 7,
+
+  /**
+   * The rows of people whose first occurrence of the event is in the period.
+   *
+   * @generated from enum value: EVENT_SERIES_KIND_NEW_BUYERS = 8;
+   */
+  NEW_BUYERS = 8,
+
+  /**
+   * The rows of people whose first occurrence of the event is before the period.
+   *
+   * @generated from enum value: EVENT_SERIES_KIND_RETURNING_BUYERS = 9;
+   */
+  RETURNING_BUYERS = 9,
 }
 
 /**

@@ -176,6 +176,9 @@ impl Scope for World {
             outcome_filter: None,
             key,
             version: None,
+            parent: None,
+            guests: None,
+            derivation: None,
         })
     }
 

@@ -1,0 +1,335 @@
+//! Sources that read a derived table, as those with `lines`, `total` or `yields_to` do.
+//!
+//! A derived table has no versions. Over an `events` table it needs none, and is read as it is; a
+//! line that precedes its order's row is new when that row arrives.
+//! Over a `keyed` table, each version of a stored row is joined to the present derived rows of its
+//! key. So an order starts to match with the lines that it has now, whenever they arrived.
+
+use tagma_core::{
+    ErrorKind, ToMessage, Value,
+    business_event::{
+        Branch, BusinessEvent, EventKind, EventRead, EventSource, Lines, YIELDED,
+        columns::{AMOUNT, CLASS, EVENT, IS_COUNTED, TS},
+        expand,
+    },
+    schema::{ColumnType, Derivation, LineJoin, LineLink, Name, POSITION, TableSchema},
+    segment::{ColumnRef, Literal, Scalar},
+    sql_text::quoted,
+};
+
+use super::source::{Line, MATCHES, Source, all_versions, is_in_sql};
+use crate::{
+    error::{Error, Result},
+    service::delivery::{
+        goals::{SEQ, add_arrival_column},
+        people::PeopleReader,
+    },
+};
+
+/// The arrival of the derived row beside a version. NULL if the version has none.
+const DERIVED_SEQ: &str = "_derived_seq";
+
+/// The name of the derived table with the row of each order of a flat `events` table.
+const ORDER_ROWS: &str = "_order_rows";
+
+/// What a source has in addition if it reads a derived table. Numbers are positions of its columns.
+pub(super) struct DerivedRows {
+    /// Whether the version counts, whatever its lines and the query's filter.
+    counts: usize,
+    /// Whether it would count if another source did not have its order.
+    is_yielded: usize,
+    /// The arrival of the derived row.
+    seq: usize,
+    /// What tells the derived rows of one version apart.
+    pub(super) line_identity: Vec<usize>,
+    /// `None`: lines arrive with their order's row.
+    lines: Option<StoredLines>,
+}
+
+/// Lines that can arrive apart from their order's row.
+struct StoredLines {
+    /// The keyed table of the lines. For a flat `events` table, [`ORDER_ROWS`].
+    table: TableSchema,
+    /// The columns that are equal to the table's `key`.
+    key: Vec<usize>,
+}
+
+impl DerivedRows {
+    pub(super) fn counts(&self, line: &Line) -> bool {
+        line.holds(self.counts)
+    }
+
+    pub(super) fn is_yielded(&self, line: &Line) -> bool {
+        line.holds(self.is_yielded)
+    }
+
+    /// The arrival of a version's derived row. `None`: it is not an order's row now.
+    pub(super) fn arrival(&self, line: &Line) -> Option<i64> {
+        match line.cells[self.seq] {
+            Value::Int(arrival) => Some(arrival as i64),
+            _ => None,
+        }
+    }
+}
+
+impl Source {
+    /// Makes `branch` read the derived table for this source. Returns the relation that
+    /// replaces that table, if any, and the further columns that the branch must pass on.
+    pub(super) fn add_derived(
+        &mut self,
+        reader: &PeopleReader,
+        declared: &EventSource,
+        branch: &mut Branch,
+    ) -> Result<(Option<String>, Vec<String>)> {
+        let mut table = branch.table.clone();
+        add_arrival_column(&mut table);
+        self.references.push(table);
+        let seq = if self.is_keyed() { DERIVED_SEQ } else { SEQ };
+        let mut derived = DerivedRows {
+            counts: self.add_column(format!("(_selected AND {IS_COUNTED})")),
+            is_yielded: self.add_column(format!("(\"{CLASS}\" = '{YIELDED}')")),
+            seq: self.add_column(seq.to_owned()),
+            line_identity: Vec::new(),
+            lines: None,
+        };
+        let mut relation = None;
+        let mut passed = Vec::new();
+        if self.is_keyed() {
+            relation = Some(versions_sql(&self.table, &branch.table));
+            branch.table.time.clone_from(&self.table.time);
+            self.columns[MATCHES] += &format!(" AND {DERIVED_SEQ} IS NOT NULL");
+            if declared.has_orders() {
+                read_order_from_version(reader, declared, branch)?;
+            }
+            if declared.lines.is_some() {
+                let name = declared.lines_table().unwrap_or(&declared.table);
+                let lines = reader.point.named_table(name.as_str())?;
+                passed = self.add_lines(lines, &mut derived);
+            }
+            passed.push(DERIVED_SEQ.to_owned());
+        } else if let Some(table) = order_rows(&branch.table) {
+            let key = Vec::from_iter(self.add_stored(&table.key));
+            let mut read = table.clone();
+            read.key.clear();
+            add_arrival_column(&mut read);
+            self.references.push(read);
+            derived.lines = Some(StoredLines { table, key });
+        }
+        self.derived = Some(derived);
+        Ok((relation, passed))
+    }
+
+    /// Adds the columns that identify a line, and returns their names.
+    fn add_lines(&mut self, table: TableSchema, derived: &mut DerivedRows) -> Vec<String> {
+        let is_array = table.parent_array().is_some();
+        let mut key = Vec::from_iter(table.key.iter().map(Name::as_str));
+        if is_array {
+            key = vec![POSITION];
+        }
+        // They are NULL on the adjustment line.
+        let joined = |name: &&str| format!("{}{name}", LineJoin::LINE_PREFIX);
+        let names = Vec::from_iter(key.iter().map(joined));
+        for name in &names {
+            let column = self.add_column(format!("\"{name}\""));
+            derived.line_identity.push(column);
+        }
+        if table.parent_key().is_some() && table.name != self.table.name {
+            let mut versions = all_versions(&table);
+            add_arrival_column(&mut versions);
+            self.references.push(versions);
+        }
+        if !is_array {
+            let key = derived.line_identity.clone();
+            derived.lines = Some(StoredLines { table, key });
+        }
+        names
+    }
+
+    fn stored_lines(&self) -> Option<&StoredLines> {
+        self.derived.as_ref()?.lines.as_ref()
+    }
+
+    /// A query for the people whose rows or lines have arrived from `first` on.
+    pub(super) fn arrived_people_sql(&self, first: i64) -> String {
+        let mut tables = vec![&self.table.name];
+        let lines = self.stored_lines().filter(|_| self.is_keyed());
+        tables.extend(lines.map(|lines| &lines.table.name));
+        tables.dedup();
+        let people = |name| format!("SELECT oneid FROM {} WHERE {SEQ} >= {first}", quoted(name));
+        Vec::from_iter(tables.into_iter().map(people)).join(" UNION ALL ")
+    }
+
+    /// If lines arrive apart from their order: the query `starts` with the last column `_position`,
+    /// which is the later of the order's and the line's arrival. `among` selects its people.
+    ///
+    /// A line arrives when it is first stored under its order's person and time. A repeated dump
+    /// does not change that, and a copy by which it follows its order does.
+    pub(super) fn positioned_sql(&self, starts: &str, among: &str) -> Option<String> {
+        let StoredLines { table, key } = self.stored_lines()?;
+        let own_key = Vec::from_iter(table.key.iter().map(quoted)).join(", ");
+        let mut place = own_key.clone();
+        if let Some(parent_key) = table.parent_key() {
+            let columns = parent_key.iter().chain(&table.time);
+            for column in columns.filter(|column| !table.key.contains(column)) {
+                place += &format!(", {}", quoted(column));
+            }
+        }
+        let mut on = "line_starts.oneid = line_arrivals.oneid".to_owned();
+        for (column, name) in key.iter().zip(&table.key) {
+            on += &format!(
+                " AND line_starts._c{column} = line_arrivals.{}",
+                quoted(name)
+            );
+        }
+        let arrivals = format!(
+            "SELECT oneid, {own_key}, max(_placed) AS _appeared FROM (SELECT oneid, {own_key}, \
+             min({SEQ}) AS _placed FROM {} WHERE {among} GROUP BY oneid, {place}) AS line_places \
+             GROUP BY oneid, {own_key}",
+            quoted(&table.name)
+        );
+        Some(format!(
+            "SELECT * FROM (SELECT line_starts.*, CASE WHEN _appeared > line_starts._arrival THEN \
+             _appeared ELSE line_starts._arrival END AS _position FROM ({starts}) AS line_starts \
+             LEFT JOIN ({arrivals}) AS line_arrivals ON {on}) AS positioned"
+        ))
+    }
+
+    /// The place of a new start in the order of arrival.
+    pub(super) fn position(&self, start: &Line) -> i64 {
+        match (self.stored_lines(), start.cells.last()) {
+            (Some(_), Some(Value::Int(position))) => *position as i64,
+            _ => start.arrival,
+        }
+    }
+
+    /// A `condition` on stored columns, with the ranges of its people. Only these keep shards from
+    /// deriving the whole table.
+    pub(super) async fn narrowed(
+        &self,
+        reader: &PeopleReader,
+        condition: String,
+    ) -> Result<String> {
+        if self.derived.is_none() {
+            return Ok(condition);
+        }
+        let mut rows = format!("SELECT oneid, {SEQ}");
+        let columns = self.table.columns.iter();
+        for column in columns.filter(|column| is_in_sql(&self.table, column)) {
+            rows += &format!(
+                ", {} AS {}",
+                quoted(&column.name),
+                self.stored(&column.name)
+            );
+        }
+        let table = quoted(&self.table.name);
+        let sql = format!("SELECT oneid FROM ({rows} FROM {table}) AS own_rows WHERE {condition}");
+        Ok(match self.people_ranges(reader, &sql).await? {
+            Some(people) => format!("{people} AND {condition}"),
+            None => condition,
+        })
+    }
+}
+
+/// If the lines of `derived` are the rows of its orders' table: a table with only the row that
+/// gives each order its status and total. Its `key` identifies a person's order.
+fn order_rows(derived: &TableSchema) -> Option<TableSchema> {
+    let join = match derived.derivation.as_deref()? {
+        Derivation::Facts { rows, .. } => return order_rows(rows),
+        Derivation::Lines(join) if join.lines.is_some() && join.link == LineLink::SameTable => join,
+        _ => return None,
+    };
+    let orders = LineJoin {
+        lines: None,
+        ..join.clone()
+    };
+    let mut columns = derived.columns.clone();
+    columns.retain(|column| !column.name.as_str().starts_with(LineJoin::LINE_PREFIX));
+    let name = Name::new(ORDER_ROWS).expect("a valid name");
+    Some(TableSchema {
+        key: join.key.clone(),
+        ..derived.derived(name, columns, Derivation::Lines(orders))
+    })
+}
+
+/// A subquery with the columns of `derived`, in which those of `stored` come from its versions.
+fn versions_sql(stored: &TableSchema, derived: &TableSchema) -> String {
+    let mut own = vec!["oneid", SEQ];
+    let columns = stored.columns.iter().filter(|one| is_in_sql(stored, one));
+    own.extend(columns.map(|column| column.name.as_str()));
+    for (implicit, column) in [(TS, &stored.time), (EVENT, &stored.event)] {
+        if column.is_some() && !own.contains(&implicit) {
+            own.push(implicit);
+        }
+    }
+    let of_version = |name: &&str| format!("own_rows.\"{name}\" AS \"{name}\"");
+    let mut items = Vec::from_iter(own.iter().map(of_version));
+    for column in &derived.columns {
+        let name = column.name.as_str();
+        if own.contains(&name) || !is_in_sql(stored, column) {
+            continue;
+        }
+        let mut value = format!("derived_rows.\"{name}\"");
+        // A version without a derived row must still say whether it counted.
+        if column.column_type == ColumnType::Bool && !name.starts_with(LineJoin::LINE_PREFIX) {
+            value = format!("coalesce({value}, FALSE)");
+        }
+        items.push(format!("{value} AS \"{name}\""));
+    }
+    let mut on = "own_rows.oneid = derived_rows.oneid".to_owned();
+    for name in stored.key.iter().map(quoted) {
+        on += &format!(" AND own_rows.{name} = derived_rows.{name}");
+    }
+    format!(
+        "(SELECT {}, derived_rows.{SEQ} AS {DERIVED_SEQ} FROM {} AS own_rows LEFT JOIN {} AS \
+         derived_rows ON {on})",
+        items.join(", "),
+        quoted(&stored.name),
+        quoted(&derived.name)
+    )
+}
+
+/// Makes `branch` compute the source's `where` and `total` for each version. The derived table has
+/// applied them to the current one.
+fn read_order_from_version(
+    reader: &PeopleReader,
+    declared: &EventSource,
+    branch: &mut Branch,
+) -> Result<()> {
+    let is_visible = |total: &Scalar| *total != Scalar::Literal(Literal::Null);
+    let source = EventSource {
+        filter: declared.filter.clone(),
+        time: declared.time.clone(),
+        amount: declared.total.clone().filter(is_visible),
+        lookups: declared.lookups.clone(),
+        ..EventSource::new(declared.table.clone())
+    };
+    let column = if source.has_amount() { AMOUNT } else { TS };
+    let event = BusinessEvent::new(declared.name.clone(), EventKind::Other, vec![source]);
+    let scope = reader.point.catalog.event_scope(reader.point.index);
+    let expansion = expand(&event, &scope, &EventRead::new(&[column], Lines::All));
+    let expansion =
+        expansion.map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))?;
+    let order = &expansion.branches[0];
+    branch.rows.filter.clone_from(&order.rows.filter);
+    for (lookup, table) in order.lookups.iter().zip(&order.references) {
+        if branch.lookups.iter().all(|own| own.table != lookup.table) {
+            branch.lookups.push(lookup.clone());
+            branch.references.push(table.clone());
+        }
+    }
+    let Some(total) = order.columns.get(AMOUNT) else {
+        return Ok(());
+    };
+    let replace = |read: &ColumnRef| {
+        let current = Scalar::Column(read.clone());
+        match (&read.table, read.name.as_str()) {
+            (None, LineJoin::ORDER_AMOUNT) => Scalar::Coalesce(vec![total.clone(), current]),
+            (None, LineJoin::AMOUNT) if declared.lines.is_none() => total.clone(),
+            _ => current,
+        }
+    };
+    for value in branch.columns.values_mut() {
+        *value = value.map_columns(&replace);
+    }
+    Ok(())
+}

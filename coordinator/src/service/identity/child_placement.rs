@@ -1,0 +1,184 @@
+//! Waiting until child rows are stored with their parents (ADR 135).
+//!
+//! `tasks::place_children` does the work, whether or not a request waits for it.
+
+use std::{sync::Arc, time::Duration};
+
+use tagma_core::{
+    ErrorKind, LogIndex,
+    catalog::Catalog,
+    message,
+    schema::{Name, TableSchema},
+};
+use tokio::sync::watch;
+
+use crate::{
+    error::{Error, Result},
+    service::Context,
+};
+
+/// The longest wait of [`children_placed`].
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The name of the producer that writes the copies of child rows.
+pub(crate) const COPY_PRODUCER: &str = "internal/children";
+
+/// The rows of a child table that belong to no person.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct WaitingRows {
+    pub(crate) table: Name,
+    pub(crate) parent: Name,
+    /// Rows whose parent is unknown.
+    pub(crate) waiting: u64,
+    /// Rows whose parent is deleted.
+    pub(crate) detached: u64,
+}
+
+/// The result of the last pass that a request waited for. It stays true in later terms.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct PlacedChildren {
+    /// Child rows have followed every change up to this index, and their copies are served.
+    pub(crate) through: LogIndex,
+    /// Omits the tables without such rows.
+    pub(crate) waiting: Vec<WaitingRows>,
+}
+
+/// Connects requests to the job.
+#[derive(Debug, Default)]
+pub(crate) struct ChildPlacement {
+    /// The highest index that a request has waited for.
+    requested: watch::Sender<LogIndex>,
+    placed: watch::Sender<PlacedChildren>,
+}
+
+impl ChildPlacement {
+    /// The instance of this coordinator.
+    pub(crate) fn shared(context: &Context) -> Arc<Self> {
+        context.state()
+    }
+
+    /// Whether a request waits for the next [`ChildPlacement::publish`].
+    pub(crate) fn is_awaited(&self) -> bool {
+        let placed = self.placed.borrow().through;
+        *self.requested.borrow() > placed
+    }
+
+    /// Returns once a request waits.
+    pub(crate) async fn until_awaited(&self) {
+        let placed = self.placed.borrow().through;
+        let mut requested = self.requested.subscribe();
+        // The sender lives as long as `self`.
+        let _ = requested.wait_for(|index| *index > placed).await;
+    }
+
+    pub(crate) fn publish(&self, placed: PlacedChildren) {
+        self.placed.send_replace(placed);
+    }
+
+    async fn until_placed(&self, through: LogIndex) -> Vec<WaitingRows> {
+        let mut placed = self.placed.subscribe();
+        self.requested.send_modify(|at| *at = through.max(*at));
+        let reached = placed.wait_for(|placed| placed.through >= through).await;
+        reached.map_or_else(|_| Vec::new(), |placed| placed.waiting.clone())
+    }
+}
+
+/// A stored child table and its parent.
+pub(crate) struct RelatedTables<'a> {
+    pub(crate) parent: &'a TableSchema,
+    pub(crate) child: &'a TableSchema,
+}
+
+/// The stored child tables of `catalog`, by name.
+pub(crate) fn related_tables(catalog: &Catalog) -> Vec<RelatedTables<'_>> {
+    let tables = catalog.tables.values().filter_map(|table| table.current());
+    let children = tables.filter(|table| table.parent_key().is_some());
+    let related = children.filter_map(|child| {
+        let parent = &child.parent.as_ref()?.table;
+        let parent = catalog.table_at(parent.as_str(), catalog.applied)?;
+        Some(RelatedTables { parent, child })
+    });
+    related.collect()
+}
+
+/// Whether `table` is a stored child or the parent of one. Only their loads wait for the job.
+pub(in crate::service) fn is_related(context: &Context, table: &str) -> bool {
+    let catalog = context.catalog();
+    let related = related_tables(&catalog);
+    let mut tables = related.iter().flat_map(|one| [one.parent, one.child]);
+    tables.any(|one| one.name.as_str() == table)
+}
+
+/// Waits until child rows have followed the changes up to `through`. `None` if that takes longer
+/// than `timeout`. Needs the leader, unless there is no child table.
+///
+/// # Errors
+/// NotLeader.
+#[tagma_macros::boxed]
+pub(in crate::service) async fn children_placed_within(
+    context: &Context,
+    through: LogIndex,
+    timeout: Duration,
+) -> Result<Option<Vec<WaitingRows>>> {
+    let catalog = context.catalog();
+    if related_tables(&catalog).is_empty() {
+        return Ok(Some(Vec::new()));
+    }
+    let placement = ChildPlacement::shared(context);
+    let mut leadership = context.raft.leadership();
+    let deposed = async {
+        let _ = leadership.wait_for(|now| !now.is_leader).await;
+    };
+    tokio::select! {
+        biased;
+        waiting = placement.until_placed(through.min(catalog.applied)) => Ok(Some(waiting)),
+        () = deposed => Err(Error::not_leader(None)),
+        () = context.leaving.cancelled() => Ok(None),
+        () = tokio::time::sleep(timeout) => Ok(None),
+    }
+}
+
+/// [`children_placed_within`], for a request that cannot report progress.
+///
+/// # Errors
+/// NotLeader; Unavailable after a minute.
+pub(in crate::service) async fn children_placed(
+    context: &Context,
+    through: LogIndex,
+) -> Result<Vec<WaitingRows>> {
+    let placed = children_placed_within(context, through, TIMEOUT).await?;
+    placed.ok_or_else(|| {
+        let message = message!(
+            "children_pending",
+            "rows of child tables are still being moved to their parents: see `tagma cluster \
+             status`, and repeat this request to wait for them"
+        );
+        Error::new(ErrorKind::Unavailable, message)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn a_request_waits_until_its_index_is_placed() {
+        let placement = ChildPlacement::default();
+        let placed = |through| PlacedChildren {
+            through: LogIndex(through),
+            waiting: Vec::new(),
+        };
+        assert!(!placement.is_awaited());
+        let mut request = std::pin::pin!(placement.until_placed(LogIndex(7)));
+        assert!(request.as_mut().now_or_never().is_none());
+        placement.publish(placed(6));
+        assert!(request.as_mut().now_or_never().is_none());
+        assert!(placement.until_awaited().now_or_never().is_some());
+        placement.publish(placed(7));
+        assert_eq!(request.now_or_never(), Some(Vec::new()));
+        assert!(!placement.is_awaited());
+        assert!(placement.until_awaited().now_or_never().is_none());
+    }
+}

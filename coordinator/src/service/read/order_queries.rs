@@ -1,0 +1,361 @@
+//! The SQL that finds the lines and refunds of an event that do not fit their orders, and the
+//! orders that two of its sources share. It reads stored tables wherever it can.
+
+use tagma_core::{
+    Value,
+    business_event::{
+        Branch, BusinessEvent, EventRead, EventSource, Expansion, Lines, Refunds,
+        columns::{IS_COUNTED, OCCURRENCE, REFUND},
+        expand,
+    },
+    event_notice::{OrderProblem, OrderProblemKind},
+    id::{Owners, WAITING},
+    schema::{Derivation, Name, TableSchema},
+    segment::{BindError, Literal, Scalar, Scope},
+    sql_text::count_in,
+};
+
+use super::internal_sql::Row;
+
+/// The property that a search for mixed signs adds to its copy of the event.
+const SIGNED_REFUND: &str = "signed_refund";
+
+/// A query whose only row has a count and an amount for each of its `problems`.
+#[derive(Debug, Clone)]
+pub(super) struct OrderQuery {
+    pub(super) sql: String,
+    /// The derived tables of the event's copy that it reads.
+    pub(super) derived: Vec<TableSchema>,
+    /// Without rows and amounts.
+    pub(super) problems: Vec<OrderProblem>,
+}
+
+impl OrderQuery {
+    /// The problems that the result of the query shows.
+    pub(super) fn found(&self, rows: &[Row]) -> Vec<OrderProblem> {
+        let Some(row) = rows.first() else {
+            return Vec::new();
+        };
+        let problems = self.problems.iter().enumerate().map(|(position, problem)| {
+            let amount = row.get(2 * position + 1).filter(|value| !value.is_null());
+            OrderProblem {
+                rows: count_in(row, 2 * position),
+                amount: amount.map(Value::to_text),
+                ..problem.clone()
+            }
+        });
+        problems.filter(|problem| problem.rows > 0).collect()
+    }
+}
+
+/// The event with one line for each stored row of its sources. Its statuses, times and keys are
+/// those of `event`, but its amounts are not.
+pub(in crate::service) fn stored_form(event: &BusinessEvent, scope: &dyn Scope) -> BusinessEvent {
+    let mut stored = event.clone();
+    for source in &mut stored.sources {
+        source.yields_to = None;
+        source.matches_refunds = false;
+        if !source.has_orders() {
+            continue;
+        }
+        let zero = Scalar::Literal(Literal::Int(0));
+        source.amount = source.has_amount().then_some(zero);
+        source.total = None;
+        source.lines = None;
+        if source.occurrence.is_empty()
+            && let Some(parent) = scope.table(source.table.as_str())
+        {
+            source.occurrence = parent.key;
+        }
+    }
+    stored
+}
+
+/// The query for the number of a child table's rows whose parent is unknown.
+pub(super) fn waiting_sql(child: &Name) -> String {
+    let prefix = Derivation::WAITING_PREFIX;
+    format!("SELECT count(CASE WHEN oneid = {WAITING} THEN 1 END) FROM \"{prefix}{child}\"")
+}
+
+/// The queries for all problems that `event` can have. `rows_of` estimates the size of a table.
+/// `with_guests`: whether the orders of guests are compared between sources too.
+///
+/// # Errors
+/// The event does not fit the tables of `scope`.
+pub(super) fn order_queries(
+    event: &BusinessEvent,
+    scope: &dyn Scope,
+    rows_of: &dyn Fn(&Name) -> u64,
+    with_guests: bool,
+) -> Result<Vec<OrderQuery>, BindError> {
+    let mut queries = Vec::new();
+    for source in &event.sources {
+        let child = source
+            .lines_table()
+            .and_then(|name| scope.table(name.as_str()));
+        if let Some(child) = child.filter(|table| table.parent_key().is_some()) {
+            queries.push(OrderQuery {
+                sql: waiting_sql(&child.name),
+                derived: Vec::new(),
+                problems: vec![OrderProblem {
+                    other: Some(child.name),
+                    ..problem(OrderProblemKind::WaitingLines, &source.name)
+                }],
+            });
+        }
+    }
+    let mut stored = stored_form(event, scope);
+    for (own, source) in stored.sources.iter().zip(&event.sources) {
+        let alone = BusinessEvent::new(event.name.clone(), event.kind, vec![own.clone()]);
+        queries.extend(unmatched_refunds(&alone, source.matches_refunds, scope)?);
+        queries.extend(mixed_signs(alone, scope)?);
+    }
+    for (own, source) in stored.sources.iter_mut().zip(&event.sources) {
+        own.yields_to.clone_from(&source.yields_to);
+    }
+    queries.extend(shared_orders(&stored, scope, rows_of, with_guests)?);
+    Ok(queries)
+}
+
+fn problem(kind: OrderProblemKind, source: &Name) -> OrderProblem {
+    OrderProblem {
+        kind,
+        source: source.clone(),
+        other: None,
+        rows: 0,
+        amount: None,
+    }
+}
+
+/// The refund lines of an event with one source whose order is missing, or does not count.
+fn unmatched_refunds(
+    event: &BusinessEvent,
+    matches_refunds: bool,
+    scope: &dyn Scope,
+) -> Result<Option<OrderQuery>, BindError> {
+    let source = &event.sources[0];
+    let has_key = !source
+        .refund_table()
+        .unwrap_or(source)
+        .occurrence
+        .is_empty();
+    if !source.has_refund_lines() || !has_key || !event.has_amount() {
+        return Ok(None);
+    }
+    let branch_sql = |columns: &[&str], lines: Lines, is_refund: bool| {
+        let mut expansion = expand(event, scope, &EventRead::new(columns, lines))?;
+        expansion.branches.retain(|one| one.is_refund == is_refund);
+        Ok::<String, BindError>(expansion.sql())
+    };
+    let refunds = branch_sql(&[OCCURRENCE, REFUND], Lines::WithRefunds, true)?;
+    let orders = branch_sql(&[OCCURRENCE, IS_COUNTED], Lines::All, false)?;
+    // The join keeps its left side in memory, and refunds are fewer than orders.
+    let states = format!(
+        "SELECT r.oneid, r.occurrence, max(r.line_count) AS line_count, max(r.total) AS total, \
+         max(CASE WHEN o.is_counted THEN 2 WHEN o.occurrence IS NOT NULL THEN 1 ELSE 0 END) AS \
+         order_state FROM (SELECT oneid, occurrence, count(*) AS line_count, sum(refund) AS total \
+         FROM ({refunds}) AS refund_lines GROUP BY oneid, occurrence) AS r LEFT JOIN ({orders}) \
+         AS o ON r.oneid = o.oneid AND r.occurrence = o.occurrence GROUP BY r.oneid, r.occurrence"
+    );
+    let mut kinds = vec![OrderProblemKind::RefundWithoutOrder];
+    if source.status.is_some() && !matches_refunds {
+        kinds.push(OrderProblemKind::RefundOfUncountedOrder);
+    }
+    let results = (0..kinds.len()).map(|state| {
+        format!(
+            "sum(CASE WHEN order_state = {state} THEN line_count END) AS rows_{state}, \
+             sum(CASE WHEN order_state = {state} THEN total END) AS total_{state}"
+        )
+    });
+    let results = Vec::from_iter(results).join(", ");
+    Ok(Some(OrderQuery {
+        sql: format!("SELECT {results} FROM ({states}) AS refunded_orders"),
+        derived: Vec::new(),
+        problems: Vec::from_iter(kinds.into_iter().map(|kind| problem(kind, &source.name))),
+    }))
+}
+
+/// The refunds of an event with one source that have the less frequent sign.
+fn mixed_signs(
+    mut event: BusinessEvent,
+    scope: &dyn Scope,
+) -> Result<Option<OrderQuery>, BindError> {
+    let source = &mut event.sources[0];
+    let name = source.name.clone();
+    let is_refund = source.has_refund_lines();
+    let signed = |value: Option<&Scalar>| {
+        let property = Name::new(SIGNED_REFUND).expect("a valid name");
+        Vec::from_iter(value.map(|value| (property, value.clone())))
+    };
+    match &mut source.refunds {
+        None => return Ok(None),
+        Some(Refunds::Column(value)) => source.properties = signed(Some(&*value)),
+        Some(Refunds::Where(_)) => source.properties = signed(source.amount.as_ref()),
+        Some(Refunds::Table(table)) => {
+            source.properties.clear();
+            table.properties = signed(table.amount.as_ref());
+        }
+    }
+    if event.properties().is_empty() {
+        return Ok(None);
+    }
+    let read = EventRead::new(&[SIGNED_REFUND], Lines::WithRefunds);
+    let mut refunds = expand(&event, scope, &read)?;
+    refunds.branches.retain(|one| one.is_refund == is_refund);
+    let sql = format!(
+        "SELECT CASE WHEN plus_rows < minus_rows THEN plus_rows ELSE minus_rows END AS few_rows, \
+         CASE WHEN plus_rows < minus_rows THEN plus_total ELSE minus_total END AS few_total FROM \
+         (SELECT count(CASE WHEN {SIGNED_REFUND} > 0 THEN 1 END) AS plus_rows, \
+         count(CASE WHEN {SIGNED_REFUND} < 0 THEN 1 END) AS minus_rows, \
+         sum(CASE WHEN {SIGNED_REFUND} > 0 THEN {SIGNED_REFUND} END) AS plus_total, \
+         sum(CASE WHEN {SIGNED_REFUND} < 0 THEN {SIGNED_REFUND} END) AS minus_total \
+         FROM ({}) AS refund_lines) AS signs",
+        refunds.sql()
+    );
+    Ok(Some(OrderQuery {
+        sql,
+        derived: Vec::new(),
+        problems: vec![problem(OrderProblemKind::MixedRefundSigns, &name)],
+    }))
+}
+
+/// For each pair of sources, the orders of one person, or of a guest, that count in both.
+fn shared_orders(
+    event: &BusinessEvent,
+    scope: &dyn Scope,
+    rows_of: &dyn Fn(&Name) -> u64,
+    with_guests: bool,
+) -> Result<Vec<OrderQuery>, BindError> {
+    let mut queries = Vec::new();
+    if event.sources.len() < 2 {
+        return Ok(queries);
+    }
+    let read = EventRead::new(&[OCCURRENCE], Lines::Counted);
+    let Expansion { columns, branches } = expand(event, scope, &read)?;
+    let source_of = |branch: &Branch| &event.sources[branch.source_number];
+    for (position, first) in branches.iter().enumerate() {
+        for second in &branches[position + 1..] {
+            if !may_share_orders(source_of(first), source_of(second)) {
+                continue;
+            }
+            // The join keeps its left side in memory.
+            let mut sides = [first, second];
+            sides.sort_by_key(|branch| rows_of(&source_of(branch).table));
+            let mut derived = Vec::from_iter(sides.map(|branch| branch.table.clone()));
+            derived.retain(|table| table.derivation.is_some());
+            let has_guests = with_guests && first.has_guests && second.has_guests;
+            let [left, right] = sides.map(|branch| {
+                let people = branch.sql(&columns, &[]);
+                let Some(table) = branch.table.unowned(Owners::Guests).filter(|_| has_guests)
+                else {
+                    return people;
+                };
+                // The rows of a guest's order have the same `oneid` in every table.
+                let guests = branch.sql_over(&format!("\"{}\"", table.name), &columns, &[]);
+                derived.push(table);
+                format!("{people} UNION ALL {guests}")
+            });
+            queries.push(OrderQuery {
+                sql: format!(
+                    "SELECT count(*) FROM (SELECT a.oneid, a.occurrence FROM (SELECT oneid, \
+                     occurrence FROM ({left}) AS own_lines GROUP BY oneid, occurrence) AS a JOIN \
+                     ({right}) AS b ON a.oneid = b.oneid AND a.occurrence = b.occurrence \
+                     GROUP BY a.oneid, a.occurrence) AS shared_orders"
+                ),
+                derived,
+                problems: vec![OrderProblem {
+                    other: Some(second.source.clone()),
+                    ..problem(OrderProblemKind::SharedOrders, &first.source)
+                }],
+            });
+        }
+    }
+    Ok(queries)
+}
+
+fn may_share_orders(first: &EventSource, second: &EventSource) -> bool {
+    !first.occurrence.is_empty()
+        && first.occurrence.len() == second.occurrence.len()
+        && first.yields_to.as_ref() != Some(&second.name)
+        && second.yields_to.as_ref() != Some(&first.name)
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::business_event::Definitions;
+
+    use super::*;
+    use crate::testing::documents;
+
+    /// The kinds of problems that an event with these sources is searched for.
+    fn searched(sources: &str, matches_refunds: bool) -> Vec<OrderProblemKind> {
+        let table = |name: &str| {
+            format!(
+                "{{table: {name}, kind: events, time: at, identifiers: {{member: member}}, \
+                 columns: {{num: text, paid: int, state: text}}}}\n---\n"
+            )
+        };
+        let tables = ["web", "erp", "returns"].map(table).concat();
+        let event = format!("{{business_event: sale, sources: [{sources}]}}");
+        let mut documents = documents(&format!("{tables}{event}"));
+        for source in &mut documents.business_events[0].sources {
+            source.matches_refunds &= matches_refunds;
+        }
+        let scope = Definitions {
+            tables: &documents.tables,
+            ..Definitions::default()
+        };
+        let event = &documents.business_events[0];
+        let queries = order_queries(event, &scope, &|_| 0, true).unwrap();
+        let problems = queries.into_iter().flat_map(|query| query.problems);
+        problems.map(|problem| problem.kind).collect()
+    }
+
+    #[test]
+    fn two_sources_are_compared_until_one_yields() {
+        let web = "{table: web, occurrence: num, amount: paid}";
+        assert_eq!(searched(web, true), []);
+        let both = format!("{web}, {{table: erp, occurrence: num, amount: paid}}");
+        assert_eq!(searched(&both, true), [OrderProblemKind::SharedOrders]);
+        let decided = both.replace("table: erp", "table: erp, yields_to: web");
+        assert_eq!(searched(&decided, true), []);
+    }
+
+    #[test]
+    fn the_orders_of_guests_are_compared_without_a_row_scope() {
+        let table = |name: &str| {
+            format!(
+                "{{table: {name}, kind: events, time: at, identifiers: {{member: member}}, \
+                 guests: {{by: num}}, columns: {{num: text}}}}\n---\n"
+            )
+        };
+        let tables = ["web", "erp"].map(table).concat();
+        let documents = documents(&format!(
+            "{tables}{{business_event: sale, sources: [{{table: web, occurrence: num}}, \
+             {{table: erp, occurrence: num}}]}}"
+        ));
+        let scope = Definitions {
+            tables: &documents.tables,
+            ..Definitions::default()
+        };
+        for with_guests in [true, false] {
+            let event = &documents.business_events[0];
+            let queries = order_queries(event, &scope, &|_| 0, with_guests).unwrap();
+            for table in ["_guests_web", "_guests_erp"] {
+                assert_eq!(queries[0].sql.contains(table), with_guests);
+            }
+        }
+    }
+
+    #[test]
+    fn a_refund_of_an_uncounted_order_is_a_problem_only_while_it_is_subtracted() {
+        let source = "{table: web, occurrence: num, amount: paid, \
+                      status: {value: state, counted: [paid], cancelled: [closed]}, \
+                      refunds: {table: returns, occurrence: num, amount: paid}}";
+        let missing = OrderProblemKind::RefundWithoutOrder;
+        let uncounted = OrderProblemKind::RefundOfUncountedOrder;
+        let signs = OrderProblemKind::MixedRefundSigns;
+        assert_eq!(searched(source, true), [missing, signs]);
+        assert_eq!(searched(source, false), [missing, uncounted, signs]);
+    }
+}

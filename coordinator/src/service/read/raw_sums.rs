@@ -1,0 +1,140 @@
+//! The warning about a sum over a table whose confirmed purchase event excludes some of its rows.
+
+use std::collections::BTreeSet;
+
+use tagma_core::{
+    LogIndex,
+    business_event::{BusinessEvent, EventKind, EventSource},
+    catalog::Catalog,
+    schema::Name,
+    segment::{Aggregate, RowFigure, RowPlan, Scalar, Warning},
+    sql_summary::SqlSummary,
+};
+
+/// The warnings about a SQL text. `summary` is that of `sql`.
+pub(in crate::service) fn sums_in_sql(
+    catalog: &Catalog,
+    index: LogIndex,
+    sql: &str,
+    summary: &SqlSummary,
+) -> BTreeSet<Warning> {
+    let mut warnings = BTreeSet::new();
+    for (event, source) in purchase_sources(catalog, index) {
+        let views = [event.name.clone(), event.occurrences_view()];
+        let reads_event = views.iter().any(|view| summary.tables.contains(view));
+        let is_summed = |column: &Name| summary.selected_columns.contains(column);
+        let is_read = |column: &Name| summary.columns.contains(column);
+        if summary.tables.contains(&source.table)
+            && !reads_event
+            && ignores_status(source, &is_summed, &is_read)
+            && calls_sum(sql)
+        {
+            warnings.insert(warning(event, source));
+        }
+    }
+    warnings
+}
+
+/// The warnings about the subqueries of segment expressions.
+pub(in crate::service) fn sums_in_plan(
+    catalog: &Catalog,
+    index: LogIndex,
+    plan: &RowPlan,
+) -> BTreeSet<Warning> {
+    let mut warnings = BTreeSet::new();
+    for query in &plan.queries {
+        if !matches!(query.figure, RowFigure::Aggregate(Aggregate::Sum, _)) {
+            continue;
+        }
+        let rows = &plan.sources[query.source];
+        let is_read = |column: &Name| rows.stored_columns().any(|read| read == column);
+        for (event, source) in purchase_sources(catalog, index) {
+            if rows.table.name == source.table
+                && !plan.events.contains(&event.name)
+                && ignores_status(source, &is_read, &is_read)
+            {
+                warnings.insert(warning(event, source));
+            }
+        }
+    }
+    warnings
+}
+
+/// The sources of confirmed purchase events.
+fn purchase_sources(catalog: &Catalog, index: LogIndex) -> Vec<(&BusinessEvent, &EventSource)> {
+    let mut sources = Vec::new();
+    for event in catalog.business_events_at(index) {
+        if event.confirmed && event.kind == EventKind::Purchase {
+            sources.extend(event.sources.iter().map(|source| (event, source)));
+        }
+    }
+    sources
+}
+
+/// Whether a query uses the amount of a source that has a status, but not that status.
+fn ignores_status(
+    source: &EventSource,
+    is_summed: &dyn Fn(&Name) -> bool,
+    is_read: &dyn Fn(&Name) -> bool,
+) -> bool {
+    let Some(status) = &source.status else {
+        return false;
+    };
+    let flat_lines = source.lines.iter().filter(|lines| lines.table.is_none());
+    let line_amounts = flat_lines.filter_map(|lines| lines.amount.as_ref());
+    let mut amounts = source
+        .amount
+        .iter()
+        .chain(&source.total)
+        .chain(line_amounts);
+    let has_all_columns = |value: &Scalar| {
+        let columns = value.columns();
+        !columns.is_empty() && columns.iter().all(|column| is_summed(&column.name))
+    };
+    let of_status = status.value.columns();
+    amounts.any(has_all_columns) && !of_status.iter().any(|column| is_read(&column.name))
+}
+
+fn calls_sum(sql: &str) -> bool {
+    let text = sql.to_lowercase();
+    let mut rests = text.split("sum").skip(1);
+    rests.any(|rest| rest.trim_start().starts_with('('))
+}
+
+fn warning(event: &BusinessEvent, source: &EventSource) -> Warning {
+    Warning::SumBesideEvent {
+        table: source.table.clone(),
+        event: event.name.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_sql::analyse::summarize;
+
+    use super::*;
+    use crate::testing::documents;
+
+    #[test]
+    fn only_a_sum_of_the_amount_that_ignores_the_status_points_to_the_event() {
+        let documents = documents(
+            "{business_event: purchase, kind: purchase, sources: [{table: orders, amount: paid, \
+             status: {value: state, counted: [paid], cancelled: [closed]}}]}",
+        );
+        let mut catalog = Catalog::default();
+        for event in documents.business_events {
+            let history = catalog.business_events.entry(event.name.clone());
+            history.or_default().set(LogIndex(1), Some(event));
+        }
+        for (sql, count) in [
+            ("SELECT SUM (paid) FROM orders", 1),
+            ("SELECT sum(paid) FROM orders WHERE state = 'paid'", 0),
+            ("SELECT sum(quantity) FROM orders", 0),
+            ("SELECT paid FROM orders", 0),
+            ("SELECT sum(amount) FROM purchase", 0),
+        ] {
+            let warnings = sums_in_sql(&catalog, LogIndex(1), sql, &summarize(sql));
+            assert_eq!(warnings.len(), count, "{sql}");
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! `metric(NAME)` in ad hoc SQL: declares each metric's aggregate for the SQL guard.
+
+use tagma_core::{
+    ErrorKind, ToMessage,
+    business_event::{
+        EventAggregate,
+        columns::{IS_REFUND, OCCURRENCE, SOURCE},
+        resolve_metric,
+    },
+    catalog::RELATED_TABLES_LEVEL,
+    message,
+    schema::Name,
+    segment::Scope,
+    sql_summary::SqlSummary,
+    sql_text::quoted,
+    sql_views::{METRIC_PREFIX, declaration},
+};
+
+use crate::error::{Error, Result};
+
+/// The declarations of the metrics that a query names. Adds the columns that they read to
+/// `summary`, so that the views of their events have them.
+///
+/// # Errors
+/// Invalid: a metric is unknown, or is not an aggregate of rows. Conflict below the feature level
+/// at which every worker knows the declarations.
+pub(super) fn declare_metrics(
+    summary: &mut SqlSummary,
+    scope: &dyn Scope,
+    level: u32,
+) -> Result<String> {
+    if !summary.metrics.is_empty() && level < RELATED_TABLES_LEVEL {
+        let message = message!(
+            "upgrade_required",
+            "`metric()` in SQL requires feature level {needed}, and the cluster is at level \
+             {level}: finalize the upgrade first",
+            needed = RELATED_TABLES_LEVEL,
+            level
+        );
+        return Err(Error::new(ErrorKind::Conflict, message));
+    }
+    let mut declarations = String::new();
+    for reference in &summary.metrics {
+        let metric = resolve_metric(reference, scope)
+            .map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))?;
+        let aggregate = metric
+            .aggregate_sql()
+            .map_err(|problem| Error::new(ErrorKind::Invalid, problem))?;
+        for measure in &metric.measures {
+            let mut fixed = vec![IS_REFUND];
+            if measure.aggregate == EventAggregate::Occurrences {
+                fixed.extend([SOURCE, OCCURRENCE]);
+            }
+            let fixed = fixed.into_iter().filter_map(|name| Name::new(name).ok());
+            summary.columns.extend(fixed.chain(measure.read().columns));
+        }
+        // There is exactly one, because the metric has an aggregate.
+        for event in metric.events.keys() {
+            let query = format!("SELECT {aggregate} AS metric FROM {}", quoted(event));
+            declarations += &declaration(&format!("{METRIC_PREFIX}{reference}"), &query);
+        }
+    }
+    Ok(declarations)
+}

@@ -1,0 +1,58 @@
+//! The derived tables of staged events that the SQL of tags reads.
+
+use tagma_core::{
+    Message, ToMessage, message,
+    schema::{TableSchema, TagDefinition},
+    segment::Scope,
+};
+use tagma_sql::{TagSpec, analyse::summarize};
+
+use super::staged::StagedCatalog;
+use crate::service::read::derived_tables::{is_named_in, may_name_derived, require_derived_level};
+
+impl StagedCatalog<'_> {
+    /// Why the SQL of a tag may not read one of the derived tables that it names.
+    pub(super) fn derived_problem(&self, tag: &TagDefinition) -> Option<Message> {
+        for table in self.derived_tables(&[tag.executed_sql()]) {
+            if summarize(&tag.sql).tables.contains(&table.name) {
+                return Some(Message::unknown("table", &table.name));
+            }
+            if let Err(error) = require_derived_level(self.catalog.level) {
+                return Some(error.to_message());
+            }
+            // A run filters the outcomes for each tag, but its tags share a derived table.
+            let outcomes = self.catalog.outcomes_table.as_ref();
+            let mut stored = table.stored_tables().into_iter();
+            if stored.any(|one| Some(&one.name) == outcomes) {
+                return Some(message!(
+                    "tag_reads_outcome_orders",
+                    "the SQL of a tag cannot group the outcomes of deliveries into orders: use \
+                     `rules`, or read the table"
+                ));
+            }
+        }
+        None
+    }
+
+    /// The derived tables of the staged events that any of these SQL texts names.
+    pub(in crate::service) fn derived_tables(&self, texts: &[&str]) -> Vec<TableSchema> {
+        let mut tables = Vec::new();
+        if !texts.iter().any(|sql| may_name_derived(sql)) {
+            return tables;
+        }
+        let names = self.business_event_names();
+        for event in names.iter().filter_map(|name| self.business_event(name)) {
+            tables.extend(event.derived_tables(self).unwrap_or_default());
+        }
+        tables.retain(|table| texts.iter().any(|sql| is_named_in(table, sql)));
+        tables
+    }
+
+    /// The tables over which the SQL of these tags is planned.
+    pub(super) fn planned_tables(&self, specs: &[TagSpec]) -> Vec<TableSchema> {
+        let texts = Vec::from_iter(specs.iter().map(|spec| spec.sql.as_str()));
+        let mut tables = self.tables();
+        tables.extend(self.derived_tables(&texts));
+        tables
+    }
+}

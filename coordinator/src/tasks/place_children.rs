@@ -1,0 +1,176 @@
+//! Moves child rows to their parents, after those have arrived, moved or been deleted (ADR 135).
+//!
+//! Owns when a parent table needs a round. The job stores no progress: the first round of a term,
+//! and the one after a failure, examine all children.
+
+mod copies;
+mod round;
+
+use std::{collections::BTreeMap, time::Duration};
+
+use tagma_core::{
+    LogIndex,
+    catalog::{Catalog, RowCount},
+    schema::Name,
+};
+use tokio::time::{Instant, sleep};
+
+use self::round::{Reranking, Round};
+use super::runner::{Job, until};
+use crate::{
+    error::Result,
+    service::{
+        ChildPlacement, Context, PlacedChildren, RelatedTables, WaitingRows, related_tables,
+    },
+};
+
+/// Unless a request waits, the job rests this many times as long as its last pass took.
+const REST_FACTOR: u32 = 3;
+const REST_MIN: Duration = Duration::from_millis(100);
+const REST_MAX: Duration = Duration::from_secs(30);
+
+/// What the catalog shows of the changes that can move the children of one parent. A write to a
+/// child is not among them, because the sequencer places its rows.
+#[derive(PartialEq, Eq)]
+struct ParentVersion {
+    rows: RowCount,
+    last_write_us: Option<i64>,
+    reranking: Reranking,
+}
+
+/// The waiting rows of a parent's children.
+struct WaitingCounts {
+    /// The [`child_writes`] from before they were counted.
+    writes: ChildWrites,
+    waiting: Vec<WaitingRows>,
+}
+
+/// What the catalog shows of the other changes to a parent's waiting rows.
+#[derive(PartialEq, Eq)]
+struct ChildWrites {
+    rows: Vec<RowCount>,
+    last_erasure: LogIndex,
+}
+
+/// A parent's last round, if it succeeded.
+struct FinishedRound {
+    /// From before the round.
+    version: ParentVersion,
+    /// The round has covered these.
+    reranking: Reranking,
+    counts: Option<WaitingCounts>,
+}
+
+type FinishedRounds = BTreeMap<Name, FinishedRound>;
+
+#[tagma_macros::boxed]
+pub(super) async fn run(job: &Job) {
+    let context = &job.context;
+    let placement = ChildPlacement::shared(context);
+    let mut finished = FinishedRounds::new();
+    let mut rest = Duration::ZERO;
+    loop {
+        let is_due = |catalog: &Catalog| has_changed(catalog, &finished);
+        let changed = async {
+            sleep(rest).await;
+            until(context, &is_due).await;
+        };
+        tokio::select! {
+            () = changed => {}
+            () = placement.until_awaited() => {}
+        }
+        let work = async {
+            let started = Instant::now();
+            let outcome = place_all(context, &placement, &mut finished).await;
+            rest = (started.elapsed() * REST_FACTOR).clamp(REST_MIN, REST_MAX);
+            outcome
+        };
+        job.pass(Duration::ZERO, Box::pin(work)).await;
+    }
+}
+
+/// The child tables that have rows, by parent.
+fn families(catalog: &Catalog) -> BTreeMap<&Name, Vec<RelatedTables<'_>>> {
+    let mut families: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for tables in related_tables(catalog) {
+        let parent = tables.parent;
+        if catalog.rows_of(&tables.child.name).rows > 0 {
+            families.entry(&parent.name).or_default().push(tables);
+        }
+    }
+    families
+}
+
+fn parent_version(catalog: &Catalog, parent: &Name) -> ParentVersion {
+    ParentVersion {
+        rows: catalog.rows_of(parent),
+        last_write_us: catalog.last_writes.get(parent).copied(),
+        reranking: Reranking::of(catalog, parent),
+    }
+}
+
+fn child_writes(catalog: &Catalog, family: &[RelatedTables<'_>]) -> ChildWrites {
+    let rows = family.iter().map(|one| catalog.rows_of(&one.child.name));
+    ChildWrites {
+        rows: rows.collect(),
+        last_erasure: catalog.erasures.last,
+    }
+}
+
+fn has_changed(catalog: &Catalog, finished: &FinishedRounds) -> bool {
+    families(catalog).into_keys().any(|parent| {
+        let last = finished.get(parent);
+        last.is_none_or(|last| last.version != parent_version(catalog, parent))
+    })
+}
+
+/// Runs a round for each parent that needs one. Waiting rows are counted only for a request.
+async fn place_all(
+    context: &Context,
+    placement: &ChildPlacement,
+    finished: &mut FinishedRounds,
+) -> Result<()> {
+    context.leads().await;
+    let counts_waiting = placement.is_awaited();
+    let catalog = context.catalog();
+    let families = families(&catalog);
+    finished.retain(|parent, _| families.contains_key(parent));
+    let mut outcome = Ok(());
+    for (&parent, family) in &families {
+        let version = parent_version(&catalog, parent);
+        let writes = child_writes(&catalog, family);
+        let last = finished.get(parent).filter(|last| last.version == version);
+        let counts = last.and_then(|last| last.counts.as_ref());
+        if counts.is_some_and(|counts| counts.writes == writes)
+            || (last.is_some() && !counts_waiting)
+        {
+            continue;
+        }
+        let round = Round {
+            context,
+            parent,
+            covered: finished.remove(parent).map(|last| last.reranking),
+            counts_waiting,
+        };
+        match round.run().await {
+            Ok((reranking, waiting)) => {
+                let round = FinishedRound {
+                    version,
+                    reranking,
+                    counts: counts_waiting.then_some(WaitingCounts { writes, waiting }),
+                };
+                finished.insert(parent.clone(), round);
+            }
+            // The children of the other parents still move.
+            Err(error) => outcome = Err(error),
+        }
+    }
+    if counts_waiting && outcome.is_ok() {
+        let counts = finished.values().filter_map(|last| last.counts.as_ref());
+        placement.publish(PlacedChildren {
+            through: catalog.applied,
+            waiting: counts.flat_map(|counts| counts.waiting.clone()).collect(),
+        });
+    }
+    outcome
+}

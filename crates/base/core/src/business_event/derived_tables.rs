@@ -1,0 +1,352 @@
+//! The derived tables of an event: orders joined to their lines, and facts about a row's order.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{
+    definition::BusinessEvent,
+    expansion::Branch,
+    expression::{NULL, ZERO, case, column, fixed_name, is_not_null, is_not_true},
+    scope::Definitions,
+    typed_source::{SourceTables, TypedSource, TypedValue, sum_type},
+    view::{TypedEvent, fixed_column},
+};
+use crate::{
+    AsOf, Message, message,
+    schema::{Column, ColumnType, Derivation, LineJoin, LineLink, Name, OrderFacts, TableSchema},
+    segment::{BindError, LinePlan, Rows, Scalar, Scope, bind_lines},
+};
+
+/// The zone of a table that has none, if no query supplies one.
+pub(super) const DEFAULT_ZONE: &str = "UTC";
+
+/// What a derived table can say about the order of a row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Fact {
+    /// The sum of its amounts.
+    Own,
+    /// Whether the order of a refund is present and counts.
+    Order,
+    /// Whether the source of `yields_to` has it.
+    Other,
+}
+
+impl Fact {
+    fn prefix(self) -> &'static str {
+        match self {
+            Self::Own => "_own",
+            Self::Order => "_order",
+            Self::Other => "_other",
+        }
+    }
+
+    fn name(self, suffix: &str) -> Name {
+        fixed_name(&format!("{}{suffix}", self.prefix()))
+    }
+
+    /// Its column with one of the suffixes of [`OrderFacts`].
+    pub(super) fn column(self, suffix: &str) -> Scalar {
+        column(&self.name(suffix))
+    }
+}
+
+impl BusinessEvent {
+    /// The tables `_orderN_EVENT` and `_refundN_EVENT` that its expansions can read.
+    ///
+    /// # Errors
+    /// [`BindError::Definition`] if the event does not fit the tables of `scope`.
+    pub fn derived_tables(&self, scope: &dyn Scope) -> Result<Vec<TableSchema>, BindError> {
+        let typed = TypedEvent::new(self, scope).map_err(|error| error.in_event(&self.name))?;
+        let mut tables = Vec::new();
+        for number in 0..self.sources.len() {
+            let source = EventPart {
+                event: self,
+                typed: &typed,
+                number,
+                zone: DEFAULT_ZONE,
+            };
+            tables.extend(source.order_table()?);
+            tables.extend(source.refund_table()?);
+        }
+        Ok(tables)
+    }
+}
+
+/// One source of an event, with its refunds.
+#[derive(Clone, Copy)]
+pub(super) struct EventPart<'a> {
+    pub(super) event: &'a BusinessEvent,
+    pub(super) typed: &'a TypedEvent,
+    pub(super) number: usize,
+    /// The zone of tables that have none.
+    pub(super) zone: &'a str,
+}
+
+impl<'a> EventPart<'a> {
+    pub(super) fn orders(&self) -> &'a TypedSource {
+        &self.typed.sources[self.number].0
+    }
+
+    /// What has its refund lines, if it has any.
+    pub(super) fn refunds(&self) -> Option<&'a TypedSource> {
+        let (orders, table) = &self.typed.sources[self.number];
+        let has_lines = self.event.sources[self.number].has_refund_lines();
+        has_lines.then(|| table.as_ref().unwrap_or(orders))
+    }
+
+    /// The source of `yields_to`.
+    pub(super) fn other(&self) -> Option<&'a TypedSource> {
+        let number = self.event.yielded_to(self.number)?;
+        Some(&self.typed.sources[number].0)
+    }
+
+    /// `_orderN_EVENT`, if any read needs it.
+    pub(super) fn order_table(&self) -> Result<Option<TableSchema>, BindError> {
+        let orders = self.orders();
+        let mut facts = Vec::new();
+        if orders.link.is_none() && orders.has_several_lines() && orders.amount.is_some() {
+            facts.push(Fact::Own);
+        }
+        facts.extend(self.other().map(|_| Fact::Other));
+        let name = self.table_name("_order")?;
+        if facts.is_empty() {
+            return orders.link.map(|link| self.joined(name, link)).transpose();
+        }
+        let rows = match orders.link {
+            Some(link) => self.joined(self.table_name("_lines")?, link)?,
+            None => orders.tables.own.clone(),
+        };
+        self.with_facts(name, &rows, &orders.key, &facts).map(Some)
+    }
+
+    /// `_refundN_EVENT`, if refund lines name their orders.
+    pub(super) fn refund_table(&self) -> Result<Option<TableSchema>, BindError> {
+        let Some(refunds) = self.refunds().filter(|refunds| !refunds.key.is_empty()) else {
+            return Ok(None);
+        };
+        let mut facts = vec![Fact::Order];
+        facts.extend(self.orders().sum_type().map(|_| Fact::Own));
+        facts.extend(self.other().map(|_| Fact::Other));
+        let name = self.table_name("_refund")?;
+        let table = self.with_facts(name, &refunds.tables.own, &refunds.key, &facts)?;
+        Ok(Some(table))
+    }
+
+    fn table_name(&self, prefix: &str) -> Result<Name, BindError> {
+        let name = format!("{prefix}{}_{}", self.number, self.event.name);
+        Name::new(&name).map_err(|_| BindError::Definition(name_taken(&name)))
+    }
+
+    /// The orders with their lines.
+    fn joined(&self, name: Name, link: LineLink) -> Result<TableSchema, BindError> {
+        let orders = self.orders();
+        let own = &orders.tables.own;
+        let amount_type = orders.sum_type().unwrap_or(ColumnType::Int);
+        let refund_type = sum_type(&orders.refund_column).unwrap_or(ColumnType::Int);
+        let hidden_total = self.hidden_total().filter(|_| link != LineLink::Child);
+        let total = orders.amount.as_ref().or(hidden_total.as_ref());
+        let values = [
+            or_null(total, amount_type),
+            or_null(orders.refund_column.as_ref(), refund_type),
+        ];
+        let mut join = LineJoin {
+            orders: self.plan(&orders.tables, orders.filter.clone(), &values)?,
+            key: orders.key.iter().map(|one| one.name.clone()).collect(),
+            time: orders.time.clone(),
+            lines: None,
+            link,
+        };
+        if link == LineLink::Child {
+            join.key.clone_from(&own.key);
+        }
+        let mut columns = own.columns.clone();
+        if let Some(lines) = &orders.lines {
+            let values = [or_null(lines.amount.as_ref(), amount_type)];
+            join.lines = Some(self.plan(&lines.tables, lines.filter.clone(), &values)?);
+            columns.extend(lines.joined_columns());
+        }
+        columns.extend([
+            fixed_column(LineJoin::AMOUNT, amount_type),
+            fixed_column(LineJoin::ORDER_AMOUNT, amount_type),
+            fixed_column(LineJoin::ORDER_REFUND, refund_type),
+            fixed_column(LineJoin::IS_ADJUSTMENT, ColumnType::Bool),
+        ]);
+        let mut table = own.derived(name, distinct(columns)?, Derivation::Lines(join));
+        table.time = Some(orders.time.clone());
+        Ok(table)
+    }
+
+    /// The total selects the row of an order that has its status and properties. If the reader may
+    /// not see it, this value selects such a row instead: 0 on those that have them.
+    fn hidden_total(&self) -> Option<TypedValue> {
+        let orders = self.orders();
+        if self.event.sources[self.number].total != Some(NULL) || orders.sum_type().is_some() {
+            return None;
+        }
+        let values = match &orders.status {
+            Some(status) => vec![&status.value],
+            None => Vec::from_iter(orders.properties.values()),
+        };
+        let has_value = |value: &&TypedValue| (is_not_null(value.scalar.clone()), ZERO);
+        (!values.is_empty()).then(|| TypedValue {
+            scalar: case(values.iter().map(has_value).collect(), NULL),
+            column_type: ColumnType::Int,
+        })
+    }
+
+    fn with_facts(
+        &self,
+        name: Name,
+        rows: &TableSchema,
+        key: &[Column],
+        wanted: &[Fact],
+    ) -> Result<TableSchema, BindError> {
+        let mut columns = rows.columns.clone();
+        let mut facts = Vec::new();
+        for fact in wanted {
+            let other = self.other().filter(|_| *fact == Fact::Other);
+            let (orders, amount_type) = match other {
+                Some(other) => self.presence_plan(other)?,
+                None => self.order_plan(*fact)?,
+            };
+            let pairs = key.iter().zip(&other.unwrap_or(self.orders()).key);
+            let on = pairs.map(|(own, other)| (own.name.clone(), other.name.clone()));
+            facts.push(OrderFacts {
+                prefix: fixed_name(fact.prefix()),
+                orders,
+                on: on.collect(),
+            });
+            let added = [
+                (OrderFacts::PRESENT, ColumnType::Bool),
+                (OrderFacts::COUNTS, ColumnType::Bool),
+                (OrderFacts::AMOUNT, amount_type),
+            ];
+            columns.extend(added.map(|(suffix, column_type)| Column {
+                name: fact.name(suffix),
+                column_type,
+            }));
+        }
+        let mut input = rows.clone();
+        input.timezone.get_or_insert_with(|| self.zone.to_owned());
+        let derivation = Derivation::Facts { rows: input, facts };
+        Ok(rows.derived(name, distinct(columns)?, derivation))
+    }
+
+    /// The plan of a fact that says only whether a source has a row, and the type of its amount.
+    fn presence_plan(&self, source: &TypedSource) -> Result<(LinePlan, ColumnType), BindError> {
+        let values = [ColumnType::Bool, ColumnType::Int].map(|own| or_null(None, own));
+        let plan = self.plan(&source.tables, source.filter.clone(), &values)?;
+        Ok((plan, ColumnType::Int))
+    }
+
+    /// The plan of a fact about the source's own orders, and the type of its amount.
+    fn order_plan(&self, fact: Fact) -> Result<(LinePlan, ColumnType), BindError> {
+        let orders = self.orders();
+        let classes = self.event.sources[self.number].counted_classes();
+        let counts = TypedValue {
+            scalar: orders.counts(classes),
+            column_type: ColumnType::Bool,
+        };
+        let summed = orders.sum_type().filter(|_| fact == Fact::Own);
+        let amount_type = summed.unwrap_or(ColumnType::Int);
+        // A parent alone says whether its order counts.
+        let needs_join = |link: &LineLink| summed.is_some() || *link != LineLink::Child;
+        let plan = if let Some(link) = orders.link.filter(needs_join) {
+            let tables = SourceTables {
+                own: self.joined(self.table_name("_lines")?, link)?,
+                lookups: orders.tables.lookups.clone(),
+            };
+            let amount = TypedValue {
+                scalar: summed.map_or(NULL, |_| column(&fixed_name(LineJoin::AMOUNT))),
+                column_type: amount_type,
+            };
+            self.plan(&tables, None, &[counts, amount])?
+        } else {
+            let mut conditions = Vec::from_iter(orders.filter.clone());
+            conditions.extend(orders.refund_condition.as_ref().map(is_not_true));
+            let filter = (!conditions.is_empty()).then(|| Scalar::And(conditions).normalize());
+            let amount = or_null(summed.and(orders.amount.as_ref()), amount_type);
+            self.plan(&orders.tables, filter, &[counts, amount])?
+        };
+        Ok((plan, amount_type))
+    }
+
+    fn plan(
+        &self,
+        tables: &SourceTables,
+        filter: Option<Scalar>,
+        values: &[TypedValue],
+    ) -> Result<LinePlan, BindError> {
+        let mut declared = Vec::new();
+        let mut columns = BTreeMap::new();
+        for (position, value) in values.iter().enumerate() {
+            let named = fixed_column(&format!("value{position}"), value.column_type);
+            columns.insert(named.name.clone(), value.scalar.clone());
+            declared.push(named);
+        }
+        let branch = self.branch(self.orders(), tables, filter, columns);
+        let zone = tables.own.timezone.as_deref().unwrap_or(self.zone);
+        bind_lines(&branch, &declared, &Definitions::default(), AsOf(0), zone)
+    }
+
+    /// A read of `tables` with the time and the key of `part`, and only the lookups that it needs.
+    pub(super) fn branch(
+        &self,
+        part: &TypedSource,
+        tables: &SourceTables,
+        filter: Option<Scalar>,
+        columns: BTreeMap<Name, Scalar>,
+    ) -> Branch {
+        let inputs = columns.values().chain(&filter).flat_map(Scalar::columns);
+        let mut joined = BTreeSet::from_iter(inputs.filter_map(|input| input.table.clone()));
+        for (join, _) in tables.lookups.iter().rev() {
+            if joined.contains(&join.table) {
+                joined.extend(join.through.clone());
+            }
+        }
+        let lookups = tables.lookups.iter();
+        let needed = lookups.filter(|(join, _)| joined.contains(&join.table));
+        let (lookups, references) = needed.cloned().unzip();
+        Branch {
+            source: self.event.sources[self.number].name.clone(),
+            source_number: self.number,
+            is_refund: false,
+            has_guests: part.has_guests,
+            has_several_lines: self.orders().has_several_lines(),
+            rows: Rows {
+                table: tables.own.name.clone(),
+                join: None,
+                filter,
+            },
+            lookups,
+            time: part.time.clone(),
+            occurrence: part.key.iter().map(|one| one.name.clone()).collect(),
+            columns,
+            table: tables.own.clone(),
+            references,
+        }
+    }
+}
+
+fn or_null(value: Option<&TypedValue>, column_type: ColumnType) -> TypedValue {
+    TypedValue {
+        scalar: value.map_or(NULL, |value| value.scalar.clone()),
+        column_type,
+    }
+}
+
+fn distinct(columns: Vec<Column>) -> Result<Vec<Column>, BindError> {
+    let mut seen = BTreeSet::new();
+    if let Some(repeated) = columns.iter().find(|one| !seen.insert(&one.name)) {
+        return Err(BindError::Definition(name_taken(repeated.name.as_str())));
+    }
+    Ok(columns)
+}
+
+pub(super) fn name_taken(name: &str) -> Message {
+    message!(
+        "derived_name_taken",
+        "the internal name `{name}` is already in use or longer than 128 bytes: rename the table, \
+         column or event that it comes from",
+        name
+    )
+}

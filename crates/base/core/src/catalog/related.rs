@@ -1,0 +1,235 @@
+//! Child tables, guests and derived tables in the catalog (ADR 135).
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    command::ApplyDocuments,
+    history::History,
+    level::{RELATED_TABLES_LEVEL, is_level_of_earlier_release},
+    state::{Catalog, ProducerId},
+};
+use crate::{
+    business_event::BusinessEvent,
+    id::{LogIndex, Owners},
+    schema::{Derivation, Guests, Name, TableSchema},
+};
+
+/// A request of a batch whose rows are copies of child rows, at their parent's new place.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RowCopies {
+    /// The position of the request in the batch.
+    pub request: u32,
+    /// The load of the originals, whose undo also removes the copies. `None`: they have none.
+    pub of: Option<ProducerId>,
+}
+
+/// The rows of one request of a batch that were stored as guests.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RequestGuests {
+    /// The position of the request in the batch.
+    pub request: u32,
+    /// Their number.
+    pub rows: u64,
+}
+
+pub(super) fn is_before_log(index: &LogIndex) -> bool {
+    *index == LogIndex::ZERO
+}
+
+/// The event in a name of the form `_orderN_EVENT` or `_refundN_EVENT`.
+pub(super) fn event_of_derived(name: &str) -> Option<&str> {
+    let rest = name
+        .strip_prefix("_order")
+        .or(name.strip_prefix("_refund"))?;
+    let (number, event) = rest.split_once('_')?;
+    number.parse::<usize>().is_ok().then_some(event)
+}
+
+fn is_child_of(table: &TableSchema, parent: &Name) -> bool {
+    table
+        .parent
+        .as_ref()
+        .is_some_and(|own| own.table == *parent)
+}
+
+impl Catalog {
+    /// The stored children of a table at `index`, by name.
+    pub fn children_of(&self, table: &Name, index: LogIndex) -> Vec<&TableSchema> {
+        let mut children = self.all_children_of(table, index);
+        children.retain(|child| child.parent_key().is_some());
+        children
+    }
+
+    /// The stored children and the array tables of a table at `index`, by name.
+    pub fn all_children_of(&self, table: &Name, index: LogIndex) -> Vec<&TableSchema> {
+        let tables = self.tables.values().filter_map(|history| history.at(index));
+        tables.filter(|child| is_child_of(child, table)).collect()
+    }
+
+    /// How a table keeps guests at `index`, by its own document or its parent's.
+    pub fn guests_of(&self, table: &Name, index: LogIndex) -> Option<&Guests> {
+        let table = self.table_at(table.as_str(), index)?;
+        match &table.parent {
+            Some(parent) => self.table_at(parent.table.as_str(), index)?.guests.as_ref(),
+            None => table.guests.as_ref(),
+        }
+    }
+
+    /// Completes documents before they are validated and proposed: children get what they take from
+    /// their parents, and guests get their shards. During an upgrade, events keep the old rule for
+    /// refunds. The other children of a changed parent follow it when the documents are applied.
+    pub fn inherit(&self, documents: &mut ApplyDocuments) {
+        let mut tables = self.with_inheritance(&documents.tables);
+        tables.truncate(documents.tables.len());
+        documents.tables = tables;
+        // A new cluster is about to reach the newest level.
+        if self.level < RELATED_TABLES_LEVEL && is_level_of_earlier_release(self.level) {
+            let events = documents.business_events.iter_mut();
+            for source in events.flat_map(|event| &mut event.sources) {
+                source.matches_refunds = false;
+            }
+        }
+    }
+
+    /// The completed `defined` in their order, followed by their other children.
+    pub(super) fn with_inheritance(&self, defined: &[TableSchema]) -> Vec<TableSchema> {
+        let is_defined = |name: &Name| defined.iter().any(|table| table.name == *name);
+        let others = self.current_tables().filter(|table| {
+            let parent = table.parent.as_ref();
+            parent.is_some_and(|parent| is_defined(&parent.table)) && !is_defined(&table.name)
+        });
+        let mut tables = Vec::from_iter(defined.iter().chain(others).cloned());
+        for guests in tables.iter_mut().filter_map(|table| table.guests.as_mut()) {
+            guests.shards = self.guest_shards();
+        }
+        for position in 0..tables.len() {
+            let parent = tables[position].parent.as_ref();
+            if let Some(parent) = parent.and_then(|one| self.next_schema(&one.table, &tables)) {
+                tables[position].inherit_from(&parent);
+            }
+        }
+        tables
+    }
+
+    /// A table as it will be once `defined` are applied.
+    fn next_schema(&self, name: &Name, defined: &[TableSchema]) -> Option<TableSchema> {
+        let current = self.tables.get(name).and_then(History::current);
+        let Some(mut table) = defined.iter().find(|table| table.name == *name).cloned() else {
+            return current.cloned();
+        };
+        if let Some(current) = current {
+            table.keep_columns_of(current);
+        }
+        Some(table)
+    }
+
+    fn current_tables(&self) -> impl Iterator<Item = &TableSchema> {
+        self.tables.values().filter_map(History::current)
+    }
+
+    /// All tables spread guests over the same shards, so that one order's rows are together.
+    fn guest_shards(&self) -> u16 {
+        let existing = self.current_tables().find_map(|one| one.guests.as_ref());
+        let count = self.cluster.as_ref().map_or(1, |one| one.shard_count);
+        existing.map_or(count, |guests| guests.shards)
+    }
+
+    /// The derived table of that name at `index`. Array tables are ordinary tables of the catalog.
+    pub fn derived_table_at(&self, name: &str, index: LogIndex) -> Option<TableSchema> {
+        if self.table_at(name, index).is_some() {
+            return None;
+        }
+        let guests = name.strip_prefix(Derivation::GUESTS_PREFIX);
+        let base = guests.or(name.strip_prefix(Derivation::WAITING_PREFIX));
+        let candidates = match base.and_then(|base| self.table_at(base, index)) {
+            Some(table) => self.unowned_tables(table, index),
+            None => {
+                let event = event_of_derived(guests.unwrap_or(name))?;
+                self.event_tables(self.business_event_at(event, index)?, index)
+            }
+        };
+        let mut candidates = candidates.into_iter();
+        candidates.find(|table| table.name.as_str() == name)
+    }
+
+    /// All tables of [`Self::derived_table_at`], by name.
+    pub fn derived_tables_at(&self, index: LogIndex) -> Vec<TableSchema> {
+        let mut derived = Vec::new();
+        for table in self.tables.values().filter_map(|history| history.at(index)) {
+            derived.extend(self.unowned_tables(table, index));
+        }
+        for event in self.business_events_at(index) {
+            derived.extend(self.event_tables(event, index));
+        }
+        derived.retain(|table| self.table_at(table.name.as_str(), index).is_none());
+        derived.sort_by(|one, other| one.name.cmp(&other.name));
+        derived.dedup_by(|one, other| one.name == other.name);
+        derived
+    }
+
+    /// The stored tables that a read of this name reads at `index`. An unknown name is returned.
+    pub fn stored_table_names(&self, name: &Name, index: LogIndex) -> BTreeSet<Name> {
+        let derived = self.derived_table_at(name.as_str(), index);
+        let Some(table) = derived.as_ref().or(self.table_at(name.as_str(), index)) else {
+            return BTreeSet::from([name.clone()]);
+        };
+        let stored = table.stored_tables().into_iter();
+        stored.map(|table| table.name.clone()).collect()
+    }
+
+    /// The tables with the guests and the waiting rows of a stored or derived table.
+    fn unowned_tables(&self, table: &TableSchema, index: LogIndex) -> Vec<TableSchema> {
+        let stored = table.stored_tables();
+        let guests = (stored.first()).and_then(|first| self.guests_of(&first.name, index));
+        let guests = guests.and_then(|_| table.unowned(Owners::Guests));
+        let waiting = (table.parent_key()).and_then(|_| table.unowned(Owners::Waiting));
+        guests.into_iter().chain(waiting).collect()
+    }
+
+    fn event_tables(&self, event: &BusinessEvent, index: LogIndex) -> Vec<TableSchema> {
+        let scope = self.event_scope(index);
+        let mut tables = event.derived_tables(&scope).unwrap_or_default();
+        let orders = (tables.iter()).filter(|one| event_of_derived(one.name.as_str()).is_some());
+        let guests = Vec::from_iter(orders.flat_map(|table| self.unowned_tables(table, index)));
+        tables.extend(guests);
+        tables
+    }
+
+    /// The stored tables that SQL with these words reads through derived tables and array tables.
+    /// Unlike [`Self::stored_table_names`], it binds nothing, so every release has the same result.
+    pub(super) fn tables_behind(&self, words: &BTreeSet<&str>) -> BTreeSet<&Name> {
+        let mut tables = BTreeSet::new();
+        if self.level < RELATED_TABLES_LEVEL {
+            return tables;
+        }
+        let events = words.iter().filter_map(|word| event_of_derived(word));
+        for event in events.filter_map(|name| self.business_events.get(name)?.current()) {
+            tables.extend(event.tables());
+        }
+        for table in self.current_tables().filter(|t| t.parent_array().is_some()) {
+            if words.contains(table.name.as_str()) || tables.contains(&table.name) {
+                tables.insert(&table.name);
+                tables.extend(table.parent.as_ref().map(|parent| &parent.table));
+            }
+        }
+        tables
+    }
+}
+
+impl ApplyDocuments {
+    /// Whether they have anything that needs [`RELATED_TABLES_LEVEL`].
+    pub(super) fn needs_related_tables_level(&self) -> bool {
+        let mut tables = self.tables.iter();
+        let tags = self.tags.iter().chain(&self.rederived_tags);
+        let expanded = tags.filter_map(|tag| tag.expanded_sql.as_deref());
+        let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '_';
+        let mut words = expanded.flat_map(|sql| sql.split(is_separator));
+        tables.any(|table| table.parent.is_some() || table.guests.is_some())
+            || (self.business_events.iter()).any(BusinessEvent::uses_related_tables)
+            || words.any(|word| event_of_derived(word).is_some())
+            || (self.metrics.iter()).any(|metric| metric.needs_related_tables_level())
+            || (self.views.iter()).any(|view| view.needs_related_tables_level())
+    }
+}

@@ -1,0 +1,171 @@
+//! Child tables and guests: how a table's rows belong to a parent row, or to no person (ADR 135).
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Column, ColumnType, Derivation, Name, TableSchema};
+use crate::id::Owners;
+
+/// The internal column of a stored child with its parent's time. It is the child's `time`, and is
+/// absent if the parent has none.
+pub const PARENT_TIME: &str = "_parent_time";
+
+/// The internal integer column of a stored child. In a copy it is the `_seq` of the first original,
+/// and otherwise null.
+pub const ARRIVAL: &str = "_arrival";
+
+/// The table whose rows a child table's rows belong to.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Parent {
+    /// Its name.
+    pub table: Name,
+    /// How a child row finds its parent row.
+    pub link: ParentLink,
+}
+
+/// How a child row finds its parent row.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ParentLink {
+    /// The child's columns that hold the parent's key, in the order of that key.
+    Key(Vec<Name>),
+    /// The parent's text column with a JSON array of objects. Each element is a child row.
+    Array(Name),
+}
+
+/// How a table keeps rows that name no person.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Guests {
+    /// The columns whose values the rows of one order share.
+    pub by: Vec<Name>,
+    /// The number of shards that store guests, which never changes. 0 until
+    /// [`crate::catalog::Catalog::inherit`] has set it.
+    pub shards: u16,
+}
+
+impl TableSchema {
+    /// The columns that hold the parent's key, if this is a stored child.
+    pub fn parent_key(&self) -> Option<&[Name]> {
+        match &self.parent.as_ref()?.link {
+            ParentLink::Key(columns) => Some(columns),
+            ParentLink::Array(_) => None,
+        }
+    }
+
+    /// The parent's column with the rows, if this is an array table.
+    pub fn parent_array(&self) -> Option<&Name> {
+        match &self.parent.as_ref()?.link {
+            ParentLink::Key(_) => None,
+            ParentLink::Array(column) => Some(column),
+        }
+    }
+
+    /// Whether the server fills the column: [`PARENT_TIME`] and [`ARRIVAL`] of a stored child.
+    pub fn is_internal_column(&self, name: &str) -> bool {
+        self.parent_key().is_some() && [PARENT_TIME, ARRIVAL].contains(&name)
+    }
+
+    /// The columns without the internal ones.
+    pub fn source_columns(&self) -> impl Iterator<Item = &Column> {
+        let columns = self.columns.iter();
+        columns.filter(|column| !self.is_internal_column(column.name.as_str()))
+    }
+
+    /// Makes the internal columns of a stored child its last ones, and sets its `time`.
+    /// `parent_time` is the type of the parent's time column. It is idempotent.
+    pub fn add_child_columns(&mut self, parent_time: Option<ColumnType>) {
+        let column = |name: &str, column_type| Column {
+            name: Name::new(name).expect("a valid name"),
+            column_type,
+        };
+        let time = parent_time.map(|column_type| column(PARENT_TIME, column_type));
+        self.columns
+            .retain(|column| ![PARENT_TIME, ARRIVAL].contains(&column.name.as_str()));
+        self.time = time.as_ref().map(|column| column.name.clone());
+        self.columns.extend(time);
+        self.columns.push(column(ARRIVAL, ColumnType::Int));
+    }
+
+    /// The type of the time column.
+    pub fn time_type(&self) -> Option<ColumnType> {
+        Some(self.column(self.time.as_ref()?.as_str())?.column_type)
+    }
+
+    /// Whether the column's values decide where rows are stored: a parent's key, or `guests.by`.
+    pub fn is_placement_column(&self, name: &Name) -> bool {
+        self.parent_key().is_some_and(|key| key.contains(name))
+            || self
+                .guests
+                .as_ref()
+                .is_some_and(|one| one.by.contains(name))
+    }
+
+    /// Itself, or the stored tables that it is derived from, each once. The first one has the rows
+    /// that the others are joined to. Reference tables are included.
+    pub fn stored_tables(&self) -> Vec<&Self> {
+        let mut stored: Vec<&Self> = Vec::new();
+        for table in self.stored_definitions() {
+            if stored.iter().all(|known| known.name != table.name) {
+                stored.push(table);
+            }
+        }
+        stored
+    }
+
+    /// Calls `change` for each stored table that it is or reads, except those of lookups. A table
+    /// that is read in several places is passed once for each.
+    pub fn change_stored(&mut self, change: &dyn Fn(&mut Self)) {
+        let Some(derivation) = &mut self.derivation else {
+            return change(self);
+        };
+        let mut plans = Vec::new();
+        match Arc::make_mut(derivation) {
+            Derivation::Unowned { table, .. } | Derivation::Elements { parent: table, .. } => {
+                table.change_stored(change);
+            }
+            Derivation::Lines(join) => {
+                plans.push(&mut join.orders);
+                plans.extend(join.lines.as_mut());
+            }
+            Derivation::Facts { rows, facts } => {
+                rows.change_stored(change);
+                plans.extend(facts.iter_mut().map(|one| &mut one.orders));
+            }
+        }
+        for source in plans.into_iter().flat_map(|plan| &mut plan.rows.sources) {
+            source.table.change_stored(change);
+        }
+    }
+
+    /// Every definition of a stored table that it is or reads. Unlike [`Self::stored_tables`], it
+    /// repeats a table, because the parent of an array has only some of its columns.
+    pub fn stored_definitions(&self) -> Vec<&Self> {
+        let Some(derivation) = &self.derivation else {
+            return vec![self];
+        };
+        let inputs = derivation.inputs().into_iter();
+        inputs.flat_map(Self::stored_definitions).collect()
+    }
+
+    /// The derived table with its guests' or its waiting rows. `None` for other owners, or if the
+    /// name would be too long.
+    pub fn unowned(&self, owners: Owners) -> Option<Self> {
+        let prefix = match owners {
+            Owners::Guests => Derivation::GUESTS_PREFIX,
+            Owners::Waiting => Derivation::WAITING_PREFIX,
+            Owners::People | Owners::All => return None,
+        };
+        let name = Name::new(&format!("{prefix}{}", self.name)).ok()?;
+        let table = self.clone();
+        let derivation = Derivation::Unowned { table, owners };
+        Some(self.derived(name, self.columns.clone(), derivation))
+    }
+
+    /// Moves a stored child's internal columns behind columns that were added after them.
+    pub(super) fn keep_internal_columns_last(&mut self) {
+        if self.parent_key().is_some() && self.column(ARRIVAL).is_some() {
+            self.add_child_columns(self.time_type());
+        }
+    }
+}

@@ -1,0 +1,170 @@
+//! Proposals with `total` and `lines`.
+
+use tagma_core::{
+    business_event::{EventSource, Refunds, SourceLines},
+    schema::{KeyScope, Parent, ParentLink, TableKind},
+    segment::Scalar,
+};
+
+use super::{Shop, TableRole, name, scalar, table_role};
+
+fn shop() -> Shop {
+    Shop {
+        supports_orders: true,
+        ..Shop::default()
+    }
+}
+
+impl Shop {
+    /// Adds the table `orders`, whose key is `order_id`.
+    fn with_parent(self, csv: &str) -> Self {
+        let mut shop = self.with("orders", csv);
+        let table = shop.tables.last_mut().unwrap();
+        table.kind = TableKind::Keyed;
+        table.key = vec![name("order_id")];
+        table.key_scope = Some(KeyScope::Table);
+        shop
+    }
+
+    /// Adds a child of the first table. Its first column is its key.
+    fn with_child(self, table: &str, csv: &str) -> Self {
+        let mut shop = self.with_kind(table, csv, true);
+        let parent = shop.tables[0].clone();
+        let child = shop.tables.last_mut().unwrap();
+        child.kind = TableKind::Keyed;
+        child.key_scope = Some(KeyScope::Table);
+        child.parent = Some(Parent {
+            table: parent.name.clone(),
+            link: ParentLink::Key(vec![name("order_id")]),
+        });
+        child.inherit_from(&parent);
+        shop
+    }
+}
+
+fn lines(source: &EventSource) -> &SourceLines {
+    source.lines.as_deref().unwrap()
+}
+
+fn line_property(source: &EventSource, wanted: &str) -> Option<Scalar> {
+    let mut properties = lines(source).properties.iter().cloned();
+    properties.find_map(|(name, value)| (name.as_str() == wanted).then_some(value))
+}
+
+#[test]
+fn a_child_with_prices_gives_lines_and_their_categories() {
+    let items = "item,order_id,product_id,unit_price,quantity,discount\n\
+                 1,1,11,14.00,12,0.00\n2,1,42,9.80,10,0.15";
+    let shop = shop()
+        .with_parent("id,at,order_id,freight\na,2026-01-01,1,32.38")
+        .with_child("details", items)
+        .with_kind("categories", "id,name\n1,Beverages\n2,Cereals", true)
+        .with("products", "product_id,category_id\n11,1\n42,2");
+    let role = table_role(&shop.saved(), &shop.tables[1]);
+    assert_eq!(role, Some(TableRole::Orders));
+    for tables in [&[][..], &["details"], &["orders", "details", "products"]] {
+        let (event, open) = shop.proposal(tables, &[]);
+        let source = &event.sources[0];
+        assert_eq!(open, "");
+        assert_eq!(event.sources.len(), 1);
+        assert_eq!(source.total, None);
+        assert_eq!(lines(source).table, Some(name("details")));
+        let amount = "unit_price * quantity * (1 - coalesce(discount, 0))";
+        assert_eq!(lines(source).amount, scalar(amount));
+        assert_eq!(lines(source).lookups[1].through, Some(name("products")));
+        let category = line_property(source, "categories_name");
+        assert_eq!(category, scalar("categories.name"));
+    }
+}
+
+#[test]
+fn payments_are_lines_unless_they_have_failed() {
+    let payments = "id,order_id,amount,status\n1,1,1000,success\n2,1,2000,failed";
+    let shop = shop()
+        .with_parent("user,at,order_id,status\na,2026-01-01,1,completed")
+        .with_child("payments", payments);
+    let (event, open) = shop.proposal(&[], &[]);
+    let found = lines(&event.sources[0]);
+    assert_eq!(open, "orders.line_status orders.cents");
+    assert_eq!(found.amount, scalar("amount"));
+    let filter = "status IS NULL OR status NOT IN ('failed')";
+    assert_eq!(found.filter, scalar(filter));
+    let (event, _) = shop.proposal(&[], &[("orders.cents", "yes")]);
+    assert_eq!(lines(&event.sources[0]).amount, scalar("amount * 0.01"));
+}
+
+#[test]
+fn the_amount_of_a_parent_is_its_total() {
+    let shop = shop()
+        .with_parent("id,at,order_id,amount\na,2026-01-01,1,35.00")
+        .with_child("items", "item,order_id,sku,price,qty\n1,1,mug,10.00,3");
+    let (event, open) = shop.proposal(&[], &[]);
+    let source = &event.sources[0];
+    assert_eq!(open, "");
+    assert_eq!(source.amount, None);
+    assert_eq!(source.total, scalar("amount"));
+    assert_eq!(lines(source).amount, scalar("price * qty"));
+}
+
+#[test]
+fn an_export_with_totals_keeps_its_products() {
+    for (table, total, amount, product) in [
+        (
+            "shopify",
+            "total",
+            "lineitem_price * lineitem_quantity",
+            "lineitem_name",
+        ),
+        (
+            "woocommerce",
+            "order_total_amount",
+            "item_cost * quantity_refund",
+            "item_name",
+        ),
+    ] {
+        let (event, _) = shop().with_export(table).proposal(&[], &[]);
+        let source = &event.sources[0];
+        assert_eq!(source.filter, None);
+        assert_eq!(source.total, scalar(total));
+        assert!(matches!(source.refunds, Some(Refunds::Column(_))));
+        assert_eq!(lines(source).amount, scalar(amount));
+        assert_eq!(line_property(source, product), scalar(product));
+    }
+}
+
+#[test]
+fn a_repeated_total_is_summed_only_on_request() {
+    let csv = "id,at,order_id,paid,refund,sku\n\
+               a,2026-01-01,o1,30.00,0.00,mug\na,2026-01-01,o1,30.00,5.00,plate";
+    let shop = shop().with("orders", csv);
+    let (event, open) = shop.proposal(&[], &[]);
+    let source = &event.sources[0];
+    assert_eq!(open, "orders.amount");
+    assert_eq!(source.amount, None);
+    assert_eq!(source.total, scalar("paid"));
+    assert_eq!(source.refunds, None);
+    assert_eq!(lines(source).refund, scalar("refund"));
+    let (event, _) = shop.proposal(&[], &[("orders.amount", "sum(paid)")]);
+    assert_eq!(event.sources[0].amount, scalar("paid"));
+    assert_eq!(event.sources[0].total, None);
+}
+
+#[test]
+fn an_order_event_counts_once_even_before_a_page_is_reloaded() {
+    let csv = "id,at,event,order_id,total,sku\n\
+               a,2026-01-01,Product Viewed,,,mug\n\
+               a,2026-01-01,Order Completed,o1,50.00,\n\
+               a,2026-01-02,refund,o1,20.00,";
+    let (event, _) = shop().with("log", csv).proposal(&[], &[]);
+    let source = &event.sources[0];
+    assert_eq!(source.filter, scalar("event = 'Order Completed'"));
+    assert_eq!(source.total, scalar("total"));
+    assert_eq!(source.lines, None);
+    let refunds = source.refund_table().unwrap();
+    assert_eq!(refunds.filter, scalar("event = 'refund'"));
+    assert_eq!(refunds.amount, scalar("total"));
+
+    let (event, _) = Shop::default().with("log", csv).proposal(&[], &[]);
+    assert!(!event.uses_related_tables());
+    assert_eq!(event.sources[0].amount, scalar("total"));
+}

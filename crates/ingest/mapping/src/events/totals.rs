@@ -1,0 +1,99 @@
+//! Makes a source describe orders, so that a total counts once however many rows repeat it.
+
+use tagma_core::{
+    business_event::{EventSource, Refunds, SourceLines, column},
+    error::ServiceResult as Result,
+    schema::Name,
+};
+
+use super::{
+    sample::Spread,
+    source::{SourceDraft, expression},
+    words::{self, is_code},
+};
+
+impl SourceDraft<'_, '_> {
+    /// Whether each chosen event of a log is a whole order with this total. A reloaded page sends
+    /// such an event again, even if no row of the sample shows it yet.
+    pub(super) fn is_order_event(&self, total: &Name) -> bool {
+        let sample = &self.sample;
+        let roles = [words::ITEM, words::PRODUCT_KEY];
+        let mut products = roles
+            .iter()
+            .flat_map(|one| one.columns(self.table, is_code));
+        self.selects_event
+            && !self.source.occurrence.is_empty()
+            && words::ORDER_TOTAL.fits(self.table, total)
+            && (sample.spread(total) == Spread::Repeated || sample.spreads(total).is_empty())
+            && products.all(|name| sample.filled(name, &sample.rows) == 0)
+    }
+
+    /// Whether only `total` or `lines` can give the right amount.
+    pub(super) fn needs_order_keys(&self) -> bool {
+        self.child.is_some() || (self.total.is_some() && self.total_line.is_none())
+    }
+
+    /// Whether the source gets `total` or `lines`. Otherwise a filter selects the line that has
+    /// the total: a condition or a negative amount may hold on that line only.
+    pub(super) fn has_order_keys(&self) -> bool {
+        let tests_lines =
+            !self.conditions.is_empty() || matches!(self.source.refunds, Some(Refunds::Where(_)));
+        self.needs_order_keys() || (self.total.is_some() && !tests_lines)
+    }
+
+    /// Whether the table has a row for each line, and the source's values come from one of them.
+    pub(super) fn reads_one_line(&self) -> bool {
+        let is_of_lines = self.total.is_some_and(|total| !self.is_order_event(total));
+        self.child.is_none() && (self.total_line.is_some() || is_of_lines)
+    }
+
+    pub(super) fn has_line_amount(&self) -> bool {
+        let lines = self.source.lines.as_ref();
+        lines.is_some_and(|lines| lines.amount.is_some())
+    }
+
+    /// Replaces the amount and the refund lines by what a source of orders has instead.
+    pub(super) fn use_total(&mut self) -> Result<()> {
+        if !self.has_order_keys() {
+            return Ok(());
+        }
+        if let Some(total) = self.total.filter(|_| self.reads_one_line()) {
+            self.add_own_lines(total)?;
+        }
+        self.total_line = None;
+        self.source.total = self.source.amount.take();
+        let Some(Refunds::Where(condition)) = self.source.refunds.clone() else {
+            return Ok(());
+        };
+        if self.selects_event {
+            self.conditions.remove(0);
+        }
+        self.conditions.extend(self.without_refunds.take());
+        let refunds = EventSource {
+            filter: Some(condition),
+            time: self.source.time.clone(),
+            occurrence: self.source.occurrence.clone(),
+            amount: self.source.total.clone(),
+            ..EventSource::new(self.table.name.clone())
+        };
+        let has_amount = refunds.amount.is_some();
+        self.source.refunds = has_amount.then(|| Refunds::Table(Box::new(refunds)));
+        Ok(())
+    }
+
+    /// Makes the table's rows the lines of its orders, if they have amounts or refunds.
+    fn add_own_lines(&mut self, total: &Name) -> Result<()> {
+        let lines = SourceLines {
+            amount: self.line_amount().as_deref().map(expression).transpose()?,
+            refund: self.line_refund(total).map(column),
+            ..SourceLines::default()
+        };
+        if lines.refund.is_some() {
+            self.source.refunds = None;
+        }
+        if lines.amount.is_some() || lines.refund.is_some() {
+            self.source.lines = Some(Box::new(lines));
+        }
+        Ok(())
+    }
+}

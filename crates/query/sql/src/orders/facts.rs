@@ -1,0 +1,194 @@
+//! Adds to each row what the same person's rows with the same key say about its order.
+//!
+//! The rows are indexed, and the other table is matched against them. Refunds are few, so that
+//! table's keys and conditions are mostly not evaluated.
+
+use std::sync::Arc;
+
+use arrow::array::{ArrayRef, BooleanArray, RecordBatch};
+use arrow::datatypes::DataType;
+use datafusion::common::Result;
+use tagma_core::Value;
+use tagma_core::schema::{Name, OrderFacts, TableSchema};
+use tagma_core::segment::{Node, NodeKind};
+
+use super::index::{KeyIndex, NO_MATCH, matched};
+use super::keys::KeyColumns;
+use super::operator::{Operator, OperatorBuilder, TableRequest, misfit};
+use super::window::Window;
+use crate::arrow_types::column_data_type;
+use crate::person_rows::{Numbers, PlanReader, mask_where};
+
+/// The rows of a table with their facts.
+pub(super) struct FactJoin {
+    rows: Operator,
+    /// Those of which a column is requested.
+    facts: Vec<Fact>,
+}
+
+struct Fact {
+    prefix: Name,
+    own_key: KeyColumns,
+    other_key: KeyColumns,
+    other: Operator,
+    reader: PlanReader,
+    counts: Node,
+    /// The type of the amount column, if it is requested.
+    amount_type: Option<DataType>,
+    /// `None` also if the plan has none.
+    amount: Option<Node>,
+}
+
+/// The facts of a window, by the position of the first row with each key.
+struct FactValues {
+    is_present: Vec<bool>,
+    counts: Vec<bool>,
+    /// Empty if no amount is computed.
+    sums: Vec<Option<i128>>,
+}
+
+impl FactJoin {
+    /// `table` is the derived table.
+    pub(super) async fn open(
+        builder: &mut OperatorBuilder,
+        table: &TableSchema,
+        rows: &TableSchema,
+        facts: &[OrderFacts],
+        mut request: TableRequest,
+    ) -> Result<Self> {
+        let mut opened = Vec::new();
+        for fact in facts {
+            let names = column_names(&fact.prefix);
+            if !request.names.iter().any(|name| names.contains(name)) {
+                continue;
+            }
+            let [_, _, amount] = &names;
+            let amount = table
+                .column(amount)
+                .filter(|_| request.names.contains(amount));
+            let amount_type = amount.map(|column| column_data_type(column.column_type));
+            let fact = Fact::open(builder, rows, fact, amount_type).await?;
+            request.names.retain(|name| !names.contains(name));
+            request.names.extend(fact.own_key.names());
+            opened.push(fact);
+        }
+        Ok(Self {
+            rows: builder.open(rows, request).await?,
+            facts: opened,
+        })
+    }
+
+    pub(super) fn rows(&self, window: &Window) -> Result<Vec<RecordBatch>> {
+        let mut batches = self.rows.rows(window)?;
+        if !batches.is_empty() {
+            for fact in &self.facts {
+                batches = fact.added_to(&batches, window)?;
+            }
+        }
+        Ok(batches)
+    }
+}
+
+fn column_names(prefix: &Name) -> [String; 3] {
+    let suffixes = [OrderFacts::PRESENT, OrderFacts::COUNTS, OrderFacts::AMOUNT];
+    suffixes.map(|suffix| format!("{prefix}{suffix}"))
+}
+
+impl Fact {
+    async fn open(
+        builder: &mut OperatorBuilder,
+        rows: &TableSchema,
+        fact: &OrderFacts,
+        amount_type: Option<DataType>,
+    ) -> Result<Self> {
+        let [counts, amount] = fact.orders.values.as_slice() else {
+            return Err(misfit(rows, "has a fact without its values"));
+        };
+        let reader = builder.reader(&fact.orders).await?;
+        let (own, others): (Vec<Name>, Vec<Name>) = fact.on.iter().cloned().unzip();
+        let other_key = KeyColumns::new(reader.table(), &others, rows, &own);
+        let request = TableRequest {
+            names: [reader.columns(), other_key.names()].concat(),
+            times: None,
+            filters: Vec::from_iter(reader.pruning()),
+        };
+        let other = builder.open(reader.table(), request).await?;
+        let has_amount = amount_type.is_some() && amount.kind != NodeKind::Literal(Value::Null);
+        Ok(Self {
+            prefix: fact.prefix.clone(),
+            own_key: KeyColumns::new(rows, &own, reader.table(), &others),
+            other_key,
+            other,
+            reader,
+            counts: counts.clone(),
+            amount_type,
+            amount: has_amount.then(|| amount.clone()),
+        })
+    }
+
+    fn added_to(&self, batches: &[RecordBatch], window: &Window) -> Result<Vec<RecordBatch>> {
+        let mut keys = Vec::with_capacity(batches.len());
+        for batch in batches {
+            keys.push(self.own_key.read(batch, None)?);
+        }
+        let index = KeyIndex::new(window, &keys);
+        let rows: usize = batches.iter().map(RecordBatch::num_rows).sum();
+        let values = self.values(&index, rows, window)?;
+        let [present, counts, amount] = column_names(&self.prefix);
+        let mut extended = Vec::with_capacity(batches.len());
+        for (batch, keys) in batches.iter().zip(&keys) {
+            let firsts = index.find(keys);
+            let flags = |flags: &[bool]| -> ArrayRef {
+                let is_set = |first: u32| first != NO_MATCH && flags[first as usize];
+                Arc::new(BooleanArray::new(
+                    mask_where(firsts.as_slice(), is_set),
+                    None,
+                ))
+            };
+            let mut columns: Vec<(&String, ArrayRef)> = Vec::new();
+            for (field, column) in batch.schema_ref().fields().iter().zip(batch.columns()) {
+                columns.push((field.name(), Arc::clone(column)));
+            }
+            columns.push((&present, flags(&values.is_present)));
+            columns.push((&counts, flags(&values.counts)));
+            if let Some(data_type) = &self.amount_type {
+                let sum = |first: &u32| values.sums.get(*first as usize).copied().flatten();
+                let sums = Numbers::of(firsts.iter().map(sum).collect())?;
+                columns.push((&amount, sums.column(data_type)?));
+            }
+            extended.push(RecordBatch::try_from_iter(columns)?);
+        }
+        Ok(extended)
+    }
+
+    /// `rows` is the number of positions in `index`.
+    fn values(&self, index: &KeyIndex<'_>, rows: usize, window: &Window) -> Result<FactValues> {
+        let mut values = FactValues {
+            is_present: vec![false; rows],
+            counts: vec![false; rows],
+            sums: vec![None; if self.amount.is_some() { rows } else { 0 }],
+        };
+        for batch in self.other.rows(window)? {
+            let firsts = index.find(&self.other_key.read(&batch, None)?);
+            let candidates = matched(&firsts);
+            if !candidates.has_true() {
+                continue;
+            }
+            let mut other = self.reader.read(&batch, candidates)?;
+            for row in other.selected.set_indices() {
+                values.is_present[firsts[row] as usize] = true;
+            }
+            other.selected = other.passing(&self.counts)?;
+            let amounts = self.amount.as_ref().map(|amount| other.numbers(amount));
+            let amounts = amounts.transpose()?;
+            for row in other.selected.set_indices() {
+                let first = firsts[row] as usize;
+                values.counts[first] = true;
+                if let Some(amounts) = &amounts {
+                    amounts.add_to(row, &mut values.sums[first])?;
+                }
+            }
+        }
+        Ok(values)
+    }
+}

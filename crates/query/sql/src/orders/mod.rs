@@ -1,0 +1,27 @@
+//! Computes the rows of derived tables from stored tables, inside a scan (ADR 135).
+//!
+//! ```text
+//! sections of all inputs ──▶ one window of people ──▶ index of its orders ──▶ batches of lines
+//! ```
+//!
+//! All inputs are read together, a window of consecutive `oneid`s at a time (`window`). Each
+//! derivation is a function of one window (`operator`), so memory does not grow with the tables. An
+//! order and its lines have one `oneid`, so keys are compared only within a person and never hashed
+//! (`index`). Must not decide which stored rows are visible: [`crate::tables`] does.
+
+mod columns;
+mod elements;
+mod facts;
+mod index;
+mod join;
+mod keys;
+mod operator;
+mod order_rows;
+mod scan;
+mod strays;
+#[cfg(test)]
+mod tests;
+mod window;
+
+pub(crate) use self::scan::{DerivedOrder, DerivedRead, derived_rows};
+pub(crate) use self::strays::stray_children;

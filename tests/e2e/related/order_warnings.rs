@@ -1,0 +1,129 @@
+//! Refunds are matched with their orders, and results warn of orders that would give wrong sales.
+
+use anyhow::Result;
+
+use super::shop::{EVENT, ITEMS, ORDERS, Shop, TABLES, expect_no_text, expect_text};
+
+/// The same orders as [`EVENT`], without their lines.
+const PLAIN_EVENT: &str = "
+business_event: purchase
+kind: purchase
+sources:
+  - table: orders
+    status: {value: state, counted: [paid], pending: [unpaid], cancelled: [closed]}
+    occurrence: order_id
+    amount: total
+";
+
+/// The columns of the tables `refunds` and `erp`.
+const HEADER: &str = "member,at,order_id,paid\n";
+
+const MISSING_ORDER: &str = "refunds of `orders` whose order is missing (1, amount 20";
+
+fn events_table(name: &str) -> String {
+    format!(
+        "table: {name}\nkind: events\ntime: at\nidentifiers: {{member: member}}\n\
+         columns: {{at: date, order_id: int, paid: int}}\n"
+    )
+}
+
+fn check_refunds(event: &str) -> Result<()> {
+    let refunds = "    refunds: {table: refunds, occurrence: order_id, amount: paid}\n";
+    let shop = Shop::start(&[
+        TABLES,
+        &events_table("refunds"),
+        &format!("{event}{refunds}"),
+    ])?;
+    shop.load_orders(ORDERS)?;
+    shop.load_items(ITEMS)?;
+    // Order 1 counts, order 4 is unpaid, and order 9 is missing.
+    let rows = "ann,2025-03-10,1,5\ncat,2025-03-10,4,7\nbob,2025-03-10,9,20\n";
+    shop.load("refunds", &format!("{HEADER}{rows}"))?;
+    assert_eq!(shop.totals("sales refunds net_sales")?, "175 25 150");
+    assert_eq!(
+        shop.sql("SELECT sum(net_amount) AS net FROM purchase")?,
+        "150"
+    );
+    shop.expect_warnings(&[MISSING_ORDER])?;
+
+    shop.load_orders("cat,4,2025-03-01,paid,south,7\n")?;
+    assert_eq!(shop.totals("sales refunds net_sales")?, "182 32 150");
+    // The missing order is older than the chart, and was closed.
+    shop.load_orders("bob,9,2024-06-01,closed,south,20\n")?;
+    assert_eq!(shop.totals("sales refunds net_sales")?, "182 12 170");
+    shop.expect_warnings(&[])?;
+
+    shop.load("refunds", &format!("{HEADER}ann,2025-03-11,2,-3\n"))?;
+    assert_eq!(shop.totals("refunds")?, "15");
+    shop.expect_warnings(&["both positive and negative refunds of `orders` (1,"])
+}
+
+#[test]
+fn a_refund_counts_unless_its_order_is_present_and_does_not() -> Result<()> {
+    check_refunds(PLAIN_EVENT)
+}
+
+#[test]
+fn refunds_are_matched_with_orders_that_have_lines() -> Result<()> {
+    check_refunds(EVENT)
+}
+
+#[test]
+fn an_order_in_two_sources_is_reported_until_one_yields() -> Result<()> {
+    let shop = Shop::filled()?;
+    let event = format!("{EVENT}  - table: erp\n    occurrence: order_id\n    amount: paid\n");
+    shop.apply(&[&events_table("erp"), &event])?;
+    // Only order 1 is shared: the shop's order 2 is Ann's.
+    let rows = "ann,2025-01-11,1,35\nbob,2025-02-01,2,6\nbob,2025-02-02,50,9\n";
+    shop.load("erp", &format!("{HEADER}{rows}"))?;
+    assert_eq!(shop.totals("sales orders")?, "225 6");
+    let shared = "counts orders twice that are in both `orders` and `erp` (1";
+    shop.expect_warnings(&[shared])?;
+    for command in [
+        ["sql", "SELECT count(*) AS n FROM purchase"],
+        ["count", "EXISTS (SELECT 1 FROM purchase)"],
+    ] {
+        expect_text(&shop.client.ask(&command)?["warnings"], shared)?;
+    }
+
+    shop.apply(&[&format!("{event}    yields_to: orders\n")])?;
+    assert_eq!(shop.totals("sales orders")?, "190 5");
+    assert_eq!(
+        shop.sales(&["--split=source"])?,
+        "all=190 orders=175 erp=15"
+    );
+    shop.expect_warnings(&[])?;
+
+    // The shop decides whether a shared order counts.
+    shop.load_orders("ann,1,2025-01-10,closed,north,35\n")?;
+    assert_eq!(shop.totals("sales orders")?, "155 4");
+    Ok(())
+}
+
+#[test]
+fn a_sum_that_ignores_the_status_points_to_the_event() -> Result<()> {
+    let shop = Shop::filled()?;
+    let warning = "includes rows that the event `purchase` does not count";
+    let all = shop
+        .client
+        .ask(&["sql", "SELECT sum(total) AS sales FROM orders"])?;
+    assert_eq!(all["rows"][0]["sales"], 182);
+    expect_text(&all["warnings"], warning)?;
+    let spenders = shop
+        .client
+        .ask(&["count", "(SELECT sum(total) FROM orders) > 5"])?;
+    assert_eq!(spenders["count"], 3);
+    expect_text(&spenders["warnings"], warning)?;
+    let tag = "tag: spent\nkind: int\n\
+               sql: SELECT oneid, sum(total) AS value FROM orders GROUP BY oneid";
+    expect_text(&shop.apply(&[tag])?, warning)?;
+    for sql in [
+        "SELECT sum(total) AS sales FROM orders WHERE state = 'paid'",
+        "SELECT sum(amount) AS sales FROM purchase",
+    ] {
+        let paid = shop.client.ask(&["sql", sql])?;
+        assert_eq!(paid["rows"][0]["sales"], 175, "{sql}");
+        expect_no_text(&paid, warning)?;
+    }
+    Ok(())
+}
