@@ -159,7 +159,8 @@ test.each(languages)(
     await user.upload(t("drop.choose"), nextOrders);
     expect(await user.actions()).toBeLessThanOrEqual(ACTIONS_MAX);
 
-    const all = [...orders.rows, ...added].filter(({ phone }) => phone);
+    // Orders without a phone number are kept as those of guests.
+    const all = [...orders.rows, ...added];
     expect(digits(await fact(user, t("report.total")))).toBe(all.length);
     const { tables } = await clientOf(server, CatalogService).listTables({});
     const table = tables.find(({ kind }) => kind === "keyed") ?? expect.unreachable();

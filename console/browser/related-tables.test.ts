@@ -55,7 +55,8 @@ test("orders, their lines and guests are loaded, defined, charted and selected",
   }
 
   await upload("orders.csv", ORDERS, { kind: "events", uses: { order_id: "key" } });
-  await choose(t("guests.field"), t("guests.keep", { column: "order_id" }));
+  const guests = page.getByRole("combobox", { name: t("guests.field"), exact: true });
+  expect(await guests.inputValue()).toBe(t("guests.keep", { column: "order_id" }));
   await click(t("load.start"));
   expect(await fact(tab, t("report.guests"))).toBe("1");
 

@@ -16,6 +16,8 @@ async function workbook(note: string): Promise<Buffer> {
     ["12345", "30", HOSTILE],
     ["", "40", note],
     ["19900000003", "many", note],
+    ["19900000004", "50", note],
+    ["19900000005", "60", note],
   ];
   const values = rows.map((row) => `(${row.map((cell) => `'${cell.replaceAll("'", "''")}'`)})`);
   const sql = `SELECT phone AS "手机号", DATE '2026-03-01' AS "日期", amount AS "金额", note AS "备注"
@@ -54,8 +56,8 @@ test.each(languages)("an Excel file is loaded and explained in 6 clicks (%s)", a
   await page.getByText(`${t("why.no_identifier")} 1`).waitFor();
   expect(await tab.clicks()).toBeLessThanOrEqual(6);
   const { loads } = await cli<{ loads: Record<string, number>[] }>("load", "list", "--table", name);
-  expect(loads).toMatchObject([{ rows: 2, rejected: 3 }]);
-  expect([await fact(tab, t("rowsWritten")), await fact(tab, t("rejected"))]).toEqual(["2", "3"]);
+  expect(loads).toMatchObject([{ rows: 4, rejected: 3 }]);
+  expect([await fact(tab, t("rowsWritten")), await fact(tab, t("rejected"))]).toEqual(["4", "3"]);
   expect(await tab.axe()).toEqual([]);
 
   await page.getByRole("button", { name: t("report.another") }).click();

@@ -55,6 +55,15 @@ const CHOSEN: Record<string, string[]> = {
   ],
 };
 
+/** Optional arguments that are added after a `match` has built one of several messages. */
+const ADDED_LATER: Record<string, string[]> = {
+  event_waiting_lines: ["amount"],
+  event_refund_without_order: ["amount"],
+  event_refund_of_uncounted_order: ["amount"],
+  event_repeated_refunds: ["amount"],
+  event_mixed_refund_signs: ["amount"],
+};
+
 export function usesIn(file: string, source: string): Use[] {
   const code = source.split(/^#\[cfg\(test\)\]\nmod \w+ \{/m)[0]?.replace(/^ *\/\/.*$/gm, "") ?? "";
   const starts = [...code.matchAll(/(?:(?<!\$crate::)\bmessage!|\bDiagnostic::(\w+))\(/g)];
@@ -72,6 +81,7 @@ export function usesIn(file: string, source: string): Use[] {
     const after = code.slice(end, next?.index).split(/^(?: {4})?\}$/m)[0] ?? "";
     const added = (pattern: RegExp) => [...after.matchAll(pattern)].map(([, name = ""]) => name);
     const named = preset?.required ?? rest.map((argument) => /^\w+/.exec(argument)?.[0] ?? "");
+    const optional = [...(preset?.optional ?? []), ...added(/\.with_optional\(\s*"(\w+)"/g)];
     const english = template
       .slice(1, -1)
       .replace(/\\\n */g, "")
@@ -81,7 +91,7 @@ export function usesIn(file: string, source: string): Use[] {
       file,
       english: method ? undefined : english,
       required: [...named, ...added(/\.with(?:_message)?\(\s*"(\w+)"/g)],
-      optional: [...(preset?.optional ?? []), ...added(/\.with_optional\(\s*"(\w+)"/g)],
+      optional: [...optional, ...(ADDED_LATER[id] ?? [])],
     }));
   });
 }

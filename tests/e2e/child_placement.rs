@@ -208,9 +208,7 @@ fn a_purge_keeps_the_children_that_were_moving_to_another_person() -> Result<()>
     Ok(())
 }
 
-#[test]
-fn children_follow_their_parents_through_a_re_resolution_and_a_restart() -> Result<()> {
-    const PARENT: &str = "identifier: member
+const PARENT: &str = "identifier: member
 priority: 1
 ---
 identifier: device
@@ -223,33 +221,40 @@ key_scope: table
 identifiers: {member: member, device: device}
 columns: {order_id: int, buyer: text}
 ";
-    const CHILD: &str = "table: items
+
+const CHILD: &str = "table: items
 key: [item_id]
 parent: {table: orders, on: {order_id: order_id}}
 columns: {item_id: int, order_id: int}
 ";
+
+/// Order 2 names the device that links Bob to Ann.
+const LINKED_ORDERS: &str =
+    "order_id,member,device,buyer\n1,ann,till,ann\n2,bob,till,bob\n3,cat,pad,cat\n";
+
+const BLOCKED_TILL: &str = "identifier: device\npriority: 2\nblocked: [till]\n";
+
+fn apply(server: &Server, text: &str) -> Result<Value> {
+    let file = write(server, "definitions.yaml", text)?;
+    server.client().ask(&["apply", "-f", &file])
+}
+
+fn load(server: &Server, table: &str, text: &str) -> Result<Value> {
+    let file = write(server, "rows.csv", text)?;
+    server.client().ask(&["load", &file, "--table", table])
+}
+
+#[test]
+fn children_follow_their_parents_through_a_re_resolution_and_a_restart() -> Result<()> {
     let mut server = Server::start_with(&["--shards", "2"])?;
-    let apply = |server: &Server, text: &str| {
-        let file = write(server, "definitions.yaml", text)?;
-        server.client().ask(&["apply", "-f", &file])
-    };
-    let load = |server: &Server, table: &str, text: &str| {
-        let file = write(server, "rows.csv", text)?;
-        server.client().ask(&["load", &file, "--table", table])
-    };
     apply(&server, PARENT)?;
-    // Order 2 names the device that links Bob to Ann.
-    let orders = "order_id,member,device,buyer\n1,ann,till,ann\n2,bob,till,bob\n3,cat,pad,cat\n";
-    load(&server, "orders", orders)?;
+    load(&server, "orders", LINKED_ORDERS)?;
     // The parent's key map has no places yet, so it is read again.
     apply(&server, CHILD)?;
     load(&server, "items", ITEMS)?;
     assert_eq!(server.client().count("TRUE")?, 2);
 
-    apply(
-        &server,
-        "identifier: device\npriority: 2\nblocked: [till]\n",
-    )?;
+    apply(&server, BLOCKED_TILL)?;
     server.client().ask(&["identity", "re-resolve"])?;
     assert_eq!(server.client().count("TRUE")?, 3);
     assert_eq!(owners(server.client())?, "1:ann 2:ann 3:bob 4:cat");
@@ -263,5 +268,21 @@ columns: {item_id: int, order_id: int}
         owners(server.client())?,
         "1:ann 2:ann 3:bob 4:cat 5:bob 6:bob 7:ann"
     );
+    Ok(())
+}
+
+#[test]
+fn the_first_children_get_the_places_that_a_re_resolution_gave_their_parents() -> Result<()> {
+    let server = Server::start_with(&["--shards", "2"])?;
+    let client = server.client();
+    apply(&server, &format!("{PARENT}---\n{CHILD}"))?;
+    load(&server, "orders", LINKED_ORDERS)?;
+    apply(&server, BLOCKED_TILL)?;
+    client.ask(&["identity", "re-resolve"])?;
+    // Bob's order was Ann's until now.
+    client.ask(&["privacy", "erase", "member:ann", "--yes"])?;
+    let loaded = load(&server, "items", ITEMS)?;
+    assert_eq!(loaded["loads"][0]["suppressed"], 2);
+    assert_eq!(owners(client)?, "3:bob 4:cat");
     Ok(())
 }

@@ -349,3 +349,21 @@ fn a_plan_tells_what_the_next_run_of_a_tag_does_to_segments_where_that_is_known(
     }
     Ok(())
 }
+
+#[test]
+fn hundreds_of_errors_are_reported_as_errors() -> Result<()> {
+    let server = Server::start()?;
+    let path = server.folder().join("segments.yaml");
+    let file = path.to_string_lossy();
+    // The first cannot be parsed, and the second names an unknown tag.
+    for expr in ["age >", "会员等级 = 1"] {
+        let segments = (0..600).map(|number| format!("segment: s{number}\nexpr: {expr}\n"));
+        fs::write(&path, Vec::from_iter(segments).join("---\n"))?;
+        for command in ["plan", "apply"] {
+            let refused = server.client().refused(&[command, "-f", &file])?;
+            assert_eq!(refused.kind, "invalid", "{command}: {refused:?}");
+            assert!(refused.message.lines().count() > 10, "{refused:?}");
+        }
+    }
+    Ok(())
+}

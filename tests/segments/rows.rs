@@ -64,6 +64,7 @@ pub(crate) fn schema(world: &World, name: &Name) -> Option<TableSchema> {
         parent: None,
         guests: None,
         derivation: None,
+        next_file: None,
     })
 }
 

@@ -72,6 +72,7 @@ pub(crate) fn orders() -> TableSchema {
         parent: None,
         guests: None,
         derivation: None,
+        next_file: None,
     }
 }
 

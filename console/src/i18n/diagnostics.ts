@@ -17,12 +17,14 @@ export const english: Texts = {
   skipped_title: "skipped the rows above the header: {rows}",
   skipped_to_header: "skipped the rows above the header in row {row}",
   skipped_footer: "skipped a footer that starts `{start}`[ ({rows} rows)]",
+  skipped_descriptions: "skipped a row of descriptions below the header: `{labels}`",
   skipped_units: "skipped a row of units below the header: `{units}`",
   joined_header: "joined [rows {first} and {last}|two rows] into one header",
   read_json_array: "read the elements of `{key}` as rows, and ignored any keys beside it",
   merged_amounts: "column `{column}` has merged cells: each counts once, in its first row",
   column_note: "column `{column}` {note}",
   date_order: "has dates in the order {order}",
+  short_years: "has two-digit years, which stand for {years}: `{value}` is {date}",
   formatted_numbers: "has formatted numbers{currency}{mark:omit}",
   needs_read_option:
     "is read as text because of `{value}` in row {row}: set its date order, decimal mark or null values{advice:omit}",
@@ -50,6 +52,8 @@ export const FORMATS: Record<string, (value: string) => string> = {
   age: (age) => age.replace("d", " 天").replace("h", " 小时").replace("s", " 秒"),
   number: (digits) => (/^\d+$/.test(digits) ? BigInt(digits).toLocaleString("zh-CN") : digits),
   list: (items) => items.replaceAll(", ", "、"),
+  // Names in backticks, without the first and the last backtick.
+  names: (names) => names.replaceAll("`, `", "”、“"),
   objects: (objects) => objects.split(", ").map(named).join("、"),
   kind: term(KINDS),
   key: term(KEYS),

@@ -126,6 +126,21 @@ test("nested messages are translated, and one without an ID keeps its English", 
   expect(translate("zh", create(DiagnosticSchema, { id: "constructor" }))).toBeUndefined();
 });
 
+test.each([
+  "event_waiting_lines",
+  "event_refund_without_order",
+  "event_refund_of_uncounted_order",
+  "event_mixed_refund_signs",
+])("%s shows the amount of its rows, if they have one", (id) => {
+  const text = (more: Record<string, string>) => {
+    const given = { event: "purchase", source: "orders", rows: "2", ...more };
+    return translate("zh", create(DiagnosticSchema, { id, arguments: given }));
+  };
+  expect(text({ amount: "400.50" })).toContain("（金额 400.50）");
+  expect(text({})).toContain("2 行");
+  expect(text({})).not.toContain("金额");
+});
+
 test("an English note has no command-line flag", () => {
   const note = create(DiagnosticSchema, { id: "read_as_encoding", arguments: { name: "gb18030" } });
   expect(translate("en", note)).toBe("read as gb18030");

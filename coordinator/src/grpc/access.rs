@@ -8,6 +8,7 @@ use tagma_core::{
     access::{Grant, Permission},
     catalog::accounts::{TokenKind, User, check_account_name},
 };
+use tagma_proto::messages_to_wire;
 use tagma_proto::pb::access::v1::{
     self as pb,
     access_service_server::{AccessService, AccessServiceServer},
@@ -165,11 +166,18 @@ impl AccessService for Accounts {
                 request_id(request.request_id),
             );
             let grant = grant_patch(request.grant.unwrap_or_default());
+            let scope = grant.scope.clone().unwrap_or_default();
             let created = self
                 .service
                 .create_user(caller, &request.name, password, &grant, id);
             let user = Some(user(created.await.map_err(status)?));
-            Ok(pb::CreateUserResponse { user })
+            let warnings = self.service.scope_warnings(caller, &scope).await;
+            let (warnings, warning_details) = messages_to_wire(&warnings);
+            Ok(pb::CreateUserResponse {
+                user,
+                warnings,
+                warning_details,
+            })
         };
         let response = self.forwarder.led(request, here).await?;
         note_user(caller, response.get_ref().user.as_ref());
@@ -186,6 +194,7 @@ impl AccessService for Accounts {
             caller.note("password_reset", true);
         }
         let here = |request: pb::UpdateUserRequest| async move {
+            let scope = request.scope.clone().unwrap_or_default();
             let patch = UserPatch {
                 grant: GrantPatch {
                     role: request.role,
@@ -200,7 +209,13 @@ impl AccessService for Accounts {
             let id = request_id(request.request_id);
             let updated = self.service.update_user(caller, &request.name, patch, id);
             let user = Some(user(updated.await.map_err(status)?));
-            Ok(pb::UpdateUserResponse { user })
+            let warnings = self.service.scope_warnings(caller, &scope).await;
+            let (warnings, warning_details) = messages_to_wire(&warnings);
+            Ok(pb::UpdateUserResponse {
+                user,
+                warnings,
+                warning_details,
+            })
         };
         let response = self.forwarder.led(request, here).await?;
         note_user(caller, response.get_ref().user.as_ref());
@@ -244,13 +259,22 @@ impl AccessService for Accounts {
         let here = |request: pb::CreateTokenRequest| async move {
             let seconds = request.lifetime_seconds;
             let lifetime = (seconds > 0).then(|| Duration::from_secs(seconds));
+            let scope = request.grant.as_ref().map(|grant| grant.scope.clone());
+            let scope = scope.unwrap_or_default();
             let grant = request.grant.map(grant_patch);
             let (name, trusted) = (&request.name, request.trusted);
             let issued = self
                 .service
                 .create_token(caller, name, grant, lifetime, trusted);
             let (secret, token) = issued_token(issued.await.map_err(status)?);
-            Ok(pb::CreateTokenResponse { secret, token })
+            let warnings = self.service.scope_warnings(caller, &scope).await;
+            let (warnings, warning_details) = messages_to_wire(&warnings);
+            Ok(pb::CreateTokenResponse {
+                secret,
+                token,
+                warnings,
+                warning_details,
+            })
         };
         let response = self.forwarder.led(request, here).await?;
         note_token(caller, response.get_ref().token.as_ref());

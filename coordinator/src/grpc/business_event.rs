@@ -128,26 +128,9 @@ impl BusinessEventService for BusinessEvents {
         request: Request<pb::ReviewLoadRequest>,
     ) -> Result<Response<pb::ReviewLoadResponse>, Status> {
         let context = self.context.acting_for(caller(&request)?);
-        let request = request.into_inner();
-        let table = parse_name(&request.table)?;
-        let loads = Vec::from_iter(request.loads.into_iter().map(ProducerId));
-        let at_least = request.at_least.map(LogIndex);
-        let review = business_events::review_load(
-            &context,
-            &table,
-            &loads,
-            request.removes_values,
-            at_least,
-        )
-        .await;
-        let review = review.map_err(status)?;
-        let (warnings, warning_details) = messages_to_wire(&review.warnings);
-        Ok(Response::new(pb::ReviewLoadResponse {
-            warnings,
-            warning_details,
-            events: review.events.into_iter().map(String::from).collect(),
-            proposed_role: review.role.map_or("", TableRole::name).to_owned(),
-        }))
+        // The leader stores the table's problems.
+        let here = |request| review_load_here(&context, request);
+        self.forwarder.on_leader(request, here).await
     }
 
     async fn delete_business_event(
@@ -167,6 +150,26 @@ impl BusinessEventService for BusinessEvents {
         let here = |request| delete_metric_here(&context, request);
         self.forwarder.led(request, here).await
     }
+}
+
+async fn review_load_here(
+    context: &Context,
+    request: pb::ReviewLoadRequest,
+) -> Result<pb::ReviewLoadResponse, Status> {
+    let table = parse_name(&request.table)?;
+    let loads = Vec::from_iter(request.loads.into_iter().map(ProducerId));
+    let at_least = request.at_least.map(LogIndex);
+    let review =
+        business_events::review_load(context, &table, &loads, request.removes_values, at_least)
+            .await;
+    let review = review.map_err(status)?;
+    let (warnings, warning_details) = messages_to_wire(&review.warnings);
+    Ok(pb::ReviewLoadResponse {
+        warnings,
+        warning_details,
+        events: review.events.into_iter().map(String::from).collect(),
+        proposed_role: review.role.map_or("", TableRole::name).to_owned(),
+    })
 }
 
 async fn delete_event_here(
@@ -216,7 +219,7 @@ fn edits(choices: Vec<pb::StatusChoice>, confirm: bool) -> Result<EventEdits, St
     Ok(EventEdits { statuses, confirm })
 }
 
-fn detail(message: &Message) -> Option<Diagnostic> {
+pub(super) fn detail(message: &Message) -> Option<Diagnostic> {
     (!message.diagnostic.is_empty()).then(|| diagnostic_to_wire(&message.diagnostic))
 }
 
@@ -354,7 +357,7 @@ fn preview(preview: EventPreview) -> pb::BusinessEventPreview {
     }
 }
 
-fn question(question: Question) -> pb::ProposalQuestion {
+pub(super) fn question(question: Question) -> pb::ProposalQuestion {
     let option = |(value, text): (String, Message)| pb::ProposalOption {
         value,
         text_detail: detail(&text),

@@ -180,15 +180,16 @@ impl CatalogService for Catalog {
         self.forwarder.check_cluster(request.metadata())?;
         let for_writing = request.into_inner().for_writing;
         let tables = service.tables(for_writing).await.map_err(status)?;
-        let deleted = if for_writing {
-            service.deleted_tables().map_err(status)?
-        } else {
-            Vec::new()
-        };
-        Ok(Response::new(ListTablesResponse {
+        let mut response = ListTablesResponse {
             tables: tables.iter().map(table).collect(),
-            deleted_tables: deleted.iter().map(table).collect(),
-        }))
+            ..ListTablesResponse::default()
+        };
+        if for_writing {
+            let deleted = service.deleted_tables().map_err(status)?;
+            response.deleted_tables = deleted.iter().map(table).collect();
+            response.row_key_secret = service.row_key_secret().map_err(status)?;
+        }
+        Ok(Response::new(response))
     }
 
     async fn count_rows(
@@ -249,8 +250,9 @@ impl CatalogService for Catalog {
         request: Request<ListIdentifierTypesRequest>,
     ) -> Result<Response<ListIdentifierTypesResponse>, Status> {
         let service = self.service.of(&request)?;
-        let types = service.identifier_types().map_err(status)?;
-        let types = types.into_iter().map(|declared| IdentifierType {
+        let all = service.identifier_types().map_err(status)?;
+        let types = all.iter().cloned().map(|declared| IdentifierType {
+            unique_documents: service.unique_documents(&declared, &all),
             name: declared.name.to_string(),
             normalize: declared.normalize.name().to_owned(),
             region: declared.region.unwrap_or_default(),
@@ -576,5 +578,7 @@ fn table(declared: &DeclaredTable) -> Table {
         parent,
         guests_by: guests.map(|guests| names(&guests.by)).unwrap_or_default(),
         has_guests: declared.has_guests,
+        next_file: (table.next_file.as_ref().map_or("", |one| one.name())).to_owned(),
+        range_scope: table.range_scope().iter().map(Name::to_string).collect(),
     }
 }

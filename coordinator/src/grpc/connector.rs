@@ -10,7 +10,10 @@ use tagma_proto::pb::ingest::v1::{
 };
 use tonic::service::Routes;
 
-use super::leader_calls::{LeaderCalls, served_by_leader};
+use super::{
+    import::sample_database,
+    leader_calls::{LeaderCalls, served_by_leader},
+};
 use crate::{
     clock::now_micros,
     error::Result,
@@ -28,6 +31,7 @@ served_by_leader! { ConnectorService;
     list_connectors(pb::ListConnectorsRequest) => list_connectors;
     save_connector(pb::SaveConnectorRequest) => save_connector;
     test_connector(pb::TestConnectorRequest) => test_connector;
+    sample_database(pb::SampleDatabaseRequest) => sample_database;
     control_connector(pb::ControlConnectorRequest) => control_connector;
     delete_connector(pb::DeleteConnectorRequest) => delete_connector;
 }

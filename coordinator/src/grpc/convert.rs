@@ -4,7 +4,7 @@ use tagma_client::Failure;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, ShardId, TagVersion, Value,
     catalog::{RequestId, codec},
-    event_notice::{EventNotice, ExcludedLines, OrderProblem},
+    event_notice::{EventNotice, ExcludedLines, OrderProblem, TableProblem},
     schema::Name,
     segment::Warning,
 };
@@ -68,6 +68,19 @@ pub(super) fn event_notice_to_wire(notice: &EventNotice) -> pb::common::v1::Even
         warnings: warning_texts(&warnings),
         warning_details: warning_details(&warnings),
         order_problems: notice.order_problems.iter().map(problem).collect(),
+        table_problems: Vec::from_iter(notice.table_problems.iter().map(table_problem_to_wire)),
+    }
+}
+
+/// A problem of a table, with its message.
+pub(super) fn table_problem_to_wire(problem: &TableProblem) -> pb::common::v1::TableProblem {
+    pb::common::v1::TableProblem {
+        table: problem.table.to_string(),
+        id: problem.id.clone(),
+        kind: problem.kind.clone(),
+        load: problem.load.unwrap_or(0),
+        message: problem.message.text.clone(),
+        detail: Some(tagma_proto::diagnostic_to_wire(&problem.message.diagnostic)),
     }
 }
 

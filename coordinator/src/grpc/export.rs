@@ -108,13 +108,17 @@ impl ExportService for Exports {
         query.as_text = false;
         let request = Request::from_parts(metadata, extensions, query);
         let mut messages = self.sql.query(request).await?.into_inner();
-        let head = messages.try_next().await?.unwrap_or_default();
+        let mut head = messages.try_next().await?.unwrap_or_default();
         let log_index = head.log_index;
+        let mut warnings = std::mem::take(&mut head.warnings);
+        let mut warning_details = std::mem::take(&mut head.warning_details);
         let rows = stream::iter([Ok(head)]).chain(messages);
         let rows = rows.map_ok(|message| message.rows_ipc);
         let parts = write(download, rows.boxed()).map_ok(move |data| {
             let FileName { name, content_type } = std::mem::take(&mut name);
             ExportQueryResponse {
+                warnings: std::mem::take(&mut warnings),
+                warning_details: std::mem::take(&mut warning_details),
                 file_name: name,
                 content_type,
                 data,

@@ -255,6 +255,33 @@ impl IdentityService for Identity {
         }))
     }
 
+    async fn list_shared(
+        &self,
+        request: Request<pb::ListSharedRequest>,
+    ) -> Result<Response<pb::ListSharedResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let segments = self.segments.of(&request)?;
+        let request = request.into_inner();
+        let index = segments.read_index(None).await.map_err(status)?;
+        let limit = (request.limit > 0).then_some(request.limit);
+        let listing = service.shared_identifiers(request.offset, limit, index);
+        let page = listing.await.map_err(status)?;
+        let mut identifiers = Vec::new();
+        for (one, others) in page.identifiers {
+            identifiers.push(pb::SharedIdentifier {
+                r#type: one.identifier_type,
+                value: one.value,
+                oneid: one.owner.get(),
+                other_oneids: others.into_iter().map(OneId::get).collect(),
+            });
+        }
+        Ok(Response::new(pb::ListSharedResponse {
+            identifiers,
+            total: page.total,
+            log_index: index.0,
+        }))
+    }
+
     async fn explain(
         &self,
         request: Request<ExplainRequest>,

@@ -23,6 +23,7 @@ mod forward;
 mod guard;
 mod history;
 mod identity;
+mod import;
 mod ingest;
 mod insight;
 mod integrity;

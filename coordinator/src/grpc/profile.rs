@@ -13,7 +13,9 @@ use tagma_proto::pb::segment::v1::SegmentProblem;
 use tonic::{Request, Response, Status};
 
 use super::{
-    convert::{invalid, non_empty, read_request, request_id, status},
+    convert::{
+        invalid, non_empty, read_request, request_id, status, warning_details, warning_texts,
+    },
     forward::Forwarder,
     guard::PerCaller,
     identity::{identifier, merge},
@@ -97,6 +99,8 @@ impl ProfileService for Profiles {
         Ok(Response::new(pb::LookupResponse {
             people: people.collect(),
             tag_kinds: found.kinds.iter().map(ToString::to_string).collect(),
+            warnings: warning_texts(&found.warnings),
+            warning_details: warning_details(&found.warnings),
             log_index: found.index.0,
             as_of_unix_us: found.as_of.0,
         }))
@@ -355,6 +359,8 @@ fn profile_to_wire(profile: Profile) -> ProfileResponse {
         template: profile.template.map(template),
         problems,
         problem_details,
+        warnings: warning_texts(&profile.warnings),
+        warning_details: warning_details(&profile.warnings),
         log_index: profile.index.0,
         as_of_unix_us: profile.as_of.0,
     }

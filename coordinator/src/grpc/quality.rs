@@ -1,29 +1,41 @@
 //! `QualityService` over gRPC, and profiles of files on the wire.
 
+mod load_effect;
+mod range_keys;
+mod table_problems;
+
 use tagma_core::{
     quality::{self, Reason},
     schema::{ColumnType, Name},
 };
 use tagma_proto::pb::ingest::v1::{
-    ColumnProfile, Drift, FileProfile, FrequentValue, IdentifierCoverage, ListQualityRequest,
-    ListQualityResponse, LoadQuality, RefusedRows, quality_service_server::QualityService,
+    self as pb, ColumnProfile, Drift, FileProfile, FrequentValue, IdentifierCoverage,
+    ListQualityRequest, ListQualityResponse, LoadQuality, RefusedRows,
+    quality_service_server::QualityService,
 };
 use tonic::{Request, Response, Status};
 
 use super::{
-    convert::{invalid, status},
-    guard::PerCaller,
+    convert::{invalid, status, table_problem_to_wire},
+    forward::Forwarder,
+    guard::{PerCaller, caller},
 };
-use crate::service::{self, EvaluatedLoad};
+use crate::service::{self, Context, EvaluatedLoad};
 
 /// The service on the wire.
 pub(super) struct Quality {
     service: PerCaller<service::QualityService>,
+    context: Context,
+    forwarder: Forwarder,
 }
 
 impl Quality {
-    pub(super) fn new(service: PerCaller<service::QualityService>) -> Self {
-        Self { service }
+    pub(super) fn new(context: &Context) -> Self {
+        Self {
+            service: PerCaller::new(context, service::QualityService::new),
+            context: context.clone(),
+            forwarder: Forwarder::new(context),
+        }
     }
 }
 
@@ -34,18 +46,48 @@ impl QualityService for Quality {
         request: Request<ListQualityRequest>,
     ) -> Result<Response<ListQualityResponse>, Status> {
         let service = self.service.of(&request)?;
+        let context = self.context.acting_for(caller(&request)?);
         let table = request.into_inner().table;
         let loads = service.list(&table).await.map_err(status)?;
         let loads = loads.into_iter().map(judged).collect();
         let warnings = service.warnings(&table).await;
         let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
         let proposed_sensitive = service.proposed_sensitive(&table).await;
+        let problems = service::list_problems(&context, &table).await;
         Ok(Response::new(ListQualityResponse {
             loads,
             warnings,
             proposed_sensitive,
             warning_details,
+            problems: problems.iter().map(table_problem_to_wire).collect(),
         }))
+    }
+
+    async fn settle_problem(
+        &self,
+        request: Request<pb::SettleProblemRequest>,
+    ) -> Result<Response<pb::SettleProblemResponse>, Status> {
+        let context = self.context.acting_for(caller(&request)?);
+        let here = |request| table_problems::settle_problem(&context, request);
+        self.forwarder.led(request, here).await
+    }
+
+    async fn list_range_keys(
+        &self,
+        request: Request<pb::ListRangeKeysRequest>,
+    ) -> Result<Response<pb::ListRangeKeysResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let response = range_keys::list_range_keys(&service, request.into_inner()).await;
+        response.map(Response::new)
+    }
+
+    async fn get_load_effect(
+        &self,
+        request: Request<pb::GetLoadEffectRequest>,
+    ) -> Result<Response<pb::GetLoadEffectResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let response = load_effect::get_load_effect(&service, request.into_inner()).await;
+        response.map(Response::new)
     }
 }
 

@@ -136,7 +136,6 @@ fn add_queries(routes: Routes, context: &Context) -> Routes {
 
 /// The services that manage rows, definitions and the cluster.
 fn add_management(routes: Routes, context: &Context) -> Routes {
-    let quality = PerCaller::new(context, service::QualityService::new);
     let ingest = IngestServiceServer::new(Ingest::new(context))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
@@ -148,7 +147,7 @@ fn add_management(routes: Routes, context: &Context) -> Routes {
         .add_service(
             DeadLetterServiceServer::new(letters).max_encoding_message_size(MESSAGE_BYTES_MAX),
         )
-        .add_service(QualityServiceServer::new(Quality::new(quality)))
+        .add_service(QualityServiceServer::new(Quality::new(context)))
         .add_service(
             CatalogServiceServer::new(catalog).max_decoding_message_size(MESSAGE_BYTES_MAX),
         )

@@ -1,6 +1,6 @@
 //! ScheduledExportService. The leader serves every call, because it runs the exports.
 
-use tagma_core::document::ToDocument;
+use tagma_core::{document::ToDocument, segment::Warning};
 use tagma_exports::{Export, Failure, Snapshot};
 use tagma_proto::pb::export::v1::{
     self as pb,
@@ -8,7 +8,10 @@ use tagma_proto::pb::export::v1::{
 };
 use tonic::service::Routes;
 
-use super::leader_calls::{LeaderCalls, served_by_leader};
+use super::{
+    convert::{warning_details, warning_texts},
+    leader_calls::{LeaderCalls, served_by_leader},
+};
 use crate::{
     clock::now_micros,
     error::Result,
@@ -33,8 +36,11 @@ async fn list_exports(
     _request: pb::ListScheduledExportsRequest,
 ) -> Result<pb::ListScheduledExportsResponse> {
     let visible = snapshots::list(context).await?;
-    let exports = visible.exports.iter();
-    let exports = exports.map(|one| message(context, &visible, one)).collect();
+    let mut exports = Vec::new();
+    for export in &visible.exports {
+        let warnings = visible.warnings(context, export).await;
+        exports.push(message(context, &visible, export, &warnings));
+    }
     Ok(pb::ListScheduledExportsResponse { exports })
 }
 
@@ -54,7 +60,12 @@ async fn delete_export(
     Ok(pb::DeleteScheduledExportResponse { log_index: index.0 })
 }
 
-fn message(context: &Context, visible: &VisibleExports, export: &Export) -> pb::ScheduledExport {
+fn message(
+    context: &Context,
+    visible: &VisibleExports,
+    export: &Export,
+    warnings: &[Warning],
+) -> pb::ScheduledExport {
     let (state, definition) = (&export.state, export.definition());
     let document = definition.map(ToDocument::to_document);
     let max_age = definition.map_or(0, |definition| definition.max_age.micros());
@@ -97,5 +108,7 @@ fn message(context: &Context, visible: &VisibleExports, export: &Export) -> pb::
         last_error: state.failure.as_ref().map(error),
         expiry_error: state.expiry_failure.as_ref().map(error),
         finished_request: state.finished_request,
+        warnings: warning_texts(warnings),
+        warning_details: warning_details(warnings),
     }
 }

@@ -16,8 +16,8 @@ use tagma_proto::{
         CancelUploadRequest, CancelUploadResponse, CreateUploadRequest, CreateUploadResponse,
         DeleteUploadRequest, DeleteUploadResponse, GetUploadRequest, GetUploadResponse,
         LoadUploadRequest, LoadUploadResponse, PreviewUploadRequest, PreviewUploadResponse,
-        PutUploadPartRequest, PutUploadPartResponse, UploadTarget, WriteListFromUploadRequest,
-        WriteListFromUploadResponse,
+        ProposeImportRequest, ProposeImportResponse, PutUploadPartRequest, PutUploadPartResponse,
+        UploadTarget, WriteListFromUploadRequest, WriteListFromUploadResponse,
         upload_service_client::UploadServiceClient,
         upload_service_server::{UploadService, UploadServiceServer},
     },
@@ -28,6 +28,7 @@ use super::{
     convert::{failure_status, status},
     forward::{Forwarder, forwarded, relayed},
     guard::{caller, for_upload_job, note_subject},
+    import::propose_import,
     public_routes,
 };
 use crate::service::{Caller, Context};
@@ -167,6 +168,15 @@ impl UploadService for UploadCalls {
         }));
         preview.catalogue_key = catalogue_key(&columns).unwrap_or_default().to_owned();
         Ok(Response::new(preview))
+    }
+
+    async fn propose_import(
+        &self,
+        request: Request<ProposeImportRequest>,
+    ) -> Result<Response<ProposeImportResponse>, Status> {
+        let context = self.context.acting_for(caller(&request)?);
+        let proposal = propose_import(&context, request.into_inner()).await;
+        Ok(Response::new(proposal.map_err(status)?))
     }
 
     async fn load_upload(

@@ -2,8 +2,7 @@
 //!
 //! An area imports only from earlier areas, as the tidy rule `service-area` checks. The base, which
 //! alone adds methods to [`Context`], is `authn`, `area_states`, `context`, `staging` and `authz`.
-//! `xtask/src/tidy/rules/service_areas.rs` has the order of the others.
-//! Of the re-exports below, the areas themselves use only `Context`.
+//! The rule's `service_areas.rs` orders the others. Areas use no re-export except `Context`.
 
 pub(crate) mod access;
 mod approval;
@@ -44,12 +43,10 @@ pub(crate) use self::catalog::table_contents::{RowSummary, TableDescription};
 pub(crate) use self::catalog::{authorize_running_edit, changes, documents, policy, tag_preview};
 pub(crate) use self::catalog::{drafts::Drafts, metric_effects::MetricEffect};
 pub(crate) use self::catalog::{segment_draft::SegmentDraft, table_deletion::DeletionProgress};
-pub(crate) use self::cluster::auto_join::relay_targets;
-pub(crate) use self::cluster::backup::BackupService;
-pub(crate) use self::cluster::coordinators::*;
 pub(crate) use self::cluster::forward::{Leader, LeaderService};
 pub(crate) use self::cluster::status::{COORDINATOR, ClusterService, NodeStatus, ShardStatus};
 pub(crate) use self::cluster::{added_shards, registry::*, sickness::Sickness};
+pub(crate) use self::cluster::{auto_join::relay_targets, backup::BackupService, coordinators::*};
 pub(crate) use self::cluster::{erasure_log, integrity, jobs, log_purge, mixed_people, repair};
 pub(crate) use self::context::{Components, Context};
 pub(crate) use self::host::NodeHost;
@@ -64,14 +61,14 @@ pub(crate) use self::identity::{history_scan::*, separations::complete_unmerges}
 pub(crate) use self::identity::{merge_waiters::MergeWaiters, reresolve::*};
 pub(crate) use self::identity::{search::LookupOutcome, shared_values::SplitProgress};
 pub(crate) use self::ingest::dead_letters::{DeadLetter, DeadLetterFilter, DeadLetterService};
-pub(crate) use self::ingest::erased_children::erase_children;
-pub(crate) use self::ingest::loads::*;
+pub(crate) use self::ingest::load_effect::{EffectSubject, LoadFigure};
 pub(crate) use self::ingest::quality::{EvaluatedLoad, QualityService};
-pub(crate) use self::ingest::undo::UndoProgress;
+pub(crate) use self::ingest::range_keys::{DateRange, RangePosition};
+pub(crate) use self::ingest::table_check::{check_written_tables, list_problems, settle_problems};
+pub(crate) use self::ingest::{erased_children::erase_children, loads::*, undo::UndoProgress};
 pub(crate) use self::read::active_queries::{ActiveQueries, QueryId};
-pub(crate) use self::read::sql::{CATALOG, SCHEMA, SqlQuery, SqlRows, SqlService};
-pub(crate) use self::read::sql::{POSTGRES, ParameterType, ScalarType, declare_postgres};
-pub(crate) use self::read::sql::{from_ipc, to_ipc};
+pub(crate) use self::read::sql::{CATALOG, POSTGRES, SCHEMA, SqlQuery, SqlRows, SqlService};
+pub(crate) use self::read::sql::{ParameterType, ScalarType, declare_postgres, from_ipc, to_ipc};
 pub(crate) use self::read::{freshness::prepare_tag_graph, point::ReadRequest};
 pub(crate) use self::segment::changes::{Moment, Moved, SegmentAt};
 pub(crate) use self::segment::lists::{ListChange, ListService, NamedList};

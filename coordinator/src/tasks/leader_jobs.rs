@@ -12,7 +12,10 @@ use super::{
 };
 use crate::{
     identity::Checkpoints,
-    service::{Context, archive, complete_unmerges, retention::settings::move_cutoffs},
+    service::{
+        Context, archive, check_written_tables, complete_unmerges,
+        retention::settings::move_cutoffs,
+    },
     settings::Settings,
 };
 
@@ -115,6 +118,9 @@ pub(crate) fn leader_jobs(
         LeaderJob::periodic("trends", 15 * MINUTE, periodic::record_trends)
             .starting_late()
             .with_backoff(MINUTE, 15 * MINUTE),
+        LeaderJob::periodic("table_checks", 10 * MINUTE, check_written_tables)
+            .starting_late()
+            .with_backoff(MINUTE, 10 * MINUTE),
     ];
     jobs.extend(cluster_jobs(settings.worker_warmup));
     jobs.extend(essential.map(LeaderJob::essential));

@@ -89,12 +89,14 @@ pub(super) async fn run(job: &Job) {
     }
 }
 
-/// The child tables that have rows, by parent.
+/// The child tables that can need a round, by parent. An empty one needs it once origins have been
+/// rewritten, because its first rows take their places from the parent's key map.
 fn families(catalog: &Catalog) -> BTreeMap<&Name, Vec<RelatedTables<'_>>> {
     let mut families: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for tables in related_tables(catalog) {
         let parent = tables.parent;
-        if catalog.rows_of(&tables.child.name).rows > 0 {
+        let has_rows = catalog.rows_of(&tables.child.name).rows > 0;
+        if has_rows || catalog.origins_changed > LogIndex::ZERO {
             families.entry(&parent.name).or_default().push(tables);
         }
     }

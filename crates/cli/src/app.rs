@@ -23,6 +23,7 @@ use crate::{
         event::{self, EventVerb, metric::MetricVerb},
         export::{self, ExportVerb},
         identity::{self, IdentityVerb},
+        import::{self, ImportArgs},
         init,
         insight::{self, InsightVerb},
         list::{self, ListVerb},
@@ -102,6 +103,7 @@ enum Command {
     Coordinator(Box<serve::coordinator::CoordinatorArgs>),
     Worker(Box<serve::worker::WorkerArgs>),
     Init(init::InitArgs),
+    Import(Box<ImportArgs>),
     Load(Box<LoadArgs>),
     #[command(subcommand)]
     Stream(StreamVerb),
@@ -176,7 +178,7 @@ impl Command {
 
     fn stops_in_order(&self) -> bool {
         let is_load = matches!(self, Self::Load(args) if args.verb.is_none());
-        is_load || self.is_stream()
+        is_load || matches!(self, Self::Import(_)) || self.is_stream()
     }
 
     fn is_stream(&self) -> bool {
@@ -307,6 +309,7 @@ async fn asked_to_stop(command: &Command) {
 
 fn last_words(command: &Command) -> String {
     let words = match command {
+        Command::Import(_) => "interrupted: run the same command again to complete the import",
         Command::Load(args) if args.verb.is_none() => {
             "interrupted: run the same command again to resume the load"
         }
@@ -384,6 +387,7 @@ async fn execute(
         Command::Up(args) => serve::up::run(args, console).await,
         Command::Coordinator(args) => serve::coordinator::run(args, console).await,
         Command::Worker(args) => serve::worker::run(args, console).await,
+        Command::Import(args) => Box::pin(import::run(args, &line, console, stop)).await,
         Command::Load(args) => match &args.verb {
             Some(LoadVerb::List(args)) => load::list::run(args, &line, console).await,
             Some(LoadVerb::Undo(args)) => load::undo::run(args, &line, console).await,
@@ -456,6 +460,7 @@ async fn run_table(
         TableVerb::Rename(args) => table::rename::run(args, connection, console).await,
         TableVerb::Convert(args) => table::convert::run(args, connection, console).await,
         TableVerb::Widen(args) => table::widen::run(args, connection, console).await,
+        TableVerb::Settle(args) => table::settle::run(args, connection, console).await,
         TableVerb::Delete(args) => table::delete::run(args, connection, console).await,
     }
 }

@@ -6,7 +6,7 @@ const GROUPS: [(&str, &str); 9] = [
     ("Starter", "up init demo login logout whoami completion"),
     (
         "Data",
-        "load stream connector table dead-letter identity export",
+        "import load stream connector table dead-letter identity export",
     ),
     (
         "Definition",

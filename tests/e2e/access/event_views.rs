@@ -268,3 +268,24 @@ fn notices_report_the_excluded_lines_of_every_source_after_each_load() -> Result
     expected[4] = "1 row of `sales` (amount 5) with the unclassified status 'new'";
     check("sales", &["ann,4,2,paid,30,2026-01-02"], &expected)
 }
+
+#[test]
+fn the_effect_of_a_load_has_totals_only_for_a_caller_who_may_count() -> Result<()> {
+    let store = Store::empty(&[])?;
+    let definitions = store.file("all.yaml", TWO_SOURCES)?;
+    store.admin.ask(&["apply", "-f", &definitions])?;
+    let loader = store.session(&["--role", "service", "--deny", "count"])?;
+    let all = ["rows", "people", "sales", "orders", "merges", "rejected"];
+    for (session, who, expected) in [(&store.admin, "ann", &all[..]), (&loader, "bob", &all[5..])] {
+        let text = format!("who,at,sold,code,paid\n{who},2026-01-02,2026-01-02,1,10\n");
+        let file = store.file("tills.csv", &text)?;
+        let dry_run = ["load", &file, "--table", "tills", "--dry-run"];
+        for command in [&dry_run[..], &dry_run[..4]] {
+            let result = session.ask(command)?;
+            let figures = result["effect"].as_array().into_iter().flatten();
+            let names = Vec::from_iter(figures.filter_map(|figure| figure["name"].as_str()));
+            assert_eq!(names, expected, "{command:?}");
+        }
+    }
+    Ok(())
+}

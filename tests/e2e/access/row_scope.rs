@@ -305,3 +305,30 @@ async fn scoped_results_equal_the_intersection() -> Result<()> {
     }
     check_side_channels(&store)
 }
+
+#[test]
+fn a_scope_on_a_tag_that_runs_only_on_request_warns() -> Result<()> {
+    const DEFINITIONS: &str = "
+identifier: member
+---
+{table: members, kind: attributes, identifiers: {member: id}, columns: {store: text, city: text}}
+---
+{tag: store, kind: category, source: members.store}
+---
+{tag: city, kind: category, source: members.city, refresh: on_load}
+---
+{segment: north, expr: store = 'north'}
+";
+    let store = Store::empty(&[])?;
+    let file = store.file("all.yaml", DEFINITIONS)?;
+    store.admin.ask(&["apply", "-f", &file])?;
+    let warnings = |name: &str, scope: &str| -> Result<Value> {
+        let create = ["token", "create", name, "--role=marketer", "--scope", scope];
+        Ok(store.admin.ask(&create)?["warnings"].take())
+    };
+    let warning = "the row scope reads tag `store`, which runs only on request, so a person who \
+                   leaves the scope stays visible until then: set `refresh: on_load`";
+    assert_eq!(warnings("north", "segment('north')")?, json!([warning]));
+    assert_eq!(warnings("paris", "city = 'Paris'")?, Value::Null);
+    Ok(())
+}

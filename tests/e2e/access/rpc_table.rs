@@ -49,7 +49,7 @@ Cluster | operate | | AddCoordinator RemoveCoordinator DrainWorker RemoveWorker
 Cluster | operate | | SetReplication SetTimezone SkipEntry Scale FinalizeUpgrade
 Integrity | operate backup | | VerifyObjects RestoreObject RepairObject
 Connector | load | ListConnectors | ControlConnector
-Connector | manage_connectors | | SaveConnector TestConnector DeleteConnector
+Connector | manage_connectors | | SaveConnector TestConnector SampleDatabase DeleteConnector
 Coupon | deliver | ListCouponPools | CreateCouponPool AddCoupons SetCouponExpiry ReleaseCoupons
 Coupon | deliver | | SetCouponValue
 Coupon | deliver | | DeleteCouponPool
@@ -76,7 +76,7 @@ History | count | Trend Transitions Paths |
 History | define | | RecordTrends
 Identity | lookup | Resolve FindPeople Explain |
 Identity | edit_identity | ListQuarantined | Merge Unmerge Lift Unbind Release Reresolve
-Identity | edit_identity | | RepairSeparations
+Identity | edit_identity | ListShared | RepairSeparations
 Ingest | load | ListLoads ListProducers | OpenLoad CloseLoad OpenProducer Write Stream
 Ingest | load | | AwaitMerges UndoLoad ReplaceTable
 Insight | count | Distribution Tgi Compare Funnel Retention SuggestValues |
@@ -107,6 +107,7 @@ Profile | browse | ListTemplates |
 Profile | define | | DeleteTemplate
 Project | browse | GetProject |
 Quality | browse | ListQuality |
+Quality | load | | SettleProblem ListRangeKeys GetLoadEffect
 Query | operate | ListQueries | CancelQuery
 Retention | browse | GetRetention |
 Retention | privacy | | SetRetention
@@ -128,7 +129,7 @@ TagHealth | browse | GetLineage ExportLineage |
 TagHealth | define | | CheckHealth
 Task | tasks | ListTasks | CompleteTask RevealTaskPhone
 Upload | browse load/upload/define_segments | | CreateUpload
-Upload | browse | | PutUploadPart PreviewUpload GetUpload DeleteUpload
+Upload | browse | | PutUploadPart PreviewUpload ProposeImport GetUpload DeleteUpload
 Upload | browse load/upload | | LoadUpload CancelUpload
 Upload | define_segments | | WriteListFromUpload
 ";

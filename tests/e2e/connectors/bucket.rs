@@ -88,6 +88,59 @@ fn each_object_is_loaded_once_and_errors_are_shown() -> Result<()> {
 }
 
 #[test]
+fn an_object_or_file_that_has_lost_a_column_is_held() -> Result<()> {
+    let (project, bucket) = (Project::new()?, BucketServer::start("exports")?);
+    fs::create_dir_all(bucket.file("exports/in"))?;
+    let [hosts, secrets] = project.flags();
+    let server = Server::start_with(&[&hosts, &secrets])?;
+    let client = server.client();
+    let table = "table: sales\nkind: keyed\nkey: [id]\nkey_scope: table\nadd_columns: true\n\
+                 identifiers: {card: card}\ncolumns: {id: int, n: int, unused: text}\n";
+    let connector = document(&project, &bucket)?.replace("clicks", "sales");
+    let text = format!("{table}---\n{connector}");
+    put(&bucket, "a.csv", "card,id,n\nc1,1,1\nc2,2,2\n")?;
+    client.ask(&["apply", "-f", &project.documents(&text)?])?;
+    assert_eq!(client.ask(&RUN)?["rows"], 2);
+
+    put(&bucket, "b.csv", "card,id\nc1,1\n")?;
+    fails(client, &RUN, "no longer has `n`, so its rows are held")?;
+    check_rows(client, "sales", 2)?;
+    let accepted = project.documents(&format!("{text}  exclude: [n]\n"))?;
+    client.ask(&["apply", "-f", &accepted])?;
+    assert_eq!(client.ask(&RUN)?["rows"], 3);
+
+    let renamed = project.file("renamed.csv", "card,id,total\nc1,1,1\nc3,3,3\n")?;
+    let load = ["load", &renamed, "--table", "sales"];
+    fails(client, &load, "--rename total=n")?;
+    client.refused(&["sql", "SELECT total FROM sales"])?;
+    client.ask(&[&load[..], &["--rename", "total=n"]].concat())?;
+    check_rows(client, "sales", 3)
+}
+
+#[test]
+fn an_older_range_is_held_until_its_deletions_are_allowed() -> Result<()> {
+    let (project, bucket) = (Project::new()?, BucketServer::start("exports")?);
+    fs::create_dir_all(bucket.file("exports/in"))?;
+    let [hosts, secrets] = project.flags();
+    let server = Server::start_with(&[&hosts, &secrets])?;
+    let client = server.client();
+    let table = "table: sales\nkind: keyed\nkey: [n]\nkey_scope: table\ntime: sold_on\n\
+                 identifiers: {card: card}\ncolumns: {n: int, sold_on: date}\nnext_file: range\n";
+    let connector = document(&project, &bucket)?.replace("clicks", "sales");
+    let text = format!("{table}---\n{connector}");
+    let evening = "card,n,sold_on\nc1,1,2026-03-01\nc2,2,2026-03-01\n";
+    put(&bucket, "a.csv", evening)?;
+    client.ask(&["apply", "-f", &project.documents(&text)?])?;
+    client.ask(&RUN)?;
+
+    put(&bucket, "b.csv", "card,n,sold_on\nc1,1,2026-03-01\n")?;
+    fails(client, &RUN, "looks like an older export")?;
+    check_rows(client, "sales", 2)?;
+    client.ask(&[&RUN[..], &["--allow-deletions"]].concat())?;
+    check_rows(client, "sales", 1)
+}
+
+#[test]
 fn the_newest_dump_replaces_the_table() -> Result<()> {
     let (project, bucket) = (Project::new()?, BucketServer::start("exports")?);
     fs::create_dir_all(bucket.file("exports/in"))?;

@@ -276,3 +276,43 @@ fn an_integer_cursor_reads_an_overlap_of_rows() -> Result<()> {
         Ok(())
     })
 }
+
+#[test]
+fn a_renamed_column_holds_the_connector_until_it_is_mapped_or_excluded() -> Result<()> {
+    Shop::with_each_database(&|shop| {
+        shop.execute(SOURCE)?;
+        let table = TABLE.replace("id: int", "id: int, note: text");
+        let apply = |settings: &str| {
+            let connector = shop.connector("orders", &format!("cursor: at, {settings}"));
+            shop.apply(&format!("{table}{KEYED}add_columns: true\n{connector}"))
+        };
+        apply("query: orders")?;
+        check(shop, &[], "10:1 20:2 30:3", 3)?;
+        // Only another writer fills `note`, which the source never had.
+        let rows = "id,customer,amount,at,note\n60,cat,6,2025-01-01,gift\n";
+        let file = shop.file("other.csv", rows)?;
+        shop.client.ask(&["load", &file, "--table", "orders"])?;
+        check(shop, &[], "10:1 20:2 30:3 60:6", 3)?;
+
+        shop.execute(
+            "ALTER TABLE orders RENAME COLUMN amount TO total;
+             UPDATE orders SET total = 9, at = '2025-01-02' WHERE id = 10",
+        )?;
+        let held = "no longer has `amount` (probably renamed: amount → total)";
+        fails(shop, &COMPARE[..3], held)?;
+        fails(shop, &COMPARE, "select `total AS amount`")?;
+        let amounts = || shop.lines("SELECT concat(id, ':', amount) AS line FROM orders");
+        assert_eq!(amounts()?, ["10:1", "20:2", "30:3", "60:6"]);
+        shop.client.refused(&["sql", "SELECT total FROM orders"])?;
+
+        apply("query: 'SELECT id, customer, total AS amount, at FROM orders'")?;
+        shop.run(&["orders"])?;
+        assert_eq!(amounts()?, ["10:9", "20:2", "30:3", "60:6"]);
+        apply("query: 'SELECT id, customer, at FROM orders'")?;
+        fails(shop, &COMPARE[..3], "adding `amount` to its `exclude`")?;
+        apply("query: 'SELECT id, customer, at FROM orders', exclude: [amount]")?;
+        shop.run(&["orders"])?;
+        assert_eq!(amounts()?[0], "10:", "the loss is accepted");
+        Ok(())
+    })
+}

@@ -60,6 +60,9 @@ fn a_query_is_loaded_once_with_its_types() -> Result<()> {
     let password = [("MYSQL_PWD", "secret")];
     let again = loader.load(&url.replace(":secret", ""), "moved", &password)?;
     ensure!(again["already_loaded"] == true, "{again}");
+    database.run("RENAME TABLE moved TO `order`")?;
+    let keyword = loader.load(&url, "order", &[])?;
+    ensure!(keyword["already_loaded"] == true, "{keyword}");
     // The last row wins, whether or not a column is converted.
     for (columns, order, last) in [
         ("", "DESC", 101),

@@ -102,6 +102,35 @@ fn settings_of_a_database_change_no_row_and_keep_their_meaning_for_the_query() -
 }
 
 #[test]
+fn a_table_name_can_be_a_keyword_or_have_capitals() -> Result<()> {
+    let Some(postgres) = Postgres::start()? else {
+        println!("skipped: needs {NEEDS}");
+        return Ok(());
+    };
+    // Each name in `CREATE TABLE` and in `--query`. The nth table has n rows.
+    let tables = [
+        (r#""order""#, "order"),
+        (r#""user""#, "user"),
+        (r#""Member""#, "public.Member"),
+        ("shops", "Shops"),
+        (r#""Shops""#, r#""Shops""#),
+        (r#""Order Details""#, r#""Order Details""#),
+    ];
+    for (rows, (created, _)) in (1..).zip(tables) {
+        postgres.run(&format!(
+            "CREATE TABLE {created} AS SELECT 'p' || n AS phone, now() AS paid_at \
+             FROM generate_series(1, {rows}) AS n"
+        ))?;
+    }
+    let server = Server::start()?;
+    for (rows, (_, name)) in (1_u64..).zip(tables) {
+        let loaded = load(server.client(), &postgres, name)?;
+        ensure!(loaded["rows"] == rows, "{name}: {loaded}");
+    }
+    Ok(())
+}
+
+#[test]
 fn an_answer_without_rows_is_no_load() -> Result<()> {
     let Some(postgres) = Postgres::start()? else {
         println!("skipped: needs {NEEDS}");

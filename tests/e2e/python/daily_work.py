@@ -246,6 +246,45 @@ def load_versions_and_read_sets(client: tagma.Client, directory: Path) -> None:
     assert [one.tags["names"] for one in found] == [["x;y"], ["w", "z"], None], found
 
 
+def load_lines_and_guests(client: tagma.Client, directory: Path) -> None:
+    sales = directory / "sales.csv"
+    sales.write_text("sale_id,card,day\n1,a,2026-01-02\n2,,2026-01-02\n")
+    report = client.load(
+        sales,
+        "sales",
+        create=True,
+        kind="keyed",
+        ids={"card": "card"},
+        time="day",
+        key=["sale_id"],
+        key_scope="table",
+        guests_by=["sale_id"],
+    )
+    assert (report.rows, report.guests, report.rejected) == (2, 1, 0), report
+
+    lines = directory / "lines.csv"
+    lines.write_text("line_id,sale,quantity\n1,1,2\n2,2,3\n3,3,5\n4,3,7\n")
+    with raises(TypeError, "not one string"):
+        client.load(lines, "sale_lines", create=True, parent="sales", parent_columns="sale")
+    with warns("2 rows of `sale_lines` are waiting"):
+        client.load(
+            lines,
+            "sale_lines",
+            create=True,
+            key=["line_id"],
+            parent="sales",
+            parent_columns=["sale=sale_id"],
+        )
+    sold = "SELECT sum(quantity) AS n FROM sale_lines"
+    assert client.sql(sold)["n"][0] == 5
+    with warns("3 rows of `sale_lines` are waiting"):
+        pushed = client.push("sale_lines", pd.DataFrame([{"line_id": 5, "sale": 3, "quantity": 1}]))
+    assert pushed.waiting == 3, pushed
+    late = pd.DataFrame([{"sale_id": 3, "card": "b", "day": datetime.date(2026, 1, 3)}])
+    assert client.push("sales", late).waiting == 0
+    assert client.sql(sold)["n"][0] == 18
+
+
 def query_with_parameters(client: tagma.Client, directory: Path) -> None:
     noon = datetime.datetime.fromisoformat("2026-01-02T12:00:00.000001+08:00")
     for value in [True, -7, 0.1, Decimal("1.50"), "it's a \\ or a ?", noon.date(), noon]:
@@ -362,6 +401,7 @@ def main(endpoint: str, directory: str, part: str) -> None:
         resume_stored_positions(client)
         push_computed_values(client)
         load_versions_and_read_sets(client, Path(directory))
+        load_lines_and_guests(client, Path(directory))
 
 
 if __name__ == "__main__":

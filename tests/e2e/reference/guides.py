@@ -30,6 +30,7 @@ PAGES = {
     "docs/guides/coupons.md": ".",
     "docs/guides/delivery-policy.md": ".",
     "docs/guides/exports.md": ".",
+    "docs/guides/import.md": "docs/examples",
     "docs/guides/insights.md": ".",
     "docs/guides/lineage.md": ".",
     "docs/guides/links.md": ".",

@@ -95,6 +95,18 @@ fn a_reloaded_order_counts_once_on_its_first_day() -> Result<()> {
 }
 
 #[test]
+fn a_refund_that_a_log_repeats_is_reported() -> Result<()> {
+    let refunds = "{table: pages, where: action = 'refunded', occurrence: order_id, amount: total}";
+    let shop = start(&format!("{PAGE_EVENT}    refunds: {refunds}\n"))?;
+    let header = "member,at,action,order_id,total,products\n";
+    let rows = "bob,2025-02-05,refunded,2,30,\nbob,2025-02-06,refunded,2,20,\n";
+    shop.load("pages", &format!("{header}{rows}"))?;
+    shop.expect_warnings(&[])?;
+    shop.load("pages", &format!("{header}bob,2025-02-07,refunded,2,20,\n"))?;
+    shop.expect_warnings(&["repeat the order and amount of another (1, amount 20"])
+}
+
+#[test]
 fn an_array_is_a_table_and_gives_an_order_its_lines() -> Result<()> {
     let shop = start(&format!("{PAGE_EVENT}{ARRAY_LINES}"))?;
     let elements = "SELECT sku AS item, p.position, count(*) AS repeats, \

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 
-use super::shop::{EVENT, ITEMS, ORDERS, Shop, TABLES, expect_no_text, expect_text};
+use super::shop::{EVENT, ITEMS, ORDERS, Shop, TABLES, expect_no_text, expect_text, tables_with};
 
 /// The same orders as [`EVENT`], without their lines.
 const PLAIN_EVENT: &str = "
@@ -66,6 +66,43 @@ fn a_refund_counts_unless_its_order_is_present_and_does_not() -> Result<()> {
 #[test]
 fn refunds_are_matched_with_orders_that_have_lines() -> Result<()> {
     check_refunds(EVENT)
+}
+
+#[test]
+fn the_refunds_of_guests_are_checked_like_those_of_people() -> Result<()> {
+    let guests = "guests: {by: order_id}";
+    let refunds = "    refunds: {table: refunds, occurrence: order_id, amount: paid}\n";
+    let shop = Shop::start(&[
+        &tables_with(guests),
+        &format!("{}{guests}\n", events_table("refunds")),
+        &format!("{PLAIN_EVENT}{refunds}"),
+    ])?;
+    shop.load_orders(",5,2025-02-12,paid,north,25\n")?;
+    let rows = ",2025-03-10,5,4\n,2025-03-10,9,20\n";
+    shop.load("refunds", &format!("{HEADER}{rows}"))?;
+    assert_eq!(shop.totals("sales refunds")?, "25 24");
+    shop.expect_warnings(&[MISSING_ORDER])?;
+
+    shop.load_orders(",9,2025-02-13,paid,north,20\n")?;
+    shop.load("refunds", &format!("{HEADER},2025-03-11,5,-3\n"))?;
+    shop.expect_warnings(&["both positive and negative refunds of `orders` (1,"])
+}
+
+#[test]
+fn line_refunds_of_both_signs_are_reported_if_their_orders_count() -> Result<()> {
+    let tables = TABLES.replace("price: int", "price: int, returned: int");
+    let event = EVENT.replace("amount: price", "amount: price, refund: returned");
+    let shop = Shop::start(&[&tables, &event])?;
+    shop.load_orders(ORDERS)?;
+    // Order 4 is unpaid.
+    let items = "item_id,order_id,sku,price,returned\n\
+                 1,1,tea,10,10\n2,1,cup,20,5\n5,4,tea,7,-7\n";
+    shop.load("items", items)?;
+    shop.expect_warnings(&[])?;
+
+    shop.load_orders("cat,4,2025-03-01,paid,south,7\n")?;
+    assert_eq!(shop.totals("refunds")?, "22");
+    shop.expect_warnings(&["both positive and negative refunds of `orders` (1, amount -7"])
 }
 
 #[test]

@@ -120,6 +120,18 @@ fn a_dropped_order_keeps_its_lines_out_of_a_table_that_is_declared_later() -> Re
 }
 
 #[test]
+fn an_erasure_keeps_lines_out_of_a_table_that_is_declared_later() -> Result<()> {
+    let (orders, _) = TABLES.split_once("---\ntable: items").expect("two tables");
+    let shop = Shop::start(&[orders])?;
+    shop.load_orders(ORDERS)?;
+    shop.run("privacy erase member:ann --yes --purge")?;
+    shop.apply(&[TABLES])?;
+    assert_eq!(shop.load_items(ITEMS)?["suppressed"], 3);
+    assert_eq!(shop.items()?, "4, 5");
+    expect_no_text(&shop.run("table show items")?, "waiting for a row")
+}
+
+#[test]
 fn lines_expire_with_their_order() -> Result<()> {
     let shop = Shop::start(&[TABLES, EVENT])?;
     let ago = |days: u64| Utc::now().date_naive() - Days::new(days);

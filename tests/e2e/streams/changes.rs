@@ -298,3 +298,73 @@ fn a_running_stream_fills_a_column_that_is_added_to_its_table() -> Result<()> {
     process.stop()?;
     Ok(())
 }
+
+#[test]
+fn a_stream_counts_the_lines_that_wait_for_their_orders() -> Result<()> {
+    let server = Server::start()?;
+    let client = server.client();
+    let documents = format!(
+        "table: orders\n{KEYED}key_scope: table\ncolumns: {{card: text, id: int}}\n---\n\
+         table: items\nkey: [id]\nparent: {{table: orders, on: [order_id]}}\n\
+         columns: {{id: int, order_id: int}}\n"
+    );
+    apply(&server, &documents)?;
+    let waiting = |rows: u64| {
+        let items =
+            json!({"table": "items", "parent": "orders", "rows": rows, "of_deleted_parents": 0});
+        json!([items])
+    };
+    let items = KafkaDouble::start("items", 1)?;
+    for (id, order_id) in [(1, 1), (2, 1), (3, 2)] {
+        items.publish(KafkaRecord::new(json!({"id": id, "order_id": order_id})));
+    }
+    let report = items.stream(client, "--table=items")?;
+    assert_eq!(report["waiting"], waiting(3), "{report}");
+    let shown = client.ask(&["table", "show", "items"])?;
+    assert_says(&shown, "3 rows waiting");
+
+    let orders = KafkaDouble::start("orders", 1)?;
+    orders.publish(KafkaRecord::new(json!({"id": 1, "card": "a"})));
+    let report = orders.stream(client, "--table=orders")?;
+    assert_eq!(report["waiting"], waiting(1), "{report}");
+    let counted = client.ask(&["sql", "SELECT count(*) AS n FROM items"])?;
+    assert_eq!(counted["rows"][0]["n"], 2);
+
+    orders.publish(KafkaRecord::new(json!({"id": 2, "card": "b"})));
+    let report = orders.stream(client, "--table=orders")?;
+    assert_eq!(report["rows"], 1, "{report}");
+    assert!(report["waiting"].is_null(), "{report}");
+    Ok(())
+}
+
+#[test]
+fn a_renamed_column_stops_every_start_of_a_stream_until_it_is_accepted() -> Result<()> {
+    let server = Server::start()?;
+    let (client, broker) = (server.client(), KafkaDouble::start("orders", 1)?);
+    let columns = "add_columns: true\ncolumns: {card: text, id: int, amount: int, unused: text}";
+    apply(
+        &server,
+        &format!("table: orders\n{KEYED}key_scope: table\n{columns}\n"),
+    )?;
+    let send = |op: &str, after: Value| broker.send(0, change("orders", op, Value::Null, after));
+    let read = |flags: &str| {
+        broker.stream(
+            client,
+            &format!("--table=orders --envelope=debezium{flags}"),
+        )
+    };
+    send("c", json!({"id": 1, "card": "a", "amount": 10}));
+    send("c", json!({"id": 2, "card": "b", "amount": 20}));
+    assert_eq!(read("")?["rows"], 2);
+
+    send("u", json!({"id": 1, "card": "a", "total": 11}));
+    let held = "offset 2: the source no longer has `amount` (probably renamed: amount → total)";
+    assert_says(&read("")?, held);
+    assert_says(&read("")?, held);
+    has_rows(client, "orders", &["id", "amount"], &["a 1 10", "b 2 20"])?;
+
+    assert_eq!(read(" --allow-missing-columns")?["rows"], 1);
+    send("u", json!({"id": 2, "card": "b", "total": 21}));
+    assert_eq!(read("")?["rows"], 1);
+    has_rows(client, "orders", &["id", "amount"], &["a 1 -", "b 2 -"])
+}

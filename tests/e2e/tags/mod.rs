@@ -9,5 +9,6 @@ mod refresh;
 mod schedule;
 mod shop;
 mod skip;
+mod stale_readers;
 
 pub(crate) use shop::files;

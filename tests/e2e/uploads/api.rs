@@ -131,6 +131,7 @@ impl Files {
         target: Option<UploadTarget>,
     ) -> Result<ingest::PreviewUploadResponse> {
         let request = self.request(ingest::PreviewUploadRequest {
+            estimates_effect: false,
             id: id.to_owned(),
             options,
             target,

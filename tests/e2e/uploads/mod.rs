@@ -5,6 +5,8 @@ mod cluster;
 mod command;
 mod downloads;
 mod files;
+mod members;
+mod next_file;
 mod overlaps;
 mod parents;
 mod replacements;

@@ -61,6 +61,36 @@ fn a_load_creates_a_child_and_reports_guests_and_waiting_rows() -> Result<()> {
     Ok(())
 }
 
+#[test]
+fn a_detected_key_that_repeats_in_any_file_creates_no_table() -> Result<()> {
+    let server = Server::start()?;
+    let shell = Shell {
+        server: &server,
+        token: None,
+    };
+    shell.write("orders.csv", "id,customer,day\n1,ann,2026-03-01\n")?;
+    shell.json(&format!("load orders.csv {ORDERS} --key-scope table"))?;
+    let flags = "--table items --create --parent orders --on order_id";
+    let error = "`order_id` with `product_id` cannot be the key, because 1 of its rows";
+    let header = "order_id,product_id,amount\n";
+
+    // Only the last row repeats a key.
+    let rows = (0..250_000).map(|row| format!("{},{},1\n", row / 2 + 1, row % 2));
+    let rows = String::from_iter(rows);
+    shell.write("long.csv", &format!("{header}{rows}1,1,2\n"))?;
+    shell.says(&format!("load long.csv {flags}"), 1, error)?;
+
+    // The key is detected in the longer file.
+    shell.write("first.csv", &format!("{header}1,7,10\n1,8,20\n2,7,40\n"))?;
+    shell.write("second.csv", &format!("{header}1,9,80\n1,9,0\n"))?;
+    shell.says(&format!("load first.csv second.csv {flags}"), 1, error)?;
+
+    let key = "--key order_id --key product_id --key amount";
+    shell.json(&format!("load first.csv second.csv {flags} {key}"))?;
+    assert_eq!(shell.totals("items")?, "4,110");
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn uploads_create_a_table_with_guests_and_its_child() -> Result<()> {
     let server = Server::start()?;

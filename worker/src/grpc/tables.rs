@@ -48,6 +48,7 @@ pub(super) fn schema(table: pb::Table) -> Result<TableSchema, String> {
         parent: None,
         guests: None,
         derivation: None,
+        next_file: None,
     };
     // An array table has no stored rows.
     if let Some(parent) = table.parent.filter(|parent| parent.array.is_empty()) {

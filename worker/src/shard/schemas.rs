@@ -150,6 +150,7 @@ pub fn built_in(table: &Name, rows: &Schema) -> Result<TableSchema> {
         parent: None,
         guests: None,
         derivation: None,
+        next_file: None,
     })
 }
 

@@ -87,6 +87,7 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
     ("e2e", "streams::peers::debezium_", Suite::Debezium),
     ("e2e", "recovery::", Suite::Recovery),
     ("e2e", "databases::", Suite::Postgres),
+    ("e2e", "import::database::", Suite::Postgres),
     ("e2e", "event_analysis::duckdb::", Suite::Duckdb),
     ("e2e", "event_analysis::purchases::", Suite::Duckdb),
     (

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 import pandas as pd
 
 from tagma import frames
-from tagma.base import ClientBase
+from tagma.base import ClientBase, warn
 from tagma.lookup import Lookup, names, results, typed_columns
 from tagma.profile.v1.profile_service_pb2 import LookupRequest, LookupResponse
 from tagma.profile.v1.profile_service_pb2_grpc import ProfileServiceStub
@@ -48,6 +48,7 @@ class BulkLookupMethods(ClientBase):
         for start in range(0, len(wanted), PEOPLE_PER_CALL):
             request.people[:] = wanted[start : start + PEOPLE_PER_CALL]
             response = self._call(ProfileServiceStub, "Lookup", request, LookupResponse)
+            warn(response.warnings)
             found += results(request, response)
             request.at.CopyFrom(
                 ReadAt(

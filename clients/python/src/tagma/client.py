@@ -19,9 +19,11 @@ import grpc
 import pandas as pd
 
 from tagma import frames
+from tagma.base import warn
 from tagma.bulk_lookup import BulkLookupMethods
 from tagma.catalog.v1 import catalog_service_pb2 as catalog
 from tagma.catalog.v1.catalog_service_pb2_grpc import CatalogServiceStub
+from tagma.children import await_children, waiting_warnings
 from tagma.credentials import Credentials
 from tagma.definitions import DefinitionMethods
 from tagma.delivery.v1 import channel_service_pb2 as channels
@@ -190,7 +192,10 @@ class Client(BulkLookupMethods, DefinitionMethods, ExportMethods, ListMethods, L
         typed: bool = False,
         at: ReadAt | None = None,
     ) -> list[Lookup]:
-        """As `lookup`, for up to 1,000 people at one log index. The results are in their order."""
+        """As `lookup`, for up to 1,000 people at one log index. The results are in their order.
+
+        A stale tag causes a `UserWarning`.
+        """
         request = LookupRequest(
             people=names("people", people),
             tags=names("tags", tags),
@@ -201,6 +206,7 @@ class Client(BulkLookupMethods, DefinitionMethods, ExportMethods, ListMethods, L
         if not request.people:
             return []
         response = self.call(ProfileServiceStub, "Lookup", request)
+        warn(response.warnings)
         found = results(request, response)
         if not typed:
             return found
@@ -371,6 +377,14 @@ class Client(BulkLookupMethods, DefinitionMethods, ExportMethods, ListMethods, L
             pushed = replace_table(self._line, table, rows, allow_deletions)
         else:
             pushed = push(self._line, table, rows, name, delete)
+        placed = await_children(self._line, table, pushed.log_index)
+        if placed.settled_log_index:
+            self._wait_served(placed.settled_log_index)
+            waiting = sum(one.rows for one in placed.waiting)
+            pushed = dataclasses.replace(
+                pushed, log_index=placed.settled_log_index, waiting=waiting
+            )
+            warn(waiting_warnings(placed.waiting))
         if pushed.rejected:
             first = "".join(f" (first: {why})" for why in pushed.dead_letters["reason"].head(1))
             message = f"{pushed.rejected} rows for `{table}` were rejected{first}"
@@ -409,6 +423,7 @@ class Client(BulkLookupMethods, DefinitionMethods, ExportMethods, ListMethods, L
             # A sync with an interval is never completed.
             has_run = found.sync.HasField("synced_unix_us") and "every" in json.loads(found.json)
             if not (wait and is_active) or has_run:
+                warn(found.warnings)
                 return found
             time.sleep(POLL_INTERVAL)
 

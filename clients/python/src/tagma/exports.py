@@ -138,6 +138,7 @@ class ExportMethods(ClientBase):
                 problem = "it was deleted"
             elif found.finished_request >= request:
                 if found.snapshots and not found.HasField("last_error"):
+                    warn(found.warnings)
                     return found.snapshots[0]
                 problem = found.last_error.message or "the snapshot has expired: raise `max_age`"
             elif found.state != "running":

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from tagma.base import ClientBase, FilePath, revert_warning, warn
+from tagma.children import await_children, waiting_warnings
 from tagma.errors import TagmaError
 from tagma.ingest.v1 import dead_letter_service_pb2 as letters
 from tagma.ingest.v1 import ingest_service_pb2 as ingest
@@ -50,7 +51,11 @@ class LoadMethods(ClientBase):
         time: str = "",
         event: str = "",
         key: Iterable[str] = (),
+        key_scope: str = "",
         version: str = "",
+        parent: str = "",
+        parent_columns: Iterable[str] = (),
+        guests_by: Iterable[str] = (),
         types: Mapping[str, str] | None = None,
         rename: Mapping[str, str] | None = None,
         exclude: Iterable[str] = (),
@@ -70,6 +75,9 @@ class LoadMethods(ClientBase):
         identifier types to columns, highest priority first, and `normalize` maps new types to
         rules such as `phone:CN`. `options` override detection with the fields of `FileOptions`,
         such as `sheet`, `encoding` and `delimiter`.
+
+        `parent` creates a child table, and `parent_columns` (`--on`) hold the parent's key, each as
+        `COLUMN` or `COLUMN=KEY`. Child rows that wait for their parent cause a warning.
         """
         ids, normalize = ids or {}, normalize or {}
         if unknown := sorted(normalize.keys() - ids.keys()):
@@ -85,7 +93,11 @@ class LoadMethods(ClientBase):
             time=time,
             event=event,
             key=names("key", key),
+            key_scope=key_scope,
             version=version,
+            parent=parent,
+            parent_columns=names("parent_columns", parent_columns),
+            guests_by=names("guests_by", guests_by),
             types=types,
             rename=rename,
             exclude=names("exclude", exclude),
@@ -97,12 +109,15 @@ class LoadMethods(ClientBase):
             options=uploads.FileOptions(**options), target=target, strict=strict
         )
         report = self._load_with_retries(Path(path), request)
-        self._wait_served(max(report.log_index, report.replacement.log_index))
+        log_index = max(report.log_index, report.replacement.log_index)
+        placed = await_children(self._line, table, log_index)
+        self._wait_served(max(log_index, placed.settled_log_index))
         rejected = (
             f"{report.rejected} rows of {path} were rejected: see dead_letters(load={report.load})"
         )
         reverted = revert_warning(table, report.replacement.last_change_unix_us)
         warn([rejected if report.rejected else "", report.duplicates.message, reverted])
+        warn(waiting_warnings(placed.waiting))
         return report
 
     def loads(self, table: str = "") -> list[ingest.Load]:

@@ -61,6 +61,8 @@ class Pushed:
     """With `replace`: rows of the table that were missing from the DataFrame and are deleted."""
     load: int = 0
     """With `replace`: the ID of the load, for `tagma load undo`."""
+    waiting: int = 0
+    """Rows of the table or of its child tables whose parent has not arrived, from any writer."""
 
 
 class Sender:

@@ -30,7 +30,7 @@ interface QuestionProps {
   onAnswer(key: string, value: string): void;
 }
 
-function Questions({ questions, answers, onAnswer }: QuestionProps) {
+export function Questions({ questions, answers, onAnswer }: QuestionProps) {
   const t = useT();
   const text = useMessageText();
   // An answered question is no longer open, but must not move away under the pointer.
@@ -84,17 +84,19 @@ function Questions({ questions, answers, onAnswer }: QuestionProps) {
 interface Props {
   /** A table that was just loaded, and what it holds. Absent: the server looks for orders. */
   loaded?: { table: string; role: string; onReject(): void };
+  /** What an import has derived from its samples. Its tables replace that of `loaded`. */
+  hints?: { tables: string[]; answers: Record<string, string>; statuses: StatusChoice[] };
   /** Shown if no table looks like purchases. */
   empty?: ReactNode;
 }
 
-export function Proposal({ loaded, empty }: Props) {
+export function Proposal({ loaded, hints, empty }: Props) {
   const t = useT();
   const f = useFormat();
-  const [answers, setAnswers] = useState<Record<string, string>>({});
-  const [statuses, setStatuses] = useState<StatusChoice[]>([]);
+  const [answers, setAnswers] = useState(hints?.answers ?? {});
+  const [statuses, setStatuses] = useState(hints?.statuses ?? []);
   const [isPlanning, setPlanning] = useState(false);
-  const tables = loaded ? [loaded.table] : [];
+  const tables = hints?.tables ?? (loaded ? [loaded.table] : []);
   const query = useRead(BusinessEventService.method.proposeBusinessEvent, {
     tables,
     answers,
@@ -103,6 +105,8 @@ export function Proposal({ loaded, empty }: Props) {
   // An answer that the server rejects must not take away the form in which it can be changed.
   const [response, setResponse] = useState(query.data);
   if (query.data && query.data !== response) setResponse(query.data);
+  // What the samples suggest may not fit all of the rows.
+  if (query.isError && !response && answers === hints?.answers) setAnswers({});
   const { preview, questions = [] } = response ?? {};
   const event = preview?.event;
   const saved = useBusinessEvent(event?.name);

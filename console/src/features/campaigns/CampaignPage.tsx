@@ -24,6 +24,7 @@ import { Loaded } from "@/ui/Loaded";
 import { notifyError } from "@/ui/notify";
 import { Page } from "@/ui/Page";
 import { PageTabs } from "@/ui/PageTabs";
+import { Warnings } from "@/ui/Warnings";
 import { linked } from "./graph";
 import { HeldEntries } from "./HeldEntries";
 import { JourneyView } from "./JourneyView";
@@ -139,6 +140,7 @@ function Notices({ campaign }: { campaign: Campaign }) {
   return (
     <>
       {!isExplained && <ReportedProblem of={campaign} />}
+      <Warnings of={campaign} />
       <CampaignApproval campaign={campaign} />
       {heldEntries && <HeldEntries name={name} held={heldEntries} />}
     </>

@@ -21,6 +21,7 @@ import { Loaded } from "@/ui/Loaded";
 import { notifyError } from "@/ui/notify";
 import { Page } from "@/ui/Page";
 import { Section } from "@/ui/Section";
+import { Warnings } from "@/ui/Warnings";
 import { DeliveryApproval } from "./Approval";
 import { Problem, Simulated, StatusBadge } from "./Badges";
 import classes from "./Deliveries.module.css";
@@ -141,6 +142,7 @@ function Details({ delivery }: { delivery: Delivery }) {
   return (
     <Stack>
       {state !== "awaiting_approval" && <ReportedProblem of={delivery} />}
+      <Warnings of={delivery} />
       <DeliveryApproval delivery={delivery} />
       <Problem text={peopleWith(outcomes, "unknown") > 0n && t("unknownNote")} />
       <div className={classes.columns}>

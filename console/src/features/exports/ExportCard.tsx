@@ -15,6 +15,7 @@ import { DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Section } from "@/ui/Section";
+import { Warnings } from "@/ui/Warnings";
 import { useT } from "./texts";
 
 const { controlScheduledExport, deleteScheduledExport } = ScheduledExportService.method;
@@ -107,6 +108,7 @@ export function ExportCard({ item, onEdit }: { item: ScheduledExport; onEdit(): 
       }
     >
       <ErrorNotice error={control.error} />
+      <Warnings of={item} />
       <Failure error={item.lastError} />
       <Failure error={item.expiryError} />
       <Snapshots item={item} />

@@ -1,4 +1,4 @@
-// Tags and loads that need a look, the most urgent first.
+// Tables, tags and loads that need a look, the most urgent first.
 import { Badge, Group, Text } from "@mantine/core";
 import { CircleCheck } from "lucide-react";
 import { useRpc } from "@/api";
@@ -20,6 +20,7 @@ import { useT } from "./texts";
 
 const SHOWN = 6;
 const COLORS = {
+  problem: "red",
   failing: "red",
   drift: "yellow",
   rejected: "yellow",
@@ -28,7 +29,7 @@ const COLORS = {
 };
 
 function Issues({ tags, quality }: { tags: Tag[]; quality: ListQualityResponse }) {
-  const { loads, proposedSensitive } = quality;
+  const { loads, problems, proposedSensitive } = quality;
   const [t, f, tables] = [useT(), useFormat(), useTables().data?.tables];
   const { can } = useSession();
   const ofTag = (kind: keyof typeof COLORS, tag: Tag, detail: string) => ({
@@ -38,7 +39,7 @@ function Issues({ tags, quality }: { tags: Tag[]; quality: ListQualityResponse }
     detail,
   });
   const ofLoad = (
-    kind: "drift" | "rejected" | "sensitive",
+    kind: "problem" | "drift" | "rejected" | "sensitive",
     { table }: Pick<LoadQuality, "table">,
     count: number | bigint,
   ) => ({
@@ -53,6 +54,9 @@ function Issues({ tags, quality }: { tags: Tag[]; quality: ListQualityResponse }
   const kept = ({ newest }: Tag) =>
     newest ? t("failing.kept", { version: newest.version }) : t("failing.none");
   const issues = [
+    ...[...new Set(problems.map(({ table }) => table))].map((table) =>
+      ofLoad("problem", { table }, problems.filter((one) => one.table === table).length),
+    ),
     ...tags.filter((tag) => tag.failing).map((tag) => ofTag("failing", tag, kept(tag))),
     ...loads
       .filter((load) => load.drift.length > 0)

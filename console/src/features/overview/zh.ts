@@ -30,6 +30,8 @@ export const zh: Translation<typeof en> = {
   "neverRun.detail": "还没有取值",
   sensitive: "隐私",
   "sensitive.detail_other": "{{count}} 个字段可能需要设为敏感",
+  problem: "数据问题",
+  "problem.detail_other": "有 {{count}} 个问题可能导致统计有误",
   drift: "数据波动",
   "drift.detail_other": "与上一个文件相比有 {{count}} 处异常",
   rejected: "异常数据",

@@ -1,6 +1,7 @@
 // Why these identifiers are one person, and the corrections that an engineer can make.
 import { Badge, Box, Button, Group, Stack, Text } from "@mantine/core";
 import { lazy, Suspense, useMemo, useState } from "react";
+import { useIdentifierTypes } from "@/api/catalog";
 import type {
   Evidence,
   ExplainResponse,
@@ -19,6 +20,7 @@ import { Section } from "@/ui/Section";
 import { type Correction, lift, unbind, unmerge } from "./corrections";
 import { evidenceText } from "./evidence";
 import { identityTree } from "./graph";
+import { SeparateMembers } from "./SeparateMembers";
 import { useT } from "./texts";
 
 const IdentityGraph = lazy(() => import("./IdentityGraph"));
@@ -116,6 +118,23 @@ function useColumns(oneid: bigint, start: (correction: Correction) => void) {
   return { identifiers, merges };
 }
 
+/** Several values of the person's strongest type may be customers whom a shared phone has joined. */
+function JoinedMembers({ identifiers }: { identifiers: readonly KnownIdentifier[] }) {
+  const t = useT();
+  const count = (name: string) => identifiers.filter(({ type }) => type === name).length;
+  const strongest = useIdentifierTypes().data?.types.find(
+    ({ name, normalize, hashOf }) =>
+      count(name) > 0 && !hashOf && normalize !== "phone" && normalize !== "email",
+  );
+  if (!strongest?.uniqueDocuments || count(strongest.name) < 2) return null;
+  const type = strongest.name;
+  return (
+    <Section title={t("separate.found", { type })} actions={<SeparateMembers type={type} />}>
+      {t("separate.why")}
+    </Section>
+  );
+}
+
 export function IdentityTab({ identity }: { identity: ExplainResponse }) {
   const t = useT();
   const [correction, setCorrection] = useState<Correction>();
@@ -134,6 +153,7 @@ export function IdentityTab({ identity }: { identity: ExplainResponse }) {
   );
   return (
     <Stack>
+      <JoinedMembers identifiers={identity.identifiers} />
       <Section
         title={t("identity.graph")}
         description={

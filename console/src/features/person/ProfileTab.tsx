@@ -55,6 +55,7 @@ function Sections({ profile, search, showEmpty }: { profile: ProfileResponse } &
   return (
     <Stack>
       <Warnings of={{ warnings: profile.problems, warningDetails: profile.problemDetails }} />
+      <Warnings of={profile} />
       {sections.map((section, index) => (
         <ProfileSectionCard key={index} section={section} />
       ))}

@@ -156,6 +156,13 @@ export const en = {
   "identity.applied": "Merged",
   "identity.pending": "Moving rows",
   "identity.undone": "Unmerged",
+  "separate.found": "This person has several values of {{type}}",
+  "separate.why": "They may be different customers who share a phone number or another identifier.",
+  "separate.confirm": "Separate",
+  "separate.title": "One person for each {{type}}",
+  "separate.hint":
+    "This changes the identity rules for all people, not only for one: each value of {{type}} becomes a separate person, now and in later loads. A shared phone number stays with the first of them. Manual merges are kept.",
+  "separate.done": "People split: {{people}}",
   "merge.open": "Merge with…",
   "merge.title": "Merge with another person",
   "merge.hint":

@@ -150,6 +150,13 @@ export const zh: Translation<typeof en> = {
   "identity.applied": "已合并",
   "identity.pending": "迁移中",
   "identity.undone": "已拆分",
+  "separate.found": "这位客户有多个 {{type}}",
+  "separate.why": "可能是共用手机号等标识的不同客户。",
+  "separate.confirm": "拆分",
+  "separate.title": "按 {{type}} 拆分客户",
+  "separate.hint":
+    "此操作会修改所有客户的身份规则：每个 {{type}} 都是一位独立客户，之后导入的数据也是如此。共用的手机号归最先使用它的客户。人工合并的客户不受影响。",
+  "separate.done": "已拆分 {{people}} 位客户",
   "merge.open": "合并客户",
   "merge.title": "与另一位客户合并",
   "merge.hint":

@@ -9,6 +9,7 @@ import { useSession } from "@/api/session";
 import { useCommon } from "@/i18n";
 import { copyText } from "@/ui/browser";
 import { notifyError } from "@/ui/notify";
+import { Warnings } from "@/ui/Warnings";
 import { FormPanel } from "./FormPanel";
 import { GrantFields, useGrantDraft } from "./GrantFields";
 import { isValidName } from "./grant";
@@ -37,7 +38,13 @@ export function TokenPanel({ onClose }: { onClose(): void }) {
       return await write(AccessService.method.createToken, { name, grant, lifetimeSeconds });
     },
   });
-  if (create.data) return <Secret name={name} secret={create.data.secret} onClose={onClose} />;
+  if (create.data) {
+    return (
+      <Secret name={name} secret={create.data.secret} onClose={onClose}>
+        <Warnings of={create.data} />
+      </Secret>
+    );
+  }
   return (
     <FormPanel
       title={t("tokens.new")}

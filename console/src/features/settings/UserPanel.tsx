@@ -5,6 +5,7 @@ import { problemOf, queryClient, write } from "@/api";
 import { AccessService, type User } from "@/api/gen/tagma/access/v1/access_service_pb";
 import { useSession } from "@/api/session";
 import { useCommon } from "@/i18n";
+import { useWarningTexts } from "@/i18n/errors";
 import { notify } from "@/ui/notify";
 import { FormPanel } from "./FormPanel";
 import { GrantFields, useGrantDraft } from "./GrantFields";
@@ -15,6 +16,7 @@ import { useT } from "./texts";
 
 export function UserPanel({ user, onClose }: { user?: User; onClose(): void }) {
   const [t, common] = [useT(), useCommon()];
+  const warningTexts = useWarningTexts();
   const { actor } = useSession();
   const [name, setName] = useState(user?.name ?? "");
   const [password, setPassword] = useState("");
@@ -26,10 +28,9 @@ export function UserPanel({ user, onClose }: { user?: User; onClose(): void }) {
       const scope = await draft.scope();
       if (!user) {
         const grant = { role, permit, deny, clearance, scope };
-        await write(AccessService.method.createUser, { name, password, grant });
-        return;
+        return await write(AccessService.method.createUser, { name, password, grant });
       }
-      await write(AccessService.method.updateUser, {
+      const updated = await write(AccessService.method.updateUser, {
         name,
         role,
         permit: { names: permit },
@@ -38,9 +39,11 @@ export function UserPanel({ user, onClose }: { user?: User; onClose(): void }) {
         scope: scope === user.grant?.scope ? undefined : scope,
       });
       if (name === actor) await queryClient.invalidateQueries({ queryKey: ["session"] });
+      return updated;
     },
-    onSuccess() {
+    onSuccess(response) {
       notify(t("users.saved", { name }));
+      for (const warning of warningTexts(response)) notify(warning);
       onClose();
     },
   });

@@ -11,7 +11,7 @@ import { ErrorNotice } from "@/ui/ErrorNotice";
 import { notify } from "@/ui/notify";
 import { Warnings } from "@/ui/Warnings";
 import { Dependents, useLineage } from "./Dependents";
-import { isDate } from "./guesses";
+import { isDate } from "./defaults";
 import { KeyField, RowKindField } from "./RowFields";
 import { type Conversion, converted, dependents, tableEdit } from "./tableDocument";
 import { useT } from "./texts";

@@ -1,18 +1,22 @@
 // The table that a file is loaded into: an existing one, or a new one with a name and a kind.
 import { Checkbox, Group, Select, Stack, TextInput } from "@mantine/core";
+import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { useSession } from "@/api/session";
 import { useFormat } from "@/i18n/format";
 import { Section } from "@/ui/Section";
+import { ROW_KEY } from "./defaults";
 import {
   type Catalog,
   type Choices,
   canBeParent,
   canReplace,
+  deletesRows,
   isName,
   lastingUses,
   type Mapping,
   withKey,
 } from "./mapping";
+import { NextFileFields } from "./NextFileFields";
 import { GuestsField, ParentFields } from "./RelationFields";
 import { KeyField, type RowKind, RowKindField } from "./RowFields";
 import { useT } from "./texts";
@@ -41,7 +45,12 @@ export function Destination({ mapping, catalog, choices, onChange }: Props) {
   const problem = nameProblem(mapping, catalog);
   const { existing, kind, columns } = mapping;
   const key = existing?.columns.filter(({ name }) => existing.key.includes(name)) ?? [];
-  const help = existing && t(`kindHelp.${kind}`, { key: f.list(key.map(f.name)) });
+  function describe({ nextFile }: Table) {
+    const replaces = nextFile === "complete" || nextFile === "range";
+    if (replaces && !mapping.append) return t(`nextFile.existing.${nextFile}`);
+    const isComputed = existing?.key.includes(ROW_KEY);
+    return isComputed ? undefined : t(`kindHelp.${kind}`, { key: f.list(key.map(f.name)) });
+  }
   const candidates = columns.filter(
     ({ use, type }) => use === "key" || (use === "data" && type !== "float"),
   );
@@ -49,10 +58,15 @@ export function Destination({ mapping, catalog, choices, onChange }: Props) {
   function chooseKind(chosen: RowKind) {
     const isChild = chosen === "child";
     const parent = isChild ? parents[0]?.name : "";
-    onChange({ kind: isChild ? "keyed" : chosen, parent, uses: lastingUses(choices) });
+    onChange({
+      kind: isChild ? "keyed" : chosen,
+      parent,
+      uses: lastingUses(choices),
+      nextFile: undefined,
+    });
   }
   return (
-    <Section title={t("target.title")} description={help}>
+    <Section title={t("target.title")} description={existing && describe(existing)}>
       <Stack gap="sm">
         <Group gap="sm" align="flex-start">
           <Select
@@ -62,7 +76,12 @@ export function Destination({ mapping, catalog, choices, onChange }: Props) {
             value={mapping.existing?.name ?? NEW}
             allowDeselect={false}
             onChange={(table) =>
-              onChange({ table: table && table !== NEW ? table : "", uses: {}, replace: false })
+              onChange({
+                table: table && table !== NEW ? table : "",
+                uses: {},
+                replace: false,
+                append: false,
+              })
             }
           />
           {!mapping.existing && (
@@ -88,10 +107,12 @@ export function Destination({ mapping, catalog, choices, onChange }: Props) {
             columns={candidates.map(({ name, header }) => ({ value: name, label: header }))}
             value={columns.filter(({ use }) => use === "key").map(({ name }) => name)}
             isRequired={kind === "reference" || Boolean(mapping.parent)}
+            isComputed={deletesRows(mapping.nextFile)}
             onChange={(chosen) => onChange({ uses: withKey(mapping, chosen) })}
           />
         )}
         <GuestsField mapping={mapping} onChange={onChange} />
+        <NextFileFields mapping={mapping} onChange={onChange} />
         {canReplace(mapping) && can("load") && (
           <Checkbox
             label={t("target.replace")}

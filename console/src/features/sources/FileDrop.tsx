@@ -1,4 +1,4 @@
-// Takes a dropped or chosen file, and uploads it with progress.
+// Takes dropped or chosen files, and uploads them with progress.
 import { Button, FileButton, Progress, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { FileUp } from "lucide-react";
@@ -7,7 +7,7 @@ import type { Upload } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { ErrorNotice } from "@/ui/ErrorNotice";
-import { sendFile } from "./sendFile";
+import { discard, sendFile } from "./sendFile";
 import classes from "./sources.module.css";
 import { useT } from "./texts";
 
@@ -16,24 +16,47 @@ interface Props {
   /** A file that was chosen elsewhere, and is sent at once. */
   chosen?: File;
   onSent(upload: Upload): void;
+  /** Receives two or more files. Absent: only one file is accepted. */
+  onSentMany?(uploads: Upload[]): void;
 }
 
-export function FileDrop({ help, chosen, onSent }: Props) {
+const sizeOf = (files: File[]) => files.reduce((sum, { size }) => sum + size, 0);
+
+export function FileDrop({ help, chosen, onSent, onSentMany }: Props) {
   const [t, common, f] = [useT(), useCommon(), useFormat()];
   const [isOver, setOver] = useState(false);
   const [sentBytes, setSentBytes] = useState(0);
   const running = useRef<AbortController>(undefined);
   const send = useMutation({
-    mutationFn(file: File) {
+    async mutationFn(files: File[]) {
       running.current = new AbortController();
+      const { signal } = running.current;
+      const uploads: Upload[] = [];
       setSentBytes(0);
-      return sendFile(file, running.current.signal, setSentBytes);
+      try {
+        for (const file of files) {
+          const before = sizeOf(files.slice(0, uploads.length));
+          uploads.push(await sendFile(file, signal, (bytes) => setSentBytes(before + bytes)));
+        }
+      } catch (error) {
+        for (const { id } of uploads) discard(id);
+        throw error;
+      }
+      return uploads;
     },
   });
   useEffect(() => () => running.current?.abort(), []);
 
-  function start(file: File | null | undefined) {
-    if (file) send.mutate(file, { onSuccess: (upload) => onSent(upload) });
+  function start(given: File[] | File | null | undefined) {
+    const all = given ? [given].flat() : [];
+    // An empty file cannot be uploaded. Alone, it gets the server's explanation.
+    const filled = all.filter(({ size }) => size > 0);
+    const files = onSentMany && filled.length > 0 ? filled : all.slice(0, 1);
+    if (files.length > 0) send.mutate(files, { onSuccess: finish });
+  }
+  function finish(uploads: Upload[]) {
+    if (uploads.length > 1) onSentMany?.(uploads);
+    else if (uploads[0]) onSent(uploads[0]);
   }
   const startChosen = useEffectEvent(start);
   useEffect(() => startChosen(chosen), [chosen]);
@@ -47,8 +70,8 @@ export function FileDrop({ help, chosen, onSent }: Props) {
   }
 
   if (send.isPending) {
-    const { name, size } = send.variables;
-    const label = t("drop.sending", { file: name });
+    const size = sizeOf(send.variables);
+    const label = t("drop.sending", { file: f.list(send.variables.map(({ name }) => name)) });
     return (
       <div className={classes.drop}>
         <Text fw={600}>{label}</Text>
@@ -73,13 +96,13 @@ export function FileDrop({ help, chosen, onSent }: Props) {
         onDragLeave={(event) => drag(event, false)}
         onDrop={(event) => {
           drag(event, false);
-          start(event.dataTransfer.files[0]);
+          start([...event.dataTransfer.files]);
         }}
       >
         <FileUp size={24} color="var(--text-dimmed)" />
         <Text fw={600}>{t("drop.title")}</Text>
         {help && <Text c="dimmed">{help}</Text>}
-        <FileButton onChange={start}>
+        <FileButton multiple={Boolean(onSentMany)} onChange={start}>
           {(props) => <Button {...props}>{t("drop.choose")}</Button>}
         </FileButton>
         <Text size="xs" c="dimmed">

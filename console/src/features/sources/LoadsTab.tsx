@@ -2,33 +2,24 @@
 import { Badge, Box, Button, Group, Stack } from "@mantine/core";
 import { FileClock } from "lucide-react";
 import { useState } from "react";
-import { call, refresh, useRpc } from "@/api";
+import { useRpc } from "@/api";
 import { IngestService, type Load } from "@/api/gen/tagma/ingest/v1/ingest_service_pb";
 import { useFragment } from "@/app/navigation";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
-import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
-import { notify } from "@/ui/notify";
 import { matches } from "@/ui/pinyin";
 import { SearchInput } from "@/ui/SearchInput";
 import { Section } from "@/ui/Section";
+import { UndoLoadDialog } from "../table-problems/UndoLoadDialog";
 import { RejectedLink } from "./RejectedLink";
 import { TableLink } from "./TableLink";
 import { useTableName } from "./tableName";
 import { useT } from "./texts";
 
 const PAGE_LOADS = 200;
-
-/** Each call waits a few seconds for the people to be repaired. */
-async function undoLoad(producer: bigint) {
-  for (;;) {
-    const undone = await call(IngestService.method.undoLoad, { producer });
-    if (undone.settledLogIndex) return undone;
-  }
-}
 
 function LoadState({ load }: { load: Load }) {
   const t = useT();
@@ -49,12 +40,6 @@ export function LoadsTab() {
   const nameOf = (load: Load) => tableName(load.table);
   const [undoing, setUndoing] = useState<Load>();
 
-  async function undo() {
-    if (!undoing) return;
-    const { settledLogIndex, peopleGone, peopleParted } = await undoLoad(undoing.producer);
-    refresh(settledLogIndex);
-    notify(t("undo.done", { gone: f.number(peopleGone), split: f.number(peopleParted) }));
-  }
   const hasSuppressed = query.data?.loads.some((load) => load.suppressed > 0n);
   type Figure = "rowsWritten" | "suppressed" | "created";
   const figure = (key: Figure, of: (load: Load) => bigint): Column<Load> => {
@@ -166,21 +151,7 @@ export function LoadsTab() {
           </Button>
         </Group>
       )}
-      <ConfirmDialog
-        opened={Boolean(undoing)}
-        onClose={() => setUndoing(undefined)}
-        title={t("undo.title")}
-        confirmLabel={t("undo.confirm")}
-        danger
-        onConfirm={undo}
-      >
-        {undoing &&
-          t("undo.help", {
-            file: undoing.file,
-            table: nameOf(undoing),
-            rows: f.number(undoing.rows),
-          })}
-      </ConfirmDialog>
+      <UndoLoadDialog load={undoing} onClose={() => setUndoing(undefined)} />
     </Stack>
   );
 }

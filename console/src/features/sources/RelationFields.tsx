@@ -66,8 +66,8 @@ export function GuestsField({ mapping, onChange }: Omit<Props, "choices">) {
         value,
         label: t("guests.keep", { column: label }),
       }))}
-      value={mapping.guestsBy ?? null}
-      onChange={(column) => onChange({ guestsBy: column ?? undefined })}
+      value={mapping.guestsBy[0] ?? null}
+      onChange={(column) => onChange({ guestsBy: column ?? "" })}
     />
   );
 }

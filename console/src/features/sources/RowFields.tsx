@@ -49,15 +49,18 @@ interface KeyProps {
   value: string[];
   /** The rows are stores, products or lines, which always need a key. */
   isRequired?: boolean;
+  /** Without a key, loads compute one. */
+  isComputed?: boolean;
   onChange(key: string[]): void;
 }
 
-export function KeyField({ columns, value, isRequired, onChange }: KeyProps) {
+export function KeyField({ columns, value, isRequired, isComputed, onChange }: KeyProps) {
   const t = useT();
+  const without = isComputed ? "key.computed" : "key.none";
   return (
     <MultiSelect
       label={t(isRequired ? "key.required" : "key.label")}
-      description={t(value.length > 0 || isRequired ? "key.help" : "key.none")}
+      description={t(value.length > 0 || isRequired ? "key.help" : without)}
       placeholder={value.length > 0 ? undefined : t("key.placeholder")}
       data={columns}
       value={value}

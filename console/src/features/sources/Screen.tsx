@@ -10,6 +10,7 @@ import { ConnectorsTab } from "../connectors/ConnectorsTab";
 import { LoadsTab } from "./LoadsTab";
 import { QuarantineTab } from "./QuarantineTab";
 import { RejectedTab } from "./RejectedTab";
+import { SharedTab } from "./SharedTab";
 import { StreamsTab } from "./StreamsTab";
 import { TablePage } from "./TablePage";
 import { TablesTab } from "./TablesTab";
@@ -22,6 +23,7 @@ const TABS = [
   { value: "loads", Tab: LoadsTab, needs: ["load"] },
   { value: "streams", Tab: StreamsTab, needs: ["load"] },
   { value: "rejected", Tab: RejectedTab, needs: ["load", "reveal"] },
+  { value: "shared", Tab: SharedTab, needs: ["edit_identity"] },
   { value: "quarantine", Tab: QuarantineTab, needs: ["edit_identity"] },
 ] as const;
 

@@ -2,7 +2,7 @@
 import { ActionIcon, Menu, Stack, Text, TextInput } from "@mantine/core";
 import { Ellipsis, Hourglass, Pencil, Repeat, Tags, Trash2 } from "lucide-react";
 import { useState } from "react";
-import { call, refresh, write } from "@/api";
+import { refresh, write } from "@/api";
 import { isDraftOf, useBusinessEvents } from "@/api/businessEvents";
 import { BusinessEventService } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
 import { CatalogService, type Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
@@ -17,6 +17,7 @@ import { Loaded } from "@/ui/Loaded";
 import { notify } from "@/ui/notify";
 import { ConvertDialog } from "./ConvertDialog";
 import { Dependents, useLineage } from "./Dependents";
+import { deleteTable } from "./removal";
 import { TableTagsDialog } from "./TableTagsDialog";
 import { dependents, tableEdit } from "./tableDocument";
 import { useT } from "./texts";
@@ -73,12 +74,10 @@ function DeleteDialog({ table, onClose }: DialogProps) {
   const lost = dependents(documents, readers);
   async function remove() {
     if (draft) await write(BusinessEventService.method.deleteBusinessEvent, { name: draft.name });
-    const [method, { name }] = [CatalogService.method.deleteTable, table];
-    let progress = await call(method, { name, deleteTags: lost.tags.map((tag) => tag.name) });
-    // Each call waits a few seconds for the people to be repaired.
-    while (!progress.finishedLogIndex) {
-      progress = await call(method, { name, logIndex: progress.logIndex });
-    }
+    const progress = await deleteTable(
+      table.name,
+      lost.tags.map((tag) => tag.name),
+    );
     notify(t("delete.done", { table: f.name(table), count: progress.peopleRemoved }));
     go(paths.sources(), { replace: true });
     refresh(progress.finishedLogIndex);

@@ -6,10 +6,10 @@ import { useMemo } from "react";
 import { call, useRpc } from "@/api";
 import { useIdentifierTypes, useTags } from "@/api/catalog";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
-import type { ReplaceTableResponse } from "@/api/gen/tagma/ingest/v1/ingest_service_pb";
 import {
   type EarlierLoad,
   type Upload,
+  type UploadFailure,
   UploadService,
   UploadState,
 } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
@@ -26,12 +26,13 @@ import { acceptProposedZone } from "../timezone/TimezoneNotice";
 import { ColumnTagFields } from "./ColumnTagFields";
 import { offeredTags, tagDocuments } from "./columnTags";
 import { Destination, nameProblem } from "./Destination";
+import { browserCountry, proposedFile, useProposedTarget } from "./defaults";
 import { followLoad } from "./followLoad";
 import { InvalidRows } from "./InvalidRows";
+import { LoadEffect } from "./LoadEffect";
 import { MappingGrid } from "./MappingGrid";
 import {
   type Choices,
-  fileColumns,
   isLoadable,
   type Mapping,
   mappingOf,
@@ -49,12 +50,6 @@ import { UploadFrame } from "./UploadFrame";
 const PAUSE_MS = 300;
 const NOTHING = {};
 
-/** The country of the browser's language, which can have a suffix as in `en-US@posix`. */
-function browserCountry(): string | undefined {
-  const [tag = "und"] = /^[a-z]{2,3}(-[A-Z][a-z]{3})?(-[A-Z]{2})?/.exec(navigator.language) ?? [];
-  return new Intl.Locale(tag).maximize().region?.match(/^[A-Z]{2}$/)?.[0];
-}
-
 const isObject = (value: unknown) => typeof value === "object" && value !== null;
 
 function useUploadForm({ id, file }: Upload) {
@@ -63,13 +58,14 @@ function useUploadForm({ id, file }: Upload) {
   const [settledReading] = useDebouncedValue(reading, PAUSE_MS);
   const options = useMemo(() => fileOptions(settledReading), [settledReading]);
   const preview = useRpc(UploadService.method.previewUpload, { id, options });
+  const proposal = useProposedTarget(id, preview);
   const { can } = useSession();
   const tables = useRpc(CatalogService.method.listTables, { forWriting: can("load") });
   const types = useIdentifierTypes();
   const mayCreate = can("define") && can("load");
 
   const plan = useMemo(() => {
-    if (!preview.data || !tables.data || !types.data) return undefined;
+    if (!preview.data || !tables.data || !types.data || proposal.isPending) return undefined;
     const region = browserCountry();
     const catalog = {
       tables: tables.data.tables.filter(isLoadable),
@@ -78,9 +74,10 @@ function useUploadForm({ id, file }: Upload) {
       region,
     };
     const table = choices.table ?? preview.data.earlierLoads[0]?.load?.table;
-    const mapping = mappingOf(file, fileColumns(preview.data), { ...choices, table }, catalog);
+    const proposed = proposedFile(preview.data, proposal.target, catalog);
+    const mapping = mappingOf(file, proposed, { ...choices, table }, catalog);
     const need = mapping.existing || mayCreate ? missing(mapping) : ("table" as const);
-    const isComplete = !need && !nameProblem(mapping, catalog) && !preview.isPlaceholderData;
+    const isComplete = !need && !nameProblem(mapping, catalog) && proposal.isCurrent;
     const request = isComplete ? { id, options, target: targetOf(mapping, catalog) } : undefined;
     return { catalog, mapping, need, request };
   }, [
@@ -90,16 +87,34 @@ function useUploadForm({ id, file }: Upload) {
     choices,
     mayCreate,
     preview.data,
-    preview.isPlaceholderData,
+    proposal.target,
+    proposal.isPending,
+    proposal.isCurrent,
     tables.data,
     types.data,
   ]);
 
   const [checked] = useDebouncedValue(plan?.request, PAUSE_MS);
-  const check = useRpc(UploadService.method.previewUpload, checked);
-  const error = tables.error ?? types.error ?? check.error;
+  const check = useRpc(
+    UploadService.method.previewUpload,
+    checked && { ...checked, estimatesEffect: true },
+  );
+  const error = tables.error ?? types.error ?? proposal.error ?? check.error;
+  const isChecked = checked === plan?.request && !check.isPlaceholderData;
   const request = reading === settledReading ? plan?.request : undefined;
-  return { reading, setReading, choices, setChoices, preview, plan, check, error, request };
+  return {
+    reading,
+    setReading,
+    choices,
+    setChoices,
+    preview,
+    plan,
+    check,
+    isChecked,
+    error,
+    request,
+    skipped: proposal.skipped,
+  };
 }
 
 /** The columns that are offered as tags, and the documents of those that are chosen. */
@@ -118,6 +133,8 @@ function useColumnTags(mapping: Mapping | undefined, choices: Choices) {
   return { offered, documents, isPending: false };
 }
 
+const isHeld = (failure?: UploadFailure) => Boolean(failure?.held ?? failure?.heldRange);
+
 function useNotices({ state, failure }: Upload, earlier: EarlierLoad[] = []): string[] {
   const [t, f, tableName] = [useT(), useFormat(), useTableName()];
   const notices = earlier.map(({ load, finishedUnixUs }) => {
@@ -127,7 +144,7 @@ function useNotices({ state, failure }: Upload, earlier: EarlierLoad[] = []): st
     return t(finishedUnixUs ? "known.at" : "known.before", values);
   });
   if (state === UploadState.CANCELLED) notices.push(t("load.cancelled"));
-  if (failure?.held) notices.push(t("held.undone"));
+  if (isHeld(failure)) notices.push(t("held.undone"));
   else if (failure) {
     const id = failure.incompleteLoad;
     notices.push(id ? t("load.incomplete", { id }) : t("load.failed"));
@@ -136,27 +153,33 @@ function useNotices({ state, failure }: Upload, earlier: EarlierLoad[] = []): st
 }
 
 interface HeldProps {
-  held: ReplaceTableResponse;
+  failure: UploadFailure;
   table: string;
   onConfirm(): Promise<unknown>;
   onClose(): void;
 }
 
-function ConfirmReplacement({ held, table, onConfirm, onClose }: HeldProps) {
-  const [t, f] = [useT(), useFormat()];
+function ConfirmReplacement({ failure, table, onConfirm, onClose }: HeldProps) {
+  const { held, heldRange } = failure;
+  const t = useT();
+  const f = useFormat();
+  const messageText = useMessageText();
   return (
     <ConfirmDialog
       opened
       danger
-      title={t("held.title", { table })}
+      title={t(heldRange?.ranges.length ? "held.rangeTitle" : "held.title", { table })}
       confirmLabel={t("held.confirm")}
       onConfirm={onConfirm}
       onClose={onClose}
     >
-      <Text>
-        {t("held.help", { deleted: f.number(held.deleted), total: f.number(held.total) })}
-      </Text>
-      {held.rejected > 0n && <Text>{t("held.rejected", { rows: f.number(held.rejected) })}</Text>}
+      {heldRange && <Text>{messageText(heldRange.message, heldRange.detail)}</Text>}
+      {held && (
+        <Text>
+          {t("held.help", { deleted: f.number(held.deleted), total: f.number(held.total) })}
+        </Text>
+      )}
+      {!!held?.rejected && <Text>{t("held.rejected", { rows: f.number(held.rejected) })}</Text>}
     </ConfirmDialog>
   );
 }
@@ -165,12 +188,14 @@ interface Props {
   upload: Upload;
   onStarted(): Promise<unknown>;
   onDiscard(): void;
+  /** Imports every sheet of the workbook instead. */
+  onAllSheets(): void;
 }
 
-export function UploadForm({ upload, onStarted, onDiscard }: Props) {
+export function UploadForm({ upload, onStarted, onDiscard, onAllSheets }: Props) {
   const [t, f, messageText, errorText] = [useT(), useFormat(), useMessageText(), useErrorText()];
-  const { reading, setReading, choices, setChoices, preview, plan, check, error, request } =
-    useUploadForm(upload);
+  const form = useUploadForm(upload);
+  const { reading, setReading, choices, setChoices, preview, plan, check, error, request } = form;
   const strict = choices.strict ?? false;
   const change = (changes: Choices) => setChoices({ ...choices, submitted: false, ...changes });
   const tags = useColumnTags(plan?.mapping, choices);
@@ -184,16 +209,20 @@ export function UploadForm({ upload, onStarted, onDiscard }: Props) {
   }
   const start = useMutation({
     async mutationFn() {
-      if (plan?.mapping.replace) change({ submitted: true });
+      if (plan?.mapping.existing) change({ submitted: true });
       await load(false);
     },
   });
-  const held = choices.submitted && !start.isPending ? upload.failure?.held : undefined;
+  const held = choices.submitted && !start.isPending && isHeld(upload.failure) && upload.failure;
   const file = preview.data;
   const checked = plan?.request ? check.data : undefined;
   const notices = useNotices(upload, plan?.mapping.replace ? [] : file?.earlierLoads);
   if (checked?.replacedCount) {
     notices.push(t("key.repeated", { count: checked.replacedCount }));
+  }
+  if (form.skipped && plan && !plan.mapping.existing && !plan.mapping.parent) {
+    const reason = messageText(form.skipped.reason, form.skipped.reasonDetail);
+    notices.push(t("import.notProposed", { reason }));
   }
   const skipped = plan?.mapping.columns.filter((column) => column.use === "skip") ?? [];
   if (plan?.need) notices.push(t(`need.${plan.need}`));
@@ -216,7 +245,7 @@ export function UploadForm({ upload, onStarted, onDiscard }: Props) {
       </Button>
     </>
   );
-  const failure = checked?.targetProblem ?? (upload.failure?.held ? undefined : upload.failure);
+  const failure = checked?.targetProblem ?? (isHeld(upload.failure) ? undefined : upload.failure);
   return (
     <UploadFrame actions={actions}>
       <ErrorNotice error={start.error ?? (failure && errorText(failure.message, failure.detail))} />
@@ -225,7 +254,7 @@ export function UploadForm({ upload, onStarted, onDiscard }: Props) {
       <Warnings of={{ warnings: notices }} />
       {held && request && plan && (
         <ConfirmReplacement
-          held={held}
+          failure={held}
           table={f.name(plan.mapping.existing ?? plan.mapping)}
           onConfirm={() => load(true)}
           onClose={() => change({})}
@@ -248,6 +277,11 @@ export function UploadForm({ upload, onStarted, onDiscard }: Props) {
               file={upload.file}
               withDates
             />
+            {file && file.sheets.length > 1 && plan?.catalog.mayCreate && (
+              <Button variant="default" mr="auto" onClick={onAllSheets}>
+                {t("import.allSheets", { sheets: f.number(file.sheets.length) })}
+              </Button>
+            )}
             {file?.notes.map((note, index) => (
               <Text key={note} size="xs" c="dimmed">
                 {messageText(note, file.noteDetails[index])}
@@ -264,6 +298,7 @@ export function UploadForm({ upload, onStarted, onDiscard }: Props) {
           />
         )}
       </div>
+      {checked && <LoadEffect of={checked} isPlanned isStale={!form.isChecked} />}
       {tags.offered.length > 0 && (
         <Section title={t("tags.title")} description={t("tags.help")}>
           <ColumnTagFields
@@ -290,9 +325,8 @@ export function UploadForm({ upload, onStarted, onDiscard }: Props) {
           />
         </Section>
       ) : (
-        preview.isPending && (
-          <Skeleton height={320} role="status" aria-busy aria-label={t("step.reading")} />
-        )
+        !preview.error &&
+        !error && <Skeleton height={320} role="status" aria-busy aria-label={t("step.reading")} />
       )}
     </UploadFrame>
   );

@@ -18,10 +18,11 @@ import { type Upload, UploadService } from "@/api/gen/tagma/ingest/v1/upload_ser
 import { ListChange, type WriteListResponse } from "@/api/gen/tagma/segment/v1/list_service_pb";
 import { useFormat } from "@/i18n/format";
 import { ErrorNotice } from "@/ui/ErrorNotice";
+import { proposedFile, useProposedTarget } from "./defaults";
 import { FileDrop } from "./FileDrop";
 import { InvalidRows } from "./InvalidRows";
 import { ListOutcome } from "./ListOutcome";
-import { fileColumns, guessIdentifier, isName, isOneId, looksLikeData, nameFor } from "./mapping";
+import { isName, isOneId, looksLikeData, nameFor } from "./mapping";
 import { fileOptions, type Reading, ReadingFields } from "./ReadingFields";
 import { discard } from "./sendFile";
 import { useT } from "./texts";
@@ -56,8 +57,10 @@ function ListForm({ upload, onDiscard, onWritten }: FormProps) {
   };
   const taken = useLists().data?.lists.map((list) => list.name) ?? [];
   const types = [...catalog.types.map((type) => type.name), "oneid"];
-  const columns = (preview.data ? fileColumns(preview.data) : []).map((column) => {
-    const guess = isOneId(column) ? "oneid" : guessIdentifier(column, catalog);
+  const proposal = useProposedTarget(upload.id, preview);
+  const file = preview.data && proposedFile(preview.data, proposal.target, catalog);
+  const columns = (file?.columns ?? []).map((column) => {
+    const guess = isOneId(column) ? "oneid" : column.identifier;
     return { ...column, guess: types.find((type) => type === guess) };
   });
   const column =
@@ -81,7 +84,7 @@ function ListForm({ upload, onDiscard, onWritten }: FormProps) {
       if (outcome) onWritten(outcome);
     },
   });
-  const isReady = preview.data && !preview.isPlaceholderData && !preview.data.invalidCount;
+  const isReady = preview.data && proposal.isCurrent && !preview.data.invalidCount;
   return (
     <Stack>
       <div>

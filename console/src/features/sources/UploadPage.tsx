@@ -9,6 +9,7 @@ import {
   UploadState,
   UploadStep,
 } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
+import { useSession } from "@/api/session";
 import { go, setFragment, useFragmentValue } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useFormat } from "@/i18n/format";
@@ -17,6 +18,7 @@ import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
 import { FileDrop } from "./FileDrop";
 import { followLoad } from "./followLoad";
+import { DatabaseImport, FileImport } from "./import/ImportPage";
 import { discard } from "./sendFile";
 import { useT } from "./texts";
 import { UploadForm } from "./UploadForm";
@@ -68,8 +70,19 @@ function LoadProgress({ upload: { id, file, progress } }: { upload: Upload }) {
   );
 }
 
+const importFiles = (uploads: Upload[]) =>
+  setFragment({ id: undefined, files: uploads.map(({ id }) => id).join(",") });
+
 export function UploadPage() {
+  const files = useFragmentValue("files");
+  const database = useFragmentValue("database");
+  if (files) return <FileImport key={files} ids={files.split(",")} />;
+  return database ? <DatabaseImport /> : <SingleUpload />;
+}
+
+function SingleUpload() {
   const t = useT();
+  const { can } = useSession();
   const id = useFragmentValue("id");
   const query = useQuery({
     queryKey: ["upload", id],
@@ -107,7 +120,17 @@ export function UploadPage() {
             setChosen(undefined);
             setFragment({ id: sent.id });
           }}
+          onSentMany={importFiles}
         />
+        {can("define") && can("load") && (
+          <Button
+            variant="default"
+            mr="auto"
+            onClick={() => setFragment({ database: "true" }, { push: true })}
+          >
+            {t("import.database")}
+          </Button>
+        )}
       </UploadFrame>
     );
   }
@@ -120,6 +143,7 @@ export function UploadPage() {
         upload={upload}
         onStarted={query.refetch}
         onDiscard={() => startOver()}
+        onAllSheets={() => importFiles([upload])}
       />
     );
   }

@@ -21,6 +21,8 @@ import { LoadReview } from "../business-events/LoadReview";
 import { ConvertDialog } from "./ConvertDialog";
 import { DriftWarnings } from "./DriftWarnings";
 import { LetterTable, useLetters } from "./LetterTable";
+import { LoadEffect } from "./LoadEffect";
+import { MemberReport } from "./MemberReport";
 import { NextSteps } from "./NextSteps";
 import { reasonName } from "./reasons";
 import { TableLink } from "./TableLink";
@@ -148,9 +150,11 @@ export function UploadReportView({ file, report, onNext }: Props) {
           ]}
         />
       </Section>
+      {!isUnchanged && <LoadEffect of={report} />}
       <ErrorNotice error={tagsError} />
       <ReportWarnings report={report} />
       <Warnings of={listed} />
+      <MemberReport report={report} />
       {rows > 0n && <LoadReview report={report} />}
       {rows > 0n && <NextSteps table={table} onFile={onNext} />}
       {!alreadyLoaded && <DriftWarnings of={quality} />}

@@ -1,5 +1,8 @@
 // The tags that the columns of a customer table are offered as, and their documents.
-import { isBirthday } from "./guesses";
+import { isDate } from "./defaults";
+
+const isBirthday = (column: { name: string; type: string }) =>
+  isDate(column) && /生日|出生|birth|^dob$/.test(column.name);
 
 /** `value` is compared and charted. `name` and `code` are unique text, which is only shown. */
 export const TEXT_ROLES = ["value", "name", "code"] as const;

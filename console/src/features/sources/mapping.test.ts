@@ -1,11 +1,15 @@
-// Guessing a table for a file, and the request that the user's corrections make.
-import { create } from "@bufbuild/protobuf";
+// From the server's proposal and the user's corrections to the request for a file.
+import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { IdentifierTypeSchema, TableSchema } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import {
+  PreviewUploadResponseSchema,
+  UploadTargetSchema,
+} from "@/api/gen/tagma/ingest/v1/upload_service_pb";
+import { proposedFile } from "./defaults";
+import {
   type Catalog,
-  type FileColumn,
-  guessIdentifier,
+  type Choices,
   mappingOf,
   missing,
   nameFor,
@@ -14,9 +18,28 @@ import {
   withUse,
 } from "./mapping";
 
-function column(name: string, type: string, ...samples: string[]): FileColumn {
-  return { name, header: name, type, samples, values: samples.length, distinct: samples.length };
+interface File {
+  /** Each as `name:type:value`. */
+  columns: string[];
+  target?: MessageInitShape<typeof UploadTargetSchema>;
+  matchingTables?: string[];
+  catalogueKey?: string;
 }
+
+function proposed({ columns: specs, target, ...rest }: File, catalog: Catalog) {
+  const parts = specs.map((spec) => spec.split(":"));
+  const columns = parts.map(([header = "", type = "text"]) => {
+    return { name: header === "oneid" ? "one_id" : header, header, type };
+  });
+  const rows = [{ values: parts.map(([, , value = "7"]) => value) }];
+  const preview = create(PreviewUploadResponseSchema, { ...rest, columns, rows });
+  return proposedFile(preview, target && create(UploadTargetSchema, target), catalog);
+}
+
+const mapped = (file: File, choices: Choices = {}, catalog = empty) =>
+  mappingOf("a.csv", proposed(file, catalog), choices, catalog);
+const requested = (file: File, choices: Choices = {}, catalog = empty) =>
+  targetOf(mapped(file, choices, catalog), catalog);
 
 const empty: Catalog = { tables: [], types: [], mayCreate: true };
 const orders = create(TableSchema, {
@@ -31,165 +54,143 @@ const orders = create(TableSchema, {
 });
 const types = [create(IdentifierTypeSchema, { name: "mobile", normalize: "phone", priority: 1 })];
 const shop: Catalog = { tables: [orders], types, mayCreate: true };
-const file = [
-  column("手机号", "int", "13700000001", "13700000002"),
-  column("生日", "date", "1990-01-01"),
-  column("下单时间", "timestamp", "2026-03-01 10:00:00"),
-  column("手机型号", "text", "X1"),
-  column("会员号", "text", "A7"),
-  column("金额", "text", "10", "a lot"),
-];
-
-test("a new table gets identifiers by strength, a time and the chosen types", () => {
-  const choices = { types: { 金额: "int", 手机号: "int" }, uses: { 手机型号: "skip" as const } };
-  expect(targetOf(mappingOf("3月 订单.xlsx", file, choices, empty), empty)).toEqual({
-    table: "_3月_订单",
+const phone = { type: "phone", column: "手机号" };
+const file: File = {
+  columns: ["手机号:int:13700000001", "生日:date", "下单时间:timestamp", "密码", "会员号", "金额"],
+  target: {
+    table: "订单",
     create: true,
     kind: "events",
+    time: "下单时间",
+    identifiers: [{ type: "member", column: "会员号" }, phone],
+    exclude: ["密码"],
+    sensitivity: { 生日: "sensitive" },
+  },
+};
+const till: File = {
+  columns: ["单号:int", "时间:timestamp", "手机号:int:13700000001", "门店", "金额:int"],
+  target: {
+    table: "收银",
+    create: true,
+    kind: "keyed",
+    time: "时间",
+    identifiers: [phone],
+    guestsBy: ["单号"],
+    nextFile: "range",
+    rangeScope: ["门店"],
+  },
+};
+
+test("a new table gets the proposed settings and the chosen types", () => {
+  expect(requested(file, { types: { 金额: "int", 手机号: "int" } })).toEqual({
+    table: "订单",
+    create: true,
+    proposeUnique: true,
+    kind: "events",
     identifiers: [
-      { type: "会员号", column: "会员号", normalize: "" },
+      { type: "member", column: "会员号", normalize: "" },
       { type: "phone", column: "手机号", normalize: "phone:CN" },
     ],
     time: "下单时间",
     key: [],
+    rangeScope: [],
     types: { 金额: "int" },
-    sensitivity: {},
-    exclude: ["手机型号"],
+    sensitivity: { 生日: "sensitive" },
+    exclude: ["密码"],
     rename: {},
+  });
+  expect(requested(file, { sensitive: { 生日: false } }).sensitivity).toEqual({ 生日: "internal" });
+});
+
+test("a phone gets the user's country, or the type that the catalog has for phones", () => {
+  const american = { ...empty, region: "US" };
+  const foreign = { ...till, columns: ["手机号:text:(415) 555-0100"] };
+  expect(requested(foreign, {}, american).identifiers?.[0]?.normalize).toBe("phone:US");
+  expect(requested(till, {}, shop).identifiers).toEqual([
+    { type: "mobile", column: "手机号", normalize: "" },
+  ]);
+});
+
+test("an existing table is filled by display names and identifier types", () => {
+  expect(requested(file, { table: "orders" }, shop)).toEqual({
+    table: "orders",
+    exclude: ["生日", "密码", "会员号"],
+    rename: { 手机号: "tel", 下单时间: "paid_at", 金额: "amount" },
   });
 });
 
-test("an existing table is matched by display names and identifier types", () => {
-  expect(targetOf(mappingOf("a.csv", file, { table: "orders" }, shop), shop)).toEqual({
-    table: "orders",
-    exclude: ["生日", "手机型号", "会员号"],
-    rename: { 手机号: "tel", 下单时间: "paid_at", 金额: "amount" },
+test("the matching table is preselected, and a new table is declared like it", () => {
+  expect(mapped(file, {}, shop).existing).toBeUndefined();
+  expect(mapped({ ...file, matchingTables: ["hidden", "orders"] }, {}, shop).existing).toBe(orders);
+  const next = { columns: ["tel:int", "paid_at:date", "amount:int"], target: { table: "orders" } };
+  expect(mapped(next, {}, shop).existing).toBe(orders);
+  expect(requested(next, { table: "" }, shop)).toMatchObject({
+    table: "orders_2",
+    time: "paid_at",
+    identifiers: [{ type: "mobile", column: "tel" }],
   });
-  expect(mappingOf("a.csv", file, {}, shop).existing).toBeUndefined();
-  const same = [column("tel", "int"), column("paid_at", "date"), column("amount", "int")];
-  expect(mappingOf("a.csv", same, {}, shop).existing).toBe(orders);
 });
 
 test("a use that only one column can have moves, and what is missing is named", () => {
-  const guessed = mappingOf("a.csv", file, { table: "orders" }, shop);
-  expect(withUse(guessed, "生日", "to:paid_at")).toMatchObject({
+  const existing = mapped(file, { table: "orders" }, shop);
+  expect(withUse(existing, "生日", "to:paid_at")).toMatchObject({
     生日: "to:paid_at",
     下单时间: "skip",
   });
-  const without = (name: string) => {
-    const uses = withUse(guessed, name, "skip");
-    return missing(mappingOf("a.csv", file, { table: "orders", uses }, shop));
-  };
+  const without = (name: string) =>
+    missing(mapped(file, { table: "orders", uses: withUse(existing, name, "skip") }, shop));
   expect(["手机号", "下单时间", "金额"].map(without)).toEqual(["identifier", "time", undefined]);
-  const reference = mappingOf("a.csv", file, { kind: "reference" }, empty);
+  const reference = mapped(file, { kind: "reference" });
   expect(missing(reference)).toBe("key");
   expect(targetOf(reference, empty).identifiers).toEqual([]);
 });
 
-/** A file of 100 rows from `name:type:distinct values`. A `*` marks the key that the server finds. */
-function sheet(...specs: string[]): FileColumn[] {
-  return specs.map((spec) => {
-    const [name = "", type = "text", distinct = "5"] = spec.replace("*", "").split(":");
-    const sample = { 手机号: "13700000001", phone: "(415) 555-0100", email: "a@example.com" }[name];
-    const isKey = spec.includes("*");
-    return { ...column(name, type, sample ?? "7"), values: 100, distinct: Number(distinct), isKey };
+test("a range of dates needs no key, and its scope and guests can be removed", () => {
+  expect(missing(mapped(till))).toBeUndefined();
+  expect(requested(till)).toMatchObject({
+    kind: "keyed",
+    key: [],
+    nextFile: "range",
+    rangeScope: ["门店"],
+    guestsBy: ["单号"],
   });
-}
-
-const members = sheet("会员卡号:text:100", "姓名", "手机号:text:97", "生日:date", "注册日期:date");
-const sales = sheet("订单号*:int:100", "下单时间:timestamp", "手机号:int:30", "金额:int", "地址");
-
-test.each([
-  ["members with a registration date", members, "attributes", undefined, []],
-  ["orders", sales, "keyed", "下单时间", ["订单号"]],
-  [
-    "one order of each customer",
-    sheet("order_id*", "email:text:100", "name", "shipped_at:timestamp", "order_date:date"),
-    "keyed",
-    "order_date",
-    ["order_id"],
-  ],
-  [
-    "order lines",
-    sheet("order_no*:text:40", "sku*", "customer_id:text:30", "signup_date:date", "day:date"),
-    "keyed",
-    "day",
-    ["order_no", "sku"],
-  ],
-  ["visits", sheet("手机号:int:30", "日期:date", "门店"), "events", "日期", []],
-  [
-    "one visit of each customer",
-    sheet("手机号:int:100", "姓名", "性别", "会员等级", "到店时间:timestamp"),
-    "events",
-    "到店时间",
-    [],
-  ],
-  [
-    "customers with a creation time and a row ID",
-    sheet("id*:int:100", "email:text:100", "first_name", "created_at:timestamp", "last_order:date"),
-    "attributes",
-    undefined,
-    [],
-  ],
-  ["members with many duplicates", sheet("手机号:int:70", "姓名"), "attributes", undefined, []],
-])("the table for %s", (_, columns, kind, time, key) => {
-  const mapping = mappingOf("a.csv", columns, {}, empty);
-  expect(targetOf(mapping, empty)).toMatchObject({ kind, time, key });
-  expect(missing(mapping)).toBeUndefined();
+  const plain = requested(till, { rangeScope: [], guestsBy: "" });
+  expect([plain.rangeScope, plain.guestsBy]).toEqual([[], undefined]);
 });
 
-test("an order number is text, an address is sensitive, and a phone gets the user's country", () => {
-  const proposed = sales.map((one) => ({ ...one, looksSensitive: one.name === "地址" }));
-  const opened = mappingOf("a.csv", proposed, { sensitive: { 地址: false } }, empty);
-  expect(targetOf(opened, empty).sensitivity).toEqual({ 地址: "internal" });
-  const target = targetOf(mappingOf("a.csv", proposed, {}, empty), empty);
-  expect([target.types, target.sensitivity]).toEqual([{ 订单号: "text" }, { 地址: "sensitive" }]);
-  const american = { ...empty, region: "US" };
-  const normalize = (columns: FileColumn[]) =>
-    targetOf(mappingOf("a.csv", columns, {}, american), american).identifiers?.[0]?.normalize;
-  expect([normalize(sheet("phone")), normalize(sales)]).toEqual(["phone:US", "phone:CN"]);
+test("a table that no longer fits its proposal never deletes rows by default", () => {
+  const adding = { nextFile: "changes", rangeScope: [] };
+  expect(requested(till, { uses: { 时间: "data" } })).toMatchObject({ ...adding, kind: "events" });
+  expect(requested(till, { kind: "attributes" })).toMatchObject(adding);
 });
 
-test("the key decides the kind, and a number that each export counts from 1 is no key", () => {
-  const uses = withKey(mappingOf("a.csv", sales, {}, empty), []);
-  expect(mappingOf("a.csv", sales, { uses }, empty).kind).toBe("events");
-  const perCustomer = mappingOf("a.csv", sales, { kind: "attributes" }, empty);
-  expect(targetOf(perCustomer, empty)).toMatchObject({ key: [], time: "下单时间" });
-  const counted = (...samples: string[]) => {
-    const columns = [{ ...column("id", "int", ...samples), isKey: true }, ...sales.slice(1)];
-    return mappingOf("a.csv", columns, {}, empty).kind;
-  };
-  expect([counted("1", "2", "3"), counted("801", "802")]).toEqual(["events", "keyed"]);
+test("the key decides the kind, and an order number is text", () => {
+  const uses = withKey(mapped(till), ["单号"]);
+  expect(requested(till, { nextFile: "changes" }).kind).toBe("events");
+  expect(requested(till, { nextFile: "changes", uses })).toMatchObject({
+    kind: "keyed",
+    types: { 单号: "text" },
+  });
 });
 
-test("the next export goes to the table of the first, and similar files do not", () => {
-  const names = [
-    "订单明细_20261228.csv",
-    "orders-2026-12-28 (1).csv",
-    "订单2026年12月.xlsx",
-    "2026.csv",
-  ];
-  const tableOf = (name: string) => mappingOf(name, sales, {}, empty).name;
-  expect(names.map(tableOf)).toEqual(["订单明细", "orders", "订单", "_2026"]);
+test("a file needs no computed key, and can be added to a table whose files replace rows", () => {
   const table = create(TableSchema, {
-    name: "订单明细",
-    identifiers: [{ type: "phone", column: "手机号" }],
-    columns: ["订单号", "下单时间", "金额", "地址"].map((name) => ({ name })),
+    ...orders,
+    kind: "keyed",
+    key: ["_row_key"],
+    nextFile: "range",
   });
-  const existing = (name: string, columns: FileColumn[]) =>
-    mappingOf(name, columns, {}, { ...empty, tables: [table] }).existing?.name;
-  const other = [...sales.slice(0, 4), ...sheet("原因", "经办人")];
-  expect(existing("export.csv", [...sales, ...sheet("导购")])).toBe("订单明细");
-  expect(existing("订单明细_20270104.csv", other)).toBe("订单明细");
-  expect(existing("退款_20270104.csv", other)).toBeUndefined();
-  expect(existing("订单明细.csv", members)).toBeUndefined();
+  const mapping = mapped(file, { table: "orders", append: true }, { ...shop, tables: [table] });
+  expect(missing(mapping)).toBeUndefined();
+  expect(targetOf(mapping, shop).append).toBe(true);
+  expect(requested(file, { table: "orders", append: true }, shop).append).toBeUndefined();
 });
 
 test("deletions reach a table with a key, which alone can be replaced", () => {
   const keyed = create(TableSchema, { ...orders, kind: "keyed", key: ["amount"] });
-  const deletions = [column("amount", "int"), column("_deleted", "bool")];
+  const deletions = { columns: ["amount:int", "_deleted:bool"] };
   const choices = { table: "orders", replace: true };
-  const mapping = mappingOf("a.csv", deletions, choices, { ...shop, tables: [keyed] });
+  const mapping = mapped(deletions, choices, { ...shop, tables: [keyed] });
   expect(missing(mapping)).toBeUndefined();
   expect(targetOf(mapping, empty)).toEqual({
     table: "orders",
@@ -197,12 +198,11 @@ test("deletions reach a table with a key, which alone can be replaced", () => {
     rename: {},
     replace: true,
   });
-  expect(targetOf(mappingOf("a.csv", file, choices, shop), shop).replace).toBeUndefined();
+  expect(requested(file, choices, shop).replace).toBeUndefined();
 });
 
 test("a reserved header is renamed, and names are valid and free", () => {
-  const exported = [{ ...column("one_id", "int"), header: "oneid" }, column("constructor", "text")];
-  const target = targetOf(mappingOf("a.csv", exported, { uses: {}, types: {} }, empty), empty);
+  const target = requested({ columns: ["oneid:int", "constructor"] }, { uses: {}, types: {} });
   expect([target.rename, target.types]).toEqual([{ oneid: "one_id" }, {}]);
   expect(nameFor("Orders (1).csv.gz", ["orders_1", "orders_1_2"])).toBe("orders_1_3");
   expect(nameFor(`${"客".repeat(60)}.csv`, [])).toBe("客".repeat(41));
@@ -213,38 +213,24 @@ test("a column of digests is the hashed form of the type that its header names",
   const form = { name: "mobile_md5", normalize: "md5", hashOf: "mobile" };
   const catalog = { ...shop, types: [...types, create(IdentifierTypeSchema, form)] };
   const digest = "5DEF6BD8960D1A9D65BE27780F67FC8C";
-  const guess = (name: string, value: string) =>
-    guessIdentifier(column(name, "text", value), catalog);
-  expect([guess("手机号", digest), guess("tel", digest)]).toEqual(["mobile_md5", "mobile_md5"]);
-  expect([guess("tel", "13700000001"), guess("checksum", digest)]).toEqual(["mobile", undefined]);
+  const typeOf = (name: string, value: string) =>
+    proposed({ columns: [`${name}:text:${value}`] }, catalog).columns[0]?.identifier;
+  expect([typeOf("手机号", digest), typeOf("tel", digest)]).toEqual(["mobile_md5", "mobile_md5"]);
+  expect([typeOf("tel", "13700000001"), typeOf("checksum", digest)]).toEqual(["mobile", undefined]);
 });
 
 test("a product catalogue becomes a reference table, unless the user disagrees", () => {
-  const code = { ...column("商品编码", "text", "S1", "S2"), isCatalogueKey: true };
-  const products = [code, column("商品名称", "text", "甲", "乙")];
-  expect(targetOf(mappingOf("目录.xlsx", products, {}, empty), empty)).toMatchObject({
-    kind: "reference",
-    key: ["商品编码"],
-  });
-  expect(mappingOf("目录.xlsx", products, { kind: "attributes" }, empty).kind).toBe("attributes");
+  const products = { columns: ["商品编码", "商品名称"], catalogueKey: "商品编码" };
+  expect(requested(products)).toMatchObject({ kind: "reference", key: ["商品编码"] });
+  expect(mapped(products, { kind: "attributes" }).kind).toBe("attributes");
 });
 
 test.each(["text", "int"])("a catalogue's numeric code is %s if that of the orders is", (type) => {
-  const code = { ...column("商品编码", "int", "11", "12"), isCatalogueKey: true };
-  const orders = create(TableSchema, {
-    name: "orders",
-    kind: "keyed",
-    columns: [{ name: code.name, type }],
-  });
-  const catalog = { ...empty, tables: [orders] };
-  const { types } = targetOf(
-    mappingOf(
-      "目录.xlsx",
-      [code, column("品类", "text", "甲"), column("品牌", "text", "乙")],
-      {},
-      catalog,
-    ),
-    catalog,
-  );
-  expect(types?.[code.name] ?? "int").toBe(type);
+  const columns = [{ name: "商品编码", type }];
+  const catalog = {
+    ...empty,
+    tables: [create(TableSchema, { name: "orders", kind: "keyed", columns })],
+  };
+  const products = { columns: ["商品编码:int", "品类", "品牌"], catalogueKey: "商品编码" };
+  expect(requested(products, {}, catalog).types?.商品编码 ?? "int").toBe(type);
 });

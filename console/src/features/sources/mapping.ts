@@ -1,27 +1,18 @@
-// From a file's columns to a table: the guesses, the user's corrections, and the request.
+// From a file's columns to a table: the server's proposal, the user's corrections, and the request.
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Column, IdentifierType, Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
-import type {
-  PreviewUploadResponse,
-  UploadTargetSchema,
-} from "@/api/gen/tagma/ingest/v1/upload_service_pb";
+import type { UploadTargetSchema } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import type { SourceColumn, TagChoice } from "./columnTags";
-import {
-  customersRepeat,
-  type FileColumn,
-  guessTime,
-  isLastingKey,
-  isPerCustomer,
-  withoutExportDate,
-} from "./guesses";
+import { type FileColumn, isDate, type ProposedFile, ROW_KEY } from "./defaults";
 import { KINDS, type Kind } from "./texts";
 
-export type { FileColumn };
+export const NEXT_FILES = ["complete", "range", "changes"] as const;
+export type NextFile = (typeof NEXT_FILES)[number];
 
 /** `id:TYPE` is an identifier of a new table, and `to:NAME` a column of an existing one. */
 export type Use = "data" | "skip" | "time" | "event" | "key" | `id:${string}` | `to:${string}`;
 
-/** What the user has changed. Everything else is guessed. */
+/** What the user has changed. Everything else is as the server proposes. */
 export interface Choices {
   /** The name of an existing table, or the empty string for a new one. */
   table?: string;
@@ -32,7 +23,7 @@ export interface Choices {
   parent?: string;
   /** The file's column for each key column of the parent. */
   on?: Record<string, string>;
-  /** A new table keeps rows without identifiers, whose order is in this column. */
+  /** A new table keeps rows without identifiers, whose order is in this column. Empty: it does not. */
   guestsBy?: string;
   uses?: Record<string, Use>;
   types?: Record<string, string>;
@@ -41,6 +32,10 @@ export interface Choices {
   strict?: boolean;
   /** The file becomes the whole contents of an existing table. */
   replace?: boolean;
+  nextFile?: NextFile;
+  rangeScope?: string[];
+  /** The rows are only added, whatever the next file of the existing table is. */
+  append?: boolean;
   /** The settings are those of the last load, whose replacement may wait for a confirmation. */
   submitted?: boolean;
 }
@@ -70,7 +65,11 @@ export interface Mapping {
   replace: boolean;
   /** The parent of a new table, and the column for each of its key columns. */
   parent?: { table: Table; on: (string | undefined)[] };
-  guestsBy?: string;
+  guestsBy: string[];
+  /** What the later files of a new table contain. Absent: the cluster cannot store that. */
+  nextFile?: NextFile;
+  rangeScope: string[];
+  append: boolean;
 }
 
 /** The column that marks the rows to delete. Every table but an events table accepts it. */
@@ -78,10 +77,7 @@ export const DELETED = "_deleted";
 const CLEAR = "_clear";
 
 const CHINESE_MOBILE = /^(\+?86)?1[3-9]\d{9}$/;
-const PHONE_HEADER = /手机|电话|联系方式|phone|mobile|^tel$|^cell/i;
-const EMAIL_HEADER = /邮箱|e-?_?mail/i;
-const CUSTOMER_HEADER =
-  /^((会员|客户|顾客|用户|member|customer|client|user)_?(卡号|编号|编码|号|id|no|number)|openid|unionid)$/i;
+const EVENT_COLUMN = /^(event|event_name|事件|事件名称|行为)$/;
 const NAME_BYTES_MAX = 128;
 
 const isChineseMobile = (value: string) => CHINESE_MOBILE.test(value.replace(/[\s-]/g, ""));
@@ -99,32 +95,15 @@ function linksByNumber({ name, isCatalogueKey }: FileColumn, { tables }: Catalog
   return counterpart ? counterpart.type !== "text" : Boolean(isCatalogueKey);
 }
 
-export function fileColumns({
-  columns,
-  rows,
-  proposedKey,
-  catalogueKey,
-}: PreviewUploadResponse): FileColumn[] {
-  return columns.map(({ name, header, type, valueCount, distinctCount, looksSensitive }, index) => {
-    const samples = rows.map((row) => row.values[index] ?? "").filter(Boolean);
-    const [values, distinct] = [Number(valueCount), Number(distinctCount)];
-    return {
-      name,
-      header,
-      type,
-      samples,
-      values,
-      distinct,
-      looksSensitive,
-      isKey: proposedKey.includes(name),
-      isCatalogueKey: name === catalogueKey,
-    };
-  });
-}
-
 export function isName(text: string): boolean {
   const fits = new TextEncoder().encode(text).length <= NAME_BYTES_MAX;
   return fits && /^[\p{L}_][\p{L}\p{N}_]*$/u.test(text);
+}
+
+function freeName(base: string, taken: readonly string[]): string {
+  let name = base;
+  for (let number = 2; taken.includes(name); number += 1) name = `${base}_${number}`;
+  return name;
 }
 
 /** A free name for a table or list that is made of `file`. */
@@ -133,9 +112,7 @@ export function nameFor(file: string, taken: readonly string[]): string {
   const words = stem.match(/[\p{L}\p{N}]+/gu) ?? ["upload"];
   let base = words.join("_").replace(/^\p{N}/u, "_$&");
   while (base && !isName(`${base}_999`)) base = [...base].slice(0, -1).join("");
-  let name = base;
-  for (let number = 2; taken.includes(name); number += 1) name = `${base}_${number}`;
-  return name;
+  return freeName(base, taken);
 }
 
 /** Whether a supposed header is an email address or has a long number, as identifiers do. */
@@ -144,33 +121,6 @@ export const looksLikeData = (header: string) => /\S@\S|\d{5}/.test(header.repla
 /** The reserved header `oneid` is previewed as `one_id`. */
 export const isOneId = ({ name, header }: FileColumn) =>
   name === "one_id" && header.toLowerCase() === "oneid";
-
-/** The identifier type that a column seems to hold, which may not exist yet. */
-export function guessIdentifier(
-  column: FileColumn,
-  { tables, types }: Omit<Catalog, "mayCreate">,
-): string | undefined {
-  const { name, samples } = column;
-  const known = tables.flatMap((table) => table.identifiers).find((id) => id.column === name);
-  const named = types.find((type) => type.name === name)?.name ?? known?.type;
-  const mostly = (test: (value: string) => boolean) =>
-    samples.filter(test).length * 2 > samples.length;
-  // A marketplace's column of digests often has the header of the plain values.
-  const header = PHONE_HEADER.test(name) ? "phone" : EMAIL_HEADER.test(name) && "email";
-  const plain = named ?? types.find((type) => type.normalize === header)?.name;
-  const isOfLength = (rule: string) => (value: string) =>
-    /^[\da-f]+$/i.test(value) && value.length === (rule === "md5" ? 32 : 64);
-  const form = types.find((type) => type.hashOf === plain && mostly(isOfLength(type.normalize)));
-  if (form || named) return form?.name ?? named;
-  const normalizing = (rule: string) => types.find((type) => type.normalize === rule)?.name ?? rule;
-  // A header alone is not enough: 手机型号 holds no phone numbers.
-  const hasDigits = mostly((value) => /^\+?[\d\s().-]{7,}$/.test(value));
-  if (mostly(isChineseMobile) || (PHONE_HEADER.test(name) && hasDigits))
-    return normalizing("phone");
-  const hasAddresses = mostly((value) => /^\S+@\S+\.\w+$/.test(value.trim()));
-  if (EMAIL_HEADER.test(name) && hasAddresses) return normalizing("email");
-  return CUSTOMER_HEADER.test(name) ? name : undefined;
-}
 
 /** The columns that a file can fill, identifiers first. */
 export function tableColumns(table: Table) {
@@ -190,62 +140,45 @@ function matchByName(column: FileColumn, table: Table): string | undefined {
   return (candidates.find(({ name }) => name === column.name) ?? byHeader)?.name;
 }
 
-/** The table that has most of the file's columns, if the file is clearly one of its exports. */
-function guessTable(file: string, columns: FileColumn[], catalog: Catalog): Table | undefined {
-  const ownName = nameFor(withoutExportDate(file), []);
-  const scored = catalog.tables.flatMap((table) => {
-    const matched = columns.filter((column) => matchByName(column, table)).length;
-    const [size, isNamed] = [tableColumns(table).length, table.name === ownName];
-    // A later export can have more columns, and the first may have been loaded without some.
-    const hasAll = matched === size && matched * 5 >= columns.length * 4;
-    const fits = matched * 2 > size && (matched === columns.length || hasAll || isNamed);
-    return fits ? [{ table, score: matched / size + Number(isNamed) }] : [];
-  });
-  const [best] = scored.toSorted((a, b) => b.score - a.score);
-  return best?.table ?? (catalog.mayCreate ? undefined : catalog.tables[0]);
-}
-
 /** Gives each use to the first column that suggests it. */
 function firstOnly(uses: Use[], otherwise: Use): Use[] {
   return uses.map((use, index) =>
-    use === "data" || use === "key" || uses.indexOf(use) === index ? use : otherwise,
+    use === "data" || use === "key" || use === "skip" || uses.indexOf(use) === index
+      ? use
+      : otherwise,
   );
 }
 
-function usesInExisting(columns: FileColumn[], table: Table, catalog: Catalog): Use[] {
+function usesInExisting({ columns, target }: ProposedFile, table: Table): Use[] {
   const named = columns.map((column) => matchByName(column, table));
   const uses = columns.map((column, index): Use => {
-    const type = guessIdentifier(column, catalog);
-    const id = table.identifiers.find((id) => id.type === type && !named.includes(id.column));
+    const id = table.identifiers.find(
+      (id) => id.type === column.identifier && !named.includes(id.column),
+    );
     const name = named[index] ?? id?.column;
     if (name) return `to:${name}`;
-    return table.addColumns ? "data" : "skip";
+    return table.addColumns && !target.exclude.includes(column.name) ? "data" : "skip";
   });
   return firstOnly(uses, "skip");
 }
 
-function guessNew(columns: FileColumn[], chosen: Kind | undefined, catalog: Catalog) {
-  const types = columns.map((column) => guessIdentifier(column, catalog));
-  const identifiers = columns.filter((_, index) => types[index]);
-  const others = columns.filter((_, index) => !types[index]);
-  const key =
-    (chosen ?? "reference") === "reference" && columns.find((column) => column.isCatalogueKey);
-  if (key) {
-    const uses = columns.map((column): Use => (column === key ? "key" : "data"));
-    return { kind: "reference" as const, uses };
-  }
-  const kind = chosen ?? (isPerCustomer(others, identifiers) ? "attributes" : "events");
-  // A customer's time only decides between several rows: a later file must always win otherwise.
-  const needsTime = kind !== "attributes" || (chosen && customersRepeat(identifiers));
-  const time = needsTime ? guessTime(others) : undefined;
-  const hasKey = others.some(isLastingKey);
-  const uses = columns.map((column, index): Use => {
-    if (types[index]) return `id:${types[index]}`;
-    if (column === time) return "time";
-    if (hasKey && column.isKey) return "key";
-    return /^(event|event_name|事件|事件名称|行为)$/.test(column.name) ? "event" : "data";
+/** The proposed uses. `usesFor` removes those that do not apply to the chosen kind. */
+function usesInNew({ columns, target }: ProposedFile, kind: Kind, parent: Mapping["parent"]) {
+  const dates = columns.filter(isDate);
+  // Nothing is proposed for a kind that the user has chosen, but one date leaves no choice.
+  const onlyDate = kind !== "attributes" && dates.length === 1 ? dates[0]?.name : undefined;
+  const detected = columns.filter(({ isKey }) => isKey).map(({ name }) => name);
+  // An order has several lines, so its number alone is never their key.
+  const lineKey = detected.some((name) => !parent?.on.includes(name)) ? detected : [];
+  const key = parent ? lineKey : target.key;
+  const uses = columns.map(({ name, identifier }): Use => {
+    if (target.exclude.includes(name)) return "skip";
+    if (identifier && kind !== "reference") return `id:${identifier}`;
+    if (key.includes(name)) return "key";
+    if (name === (target.time || onlyDate)) return "time";
+    return EVENT_COLUMN.test(name) ? "event" : "data";
   });
-  return { kind, uses: firstOnly(uses, "data") };
+  return firstOnly(uses, "data");
 }
 
 /** Whether a table's rows can have rows of a child table. */
@@ -267,16 +200,8 @@ function parentOf(columns: FileColumn[], choices: Choices, catalog: Catalog): Ma
     .map((table) => ({ table, on: linkTo(table, columns, choices.on) }));
   if (choices.parent !== undefined || choices.kind)
     return links.find(({ table }) => table.name === choices.parent);
-  const hasCustomer = columns.some((column) => guessIdentifier(column, catalog));
+  const hasCustomer = columns.some((column) => column.identifier);
   return hasCustomer ? undefined : links.find(({ on }) => on.every(Boolean));
-}
-
-/** An order has several lines, so its number alone is never guessed as their key. */
-function guessChild(columns: FileColumn[], on: readonly (string | undefined)[]) {
-  const isLink = ({ name }: FileColumn) => on.includes(name);
-  const hasOwnKey = columns.some((column) => column.isKey && !isLink(column));
-  const uses = columns.map((column): Use => (hasOwnKey && column.isKey ? "key" : "data"));
-  return { kind: "keyed" as const, uses };
 }
 
 /** The uses that a column can have in this table. */
@@ -295,31 +220,29 @@ export function usesFor(
   const lacking = ["phone", "email"].filter((rule) =>
     catalog.types.every((type) => type.normalize !== rule),
   );
-  const ids = [...new Set([...known, ...lacking, column.name])].map((type): Use => `id:${type}`);
+  const types = new Set([...known, ...lacking, column.identifier ?? column.name]);
+  const ids = [...types].map((type): Use => `id:${type}`);
   const byKind: Use[] = kind === "attributes" ? [] : ["event", "key"];
   return ["data", "time", ...byKind, ...ids, "skip"];
 }
 
 export function mappingOf(
   file: string,
-  columns: FileColumn[],
+  proposed: ProposedFile,
   choices: Choices,
   catalog: Catalog,
 ): Mapping {
-  const existing =
-    choices.table === undefined
-      ? guessTable(file, columns, catalog)
-      : catalog.tables.find((table) => table.name === choices.table);
-  const asked = KINDS.find((kind) => kind === (existing?.kind ?? choices.kind));
+  const { columns, target } = proposed;
+  const fallback = catalog.mayCreate ? undefined : catalog.tables[0]?.name;
+  const table = choices.table ?? proposed.table ?? fallback;
+  const existing = catalog.tables.find(({ name }) => name === table);
   const parent = existing ? undefined : parentOf(columns, choices, catalog);
-  const guessed = existing
-    ? { kind: asked ?? "events", uses: usesInExisting(columns, existing, catalog) }
-    : parent
-      ? guessChild(columns, parent.on)
-      : guessNew(columns, asked, catalog);
+  const asked = parent ? "keyed" : (existing?.kind ?? choices.kind ?? target.kind);
+  const rowKind = KINDS.find((kind) => kind === asked) ?? "events";
+  const uses = existing ? usesInExisting(proposed, existing) : usesInNew(proposed, rowKind, parent);
   const mapped = columns.map((column, index): MappedColumn => {
-    const possible = usesFor(column, { existing, kind: guessed.kind, parent }, catalog);
-    const wanted = [own(choices.uses, column.name), guessed.uses[index]];
+    const possible = usesFor(column, { existing, kind: rowKind, parent }, catalog);
+    const wanted = [own(choices.uses, column.name), uses[index]];
     const use = wanted.find((use) => use && possible.includes(use)) ?? (existing ? "skip" : "data");
     // Later order numbers may have letters, leading zeros or more digits.
     const isNumber =
@@ -330,34 +253,65 @@ export function mappingOf(
       linkType ?? own(choices.types, column.name) ?? (isNumber ? "text" : undefined);
     const sensitive =
       own(choices.sensitive, column.name) ??
-      (Boolean(column.looksSensitive) && guessed.kind !== "reference");
+      (Boolean(column.looksSensitive) && rowKind !== "reference");
     return { ...column, use, chosenType, sensitive: !existing && use === "data" && sensitive };
   });
-  const byKey = mapped.some(({ use }) => use === "key") ? "keyed" : "events";
-  const isByKey = !existing && !parent && (guessed.kind === "events" || guessed.kind === "keyed");
-  const kind = isByKey ? byKey : guessed.kind;
+  const rows = { existing, kind: rowKind, parent, columns: mapped };
+  const nextFile = nextFileOf(rows, proposed, choices);
+  const isKeyed = mapped.some(({ use }) => use === "key") || deletesRows(nextFile);
+  const byKey = isKeyed ? "keyed" : "events";
+  const kind = !existing && !parent && isActivity(rowKind) ? byKey : rowKind;
   const taken = catalog.tables.map((table) => table.name);
-  const name = existing?.name ?? choices.name ?? nameFor(withoutExportDate(file), taken);
-  const replace = Boolean(choices.replace) && canReplace({ existing, kind });
-  const guestsBy = guestColumns({ existing, kind, parent, columns: mapped }).find(
-    (column) => column.name === choices.guestsBy,
-  )?.name;
-  return { existing, name, kind, columns: mapped, replace, parent, guestsBy };
+  const newName = target.table ? freeName(target.table, taken) : nameFor(file, taken);
+  const among = (candidates: MappedColumn[], names: string[]) =>
+    names.filter((name) => candidates.some((column) => column.name === name));
+  const guestsBy = choices.guestsBy === undefined ? target.guestsBy : [choices.guestsBy];
+  const scope = nextFile === "range" ? (choices.rangeScope ?? target.rangeScope) : [];
+  return {
+    ...rows,
+    kind,
+    name: existing?.name ?? choices.name ?? newName,
+    replace: Boolean(choices.replace) && canReplace(rows),
+    append: Boolean(choices.append) && deletesRows(existing?.nextFile),
+    guestsBy: among(guestColumns(rows), guestsBy),
+    nextFile,
+    rangeScope: among(scopeColumns(rows), scope),
+  };
 }
 
+type Rows = Pick<Mapping, "existing" | "kind" | "parent" | "columns">;
+
+const isActivity = (kind: string) => kind === "events" || kind === "keyed";
+
+/** Whether a file of this kind deletes the stored rows that it lacks. */
+export const deletesRows = (nextFile?: string) => nextFile === "complete" || nextFile === "range";
+
+/** What the later files of a new table can contain. A range of dates needs a time. */
+export function nextFilesFor({ kind, columns }: Rows): NextFile[] {
+  const hasDates = isActivity(kind) && columns.some(({ use }) => use === "time");
+  return NEXT_FILES.filter((one) => one !== "range" || hasDates);
+}
+
+function nextFileOf(rows: Rows, { target, supportsNextFile }: ProposedFile, choices: Choices) {
+  if (rows.existing || !supportsNextFile) return undefined;
+  const isSameKind = rows.kind === target.kind || [rows.kind, target.kind].every(isActivity);
+  // The proposal does not apply to another kind of rows. `changes` never deletes.
+  const wanted = choices.nextFile ?? (isSameKind && !rows.parent ? target.nextFile : undefined);
+  return nextFilesFor(rows).find((one) => one === wanted) ?? "changes";
+}
+
+/** The columns that can limit what a range of dates replaces. */
+export const scopeColumns = ({ columns }: Rows) =>
+  columns.filter(({ use, type }) => (use === "data" || use === "key") && /^(text|int)/.test(type));
+
 /** The columns that can hold the order number of a guest's row; none if guests cannot be declared. */
-export function guestColumns({
-  existing,
-  kind,
-  parent,
-  columns,
-}: Omit<Mapping, "name" | "replace">) {
-  if (existing || parent || (kind !== "events" && kind !== "keyed")) return [];
+export function guestColumns({ existing, kind, parent, columns }: Rows) {
+  if (existing || parent || !isActivity(kind)) return [];
   return columns.filter(({ use, type }) => use === "key" || (use === "data" && type !== "float"));
 }
 
 export const canReplace = ({ existing, kind }: Pick<Mapping, "existing" | "kind">) =>
-  Boolean(existing) && kind !== "events";
+  Boolean(existing) && kind !== "events" && !deletesRows(existing?.nextFile);
 
 /** The uses that stay when the user changes what a row is: identifiers, and skipped columns. */
 export function lastingUses({ uses = {} }: Choices): Record<string, Use> {
@@ -422,7 +376,7 @@ export function withUse(mapping: Mapping, name: string, use: Use): Record<string
 type Need = "identifier" | "link" | "time" | "key";
 
 /** What must still be chosen before the file can be loaded. */
-export function missing({ existing, kind, columns, parent }: Mapping): Need | undefined {
+export function missing({ existing, kind, columns, parent, nextFile }: Mapping): Need | undefined {
   const has = (use: string) => columns.some((column) => column.use === use);
   const hasIdentifier = existing
     ? existing.identifiers.some((id) => has(`to:${id.column}`))
@@ -437,7 +391,9 @@ export function missing({ existing, kind, columns, parent }: Mapping): Need | un
     if (kind !== "reference" && !links && !hasIdentifier) return "identifier";
     if (existing?.time && !has(`to:${existing.time}`)) return "time";
   }
-  const hasKey = existing ? existing.key.every((key) => has(`to:${key}`)) : has("key");
+  const hasKey = existing
+    ? existing.key.every((key) => key === ROW_KEY || has(`to:${key}`))
+    : has("key") || (kind === "keyed" && !parent && deletesRows(nextFile));
   return (kind === "keyed" || kind === "reference") && !hasKey ? "key" : undefined;
 }
 
@@ -453,14 +409,26 @@ function identifiersOf(columns: MappedColumn[], { types, region: home }: Catalog
     const region = type === "phone" && country ? `:${country}` : "";
     const isContact = type === "phone" || type === "email";
     // New types: a customer number is stronger than a contact, which people can share.
-    const rank = known?.priority ?? (isContact ? Number.MAX_SAFE_INTEGER : 0);
+    const rank =
+      known?.priority ?? (isContact ? Number.MAX_SAFE_INTEGER : type === "member" ? -1 : 0);
     return { type, column: name, normalize: !known && isContact ? type + region : "", rank };
   });
   return mapped.toSorted((a, b) => a.rank - b.rank).map(({ rank: _, ...id }) => id);
 }
 
 export function targetOf(
-  { existing, name, kind, columns, replace, parent, guestsBy }: Mapping,
+  {
+    existing,
+    name,
+    kind,
+    columns,
+    replace,
+    append,
+    parent,
+    guestsBy,
+    nextFile,
+    rangeScope,
+  }: Mapping,
   catalog: Catalog,
 ): MessageInitShape<typeof UploadTargetSchema> {
   const inFile = (column: FileColumn) => (isOneId(column) ? "oneid" : column.name);
@@ -472,15 +440,18 @@ export function targetOf(
     exclude: used("skip").map(inFile),
     rename: Object.fromEntries(renames.filter(([from, to]) => from !== to)),
   };
-  if (existing) return replace ? { ...common, replace } : common;
+  if (existing) return { ...common, ...(replace && { replace }), ...(append && { append }) };
   const typed = loaded.flatMap(({ name, use, chosenType }) =>
     chosenType && hasType(use) ? [[name, chosenType] as const] : [],
   );
   return {
     ...common,
     create: true,
+    proposeUnique: true,
     kind,
     identifiers: identifiersOf(columns, catalog),
+    nextFile,
+    rangeScope,
     time: used("time")[0]?.name,
     event: used("event")[0]?.name,
     key: used("key").map((column) => column.name),
@@ -489,7 +460,7 @@ export function targetOf(
       parentColumns: parent.on.map((column, index) => `${column}=${parent.table.key[index]}`),
     }),
     // A guest's row is identified by its key alone.
-    ...(guestsBy && { guestsBy: [guestsBy], keyScope: kind === "keyed" ? "table" : undefined }),
+    ...(guestsBy.length > 0 && { guestsBy, keyScope: kind === "keyed" ? "table" : undefined }),
     types: Object.fromEntries(typed),
     sensitivity: Object.fromEntries(
       // Without a level, the server would repeat its proposal.

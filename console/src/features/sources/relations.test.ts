@@ -2,18 +2,13 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { TableParentSchema, TableSchema } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
-import {
-  type Catalog,
-  type Choices,
-  type FileColumn,
-  isLoadable,
-  mappingOf,
-  missing,
-  targetOf,
-} from "./mapping";
+import { UploadTargetSchema } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
+import type { FileColumn } from "./defaults";
+import { type Catalog, type Choices, isLoadable, mappingOf, missing, targetOf } from "./mapping";
 
 function column(name: string, type: string, isKey = false): FileColumn {
-  return { name, header: name, type, samples: [], values: 0, distinct: 0, isKey };
+  const identifier = name === "customer_id" ? "customer" : undefined;
+  return { name, header: name, type, samples: [], values: 0, distinct: 0, isKey, identifier };
 }
 
 const orders = create(TableSchema, {
@@ -26,8 +21,9 @@ const orders = create(TableSchema, {
 });
 const shop: Catalog = { tables: [orders], types: [], mayCreate: true };
 const lines = [column("id", "int", true), column("order_id", "int"), column("price", "int")];
+const unproposed = { target: create(UploadTargetSchema), supportsNextFile: false };
 const mapped = (columns: FileColumn[], choices: Choices = {}, catalog = shop) =>
-  mappingOf("items.csv", columns, { table: "", ...choices }, catalog);
+  mappingOf("items.csv", { ...unproposed, columns }, { table: "", ...choices }, catalog);
 
 test("a file with order numbers and no customer becomes a child, linked with the key's type", () => {
   expect(missing(mapped(lines))).toBeUndefined();

@@ -42,4 +42,6 @@ export default {
   table_above_clearance: "数据表“{table}”含有你无权查看的字段，请联系管理员操作",
   used_by_hidden: "有其他定义引用了它，请联系管理员删除",
   password_length: "密码至少 {minimum} 个字符，最长 {limit:number} 字节",
+  scope_tag_not_refreshed:
+    "数据范围用到的标签“{tag}”只能手动计算，已离开该范围的客户在下次计算前仍然可见。请把它设为导入后自动计算（refresh: on_load）",
 };

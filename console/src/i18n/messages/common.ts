@@ -71,7 +71,7 @@ export default {
   invalid_file_name: "文件名不能包含路径，且最长 {limit} 字节，请重命名后再上传",
   file_too_large: "文件超过 {limit:number} 字节的上限，请压缩为 .gz 或拆分后再上传",
   empty_file: "文件中没有数据",
-  old_workbook: "不支持旧版 .xls 文件，请另存为 .xlsx 或 CSV",
+  old_workbook: "该 .xls 文件已损坏或早于 Excel 97，请另存为 .xlsx 或 CSV",
   protected_workbook: "文件设有密码，请去掉密码后重新保存",
   zip_archive: "不支持 ZIP 压缩包，请解压后上传其中的文件",
   unreadable_file: "无法读取该文件，请另存为 .xlsx 或 CSV 后重试（{problem}）",

@@ -5,6 +5,7 @@ export default {
   read_int96: "INT96 时间按 UTC 读取",
   skipped_footer: "已跳过表尾的“{start}”[，共 {rows} 行]",
   full_sheet: "文件行数恰好等于工作表的上限，可能已被表格软件截断，请与数据源核对行数",
+  skipped_descriptions: "已跳过表头下方的说明行“{labels}”",
   skipped_units: "已跳过表头下方的单位行“{units}”",
   removed_padding: "已去除取值两侧的空白和导出标记",
   skipped_title: "已跳过表头前的 {rows} 行",
@@ -31,6 +32,7 @@ export default {
     "含有“{value}”（第 {row} 行）这样的值，已识别为文本；改选类型后，这类行将记为异常数据",
   numeric_times: "中的数字已按日期时间读取{notation:omit}",
   date_order: "的日期按 {order:notation} 读取",
+  short_years: "的年份只有两位，已按 {years} 年读取，例如“{value}”为 {date}",
   formatted_numbers: "是带格式的数字，已按数值读取{currency:omit}{mark:omit}",
   stray_values:
     "已识别为{inferred:type}，含有“{value}”（第 {row} 行）这类值的行将记为异常数据{more:omit}",

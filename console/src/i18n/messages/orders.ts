@@ -13,13 +13,15 @@ export default {
   event_phrase_total: "{rows}，订单总额取“{total}”",
   event_phrase_yields_to: "{rows}，“{other}”中也有的订单除外",
   event_waiting_lines:
-    "“{source}”有 {rows:number} 行明细还没有对应的订单，未计入“{event}”，请导入这些订单",
+    "“{source}”有 {rows:number} 行明细[（金额 {amount:number}）]还没有对应的订单，未计入“{event}”，请导入这些订单",
   event_refund_without_order:
-    "“{source}”有 {rows:number} 行退款找不到订单，仍已从“{event}”中扣除，请导入这些订单",
+    "“{source}”有 {rows:number} 行退款[（金额 {amount:number}）]找不到订单，仍已从“{event}”中扣除，请导入这些订单",
+  event_repeated_refunds:
+    "“{source}”有 {rows:number} 行退款[（金额 {amount:number}）]与另一行的订单和金额相同，都已从“{event}”中扣除。如果是重复上报，请在退款的筛选条件中排除",
   event_refund_of_uncounted_order:
-    "“{source}”有 {rows:number} 行退款的订单未计入，退款却已从“{event}”中扣除，请核对状态和退款后重新保存该事件",
+    "“{source}”有 {rows:number} 行退款[（金额 {amount:number}）]的订单未计入，退款却已从“{event}”中扣除，请核对状态和退款后重新保存该事件",
   event_mixed_refund_signs:
-    "“{source}”的退款有正有负，都已从“{event}”中扣除。请核对符号不同的 {rows:number} 行是否为撤销退款",
+    "“{source}”的退款有正有负，都已从“{event}”中扣除。请核对符号不同的 {rows:number} 行[（金额 {amount:number}）]是否为撤销退款",
   event_shared_orders:
     "有 {rows:number} 笔订单[（金额 {amount:number}）]同时出现在“{source}”和“{other}”中，被“{event}”重复计算，请指定以哪个来源为准",
   tests_line_amount:

@@ -59,4 +59,5 @@ export default {
   proposal_cents: "“{column}”的单位是分吗？",
   proposal_whole_units: "不是",
   proposal_hundredths: "是，除以 100",
+  proposal_table_omitted: "未包含“{table}”：明细行需要商品或金额，退款需要客户、时间和金额",
 };

@@ -6,10 +6,11 @@ use tagma_proto::pb::delivery::v1 as pb;
 use super::{approvals, campaign_progress};
 use crate::{
     error::Result,
+    grpc::convert::{warning_details, warning_texts},
     service::{
         Context, authorize_running_edit,
         delivery::LeaderEngine,
-        launch::{Launch, enforce_launch_check},
+        launch::{Launch, campaign_warnings, enforce_launch_check},
         policy::refuse_deprecated_in_campaign,
     },
 };
@@ -36,7 +37,13 @@ pub(super) async fn get_campaign(
 ) -> Result<pb::GetCampaignResponse> {
     let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
-    let campaign = Some(campaign(context, access.campaign(&engine, &request.name)?));
+    let info = access.campaign(&engine, &request.name)?;
+    let warnings = campaign_warnings(context, &info).await;
+    let campaign = Some(pb::Campaign {
+        warnings: warning_texts(&warnings),
+        warning_details: warning_details(&warnings),
+        ..campaign(context, info)
+    });
     Ok(pb::GetCampaignResponse { campaign })
 }
 
@@ -143,6 +150,8 @@ fn campaign(context: &Context, info: CampaignInfo) -> pb::Campaign {
         active: info.active,
         entered_expr: info.entered_expr,
         too_old: info.too_old,
+        warnings: Vec::new(),
+        warning_details: Vec::new(),
         steps: steps.collect(),
         version: info.version.into(),
         versions: versions.collect(),

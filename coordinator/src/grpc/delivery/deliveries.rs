@@ -7,11 +7,11 @@ use tagma_proto::pb::delivery::v1 as pb;
 use super::{approvals, channels::mode, leader::person};
 use crate::{
     error::Result,
-    grpc::convert::non_empty,
+    grpc::convert::{non_empty, warning_details, warning_texts},
     service::{
         Context,
         delivery::LeaderEngine,
-        launch::{Launch, enforce_launch_check},
+        launch::{Launch, delivery_warnings, enforce_launch_check},
         policy::refuse_deprecated_in_delivery,
     },
 };
@@ -149,7 +149,13 @@ pub(super) async fn get_delivery(
 ) -> Result<pb::GetDeliveryResponse> {
     let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
-    let delivery = Some(delivery(context, access.delivery(&engine, &request.id)?));
+    let view = access.delivery(&engine, &request.id)?;
+    let warnings = delivery_warnings(context, &view).await;
+    let delivery = Some(pb::Delivery {
+        warnings: warning_texts(&warnings),
+        warning_details: warning_details(&warnings),
+        ..delivery(context, view)
+    });
     Ok(pb::GetDeliveryResponse { delivery })
 }
 
@@ -217,6 +223,8 @@ fn delivery(context: &Context, view: DeliveryView) -> pb::Delivery {
         outcomes: view.outcomes.into_iter().map(outcome_count).collect(),
         sync,
         simulated: view.simulated,
+        warnings: Vec::new(),
+        warning_details: Vec::new(),
     }
 }
 

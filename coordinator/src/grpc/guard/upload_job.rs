@@ -14,8 +14,9 @@ use crate::service::Identity;
 /// The mark between coordinators.
 const HEADER: &str = "tagma-upload-job";
 
-/// What the job calls to write its rows, to undo them if it fails, and to look for duplicates.
-const ACTIONS: [&str; 10] = [
+/// What the job calls to write its rows, to undo them if it fails, and to compare them with the
+/// table.
+const ACTIONS: [&str; 12] = [
     "CatalogService/ListTables",
     "CatalogService/WidenColumn",
     "IngestService/ListLoads",
@@ -24,6 +25,8 @@ const ACTIONS: [&str; 10] = [
     "IngestService/CloseLoad",
     "IngestService/AwaitMerges",
     "IngestService/UndoLoad",
+    "QualityService/ListRangeKeys",
+    "QualityService/GetLoadEffect",
     "AuthService/WhoAmI",
     "SqlService/Query",
 ];

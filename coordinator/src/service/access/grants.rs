@@ -3,17 +3,18 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, Message,
     access::{Grant, Permission, Role},
     catalog::GOVERNANCE_LEVEL,
     message,
     schema::Sensitivity,
+    segment::ExpressionInput,
 };
 
 use super::accounts::{AccountService, principal};
 use crate::{
     error::{Error, Result},
-    service::authn::Caller,
+    service::{authn::Caller, read::freshness::unrefreshed_tags},
 };
 
 /// The parts of a grant that a request sets, by name. An empty clearance or scope removes it.
@@ -46,6 +47,24 @@ impl AccountService {
         };
         check_within(&principal(caller)?.grant, &grant)?;
         Ok(grant)
+    }
+
+    /// A warning for each tag in a row scope that runs only on request. An empty scope has none.
+    pub(crate) async fn scope_warnings(&self, caller: &Arc<Caller>, scope: &str) -> Vec<Message> {
+        let Ok(expr) = ExpressionInput::Text(scope.to_owned()).read() else {
+            return Vec::new();
+        };
+        let context = self.context.acting_for(Arc::clone(caller));
+        let mut warnings = Vec::new();
+        for tag in unrefreshed_tags(&context, &expr).await {
+            warnings.push(message!(
+                "scope_tag_not_refreshed",
+                "the row scope reads tag `{tag}`, which runs only on request, so a person who \
+                 leaves the scope stays visible until then: set `refresh: on_load`",
+                tag
+            ));
+        }
+        warnings
     }
 }
 

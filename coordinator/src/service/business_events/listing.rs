@@ -16,7 +16,7 @@ use tagma_core::{
 
 use crate::{
     error::{Error, Result},
-    service::{Context, read::derived_tables::column_inputs},
+    service::{Context, staging::derived_tables::column_inputs},
 };
 
 /// How long `at_least` waits.

@@ -25,10 +25,12 @@ use crate::{
         Context,
         delivery::unbound_warnings,
         host::NodeSnapshot,
+        ingest::table_check::{check_loads, list_problems},
         read::{
             event_notices::event_notices,
             internal_sql::select,
             point::{ReadPoint, ReadRequest},
+            table_problems::{REPEATED_ROWS, RESPELLED_VALUE},
         },
     },
 };
@@ -68,8 +70,12 @@ pub(crate) async fn review_load(
     let statuses = timeout(
         CHECK_TIMEOUT,
         Box::pin(status_warnings(context, &events, &read)),
-    )
-    .await;
+    );
+    let table_check = timeout(CHECK_TIMEOUT, check_loads(context, table, loads));
+    let (statuses, table_check) = tokio::join!(statuses, table_check);
+    if !matches!(table_check, Ok(Ok(()))) {
+        tracing::info!(table = %name, "the check of a load is left to the periodic check");
+    }
     let values = Box::pin(value_warnings(context, &catalog, table, loads, &read));
     let mut warnings = Vec::new();
     let mut checks = vec![statuses, timeout(CHECK_TIMEOUT, values).await];
@@ -87,6 +93,7 @@ pub(crate) async fn review_load(
             )),
         }
     }
+    add_problems(context, name, loads, &mut warnings).await;
     let is_own = |table: &Name, _: Medium| table == name;
     warnings.extend(unbound_warnings(context, &is_own).await);
     warnings.dedup();
@@ -99,6 +106,28 @@ pub(crate) async fn review_load(
     })
 }
 
+/// Adds the problems that the loads may have caused, unless they are reported otherwise: the loader
+/// reports repeated rows itself.
+async fn add_problems(
+    context: &Context,
+    table: &Name,
+    loads: &[ProducerId],
+    warnings: &mut Vec<Message>,
+) {
+    let is_lost_value = |warning: &Message| warning.diagnostic.id == "load_loses_value";
+    let has_lost_value = warnings.iter().any(is_lost_value);
+    for problem in list_problems(context, table.as_str()).await {
+        let is_reported =
+            problem.kind == REPEATED_ROWS || (problem.kind == RESPELLED_VALUE && has_lost_value);
+        let is_own = problem
+            .load
+            .is_none_or(|id| loads.contains(&ProducerId(id)));
+        if is_own && !is_reported {
+            warnings.push(problem.message);
+        }
+    }
+}
+
 async fn status_warnings(
     context: &Context,
     events: &BTreeSet<Name>,
@@ -109,7 +138,8 @@ async fn status_warnings(
         return Ok(warnings);
     }
     let point = ReadPoint::resolve(context, read).await?;
-    for notice in event_notices(context, &point, events).await? {
+    for mut notice in event_notices(context, &point, events).await? {
+        notice.table_problems.clear();
         if context.caller.allows(Permission::Count) {
             warnings.extend(notice.warnings().iter().map(ToMessage::to_message));
             continue;

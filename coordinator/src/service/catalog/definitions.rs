@@ -105,6 +105,17 @@ impl CatalogService {
         Ok(declared.collect())
     }
 
+    /// The secret with which loads compute `_row_key`. Stored keys depend on it.
+    ///
+    /// # Errors
+    /// PermissionDenied.
+    pub(crate) fn row_key_secret(&self) -> Result<String> {
+        self.context.caller.require(Permission::Load)?;
+        let key = self.context.directory.key();
+        let secret = key.derive("tagma computed row keys v1");
+        Ok(blake3::Hash::from_bytes(secret).to_string())
+    }
+
     /// The last definitions of deleted tables, oldest first.
     ///
     /// # Errors

@@ -17,7 +17,8 @@ use crate::{
     error::{Error, Result},
     service::{
         Context,
-        read::{derived_tables::is_named_in, internal_sql::select_over, point::ReadPoint},
+        read::{internal_sql::select_over, point::ReadPoint},
+        staging::derived_tables::is_named_in,
     },
 };
 

@@ -26,4 +26,5 @@ pub(super) mod table_contents;
 pub(super) mod table_deletion;
 pub(crate) mod tag_preview;
 mod templates;
+mod unique_types;
 pub(crate) use self::campaign_checks::authorize_running_edit;

@@ -150,7 +150,7 @@ pub(crate) async fn control(
                 context.authorize_row_removal(&document.table)?;
             }
             if let Some(table) = catalog.table_at(document.table.as_str(), catalog.applied) {
-                let checked = document.check_run(table.kind, &request);
+                let checked = document.check_run(table, &request);
                 checked.map_err(|error| Error::new(error.kind(), error.to_message()))?;
             }
             let monitor = ConnectorMonitors::shared(context).of(&connector);

@@ -98,7 +98,7 @@ pub(super) fn check_change(
         let near = nearest(table, known.map(Name::as_str));
         return Err(Error::unknown("table", table, near));
     };
-    let suits_table = new.check_run(schema.kind, &RunRequest::default());
+    let suits_table = new.check_run(schema, &RunRequest::default());
     suits_table
         .map_err(|error| Error::new(error.kind(), format!("connector `{name}`: {error}")))?;
     let conflict = |problem: Message| {

@@ -8,6 +8,7 @@ mod documents;
 mod environment;
 mod host;
 mod records;
+mod sample;
 mod secrets;
 
 pub(crate) use self::calls::{ConnectorMonitors, control, delete, reset, save, status};
@@ -15,3 +16,4 @@ pub(super) use self::documents::{key_changes, stage};
 pub(crate) use self::environment::OperatorLimits;
 pub(crate) use self::host::JobFactory;
 pub(crate) use self::records::StoredConnector;
+pub(crate) use self::sample::{DatabaseAccess, ImportScope};

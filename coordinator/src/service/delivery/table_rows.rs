@@ -22,10 +22,12 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
-    service::read::{
-        derived_tables::require_derived_level,
-        global_sql::{SqlSnapshot, failed},
-        selections::sql_row_scope,
+    service::{
+        read::{
+            global_sql::{SqlSnapshot, failed},
+            selections::sql_row_scope,
+        },
+        staging::derived_tables::require_derived_level,
     },
 };
 

@@ -1,6 +1,7 @@
 //! People: lookup by identifier, evidence, operator changes, re-resolution and erasure.
 
 pub(super) mod child_placement;
+mod dropped_scan;
 pub(super) mod erase;
 pub(super) mod evidence;
 pub(super) mod history_change;
@@ -12,4 +13,5 @@ mod quarantine;
 pub(super) mod reresolve;
 pub(super) mod search;
 pub(super) mod separations;
+mod shared_list;
 pub(super) mod shared_values;

@@ -5,25 +5,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tagma_core::{
-    ErrorKind, LogIndex, OneId, ShardId, catalog::Catalog, journal::LEFT_OUT,
-    limits::PERSON_BYTES_MAX,
-};
+use tagma_core::{ErrorKind, LogIndex, OneId, catalog::Catalog};
 use tagma_identity::{IdentifierHash, SharedValue};
-use tagma_journal::identifiers_of;
 
-use super::lookup::IdentityService;
+use super::{dropped_scan::DroppedScan, lookup::IdentityService};
 use crate::{
     error::{Error, Result},
-    query::Leavers,
     service::Context,
 };
 
 const LIMIT_DEFAULT: u32 = 100;
 const LIMIT_MAX: u32 = 1_000;
-
-/// People of one shard whose dropped identifiers are read by one call.
-const PEOPLE_PER_CALL: u32 = 1 << 16;
 
 /// An identifier in quarantine.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,11 +58,7 @@ impl IdentityService {
         limit: Option<u32>,
         index: LogIndex,
     ) -> Result<QuarantinePage> {
-        let limit = limit.unwrap_or(LIMIT_DEFAULT);
-        if limit > LIMIT_MAX {
-            let message = format!("`limit` must be at most {LIMIT_MAX}, not {limit}");
-            return Err(Error::new(ErrorKind::Invalid, message));
-        }
+        let limit = page_size(limit)?;
         let context = self.context();
         let _permit = context.gates.insights.enter().await?;
         let catalog = context.catalog();
@@ -78,7 +66,7 @@ impl IdentityService {
         let all = quarantined_hashes(context);
         let total = all.len() as u64;
         let mut page = Vec::new();
-        for (hash, shared) in all.into_iter().skip(offset as usize).take(limit as usize) {
+        for (hash, shared) in all.into_iter().skip(offset as usize).take(limit) {
             page.push((hash, shared, context.directory.person_at(hash, index)?));
         }
         let mut recovery = ValueRecovery {
@@ -114,6 +102,19 @@ impl IdentityService {
     }
 }
 
+/// The number of identifiers in a page.
+///
+/// # Errors
+/// Invalid for too high a limit.
+pub(super) fn page_size(limit: Option<u32>) -> Result<usize> {
+    let limit = limit.unwrap_or(LIMIT_DEFAULT);
+    if limit > LIMIT_MAX {
+        let message = format!("`limit` must be at most {LIMIT_MAX}, not {limit}");
+        return Err(Error::new(ErrorKind::Invalid, message));
+    }
+    Ok(limit as usize)
+}
+
 /// Those beyond a sharing limit, newest first, and then those at a merge threshold.
 fn quarantined_hashes(context: &Context) -> Vec<(IdentifierHash, Option<SharedValue>)> {
     let map = context.directory.snapshot();
@@ -136,33 +137,12 @@ impl ValueRecovery<'_> {
                 self.check(identifier_type, value);
             }
         }
-        let shards: Vec<ShardId> = catalog.shards.keys().copied().collect();
-        for shard in shards {
-            self.scan_dropped(shard).await?;
-        }
-        Ok(())
-    }
-
-    /// Reads a shard's dropped identifiers until no value is missing.
-    async fn scan_dropped(&mut self, shard: ShardId) -> Result<()> {
-        let (router, catalog) = (&self.context.router, self.catalog);
-        let ordinals = &catalog.people.next_ordinal;
-        let end = ordinals.get(usize::from(shard.get()) - 1);
-        let (mut next, end) = (0, end.copied().unwrap_or(0));
-        while next < end && !self.missing.is_empty() {
-            let last = end.min(next.saturating_add(PEOPLE_PER_CALL));
-            let people = (next..last).map(|ordinal| OneId::new(shard, ordinal));
-            let request = Leavers {
-                tables: vec![LEFT_OUT.to_owned()],
-                bytes_max: PERSON_BYTES_MAX,
-                ..Leavers::new(shard, people.collect())
-            };
-            let rows = router.collect_rows(catalog, self.index, &request).await?;
-            next += u32::try_from(rows.people.max(1)).unwrap_or(last - next);
-            for (_, stream) in &rows.tables {
-                for (_, identifier_type, value) in identifiers_of(stream)? {
-                    self.check(identifier_type, value);
-                }
+        let mut scan = DroppedScan::new(self.context, catalog, self.index);
+        while !self.missing.is_empty()
+            && let Some(page) = scan.next_page().await?
+        {
+            for (_, identifier_type, value) in page {
+                self.check(identifier_type, value);
             }
         }
         Ok(())

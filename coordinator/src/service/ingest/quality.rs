@@ -1,13 +1,16 @@
 //! The quality of sources: what is kept of finished loads, how each differs from the one before.
 
 use tagma_core::{
-    ErrorKind, Message,
+    ErrorKind, LogIndex, Message,
     catalog::{Catalog, ProducerId},
     quality::{Drift, FileProfile, LoadQuality, drift},
     schema::{ColumnType, Name},
 };
 
-use super::shared_keys::shared_keys_warning;
+use super::{
+    load_effect::{EffectSubject, LoadFigure, load_effect},
+    shared_keys::shared_keys_warning,
+};
 use crate::{
     error::{Error, Result},
     service::{Context, read::order_notices::waiting_warning},
@@ -16,7 +19,7 @@ use crate::{
 /// Reads the quality of loads.
 #[derive(Clone)]
 pub(crate) struct QualityService {
-    context: Context,
+    pub(super) context: Context,
 }
 
 /// A finished load, compared with the one before it.
@@ -99,6 +102,19 @@ impl QualityService {
             }
         }
         proposed
+    }
+
+    /// Figures before and after a load into `table`.
+    ///
+    /// # Errors
+    /// As [`load_effect`].
+    pub(crate) async fn load_effect(
+        &self,
+        table: &Name,
+        subject: EffectSubject,
+        at_least: Option<LogIndex>,
+    ) -> Result<Vec<LoadFigure>> {
+        load_effect(&self.context, table, subject, at_least).await
     }
 
     /// A load that was just finished; `None` where its quality is not kept.

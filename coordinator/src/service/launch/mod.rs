@@ -1,6 +1,9 @@
-//! The one check before a send, a campaign, an export or a freeze uses an audience.
+//! The one check before a send, a campaign, an export or a freeze uses an audience, and the
+//! warnings of those that keep running.
 
 mod audience;
 mod check;
+mod running;
 
 pub(crate) use self::check::{Launch, check_launch, enforce_audience_check, enforce_launch_check};
+pub(crate) use self::running::{campaign_warnings, delivery_warnings};

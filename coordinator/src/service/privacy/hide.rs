@@ -1,13 +1,14 @@
 //! Commits the entry that hides people, with the hashes of their rows that are dated in the future,
-//! and of their keys in parent tables.
+//! and of their keys in the tables that can have children.
 
 use std::collections::BTreeSet;
 
 use futures::{TryStreamExt, future::try_join_all};
 use tagma_core::{
     LogIndex, RowSeq,
-    catalog::{Catalog, RequestId},
+    catalog::{Catalog, RELATED_TABLES_LEVEL, RequestId},
     row_changes::{RelatedRows, RelatedScan, RowSet},
+    schema::TableSchema,
 };
 use tagma_identity::{IdentifierHash, Suppression};
 use tagma_journal::{Erasure, ErasureTarget, PlannedRows, PlannedSearch, parent_key_hashes};
@@ -16,10 +17,7 @@ use tagma_privacy::Hide;
 use crate::{
     error::Result,
     keys::blocking,
-    service::{
-        Context,
-        identity::{child_placement::related_tables, erase::erase},
-    },
+    service::{Context, identity::erase::erase},
 };
 
 /// The rows of the erased people whose hashes are suppressed.
@@ -117,26 +115,32 @@ async fn row_hashes(
     Ok(hashes.into_iter().collect())
 }
 
-/// The hashes of the keys of the rows `wanted` in all tables with children.
+/// The tables that have children or can get them. A child is often declared long after its parent.
+fn possible_parents(catalog: &Catalog) -> Vec<&TableSchema> {
+    if catalog.level < RELATED_TABLES_LEVEL {
+        return Vec::new();
+    }
+    let tables = catalog.tables.values().filter_map(|table| table.current());
+    let parents = tables.filter(|table| table.has_table_keys() && table.parent.is_none());
+    parents.collect()
+}
+
+/// The hashes of the keys of the rows `wanted` in all [`possible_parents`].
 pub(super) async fn parent_keys(
     context: &Context,
     catalog: &Catalog,
     wanted: &RelatedRows,
 ) -> Result<BTreeSet<IdentifierHash>> {
     let mut hashes = BTreeSet::new();
-    let mut searched = BTreeSet::new();
-    for tables in related_tables(catalog) {
-        if !searched.insert(&tables.parent.name) {
-            continue;
-        }
+    for table in possible_parents(catalog) {
         let scan = RelatedScan {
-            parent: tables.parent.clone(),
+            parent: table.clone(),
             child: None,
             rows: wanted.clone(),
         };
         let mut found = context.router.scan_related(catalog, &scan).await?;
         while let Some(rows) = found.try_next().await? {
-            let parent = tables.parent.clone();
+            let parent = table.clone();
             let key = context.directory.key().clone();
             hashes.extend(blocking(move || parent_key_hashes(&parent, &key, rows)).await?);
         }

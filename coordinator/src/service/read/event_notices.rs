@@ -34,6 +34,7 @@ use super::{
     order_queries::stored_form,
     point::ReadPoint,
     selections::sql_row_scope,
+    table_problems::{add_table_warnings, table_problems, tables_of_tags},
 };
 use crate::{
     error::{Error, Result},
@@ -108,6 +109,7 @@ async fn notice(
         mixes_currencies: mixed.is_some(),
         order_problems: orders.problems,
         has_unchecked_orders: !orders.is_complete,
+        table_problems: table_problems(point, &event.tables().into_iter().cloned().collect()),
     })
 }
 
@@ -130,8 +132,8 @@ async fn excluded_groups(
     Search::new(context, point, &joined)?.in_row_scope().await
 }
 
-/// The warnings about `events`, and about the events that `tags` read, directly or not. A search
-/// that fails or is slow is a warning too, so that it does not cost the caller a valid result.
+/// The warnings about `events`, and about the events and tables that `tags` read, directly or not.
+/// A search that fails or is slow is a warning too, so that it does not cost the caller a result.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn event_warnings(
     context: &Context,
@@ -146,9 +148,13 @@ pub(in crate::service) async fn event_warnings(
             events.extend(graph.events_of(tag).cloned());
         }
     }
+    let mut tables = tables_of_tags(context, point, tags).await;
     let mut pending = Vec::new();
     for event in events {
         let definition = point.catalog.business_event_at(event.as_str(), point.index);
+        if let Some(definition) = definition {
+            tables.extend(definition.tables().into_iter().cloned());
+        }
         let names = BTreeSet::from([event.clone()]);
         pending.push(PendingNotices {
             event,
@@ -156,7 +162,11 @@ pub(in crate::service) async fn event_warnings(
             search: async move { event_notices(context, point, &names).await }.boxed(),
         });
     }
-    warnings_within_timeout(pending).await
+    let mut warnings = warnings_within_timeout(pending).await;
+    // Several events can read one table.
+    warnings.retain(|warning| !matches!(warning, Warning::Event(EventWarning::Table(_))));
+    add_table_warnings(point, &tables, &mut warnings);
+    warnings
 }
 
 /// Warns if the counted lines of an event, which need not be saved, have several currencies.

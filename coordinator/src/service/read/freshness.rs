@@ -1,7 +1,8 @@
-//! The graph from which tag staleness is evaluated, cached until a definition changes.
+//! Finds the stale tags of a request, from a graph that is cached until a definition changes.
 
 use std::{
     collections::BTreeSet,
+    slice,
     sync::{
         Arc,
         atomic::{AtomicI64, Ordering},
@@ -17,6 +18,7 @@ use tagma_core::{
 };
 use tagma_tag_health::{Freshness, RefreshGraph, StaleCause};
 
+use super::point::ReadPoint;
 use crate::{clock::now_micros, service::Context};
 
 /// For this long after a send has checked, refreshes count as awaited. Sends check every second.
@@ -87,23 +89,7 @@ pub(in crate::service) async fn awaits_refresh(context: &Context, expr: &Expr, t
         return false;
     }
     let graph = tag_graph(context, &catalog).await;
-    let lineage = context.lineage_of(&catalog).await;
-    let mut open = Vec::from_iter(lineage.inputs_of(expr));
-    let (mut tags, mut segments) = (Vec::new(), BTreeSet::new());
-    while let Some(input) = open.pop() {
-        match input {
-            DataObject::Tag(name) => tags.push(name),
-            DataObject::Segment(name) if segments.insert(name.clone()) => {
-                let segment = catalog.segment_at(name.as_str(), catalog.applied);
-                open.extend(
-                    segment
-                        .into_iter()
-                        .flat_map(|one| lineage.inputs_of(&one.expr)),
-                );
-            }
-            _ => {}
-        }
-    }
+    let tags = named_tags(context, &catalog, slice::from_ref(expr)).await;
     let now = now_micros();
     let awaits = Freshness::new(&graph, &catalog, now, &mut tags.iter()).awaits_refresh(time);
     if awaits {
@@ -113,9 +99,74 @@ pub(in crate::service) async fn awaits_refresh(context: &Context, expr: &Expr, t
     awaits
 }
 
+/// The tags that `exprs` name, directly or through saved segments, in a whole catalog.
+async fn named_tags(context: &Context, catalog: &Catalog, exprs: &[Expr]) -> BTreeSet<Name> {
+    let lineage = context.lineage_of(catalog).await;
+    let mut open = Vec::from_iter(exprs.iter().flat_map(|expr| lineage.inputs_of(expr)));
+    let mut tags = BTreeSet::new();
+    let mut segments = BTreeSet::new();
+    while let Some(input) = open.pop() {
+        match input {
+            DataObject::Tag(name) => {
+                tags.insert(name);
+            }
+            DataObject::Segment(name) if segments.insert(name.clone()) => {
+                if let Some(segment) = catalog.segment_at(name.as_str(), catalog.applied) {
+                    open.extend(lineage.inputs_of(&segment.expr));
+                }
+            }
+            _ => {}
+        }
+    }
+    tags
+}
+
+/// The warnings of something that reads `exprs` and `tags` in the background, such as a campaign.
+/// They name only tags that the caller may see.
+#[tagma_macros::boxed]
+pub(in crate::service) async fn stale_inputs(
+    context: &Context,
+    exprs: &[Expr],
+    tags: &[Name],
+) -> Vec<Warning> {
+    let view = context.view().await;
+    let mut names = Vec::from_iter(named_tags(context, view.whole(), exprs).await);
+    names.extend_from_slice(tags);
+    stale_tags(context, view.visible(), view.whole(), &names).await
+}
+
+/// The visible tags that `expr` names and that are computed only when a client runs them.
+#[tagma_macros::boxed]
+pub(in crate::service) async fn unrefreshed_tags(context: &Context, expr: &Expr) -> Vec<Name> {
+    let view = context.view().await;
+    let names = named_tags(context, view.whole(), slice::from_ref(expr)).await;
+    let graph = tag_graph(context, view.whole()).await;
+    let catalog = view.visible();
+    let is_unrefreshed = |name: &Name| {
+        let tag = catalog.tag_at(name.as_str(), catalog.applied);
+        tag.is_some_and(|tag| !tag.live && tag.manual().is_none() && tag.schedule.is_none())
+            && !graph.is_automatic(name)
+    };
+    names.into_iter().filter(is_unrefreshed).collect()
+}
+
+impl ReadPoint {
+    /// A warning for each stale tag among `names`. A read at a given index has none.
+    pub(in crate::service) async fn stale_tags(
+        &self,
+        context: &Context,
+        names: &[Name],
+    ) -> Vec<Warning> {
+        if !self.is_present || names.is_empty() {
+            return Vec::new();
+        }
+        stale_tags(context, &self.catalog, &self.whole, names).await
+    }
+}
+
 /// A warning for each of the `visible` tags among `names` that is stale. A tag with a schedule is
 /// expected to lag behind its data.
-pub(super) async fn stale_tags(
+async fn stale_tags(
     context: &Context,
     visible: &Catalog,
     whole: &Catalog,

@@ -24,15 +24,14 @@ use tagma_sql::{
     session::Stop,
 };
 
-use super::{
-    derived_tables::{is_named_in, require_derived_level},
-    refusals::scope_for_training,
-    sql_metrics::declare_metrics,
-};
+use super::{refusals::scope_for_training, sql_metrics::declare_metrics};
 use crate::{
     error::{Error, Result},
     query::{CatalogScope, ShardRows},
-    service::Context,
+    service::{
+        Context,
+        staging::derived_tables::{is_named_in, require_derived_level},
+    },
 };
 
 /// What SQL sees.

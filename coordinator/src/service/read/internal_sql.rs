@@ -73,6 +73,26 @@ pub(in crate::service) async fn select_with_guests(
     select_in(context, point, snapshot, sql).await
 }
 
+/// As [`select_with_guests`], but returns the rows with their types.
+///
+/// # Errors
+/// As [`select`].
+#[tagma_macros::boxed]
+pub(in crate::service) async fn batches_with_guests(
+    context: &Context,
+    point: &ReadPoint,
+    sql: &str,
+) -> Result<Vec<RecordBatch>> {
+    let at = (point.index, point.as_of);
+    let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+    snapshot.reads_guests = true;
+    let _permit = context.gates.insights.enter().await?;
+    snapshot.within = sql_row_scope(context, point).await?;
+    let query = (sql, point.zone.as_str(), None);
+    let answer = snapshot.ask(context, query, Duration::MAX).await?;
+    answer.rows.map_err(failed).try_collect().await
+}
+
 /// [`select`] over a snapshot of `point` in which the caller has chosen other versions of tags.
 ///
 /// # Errors
@@ -113,7 +133,8 @@ pub(in crate::service) async fn select_unscoped(
     Ok(rows)
 }
 
-fn value(column: &dyn Array, row: usize) -> Result<Value> {
+/// One cell of a result, as in [`Row`].
+pub(in crate::service) fn value(column: &dyn Array, row: usize) -> Result<Value> {
     if column.is_null(row) {
         return Ok(Value::Null);
     }

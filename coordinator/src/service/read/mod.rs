@@ -2,7 +2,6 @@
 
 pub(super) mod active_queries;
 mod ad_hoc_tables;
-pub(super) mod derived_tables;
 pub(super) mod event_notices;
 mod excluded_lines;
 pub(super) mod freshness;
@@ -19,3 +18,4 @@ pub(super) mod result_cache;
 pub(super) mod selections;
 pub(super) mod sql;
 mod sql_metrics;
+pub(super) mod table_problems;

@@ -110,6 +110,7 @@ mod tests {
             mixes_currencies: true,
             order_problems: Vec::new(),
             has_unchecked_orders: false,
+            table_problems: Vec::new(),
         };
         let cached = PendingNotices {
             event: name("sale"),

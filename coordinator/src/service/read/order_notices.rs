@@ -248,6 +248,13 @@ async fn run(
     snapshot.within = within;
     snapshot.published.clear();
     snapshot.manifests.clear();
+    if let Some(precheck) = &query.precheck {
+        snapshot.declare(precheck.derived.clone());
+        let rows = select_unscoped(context, point, &snapshot, &precheck.sql).await?;
+        if precheck.found(&rows).is_empty() {
+            return Ok(Vec::new());
+        }
+    }
     snapshot.declare(query.derived.clone());
     let rows = select_unscoped(context, point, &snapshot, &query.sql).await?;
     Ok(query.found(&rows))

@@ -10,7 +10,7 @@ use tagma_core::{
     },
     event_notice::{OrderProblem, OrderProblemKind},
     id::{Owners, WAITING},
-    schema::{Derivation, Name, TableSchema},
+    schema::{Column, Derivation, Name, TableSchema},
     segment::{BindError, Literal, Scalar, Scope},
     sql_text::count_in,
 };
@@ -28,6 +28,52 @@ pub(super) struct OrderQuery {
     pub(super) derived: Vec<TableSchema>,
     /// Without rows and amounts.
     pub(super) problems: Vec<OrderProblem>,
+    /// A cheaper query. If it finds no problem, this one has none either.
+    pub(super) precheck: Option<Box<OrderQuery>>,
+}
+
+/// The tables that a query reads, and whether it reads the rows of guests too.
+#[derive(Clone, Copy)]
+struct QueryInput<'a> {
+    scope: &'a dyn Scope,
+    with_guests: bool,
+}
+
+impl QueryInput<'_> {
+    /// The query for the refund lines, or the other lines, of `event`. See [`branch_sql`].
+    fn lines_sql(
+        self,
+        event: &BusinessEvent,
+        read: &EventRead,
+        is_refund: bool,
+        derived: &mut Vec<TableSchema>,
+    ) -> Result<String, BindError> {
+        let Expansion { columns, branches } = expand(event, self.scope, read)?;
+        let branches = branches.iter().filter(|one| one.is_refund == is_refund);
+        let queries = branches.map(|one| branch_sql(one, &columns, self.with_guests, derived));
+        Ok(Vec::from_iter(queries).join(" UNION ALL "))
+    }
+}
+
+/// The query for the lines of a branch. The derived tables that it reads are added to `derived`.
+fn branch_sql(
+    branch: &Branch,
+    columns: &[Column],
+    with_guests: bool,
+    derived: &mut Vec<TableSchema>,
+) -> String {
+    if branch.table.derivation.is_some() {
+        derived.push(branch.table.clone());
+    }
+    let people = branch.sql(columns, &[]);
+    let has_guests = with_guests && branch.has_guests;
+    let Some(table) = branch.table.unowned(Owners::Guests).filter(|_| has_guests) else {
+        return people;
+    };
+    // The rows of a guest's order have the same `oneid` in every table.
+    let guests = branch.sql_over(&format!("\"{}\"", table.name), columns, &[]);
+    derived.push(table);
+    format!("{people} UNION ALL {guests}")
 }
 
 impl OrderQuery {
@@ -78,7 +124,7 @@ pub(super) fn waiting_sql(child: &Name) -> String {
 }
 
 /// The queries for all problems that `event` can have. `rows_of` estimates the size of a table.
-/// `with_guests`: whether the orders of guests are compared between sources too.
+/// `with_guests`: whether the orders and refunds of guests are searched too.
 ///
 /// # Errors
 /// The event does not fit the tables of `scope`.
@@ -101,14 +147,20 @@ pub(super) fn order_queries(
                     other: Some(child.name),
                     ..problem(OrderProblemKind::WaitingLines, &source.name)
                 }],
+                precheck: None,
             });
         }
     }
+    let input = QueryInput { scope, with_guests };
     let mut stored = stored_form(event, scope);
     for (own, source) in stored.sources.iter().zip(&event.sources) {
         let alone = BusinessEvent::new(event.name.clone(), event.kind, vec![own.clone()]);
-        queries.extend(unmatched_refunds(&alone, source.matches_refunds, scope)?);
-        queries.extend(mixed_signs(alone, scope)?);
+        queries.extend(unmatched_refunds(&alone, source.matches_refunds, input)?);
+        if source.total.is_some() {
+            queries.extend(repeated_refunds(&alone, input)?);
+        }
+        queries.extend(mixed_signs(alone, input)?);
+        queries.extend(mixed_line_signs(event, source, input)?);
     }
     for (own, source) in stored.sources.iter_mut().zip(&event.sources) {
         own.yields_to.clone_from(&source.yields_to);
@@ -131,7 +183,7 @@ fn problem(kind: OrderProblemKind, source: &Name) -> OrderProblem {
 fn unmatched_refunds(
     event: &BusinessEvent,
     matches_refunds: bool,
-    scope: &dyn Scope,
+    input: QueryInput<'_>,
 ) -> Result<Option<OrderQuery>, BindError> {
     let source = &event.sources[0];
     let has_key = !source
@@ -142,13 +194,11 @@ fn unmatched_refunds(
     if !source.has_refund_lines() || !has_key || !event.has_amount() {
         return Ok(None);
     }
-    let branch_sql = |columns: &[&str], lines: Lines, is_refund: bool| {
-        let mut expansion = expand(event, scope, &EventRead::new(columns, lines))?;
-        expansion.branches.retain(|one| one.is_refund == is_refund);
-        Ok::<String, BindError>(expansion.sql())
-    };
-    let refunds = branch_sql(&[OCCURRENCE, REFUND], Lines::WithRefunds, true)?;
-    let orders = branch_sql(&[OCCURRENCE, IS_COUNTED], Lines::All, false)?;
+    let mut derived = Vec::new();
+    let read = EventRead::new(&[OCCURRENCE, REFUND], Lines::WithRefunds);
+    let refunds = input.lines_sql(event, &read, true, &mut derived)?;
+    let read = EventRead::new(&[OCCURRENCE, IS_COUNTED], Lines::All);
+    let orders = input.lines_sql(event, &read, false, &mut derived)?;
     // The join keeps its left side in memory, and refunds are fewer than orders.
     let states = format!(
         "SELECT r.oneid, r.occurrence, max(r.line_count) AS line_count, max(r.total) AS total, \
@@ -170,23 +220,47 @@ fn unmatched_refunds(
     let results = Vec::from_iter(results).join(", ");
     Ok(Some(OrderQuery {
         sql: format!("SELECT {results} FROM ({states}) AS refunded_orders"),
-        derived: Vec::new(),
+        derived,
         problems: Vec::from_iter(kinds.into_iter().map(|kind| problem(kind, &source.name))),
+        precheck: None,
     }))
 }
 
-/// The refunds of an event with one source that have the less frequent sign.
+/// The refunds of an event with one source that are in the log of its orders, and repeat the order
+/// and amount of another. They may be one event that was sent twice, or equal partial refunds.
+fn repeated_refunds(
+    event: &BusinessEvent,
+    input: QueryInput<'_>,
+) -> Result<Option<OrderQuery>, BindError> {
+    let source = &event.sources[0];
+    let is_in_log = |refunds: &EventSource| refunds.table == source.table && refunds.has_key();
+    if !source.refund_table().is_some_and(is_in_log) || !event.has_amount() {
+        return Ok(None);
+    }
+    let mut derived = Vec::new();
+    let read = EventRead::new(&[OCCURRENCE, REFUND], Lines::WithRefunds);
+    let refunds = input.lines_sql(event, &read, true, &mut derived)?;
+    let sql = format!(
+        "SELECT sum(line_count - 1) AS extra_rows, sum(total - refund) AS extra_total FROM \
+         (SELECT refund, count(*) AS line_count, sum(refund) AS total FROM ({refunds}) AS \
+         refund_lines WHERE occurrence IS NOT NULL AND refund > 0 \
+         GROUP BY oneid, occurrence, refund) AS equal_refunds"
+    );
+    Ok(Some(OrderQuery {
+        sql,
+        derived,
+        problems: vec![problem(OrderProblemKind::RepeatedRefunds, &source.name)],
+        precheck: None,
+    }))
+}
+
+/// The refunds in `refunds` of an event with one source that have the less frequent sign.
 fn mixed_signs(
     mut event: BusinessEvent,
-    scope: &dyn Scope,
+    input: QueryInput<'_>,
 ) -> Result<Option<OrderQuery>, BindError> {
     let source = &mut event.sources[0];
-    let name = source.name.clone();
     let is_refund = source.has_refund_lines();
-    let signed = |value: Option<&Scalar>| {
-        let property = Name::new(SIGNED_REFUND).expect("a valid name");
-        Vec::from_iter(value.map(|value| (property, value.clone())))
-    };
     match &mut source.refunds {
         None => return Ok(None),
         Some(Refunds::Column(value)) => source.properties = signed(Some(&*value)),
@@ -199,9 +273,57 @@ fn mixed_signs(
     if event.properties().is_empty() {
         return Ok(None);
     }
+    sign_query(&event, is_refund, input).map(Some)
+}
+
+/// The refunds in `lines.refund` of a source of `event` that have the less frequent sign.
+fn mixed_line_signs(
+    event: &BusinessEvent,
+    source: &EventSource,
+    input: QueryInput<'_>,
+) -> Result<Option<OrderQuery>, BindError> {
+    let mut joined = source.clone();
+    joined.yields_to = None;
+    joined.properties.clear();
+    let Some(lines) = joined.lines.as_mut().filter(|lines| lines.refund.is_some()) else {
+        return Ok(None);
+    };
+    lines.properties = signed(lines.refund.as_ref());
+    let table = lines.table.as_ref().unwrap_or(&source.table);
+    let stored = EventSource {
+        name: source.name.clone(),
+        filter: lines.filter.clone(),
+        time: source.time.clone().filter(|_| lines.table.is_none()),
+        lookups: lines.lookups.clone(),
+        properties: lines.properties.clone(),
+        ..EventSource::new(table.clone())
+    };
+    let query_of = |own: EventSource| {
+        let alone = BusinessEvent::new(event.name.clone(), event.kind, vec![own]);
+        sign_query(&alone, false, input)
+    };
+    let mut query = query_of(joined)?;
+    // The lines alone are no valid source if their parent declares no time.
+    query.precheck = query_of(stored).ok().map(Box::new);
+    Ok(Some(query))
+}
+
+/// The properties of a source whose refunds, with their signs, are `value`.
+fn signed(value: Option<&Scalar>) -> Vec<(Name, Scalar)> {
+    let property = Name::new(SIGNED_REFUND).expect("a valid name");
+    Vec::from_iter(value.map(|value| (property, value.clone())))
+}
+
+/// Counts the less frequent sign of [`SIGNED_REFUND`] in the refund lines, or in the other lines,
+/// of an event with one source.
+fn sign_query(
+    event: &BusinessEvent,
+    is_refund: bool,
+    input: QueryInput<'_>,
+) -> Result<OrderQuery, BindError> {
+    let mut derived = Vec::new();
     let read = EventRead::new(&[SIGNED_REFUND], Lines::WithRefunds);
-    let mut refunds = expand(&event, scope, &read)?;
-    refunds.branches.retain(|one| one.is_refund == is_refund);
+    let refunds = input.lines_sql(event, &read, is_refund, &mut derived)?;
     let sql = format!(
         "SELECT CASE WHEN plus_rows < minus_rows THEN plus_rows ELSE minus_rows END AS few_rows, \
          CASE WHEN plus_rows < minus_rows THEN plus_total ELSE minus_total END AS few_total FROM \
@@ -209,14 +331,15 @@ fn mixed_signs(
          count(CASE WHEN {SIGNED_REFUND} < 0 THEN 1 END) AS minus_rows, \
          sum(CASE WHEN {SIGNED_REFUND} > 0 THEN {SIGNED_REFUND} END) AS plus_total, \
          sum(CASE WHEN {SIGNED_REFUND} < 0 THEN {SIGNED_REFUND} END) AS minus_total \
-         FROM ({}) AS refund_lines) AS signs",
-        refunds.sql()
+         FROM ({refunds}) AS refund_lines) AS signs"
     );
-    Ok(Some(OrderQuery {
+    let source = &event.sources[0].name;
+    Ok(OrderQuery {
         sql,
-        derived: Vec::new(),
-        problems: vec![problem(OrderProblemKind::MixedRefundSigns, &name)],
-    }))
+        derived,
+        problems: vec![problem(OrderProblemKind::MixedRefundSigns, source)],
+        precheck: None,
+    })
 }
 
 /// For each pair of sources, the orders of one person, or of a guest, that count in both.
@@ -241,20 +364,10 @@ fn shared_orders(
             // The join keeps its left side in memory.
             let mut sides = [first, second];
             sides.sort_by_key(|branch| rows_of(&source_of(branch).table));
-            let mut derived = Vec::from_iter(sides.map(|branch| branch.table.clone()));
-            derived.retain(|table| table.derivation.is_some());
+            let mut derived = Vec::new();
             let has_guests = with_guests && first.has_guests && second.has_guests;
-            let [left, right] = sides.map(|branch| {
-                let people = branch.sql(&columns, &[]);
-                let Some(table) = branch.table.unowned(Owners::Guests).filter(|_| has_guests)
-                else {
-                    return people;
-                };
-                // The rows of a guest's order have the same `oneid` in every table.
-                let guests = branch.sql_over(&format!("\"{}\"", table.name), &columns, &[]);
-                derived.push(table);
-                format!("{people} UNION ALL {guests}")
-            });
+            let [left, right] =
+                sides.map(|branch| branch_sql(branch, &columns, has_guests, &mut derived));
             queries.push(OrderQuery {
                 sql: format!(
                     "SELECT count(*) FROM (SELECT a.oneid, a.occurrence FROM (SELECT oneid, \
@@ -267,6 +380,7 @@ fn shared_orders(
                     other: Some(second.source.clone()),
                     ..problem(OrderProblemKind::SharedOrders, &first.source)
                 }],
+                precheck: None,
             });
         }
     }
@@ -345,6 +459,44 @@ mod tests {
                 assert_eq!(queries[0].sql.contains(table), with_guests);
             }
         }
+    }
+
+    /// The queries for an event with one source over `web`, which keeps guests.
+    fn queries_over_web(source: &str, with_guests: bool) -> Vec<OrderQuery> {
+        let documents = documents(&format!(
+            "{{table: web, kind: events, time: at, identifiers: {{member: member}}, \
+             guests: {{by: num}}, columns: {{num: text, paid: int, back: int}}}}\n---\n\
+             {{business_event: sale, sources: [{{table: web, occurrence: num, {source}}}]}}"
+        ));
+        let scope = Definitions {
+            tables: &documents.tables,
+            ..Definitions::default()
+        };
+        order_queries(&documents.business_events[0], &scope, &|_| 0, with_guests).unwrap()
+    }
+
+    #[test]
+    fn the_refunds_of_guests_are_searched_without_a_row_scope() {
+        for with_guests in [true, false] {
+            let queries = queries_over_web("amount: paid, refunds: {where: paid < 0}", with_guests);
+            assert_eq!(queries.len(), 2);
+            for query in queries {
+                assert_eq!(query.sql.contains("_guests_web"), with_guests);
+                assert_eq!(!query.derived.is_empty(), with_guests);
+            }
+        }
+    }
+
+    #[test]
+    fn orders_are_joined_only_if_their_lines_have_refunds_of_both_signs() {
+        assert!(queries_over_web("lines: {amount: paid}", false).is_empty());
+        let queries = queries_over_web("lines: {amount: paid, refund: back}", false);
+        let kind = queries[0].problems[0].kind;
+        assert_eq!(kind, OrderProblemKind::MixedRefundSigns);
+        assert_eq!(queries[0].derived.len(), 1);
+        let precheck = queries[0].precheck.as_ref().unwrap();
+        assert_eq!(precheck.problems, queries[0].problems);
+        assert!(precheck.derived.is_empty());
     }
 
     #[test]

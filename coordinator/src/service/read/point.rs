@@ -19,10 +19,7 @@ use tagma_core::{
 use tagma_tag_health::is_coverage_query;
 
 use super::{
-    derived_tables::{reads_derived, require_derived_level},
-    event_notices::event_warnings,
-    freshness::stale_tags,
-    raw_sums::sums_in_plan,
+    event_notices::event_warnings, raw_sums::sums_in_plan, table_problems::add_table_warnings,
 };
 use crate::{
     clock::now_micros,
@@ -33,6 +30,7 @@ use crate::{
         authn::Caller,
         authz::View,
         context::{INDEX_PATIENCE, check_readable},
+        staging::derived_tables::{reads_derived, require_derived_level},
     },
 };
 
@@ -65,7 +63,7 @@ pub(in crate::service) struct ReadPoint {
     /// Hides what is derived from raw identifiers; `None` if that need not be audited.
     without_identifiers: Option<Arc<View>>,
     /// Whether the request names no index, so that its tags should be current.
-    pub(super) is_present: bool,
+    pub(in crate::service) is_present: bool,
     pub(in crate::service) index: LogIndex,
     pub(in crate::service) as_of: AsOf,
     /// Of the expression's calendar.
@@ -223,11 +221,12 @@ impl ReadPoint {
         bound: &Bound,
     ) -> Vec<Warning> {
         let names = Vec::from_iter(bound.tags.iter().map(|slot| slot.name.clone()));
-        let notices = event_warnings(context, self, &bound.rows.events, &names).await;
-        let mut stale = Vec::new();
-        if self.is_present {
-            stale = stale_tags(context, &self.catalog, &self.whole, &names).await;
+        let mut notices = event_warnings(context, self, &bound.rows.events, &names).await;
+        for source in &bound.rows.sources {
+            let stored = source.table.stored_tables();
+            add_table_warnings(self, stored.iter().map(|table| &table.name), &mut notices);
         }
+        let stale = self.stale_tags(context, &names).await;
         let missing = self.catalog.missing_at(self.index);
         let missing = missing.map(|(entry, shards)| Warning::MissingRows { entry, shards });
         let tags = bound.tags.iter();

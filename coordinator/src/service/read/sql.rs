@@ -29,11 +29,11 @@ pub(crate) use tagma_sql::{
 use super::{
     active_queries::admit,
     event_notices::event_warnings,
-    freshness::{stale_tags, tag_graph},
     global_sql::{SqlSnapshot, failed},
     point::{ReadPoint, ReadRequest},
     raw_sums::sums_in_sql,
     selections::sql_row_scope,
+    table_problems::add_table_warnings,
 };
 use crate::{
     error::{Error, Result},
@@ -174,7 +174,8 @@ impl SqlService {
         blake3::hash(state.as_bytes()).to_hex()[..16].to_owned()
     }
 
-    /// The warnings about lost rows, unparsed values, and the events that a query or its tags read.
+    /// The warnings about lost rows, unparsed values, stale tags, and the events that a query or
+    /// its tags read.
     async fn notices(&self, point: &ReadPoint, sql: &str, summary: &SqlSummary) -> Vec<Message> {
         let mut events = BTreeSet::new();
         for table in &summary.tables {
@@ -189,12 +190,8 @@ impl SqlService {
             }
         }
         let mut warnings = event_warnings(&self.context, point, &events, &tags).await;
-        // An outdated tag can still follow an earlier definition of its event.
-        if point.is_present && !tags.is_empty() && !point.catalog.business_events.is_empty() {
-            let graph = tag_graph(&self.context, &point.whole).await;
-            tags.retain(|tag| graph.events_of(tag).next().is_some());
-            warnings.extend(stale_tags(&self.context, &point.catalog, &point.whole, &tags).await);
-        }
+        add_table_warnings(point, &summary.tables, &mut warnings);
+        warnings.extend(point.stale_tags(&self.context, &tags).await);
         for name in &summary.tables {
             if let Some(table) = point.catalog.table_at(name.as_str(), point.index) {
                 warnings

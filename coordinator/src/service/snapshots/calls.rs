@@ -3,15 +3,20 @@
 use std::sync::Arc;
 
 use tagma_core::{
-    ErrorKind, LogIndex, Message, access::Permission, catalog::DataObject, message, schema::Name,
-    segment::nearest,
+    ErrorKind, LogIndex, Message,
+    access::Permission,
+    catalog::DataObject,
+    document::ExportedNames,
+    message,
+    schema::Name,
+    segment::{Expr, Warning, nearest},
 };
 use tagma_exports::{Action, Export, Failure};
 
 use super::source::{author, authorize_contents};
 use crate::{
     error::{Error, Result},
-    service::{Context, authz::View, host::NodeHost},
+    service::{Context, authz::View, host::NodeHost, read::freshness::stale_inputs},
 };
 
 /// The exports as one caller may see them.
@@ -24,6 +29,21 @@ impl VisibleExports {
     /// Whether the caller may know of a segment.
     pub(crate) fn shows_segment(&self, name: &Name) -> bool {
         !self.view.hides(&DataObject::Segment(name.clone()))
+    }
+
+    /// A warning for each stale tag that a snapshot of `export` would read now.
+    pub(crate) async fn warnings(&self, context: &Context, export: &Export) -> Vec<Warning> {
+        let Some(definition) = export.definition() else {
+            return Vec::new();
+        };
+        let catalog = self.view.visible();
+        let tags = selected(&definition.tags, catalog.tag_names_at(catalog.applied));
+        let segments = selected(
+            &definition.segments,
+            catalog.segment_names_at(catalog.applied),
+        );
+        let segments = Vec::from_iter(segments.into_iter().map(Expr::Segment));
+        stale_inputs(context, &segments, &tags).await
     }
 
     /// The message of a failure, unless it names something that the caller may not see.
@@ -48,6 +68,13 @@ impl VisibleExports {
             );
         }
         message
+    }
+}
+
+fn selected(names: &ExportedNames, all: Vec<&Name>) -> Vec<Name> {
+    match names {
+        ExportedNames::All => all.into_iter().cloned().collect(),
+        ExportedNames::Listed(listed) => listed.clone(),
     }
 }
 

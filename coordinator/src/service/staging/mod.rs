@@ -1,5 +1,6 @@
 //! Definitions before they are applied: whether they are valid, and what they read.
 
+pub(super) mod derived_tables;
 pub(super) mod live_tags;
 mod order_tables;
 pub(super) mod sql_dependencies;

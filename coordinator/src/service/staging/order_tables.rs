@@ -7,8 +7,10 @@ use tagma_core::{
 };
 use tagma_sql::{TagSpec, analyse::summarize};
 
-use super::staged::StagedCatalog;
-use crate::service::read::derived_tables::{is_named_in, may_name_derived, require_derived_level};
+use super::{
+    derived_tables::{is_named_in, may_name_derived, require_derived_level},
+    staged::StagedCatalog,
+};
 
 impl StagedCatalog<'_> {
     /// Why the SQL of a tag may not read one of the derived tables that it names.

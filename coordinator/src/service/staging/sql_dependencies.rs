@@ -9,8 +9,7 @@ use tagma_core::{
 };
 use tagma_sql::{SqlRuntime, analyse::summarize, tables::PEOPLE};
 
-use super::staged::StagedCatalog;
-use crate::service::read::derived_tables::resolve_reads;
+use super::{derived_tables::resolve_reads, staged::StagedCatalog};
 
 /// What each of the tags that are computed by SQL of their own reads, by the definitions in
 /// `staged`.

@@ -21,6 +21,7 @@ use tagma_sql::{
 };
 
 use super::{
+    derived_tables::{reads_derived, require_derived_level, resolve_reads},
     live_tags::{input_warning, missing_ticks, not_per_person},
     tag_rules::check_rules,
 };
@@ -28,7 +29,6 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     query::CatalogScope,
-    service::read::derived_tables::{reads_derived, require_derived_level, resolve_reads},
 };
 
 /// Fewer tags than this are planned one by one.

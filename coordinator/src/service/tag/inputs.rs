@@ -23,7 +23,7 @@ use tagma_sql::{
 use crate::{
     error::{Error, Result},
     query::CatalogScope,
-    service::read::derived_tables::{is_named_in, may_name_derived},
+    service::staging::derived_tables::{is_named_in, may_name_derived},
 };
 
 /// What the SQL or the rules of a tag read.

@@ -21,11 +21,8 @@ use crate::{
     error::{Error, Result},
     service::{
         Context,
-        read::{
-            derived_tables::is_named_in,
-            global_sql::{SqlSnapshot, failed},
-        },
-        staging::live_tags::not_per_person,
+        read::global_sql::{SqlSnapshot, failed},
+        staging::{derived_tables::is_named_in, live_tags::not_per_person},
     },
 };
 

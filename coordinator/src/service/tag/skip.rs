@@ -18,7 +18,7 @@ use super::{
     inputs::{RunReads, TagReads},
     manifests::ManifestReader,
 };
-use crate::service::read::derived_tables::is_named_in;
+use crate::service::staging::derived_tables::is_named_in;
 
 /// Compares the inputs of a run's tags with those of their current versions.
 pub(super) struct ChangeDetector<'a> {

@@ -83,7 +83,9 @@ impl Round<'_> {
         };
         let mut waiting = Vec::new();
         if owners.as_ref().is_none_or(|owners| !owners.is_empty()) {
-            for child in catalog.children_of(self.parent, catalog.applied) {
+            let mut children = catalog.children_of(self.parent, catalog.applied);
+            children.retain(|child| catalog.rows_of(&child.name).rows > 0);
+            for child in children {
                 waiting.extend(self.place(&catalog, child, owners.clone()).await?);
             }
         }

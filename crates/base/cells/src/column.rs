@@ -238,7 +238,7 @@ impl CellRules {
             _ if spelling.null_markers && is_null_marker(trimmed) => return None,
             ColumnType::Bool => None,
             ColumnType::Date | ColumnType::Timestamp => {
-                let is_ordered = spelling.date_order.is_some();
+                let is_ordered = spelling.date_order.is_some() || spelling.short_years.is_some();
                 self.iso_time(trimmed)
                     .filter(|_| is_ordered)
                     .map(Cow::Owned)

@@ -1,6 +1,6 @@
 //! Dates and times as people write them, rewritten as ISO 8601.
 
-use crate::{DateOrder, full_width::half_width};
+use crate::{DateOrder, YearPosition, full_width::half_width};
 
 const MONTHS: [&str; 12] = [
     "january",
@@ -31,22 +31,36 @@ const GAPS: [char; 5] = [' ', ',', '-', '/', '.'];
 /// Year, month, day, and the text after them.
 type Parts<'a> = (&'a str, usize, &'a str, &'a str);
 
-/// `text` as `YYYY-MM-DD[ hh:mm…]`, without checking that the day exists. With `short_years`, two
-/// digits are a year from 1969 to 2068.
-pub(crate) fn to_iso(text: &str, order: Option<DateOrder>, short_years: bool) -> Option<String> {
+/// How years of two digits are read.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ShortYearRule {
+    pub(crate) position: YearPosition,
+    /// The first year that is in the 20th century.
+    pub(crate) pivot: &'static str,
+}
+
+/// `text` as `YYYY-MM-DD[ hh:mm…]`, without checking that the day exists. Without `short_years`,
+/// a year has four digits.
+pub(crate) fn to_iso(
+    text: &str,
+    order: Option<DateOrder>,
+    short_years: Option<ShortYearRule>,
+) -> Option<String> {
     let text = half_width(text);
-    let (year, month, day, rest) = numeric(&text, order).or_else(|| with_month_name(&text))?;
-    let century = match year.len() {
-        4 => "",
-        2 if short_years && year < "69" => "20",
-        2 if short_years => "19",
+    let is_year_first = short_years.is_some_and(|rule| rule.position == YearPosition::First);
+    let parts = numeric(&text, order, is_year_first);
+    let (year, month, day, rest) = parts.or_else(|| with_month_name(&text))?;
+    let century = match (year.len(), short_years) {
+        (4, _) => "",
+        (2, Some(rule)) if year < rule.pivot => "20",
+        (2, Some(_)) => "19",
         _ => return None,
     };
     let clock = clock(rest).filter(|_| day.len() <= 2)?;
     Some(format!("{century}{year}-{month:02}-{day:0>2}{clock}"))
 }
 
-fn numeric(text: &str, order: Option<DateOrder>) -> Option<Parts<'_>> {
+fn numeric(text: &str, order: Option<DateOrder>, is_year_first: bool) -> Option<Parts<'_>> {
     let (first, rest) = digits(text)?;
     let mark = rest.chars().next()?;
     if !matches!(mark, '-' | '/' | '.' | '年') {
@@ -60,7 +74,7 @@ fn numeric(text: &str, order: Option<DateOrder>) -> Option<Parts<'_>> {
         _ => rest,
     };
     let (year, month, day) = match order {
-        _ if first.len() == 4 => (first, second, third),
+        _ if first.len() == 4 || is_year_first || mark == '年' => (first, second, third),
         Some(DateOrder::DayFirst) => (third, second, first),
         Some(DateOrder::MonthFirst) => (third, first, second),
         None => return None,
@@ -165,7 +179,7 @@ mod tests {
         ];
         for (text, expected) in cases {
             assert_eq!(
-                to_iso(text, None, false).as_deref(),
+                to_iso(text, None, None).as_deref(),
                 Some(expected),
                 "{text}"
             );
@@ -179,9 +193,14 @@ mod tests {
             "1 May 2026 road",
         ];
         for text in others {
-            assert_eq!(to_iso(text, None, false), None, "{text}");
+            assert_eq!(to_iso(text, None, None), None, "{text}");
         }
-        let short = |text| to_iso(text, Some(DateOrder::MonthFirst), true);
+        let rule = ShortYearRule {
+            position: YearPosition::Last,
+            pivot: "69",
+        };
+        let short = |text| to_iso(text, Some(DateOrder::MonthFirst), Some(rule));
+        assert_eq!(short("12年1月13日").as_deref(), Some("2012-01-13"));
         assert_eq!(short("13-Jan-26").as_deref(), Some("2026-01-13"));
         assert_eq!(short("1/13/98 8:00").as_deref(), Some("1998-01-13 08:00"));
     }

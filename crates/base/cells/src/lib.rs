@@ -39,4 +39,4 @@ pub use self::numeric_time::NumericTime;
 pub use self::object::{Cell, cells, cells_for, check_json, key_column};
 pub use self::original::original_of_row;
 pub use self::packed::{pack_columns, unpack_columns};
-pub use self::spelling::{DateOrder, Spelling};
+pub use self::spelling::{DateOrder, Spelling, YearPosition};

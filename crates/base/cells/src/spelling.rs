@@ -7,7 +7,20 @@ use std::borrow::Cow;
 
 pub use tagma_core::schema::DateOrder;
 
-use crate::{FormattedNumber, date_text, full_width::half_width};
+use crate::{
+    FormattedNumber,
+    date_text::{self, ShortYearRule},
+    full_width::half_width,
+};
+
+/// Where a two-digit year is in a date that has only numbers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum YearPosition {
+    /// Before the month and the day.
+    First,
+    /// After the day and the month, which are in their [`DateOrder`].
+    Last,
+}
 
 /// What has to be said about the texts of a source.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -18,6 +31,8 @@ pub struct Spelling {
     pub thousands: Option<char>,
     /// How dates are written that do not begin with the year; `None`: such texts are none.
     pub date_order: Option<DateOrder>,
+    /// Where two-digit years are. `None`: only the time column has them, and they are last.
+    pub short_years: Option<YearPosition>,
     /// Whether numbers can be [formatted for display](FormattedNumber).
     pub formatted: bool,
     /// The currency of formatted numbers. An amount in another currency is invalid.
@@ -40,6 +55,7 @@ impl Spelling {
         decimal_comma: false,
         thousands: None,
         date_order: None,
+        short_years: None,
         formatted: false,
         currency: None,
         null_markers: false,
@@ -117,14 +133,23 @@ impl Spelling {
     }
 
     /// A date, and the time behind it, as `YYYY-MM-DD HH:MM:SS`; `None` for what is written in no
-    /// way that is known. Whether there is such a day is not looked at.
+    /// way that is known. Whether there is such a day is not looked at. A two-digit year is from
+    /// 1940 to 2039, because it may be a year of birth.
     pub fn time(self, text: &str) -> Option<String> {
-        date_text::to_iso(text, self.date_order, false)
+        let rule = self.short_years.map(|position| ShortYearRule {
+            position,
+            pivot: "40",
+        });
+        date_text::to_iso(text, self.date_order, rule)
     }
 
-    /// As [`Self::time`], for a table's time column, where a two-digit year is a recent one.
+    /// As [`Self::time`], for a table's time column, where a two-digit year is from 1969 to 2068.
     pub fn event_time(self, text: &str) -> Option<String> {
-        date_text::to_iso(text, self.date_order, true)
+        let rule = ShortYearRule {
+            position: self.short_years.unwrap_or(YearPosition::Last),
+            pivot: "69",
+        };
+        date_text::to_iso(text, self.date_order, Some(rule))
     }
 }
 

@@ -26,6 +26,23 @@ pub struct EventNotice {
     pub order_problems: Vec<OrderProblem>,
     /// Whether the search for those is pending or has failed, so that they may be incomplete.
     pub has_unchecked_orders: bool,
+    /// The unsettled problems of its tables.
+    pub table_problems: Vec<TableProblem>,
+}
+
+/// A change of a table's data that may make figures wrong, until a user settles it.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct TableProblem {
+    /// The table.
+    pub table: Name,
+    /// Identifies it among the table's problems.
+    pub id: String,
+    /// `repeated_rows`, `respelled_value` or `total_changed`.
+    pub kind: String,
+    /// The load that caused it, if one did.
+    pub load: Option<u64>,
+    /// What is wrong and what to do.
+    pub message: Message,
 }
 
 /// How some rows of a source do not fit their orders.
@@ -42,6 +59,8 @@ pub enum OrderProblemKind {
     MixedRefundSigns,
     /// Orders that another source has too. They count twice.
     SharedOrders,
+    /// Refunds in a log with the order and amount of another. All are subtracted.
+    RepeatedRefunds,
 }
 
 /// Rows of one source that do not fit their orders.
@@ -89,6 +108,8 @@ pub enum EventWarning {
     Order(Name, OrderProblem),
     /// The search for such rows is pending or has failed.
     OrdersUnchecked(Name),
+    /// A table that is read, through an event or directly, has this problem.
+    Table(Box<TableProblem>),
 }
 
 impl EventNotice {
@@ -119,6 +140,9 @@ impl EventNotice {
         if self.has_unchecked_orders {
             found.push(EventWarning::OrdersUnchecked(event()));
         }
+        for problem in &self.table_problems {
+            found.push(EventWarning::Table(Box::new(problem.clone())));
+        }
         found.into_iter().map(Warning::Event).collect()
     }
 }
@@ -143,6 +167,7 @@ impl OrderProblemKind {
             Self::RefundOfUncountedOrder => "refund_of_uncounted_order",
             Self::MixedRefundSigns => "mixed_refund_signs",
             Self::SharedOrders => "shared_orders",
+            Self::RepeatedRefunds => "repeated_refunds",
         }
     }
 }
@@ -179,6 +204,15 @@ impl OrderProblem {
                 "event_mixed_refund_signs",
                 "event `{event}` subtracts both positive and negative refunds of `{source}` \
                  ({rows}): check whether some of them reverse a refund",
+                event,
+                source,
+                rows
+            ),
+            OrderProblemKind::RepeatedRefunds => message!(
+                "event_repeated_refunds",
+                "event `{event}` subtracts refunds of `{source}` that repeat the order and amount \
+                 of another ({rows}): if they were sent twice, exclude them in the refunds' \
+                 `where`",
                 event,
                 source,
                 rows
@@ -244,6 +278,7 @@ impl ToMessage for EventWarning {
                 Diagnostic::new("event_mixes_currencies").with("event", event),
             ),
             Self::Order(event, problem) => problem.message(event),
+            Self::Table(problem) => problem.message.clone(),
             Self::OrdersUnchecked(event) => message!(
                 "event_orders_not_checked",
                 "the newest rows of event `{event}` have not been checked for orders that count \

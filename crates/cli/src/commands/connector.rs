@@ -58,7 +58,8 @@ pub(crate) struct RunArgs {
     /// Also compare all rows of the database with the table, and write the differences
     #[arg(long)]
     compare: bool,
-    /// Delete the rows that the source lacks, even if they are an unusual share of the table
+    /// Delete the rows that the source lacks, even if they are an unusual share of the table; for
+    /// a stream of changes, accept that a column has disappeared
     #[arg(long)]
     allow_deletions: bool,
 }
@@ -189,6 +190,16 @@ async fn control(
     let name = request.name.clone();
     connection.control_connector(request).await?;
     find(&name, connection).await
+}
+
+/// Makes a connector read its source now, and waits until it has caught up.
+pub(super) async fn run_once(name: &str, connection: &Connection) -> Result<Connector, Failure> {
+    let args = RunArgs {
+        name: Name::new(name).map_err(|error| Failure::internal("invalid connector", error))?,
+        compare: false,
+        allow_deletions: false,
+    };
+    catch_up(&args, connection).await
 }
 
 async fn catch_up(args: &RunArgs, connection: &Connection) -> Result<Connector, Failure> {

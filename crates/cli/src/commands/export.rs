@@ -132,6 +132,7 @@ async fn write(name: &Name, connection: &Connection, console: &mut Console) -> R
     let Some(newest) = export.snapshots.first() else {
         return Err(failed("the snapshot has already expired: raise `max_age`"));
     };
+    warn_of_stale_tags(&export, console);
     warn(&export, console);
     if console.json(&snapshot_answer(newest))? {
         return Ok(());
@@ -185,6 +186,9 @@ async fn show(
 ) -> Result<(), Failure> {
     let export = named(&args.name, connection).await?;
     let answer = answer(&export);
+    if !args.document {
+        warn_of_stale_tags(&export, console);
+    }
     if console.json(if args.document {
         &answer["document"]
     } else {
@@ -221,6 +225,9 @@ async fn show(
 }
 
 fn print(exports: &[ScheduledExport], console: &mut Console) -> Result<(), Failure> {
+    for export in exports {
+        warn_of_stale_tags(export, console);
+    }
     let answers = Vec::from_iter(exports.iter().map(answer));
     if console.json(&json!({ "exports": answers }))? {
         return Ok(());
@@ -238,6 +245,11 @@ fn print(exports: &[ScheduledExport], console: &mut Console) -> Result<(), Failu
     console.grid(&grid)?;
     exports.iter().for_each(|export| warn(export, console));
     Ok(())
+}
+
+fn warn_of_stale_tags(export: &ScheduledExport, console: &mut Console) {
+    let named = |warning: &String| format!("export `{}`: {warning}", export.name);
+    console.warn(export.warnings.iter().map(named).collect());
 }
 
 fn warn(export: &ScheduledExport, console: &mut Console) {

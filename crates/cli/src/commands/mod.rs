@@ -17,6 +17,7 @@ pub(crate) mod document;
 pub(crate) mod event;
 pub(crate) mod export;
 pub(crate) mod identity;
+pub(crate) mod import;
 pub(crate) mod init;
 mod init_mapped;
 pub(crate) mod insight;

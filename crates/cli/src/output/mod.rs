@@ -1,4 +1,4 @@
-//! Rendering: tables, JSON shapes and progress bars; and the lock of a data directory.
+//! Rendering: tables, JSON shapes and progress bars; new files; the lock of a data directory.
 
 mod called;
 mod data_directory;
@@ -7,6 +7,7 @@ mod progress;
 mod quantity;
 mod table;
 mod terminal;
+mod text_file;
 
 pub(crate) use self::called::called;
 pub(crate) use self::data_directory::DataDirectory;
@@ -15,3 +16,4 @@ pub(crate) use self::progress::{Bar, Bars};
 pub(crate) use self::quantity::quantity;
 pub(crate) use self::table::Grid;
 pub(crate) use self::terminal::{TerminalWriter, cluster_zone};
+pub(crate) use self::text_file::write_new_file;

@@ -122,7 +122,8 @@ impl RefreshGraph {
         nodes.map(|(name, _)| name)
     }
 
-    pub(crate) fn is_automatic(&self, tag: &Name) -> bool {
+    /// Whether a tag has `refresh: on_load`, or runs with a tag that has it.
+    pub fn is_automatic(&self, tag: &Name) -> bool {
         let node = self.nodes.get(tag);
         node.is_some_and(|node| node.role != RefreshRole::None)
     }

@@ -11,7 +11,8 @@ use tagma_core::{Diagnostic, ErrorKind, Message};
 use crate::read::{header::COLUMNS_MAX, text::RECORD_BYTES_MAX};
 
 // The reasons of `LoadError::Foreign` that have a message ID of their own.
-pub(crate) const OLD_WORKBOOK: &str = "is an old Excel workbook (.xls): save it as .xlsx or CSV";
+pub(crate) const OLD_WORKBOOK: &str =
+    "is an old Excel workbook (.xls) that is corrupt or predates Excel 97: save it as .xlsx or CSV";
 pub(crate) const PROTECTED_WORKBOOK: &str = "is password-protected: save it without a password";
 pub(crate) const ZIP_ARCHIVE: &str = "is a ZIP archive: extract it first";
 

@@ -9,6 +9,7 @@
 //! | --- | --- |
 //! | `read` | finds files and reads them: delimited text, NDJSON, Parquet, Excel, databases |
 //! | `table` | infers column types, creates the table, and maps a file's columns to it |
+//! | `sample` | reads the columns and first rows of files, for the proposal of an import |
 //! | `send` | runs the load: sends chunks in order, several at a time |
 //! | [`stream`] | reads a partitioned log (Kafka) exactly once |
 //! | [`events`] | converts the messages of tracking SDKs into rows |
@@ -19,6 +20,7 @@
 //! Start at [`load_files`].
 
 pub mod connector;
+mod effect;
 mod error;
 pub mod events;
 pub mod export;
@@ -28,12 +30,14 @@ mod progress;
 mod query;
 mod read;
 mod report;
+mod sample;
 mod scratch;
 mod send;
 pub mod stream;
 mod table;
 pub mod upload;
 
+pub use self::effect::{estimate_effect, measure_effect};
 pub use self::error::LoadError;
 pub use self::load_list::{list_loads, table_loads};
 pub use self::options::{
@@ -53,15 +57,24 @@ pub use self::report::{
     DuplicateRows, FailedFile, FlaggedDrift, LoadDrift, LoadEvent, LoadOutcome, LoadReport,
     ProposedKey, Replacement, is_zero,
 };
+pub use self::sample::{SampledFile, sample_files, trim_samples};
 pub use self::send::attempt::is_deletion;
+pub(crate) use self::send::dry_run::plan_named;
+pub use self::send::dry_run::{PlannedRows, plan_files};
 pub use self::send::load_files::{Session, draft_table, load_files};
+pub use self::send::members::JoinedPeople;
 pub use self::send::merges::merges_landed;
 pub use self::send::quarantined::{Quarantined, QuarantinedValue};
 pub use self::send::staged::{NamedFile, load_named};
 pub use self::send::waiting::WaitingChildren;
+pub use self::table::card_number::propose_next_file_for_rows;
 pub use self::table::convert::{
     Conversion, Converted, MaxAgeChange, allow_widening, convert_table, rename_table, set_max_age,
 };
 pub use self::table::declare::declared_table;
+pub use self::table::next_file::{
+    ColumnShape, FileShape, NextFileProposal, matching_tables, propose_next_file,
+};
 pub use self::table::normalization::Normalization;
 pub use self::table::target::zone as table_zone;
+pub use self::upload::import_options;

@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use encoding_rs::{Encoding, REPLACEMENT, X_USER_DEFINED};
 use tagma_cells::{Spelling, column_name};
-use tagma_core::schema::{ColumnType, KeyScope, Name, Sensitivity, TableKind};
+use tagma_core::schema::{ColumnType, KeyScope, Name, NextFile, Sensitivity, TableKind};
 use tagma_store::BucketOptions;
 
 use super::{Delimiter, Format, LoadError, Normalization, ReadLimits};
@@ -207,6 +207,10 @@ pub struct LoadOptions {
     pub ids: Vec<IdColumn>,
     /// How identifier types that are made compare their values; else as they are written.
     pub comparisons: Vec<Normalization>,
+    /// Whether a member number among those types is found, and made unique.
+    pub proposes_unique: bool,
+    /// The one of those types of which a person has at most one value.
+    pub unique: Option<Name>,
     /// Whether identifier columns also stay in a table that is made.
     pub keep_ids: bool,
     /// Types of columns of a table that is made, instead of guesses.
@@ -239,6 +243,12 @@ pub struct LoadOptions {
     pub guests_by: Vec<Name>,
     /// What the rows do to the table.
     pub mode: LoadMode,
+    /// What the later files of a table that is made contain.
+    pub next_file: Option<NextFile>,
+    /// Whether [`LoadMode::Add`] only adds rows, whatever the table's `next_file` is.
+    pub appends: bool,
+    /// Whether to go ahead where the table's `next_file` would hold the files.
+    pub allow_deletions: bool,
     /// Whether to reject a file whose `_deleted` column would delete rows.
     pub rejects_deletions: bool,
     /// When a replacing dump was taken, UTC microseconds. It is rejected if it could revert a later
@@ -246,6 +256,9 @@ pub struct LoadOptions {
     pub taken_at_us: Option<i64>,
     /// Whether to propose a key for a new events table, and report rows that one already has.
     pub finds_duplicates: bool,
+    /// Whether to reject a file that lacks a stored column with values, even if it has no new name
+    /// for that column.
+    pub holds_missing_columns: bool,
     /// IANA zone of timestamps without offset, for a table that is made.
     pub timezone: Option<String>,
     /// Whether to make the table where it does not exist.
@@ -272,6 +285,8 @@ impl LoadOptions {
             kind: None,
             ids: Vec::new(),
             comparisons: Vec::new(),
+            proposes_unique: false,
+            unique: None,
             keep_ids: false,
             types: Vec::new(),
             exclude: Vec::new(),
@@ -288,9 +303,13 @@ impl LoadOptions {
             on: Vec::new(),
             guests_by: Vec::new(),
             mode: LoadMode::Add,
+            next_file: None,
+            appends: false,
+            allow_deletions: false,
             rejects_deletions: false,
             taken_at_us: None,
             finds_duplicates: false,
+            holds_missing_columns: false,
             timezone: None,
             create: false,
             format: None,

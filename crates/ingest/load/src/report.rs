@@ -9,7 +9,7 @@ use tagma_core::{
     schema::{KeyScope, Name, TableSchema},
     time::print_timestamp,
 };
-use tagma_proto::pb::ingest::v1::{Drift, LoadQuality};
+use tagma_proto::pb::ingest::v1::{Drift, LoadQuality, RangeChange};
 
 use crate::table::row_key::{KEY_ROWS_MAX, convert_command};
 
@@ -331,6 +331,10 @@ pub struct LoadOutcome {
     pub failed: Vec<FailedFile>,
     /// Identifiers that the files took beyond their sharing limit.
     pub quarantined: Option<crate::Quarantined>,
+    /// The people whom the files joined although their member numbers differ.
+    pub joined: Option<crate::JoinedPeople>,
+    /// The identifier type that was created as unique.
+    pub unique_type: Option<Name>,
     /// Warnings about the table's rows, such as keys under several people.
     pub warnings: Vec<String>,
     /// The rows without a parent, in the table or in its children.
@@ -341,6 +345,9 @@ pub struct LoadOutcome {
     pub proposed_key: Option<ProposedKey>,
     /// The outcome of [`LoadMode::Replace`](crate::LoadMode::Replace), which may be held.
     pub replacement: Option<Replacement>,
+    /// What the files replaced in a table with `next_file: range`. If one is held, this describes
+    /// that file, and `loads` has only those before it.
+    pub range: Option<RangeChange>,
 }
 
 /// What is told while files are loaded.

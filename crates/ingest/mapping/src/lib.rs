@@ -20,6 +20,7 @@ mod condition;
 mod destination;
 mod documents;
 pub mod events;
+pub mod import;
 mod inputs;
 mod nodes;
 mod project;
@@ -28,6 +29,7 @@ mod purchase;
 mod result;
 mod sql;
 mod synonyms;
+pub mod table_check;
 mod template;
 mod tokens;
 

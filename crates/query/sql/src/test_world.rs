@@ -117,6 +117,7 @@ pub(crate) fn table(table_name: &str, kind: TableKind) -> TableSchema {
         parent: None,
         guests: None,
         derivation: None,
+        next_file: None,
     }
 }
 

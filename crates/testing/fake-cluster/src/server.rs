@@ -339,7 +339,29 @@ impl ingest::quality_service_server::QualityService for Fake {
             warnings: Vec::new(),
             proposed_sensitive: Vec::new(),
             warning_details: Vec::new(),
+            problems: Vec::new(),
         }))
+    }
+
+    async fn settle_problem(
+        &self,
+        _: Request<ingest::SettleProblemRequest>,
+    ) -> Result<Response<ingest::SettleProblemResponse>, Status> {
+        Ok(Response::new(ingest::SettleProblemResponse::default()))
+    }
+
+    async fn list_range_keys(
+        &self,
+        _: Request<ingest::ListRangeKeysRequest>,
+    ) -> Result<Response<ingest::ListRangeKeysResponse>, Status> {
+        Ok(Response::new(ingest::ListRangeKeysResponse::default()))
+    }
+
+    async fn get_load_effect(
+        &self,
+        _: Request<ingest::GetLoadEffectRequest>,
+    ) -> Result<Response<ingest::GetLoadEffectResponse>, Status> {
+        Ok(Response::new(ingest::GetLoadEffectResponse::default()))
     }
 }
 
@@ -418,7 +440,7 @@ impl catalog::catalog_service_server::CatalogService for Fake {
         let tables = self.tables.lock().expect("not poisoned").clone();
         Ok(Response::new(catalog::ListTablesResponse {
             tables,
-            deleted_tables: Vec::new(),
+            ..catalog::ListTablesResponse::default()
         }))
     }
 

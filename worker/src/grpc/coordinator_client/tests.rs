@@ -169,7 +169,7 @@ impl CatalogService for Fake {
         };
         Ok(Response::new(catalog::ListTablesResponse {
             tables: vec![table],
-            deleted_tables: Vec::new(),
+            ..catalog::ListTablesResponse::default()
         }))
     }
 

@@ -67,6 +67,7 @@ fn checkpoint() -> Checkpoint {
         parent: None,
         guests: None,
         derivation: None,
+        next_file: None,
     };
     let mut checkpoint = Checkpoint::empty(shard, ShardEpoch(7));
     checkpoint.manifest.flushed = LogIndex(42);

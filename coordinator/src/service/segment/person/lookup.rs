@@ -7,7 +7,7 @@ use tagma_audit::Lookup;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, OneId,
     schema::TagKind,
-    segment::{Expr, nearest},
+    segment::{Expr, Warning, nearest},
 };
 
 use super::{
@@ -44,6 +44,8 @@ pub(crate) struct LookupResults {
     pub(crate) people: Vec<PersonLookup>,
     /// Empty unless the query is typed.
     pub(crate) kinds: Vec<TagKind>,
+    /// About the stale tags that were read.
+    pub(crate) warnings: Vec<Warning>,
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
 }
@@ -84,6 +86,7 @@ impl ProfileService {
             tags: &query.tags,
             segments: &query.segments,
         });
+        let warnings = plan.sets.stale_tags(context, &point).await;
         let mut kinds = Vec::new();
         if query.is_typed {
             kinds = plan.sets.kinds();
@@ -107,6 +110,7 @@ impl ProfileService {
         Ok(LookupResults {
             people: people.collect(),
             kinds,
+            warnings,
             index: point.index,
             as_of: point.as_of,
         })

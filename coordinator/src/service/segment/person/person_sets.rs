@@ -3,13 +3,15 @@
 
 use std::collections::BTreeMap;
 
+use futures::FutureExt;
 use tagma_core::{
     ErrorKind, Message, OneId, ToMessage,
     limits::LOOKUP_BYTES_MAX,
     message,
     schema::TagKind,
-    segment::{Bound, Expr, Predicate, TagSlot},
+    segment::{Bound, Expr, Predicate, TagSlot, Warning},
 };
+use tokio::sync::OnceCell;
 
 use crate::{
     error::{Error, Result},
@@ -28,6 +30,8 @@ pub(super) struct PersonSetQuery {
     /// Slots of the tags that are told.
     slots: Vec<usize>,
     bound: Bound,
+    /// The warnings about stale tags, found once for all requests that share the plan.
+    stale: OnceCell<Vec<Warning>>,
 }
 
 /// Somebody, and the answer of each set; an error says why it has none.
@@ -76,12 +80,26 @@ impl PersonSetQuery {
             places,
             slots,
             bound,
+            stale: OnceCell::new(),
         })
     }
 
     /// The tags that the plan reads.
     pub(super) fn tags(&self) -> &[TagSlot] {
         &self.bound.tags
+    }
+
+    /// A warning for each stale tag that the plan reads.
+    pub(super) async fn stale_tags(&self, context: &Context, point: &ReadPoint) -> Vec<Warning> {
+        // A request that names its index can share a plan with requests that do not.
+        if !point.is_present {
+            return Vec::new();
+        }
+        let stale = self.stale.get_or_init(|| async {
+            let names = Vec::from_iter(self.tags().iter().map(|tag| tag.name.clone()));
+            point.stale_tags(context, &names).boxed().await
+        });
+        stale.await.clone()
     }
 
     /// The kinds of the tags whose values are returned.

@@ -7,7 +7,7 @@ use tagma_core::{
     AsOf, Diagnostic, ErrorKind, LogIndex, Message, OneId, TagVersion,
     catalog::TagState,
     schema::{Name, TableKind, TableSchema, TemplateDefinition},
-    segment::{Expr, TagSlot},
+    segment::{Expr, TagSlot, Warning},
 };
 
 use super::{
@@ -67,6 +67,8 @@ pub(crate) struct Profile {
     pub(crate) template: Option<TemplateDefinition>,
     /// What is wrong with templates.
     pub(crate) problems: Vec<Message>,
+    /// About the stale tags that were read.
+    pub(crate) warnings: Vec<Warning>,
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
 }
@@ -135,7 +137,7 @@ impl ProfileService {
         let shown = Shown::new(&point, fitting.template.as_ref());
         // The rows are requested first, so that workers read them while the tags are looked up.
         // Only `answers` checks that the person exists, so only its error ends the others.
-        let (rows, explained, (tags, segments)) = try_join3(
+        let (rows, explained, (tags, segments, warnings)) = try_join3(
             self.rows(&point, person, &shown, rows).map(Ok),
             identity.evidence(person, point.index).map(Ok),
             self.answers(&point, &plans, person, &shown, fitting.template.as_ref()),
@@ -152,12 +154,13 @@ impl ProfileService {
             segments,
             template: fitting.template,
             problems: fitting.problems,
+            warnings,
             index: point.index,
             as_of: point.as_of,
         })
     }
 
-    /// What the person has of the tags, and in which of the segments it is.
+    /// The person's tags and segments, and the warnings about stale tags.
     async fn answers(
         &self,
         point: &ReadPoint,
@@ -165,7 +168,7 @@ impl ProfileService {
         person: OneId,
         shown: &Shown,
         template: Option<&TemplateDefinition>,
-    ) -> Result<(Vec<TagOfPerson>, Vec<SegmentOfPerson>)> {
+    ) -> Result<(Vec<TagOfPerson>, Vec<SegmentOfPerson>, Vec<Warning>)> {
         let (slots, mut tags) = shown_tags(point, template);
         let prepare = async {
             let segments = shown.segments.iter().cloned().map(Expr::Segment);
@@ -185,7 +188,8 @@ impl ProfileService {
         for (tag, value) in tags.iter_mut().zip(answers.values) {
             tag.value = value;
         }
-        Ok((tags, shown.segments_of(point, answers.holds)))
+        let warnings = plan.sets.stale_tags(&self.context, point).await;
+        Ok((tags, shown.segments_of(point, answers.holds), warnings))
     }
 
     /// The newest rows of each table.

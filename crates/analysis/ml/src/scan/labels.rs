@@ -175,6 +175,7 @@ impl KeyReader {
             parent: None,
             guests: None,
             derivation: None,
+            next_file: None,
         }
     }
 

@@ -385,5 +385,6 @@ fn events_table(name: Name, columns: Vec<Column>) -> TableSchema {
         parent: None,
         guests: None,
         derivation: None,
+        next_file: None,
     }
 }

@@ -26,6 +26,9 @@ pub const FEATURE_LEVEL: u32 = 8;
 /// Workers must support it too.
 pub const RELATED_TABLES_LEVEL: u32 = 8;
 
+/// The level from which a table may declare its next file, and its problems are stored.
+pub const NEXT_FILE_LEVEL: u32 = 8;
+
 /// The level from which business events and metrics may be defined. Workers must support it too,
 /// because an older one would ignore parts of the plans that read them.
 pub const BUSINESS_EVENTS_LEVEL: u32 = 7;
@@ -245,6 +248,9 @@ impl ApplyDocuments {
     pub fn level(&self) -> u32 {
         if self.needs_related_tables_level() {
             return RELATED_TABLES_LEVEL;
+        }
+        if self.tables.iter().any(|table| table.next_file.is_some()) {
+            return NEXT_FILE_LEVEL;
         }
         if self.tables.iter().any(|table| !table.widen.is_empty()) {
             return BUSINESS_EVENTS_LEVEL;

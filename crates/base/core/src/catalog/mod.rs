@@ -53,14 +53,11 @@ pub use self::authorship::{AUTHORSHIP_LEVEL, Author, LastChange, Origin};
 pub use self::backed_up::{NamedObject, Names};
 pub use self::change_people::{ChangePeople, PeopleOperation};
 pub use self::coordinator::{AddCoordinator, Coordinator};
-pub use self::creator::Creator;
 pub use self::data_retention::{AnonymousExpiry, RETENTION_KEY, RetentionSettings};
 pub use self::erasures::{Erase, Erasures, PurgeProgress};
-pub use self::history::History;
 pub use self::lineage::{DataObject, Lineage};
 pub use self::live_tags::{LiveClock, LiveDependencies};
 pub use self::membership::{Member, MemberStep, Membership};
-pub use self::needed::Needed;
 pub use self::next_run::{AfterRun, Awaited, NextRun};
 pub use self::objects::{CheckpointRef, ManifestRef, ObjectRef, SectionRef};
 pub use self::outcome::{Change, ChangeKind, LoadState, Outcome, PeopleChanged, Refusal};
@@ -69,7 +66,6 @@ pub use self::preview::{PlannedChange, Preview};
 pub use self::purposes::{Purpose, StoredRefusals};
 pub use self::readers::{DefinitionKind, DefinitionRef, SqlReads};
 pub use self::related::{RequestGuests, RowCopies};
-pub use self::replacement::Replacement;
 pub use self::rewrites::{ObjectReplacement, rewritten_manifest_key};
 pub use self::scaling::{AdmitCoordinator, ClusterSize, ScalingChange, pod_ordinal};
 pub use self::skipped::{Instead, SkipEntry, Skipped};
@@ -78,6 +74,7 @@ pub use self::table_deletion::{DeleteTable, DropTable, OldLoadRows, TableDeletio
 pub use self::tag_reuse::{InputChanges, ReusedValues, TAG_REUSE_LEVEL};
 pub use self::worker::{Assignment, ShardPlacement, Worker, WorkerState};
 pub use self::{command::*, key_files::*, level::*, provenance::*, records::*, state::*};
+pub use self::{creator::Creator, history::History, needed::Needed, replacement::Replacement};
 pub use crate::id::PeopleList;
 
 #[cfg(test)]

@@ -227,6 +227,8 @@ impl RecordChange {
             Some(("privacy", _)) => super::PRIVACY_LEVEL,
             // Older versions send to the people who refuse in these columns.
             Some(("consent-column", _)) => super::BUSINESS_EVENTS_LEVEL,
+            // Older versions would keep these after their table is deleted.
+            Some(("table-check", _)) => super::NEXT_FILE_LEVEL,
             // Older versions send to these addresses.
             Some(("suppression" | "account-opt-outs", _)) => super::GUARDS_LEVEL,
             // Older versions reject a channel that has an unknown key.

@@ -123,6 +123,7 @@ impl Definition for TableSchema {
             parent,
             guests,
             derivation: _,
+            next_file,
         } = self;
         let columns = self
             .declared_columns()
@@ -144,6 +145,9 @@ impl Definition for TableSchema {
         said.extend(key_scope.map(|scope| ("key_scope", scope.name().to_owned())));
         said.extend(decimal_mark.map(|mark| ("decimal_mark", mark.name().to_owned())));
         said.extend(date_order.map(|order| ("date_order", order.name().to_owned())));
+        let next_file = next_file.as_ref().map(|next| next.name().to_owned());
+        said.extend(optional("next_file", next_file));
+        said.extend(list("range_scope", self.range_scope()));
         said.extend(max_age.map(|age| ("max_age", age.to_string())));
         said.extend(optional("version", version.as_ref().map(Name::to_string)));
         let time = time.as_ref().filter(|_| parent.is_none());

@@ -21,6 +21,7 @@ mod lookalike;
 mod manual;
 mod metric;
 mod model;
+mod next_file;
 mod node;
 mod opaque;
 mod origin;

@@ -3,6 +3,7 @@
 use super::{
     column_notes::{display_names, labels, patterns, sensitivity},
     fields::Fields,
+    next_file::{check_next_file, next_file},
     related::{ParentClause, guests},
 };
 use crate::{
@@ -78,6 +79,8 @@ pub(super) fn table(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<T
         check_dropped(fields, &columns, &identifiers);
     }
     let widened = widened(fields, &columns);
+    let next_file_line = fields.line_of("next_file");
+    let next_file = next_file(fields, &columns);
     let mut table = TableSchema {
         name: name?,
         kind: kind?,
@@ -103,10 +106,12 @@ pub(super) fn table(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<T
         parent: None,
         guests,
         derivation: None,
+        next_file,
     };
     if let Some(parent) = &parent {
         parent.attach(fields, &mut table)?;
     }
+    check_next_file(fields, &table, next_file_line);
     // A listed column may since have become text, or a part of the key.
     table.widen = widened
         .into_iter()

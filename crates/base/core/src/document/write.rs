@@ -450,6 +450,7 @@ impl ToDocument for TableSchema {
             parent,
             guests,
             derivation: _,
+            next_file,
         } = self;
         let TableLabels {
             display,
@@ -477,6 +478,8 @@ impl ToDocument for TableSchema {
             .optional("timezone", timezone.as_ref().filter(|_| is_own))
             .optional("decimal_mark", decimal_mark.map(|mark| mark.name()))
             .optional("date_order", date_order.map(|order| order.name()))
+            .optional("next_file", next_file.as_ref().map(|next| next.name()))
+            .with("range_scope", list(self.range_scope()))
             .optional("max_age", max_age.as_ref().filter(|_| is_own))
             .with("identifiers", map(identifiers))
             .maybe("guests", guests.as_ref().map(related::guests_node))

@@ -278,6 +278,7 @@ fn values_of_identifiers_and_what_is_too_much_are_not_admitted() {
         parent: None,
         guests: None,
         derivation: None,
+        next_file: None,
     };
     let told = |text: &str| ColumnProfile {
         min: Some("13800138000".to_owned()),

@@ -7,6 +7,22 @@ use crate::error::ErrorKind;
 /// Bytes of compiled patterns of one type: bounds what a document can make a node hold.
 const COMPILED_BYTES_MAX: usize = 1 << 20;
 
+/// What tills write for a guest, besides the built-in blocked values. A proposal lists them under
+/// `blocked` of a new type of customer numbers, where they match exactly.
+pub const GUEST_NAMES: [&str; 11] = [
+    "散客",
+    "游客",
+    "非会员",
+    "匿名用户",
+    "walk-in",
+    "Walk-in",
+    "Walk-In",
+    "WALK-IN",
+    "walk in",
+    "Walk In",
+    "walkin",
+];
+
 /// Patterns of one type; each speaks about a whole normalised value.
 #[derive(Debug, Clone)]
 pub struct BlockedPatterns(RegexSet);

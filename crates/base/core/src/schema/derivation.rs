@@ -108,8 +108,8 @@ fn plan_tables(plan: &LinePlan) -> impl Iterator<Item = &TableSchema> {
 /// `_order_amount` is NULL if the order has neither a total nor an amount. The table's `time` is
 /// [`Self::time`].
 ///
-/// With `lines`, a NULL in an `int` or `text` column of `key` becomes the negated `_seq` of the
-/// order's row, so that the order's lines are still one occurrence.
+/// With `lines`, a NULL in a numeric or `text` column of `key` becomes a negative number from the
+/// `_seq` of the order's row, so that the order's lines are still one occurrence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LineJoin {
     /// Selects the rows of orders. Values: the total and the refund, each a NULL literal if absent.
@@ -217,6 +217,7 @@ impl TableSchema {
             parent: None,
             guests: None,
             derivation: Some(Arc::new(derivation)),
+            next_file: None,
             ..self.clone()
         }
     }

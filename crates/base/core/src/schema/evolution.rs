@@ -381,6 +381,7 @@ mod tests {
             parent: None,
             guests: None,
             derivation: None,
+            next_file: None,
         }
     }
 

@@ -167,6 +167,7 @@ impl TableSchema {
             display_names: Default::default(),
             labels: TableLabels::default(),
             widen: BTreeSet::new(),
+            next_file: None,
             ..self.clone()
         };
         narrowed.columns.retain(|one| needed.contains(&one.name));

@@ -11,6 +11,7 @@ mod inheritance;
 mod live_tag;
 mod max_age;
 mod name;
+mod next_file;
 mod outcome_filter;
 mod pattern;
 mod personal_data;
@@ -24,7 +25,7 @@ mod view;
 mod widening;
 
 pub use self::added_columns::{AddColumnError, NewColumn};
-pub use self::blocked::{BlockedPatterns, InvalidPattern};
+pub use self::blocked::{BlockedPatterns, GUEST_NAMES, InvalidPattern};
 pub use self::dashboard::{TILES_MAX, Tile, TileKind};
 pub use self::derivation::{Derivation, LineJoin, LineLink, OrderFacts};
 pub use self::evolution::NoSuccessor;
@@ -41,6 +42,7 @@ pub use self::identifier::{
 pub use self::inheritance::POSITION;
 pub use self::max_age::MaxAge;
 pub use self::name::{InvalidName, Name};
+pub use self::next_file::{NextFile, ROW_KEY_COLUMN, similar_tables};
 pub use self::outcome_filter::OutcomeFilter;
 pub use self::pattern::ValuePattern;
 pub use self::personal_data::{looks_like_free_text, looks_sensitive};

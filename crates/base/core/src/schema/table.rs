@@ -312,6 +312,9 @@ pub struct TableSchema {
     /// How the rows are computed from stored tables. In the catalog, only an array table has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub derivation: Option<Arc<Derivation>>,
+    /// What a later file means for the stored rows. `None`: its rows are added.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_file: Option<super::NextFile>,
 }
 
 /// The display names of a table, its columns and its events, each by language code.

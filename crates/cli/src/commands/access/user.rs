@@ -135,17 +135,15 @@ pub(super) async fn run(
                 grant: args.grant.grant(),
                 request_id: request_id(),
             };
-            report(
-                "created",
-                connection.create_user(request).await?.user,
-                console,
-            )
+            let created = connection.create_user(request).await?;
+            console.warn(created.warnings);
+            report("created", created.user, console)
         }
-        UserVerb::Update(args) => report(
-            "updated",
-            connection.update_user(args.request()?).await?.user,
-            console,
-        ),
+        UserVerb::Update(args) => {
+            let updated = connection.update_user(args.request()?).await?;
+            console.warn(updated.warnings);
+            report("updated", updated.user, console)
+        }
         UserVerb::Delete { name } => {
             let request = DeleteUserRequest {
                 name: name.clone(),

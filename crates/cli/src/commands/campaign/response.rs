@@ -115,7 +115,9 @@ pub(super) fn print_all(campaigns: Vec<Campaign>, console: &mut Console) -> Resu
 
 pub(super) fn print(campaign: Option<Campaign>, console: &mut Console) -> Result<(), Failure> {
     let missing = || Failure::internal("CampaignService", "the response has no campaign");
-    let answer = CampaignAnswer::from(campaign.ok_or_else(missing)?);
+    let mut campaign = campaign.ok_or_else(missing)?;
+    console.warn(std::mem::take(&mut campaign.warnings));
+    let answer = CampaignAnswer::from(campaign);
     if console.json(&answer)? {
         return Ok(());
     }

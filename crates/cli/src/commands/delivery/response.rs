@@ -122,7 +122,8 @@ pub(crate) fn content_text(content: &BTreeMap<String, String>) -> String {
 }
 
 /// Prints a delivery's state and progress.
-pub(super) fn print(delivery: Delivery, console: &mut Console) -> Result<(), Failure> {
+pub(super) fn print(mut delivery: Delivery, console: &mut Console) -> Result<(), Failure> {
+    console.warn(std::mem::take(&mut delivery.warnings));
     let answer = DeliveryAnswer::from(delivery);
     if console.json(&answer)? {
         return Ok(());

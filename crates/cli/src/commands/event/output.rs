@@ -21,7 +21,7 @@ pub(super) fn event_json(event: &BusinessEvent) -> Value {
     })
 }
 
-fn question_json(question: &ProposalQuestion) -> Value {
+pub(crate) fn question_json(question: &ProposalQuestion) -> Value {
     let options = Vec::from_iter(question.options.iter().map(|option| &option.value));
     json!({
         "key": question.key,
@@ -29,6 +29,36 @@ fn question_json(question: &ProposalQuestion) -> Value {
         "options": options,
         "answer": question.answer,
         "open": question.open,
+    })
+}
+
+/// The definition with its figures and questions.
+pub(crate) fn preview_json(
+    preview: &BusinessEventPreview,
+    questions: &[ProposalQuestion],
+) -> Value {
+    let event = preview.event.clone().unwrap_or_default();
+    let mut statuses = Vec::new();
+    for status in &preview.statuses {
+        statuses.push(json!({
+            "source": status.source,
+            "value": status.value,
+            "class": status.status_class,
+            "rows": status.rows,
+            "amount": text(&status.amount),
+        }));
+    }
+    json!({
+        "event": event_json(&event),
+        "statuses": statuses,
+        "lines": preview.lines,
+        "occurrences": preview.occurrences,
+        "people": preview.people,
+        "amount": text(&preview.amount),
+        "refunds": text(&preview.refunds),
+        "net_amount": text(&preview.net_amount),
+        "questions": Value::from_iter(questions.iter().map(question_json)),
+        "warnings": preview.warnings,
     })
 }
 
@@ -41,29 +71,8 @@ pub(super) fn print_preview(
     console: &mut Console,
 ) -> Result<(), Failure> {
     let event = preview.event.clone().unwrap_or_default();
-    let mut statuses = Vec::new();
-    for status in &preview.statuses {
-        statuses.push(json!({
-            "source": status.source,
-            "value": status.value,
-            "class": status.status_class,
-            "rows": status.rows,
-            "amount": text(&status.amount),
-        }));
-    }
-    let answer = json!({
-        "event": event_json(&event),
-        "statuses": statuses,
-        "lines": preview.lines,
-        "occurrences": preview.occurrences,
-        "people": preview.people,
-        "amount": text(&preview.amount),
-        "refunds": text(&preview.refunds),
-        "net_amount": text(&preview.net_amount),
-        "questions": Value::from_iter(questions.iter().map(question_json)),
-        "warnings": preview.warnings,
-        "index": index,
-    });
+    let mut answer = preview_json(preview, questions);
+    answer["index"] = json!(index);
     if console.json(&answer)? {
         return Ok(());
     }
@@ -116,6 +125,11 @@ pub(crate) fn describe_preview(
         console
             .note("warning: unclassified statuses do not count: see `tagma event classify --help`");
     }
+    describe_questions(questions, console);
+}
+
+/// Prints the open questions to standard error, with the flag for each answer.
+pub(crate) fn describe_questions(questions: &[ProposalQuestion], console: &mut Console) {
     for question in questions.iter().filter(|question| question.open) {
         console.note(&format!("question: {}", question.text));
         for option in &question.options {

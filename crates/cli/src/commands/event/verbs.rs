@@ -99,7 +99,7 @@ struct StatusArgs {
     source: Option<String>,
 }
 
-fn parse_answer(text: &str) -> Result<(String, String), &'static str> {
+pub(crate) fn parse_answer(text: &str) -> Result<(String, String), &'static str> {
     let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE")?;
     Ok((key.to_owned(), value.to_owned()))
 }
@@ -212,7 +212,7 @@ async fn propose(
 }
 
 /// Saves a changed event without changing its origin, and returns the index of the entry.
-async fn save_changes(
+pub(crate) async fn save_changes(
     preview: &BusinessEventPreview,
     connection: &Connection,
     console: &mut Console,

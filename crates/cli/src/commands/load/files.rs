@@ -12,12 +12,14 @@ use tagma_core::time::{TimestampText, parse_timestamp};
 use tagma_load::{
     Delimiter, FailedFile, IdColumn, LinkColumn, LoadEvent, LoadMode, LoadOptions, LoadReport,
     Normalization, ProposedKey, RenamedColumn, Replacement, Session, TextOptions, TypedColumn,
-    WaitingChildren, draft_table, load_files, parse_column,
+    WaitingChildren, draft_table, load_files, measure_effect, parse_column,
 };
 use tokio_util::sync::CancellationToken;
 
 use super::{
     LoadVerb,
+    effect::{FigureJson, PendingLoad, RangeJson, effect_line},
+    next_file::{NextFileArgs, matching_table},
     review::{propose, review},
     summary::{closing_lines, detail_lines, loaded_line, outcome, summarise},
 };
@@ -67,8 +69,8 @@ pub(crate) struct LoadArgs {
     /// password in PGPASSWORD, ~/.pgpass or MYSQL_PWD)
     #[arg(required = true, value_name = "FILES")]
     files: Vec<PathBuf>,
-    /// Destination table
-    #[arg(long, value_name = "TABLE", required = true, value_parser = Name::new)]
+    /// Destination table [default: the only table that has the files' columns]
+    #[arg(long, value_name = "TABLE", value_parser = Name::new)]
     table: Option<Name>,
     /// Create the table from the files' columns if it does not exist
     #[arg(long)]
@@ -119,8 +121,8 @@ pub(crate) struct LoadArgs {
     #[arg(long)]
     replace: bool,
     /// Complete a replacement even if it deletes an unusual share of the table, or the files have
-    /// rejected rows
-    #[arg(long, requires = "replace")]
+    /// rejected rows; also load a range of dates that is held
+    #[arg(long, conflicts_with = "delete")]
     allow_deletions: bool,
     /// When the dump was taken, such as 2026-06-30T02:00:00+08:00; it is rejected if the table has
     /// no versions and was written to since
@@ -178,6 +180,8 @@ pub(crate) struct LoadArgs {
     /// Stop at the first file that cannot be loaded
     #[arg(long)]
     stop_on_error: bool,
+    #[command(flatten)]
+    next: NextFileArgs,
     #[command(flatten)]
     text: TextArgs,
     #[command(flatten)]
@@ -289,6 +293,8 @@ struct Answer {
     failed: Vec<FailedFile>,
     #[serde(skip_serializing_if = "Option::is_none")]
     quarantined: Option<tagma_load::Quarantined>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    joined: Option<tagma_load::JoinedPeople>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     waiting: Vec<WaitingChildren>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -299,6 +305,10 @@ struct Answer {
     replacement: Option<Replacement>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    range: Option<RangeJson>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    effect: Vec<FigureJson>,
 }
 
 /// The table that would be made.
@@ -313,7 +323,19 @@ pub(crate) async fn run(
     console: &mut Console,
     stop: &CancellationToken,
 ) -> Result<(), Failure> {
-    let options = args.options()?;
+    let options = args.options(args.table(connection, console).await?)?;
+    let pending = PendingLoad {
+        connection,
+        files: &args.files,
+        options: &options,
+        stop,
+    };
+    if args.next.dry_run {
+        return pending.dry_run(console).await;
+    }
+    if !args.next.yes && !args.print_table {
+        pending.confirm(console).await?;
+    }
     if args.create && console.shows_progress() {
         let status = connection.status(Default::default()).await?;
         if status.timezone == "UTC" && status.timezone_changeable && !status.timezone_chosen {
@@ -357,6 +379,11 @@ pub(crate) async fn run(
     for line in closing_lines(&done) {
         console.note(&line);
     }
+    let effect = stop.run_until_cancelled(measure_effect(connection, &options.table, &done));
+    let effect = effect.await.unwrap_or_default();
+    if let Some(line) = effect_line(&effect) {
+        console.note(&line);
+    }
     if let Some(purpose) = purpose.filter(|_| !console.is_json()) {
         propose(connection, options.table.as_str(), purpose, console).await;
     }
@@ -365,11 +392,14 @@ pub(crate) async fn run(
         loads: done.loads,
         failed: done.failed,
         quarantined: done.quarantined,
+        joined: done.joined,
         waiting: done.waiting,
         key_scope: done.key_scope.map(KeyScope::name),
         proposed_key: done.proposed_key,
         replacement: done.replacement,
         warnings: done.warnings,
+        range: done.range.map(RangeJson::from),
+        effect: effect.into_iter().map(FigureJson::from).collect(),
     };
     console.json(&answer)?;
     outcome
@@ -392,10 +422,20 @@ fn parse_taken_at(text: &str) -> Result<i64, &'static str> {
 }
 
 impl LoadArgs {
-    fn options(&self) -> Result<LoadOptions, Failure> {
-        let Some(table) = self.table.clone() else {
-            return Err(Failure::Usage("--table is missing".to_owned()));
-        };
+    async fn table(&self, connection: &Connection, console: &mut Console) -> Result<Name, Failure> {
+        if let Some(table) = &self.table {
+            return Ok(table.clone());
+        }
+        if self.create || self.print_table || self.delete || self.replace {
+            let message = "--table is required with --create, --print-table, --delete or --replace";
+            return Err(Failure::Usage(message.to_owned()));
+        }
+        let table = matching_table(connection, &self.files, self.sheet.as_deref()).await?;
+        console.note(&format!("the files have the columns of table `{table}`"));
+        Ok(table)
+    }
+
+    fn options(&self, table: Name) -> Result<LoadOptions, Failure> {
         Ok(LoadOptions {
             table,
             kind: self.kind.map(|kind| match kind {
@@ -415,11 +455,17 @@ impl LoadArgs {
                 (_, true, allow_deletions) => LoadMode::Replace { allow_deletions },
                 _ => LoadMode::Add,
             },
+            next_file: self.next.declared()?,
+            appends: self.next.append,
+            allow_deletions: self.allow_deletions,
             rejects_deletions: false,
             taken_at_us: self.taken_at,
             finds_duplicates: !self.no_duplicate_check,
+            holds_missing_columns: false,
             ids: self.ids.clone(),
             comparisons: self.comparisons.clone(),
+            proposes_unique: false,
+            unique: None,
             keep_ids: self.keep_ids,
             time: self.time.clone(),
             event: self.event.clone(),

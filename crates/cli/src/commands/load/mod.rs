@@ -1,9 +1,11 @@
 //! Loading files.
 
+pub(super) mod effect;
 pub(crate) mod files;
 pub(crate) mod list;
-mod review;
-mod summary;
+mod next_file;
+pub(super) mod review;
+pub(super) mod summary;
 #[cfg(test)]
 mod tests;
 pub(crate) mod undo;

@@ -14,7 +14,7 @@ const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Adds the server's warnings to `done`, and returns what a new table seems to be. It never fails,
 /// because the rows are loaded.
-pub(super) async fn review(
+pub(crate) async fn review(
     connection: &Connection,
     options: &LoadOptions,
     done: &mut LoadOutcome,
@@ -29,7 +29,9 @@ pub(super) async fn review(
     let request = ReviewLoadRequest {
         table: table.to_string(),
         loads: new.iter().map(|load| load.producer).collect(),
-        removes_values: options.null_clears || options.mode != LoadMode::Add,
+        removes_values: options.null_clears
+            || options.mode != LoadMode::Add
+            || done.replacement.is_some(),
         at_least: Some(new.iter().map(|load| load.index).max()?),
     };
     let review = match connection.review_load(request).await {

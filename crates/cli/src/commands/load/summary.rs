@@ -4,6 +4,7 @@ use tagma_client::{Failure, thousands};
 use tagma_core::ErrorKind;
 use tagma_load::{LoadDrift, LoadMode, LoadOutcome, LoadReport};
 
+use super::effect::check_range;
 use crate::{
     console::Console,
     output::{Grid, quantity},
@@ -39,7 +40,7 @@ pub(super) fn summarise(done: &LoadOutcome, console: &mut Console) {
 }
 
 /// What is known once all files are loaded.
-pub(super) fn closing_lines(done: &LoadOutcome) -> Vec<String> {
+pub(crate) fn closing_lines(done: &LoadOutcome) -> Vec<String> {
     let found = done.loads.iter().flat_map(|load| &load.duplicates);
     let mut lines: Vec<String> = found.map(|d| format!("warning: {}", d.message)).collect();
     if let Some(proposed) = done.proposed_key.as_ref().filter(|_| lines.is_empty()) {
@@ -60,13 +61,18 @@ pub(super) fn closing_lines(done: &LoadOutcome) -> Vec<String> {
         ));
     }
     lines.extend(done.waiting.iter().flat_map(|waiting| waiting.lines()));
+    let joined = done.joined.iter();
+    lines.extend(joined.map(|joined| format!("warning: {}", joined.message)));
     lines.extend(done.warnings.iter().map(|text| format!("warning: {text}")));
     let replaced = done.replacement.iter().filter(|r| r.held.is_none());
     lines.extend(replaced.map(|replacement| replacement.summary()));
+    let ranges = done.range.iter().filter(|range| range.held.is_empty());
+    lines.extend(ranges.map(|range| range.message.clone()));
     lines
 }
 
-pub(super) fn outcome(done: &LoadOutcome) -> Result<(), Failure> {
+pub(crate) fn outcome(done: &LoadOutcome) -> Result<(), Failure> {
+    check_range(done.range.as_ref())?;
     if let Some(held) = done.replacement.as_ref().filter(|r| r.held.is_some()) {
         let undo = held
             .loads
@@ -97,7 +103,7 @@ pub(super) fn outcome(done: &LoadOutcome) -> Result<(), Failure> {
     Err(Failure::local(first.failure.kind(), message))
 }
 
-pub(super) fn loaded_line(report: &LoadReport, mode: LoadMode) -> String {
+pub(crate) fn loaded_line(report: &LoadReport, mode: LoadMode) -> String {
     let rows = if mode == LoadMode::Delete {
         quantity(report.rows, "deletion", "deletions")
     } else {
@@ -135,7 +141,7 @@ pub(super) fn loaded_line(report: &LoadReport, mode: LoadMode) -> String {
 }
 
 /// What follows the line of a loaded file.
-pub(super) fn detail_lines(report: &LoadReport) -> impl Iterator<Item = String> {
+pub(crate) fn detail_lines(report: &LoadReport) -> impl Iterator<Item = String> {
     let markers = report.null_markers.iter().map(|(column, count)| {
         let count = quantity(
             *count,

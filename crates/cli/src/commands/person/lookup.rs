@@ -86,6 +86,7 @@ pub(crate) async fn run(
         at: Some(args.at.resolve(connection).await?),
     };
     let response = connection.lookup(request).await?;
+    console.warn(response.warnings);
     let people = args.people.iter().zip(response.people);
     let people = people.map(|(person, result)| PersonOutput::new(person, result, &args.segments));
     let output = LookupOutput {

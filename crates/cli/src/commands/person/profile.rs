@@ -49,7 +49,9 @@ pub(crate) async fn run(
         rows: args.rows,
         without_template: false,
     };
-    let answer = ProfileAnswer::from(connection.profile(request).await?);
+    let mut response = connection.profile(request).await?;
+    console.warn(std::mem::take(&mut response.warnings));
+    let answer = ProfileAnswer::from(response);
     if console.json(&answer)? {
         return Ok(());
     }

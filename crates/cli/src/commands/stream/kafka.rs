@@ -3,20 +3,21 @@
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use clap::ValueEnum;
+use serde::Serialize;
 use tagma_client::{Connection, Failure, thousands};
 use tagma_core::{
     ErrorKind,
     schema::{Name, TableSchema},
 };
 use tagma_load::{
-    IdColumn, LoadOptions, declared_table,
+    IdColumn, LoadOptions, NoProgress, WaitingChildren, declared_table, merges_landed,
     stream::{
         ChangeOptions, Envelope, KafkaLog, SourceTables, StartFrom, StreamOptions, StreamReport,
         Streaming, stream,
     },
     table_zone,
 };
-use tagma_proto::pb::catalog::v1::ListTablesRequest;
+use tagma_proto::pb::catalog::v1::{ListTablesRequest, Table};
 use tokio_util::sync::CancellationToken;
 
 use super::kafka_security::KafkaSecurityArgs;
@@ -81,6 +82,9 @@ pub(crate) struct KafkaArgs {
     /// Continue if a source table was truncated or dropped, and keep its rows
     #[arg(long, requires = "envelope")]
     skip_truncates: bool,
+    /// Continue past the first change that has lost a column of its source table
+    #[arg(long, requires = "envelope")]
+    allow_missing_columns: bool,
     /// Position to start from if no offset is stored yet
     #[arg(long, value_enum, default_value_t)]
     from: StartFlag,
@@ -144,6 +148,16 @@ enum MessageFormat {
     Json,
 }
 
+/// The JSON output.
+#[derive(Debug, Serialize)]
+struct StreamSummary<'a> {
+    #[serde(flatten)]
+    report: &'a StreamReport,
+    /// Counted only with `--until-end`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    waiting: Vec<WaitingChildren>,
+}
+
 pub(crate) async fn run(
     args: &KafkaArgs,
     connection: Connection,
@@ -190,10 +204,21 @@ pub(crate) async fn run(
     };
     let (report, outcome) = stream(streaming, &mut tell).await;
     console.note(&line(&report));
+    let mut waiting = Vec::new();
     if outcome.is_ok() && args.until_end && report.index > 0 && !stop.is_cancelled() {
         connection.wait_served(report.index).await?;
+        let placed = await_children(&connection, args.table.as_str(), report.index);
+        let placed = stop.run_until_cancelled(placed).await;
+        waiting = placed.transpose()?.unwrap_or_default();
     }
-    if !console.json(&report)? {
+    for note in waiting.iter().flat_map(WaitingChildren::lines) {
+        console.note(&note);
+    }
+    let summary = StreamSummary {
+        report: &report,
+        waiting,
+    };
+    if !console.json(&summary)? {
         console.grid(&grid(&report))?;
     }
     outcome
@@ -209,6 +234,7 @@ impl KafkaArgs {
             topic: self.topic.clone(),
             source_tables: self.source_table.clone(),
             skips_truncates: self.skip_truncates,
+            allows_missing_columns: self.allow_missing_columns,
         })
     }
 
@@ -243,6 +269,38 @@ impl KafkaArgs {
             }
         }
     }
+}
+
+/// If `table` is a parent or a child, waits until child rows have followed the writes up to
+/// `index`, and counts those that have no parent.
+async fn await_children(
+    connection: &Connection,
+    table: &str,
+    index: u64,
+) -> Result<Vec<WaitingChildren>, Failure> {
+    let request = ListTablesRequest { for_writing: true };
+    let tables = connection.list_tables(request).await?.tables;
+    if !is_related(&tables, table) {
+        return Ok(Vec::new());
+    }
+    let mut waiting = merges_landed(connection, &NoProgress, table, index).await?;
+    waiting.retain(|rows| rows.table == table || rows.parent == table);
+    let children = waiting.into_iter().map(|rows| WaitingChildren {
+        table: rows.table,
+        parent: rows.parent,
+        rows: rows.rows,
+        of_deleted_parents: rows.of_deleted_parents,
+    });
+    Ok(children.collect())
+}
+
+/// Whether `name` is a stored child table or the parent of one.
+fn is_related(tables: &[Table], name: &str) -> bool {
+    tables.iter().any(|table| {
+        table.parent.as_ref().is_some_and(|parent| {
+            parent.array.is_empty() && (table.name == name || parent.table == name)
+        })
+    })
 }
 
 fn parse_cluster(text: &str) -> Result<String, String> {
@@ -282,4 +340,35 @@ fn grid(report: &StreamReport) -> Grid {
         ]);
     }
     grid
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_proto::pb::catalog::v1::TableParent;
+
+    use super::*;
+
+    fn child(name: &str, parent: &str, array: &str) -> Table {
+        Table {
+            name: name.to_owned(),
+            parent: Some(TableParent {
+                table: parent.to_owned(),
+                array: array.to_owned(),
+                ..TableParent::default()
+            }),
+            ..Table::default()
+        }
+    }
+
+    #[test]
+    fn only_streams_of_stored_children_and_their_parents_wait_for_child_rows() {
+        let tables = [
+            child("items", "orders", ""),
+            child("cart_products", "carts", "products"),
+        ];
+        assert!(is_related(&tables, "items"));
+        assert!(is_related(&tables, "orders"));
+        assert!(!is_related(&tables, "carts"));
+        assert!(!is_related(&tables, "visits"));
+    }
 }

@@ -6,6 +6,7 @@ pub(crate) mod list;
 mod load_response;
 pub(crate) mod rename;
 mod response;
+pub(crate) mod settle;
 mod sheet;
 pub(crate) mod show;
 pub(crate) mod widen;
@@ -20,6 +21,7 @@ pub(crate) enum TableVerb {
     Rename(rename::RenameArgs),
     Convert(convert::ConvertArgs),
     Widen(widen::WidenArgs),
+    Settle(settle::SettleArgs),
     Delete(delete::DeleteArgs),
 }
 

@@ -25,6 +25,12 @@ pub(super) struct TableAnswer {
     /// Absent if rows are kept for ever.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) max_age: Option<String>,
+    /// Absent if none is declared.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) next_file: Option<String>,
+    /// Absent unless a file replaces only the rows that have its values in these columns.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) range_scope: Vec<String>,
     /// Absent unless it is a child table.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) parent: Option<ParentAnswer>,
@@ -100,6 +106,8 @@ impl From<&Table> for TableAnswer {
             decimal_mark: text(&table.decimal_mark),
             date_order: text(&table.date_order),
             max_age: text(&table.max_age),
+            next_file: text(&table.next_file),
+            range_scope: table.range_scope.clone(),
             parent: table.parent.as_ref().map(|parent| ParentAnswer {
                 table: parent.table.clone(),
                 on: parent.columns.clone(),

@@ -26,6 +26,17 @@ struct Answer {
     loads: Vec<LoadAnswer>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    problems: Vec<OpenProblem>,
+}
+
+#[derive(Debug, Serialize)]
+struct OpenProblem {
+    id: String,
+    kind: String,
+    /// The load that caused it; absent if no single load did.
+    load: Option<u64>,
+    message: String,
 }
 
 pub(crate) async fn run(
@@ -36,6 +47,9 @@ pub(crate) async fn run(
     let answer = ask(&args.name, connection).await?;
     for warning in &answer.warnings {
         console.note(&format!("warning: {warning}"));
+    }
+    for problem in &answer.problems {
+        console.note(&format!("warning: {}", problem.message));
     }
     if console.json(&answer)? {
         return Ok(());
@@ -66,12 +80,15 @@ pub(crate) async fn run(
     let adds = answer.table.add_columns;
     let adds = if adds { ", adds new columns" } else { "" };
     let parent = answer.table.parent.as_ref().map(|one| one.table.clone());
+    let scope = Some(answer.table.range_scope.join(", ")).filter(|names| !names.is_empty());
     let declared = [
         ("parent", &parent),
         ("key scope", &answer.table.key_scope),
         ("decimal mark", &answer.table.decimal_mark),
         ("date order", &answer.table.date_order),
         ("max age", &answer.table.max_age),
+        ("next file", &answer.table.next_file),
+        ("range scope", &scope),
     ];
     let declared: String = declared
         .iter()
@@ -106,7 +123,14 @@ async fn ask(name: &str, connection: &Connection) -> Result<Answer, Failure> {
             kept.proposed_sensitive.join(", ")
         ));
     }
+    let problems = kept.problems.into_iter().map(|problem| OpenProblem {
+        id: problem.id,
+        kind: problem.kind,
+        load: (problem.load > 0).then_some(problem.load),
+        message: problem.message,
+    });
     Ok(Answer {
+        problems: problems.collect(),
         table: TableAnswer::from(table),
         loads: kept.loads.into_iter().map(LoadAnswer::from).collect(),
         warnings: kept.warnings,

@@ -53,6 +53,7 @@ pub(crate) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite
         parent: None,
         guests: None,
         derivation: None,
+        next_file: None,
     };
     let raw = RawWrite {
         producer: ProducerId(producer),

@@ -52,6 +52,7 @@ fn table() -> TableSchema {
         parent: None,
         guests: None,
         derivation: None,
+        next_file: None,
     }
 }
 

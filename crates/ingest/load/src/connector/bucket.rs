@@ -15,7 +15,7 @@ use tagma_core::{
     Diagnostic, Message,
     catalog::{Catalog, LoadInfo},
     message,
-    schema::Name,
+    schema::{Name, NextFile},
 };
 use tagma_proto::pb::ingest::v1::Load;
 use tagma_store::{BucketOptions, BucketUrl, Credentials, Patience};
@@ -129,8 +129,12 @@ impl BucketSource {
         request: &RunRequest,
     ) -> Result<Vec<Message>, Failure> {
         let mut options = self.options(&job.document.table, job.environment.as_ref())?;
+        options.holds_missing_columns = job.is_only_writer();
+        options.appends = !has_ranges(&job.host.catalog(), &job.document.table);
+        options.allow_deletions = request.allows_deletions;
         let mut found = list_objects(&self.url, &options.bucket, options.format.is_some()).await?;
         found.objects.retain(|(_, bytes)| *bytes > 0);
+        found.reject_lake_objects().await?;
         if self.replace {
             let allow_deletions = request.allows_deletions;
             options.mode = LoadMode::Replace { allow_deletions };
@@ -371,6 +375,7 @@ fn report(
 fn reworded(failure: &Failure) -> Failure {
     let message = failure.to_string();
     let message = message.replace("--exclude ", "the connector's `exclude` for ");
+    let message = message.replace("load it with --rename", "use `tagma load` with --rename");
     Failure::local(failure.kind(), message)
 }
 
@@ -408,7 +413,20 @@ async fn load_object(
         }
     }
     let mut ignore = |_: LoadEvent<'_>| {};
-    load_named(&job.session(), &files, options, &mut ignore).await
+    let outcome = load_named(&job.session(), &files, options, &mut ignore).await?;
+    if let Some(held) = outcome.range.as_ref().filter(|one| !one.held.is_empty()) {
+        return Err(Failure::invalid(format!(
+            "{}. Confirm with `tagma connector run {} --allow-deletions`, or remove the object",
+            held.message, job.document.name
+        )));
+    }
+    Ok(outcome)
+}
+
+/// Whether each object replaces a range of dates. A complete list needs the `replace` setting.
+fn has_ranges(catalog: &Catalog, table: &Name) -> bool {
+    let table = catalog.table_at(table.as_str(), catalog.applied);
+    table.is_some_and(|table| matches!(table.next_file, Some(NextFile::Range { .. })))
 }
 
 fn replaced(partial: &Load) -> Failure {

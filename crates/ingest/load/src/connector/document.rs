@@ -7,7 +7,7 @@ use tagma_core::{
     LogIndex,
     catalog::Catalog,
     schedule::Schedule,
-    schema::{Name, TableKind},
+    schema::{Name, NextFile, TableKind, TableSchema},
     time::{self, Zone},
 };
 
@@ -215,11 +215,13 @@ impl ConnectorDocument {
         matches!(&self.source, SourceSettings::Database(source) if source.never_compares())
     }
 
-    /// Checks that its settings, and those of a requested run, suit a table of this `kind`.
+    /// Checks that its settings, and those of a requested run, suit its `table`.
     ///
     /// # Errors
     /// Invalid, with what to do instead.
-    pub fn check_run(&self, kind: TableKind, request: &RunRequest) -> Result<(), Failure> {
+    pub fn check_run(&self, table: &TableSchema, request: &RunRequest) -> Result<(), Failure> {
+        let kind = table.kind;
+        let has_ranges = matches!(table.next_file, Some(NextFile::Range { .. }));
         let deletes = match &self.source {
             SourceSettings::Database(source) => {
                 request.compares || source.comparisons(Zone::UTC)?.is_some()
@@ -229,7 +231,7 @@ impl ConnectorDocument {
                     "only a database connector can compare its source with the table",
                 ));
             }
-            SourceSettings::Bucket(source) => source.replace,
+            SourceSettings::Bucket(source) => source.replace || has_ranges,
             SourceSettings::Contacts(..) => true,
             SourceSettings::Kafka(source) if source.envelope.is_some() => kind == TableKind::Events,
             SourceSettings::Kafka(_) => false,
@@ -237,7 +239,10 @@ impl ConnectorDocument {
         if deletes && kind == TableKind::Events {
             return Err(comparison_of_events(&self.table));
         }
-        if request.allows_deletions && !deletes {
+        // A stream of changes holds the loss of a column's values.
+        let has_changes =
+            matches!(&self.source, SourceSettings::Kafka(source) if source.envelope.is_some());
+        if request.allows_deletions && !deletes && !has_changes {
             return Err(Failure::invalid(
                 "there are no deletions to allow: only a comparison or `replace: true` holds any",
             ));

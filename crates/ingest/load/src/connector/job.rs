@@ -152,7 +152,10 @@ impl ConnectorJob {
                     .update(|status| status.held_deletions = run.held_deletions);
                 return Ok(run.warnings);
             }
-            SourceSettings::Kafka(source) => source.run(self, table?).await.map(|()| Vec::new()),
+            SourceSettings::Kafka(source) => {
+                let streaming = source.run(self, table?, request);
+                streaming.await.map(|()| Vec::new())
+            }
             SourceSettings::Database(source) => {
                 source.run(self, table?, &mut memory.rows, request).await
             }
@@ -179,6 +182,13 @@ impl ConnectorJob {
             let problem = format!("table `{}` does not exist: declare it", self.document.table);
             invalid_setting("table", problem)
         })
+    }
+
+    /// Whether the table has rows, and all of them came from this connector.
+    pub(super) fn is_only_writer(&self) -> bool {
+        let catalog = self.host.catalog();
+        let own_rows = self.document.totals(&catalog).rows;
+        own_rows > 0 && catalog.rows_of(&self.document.table).rows <= own_rows
     }
 
     pub(super) fn session(&self) -> Session<'_> {

@@ -11,7 +11,7 @@ use tagma_core::{
 };
 
 use super::{
-    ConnectorEnvironment, ConnectorJob, ConnectorState, ConnectorStatus, Totals,
+    ConnectorEnvironment, ConnectorJob, ConnectorState, ConnectorStatus, RunRequest, Totals,
     environment::{invalid_setting, rejected_setting, secret},
     monitor::now,
 };
@@ -66,7 +66,7 @@ impl KafkaSource {
         }
     }
 
-    fn changes(&self) -> Result<Option<ChangeOptions>, Failure> {
+    fn changes(&self, request: &RunRequest) -> Result<Option<ChangeOptions>, Failure> {
         let Some(envelope) = &self.envelope else {
             if self.source_table.is_some() || self.skip_truncates {
                 let rule = "`source_table` and `skip_truncates` require it";
@@ -82,6 +82,7 @@ impl KafkaSource {
             topic: self.topic.clone(),
             source_tables: tables.map_err(|rule| invalid_setting("source_table", rule))?,
             skips_truncates: self.skip_truncates,
+            allows_missing_columns: request.allows_deletions,
         }))
     }
 
@@ -90,7 +91,7 @@ impl KafkaSource {
         environment: &dyn ConnectorEnvironment,
     ) -> Result<KafkaConfig, Failure> {
         self.start()?;
-        self.changes()?;
+        self.changes(&RunRequest::default())?;
         for (key, name) in [("topic", self.topic.as_str()), ("cluster", self.cluster())] {
             if name.is_empty() || name.contains('/') {
                 return Err(invalid_setting(key, "a name without `/` is required"));
@@ -141,7 +142,12 @@ impl KafkaSource {
     }
 
     /// Streams until an error ends it.
-    pub(super) async fn run(&self, job: &ConnectorJob, table: &TableSchema) -> Result<(), Failure> {
+    pub(super) async fn run(
+        &self,
+        job: &ConnectorJob,
+        table: &TableSchema,
+        request: &RunRequest,
+    ) -> Result<(), Failure> {
         let environment = Arc::clone(&job.environment);
         let mut config = self.config(environment.as_ref())?;
         let check =
@@ -159,7 +165,7 @@ impl KafkaSource {
                 from: self.start()?,
                 skips_deleted: self.skip_deleted,
                 allows_rewind: self.allow_rewind,
-                changes: self.changes()?,
+                changes: self.changes(request)?,
                 until_end: false,
                 linger: Duration::from_millis(100),
                 discover_every: Duration::from_secs(30),
@@ -210,6 +216,10 @@ fn reworded(failure: &Failure) -> Failure {
         (
             "use a different --cluster name",
             "run `tagma connector reset`",
+        ),
+        (
+            "--allow-missing-columns",
+            "`tagma connector run NAME --allow-deletions`",
         ),
         ("--skip-deleted", "`skip_deleted: true`"),
         ("--allow-rewind", "`allow_rewind: true`"),

@@ -22,5 +22,5 @@ pub use self::links::{Link, LinkKind, LinkedIdentifier};
 pub use self::records::{Records, id_hash};
 pub use self::request::{DecodedRequest, EventFormat, decode};
 pub use self::rows::{EventRows, EventWrite, RejectedEvent};
-pub use self::sensors::{PROFILE_DELETE, profile_to_delete};
+pub use self::sensors::{PROFILE_DELETE, SENSORS_PROJECT, profile_to_delete};
 pub use self::tables::{EventTable, MESSAGE_ID, MP_UNIONID, RECEIVED_AT, UNIONID_TYPE};

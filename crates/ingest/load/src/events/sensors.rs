@@ -20,7 +20,7 @@ pub const PROFILE_DELETE: &str = "profile_delete";
 const IDENTITY_BYTES_MAX: usize = 255;
 
 /// The column for a project other than the default one.
-const PROJECT: &str = "sensors_project";
+pub const SENSORS_PROJECT: &str = "sensors_project";
 
 /// Derives the IDs of one request's messages from their content. `_track_id` alone has too few
 /// bits, and some SDKs do not send it.
@@ -100,7 +100,7 @@ pub(super) fn translate<'a>(
     if !["", "default"].contains(&project) {
         message
             .fields
-            .push((Scope::Property, PROJECT, Cell::Text(project.into())));
+            .push((Scope::Property, SENSORS_PROJECT, Cell::Text(project.into())));
     }
     for (path, cell) in members {
         let (scope, key) = match path.split_once('.') {

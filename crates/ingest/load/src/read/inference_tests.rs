@@ -197,6 +197,92 @@ fn a_row_of_units_is_skipped_and_a_record_is_not() {
     }
 }
 
+#[test]
+fn a_row_of_descriptions_is_skipped_and_a_record_is_not() {
+    let file = |second: &str| {
+        let rows = "C1,Ann,2026-01-31,1.5\nC2,Bo,2026-02-01,2.5";
+        create("a.csv", &format!("id,name,joined,m\n{second}\n{rows}\n"))
+    };
+    for labels in [
+        "会员编号,称呼,入会日期,近30天消费",
+        "Unique member number,What we call them,Date of joining,Total spent",
+    ] {
+        let loaded = file(labels);
+        let expected = ["C1|Ann|2026-01-31|1.5", "C2|Bo|2026-02-01|2.5"];
+        assert_eq!(loaded.rows, expected, "{labels}");
+        assert!(loaded.rejected.is_empty(), "{labels}");
+        let decision = &loaded.decisions[0];
+        assert!(decision.starts_with("skipped a row of descriptions"));
+    }
+    for record in [
+        "C0,会员姓名,入会日期,金额",
+        "散客,张三,未知,未付款",
+        "guest,Walk-in customer,no date,no amount",
+        "会员编号,称呼,入会日期,7",
+        "会员编号,Ann,入会日期,余额",
+    ] {
+        let loaded = file(record);
+        assert_eq!(loaded.rows.len() + loaded.rejected.len(), 3, "{record}");
+    }
+    let words = create("a.csv", "id,city\n姓名,城市\nAnn,上海\nBo,北京\n");
+    assert_eq!(words.rows.len(), 3);
+}
+
+/// A file whose column `day` has these values, separated by `|`.
+fn days(values: &str) -> String {
+    let rows: String = values.split('|').map(|v| format!("a,{v}\n")).collect();
+    format!("id,day\n{rows}")
+}
+
+#[test]
+fn two_digit_years_are_read_where_the_column_settles_their_order() {
+    let month = |day_of: fn(u32) -> String| {
+        let dates: Vec<String> = (1..=31).rev().map(day_of).collect();
+        dates.join("|")
+    };
+    let day_first = month(|day| format!("{day:02}.01.26"));
+    let year_first = month(|day| format!("26-01-{day:02}"));
+    for (values, first) in [
+        ("02/01/26|31/01/98", "2026-01-02"),
+        ("2/1/55|1/31/26", "1955-02-01"),
+        ("26/01/02|98/01/31", "2026-01-02"),
+        ("26/1/13|26/1/5", "2026-01-13"),
+        ("13-Jan-26", "2026-01-13"),
+        ("26年1月13日", "2026-01-13"),
+        (day_first.as_str(), "2026-01-31"),
+        (year_first.as_str(), "2026-01-31"),
+    ] {
+        let loaded = create("a.csv", &days(values));
+        assert_eq!(loaded.columns, ["day date"], "{values}");
+        assert_eq!(loaded.rows[0], format!("a|{first}"), "{values}");
+        assert!(loaded.rejected.is_empty(), "{values}");
+    }
+    let table = table_of(&days("31/01/98"));
+    assert_eq!(rows(&table, &days("01/02/26")), ["a|2026-02-01"]);
+}
+
+#[test]
+fn one_invalid_date_does_not_put_the_year_first() {
+    let february: Vec<String> = (1..=25).map(|day| format!("{day:02}/02/26")).collect();
+    let loaded = create("a.csv", &days(&format!("{}|30/02/26", february.join("|"))));
+    assert_eq!(loaded.columns, ["day text"]);
+    assert_eq!(loaded.rows[0], "a|01/02/26");
+}
+
+#[test]
+fn two_digit_years_in_an_open_order_need_a_flag() {
+    let file = days("31/01/26|01/02/26");
+    let loaded = create("a.csv", &file);
+    assert_eq!(loaded.columns, ["day text"]);
+    assert!(loaded.doubts[0].contains("--date-order dmy"), "{loaded:?}");
+    let mut options = options();
+    options.text.spelling.date_order = Some(DateOrder::DayFirst);
+    let loaded = load("a.csv", file.as_bytes(), &options).expect("loaded");
+    assert_eq!(loaded.rows, ["a|2026-01-31", "a|2026-02-01"]);
+    assert_eq!(csv_type("n", "1.2.33|1.13.40"), "text");
+    assert_eq!(csv_type("sort_code", "10-25-45"), "text");
+}
+
 /// The type of the column `header` with these values, separated by `|`, in a text file.
 fn csv_type(header: &str, values: &str) -> String {
     let rows: String = values.split('|').map(|v| format!("a;{v}\n")).collect();

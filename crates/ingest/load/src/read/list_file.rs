@@ -148,6 +148,7 @@ pub(crate) fn text_plan(scanned: &Scan, ids: &[IdColumn]) -> FilePlan {
     FilePlan {
         columns: columns.collect(),
         excluded: scanned.excluded.clone(),
+        ..FilePlan::default()
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use arrow::array::RecordBatch;
 use futures::{StreamExt, stream::FuturesOrdered};
 use tagma_client::Failure;
 use tagma_core::schema::{ColumnType, TableSchema};
@@ -14,7 +15,9 @@ use super::{
     earlier::{EarlierLoads, superseded},
     file_order::{FILES_AT_ONCE, FileOrder},
     load_files::{Run, Scanned},
+    members::ExtraNumbers,
     merges::merges_landed,
+    next_file::is_range,
     omitted::OmittedColumns,
     one_file::OneFile,
     waiting::WaitingChildren,
@@ -54,10 +57,12 @@ impl Run<'_> {
         table: &TableSchema,
     ) -> Result<Vec<(&'s Scanned, FilePlan)>, Failure> {
         let zone = target::zone(self.session.connection, table).await?;
+        let secret = target::row_key_secret(self.session.connection, table).await?;
         let mut planned = Vec::new();
         for file in scanned {
             match plan::plan(&file.scan, self.options, table, zone) {
-                Ok(plan) => {
+                Ok(mut plan) => {
+                    plan.row_key_secret.clone_from(&secret);
                     self.note_decisions(&file.scan, table);
                     for hint in plan::hints(&file.scan, &plan) {
                         self.tell(LoadEvent::Note(&hint));
@@ -79,22 +84,44 @@ impl Run<'_> {
         let (connection, table) = (self.session.connection, &target.table);
         let planned = self.plan(scanned, table).await?;
         let (stop, mut omitted) = (&self.session.stop, None);
+        let is_range = is_range(self.options, table);
         if self.options.finds_duplicates {
             let plans = Vec::from_iter(planned.iter().map(|(_, plan)| plan));
             let counting = OmittedColumns::before_load(connection, table, &plans);
             omitted = stop.run_until_cancelled(counting).await.flatten();
         }
-        let sent = self.send(&planned, target).await?;
+        let mut extra_numbers = None;
+        if self.options.finds_duplicates && self.done.unique_type.is_none() {
+            let counting = ExtraNumbers::before_load(connection, self.options);
+            extra_numbers = stop.run_until_cancelled(counting).await.flatten();
+        }
+        let sent = if is_range {
+            self.send_ranges(&planned, target).await?;
+            Vec::new()
+        } else {
+            self.send(&planned, target, &[]).await?
+        };
         self.done.waiting = WaitingChildren::of(&table.name, self.settle().await?);
         self.done.quarantined = crate::Quarantined::by(connection, &self.done.loads).await?;
+        if let Some(before) = extra_numbers {
+            let counting = before.joined_by(connection, &self.done.loads);
+            self.done.joined = stop.run_until_cancelled(counting).await.flatten();
+        }
         let scans: Vec<&Scan> = planned.iter().map(|(file, _)| &file.scan).collect();
         if self.options.mode == LoadMode::Add
             && let Some(warning) = superseded(connection, table, &scans, &self.done.loads).await?
         {
             self.tell(LoadEvent::Note(&warning));
         }
-        if let Some(omitted) = omitted {
+        // The deletions of a range would count as lost values.
+        let has_deleted = self.done.range.as_ref().is_some_and(|one| one.deleted > 0);
+        if let Some(omitted) = omitted.filter(|_| !has_deleted) {
             let comparing = omitted.warning(connection, &self.done.loads);
+            let warning = stop.run_until_cancelled(comparing).await.flatten();
+            self.done.warnings.extend(warning);
+        }
+        if self.options.finds_duplicates && self.options.mode == LoadMode::Add {
+            let comparing = self.stale_children_warning(&planned, table);
             let warning = stop.run_until_cancelled(comparing).await.flatten();
             self.done.warnings.extend(warning);
         }
@@ -131,11 +158,13 @@ impl Run<'_> {
         Ok((mappings, earlier))
     }
 
-    /// Returns the files whose rows are to be compared with those that the table had.
-    async fn send(
+    /// Returns the files whose rows are to be compared with those that the table had. `markers`
+    /// are the deletions that follow the rows of a single file.
+    pub(super) async fn send(
         &mut self,
         planned: &[(&Scanned, FilePlan)],
         target: &Target,
+        markers: &[RecordBatch],
     ) -> Result<Vec<SentFile>, Failure> {
         let (mappings, earlier) = self.identify(planned, target).await?;
         self.session.progress.expect(
@@ -158,6 +187,7 @@ impl Run<'_> {
                     scan: &next.scan,
                     earlier: &earlier,
                     mapping: mappings[position].clone(),
+                    markers,
                     reading: next.reading,
                     turn: turns.of(position, opens_after),
                 };

@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
-use arrow::datatypes::SchemaRef;
+use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use futures::{StreamExt, stream::FuturesOrdered};
 use tagma_client::{Connection, Failure, Progress, thousands};
 use tagma_core::{ErrorKind, ErrorReason, schema::TableSchema};
@@ -67,6 +67,10 @@ pub(crate) struct SendRequest<'a> {
     pub(crate) session: &'a Session<'a>,
     pub(crate) source: &'a Source,
     pub(crate) plan: &'a FilePlan,
+    /// The first columns of `plan`, which its profile describes.
+    pub(super) profiled: &'a FilePlan,
+    /// The deletions that follow the file's rows, without those that the load has already sent.
+    pub(super) markers: &'a [RecordBatch],
     pub(crate) table: &'a TableSchema,
     /// Where nulls take away what earlier rows gave.
     pub(crate) clears: Option<Clears>,
@@ -121,7 +125,9 @@ impl SendRequest<'_> {
             chunks,
             file: self.source.path.clone(),
             schema: chunk::arrow_schema(self.plan),
-            profiler: FileProfiler::new(self.plan, self.table),
+            profiler: FileProfiler::new(self.profiled, self.table),
+            markers: self.markers.to_vec(),
+            file_rows: self.rows,
             clears: self.clears.clone(),
             outline: self.outline.take(),
             taken: load.rows + load.rejected,
@@ -214,6 +220,7 @@ impl SendRequest<'_> {
     fn interrupted(&self, row: u64) -> Failure {
         let at = match row {
             0 => "before any new rows were loaded".to_owned(),
+            row if row > self.rows => "while deleting the rows that it lacks".to_owned(),
             row => format!("after row {} of {}", thousands(row), thousands(self.rows)),
         };
         Failure::Interrupted(format!(
@@ -242,6 +249,8 @@ struct Reader {
     file: PathBuf,
     schema: SchemaRef,
     profiler: FileProfiler,
+    markers: Vec<RecordBatch>,
+    file_rows: u64,
     clears: Option<Clears>,
     outline: Option<OutlineBuilder>,
     /// Rows of the file that were taken already, wrong ones included: these are not sent.
@@ -272,7 +281,7 @@ impl Reader {
             let left = sifted.as_ref().map_or(0, Sifted::rows);
             self.progress.advance(rows - left);
             if sender.is_closed() {
-                break;
+                return Ok(self.profiler.finish());
             }
             let Some(sifted) = sifted else {
                 continue;
@@ -287,8 +296,32 @@ impl Reader {
                 }
             }
         }
+        for chunk in marker_chunks(&self.markers, self.taken.max(self.file_rows)) {
+            if sender.blocking_send(chunk).is_err() {
+                break;
+            }
+        }
         Ok(self.profiler.finish())
     }
+}
+
+/// The requests of deletions, which are numbered as if they were rows after `last_row`.
+fn marker_chunks(markers: &[RecordBatch], mut last_row: u64) -> Vec<Chunk> {
+    let mut chunks = Vec::new();
+    for batch in markers {
+        for start in (0..batch.num_rows()).step_by(chunk::ROWS_PER_CHUNK) {
+            let rows = (batch.num_rows() - start).min(chunk::ROWS_PER_CHUNK);
+            chunks.push(Chunk {
+                first_row: last_row + 1,
+                rows: rows as u64,
+                rows_ipc: chunk::stream(&batch.slice(start, rows)),
+                source_rows: Vec::new(),
+                rejected: Vec::new(),
+            });
+            last_row += rows as u64;
+        }
+    }
+    chunks
 }
 
 /// Sends one request until it is taken.

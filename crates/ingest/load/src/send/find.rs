@@ -16,7 +16,9 @@ use crate::{
     read::{
         database::{Address, Query, as_database, fetch},
         sheet::write_sheet,
-        source::{Expanded, FoundObjects, Source, as_bucket, expand, find_objects},
+        source::{
+            Expanded, FoundObjects, Source, as_bucket, expand, find_objects, reject_lake_files,
+        },
     },
 };
 
@@ -56,7 +58,16 @@ impl Run<'_> {
     pub(super) async fn find(&mut self, arguments: &[PathBuf]) -> Result<Vec<Source>, Failure> {
         let mut all: Vec<Found<'_>> = Vec::new();
         for argument in arguments {
-            all.push((argument, self.find_one(argument).await));
+            let found = self.find_one(argument).await;
+            // This stops the whole load: a shell expands `table/*` to the log and the data files.
+            match &found {
+                Ok(FoundFiles::Here(expanded)) => reject_lake_files(&expanded.files)?,
+                Ok(FoundFiles::There(objects)) => {
+                    self.unless_stopped(objects.reject_lake_objects()).await?;
+                }
+                Ok(FoundFiles::Rows(_)) | Err(_) => {}
+            }
+            all.push((argument, found));
         }
         let count = |(_, found): &Found<'_>| found.as_ref().map_or(1, FoundFiles::count);
         self.is_one = all.iter().map(count).sum::<usize>() == 1;

@@ -15,7 +15,13 @@ use tagma_core::{
 use tagma_proto::pb::ingest::v1::ListQualityRequest;
 use tokio_util::sync::CancellationToken;
 
-use super::{merges::merges_landed, modes, waiting::WaitingChildren};
+use super::{
+    merges::merges_landed,
+    modes,
+    next_file::{TableHistory, deletions_denied, is_complete_list},
+    omitted::check_missing,
+    waiting::WaitingChildren,
+};
 use crate::{
     FailedFile, LoadEvent, LoadMode, LoadOptions, LoadOutcome, LoadProgress, LoadReport, LoadStep,
     Replacement,
@@ -23,6 +29,7 @@ use crate::{
         database::as_database,
         detect::detect_conventions,
         first_pass::{FirstPassResult, READ_AT_ONCE, first_pass},
+        header::excludes,
         json::keep_maps_whole,
         scan::Scan,
         source::{Copies, Source},
@@ -192,6 +199,43 @@ impl<'a> Run<'a> {
         sources: Vec<Source>,
     ) -> Result<LoadOutcome, Failure> {
         let (scanned, known) = self.scan_for_table(sources).await?;
+        let table = known.as_ref().map(|known| &known.table);
+        if !table.is_some_and(|table| is_complete_list(self.options, table)) {
+            return self.load_scanned(scanned, known).await;
+        }
+        // Without one of its files, a complete list would delete that file's rows.
+        if let Some(failed) = self.done.failed.first() {
+            return Err(failed.failure.clone());
+        }
+        if self.options.rejects_deletions {
+            return Err(deletions_denied(&self.options.table));
+        }
+        let history = TableHistory::read(self.session.connection, &self.options.table).await?;
+        if self.skip_loaded(&history, &scanned) {
+            self.tell(LoadEvent::Note(
+                "to make these files the table's contents again, add --replace",
+            ));
+            return Ok(self.done);
+        }
+        if let Some(held) = self.hold_older_list(&history, &scanned) {
+            self.done.range = Some(held);
+            return Ok(self.done);
+        }
+        let allow_deletions = self.options.allow_deletions;
+        let options = LoadOptions {
+            mode: LoadMode::Replace { allow_deletions },
+            ..self.options.clone()
+        };
+        let mut replacing = Run::new(self.session, &options, &mut *self.tell);
+        replacing.done = self.done;
+        replacing.load_scanned(scanned, known).await
+    }
+
+    async fn load_scanned(
+        mut self,
+        scanned: Vec<Scanned>,
+        known: Option<Target>,
+    ) -> Result<LoadOutcome, Failure> {
         let may_have_warnings = known.as_ref().is_some_and(|known| {
             let table = &known.table;
             table.version.is_some() || (table.kind == TableKind::Keyed && table.key_scope.is_none())
@@ -199,7 +243,13 @@ impl<'a> Run<'a> {
         if !scanned.is_empty() {
             let target = match known {
                 Some(target) if self.options.mode == LoadMode::Delete => target,
-                Some(target) => self.adapt(&scanned, target).await?,
+                Some(target) => {
+                    let connection = self.session.connection;
+                    for file in &scanned {
+                        check_missing(connection, self.options, &target.table, &file.scan).await?;
+                    }
+                    self.adapt(&scanned, target).await?
+                }
                 None => self.make(&scanned).await?,
             };
             self.load(&scanned, &target).await?;
@@ -303,7 +353,13 @@ impl<'a> Run<'a> {
         table: Option<&TableSchema>,
     ) -> Result<Vec<Scanned>, Failure> {
         let scans: Vec<&Scan> = scanned.iter().map(|file| &file.scan).collect();
-        schema::require_matched(self.options, &scans)?;
+        // Excluding a stored column accepts that the files lack it.
+        let mut flags = self.options.clone();
+        for column in table.iter().flat_map(|table| &table.columns) {
+            let name = column.name.as_str();
+            flags.exclude.retain(|rule| !excludes(rule, name));
+        }
+        schema::require_matched(&flags, &scans)?;
         let mut fit = Vec::new();
         for file in scanned {
             let scan = &file.scan;
@@ -411,7 +467,10 @@ impl<'a> Run<'a> {
     async fn draft(&mut self, scanned: &[Scanned]) -> Result<Draft, Failure> {
         let scans: Vec<Scan> = scanned.iter().map(|scanned| scanned.scan.clone()).collect();
         let connection = self.session.connection;
-        let options = self.new_table_options(scanned, &scans).await?;
+        let mut options = self.new_table_options(scanned, &scans).await?;
+        if options.proposes_unique {
+            self.propose_unique(scanned, &scans, &mut options).await?;
+        }
         for scan in &scans {
             for doubt in schema::doubts(&options, scan) {
                 self.tell(LoadEvent::Note(&doubt));
@@ -423,6 +482,8 @@ impl<'a> Run<'a> {
         }
         let key_scope = if options.parent.is_some() {
             options.key_scope
+        } else if inferred.key_scope.is_some() {
+            inferred.key_scope
         } else {
             self.key_scope(scanned, inferred).await?
         };

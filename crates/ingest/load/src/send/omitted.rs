@@ -1,17 +1,21 @@
-//! Finds the values that a load removes because its files lack a stored column.
+//! Finds the values that a load removes because its files lack a stored column, and holds the load
+//! if that column seems to have disappeared from its source.
 //!
 //! A row of a `keyed` or `reference` table replaces the whole earlier row. The values of the
 //! omitted columns are counted before and after the load, with the caller's permissions, so a
 //! column that the replaced rows never had causes no warning.
 
-use arrow::{array::AsArray, datatypes::Int64Type};
-use tagma_client::{Connection, thousands};
+use tagma_client::{Connection, Failure, thousands};
 use tagma_core::schema::{DELETED_COLUMN, Name, TableKind, TableSchema};
 
 use crate::{
-    LoadReport,
-    query::{QueryOptions, query},
-    table::plan::FilePlan,
+    Format, LoadOptions, LoadReport,
+    query::QueryOptions,
+    read::scan::Scan,
+    table::{
+        missing_columns::{self, MissingColumns, RenameCandidate, absent_columns, with_values},
+        plan::{self, FilePlan},
+    },
 };
 
 const QUERY_TIME_MAX_MS: u64 = 10_000;
@@ -93,17 +97,79 @@ async fn count_values(
     table: &Name,
     columns: &[&Name],
 ) -> Option<Vec<u64>> {
-    let counts = Vec::from_iter(columns.iter().map(|name| format!("count(\"{name}\")")));
-    let sql = format!("SELECT {} FROM \"{table}\"", counts.join(", "));
     let options = QueryOptions {
         time_max_ms: QUERY_TIME_MAX_MS,
         ..QueryOptions::default()
     };
-    let batches = query(connection, sql, options).await.ok()?;
-    let mut counts = Vec::new();
-    for column in batches.first()?.columns() {
-        let count = column.as_primitive_opt::<Int64Type>()?.value(0);
-        counts.push(count.unsigned_abs());
+    let counts = missing_columns::count_values(connection, table, columns, options).await;
+    counts.ok()
+}
+
+/// Checks that a file has not lost a stored column that has values.
+///
+/// A file that only omits columns may be meant to, so it is held only if it also has a likely new
+/// name for one, or with [`LoadOptions::holds_missing_columns`].
+///
+/// # Errors
+/// Invalid, with the columns and how to continue.
+pub(super) async fn check_missing(
+    connection: &Connection,
+    options: &LoadOptions,
+    table: &TableSchema,
+    scan: &Scan,
+) -> Result<(), Failure> {
+    let replaces_rows = matches!(table.kind, TableKind::Keyed | TableKind::Reference);
+    let names = scan.headings();
+    // JSON may omit a key whose value is null.
+    if !replaces_rows
+        || scan.format == Format::Json
+        || plan::has_only_deletions(&names, options, table)
+    {
+        return Ok(());
     }
-    Some(counts)
+    let types = plan::column_types(table);
+    let mut candidates = Vec::new();
+    for column in &scan.columns {
+        if !types.contains_key(&column.name) && !scan.partition_values.contains_key(&column.name) {
+            candidates.push(RenameCandidate {
+                name: column.name.clone(),
+                column_type: column.guess.map(|guess| guess.column_type),
+            });
+        }
+    }
+    // Without `add_columns`, a new name is rejected as an unknown column.
+    let may_be_renamed = options.finds_duplicates && table.add_columns && !candidates.is_empty();
+    if !may_be_renamed && !options.holds_missing_columns {
+        return Ok(());
+    }
+    let absent = absent_columns(table, &names, &options.exclude);
+    let filled = match with_values(connection, &table.name, absent).await {
+        Ok(filled) => filled,
+        Err(failure) if options.holds_missing_columns => return Err(failure),
+        // The caller may lack the permission to query.
+        Err(_) => return Ok(()),
+    };
+    let Some(missing) = MissingColumns::new(&filled, candidates) else {
+        return Ok(());
+    };
+    if missing.renames.is_empty() && !options.holds_missing_columns {
+        return Ok(());
+    }
+    let remedy = remedy(&missing, scan);
+    Err(Failure::invalid(missing.message(&table.name, &remedy)))
+}
+
+fn remedy(missing: &MissingColumns, scan: &Scan) -> String {
+    let file = scan.file.display();
+    let renames = missing.renames.iter();
+    let renames = String::from_iter(renames.map(|(old, new)| format!(" --rename {new}={old}")));
+    let mapping = if renames.is_empty() {
+        String::new()
+    } else {
+        format!(" or load it with{renames},")
+    };
+    format!(
+        "correct the header of `{file}`,{mapping} or accept null values with --exclude {}",
+        missing.names().join(" and --exclude ")
+    )
 }

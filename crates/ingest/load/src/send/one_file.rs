@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use arrow::array::RecordBatch;
 use tagma_client::{Failure, Progress, thousands};
 use tagma_core::{
     Diagnostic, ErrorKind,
@@ -16,13 +17,15 @@ use super::{
     duplicates::{OutlineBuilder, SentFile},
     earlier::{EarlierLoads, advice, is_plain},
     file_order::FileTurn,
+    next_file::{file_rows, is_range},
     waiting::guests_hint,
 };
 use crate::{
     Format, LoadDrift, LoadError, LoadMode, LoadOptions, LoadReport, Session,
     read::{
-        chunk::Chunks, clears::Clears, json::JsonChunks, parquet::ParquetChunks,
-        partition::PartitionChunks, scan::Scan, source::Source, text::TextChunks,
+        chunk::Chunks, clears::Clears, computed_key::ComputedKeyChunks, json::JsonChunks,
+        parquet::ParquetChunks, partition::PartitionChunks, scan::Scan, source::Source,
+        text::TextChunks,
     },
     table::{
         plan::{self, FilePlan, PlannedColumn},
@@ -50,6 +53,8 @@ pub(crate) struct OneFile<'a> {
     pub(super) earlier: &'a EarlierLoads,
     /// With its content, this identifies the load.
     pub(super) mapping: String,
+    /// The deletions that follow its rows.
+    pub(super) markers: &'a [RecordBatch],
     /// How long the first pass took.
     pub(crate) reading: Duration,
     /// When it may do what.
@@ -117,10 +122,13 @@ impl OneFile<'_> {
         }
         self.session.progress.opened(load.producer);
         let compares = self.options.finds_duplicates && table.kind == TableKind::Events;
+        let own_columns = plan.without_computed_key(self.scan);
         let sending = chunks::SendRequest {
             session: self.session,
             source,
             plan,
+            profiled: own_columns.as_ref().unwrap_or(plan),
+            markers: self.markers,
             table,
             clears: self.options.null_clears.then(|| Clears::of(plan, table)),
             outline: compares.then(|| OutlineBuilder::new(self.scan, plan, table)),
@@ -138,6 +146,9 @@ impl OneFile<'_> {
             advice: earlier.map(advice),
             ..self.report(&load, false, begin)
         };
+        if is_range(self.options, table) {
+            report.rows = file_rows(&load, self.scan);
+        }
         super::expired::add_note(&mut report, table, done.quality.as_ref());
         let outline = done.outline.filter(|_| load.rows > 0);
         let sent = outline.map(|outline| SentFile {
@@ -260,17 +271,21 @@ pub(crate) fn open_chunks(
     }))
 }
 
-/// The columns of the file and of its directories.
+/// The columns of the file and of its directories, and a computed key.
 fn open_columns(
     source: &Source,
     scan: &Scan,
     plan: &FilePlan,
 ) -> Result<Box<dyn Chunks>, LoadError> {
+    if let Some(own) = plan.without_computed_key(scan) {
+        let file = open_columns(source, scan, &own)?;
+        return Ok(Box::new(ComputedKeyChunks::new(file, &own)));
+    }
     let own = scan.columns.len() - scan.partition_values.len();
     let (own, partition) = plan.columns.split_at(own);
     let plan = FilePlan {
         columns: own.to_vec(),
-        excluded: plan.excluded.clone(),
+        ..plan.clone()
     };
     let source = source.clone();
     let chunks: Box<dyn Chunks> = match source.format {

@@ -1,4 +1,4 @@
-//! What the first rows of the files say about the key of a table that does not exist yet.
+//! What the rows of the files say about the key of a table that does not exist yet.
 
 use arrow::array::RecordBatch;
 use tagma_client::{Failure, thousands};
@@ -21,19 +21,22 @@ use crate::{
         key_scope::{KeyOwners, SCOPE_ROWS_MAX, supports_row_changes, unsupported},
         plan::{self, FilePlan},
         related,
-        row_key::{KEY_ROWS_MAX, KeyFinder, hash_rows},
+        row_key::{KeyFinder, RepeatedKeys, hash_rows},
         schema,
     },
 };
 
+/// A longer file is read several times to check a detected key, so that this takes 256 MiB at most.
+const CHECKED_ROWS_PER_PASS: u64 = 32_000_000;
+
 /// The valid rows of a file.
-struct Batches {
+pub(super) struct Batches {
     chunks: Box<dyn Chunks>,
     plan: FilePlan,
 }
 
 impl Batches {
-    fn next(&mut self) -> Result<Option<RecordBatch>, LoadError> {
+    pub(super) fn next(&mut self) -> Result<Option<RecordBatch>, LoadError> {
         let read = self.chunks.next()?;
         Ok(read.map(|read| read.sift(&arrow_schema(&self.plan)).good))
     }
@@ -41,7 +44,7 @@ impl Batches {
 
 impl Run<'_> {
     /// `None` for a file that does not fit the table, which is reported when it is loaded.
-    fn batches(&self, file: &Scanned, table: &TableSchema) -> Option<Batches> {
+    pub(super) fn batches(&self, file: &Scanned, table: &TableSchema) -> Option<Batches> {
         // The time zone does not change which values are equal.
         let plan = plan::plan(&file.scan, self.options, table, Zone::UTC).ok()?;
         let chunks = open_chunks(&file.source, &file.scan, &plan).ok()?;
@@ -100,7 +103,8 @@ impl Run<'_> {
     /// The options of a new table. A child's have what its parent decides, and its own key.
     ///
     /// # Errors
-    /// A parent that does not fit the options; those of inferring the table.
+    /// A parent that does not fit the options; those of inferring the table; a detected key that is
+    /// not unique in one of the files.
     pub(super) async fn new_table_options(
         &mut self,
         scanned: &[Scanned],
@@ -146,15 +150,59 @@ impl Run<'_> {
             finder.finish_child(&link, parents)
         });
         let key = read.await.map_err(unreadable)?;
-        if let Some(file) = longest.filter(|_| !key.is_empty()) {
-            self.tell(LoadEvent::Note(&format!(
-                "the key is `{}`, which is unique in the first {} rows: a row replaces the row \
-                 with the same key (--key)",
-                Vec::from_iter(key.iter().map(Name::as_str)).join("` with `"),
-                thousands(file.scan.rows.min(KEY_ROWS_MAX as u64))
-            )));
+        if key.is_empty() {
+            return Ok(key);
         }
+        let columns = Vec::from_iter(key.iter().map(Name::as_str)).join("` with `");
+        for file in scanned {
+            let repeated = self.repeated_keys(file, &table, &key).await?;
+            if repeated > 0 {
+                return Err(Failure::invalid(format!(
+                    "`{}`: `{columns}` cannot be the key, because {} of its rows would replace an \
+                     earlier one: name the columns that identify a row with --key",
+                    file.scan.file.display(),
+                    thousands(repeated)
+                )));
+            }
+        }
+        self.tell(LoadEvent::Note(&format!(
+            "the key is `{columns}`, which is unique in each file: a later row replaces the row \
+             with the same key (--key)"
+        )));
         Ok(key)
+    }
+
+    /// The number of rows in the whole file that have the `key` of an earlier row.
+    async fn repeated_keys(
+        &self,
+        file: &Scanned,
+        table: &TableSchema,
+        key: &[Name],
+    ) -> Result<u64, Failure> {
+        let parts = file.scan.rows.div_ceil(CHECKED_ROWS_PER_PASS);
+        let mut count = 0;
+        for part in 0..parts {
+            let Some(mut batches) = self.batches(file, table) else {
+                break;
+            };
+            let key = key.to_vec();
+            let stop = self.session.stop.clone();
+            let read = tokio::task::spawn_blocking(move || {
+                let mut repeated = RepeatedKeys::new(part, parts);
+                while !stop.is_cancelled()
+                    && let Ok(Some(batch)) = batches.next()
+                {
+                    repeated.add(&key, &batch);
+                }
+                repeated.finish()
+            });
+            count += read.await.map_err(unreadable)?;
+            if self.session.stop.is_cancelled() {
+                let message = "interrupted before anything was sent".to_owned();
+                return Err(Failure::Interrupted(message));
+            }
+        }
+        Ok(count)
     }
 
     /// The columns that identify the rows of the longest file, if `table` is of kind `events`.
@@ -186,6 +234,6 @@ impl Run<'_> {
     }
 }
 
-fn unreadable(error: tokio::task::JoinError) -> Failure {
+pub(super) fn unreadable(error: tokio::task::JoinError) -> Failure {
     Failure::internal("cannot read the file", error)
 }

@@ -5,7 +5,10 @@ use std::path::PathBuf;
 use tagma_client::Failure;
 use tagma_core::schema::{Column, TableSchema};
 
-use super::{load_files::Run, one_file::open_chunks};
+use super::{
+    load_files::{Run, Scanned},
+    one_file::open_chunks,
+};
 use crate::{
     LoadEvent, LoadOptions, LoadOutcome, Session,
     read::{chunk::arrow_schema, scan::Scan, source::Source},
@@ -13,7 +16,8 @@ use crate::{
         declare,
         plan::{self, FilePlan},
         row_key::ReplacedRows,
-        schema, target,
+        schema,
+        target::{self, Target},
         widen::missing_scales,
     },
     upload::{InvalidRows, StagedFile},
@@ -92,26 +96,7 @@ pub(crate) async fn check_staged(
     let Some(scanned) = files.first() else {
         return Ok(checked);
     };
-    let scans = std::slice::from_ref(&scanned.scan);
-    let mut table = match known {
-        Some(target) => target.table,
-        None => {
-            let completed = run.new_table_options(&files, scans).await?;
-            declare::draft(session.connection, &completed, scans, completed.key_scope)
-                .await?
-                .table
-        }
-    };
-    if table.add_columns {
-        let added = schema::new_columns(options, scans, &table)?;
-        table.columns.extend(added.into_iter().map(|added| Column {
-            name: added.name,
-            column_type: added.column_type,
-        }));
-    }
-    for (column, scale) in missing_scales(options, &[&scanned.scan], &table) {
-        table.widen_to(&column, scale);
-    }
+    let table = run.adapted_table(&files, known).await?;
     let zone = target::zone(session.connection, &table).await?;
     let plan = plan::plan(&scanned.scan, options, &table, zone)?;
     let mut chunks = open_chunks(&scanned.source, &scanned.scan, &plan)?;
@@ -127,6 +112,37 @@ pub(crate) async fn check_staged(
         }
     }
     Ok(checked)
+}
+
+impl Run<'_> {
+    /// The table as a load of `files` would create, extend or widen it. Changes nothing.
+    pub(super) async fn adapted_table(
+        &mut self,
+        files: &[Scanned],
+        known: Option<Target>,
+    ) -> Result<TableSchema, Failure> {
+        let scans = Vec::from_iter(files.iter().map(|file| file.scan.clone()));
+        let mut table = match known {
+            Some(target) => target.table,
+            None => {
+                let completed = self.new_table_options(files, &scans).await?;
+                let connection = self.session.connection;
+                let draft = declare::draft(connection, &completed, &scans, completed.key_scope);
+                draft.await?.table
+            }
+        };
+        if table.add_columns {
+            let added = schema::new_columns(self.options, &scans, &table)?;
+            table.columns.extend(added.into_iter().map(|added| Column {
+                name: added.name,
+                column_type: added.column_type,
+            }));
+        }
+        for (column, scale) in missing_scales(self.options, &Vec::from_iter(&scans), &table) {
+            table.widen_to(&column, scale);
+        }
+        Ok(table)
+    }
 }
 
 /// A source whose columns are mapped to its table.
@@ -156,8 +172,10 @@ pub(crate) async fn plan_source(
     };
     target = run.adapt(std::slice::from_ref(&file), target).await?;
     let zone = target::zone(session.connection, &target.table).await?;
+    let mut plan = plan::plan(&file.scan, options, &target.table, zone)?;
+    plan.row_key_secret = target::row_key_secret(session.connection, &target.table).await?;
     Ok(PlannedSource {
-        plan: plan::plan(&file.scan, options, &target.table, zone)?,
+        plan,
         source: file.source,
         scan: file.scan,
         table: target.table,

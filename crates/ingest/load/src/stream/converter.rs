@@ -39,7 +39,8 @@ pub(super) struct Converter {
 
 impl Converter {
     pub(super) fn new(options: &StreamOptions, is_new: bool) -> Self {
-        let decoder = |changes| ChangeDecoder::new(changes, options.ignores_unknown);
+        let decoder =
+            |changes| ChangeDecoder::new(changes, options.ignores_unknown).watch_columns();
         Self {
             rows: RowsBuilder::new(options),
             options: options.clone(),
@@ -63,6 +64,12 @@ impl Converter {
         if let Some(table) = table {
             self.set_table(table);
         }
+    }
+
+    /// As [`ChangeDecoder::recall_columns`].
+    pub(super) fn recall_columns(&mut self, messages: &[Message]) -> bool {
+        let decoder = self.decoder.as_mut();
+        decoder.is_none_or(|decoder| decoder.recall_columns(&self.options.table, messages))
     }
 
     /// The entries of the messages after `position`. If the stream must stop at one of them, its

@@ -37,6 +37,8 @@ const READ_BYTES_MIN: i32 = 256 * 1024;
 const READ_BYTES_MAX: i32 = 4 * 1024 * 1024;
 /// Reads in a row that bring nothing, where the log says that there is something.
 const EMPTY_READS_MAX: u32 = 50;
+/// The offsets before the position in which a source table's last row is looked for, by attempt.
+const RECALL_OFFSETS: [i64; 2] = [100, 50_000];
 
 /// A partition to stream, and all that takes.
 pub(super) struct Partition<S> {
@@ -230,6 +232,10 @@ impl<S: LogSource> Partition<S> {
 
     async fn stream(&self, mut running: Running) -> Result<(), Failure> {
         let mut converter = Converter::new(&self.options, running.producer.position.is_empty());
+        if self.options.changes.is_some() && !running.producer.position.is_empty() {
+            let recalling = self.recall_columns(&mut converter, running.next.offset);
+            self.stop.run_until_cancelled(recalling).await.transpose()?;
+        }
         let mut reading: Option<BoxFuture<'static, Result<Fetched, SourceError>>> = None;
         let mut is_stopped = false;
         loop {
@@ -255,6 +261,36 @@ impl<S: LogSource> Partition<S> {
                 }
             }
         }
+    }
+
+    /// Reads messages before the offset `end` again, to learn which columns the source had.
+    async fn recall_columns(&self, converter: &mut Converter, end: i64) -> Result<(), Failure> {
+        let limits = FetchLimits {
+            bytes_min: 1,
+            bytes_max: READ_BYTES_MAX,
+            wait: Duration::ZERO,
+        };
+        let first = self.bounds().await?.first;
+        for offsets in RECALL_OFFSETS {
+            let mut next = first.max(end - offsets);
+            let mut is_complete = next == first;
+            while next < end {
+                match self.source.fetch(self.partition, next, limits).await {
+                    Ok(mut fetched) if fetched.next > next => {
+                        fetched.messages.retain(|message| message.offset < end);
+                        is_complete |= converter.recall_columns(&fetched.messages);
+                        next = fetched.next;
+                    }
+                    Ok(_) | Err(SourceError::OutOfRange) => break,
+                    Err(error) => self.wait_to_retry(error).await?,
+                }
+            }
+            if is_complete {
+                break;
+            }
+        }
+        self.progressed.succeeded(Operation::Read(self.partition));
+        Ok(())
     }
 
     /// Records an error, and returns the delay before the retry.

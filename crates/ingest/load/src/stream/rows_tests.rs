@@ -58,6 +58,7 @@ fn builder(ignores_unknown: bool) -> RowsBuilder {
             parent: None,
             guests: None,
             derivation: None,
+            next_file: None,
         },
         zone: time::zone("Asia/Shanghai").expect("a zone"),
         ignores_unknown,

@@ -157,6 +157,7 @@ fn options() -> StreamOptions {
             parent: None,
             guests: None,
             derivation: None,
+            next_file: None,
         },
         zone: time::zone("UTC").expect("a zone"),
         ignores_unknown: false,

@@ -10,6 +10,7 @@ use tagma_core::schema::DecimalMark;
 
 use super::{
     look::{InferenceRules, Look, look},
+    short_years::ShortYears,
     tally::{Example, Tally},
 };
 
@@ -174,6 +175,7 @@ pub(super) struct Conventions {
     numbers: Rivals,
     /// In the order of [`DATE_ORDERS`].
     dates: Rivals,
+    pub(super) short_years: ShortYears,
     currency: Option<char>,
     /// Some number has a decimal point that cannot be a thousands separator.
     has_plain_point: bool,
@@ -203,7 +205,7 @@ pub(super) struct Reading {
 impl Conventions {
     /// Whether no alternative is worth trying any more.
     pub(super) fn are_abandoned(&self) -> bool {
-        self.numbers.is_abandoned() && self.dates.is_abandoned()
+        self.numbers.is_abandoned() && self.dates.is_abandoned() && self.short_years.is_abandoned()
     }
 
     /// Notes a value that the flags read as a number with decimals.
@@ -279,6 +281,7 @@ impl Conventions {
 
     /// Tries a value that the flags read as text as a date.
     pub(super) fn see_date(&mut self, text: &str, row: u64, rules: InferenceRules) {
+        self.short_years.see(text, row, rules);
         if self.dates.is_abandoned() {
             return;
         }
@@ -305,7 +308,8 @@ impl Conventions {
     /// Whether some value so far needs an alternative reading.
     pub(super) fn are_needed(&self) -> bool {
         let is_pointed = !self.has_plain_point && self.pointed.count() > 0;
-        self.numbers.is_usable() || self.dates.is_usable() || is_pointed
+        let has_dates = self.dates.is_usable() || self.short_years.is_usable();
+        self.numbers.is_usable() || has_dates || is_pointed
     }
 
     /// What this column proves about other columns. `plain` has the looks under the flags.
@@ -313,13 +317,15 @@ impl Conventions {
         let is_amount = self.is_decorated || self.has_amounts && !self.has_uneven_comma;
         let numbers = self.numbers.successes > self.numbers.failures && is_amount;
         let dates = self.dates.successes > self.dates.failures;
-        Evidence {
+        let short_years = Evidence::declared(None, self.short_years.proven_order());
+        let evidence = Evidence {
             decimal_point: self.has_plain_point && plain.is_mostly_numbers()
                 || numbers && self.numbers.is_proven[0],
             decimal_comma: numbers && self.numbers.is_proven[1] && !self.is_comma_rare(),
             day_first: dates && self.dates.is_proven[0],
             month_first: dates && self.dates.is_proven[1],
-        }
+        };
+        evidence.or(short_years)
     }
 
     /// The reading that the evidence supports.

@@ -2,7 +2,7 @@
 
 use tagma_client::{Connection, Failure};
 use tagma_core::{
-    catalog::BUSINESS_EVENTS_LEVEL,
+    catalog::{BUSINESS_EVENTS_LEVEL, NEXT_FILE_LEVEL},
     schema::{KeyScope, Name, TableKind, TableSchema},
 };
 use tagma_proto::pb::catalog::v1::{ApplyRequest, ListIdentifierTypesRequest, SourceFile};
@@ -118,7 +118,15 @@ pub(crate) async fn draft(
     key_scope: Option<KeyScope>,
 ) -> Result<Draft, Failure> {
     let mut table = schema::infer(options, scans)?;
-    table.key_scope = key_scope;
+    table.key_scope = key_scope.or(table.key_scope);
+    if table.next_file.is_some()
+        && !super::key_scope::supports_level(connection, NEXT_FILE_LEVEL).await?
+    {
+        return Err(Failure::invalid(format!(
+            "--next-file requires feature level {NEXT_FILE_LEVEL}: upgrade every node of the \
+             cluster"
+        )));
+    }
     let notation = common_notation(scans);
     let (mark, order) = (notation.decimal_mark(), notation.date_order());
     if (mark.is_some() || order.is_some())
@@ -135,9 +143,11 @@ pub(crate) async fn draft(
     let notes = new.filter_map(|identifier| normalization::note(options, identifier));
     let mut notes: Vec<String> = notes.collect();
     notes.extend(sensitivity::proposal(&table, None, scans));
-    notes.extend(normalization::priority_notes(&table, &known));
-    notes.extend(normalization::uniqueness_note(&table, &known));
-    let priorities = normalization::priorities(&table, &known);
+    let priorities = normalization::priorities(options, &table, &known);
+    notes.extend(normalization::priority_notes(&table, &known, &priorities));
+    if options.unique.is_none() {
+        notes.extend(normalization::uniqueness_note(&table, &known));
+    }
     let text = document::render(&table, &priorities, |identifier| {
         is_new(identifier).then(|| normalization::keys(options, identifier))
     });

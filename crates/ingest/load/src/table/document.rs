@@ -4,7 +4,7 @@
 
 use std::fmt::Write;
 
-use tagma_core::schema::{Name, TableSchema};
+use tagma_core::schema::{Name, NextFile, TableSchema};
 
 use super::column_type;
 
@@ -39,6 +39,7 @@ fn table_document(table: &TableSchema) -> String {
         ("key_scope", table.key_scope.map(|scope| scope.name())),
         ("decimal_mark", table.decimal_mark.map(|mark| mark.name())),
         ("date_order", table.date_order.map(|order| order.name())),
+        ("next_file", table.next_file.as_ref().map(NextFile::name)),
     ];
     for (key, value) in settings {
         text.extend(value.map(|value| format!("{key}: {}\n", quoted(value))));
@@ -51,6 +52,9 @@ fn table_document(table: &TableSchema) -> String {
     }
     if !table.key.is_empty() {
         text += &format!("key: {}\n", list(&table.key));
+    }
+    if !table.range_scope().is_empty() {
+        text += &format!("range_scope: {}\n", list(table.range_scope()));
     }
     if let Some((parent, link)) = table.parent.as_ref().zip(table.parent_key()) {
         let parent = quoted(parent.table.as_str());

@@ -56,6 +56,7 @@ fn table() -> TableSchema {
         parent: None,
         guests: None,
         derivation: None,
+        next_file: None,
     }
 }
 

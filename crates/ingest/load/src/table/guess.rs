@@ -21,6 +21,7 @@ use super::{
     conventions::{Ambiguity, CellTypes, Conventions, Evidence, NumberSource},
     hint::Hint,
     look::{Look, look, starts_plainly},
+    short_years::{ShortYears, UNSETTLED_ADVICE},
     tally::Tally,
 };
 pub(crate) use super::{
@@ -65,6 +66,10 @@ pub(crate) struct ColumnObservations {
     /// The first of the texts that do not affect the type, and their number.
     strays: Option<(Example, u64)>,
     ambiguity: Option<Ambiguity>,
+    /// How its two-digit years are read.
+    short_year_decision: Option<Message>,
+    /// Whether it has dates with two-digit years that nothing gives an order.
+    has_unsettled_years: bool,
 }
 
 impl ColumnObservations {
@@ -184,7 +189,9 @@ impl ColumnObservations {
         self.reads_strings = self.strings * 2 < self.tally.numbers()
             || context.meaning == Meaning::Amount
             || !is_assumed && self.tally.has_quantities(context.meaning);
-        if self.hint().is_none() && !self.has_string_codes() {
+        let first_text = self.tally.first_text();
+        let needs_flags = first_text.is_some_and(|text| self.hint.told(&text.value).is_some());
+        if !needs_flags && !self.has_string_codes() {
             self.strays = self.tally.take_stray_texts(context.meaning);
         }
     }
@@ -222,7 +229,21 @@ impl ColumnObservations {
                 compact_hours: true,
                 ..flags
             });
+        } else if self.rules.is_time || context.meaning != Meaning::Code {
+            self.read_short_years(&conventions.short_years, context.related);
         }
+    }
+
+    fn read_short_years(&mut self, short_years: &ShortYears, related: Evidence) {
+        let Some(reading) = short_years.reading(self.rules, related.date_order()) else {
+            self.has_unsettled_years = short_years.is_usable();
+            return;
+        };
+        self.tally.clear_texts();
+        self.tally.merge(&reading.tally);
+        self.hint = Hint::none();
+        self.detected = Some(reading.spelling);
+        self.short_year_decision = Some(reading.decision);
     }
 
     /// Whether the file stores numbers as strings, and they stay text.
@@ -262,6 +283,9 @@ impl ColumnObservations {
     pub(crate) fn decision(&self) -> Option<Message> {
         if let Some(notation) = self.notation.filter(|_| !self.has_text_times()) {
             return Some(message!("numeric_times", "holds {notation}", notation));
+        }
+        if self.short_year_decision.is_some() {
+            return self.short_year_decision.clone();
         }
         let (detected, flags) = (self.detected?, self.rules.spelling);
         if detected.date_order != flags.date_order {
@@ -337,7 +361,11 @@ impl ColumnObservations {
     /// The flags that would make values of all its texts, if any would.
     pub(crate) fn hint(&self) -> Option<Message> {
         let Example { row, value } = self.tally.first_text()?;
-        let told = self.hint.told(value)?;
+        let told = if self.has_unsettled_years {
+            UNSETTLED_ADVICE.to_owned()
+        } else {
+            self.hint.told(value)?
+        };
         Some(message!(
             "needs_read_option",
             "`{value}` in row {row} {advice}",

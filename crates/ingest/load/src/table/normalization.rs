@@ -6,10 +6,11 @@ use std::str::FromStr;
 
 use tagma_core::{
     message,
-    schema::{Name, Normalizer, TableSchema},
+    schema::{GUEST_NAMES, Name, Normalizer, TableSchema},
 };
 use tagma_proto::pb::catalog::v1::IdentifierType;
 
+use super::member_number::Types;
 use crate::{LoadError, LoadOptions};
 
 /// The highest priority number that a document may have.
@@ -66,7 +67,7 @@ impl FromStr for Normalization {
 
 /// The keys of a document that make a type so.
 pub(crate) fn keys(options: &LoadOptions, identifier: &Name) -> String {
-    match find(options, identifier) {
+    let mut keys = match find(options, identifier) {
         None => "normalize: trim\n".to_owned(),
         Some(comparison) => {
             let region = comparison.region.as_ref();
@@ -74,7 +75,15 @@ pub(crate) fn keys(options: &LoadOptions, identifier: &Name) -> String {
             let rule = comparison.normalizer.name();
             format!("normalize: \"{rule}\"\n{}", region.unwrap_or_default())
         }
+    };
+    if options.unique.as_ref() == Some(identifier) {
+        keys.push_str("unique: true\n");
     }
+    let is_plain = find(options, identifier).is_none_or(|one| one.normalizer == Normalizer::Trim);
+    if options.proposes_unique && is_plain {
+        keys += &format!("blocked: {}\n", serde_json::json!(GUEST_NAMES));
+    }
+    keys
 }
 
 /// Checks that the flags speak of identifiers of the files, and agree with types that exist.
@@ -125,13 +134,23 @@ pub(crate) fn note(options: &LoadOptions, identifier: &Name) -> Option<String> {
 /// The priority of each of a table's identifier types, which are listed strongest first.
 ///
 /// A new type is weaker than the types before it, but never weaker than an existing type after it:
-/// its values would then count against that type's sharing limit the wrong way round.
-pub(crate) fn priorities(table: &TableSchema, known: &[IdentifierType]) -> Vec<u32> {
+/// its values would then count against that type's sharing limit the wrong way round. A proposal
+/// without a member number leaves priority 1 to that of a later table.
+pub(crate) fn priorities(
+    options: &LoadOptions,
+    table: &TableSchema,
+    known: &[IdentifierType],
+) -> Vec<u32> {
     let existing = |(name, _): &(Name, Name)| {
         let found = known.iter().find(|known| known.name == name.as_str());
         found.map(|known| known.priority)
     };
-    let existing: Vec<Option<u32>> = table.identifiers.iter().map(existing).collect();
+    let mut existing: Vec<Option<u32>> = table.identifiers.iter().map(existing).collect();
+    let types = Types { options, known };
+    if options.proposes_unique && types.member_number().is_none() {
+        existing.insert(0, Some(1));
+        return assign_priorities(&existing).split_off(1);
+    }
     assign_priorities(&existing)
 }
 
@@ -146,16 +165,19 @@ fn assign_priorities(existing: &[Option<u32>]) -> Vec<u32> {
 }
 
 /// A note for each new type that is listed before an existing one, but cannot be made stronger.
-pub(crate) fn priority_notes(table: &TableSchema, known: &[IdentifierType]) -> Vec<String> {
+pub(crate) fn priority_notes(
+    table: &TableSchema,
+    known: &[IdentifierType],
+    priorities: &[u32],
+) -> Vec<String> {
     let names: Vec<&str> = table
         .identifiers
         .iter()
         .map(|(name, _)| name.as_str())
         .collect();
-    let priorities = priorities(table, known);
     let is_known = |name: &str| known.iter().any(|known| known.name == name);
     let notes = names.iter().enumerate().filter_map(|(position, name)| {
-        let mut later = names.iter().zip(&priorities).skip(position + 1);
+        let mut later = names.iter().zip(priorities).skip(position + 1);
         let (other, priority) = later
             .find(|(other, priority)| is_known(other) && **priority == priorities[position])?;
         (!is_known(name)).then(|| {
@@ -212,6 +234,18 @@ mod tests {
         for bad in ["", "phone", "phone=e164", "phone=trim:CN", "a b=trim"] {
             assert!(bad.parse::<Normalization>().is_err(), "{bad}");
         }
+    }
+
+    #[test]
+    fn only_a_proposed_type_of_numbers_blocks_the_names_of_guests() {
+        let member = Name::new("member").expect("a name");
+        let phone = Name::new("phone").expect("a name");
+        let mut options = options(&["phone=phone:CN"]);
+        assert_eq!(keys(&options, &member), "normalize: trim\n");
+        options.proposes_unique = true;
+        let proposed = keys(&options, &member);
+        assert!(proposed.contains("\nblocked: [\"散客\","), "{proposed}");
+        assert!(!keys(&options, &phone).contains("blocked"));
     }
 
     #[test]

@@ -9,6 +9,7 @@ use tagma_core::{
     time::Zone,
 };
 
+use super::next_file::row_key_name;
 use crate::{
     LoadError, LoadMode, LoadOptions,
     read::scan::{Scan, ScannedColumn},
@@ -16,12 +17,27 @@ use crate::{
 
 static DELETED: LazyLock<Name> = LazyLock::new(|| Name::new(DELETED_COLUMN).expect("it is a name"));
 
-/// How a file's columns are read, in the file's order. With `--delete`, `_deleted` follows them.
+/// How a file's columns are read, in the file's order. A computed `_row_key` follows them, and then
+/// the `_deleted` of `--delete`.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct FilePlan {
     pub(crate) columns: Vec<PlannedColumn>,
     /// Paths of the columns that are not loaded.
     pub(crate) excluded: Vec<String>,
+    /// The cluster's secret for a computed `_row_key`. Empty if the rows are only examined.
+    pub(crate) row_key_secret: String,
+}
+
+impl FilePlan {
+    /// The plan without its last column, if that is a key that the loader computes.
+    pub(crate) fn without_computed_key(&self, scan: &Scan) -> Option<Self> {
+        let (last, others) = self.columns.split_last()?;
+        let is_computed = last.name == row_key_name() && !scan.headings().contains(&last.name);
+        is_computed.then(|| Self {
+            columns: others.to_vec(),
+            ..self.clone()
+        })
+    }
 }
 
 /// A column of the file.
@@ -73,22 +89,27 @@ pub(crate) fn plan(
             },
         });
     }
+    let added = |name: Name, column_type: ColumnType| PlannedColumn {
+        name,
+        path: None,
+        rules: CellRules {
+            column_type,
+            zone,
+            has_compact_dates: false,
+            is_identifier: false,
+            spelling: Spelling::PLAIN,
+        },
+    };
+    if table.has_computed_key() && !scan.headings().contains(&row_key_name()) {
+        columns.push(added(row_key_name(), ColumnType::Text));
+    }
     if options.mode == LoadMode::Delete {
-        columns.push(PlannedColumn {
-            name: DELETED.clone(),
-            path: None,
-            rules: CellRules {
-                column_type: ColumnType::Bool,
-                zone,
-                has_compact_dates: false,
-                is_identifier: false,
-                spelling: Spelling::PLAIN,
-            },
-        });
+        columns.push(added(DELETED.clone(), ColumnType::Bool));
     }
     Ok(FilePlan {
         columns,
         excluded: scan.excluded.clone(),
+        row_key_secret: String::new(),
     })
 }
 
@@ -224,7 +245,11 @@ pub(crate) fn check_deletions(
 }
 
 /// Whether a file says only which keys to delete, so that it needs no time and no version.
-fn has_only_deletions(headings: &[Name], options: &LoadOptions, table: &TableSchema) -> bool {
+pub(crate) fn has_only_deletions(
+    headings: &[Name],
+    options: &LoadOptions,
+    table: &TableSchema,
+) -> bool {
     let is_needed = |name: &Name| {
         let is_identifier = table.identifiers.iter().any(|(_, column)| column == name);
         let is_key = table.key.contains(name) || table.version.as_ref() == Some(name);
@@ -287,7 +312,8 @@ pub(crate) fn require_needed(
         require(file, headings, column, &role)?;
     }
     let version = table.version.iter().filter(|_| !only_deletes);
-    for column in table.key.iter().chain(version) {
+    let key = table.key.iter().filter(|_| !table.has_computed_key());
+    for column in key.chain(version) {
         let role = match table.key.contains(column) {
             true => format!("is part of the key of table {}", table.name),
             false => format!("is the version column of table {}", table.name),

@@ -320,6 +320,45 @@ impl ReplacedRows {
     }
 }
 
+/// Counts the rows of a file that have the key of an earlier row, with 8 bytes for each row. To
+/// limit that memory, one instance takes only the keys whose hash is `part` modulo `parts`.
+pub(crate) struct RepeatedKeys {
+    part: u64,
+    parts: u64,
+    hashes: Vec<u64>,
+}
+
+impl RepeatedKeys {
+    pub(crate) fn new(part: u64, parts: u64) -> Self {
+        Self {
+            part,
+            parts,
+            hashes: Vec::new(),
+        }
+    }
+
+    /// Ignores the rows without a complete key, which a load rejects. `key` must not be empty.
+    pub(crate) fn add(&mut self, key: &[Name], batch: &RecordBatch) {
+        let column = |name: &Name| batch.column_by_name(name.as_str()).cloned();
+        let columns: Option<Vec<ArrayRef>> = key.iter().map(column).collect();
+        let Some(columns) = columns else {
+            return;
+        };
+        for (row, hash) in hash_rows(&columns).into_iter().enumerate() {
+            if hash % self.parts == self.part && columns.iter().all(|one| one.is_valid(row)) {
+                self.hashes.push(hash);
+            }
+        }
+    }
+
+    pub(crate) fn finish(mut self) -> u64 {
+        let rows = self.hashes.len();
+        self.hashes.sort_unstable();
+        self.hashes.dedup();
+        (rows - self.hashes.len()) as u64
+    }
+}
+
 fn is_unique(columns: &[&Candidate]) -> bool {
     let rows = columns.first().map_or(0, |column| column.hashes.len());
     let mut seen = HashSet::new();

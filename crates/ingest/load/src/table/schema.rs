@@ -9,14 +9,14 @@ use tagma_core::{
     Message, message,
     schema::{
         CLEAR_COLUMN, Column, ColumnType, DELETED_COLUMN, Guests, Name, NewColumn, Parent,
-        ParentLink, TableKind, TableSchema,
+        ParentLink, ROW_KEY_COLUMN, TableKind, TableSchema,
     },
 };
 
 use super::{
     column_type,
     guess::{Example, Guess},
-    plan,
+    next_file, plan,
 };
 use crate::{
     LoadError, LoadOptions,
@@ -43,6 +43,7 @@ struct Origin {
 /// # Errors
 /// Missing flags and columns; a column that is text in one file and something else in another.
 pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema, LoadError> {
+    let options = &next_file::completed(options);
     let kind = options.kind.unwrap_or(TableKind::Events);
     check_flags(options, kind)?;
     if options.ids.is_empty() && options.parent.is_none() && kind.is_of_people() {
@@ -59,6 +60,13 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
     if options.null_clears {
         columns.push(Column {
             name: Name::new(CLEAR_COLUMN).expect("it is a name"),
+            column_type: ColumnType::Text,
+        });
+    }
+    let row_key = next_file::row_key_name();
+    if options.key.contains(&row_key) && columns.iter().all(|column| column.name != row_key) {
+        columns.push(Column {
+            name: row_key,
             column_type: ColumnType::Text,
         });
     }
@@ -79,7 +87,7 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
         display_names: display_names(options, scans),
         labels: Default::default(),
         add_columns: options.add_columns,
-        key_scope: None,
+        key_scope: next_file::implied_key_scope(options),
         decimal_mark: None,
         date_order: None,
         max_age: None,
@@ -94,6 +102,7 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
             shards: 0,
         }),
         derivation: None,
+        next_file: options.next_file.clone(),
     })
 }
 
@@ -341,6 +350,7 @@ fn require_named(options: &LoadOptions, scan: &Scan) -> Result<(), LoadError> {
     let key = options
         .key
         .iter()
+        .filter(|name| name.as_str() != ROW_KEY_COLUMN)
         .map(|name| (name, "is required by --key".to_owned()));
     let version = options
         .version

@@ -6,12 +6,15 @@ use tagma_client::{Connection, Failure};
 use tagma_core::{
     message,
     schema::{
-        CLEAR_COLUMN, Column, DecimalMark, Guests, KeyScope, Name, Parent, ParentLink, Sensitivity,
-        TableKind, TableSchema,
+        CLEAR_COLUMN, Column, DecimalMark, Guests, KeyScope, Name, NextFile, Parent, ParentLink,
+        Sensitivity, TableKind, TableSchema,
     },
     time::{self, Zone},
 };
-use tagma_proto::pb::{catalog::v1::Table, cluster::v1::StatusRequest};
+use tagma_proto::pb::{
+    catalog::v1::{ListTablesRequest, Table},
+    cluster::v1::StatusRequest,
+};
 
 use super::{column_type, related, schema};
 use crate::{LoadError, LoadOptions};
@@ -105,6 +108,7 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
         parent,
         guests: (!by.is_empty()).then_some(Guests { by, shards: 0 }),
         derivation: None,
+        next_file: NextFile::named(&table.next_file, names(&table.range_scope)?),
     })
 }
 
@@ -176,6 +180,12 @@ pub(crate) fn check(options: &LoadOptions, table: &TableSchema) -> Result<(), Lo
             return differs(format!("its {flag} is {has}"));
         }
     }
+    if options.next_file.is_some() && options.next_file != table.next_file {
+        let mode = table.next_file.as_ref().map_or("none", NextFile::name);
+        let scope = table.range_scope().iter();
+        let scope = String::from_iter(scope.map(|column| format!(" --range-scope {column}")));
+        return differs(format!("its --next-file is {mode}{scope}"));
+    }
     if options.null_clears && table.column(CLEAR_COLUMN).is_none() {
         return Err(LoadError::Options(message!(
             "clears_need_attributes",
@@ -240,6 +250,21 @@ pub async fn zone(connection: &Connection, table: &TableSchema) -> Result<Zone, 
     };
     let name = if name.is_empty() { "UTC" } else { &name };
     time::zone(name).map_err(|error| Failure::invalid(error.to_string()))
+}
+
+/// The secret with which the table's `_row_key` is computed. Empty if it has another key.
+///
+/// # Errors
+/// As for every call.
+pub(crate) async fn row_key_secret(
+    connection: &Connection,
+    table: &TableSchema,
+) -> Result<String, Failure> {
+    if !table.has_computed_key() {
+        return Ok(String::new());
+    }
+    let request = ListTablesRequest { for_writing: true };
+    Ok(connection.list_tables(request).await?.row_key_secret)
 }
 
 #[cfg(test)]

@@ -6,12 +6,12 @@ use std::sync::{
 };
 
 use tagma_client::{Connection, Failure, Progress, ProgressSink, thousands};
-use tagma_core::{Diagnostic, ErrorKind, ErrorReason};
+use tagma_core::{Diagnostic, ErrorKind, ErrorReason, schema::NextFile};
 use tagma_proto::pb::{
     common::v1::ErrorDetail,
     ingest::v1::{
-        DuplicateRows, LoadUploadRequest, ReplaceTableResponse, UndoLoadRequest, Upload,
-        UploadFailure, UploadProgress, UploadReport, UploadStep,
+        DuplicateRows, LoadUploadRequest, RangeChange, ReplaceTableResponse, UndoLoadRequest,
+        Upload, UploadFailure, UploadProgress, UploadReport, UploadStep,
     },
 };
 use tokio::sync::watch;
@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 use super::{StagedFile, options::ReadOptions, tags};
 use crate::{
     LoadEvent, LoadMode, LoadOptions, LoadOutcome, LoadProgress, LoadReport, LoadStep, Replacement,
-    Session,
+    Session, declared_table, measure_effect,
     send::staged::{NamedFile, check_staged, load_named},
 };
 
@@ -43,10 +43,20 @@ pub(super) struct LoadJob {
 impl LoadJob {
     /// Runs the load, and blocks its thread while it reads.
     pub(super) async fn run(&self, file: &StagedFile) -> JobOutcome {
+        let replaces = match self.replaces().await {
+            Ok(replaces) => replaces,
+            Err(failure) => return JobOutcome::Failed(Box::new(failure_message(&failure))),
+        };
         let (mut complete, mut notes) = (None, Vec::new());
         let loaded = self.load(file, &mut complete, &mut notes).await;
         let opened = self.progress.load.load(Ordering::Relaxed);
-        let replaces = matches!(self.target.mode, LoadMode::Replace { .. });
+        let range = loaded
+            .as_ref()
+            .ok()
+            .and_then(|outcome| outcome.range.as_ref());
+        if let Some(held) = range.filter(|range| !range.held.is_empty()) {
+            return JobOutcome::Failed(Box::new(held_range_message(held)));
+        }
         let (failure, held) = match (loaded, complete) {
             (Ok(outcome), _) => match outcome.replacement.as_ref().filter(|r| r.held.is_some()) {
                 Some(held) => {
@@ -90,6 +100,27 @@ impl LoadJob {
                 held,
                 ..failure_message(&failure)
             }))
+        }
+    }
+
+    /// Whether the file becomes the table's whole contents.
+    ///
+    /// # Errors
+    /// As for every call; Invalid for `allow_deletions` where nothing can be deleted.
+    async fn replaces(&self) -> Result<bool, Failure> {
+        let target = &self.target;
+        if target.mode != LoadMode::Add || target.appends {
+            return Ok(matches!(target.mode, LoadMode::Replace { .. }));
+        }
+        let next_file = match declared_table(&self.connection, target).await? {
+            Some(table) => table.next_file,
+            None => target.next_file.clone(),
+        };
+        match next_file {
+            None if target.allow_deletions => Err(Failure::invalid(
+                "invalid `allow_deletions`: it requires `replace`, or a table with `next_file`",
+            )),
+            other => Ok(other == Some(NextFile::Complete)),
         }
     }
 
@@ -160,6 +191,7 @@ impl LoadJob {
     }
 
     async fn loaded(&self, mut outcome: LoadOutcome, notes: Vec<String>) -> JobOutcome {
+        let effect = measure_effect(&self.connection, &self.target.table, &outcome).await;
         let report = outcome.loads.pop().unwrap_or_default();
         let guests = (report.guests > 0)
             .then(|| format!("rows stored as guests: {}", thousands(report.guests)));
@@ -191,14 +223,33 @@ impl LoadJob {
                 .key_scope
                 .map_or("", |scope| scope.name())
                 .to_owned(),
+            range: outcome.range,
+            effect,
             ..UploadReport::default()
         };
+        if let Some(name) = outcome.unique_type {
+            report.unique_type = name.to_string();
+        }
+        if let Some(joined) = outcome.joined {
+            report.joined = joined.count;
+            report.joined_type = joined.identifier_type;
+            report.notes.push(joined.message);
+        }
         if !self.request.tags.is_empty() && report.rows > 0 {
             self.progress.step(UploadStep::Tagging, 0);
             let created = tags::create(&self.connection, &self.request.tags, &mut report).await;
             report.tags_failure = created.err().as_ref().map(failure_message);
         }
         JobOutcome::Loaded(Box::new(report))
+    }
+}
+
+/// A held range has written nothing, so there is no load to undo.
+fn held_range_message(held: &RangeChange) -> UploadFailure {
+    let message = format!("{}: to confirm, set `allow_deletions`", held.message);
+    UploadFailure {
+        held_range: Some(held.clone()),
+        ..failure_message(&Failure::local(ErrorKind::Conflict, message))
     }
 }
 
@@ -233,6 +284,7 @@ pub(super) fn failure_message(failure: &Failure) -> UploadFailure {
         }),
         incomplete_load: 0,
         held: None,
+        held_range: None,
     }
 }
 

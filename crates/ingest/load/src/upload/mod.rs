@@ -8,6 +8,7 @@
 mod job;
 #[cfg(test)]
 mod limit_tests;
+mod next_file;
 mod options;
 mod preview;
 mod registry;
@@ -15,6 +16,7 @@ mod staged_file;
 mod state;
 mod tags;
 
+pub use self::options::import_options;
 pub(crate) use self::preview::InvalidRows;
 pub use self::registry::{PART_BYTES_MAX, Uploads};
 pub(crate) use self::staged_file::StagedFile;

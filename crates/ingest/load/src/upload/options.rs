@@ -4,7 +4,7 @@ use std::{fmt::Display, path::Path};
 
 use tagma_cells::{DateOrder, Spelling};
 use tagma_client::{Failure, Progress};
-use tagma_core::schema::{KeyScope, Name, Sensitivity, TableKind};
+use tagma_core::schema::{KeyScope, Name, NextFile, Sensitivity, TableKind};
 use tagma_proto::pb::ingest::v1::{FileOptions, IdentifierMapping, UploadTarget};
 use tokio_util::sync::CancellationToken;
 
@@ -124,6 +124,16 @@ pub(super) fn format_name(format: Format) -> &'static str {
     found.map_or("", |(name, _)| name)
 }
 
+/// The options that load a file into `target`. `sheet` is that of the file's sample.
+///
+/// # Errors
+/// Invalid, naming the field of `target`.
+pub fn import_options(target: &UploadTarget, sheet: &str) -> Result<LoadOptions, Failure> {
+    let mut options = target_options(target)?;
+    options.sheet = (!sheet.is_empty()).then(|| sheet.to_owned());
+    Ok(options)
+}
+
 /// The table and the column mapping of a load.
 pub(super) fn target_options(target: &UploadTarget) -> Result<LoadOptions, Failure> {
     let column = |field: &str, text: &str| parse_column(text).map_err(|why| invalid(field, why));
@@ -144,8 +154,12 @@ pub(super) fn target_options(target: &UploadTarget) -> Result<LoadOptions, Failu
         })?,
         parent: optional("parent", &target.parent, Name::new)?,
         mode: mode(target)?,
+        next_file: next_file(target)?,
+        appends: target.append,
+        allow_deletions: target.allow_deletions,
         rejects_deletions: target.reject_deletions,
         finds_duplicates: true,
+        proposes_unique: target.propose_unique,
         ..LoadOptions::new(table)
     };
     for id in target
@@ -161,6 +175,11 @@ pub(super) fn target_options(target: &UploadTarget) -> Result<LoadOptions, Failu
     for key in &target.key {
         options.key.push(column("key", key)?);
     }
+    // A table stores its key, even if that includes an identifier.
+    options.keep_ids = options
+        .ids
+        .iter()
+        .any(|id| options.key.contains(&id.column));
     for link in &target.parent_columns {
         let link = link.parse::<LinkColumn>();
         options
@@ -194,13 +213,32 @@ pub(super) fn target_options(target: &UploadTarget) -> Result<LoadOptions, Failu
     Ok(options)
 }
 
+fn next_file(target: &UploadTarget) -> Result<Option<NextFile>, Failure> {
+    if !target.range_scope.is_empty() && target.next_file != "range" {
+        return Err(invalid("range_scope", "it requires `next_file: range`"));
+    }
+    let scope = target.range_scope.iter().map(|name| parse_column(name));
+    let scope = scope.collect::<Result<Vec<Name>, String>>();
+    let scope = scope.map_err(|why| invalid("range_scope", why))?;
+    optional("next_file", &target.next_file, |text| {
+        NextFile::named(text, scope).ok_or("expected complete, range or changes")
+    })
+}
+
 fn mode(target: &UploadTarget) -> Result<LoadMode, Failure> {
+    if target.append && (target.delete || target.replace || target.allow_deletions) {
+        let why = "it cannot be combined with `delete`, `replace` or `allow_deletions`";
+        return Err(invalid("append", why));
+    }
     match (target.delete, target.replace, target.allow_deletions) {
         (true, true, _) => Err(invalid("delete", "it cannot be combined with `replace`")),
-        (_, false, true) => Err(invalid("allow_deletions", "it requires `replace`")),
+        (true, false, true) => Err(invalid(
+            "delete",
+            "it cannot be combined with `allow_deletions`",
+        )),
         (false, true, allow_deletions) => Ok(LoadMode::Replace { allow_deletions }),
         (true, false, false) => Ok(LoadMode::Delete),
-        (false, false, false) => Ok(LoadMode::Add),
+        (false, false, _) => Ok(LoadMode::Add),
     }
 }
 
@@ -226,4 +264,28 @@ fn optional<'t, T, E: Display>(
 
 fn invalid(field: &str, why: impl Display) -> Failure {
     Failure::invalid(format!("invalid `{field}`: {why}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn identifiers_are_stored_only_if_the_key_includes_one() {
+        let keeps_ids = |key: &[&str]| {
+            let target = UploadTarget {
+                table: "coupons".to_owned(),
+                identifiers: vec![IdentifierMapping {
+                    r#type: "member".to_owned(),
+                    column: "member_id".to_owned(),
+                    ..IdentifierMapping::default()
+                }],
+                key: key.iter().map(|column| (*column).to_owned()).collect(),
+                ..UploadTarget::default()
+            };
+            target_options(&target).expect("a valid target").keep_ids
+        };
+        assert!(keeps_ids(&["member_id", "coupon"]));
+        assert!(!keeps_ids(&["coupon"]));
+    }
 }

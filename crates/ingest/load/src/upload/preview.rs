@@ -1,13 +1,12 @@
 //! What a load would see in a staged file: its layout, columns, first rows and invalid rows.
 
-use std::{collections::HashSet, io::Read as _};
+use std::io::Read as _;
 
-use arrow::array::RecordBatch;
 use encoding_rs::{Encoding, UTF_8};
-use tagma_client::{Connection, Failure, Progress};
-use tagma_core::{ErrorKind, Message, message, schema::ColumnType};
+use tagma_client::{Connection, Failure};
+use tagma_core::{ErrorKind, Message, message};
 use tagma_proto::pb::ingest::v1::{
-    DeadLetter, EarlierLoad, InvalidRow, ListLoadsRequest, ListQualityRequest,
+    ColumnSample, DeadLetter, EarlierLoad, InvalidRow, ListLoadsRequest, ListQualityRequest,
     PreviewUploadRequest, PreviewUploadResponse, UploadColumn, UploadRow,
 };
 use tokio_util::sync::CancellationToken;
@@ -15,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     StagedFile,
     job::failure_message,
+    next_file::{add_estimate, add_proposals},
     options::{ReadOptions, format_name, target_options},
 };
 use crate::{
@@ -22,18 +22,13 @@ use crate::{
     export::text_of,
     read::{
         chunk::{Read, arrow_schema},
-        detect::{detect_conventions, scan_file},
-        header::NameRules,
         list_file::text_plan,
-        scan::{Scan, ScanRules, ScannedColumn},
+        scan::{Scan, ScannedColumn},
     },
+    sample::{FileSampler, infer_columns},
     send::{
         one_file::open_chunks,
         staged::{CheckedRows, check_staged},
-    },
-    table::{
-        column_type,
-        row_key::{KeyFinder, hash_rows},
     },
 };
 
@@ -42,38 +37,6 @@ const ROWS_MAX: usize = 100;
 /// Values in a preview, which has fewer rows if the file is very wide.
 const VALUES_MAX: usize = 20_000;
 const VALUE_CHARS_MAX: usize = 200;
-
-/// Rows, and values of all columns together, whose distinct values are counted.
-const COUNTED_ROWS_MAX: usize = 100_000;
-const COUNTED_VALUES_MAX: usize = 2_000_000;
-
-/// The values of each column in the first rows of a file.
-struct ValueCounts {
-    rows_left: usize,
-    /// The number of values, and their hashes.
-    columns: Vec<(u64, HashSet<u64>)>,
-}
-
-impl ValueCounts {
-    fn new(columns: usize) -> Self {
-        Self {
-            rows_left: (COUNTED_VALUES_MAX / columns.max(1)).min(COUNTED_ROWS_MAX),
-            columns: vec![Default::default(); columns],
-        }
-    }
-
-    fn add(&mut self, batch: &RecordBatch) {
-        let rows = batch.slice(0, batch.num_rows().min(self.rows_left));
-        self.rows_left -= rows.num_rows();
-        for ((count, distinct), values) in self.columns.iter_mut().zip(rows.columns()) {
-            let hashes = hash_rows(std::slice::from_ref(values)).into_iter();
-            for (_, hash) in hashes.enumerate().filter(|(row, _)| values.is_valid(*row)) {
-                *count += 1;
-                distinct.insert(hash);
-            }
-        }
-    }
-}
 
 /// The rows of a file that cannot be parsed.
 #[derive(Debug, Default)]
@@ -115,7 +78,10 @@ pub(super) async fn preview(
         return Ok(response);
     };
     response.earlier_loads = earlier_loads(connection, scan).await?;
-    let Some(target) = &request.target else {
+    let target = request.target.as_ref().map(target_options);
+    let chosen = target.as_ref().and_then(|target| target.as_ref().ok());
+    add_proposals(&mut response, connection, chosen).await;
+    let Some(target) = target else {
         return Ok(response);
     };
     let session = Session {
@@ -123,15 +89,20 @@ pub(super) async fn preview(
         progress: &NoProgress,
         stop,
     };
-    let checked = match target_options(target) {
-        Ok(target) => check_staged(&session, file, &options.for_load(target)).await,
-        Err(failure) => Err(failure),
-    };
-    match checked {
-        Ok(CheckedRows { invalid, replaced }) => {
-            (response.invalid_count, response.invalid) = (invalid.count, invalid.first);
-            response.replaced_count = replaced.count;
+    let checked = async {
+        let target = options.for_load(target?);
+        let CheckedRows { invalid, replaced } = check_staged(&session, file, &target).await?;
+        response.invalid_count = invalid.count;
+        response.invalid = invalid.first;
+        response.replaced_count = replaced.count;
+        if request.estimates_effect {
+            add_estimate(&mut response, &session, file, &target).await?;
         }
+        Ok::<(), Failure>(())
+    };
+    let checked = checked.await;
+    match checked {
+        Ok(()) => {}
         Err(failure) if matches!(failure.kind(), ErrorKind::Invalid | ErrorKind::NotFound) => {
             response.target_problem = Some(failure_message(&failure));
         }
@@ -145,31 +116,22 @@ fn read(
     options: &ReadOptions,
 ) -> Result<(PreviewUploadResponse, Scan), Failure> {
     let opened = options.open(file.name(), file.content())?;
-    let rules = ScanRules {
-        names: NameRules::accepting_oneid(),
-        infers: true,
-        ..ScanRules::default()
-    };
-    let mut scan = scan_file(&opened.source, &options.text, &rules, &Progress::hidden())?;
-    detect_conventions(&mut [&mut scan]);
+    let scan = infer_columns(&opened.source, &options.text)?;
     let plan = text_plan(&scan, &[]);
     let mut chunks = open_chunks(&opened.source, &scan, &plan)?;
-    let typed = |column: &ScannedColumn| Some((column.name.clone(), column.guess?.column_type));
-    let mut key = KeyFinder::new(scan.columns.iter().map(typed).collect());
+    let mut sampler = FileSampler::new(&scan);
     let (mut rows, mut invalid) = (Vec::new(), InvalidRows::default());
-    let mut counts = ValueCounts::new(scan.columns.len());
     let rows_max = (VALUES_MAX / scan.columns.len().max(1)).clamp(1, ROWS_MAX);
     while let Some(read) = chunks.next()? {
         invalid.add(&read.rejected);
         for position in 0..read.rows.min(rows_max - rows.len()) {
             rows.push(row(&read, position)?);
         }
-        if key.wants_rows() || counts.rows_left > 0 {
-            let good = read.sift(&arrow_schema(&plan)).good;
-            key.add(&good);
-            counts.add(&good);
+        if sampler.wants_rows() {
+            sampler.add(&read.sift(&arrow_schema(&plan)).good);
         }
     }
+    let sample = sampler.finish(&opened, &scan)?;
     let (text, sheet) = (&scan.rules.text, opened.sheet.clone().unwrap_or_default());
     let (notes, note_details) = tagma_proto::messages_to_wire(&notes(&scan));
     let mut response = PreviewUploadResponse {
@@ -179,11 +141,12 @@ fn read(
         notes,
         note_details,
         row_count: scan.rows,
-        columns: Vec::from_iter(scan.columns.iter().zip(&counts.columns).map(column)),
+        columns: Vec::from_iter(scan.columns.iter().zip(&sample.columns).map(column)),
         rows,
         invalid_count: invalid.count,
         invalid: invalid.first,
-        proposed_key: key.finish().iter().map(ToString::to_string).collect(),
+        proposed_key: sample.key.clone(),
+        sample: Some(sample),
         ..PreviewUploadResponse::default()
     };
     if matches!(scan.format, Format::Text | Format::Json) {
@@ -211,15 +174,13 @@ fn row(read: &Read, position: usize) -> Result<UploadRow, Failure> {
     })
 }
 
-fn column((column, (count, distinct)): (&ScannedColumn, &(u64, HashSet<u64>))) -> UploadColumn {
-    let name = column.name.to_string();
-    let inferred = column.guess.map(|guess| guess.column_type);
+fn column((column, sample): (&ScannedColumn, &ColumnSample)) -> UploadColumn {
     UploadColumn {
-        header: column.display_name.clone().unwrap_or_else(|| name.clone()),
-        name,
-        r#type: column_type::print(inferred.unwrap_or(ColumnType::Text)),
-        value_count: *count,
-        distinct_count: distinct.len() as u64,
+        header: sample.header.clone(),
+        name: sample.name.clone(),
+        r#type: sample.r#type.clone(),
+        value_count: sample.value_count,
+        distinct_count: sample.distinct_count,
         looks_sensitive: column.looks_sensitive(),
     }
 }

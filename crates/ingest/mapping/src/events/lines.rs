@@ -102,6 +102,14 @@ impl<'a> LineAmount<'a> {
     }
 }
 
+/// Whether an amount stays within the price of one unit on all lines with several units. It is
+/// then a reduced price or a deduction, and not what the line costs.
+fn is_per_unit(sample: &Sample, amount: &Name, price: &Name, quantity: &Name) -> bool {
+    let has_several = |row| sample.number(quantity, row) >= 2.0;
+    let exceeds = |row| sample.number(amount, row) > sample.number(price, row);
+    sample.any(&has_several) && !sample.any(&|row| has_several(row) && exceeds(row))
+}
+
 /// All possible amounts of a child's rows, the most likely first.
 fn line_amounts<'a>(child: &'a TableSchema, sample: &Sample) -> Vec<LineAmount<'a>> {
     let quantity = words::QUANTITY.columns(child, is_number).first().copied();
@@ -110,11 +118,16 @@ fn line_amounts<'a>(child: &'a TableSchema, sample: &Sample) -> Vec<LineAmount<'
     for name in words::PAID.columns(child, is_number) {
         amounts.push(LineAmount::of(name, true));
     }
-    let named = words::AMOUNT.columns(child, is_number);
+    let prices = words::PRICE.columns(child, is_number);
+    let mut named = words::AMOUNT.columns(child, is_number);
+    // `total_price` is named like both.
+    let unit_price = prices.iter().copied().find(|name| !named.contains(name));
+    if let Some((price, quantity)) = unit_price.zip(quantity) {
+        named.retain(|name| !is_per_unit(sample, name, price, quantity));
+    }
     for &name in &named {
         amounts.push(LineAmount::of(name, named.len() == 1 && discount.is_none()));
     }
-    let prices = words::PRICE.columns(child, is_number);
     for &name in &prices {
         let mut gross = LineAmount::of(name, false);
         if let Some(quantity) = quantity {

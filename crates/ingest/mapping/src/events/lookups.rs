@@ -3,7 +3,7 @@
 use tagma_core::{
     business_event::{BusinessEvent, Definitions, column},
     error::ServiceResult as Result,
-    schema::{Name, TableSchema},
+    schema::{ColumnType, Name, TableSchema},
     segment::Join,
 };
 
@@ -125,18 +125,36 @@ pub(super) fn link_columns<'t>(table: &'t TableSchema, reference: &TableSchema) 
         Some(start) => format!("{start}y"),
         None => reference.name.as_str().trim_end_matches('s').to_owned(),
     };
-    let is_catalogue =
-        words::PRODUCT_KEY.fits(reference, key) || words::CATALOGUE.fits_table(reference);
+    // Any small integers match such a key, so the values cannot correct a wrong name.
+    let is_serial = key_type == Some(ColumnType::Int);
+    let is_exact = |name: &Name| (name == key && key.as_str() != "id") || is_id_of(name, &stem);
+    let lists_groups = is_serial && words::PRODUCT_GROUPS.fits_table(reference);
+    let is_catalogue = words::PRODUCT_KEY.fits(reference, key)
+        || (words::CATALOGUE.fits_table(reference) && !lists_groups);
     let columns = data_columns(table).filter(|one| {
         let is_product = [words::PRODUCT_KEY, words::ITEM]
             .iter()
             .any(|role| role.fits(table, &one.name));
-        let is_named = (one.name == *key && key.as_str() != "id")
+        let is_named = is_exact(&one.name)
             || one.name.as_str().split('_').next() == Some(stem.as_str())
             || (is_catalogue && is_product);
         is_named && is_code(one.column_type) && Some(one.column_type) == key_type
     });
-    columns.map(|one| &one.name).collect()
+    let mut columns = Vec::from_iter(columns.map(|one| &one.name));
+    if is_serial && columns.iter().any(|name| is_exact(name)) {
+        // A product's code can be a number too.
+        let is_sku = |name: &Name| key.as_str() != "id" && words::PRODUCT_KEY.fits(table, name);
+        columns.retain(|name| is_exact(name) || is_sku(name));
+    }
+    columns
+}
+
+/// Whether a column is named like the ID of a table, whose singular name may have a prefix:
+/// `product_id` for `pms_product`.
+fn is_id_of(column: &Name, table: &str) -> bool {
+    let column = words::name_words(column.as_str());
+    let subject = column.strip_suffix("_id_").filter(|one| !one.is_empty());
+    subject.is_some_and(|one| words::name_words(table).ends_with(&format!("{one}_")))
 }
 
 /// The lookup by whichever of `columns` matches the most keys of `reference`.

@@ -11,13 +11,13 @@ mod lookups;
 mod preview;
 mod properties;
 mod propose;
-mod questions;
+pub(crate) mod questions;
 mod sample;
 mod source;
 mod statuses;
 mod totals;
 mod value_changes;
-mod words;
+pub(crate) mod words;
 
 pub use self::amounts::currency_column;
 pub use self::conversion::conversions;
@@ -26,6 +26,7 @@ pub use self::preview::{Preview, StatusTotal, preview};
 pub use self::properties::{FileColumn, PropertyRoles, catalogue_key};
 pub use self::propose::{Proposal, ProposalRequest, TableRole, propose, table_role};
 pub use self::questions::Question;
+pub(crate) use self::statuses::suggested_class;
 pub use self::statuses::{StatusChoice, classify};
 pub use self::value_changes::{ValueFilter, may_change_values, value_changes, value_filters};
 

@@ -134,6 +134,21 @@ fn holds_refunds(table: &TableSchema) -> bool {
     can_be_source(table) && words::REFUND_TABLE.fits_table(table) && !amounts.is_empty()
 }
 
+/// The warning for a table that is requested with orders, but gives them neither lines nor refunds.
+fn unusable_companion(table: &TableSchema, requested: &[Name]) -> Option<Message> {
+    let parent = table.parent.as_ref();
+    let is_companion = parent.is_some_and(|parent| requested.contains(&parent.table))
+        || (requested.len() > 1 && words::REFUND_TABLE.fits_table(table));
+    is_companion.then(|| {
+        message!(
+            "proposal_table_omitted",
+            "`{table}` is omitted: lines need a product or an amount, and refunds need a customer, \
+             a time and an amount",
+            table = table.name
+        )
+    })
+}
+
 /// The signs that a table holds orders, the strongest first; `None` if it probably does not.
 fn order_likeness(saved: &Definitions<'_>, table: &TableSchema) -> Option<[bool; 4]> {
     let has_order_name = words::ORDER_TABLE.fits_table(table);
@@ -188,6 +203,7 @@ pub async fn propose(
     }
     let mut orders = Vec::new();
     let mut refunds = Vec::new();
+    let mut warnings = Vec::new();
     for name in &names {
         let table = named_table(saved, name)?;
         let table = orders_of(saved, table).unwrap_or(table);
@@ -196,6 +212,8 @@ pub async fn propose(
         }
         if holds_refunds(table) {
             refunds.push(table);
+        } else if let Some(warning) = unusable_companion(table, &request.tables) {
+            warnings.push(warning);
         } else if can_be_source(table) {
             orders.push(table);
         } else {
@@ -228,7 +246,7 @@ pub async fn propose(
         saved,
         event,
         samples: BTreeMap::new(),
-        warnings: Vec::new(),
+        warnings,
         questionnaire: Questionnaire {
             answers: &request.answers,
             questions: Vec::new(),

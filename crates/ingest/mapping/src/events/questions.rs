@@ -27,14 +27,14 @@ pub struct Question {
 }
 
 /// The answers of a request, and the questions so far.
-pub(super) struct Questionnaire<'a> {
-    pub(super) answers: &'a BTreeMap<String, String>,
-    pub(super) questions: Vec<Question>,
+pub(crate) struct Questionnaire<'a> {
+    pub(crate) answers: &'a BTreeMap<String, String>,
+    pub(crate) questions: Vec<Question>,
 }
 
 impl Questionnaire<'_> {
     /// The position of the user's answer in `options`, or else 0.
-    pub(super) fn decide(
+    pub(crate) fn decide(
         &mut self,
         table: &Name,
         topic: &str,
@@ -69,7 +69,7 @@ impl Questionnaire<'_> {
     }
 
     /// Rejects an answer to a question that was not asked.
-    pub(super) fn finish(self) -> Result<Vec<Question>> {
+    pub(crate) fn finish(self) -> Result<Vec<Question>> {
         let is_asked = |key: &String| {
             // Another answer can make these questions unnecessary.
             let table = [".refunds", ".paid", ".cancelled"]
@@ -90,14 +90,14 @@ impl Questionnaire<'_> {
 }
 
 /// An option that describes itself, such as a column.
-pub(super) fn plain_option(value: &str) -> (String, Message) {
+pub(crate) fn plain_option(value: &str) -> (String, Message) {
     (value.to_owned(), value.into())
 }
 
-pub(super) fn none_option() -> (String, Message) {
+pub(crate) fn none_option() -> (String, Message) {
     (String::new(), message!("proposal_none", "none"))
 }
 
-pub(super) fn invalid(message: Message) -> ServiceError {
+pub(crate) fn invalid(message: Message) -> ServiceError {
     ServiceError::new(ErrorKind::Invalid, message)
 }

@@ -274,11 +274,33 @@ impl<'a> SourceDraft<'a, '_> {
         Ok(())
     }
 
+    /// The table's key, unless a load computes it.
+    fn own_key(&self) -> &'a [Name] {
+        if self.table.has_computed_key() {
+            &[]
+        } else {
+            &self.table.key
+        }
+    }
+
+    /// Whether enough rows have a value. WooCommerce writes 0 for none, and has the number of a
+    /// transaction only for some orders, which their key identifies better.
+    fn can_number_orders(&self, name: &Name) -> bool {
+        let sample = &self.sample;
+        let rows = sample.rows.len();
+        let filled = sample.filled(name, &sample.rows) - sample.rows_with(name, "0").len();
+        let is_optional = matches!(self.own_key(), [only] if only != name)
+            && filled < rows
+            && sample.distinct(name, &sample.rows).len() == filled
+            && !self.is_refund_table;
+        2 * filled >= rows && !is_optional
+    }
+
     /// The keys that may identify an order, and whether the first is only a guess.
     fn likely_keys(&self, time: &Name) -> (Vec<Vec<Name>>, bool) {
         let sample = &self.sample;
-        let is_filled = |name: &&Name| 2 * sample.filled(name, &sample.rows) >= sample.rows.len();
-        if let Some(number) = order_columns(self.table).into_iter().find(is_filled) {
+        let mut numbers = order_columns(self.table).into_iter();
+        if let Some(number) = numbers.find(|name| self.can_number_orders(name)) {
             let mut keys = vec![vec![number.clone()]];
             // A till starts its numbers again, so different people get the same one.
             let orders = sample.groups(from_ref(number)).len();
@@ -296,7 +318,7 @@ impl<'a> SourceDraft<'a, '_> {
             .iter()
             .any(|role| !role.columns(self.table, is_code).is_empty());
         let has_lines = has_products && is_shared(time);
-        match self.table.key.as_slice() {
+        match self.own_key() {
             _ if self.is_refund_table => (Vec::new(), true),
             [only] => (vec![vec![only.clone()]], has_lines),
             [first, ..] => (vec![vec![first.clone()]], true),

@@ -24,7 +24,7 @@ pub struct StatusChoice {
 }
 
 /// The class of a well-known status. In a table of refunds, the refunded rows are those that count.
-pub(super) fn suggested_class(value: &str, is_refund_table: bool) -> Option<StatusClass> {
+pub(crate) fn suggested_class(value: &str, is_refund_table: bool) -> Option<StatusClass> {
     let lists = [
         (COUNTED, StatusClass::Counted),
         (PENDING, StatusClass::Pending),
@@ -32,10 +32,11 @@ pub(super) fn suggested_class(value: &str, is_refund_table: bool) -> Option<Stat
         (REFUNDED, StatusClass::Refunded),
     ];
     let mut lists = lists.into_iter();
+    let is_under_way = || position_in("processing in_process 未退款", value).is_some();
     match lists.find(|(list, _)| position_in(list, value).is_some())? {
         (_, StatusClass::Refunded) if is_refund_table => Some(StatusClass::Counted),
         // An order that is being processed has been paid, but such a refund has not.
-        _ if is_refund_table && position_in("processing 未退款", value).is_some() => None,
+        _ if is_refund_table && is_under_way() => None,
         (_, class) => Some(class),
     }
 }

@@ -17,6 +17,7 @@ use tagma_core::{
 use super::{conversion::Converter, source::expression, *};
 
 mod orders;
+mod shops;
 
 #[derive(Default)]
 struct Shop {

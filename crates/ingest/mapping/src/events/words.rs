@@ -1,53 +1,71 @@
 //! What shops call their tables, columns, statuses and events.
 //!
 //! In a list, the most telling word comes first. An English word matches whole words of a name, a
-//! Chinese one any part of it, and a word that starts with `=` only the whole name.
+//! Chinese one any part of it, and a word that starts with `=` only the whole name. A name
+//! without separators, such as `priceeach`, is first split into its words.
+
+use std::{cmp::Reverse, ops::RangeInclusive};
 
 use tagma_core::schema::{Column, ColumnType, Name, TableSchema};
 
-/// The words that suggest a role, and those that rule it out.
-pub(super) struct Role(&'static str, &'static str);
+/// The lengths of the words that may consist of several. The maximum bounds the search.
+const COMPOUND_BYTES: RangeInclusive<usize> = 6..=40;
 
-pub(super) const ORDER_TABLE: Role = Role(
+/// The words that suggest a role, and those that rule it out.
+pub(crate) struct Role(&'static str, &'static str);
+
+pub(crate) const ORDER_TABLE: Role = Role(
     "订单 销售 消费 交易 收银 小票 order orders purchase purchases sale sales receipts \
-     transactions invoices payments 到店 visits",
+     transactions invoices invoice payments payment 到店 visits",
     "",
 );
-pub(super) const REFUND_TABLE: Role = Role("退款 退货 售后 refund refunds returns", "含 with and");
-pub(super) const CATALOGUE: Role = Role("商品 产品 product products items catalogue catalog", "");
-pub(super) const ORDER_NUMBER: Role = Role(
-    "主订单 订单号 订单编号 订单id order_number order_no order_id =order 小票号 小票编号 单据号 \
-     单据编号 receipt_no receipt_number receipt_id =receipt invoice_no invoice_number invoice_id \
-     =invoice bill_no ticket_no transaction_id basket_id visit_id 交易号 单号 流水号",
+pub(crate) const REFUND_TABLE: Role = Role(
+    "退款 退货 售后 refund refunds returns order_return sales_return",
+    "含 with and",
+);
+pub(crate) const CATALOGUE: Role = Role("商品 产品 product products items catalogue catalog", "");
+/// Tables that are named after products, but list something else.
+pub(crate) const PRODUCT_GROUPS: Role = Role(
+    "分类 品类 品牌 属性 category categories subcategory brand brands attribute attributes type \
+     types model models line lines",
+    "",
+);
+pub(crate) const ORDER_NUMBER: Role = Role(
+    "主订单 订单号 订单编号 订单id order_number order_no order_id order_sn =order 小票号 小票编号 \
+     单据号 单据编号 receipt_no receipt_number receipt_id =receipt invoice_no invoice_number \
+     invoice_id =invoice bill_no ticket_no transaction_id basket_id visit_id 交易号 单号 流水号",
     "子订单 物流 快递 运单 支付单 退款单 退货单 售后单 sub",
 );
 /// Shopify's export calls the order number `Name`, and is recognized by its line items.
-pub(super) const SHOPIFY_LINE: Role = Role("lineitem", "");
-pub(super) const LINE_NUMBER: Role = Role(
+pub(crate) const SHOPIFY_LINE: Role = Role("lineitem", "");
+pub(crate) const LINE_NUMBER: Role = Role(
     "行号 序号 line_no line_number item_no item_number =line =item =position",
     "",
 );
-pub(super) const TIME: Role = Role("下单 创建 ordered order created 付款 支付 paid", "");
-pub(super) const UPDATE_TIME: Role = Role("更新 修改 updated modified", "");
-pub(super) const PAYMENT_TIME: Role = Role("付款 支付 paid pay payment", "due");
-pub(super) const CANCEL_TIME: Role = Role(
+pub(crate) const TIME: Role = Role(
+    "下单 创建 ordered order created create purchase 付款 支付 paid",
+    "",
+);
+pub(crate) const UPDATE_TIME: Role = Role("更新 修改 updated modified update modify", "");
+pub(crate) const PAYMENT_TIME: Role = Role("付款 支付 paid pay payment", "due");
+pub(crate) const CANCEL_TIME: Role = Role(
     "取消 作废 cancelled canceled cancel voided",
     "自动 截止 auto deadline",
 );
-pub(super) const CURRENCY: Role = Role("currency 币种 货币", "presentment");
+pub(crate) const CURRENCY: Role = Role("currency 币种 货币", "presentment");
 /// An exchange rate, or an amount in a fixed currency.
-pub(super) const CONVERTED: Role = Role(
+pub(crate) const CONVERTED: Role = Role(
     "汇率 本位币 人民币 exchange fx =rate base usd eur cny rmb",
     "",
 );
-pub(super) const STATUS: Role = Role(
+pub(crate) const STATUS: Role = Role(
     "financial_status 订单状态 交易状态 order_status =状态 =status 支付状态 付款状态 \
      payment_status 状态 status order_state",
     "物流 发货 配送 评价 发票 会员 fulfillment fulfilment shipping delivery tax member marital",
 );
 /// Names that mean a status only if the values look like statuses.
-pub(super) const POSSIBLE_STATUS: Role = Role("=state =stage =result", "");
-pub(super) const EVENT: Role = Role(
+pub(crate) const POSSIBLE_STATUS: Role = Role("=state =stage =result", "");
+pub(crate) const EVENT: Role = Role(
     "=event event_name event_type =action 事件 行为 交易类型 单据类型 销售类型 业务类型 \
      transaction_type =type =kind =类型",
     "",
@@ -55,51 +73,52 @@ pub(super) const EVENT: Role = Role(
 
 const NOT_PAID: &str = "退 优惠 折扣 运费 邮费 税额 成本 原价 标价 积分 数量 余额 找零 佣金 次数 \
     refund refunded returned coupon discount shipping tax taxes fee points quantity qty items \
-    products weight balance change tendered compare list id no count";
-pub(super) const PAID: Role = Role(
-    "实付 实际支付 实收 支付金额 付款金额 成交金额 paid pay_amount payment_amount",
+    products weight balance change tendered compare list id no count number key freight \
+    promotion integration";
+pub(crate) const PAID: Role = Role(
+    "实付 实际支付 实收 支付金额 付款金额 成交金额 paid pay_amount payment_amount payment_value",
     NOT_PAID,
 );
-pub(super) const AMOUNT: Role = Role(
+pub(crate) const AMOUNT: Role = Role(
     "line_total line_amount 小计 =金额 =amount =total order_total grand_total 消费金额 销售额 \
      总金额 金额 总价 总额 合计 货款 total amount revenue sales spend gmv dollars order_value \
      subtotal",
     NOT_PAID,
 );
 /// The amount of a whole order, and not of a line or a payment.
-pub(super) const ORDER_TOTAL: Role = Role(
+pub(crate) const ORDER_TOTAL: Role = Role(
     "=total order_total grand_total order_value order_amount =revenue total_price total_amount \
      订单金额 订单总额 总金额",
     NOT_PAID,
 );
-pub(super) const DISCOUNT: Role = Role(
+pub(crate) const DISCOUNT: Role = Role(
     "优惠金额 折扣金额 discount",
     "code id type after before price",
 );
-pub(super) const PERCENT: Role = Role("percent percentage pct", "");
-pub(super) const CENTS: Role = Role("cents fen", "");
-pub(super) const PRICE: Role = Role("成交价 单价 售价 价格 price item_cost unit_price", NOT_PAID);
-pub(super) const REFUND: Role = Role(
+pub(crate) const PERCENT: Role = Role("percent percentage pct", "");
+pub(crate) const CENTS: Role = Role("cents fen", "");
+pub(crate) const PRICE: Role = Role("成交价 单价 售价 价格 price item_cost unit_price", NOT_PAID);
+pub(crate) const REFUND: Role = Role(
     "退款金额 退货金额 已退金额 退款 refunded refund refunds returned",
     "数量 单号 编号 状态 是否 quantity qty id no is status tax shipping",
 );
-pub(super) const QUANTITY: Role = Role("=数量 =quantity 数量 件数 quantity qty units", "退");
-pub(super) const CATEGORY: Role = Role(
+pub(crate) const QUANTITY: Role = Role("=数量 =quantity 数量 件数 quantity qty units", "退");
+pub(crate) const CATEGORY: Role = Role(
     "=category 品类 类目 类别 分类 category category_name categories_name product_type",
     "id",
 );
-pub(super) const ITEM: Role = Role(
+pub(crate) const ITEM: Role = Role(
     "商品名称 产品名称 项目名称 品名 标题 product_name products_name item_name lineitem_name \
      =商品 =产品 =项目 =product =item =project =package =title =description",
     "",
 );
-pub(super) const PRODUCT_KEY: Role = Role(
+pub(crate) const PRODUCT_KEY: Role = Role(
     "sku 商品编码 商品编号 商品id 产品编码 产品编号 项目编码 项目编号 商家编码 货号 条码 \
      product_id product_code item_id item_code stock_code barcode",
     "",
 );
 /// Columns about the customer, which do not describe a purchase.
-pub(super) const PERSONAL: Role = Role(
+pub(crate) const PERSONAL: Role = Role(
     "手机 电话 邮箱 地址 姓名 收货人 会员名 会员号 会员id 卡号 账号 身份证 留言 phone mobile email \
      address address1 address2 street zip postcode first_name last_name billing_name \
      shipping_name customer_name customer_note customer_id member_id user_id openid unionid \
@@ -108,21 +127,59 @@ pub(super) const PERSONAL: Role = Role(
 );
 
 // Statuses and event names match only as a whole: `unpaid` and `not paid` are not `paid`.
-pub(super) const COUNTED: &str = "paid completed complete processing shipped delivered fulfilled \
+pub(crate) const COUNTED: &str = "paid completed complete processing shipped delivered fulfilled \
     success succeeded settled captured done finished partially_refunded trade_finished \
     trade_success 已付款 已支付 支付成功 待发货 已发货 待收货 已收货 已签收 待评价 已完成 完成 成功 \
     交易成功 交易完成 已结账 已结算 已核销 正常 部分退款 未退款 无退款 没有申请退款 买家已付款 \
-    卖家已发货 卖家部分发货 买家已付款等待卖家发货 卖家已发货等待买家确认";
-pub(super) const PENDING: &str = "pending pending_payment unpaid awaiting_payment on_hold \
+    卖家已发货 卖家部分发货 买家已付款等待卖家发货 卖家已发货等待买家确认 in_process invoiced";
+pub(crate) const PENDING: &str = "pending pending_payment unpaid awaiting_payment on_hold \
     authorized draft checkout_draft wait_buyer_pay 待付款 待支付 未付款 未支付 等待买家付款 挂单";
-pub(super) const CANCELLED: &str = "cancelled canceled void voided failed expired rejected trash \
-    trade_closed 已取消 取消 已关闭 关闭 交易关闭 交易取消 作废 已作废 失败 支付失败 已拒绝";
-pub(super) const REFUNDED: &str =
+pub(crate) const CANCELLED: &str = "cancelled canceled void voided failed expired rejected trash \
+    trade_closed 已取消 取消 已关闭 关闭 交易关闭 交易取消 作废 已作废 失败 支付失败 已拒绝 \
+    unavailable 无效订单";
+pub(crate) const REFUNDED: &str =
     "refunded refund returned return 已退款 退款 退款成功 全额退款 已退货 退货";
 /// A payment comes before an order, which may never be paid.
-pub(super) const PURCHASE_EVENTS: &str = "pay paid payment pay_order order_paid purchase \
+pub(crate) const PURCHASE_EVENTS: &str = "pay paid payment pay_order order_paid purchase \
     order_completed 支付 付款 支付成功 支付订单 购买 成交 消费 销售 sale buy treatment order \
     submit_order place_order order_created 下单 提交订单";
+
+/// What column and table names without separators are made of.
+const NAME_PARTS: &str = "order orders ordered sale sales invoice invoices purchase transaction \
+    receipt header detail details line lines lineitem item items product products category model \
+    stock unit units price each total amount amt value due paid pay payment qty quantity discount \
+    percent tax freight shipping ship billing net gross grand list cost refund refunded return \
+    returned status date time create created update updated modified cancel cancelled number no \
+    id key code name type currency customer member user email phone address first last";
+
+/// The [`NAME_PARTS`] that make up all of `word`, the last one first.
+fn name_parts(word: &str) -> Option<Vec<&str>> {
+    if word.is_empty() {
+        return Some(Vec::new());
+    }
+    let parts = NAME_PARTS.split_ascii_whitespace();
+    let mut starts = Vec::from_iter(parts.filter(|part| word.starts_with(part)));
+    starts.sort_by_key(|part| Reverse(part.len()));
+    starts.into_iter().find_map(|part| {
+        let mut parts = name_parts(&word[part.len()..])?;
+        parts.push(part);
+        Some(parts)
+    })
+}
+
+/// As [`delimited`], but `unitprice` becomes `_unit_price_`.
+pub(crate) fn name_words(name: &str) -> String {
+    let mut words = String::from("_");
+    for word in delimited(name).split('_').filter(|word| !word.is_empty()) {
+        let is_compound = COMPOUND_BYTES.contains(&word.len()) && word.is_ascii();
+        let parts = is_compound.then(|| name_parts(word)).flatten();
+        for part in parts.unwrap_or_else(|| vec![word]).into_iter().rev() {
+            words.push_str(part);
+            words.push('_');
+        }
+    }
+    words
+}
 
 /// The words of a text in lowercase, each between underscores.
 fn delimited(text: &str) -> String {
@@ -132,14 +189,14 @@ fn delimited(text: &str) -> String {
 }
 
 /// The position of a value in a list, ignoring case, punctuation and WooCommerce's prefix.
-pub(super) fn position_in(list: &str, value: &str) -> Option<usize> {
+pub(crate) fn position_in(list: &str, value: &str) -> Option<usize> {
     let value = delimited(value.strip_prefix("wc-").unwrap_or(value)).replace('_', "");
     let mut words = list.split_whitespace();
     words.position(|word| word.replace('_', "") == value)
 }
 
+/// `name` is a result of [`name_words`].
 fn first_match(list: &str, name: &str) -> Option<usize> {
-    let name = delimited(name);
     let joined = name.replace('_', "");
     list.split_ascii_whitespace().position(|word| {
         if let Some(whole) = word.strip_prefix('=') {
@@ -157,7 +214,8 @@ fn first_match(list: &str, name: &str) -> Option<usize> {
 
 impl Role {
     /// How well the names of one thing suggest the role; 0 is best.
-    pub(super) fn rank(&self, names: &[&str]) -> Option<usize> {
+    pub(crate) fn rank(&self, names: &[&str]) -> Option<usize> {
+        let names = Vec::from_iter(names.iter().copied().map(name_words));
         if names.iter().any(|name| first_match(self.1, name).is_some()) {
             return None;
         }
@@ -165,7 +223,7 @@ impl Role {
         ranks.min()
     }
 
-    pub(super) fn fits_table(&self, table: &TableSchema) -> bool {
+    pub(crate) fn fits_table(&self, table: &TableSchema) -> bool {
         let mut names = vec![table.name.as_str()];
         names.extend(table.labels.display.values().map(String::as_str));
         self.rank(&names).is_some()
@@ -180,12 +238,12 @@ impl Role {
         self.rank(&names)
     }
 
-    pub(super) fn fits(&self, table: &TableSchema, column: &Name) -> bool {
+    pub(crate) fn fits(&self, table: &TableSchema, column: &Name) -> bool {
         self.column_rank(table, column).is_some()
     }
 
     /// The columns of a suitable type that may have the role, the most likely first.
-    pub(super) fn columns<'t>(
+    pub(crate) fn columns<'t>(
         &self,
         table: &'t TableSchema,
         suits: fn(ColumnType) -> bool,
@@ -199,26 +257,26 @@ impl Role {
 }
 
 /// The stored columns, except identifiers and Tagma's own.
-pub(super) fn data_columns(table: &TableSchema) -> impl Iterator<Item = &Column> {
+pub(crate) fn data_columns(table: &TableSchema) -> impl Iterator<Item = &Column> {
     table.columns.iter().filter(move |column| {
         let mut identifiers = table.identifiers.iter();
         !column.name.as_str().starts_with('_') && !identifiers.any(|(_, one)| *one == column.name)
     })
 }
 
-pub(super) fn is_number(found: ColumnType) -> bool {
+pub(crate) fn is_number(found: ColumnType) -> bool {
     use ColumnType::{Decimal, Float, Int};
     matches!(found, Int | Float | Decimal { .. })
 }
 
-pub(super) fn is_text(found: ColumnType) -> bool {
+pub(crate) fn is_text(found: ColumnType) -> bool {
     found == ColumnType::Text
 }
 
-pub(super) fn is_code(found: ColumnType) -> bool {
+pub(crate) fn is_code(found: ColumnType) -> bool {
     matches!(found, ColumnType::Text | ColumnType::Int)
 }
 
-pub(super) fn is_time(found: ColumnType) -> bool {
+pub(crate) fn is_time(found: ColumnType) -> bool {
     matches!(found, ColumnType::Date | ColumnType::Timestamp)
 }

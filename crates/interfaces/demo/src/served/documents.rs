@@ -7,7 +7,7 @@ use tagma_proto::pb::catalog::v1::{
     ApplyRequest, Document, DocumentEdit, GetDocumentsRequest, SourceFile,
 };
 
-use crate::install::{DEFINITIONS, apply};
+use crate::install::{DEFINITIONS, apply, with_refresh_on_load};
 
 const NAMES: &str = include_str!("../../templates/clinic/names.yaml");
 const NEGLECTED_TAGS: &str = include_str!("../../served/neglected_tags.yaml");
@@ -91,12 +91,11 @@ pub(super) fn live_tag_files() -> Vec<SourceFile> {
     files
 }
 
-/// The tags with `refresh: on_load` or `live: true`. The example's files lack those keys, because
-/// the leader would repeat each run with a past `as_of` for the current day.
+/// The tags with `refresh: on_load` or `live: true`.
 pub(super) fn refreshing_tag_files() -> Vec<SourceFile> {
     let mut files = tag_files();
     for file in &mut files {
-        file.text = file.text.replace("\nkind: ", "\nrefresh: on_load\nkind: ");
+        file.text = with_refresh_on_load(&file.text);
         for tag in LIVE_TAGS {
             let refreshing = format!("tag: {tag}\nrefresh: on_load");
             let live = format!("tag: {tag}\nlive: true");

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     FileFormat, Settings, campaigns, generate,
-    install::{DEFINITIONS, REFERENCE_TABLES, files_in},
+    install::{DEFINITIONS, REFERENCE_TABLES, files_in, with_refresh_on_load},
     source::Source,
 };
 
@@ -67,7 +67,12 @@ impl ProjectTemplate {
         };
         let files = files.into_iter().map(|(name, text)| SourceFile {
             name: format!("definitions/{name}"),
-            text: text.to_owned(),
+            // These are the files that the clinic shares with the demo.
+            text: if name.starts_with("tags/") || name == "names.yaml" {
+                with_refresh_on_load(text)
+            } else {
+                text.to_owned()
+            },
         });
         files.collect()
     }
@@ -148,4 +153,26 @@ fn one_file_per_table(root: &Path) -> io::Result<Vec<SampleTable>> {
         samples.push(SampleTable { table, csv });
     }
     Ok(samples)
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::document::{Document, parse_documents};
+
+    use super::*;
+
+    #[test]
+    fn no_tag_of_a_template_waits_for_a_run_by_hand() {
+        for template in ProjectTemplate::ALL {
+            let files = template.definitions();
+            let texts = Vec::from_iter(files.iter().map(|file| file.text.as_str()));
+            for document in parse_documents(&texts.join("\n---\n"), "all.yaml").expect("valid") {
+                if let Document::Tag(tag) = document {
+                    let is_updated = tag.refreshes_on_load() || tag.live || tag.schedule.is_some();
+                    let is_computed = tag.manual().is_none();
+                    assert!(is_updated || !is_computed, "{template:?}: {}", tag.name);
+                }
+            }
+        }
+    }
 }

@@ -239,6 +239,8 @@ mod tests {
             tag_kinds: vec!["set".to_owned()],
             log_index: u64::MAX,
             as_of_unix_us: -1,
+            warnings: vec!["tag `city` is out of date".to_owned()],
+            warning_details: vec![Default::default()],
         }
     }
 

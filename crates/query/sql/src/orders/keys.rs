@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, Int64Array, RecordBatch, StringArray};
+use arrow::array::{
+    Array, ArrayRef, AsArray, Decimal128Array, Int64Array, RecordBatch, StringArray,
+};
 use arrow::buffer::{BooleanBuffer, ScalarBuffer};
 use arrow::compute::kernels::zip::zip;
 use arrow::compute::{cast, is_null};
@@ -89,7 +91,7 @@ impl KeyColumns {
         names.chain(self.time.clone()).collect()
     }
 
-    /// `batch` with the negated `_seq` in place of each NULL in an integer or string key column.
+    /// `batch` with a negative number in place of each NULL in a numeric or string key column.
     /// Such a row is an order of its own, and its lines need a key to be one occurrence.
     pub(super) fn without_nulls(&self, batch: &RecordBatch) -> Result<RecordBatch> {
         let fields = batch.schema_ref().fields();
@@ -99,10 +101,8 @@ impl KeyColumns {
             let is_key = self.columns.iter().any(|own| own.name == *field.name());
             if is_key && column.logical_null_count() > 0 {
                 column = plain(&column)?;
-                if matches!(column.data_type(), DataType::Int64 | DataType::Utf8) {
-                    let seqs = numbers(batch, SEQ)?.values().iter();
-                    let negated = Int64Array::from_iter_values(seqs.map(|seq| -seq));
-                    let keys = cast(&negated, column.data_type())?;
+                let seqs = numbers(batch, SEQ)?.values();
+                if let Some(keys) = substitute_keys(seqs, column.data_type())? {
                     column = zip(&is_null(column.as_ref())?, &keys, &column)?;
                 }
             }
@@ -137,6 +137,24 @@ impl KeyColumns {
             keys: KeyValues::new(&columns)?,
             selected,
         })
+    }
+}
+
+/// A negative key for each `_seq`; `None` for a type without such values, such as a date.
+fn substitute_keys(seqs: &[i64], data_type: &DataType) -> Result<Option<ArrayRef>> {
+    match data_type {
+        DataType::Int64 | DataType::Utf8 => {
+            let negated = Int64Array::from_iter_values(seqs.iter().map(|seq| -seq));
+            Ok(Some(cast(&negated, data_type)?))
+        }
+        DataType::Decimal128(digits, _) => {
+            // Keys repeat only when the column's digits are used up.
+            let count = 10_i128.pow(u32::from(*digits)) - 1;
+            let negated = seqs.iter().map(|seq| -1 - i128::from(*seq) % count);
+            let keys = Decimal128Array::from_iter_values(negated);
+            Ok(Some(Arc::new(keys.with_data_type(data_type.clone()))))
+        }
+        _ => Ok(None),
     }
 }
 

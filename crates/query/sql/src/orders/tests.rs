@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, AsArray, Int64Array, RecordBatch, StringArray, new_null_array};
 use arrow::compute::cast;
-use arrow::datatypes::DataType;
+use arrow::datatypes::{DataType, Decimal128Type};
 use datafusion::logical_expr::{col, lit};
 use futures::TryStreamExt;
 use rand::rngs::StdRng;
@@ -475,6 +475,28 @@ fn the_lines_of_an_order_without_a_number_are_one_occurrence() {
         assert_eq!(Vec::from_iter(orders.map(<[_]>::len)), [lines; 2]);
         assert!(keys.iter().all(|key| !key.ends_with("null")), "{keys:?}");
     }
+}
+
+#[test]
+fn the_lines_of_an_order_without_a_decimal_key_are_one_occurrence() {
+    let row = StoredRow::default().with(ONEID, person(1).get());
+    let row = row.with("at", DAY).with("price", 5);
+    let row = row.with("products", r#"[{"price":2},{"price":3}]"#);
+    let mut shop = Shop::new();
+    shop.store("flat", vec![row; 2], 1);
+    // `total` is the table's decimal column that these rows lack.
+    let at = shop.derived(
+        "table: flat, occurrence: total, total: price, lines: {table: elements, amount: price}",
+    );
+    let (batches, _) = shop.scan(read(&at, &[ONEID, "total"], WINDOWS));
+    let mut keys: Vec<Option<i128>> = Vec::new();
+    for batch in &batches {
+        let column = plain(batch.column(1)).unwrap();
+        keys.extend(column.as_primitive::<Decimal128Type>());
+    }
+    keys.sort_unstable();
+    let orders = keys.chunk_by(|left, right| left.is_some() && left == right);
+    assert_eq!(Vec::from_iter(orders.map(<[_]>::len)), [2, 2]);
 }
 
 #[test]

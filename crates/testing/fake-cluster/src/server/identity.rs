@@ -21,6 +21,13 @@ impl identity::identity_service_server::IdentityService for Fake {
         Err(Status::unimplemented("not scripted"))
     }
 
+    async fn list_shared(
+        &self,
+        _: Request<identity::ListSharedRequest>,
+    ) -> Result<Response<identity::ListSharedResponse>, Status> {
+        Err(Status::unimplemented("not scripted"))
+    }
+
     async fn resolve(
         &self,
         _: Request<identity::ResolveRequest>,

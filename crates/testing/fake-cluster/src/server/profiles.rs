@@ -69,6 +69,8 @@ fn person() -> profile::ProfileResponse {
         template: None,
         problems: Vec::new(),
         problem_details: Vec::new(),
+        warnings: Vec::new(),
+        warning_details: Vec::new(),
         log_index: 42,
         as_of_unix_us: AS_OF,
     }

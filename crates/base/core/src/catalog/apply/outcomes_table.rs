@@ -85,6 +85,7 @@ impl Catalog {
             parent: None,
             guests: None,
             derivation: None,
+            next_file: None,
         }
     }
 

@@ -206,6 +206,7 @@ fn tables_of_tagmas_own_cannot_be_declared() {
             parent: None,
             guests: None,
             derivation: None,
+            next_file: None,
         };
         let documents = ApplyDocuments {
             chain: 1,

@@ -105,6 +105,7 @@ impl TagDefinition {
             parent: None,
             guests: None,
             derivation: None,
+            next_file: None,
         })
     }
 }

@@ -8,4 +8,5 @@ mod deletions;
 mod detection;
 mod formats;
 mod mapping;
+mod next_file;
 mod several_files;

@@ -103,3 +103,14 @@ async fn an_interruption_at_the_end_of_a_file_sends_nothing_of_the_next_one() {
         assert_eq!(bench.rows(file).len(), ROWS);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_of_a_delta_table_stops_the_load_before_other_files_are_sent() {
+    let bench = Bench::new().await;
+    let plain = bench.file("a.csv", "id,n\np1,1\n");
+    bench.file("delta/_delta_log/00000000000000000000.json", "{}");
+    let part = bench.file("delta/part-0.parquet", "PAR1");
+    let expected = "delta` is a Delta Lake table";
+    bench.refused(&[&plain, &part], expected).await;
+    assert!(bench.loads().is_empty());
+}

@@ -6,8 +6,10 @@
 //! | The rows after the position, in pages | `run`, `page` |
 //! | If it is due, the comparison of all rows | `compare`, `deletions` |
 //!
-//! The first and the last step write only what `difference` finds.
+//! The first and the last step write only what `difference` finds. Each result first passes the
+//! check in `columns`.
 
+mod columns;
 mod compare;
 mod decide;
 mod deletions;
@@ -19,9 +21,11 @@ mod position;
 mod reread;
 mod row_set;
 mod run;
+mod sample;
 mod settings;
 mod writer;
 
 pub use self::compare::is_unusual_deletion;
 pub(super) use self::reread::SeenRows;
+pub use self::sample::sample_database;
 pub(super) use self::settings::DatabaseSource;

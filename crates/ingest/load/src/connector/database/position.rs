@@ -36,6 +36,9 @@ pub(super) struct Position {
     /// When the wait for the first default comparison began, in microseconds since the Unix epoch.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) first_run: Option<i64>,
+    /// Short digests of the table's columns that the query lacks. `None`: unknown, or too many.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) lacks: Option<String>,
 }
 
 /// The differences that the last complete comparison has left.
@@ -182,6 +185,7 @@ mod tests {
     use tagma_core::limits::POSITION_BYTES_MAX;
 
     use super::*;
+    use crate::connector::database::columns::{DIGEST_DIGITS, LACKED_MAX};
 
     #[test]
     fn a_released_position_is_read_and_a_full_one_fits() {
@@ -198,6 +202,7 @@ mod tests {
             has_unmatched: true,
             is_comparing: true,
             first_run: Some(i64::MAX),
+            lacks: Some("0".repeat(LACKED_MAX * DIGEST_DIGITS)),
             comparison: Some(Comparison {
                 is_unrequested: false,
                 started: i64::MAX,

@@ -88,6 +88,7 @@ impl DatabaseRun<'_> {
         let fetched = self.fetch(selection).await?;
         self.allows_overlap = !is_events || fetched.stores_cursor;
         self.warn(&fetched)?;
+        self.record_columns(&fetched.names).await?;
         let earlier = earlier.take().filter(|own| own.names == fetched.names);
         let earlier = earlier.or_else(|| self.writer.is_new().then(SeenRows::default));
         let seen = SeenRows {

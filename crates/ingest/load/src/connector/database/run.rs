@@ -252,6 +252,7 @@ impl<'a> DatabaseRun<'a> {
             has_rows,
             survey,
         } = fetched?;
+        self.check_columns(&names, &types).await?;
         let (excluded, unknown) = self.skipped_columns(&names);
         let mut options = LoadOptions::new(self.table.name.clone());
         options.exclude = [excluded, unknown.clone()].concat();
@@ -275,7 +276,7 @@ impl<'a> DatabaseRun<'a> {
     }
 
     /// The columns that `exclude` names, and the others that the table neither has nor adds.
-    fn skipped_columns(&self, names: &[String]) -> (Vec<String>, Vec<String>) {
+    pub(super) fn skipped_columns(&self, names: &[String]) -> (Vec<String>, Vec<String>) {
         let (known, mut excluded, mut unknown) = (column_types(self.table), vec![], vec![]);
         for (number, header) in (1..).zip(names) {
             let name = column_name(header);

@@ -66,6 +66,14 @@ impl DatabaseSource {
         self.timeout()?;
         self.overlap()?;
         self.comparisons(Zone::UTC)?;
+        self.connection_secrets(environment)
+    }
+
+    /// Checks the URL and its hosts, and reads the secrets.
+    pub(super) fn connection_secrets(
+        &self,
+        environment: &dyn ConnectorEnvironment,
+    ) -> Result<Secrets, Failure> {
         let address = Address::isolated(&self.url, &Secrets::default());
         let address = address.map_err(|error| invalid_setting("url", error))?;
         if address.has_url_password() {

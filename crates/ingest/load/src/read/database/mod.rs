@@ -4,11 +4,13 @@
 //! because the text identifies the load. Every query runs in a read-only transaction.
 
 mod address;
+pub(crate) mod catalog;
 mod export;
 mod mysql;
 mod postgres;
 mod query;
 mod settings;
+mod table_name;
 mod trust;
 
 pub(crate) use self::address::{Address, as_database};

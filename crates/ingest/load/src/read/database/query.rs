@@ -9,6 +9,8 @@ use sqlparser::{
 };
 use tagma_client::Failure;
 
+use super::table_name::TableName;
+
 /// Characters of a query in the name of its load.
 const SHOWN: usize = 60;
 
@@ -20,7 +22,10 @@ const DIGITS: usize = 8;
 pub(crate) struct Query {
     /// One `SELECT`, or what stands for one.
     pub(super) text: String,
-    is_table: bool,
+    /// What `text` selects everything from; `None` for a statement.
+    from: Option<String>,
+    /// The table that `from` names, which each driver quotes in its own way.
+    pub(super) table: Option<TableName>,
     pub(super) cursor: Option<Cursor>,
     /// What it is called beside its database.
     pub(crate) name: String,
@@ -107,13 +112,15 @@ pub(super) fn not_a_select() -> Failure {
 }
 
 impl Query {
-    /// Reads `--query`: one word is a table.
+    /// Reads `--query`: a name or a single word is a table.
     pub(crate) fn parse(written: &str) -> Self {
         let written = written.trim().trim_end_matches(';').trim_end();
-        if !written.contains(char::is_whitespace) {
+        let table = TableName::parse(written);
+        if table.is_some() || !written.contains(char::is_whitespace) {
             return Self {
                 text: format!("SELECT * FROM {written}"),
-                is_table: true,
+                from: Some(written.to_owned()),
+                table,
                 cursor: None,
                 name: written.to_owned(),
             };
@@ -123,7 +130,8 @@ impl Query {
         let digest = blake3::hash(written.as_bytes()).to_hex();
         Self {
             text: written.to_owned(),
-            is_table: false,
+            from: None,
+            table: None,
             cursor: None,
             name: format!("{start} [{}]", &digest[..DIGITS]),
         }
@@ -136,12 +144,21 @@ impl Query {
         }
     }
 
+    /// The same query, with its table written as `quoted`.
+    pub(super) fn with_quoted_table(&self, quoted: String) -> Self {
+        Self {
+            text: format!("SELECT * FROM {quoted}"),
+            from: Some(quoted),
+            ..self.clone()
+        }
+    }
+
     /// The query in a `FROM` clause.
     pub(super) fn relation(&self) -> String {
-        if self.is_table {
-            return self.name.clone();
+        match &self.from {
+            Some(from) => from.clone(),
+            None => format!("(\n{}\n)", self.text),
         }
-        format!("(\n{}\n)", self.text)
     }
 
     /// Whether the query has the keyword `clause` outside all parentheses.
@@ -176,6 +193,17 @@ mod tests {
     use sqlparser::dialect::{MySqlDialect, PostgreSqlDialect};
 
     use super::*;
+
+    #[test]
+    fn a_quoted_table_keeps_the_name_of_its_load_and_has_no_clause() {
+        let query = Query::parse("order").with_quoted_table("`order`".to_owned());
+        assert_eq!(query.text, "SELECT * FROM `order`");
+        assert_eq!(query.relation(), "`order`");
+        assert_eq!(query.name, "order");
+        assert!(!query.has_clause(Keyword::ORDER, &MySqlDialect {}));
+        assert!(Query::parse("`Order Details`").table.is_some());
+        assert_eq!(Query::parse("recent(7)").text, "SELECT * FROM recent(7)");
+    }
 
     #[test]
     fn a_word_is_a_table_and_an_order_is_seen() {

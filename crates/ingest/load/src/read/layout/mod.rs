@@ -4,6 +4,7 @@
 //! row is the header and all other rows are data.
 
 mod cell;
+mod descriptions;
 mod footer;
 mod header;
 mod table;
@@ -11,6 +12,7 @@ mod table;
 mod tests;
 mod units;
 
+pub(crate) use self::descriptions::is_description_row;
 pub(crate) use self::footer::{footer_rows, is_total_label};
 pub(crate) use self::header::{Layout, detect};
 pub(crate) use self::table::is_table;

@@ -64,7 +64,7 @@ fn profiler_with(patterns: Vec<(Name, String)>) -> FileProfiler {
     });
     let plan = FilePlan {
         columns: columns.into(),
-        excluded: Default::default(),
+        ..FilePlan::default()
     };
     let stored = COLUMNS[1..].iter().map(|(text, column_type)| Column {
         name: name(text),
@@ -95,6 +95,7 @@ fn profiler_with(patterns: Vec<(Name, String)>) -> FileProfiler {
         parent: None,
         guests: None,
         derivation: None,
+        next_file: None,
     };
     FileProfiler::new(&plan, &table)
 }

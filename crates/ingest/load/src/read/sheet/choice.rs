@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use calamine::{Reader, SheetType, SheetVisible};
+use calamine::{DataRef, Reader, Sheet, SheetType, SheetVisible};
 use tagma_core::{Message, message};
 
 use super::{
@@ -19,6 +19,38 @@ use crate::{
 /// Non-blank rows that are examined.
 const SAMPLE_ROWS: usize = 100;
 const SAMPLE_BYTES_MAX: usize = 8 << 20;
+
+/// A workbook of any format.
+pub(super) trait Sheets {
+    fn list(&self) -> Vec<Sheet>;
+
+    /// Errors are ignored here: the conversion reports those of the sheet that is chosen.
+    fn sample(&mut self, name: &str) -> Sample;
+}
+
+impl Sheets for Book<'_> {
+    fn list(&self) -> Vec<Sheet> {
+        self.sheets_metadata().to_vec()
+    }
+
+    fn sample(&mut self, name: &str) -> Sample {
+        let mut sample = Sample::default();
+        let Ok(mut cells) = self.worksheet_cells_reader(name) else {
+            return sample;
+        };
+        loop {
+            let cell = match cells.next_cell() {
+                Ok(Some(cell)) => cell,
+                Err(calamine::XlsxError::CellError(_)) => continue,
+                Ok(None) | Err(_) => break,
+            };
+            if !sample.add(cell.get_position(), cell.get_value()) {
+                break;
+            }
+        }
+        sample.aligned()
+    }
+}
 
 /// The sheet that was read.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -67,11 +99,11 @@ impl Chosen {
 /// The sheet `wanted`, or else the first visible sheet. If it `detects`, a sheet with a table is
 /// preferred, and then one with rows.
 pub(super) fn choose(
-    book: &mut Book<'_>,
+    book: &mut impl Sheets,
     wanted: Option<&str>,
     detects: bool,
 ) -> Result<Chosen, Message> {
-    let mut sheets = book.sheets_metadata().to_vec();
+    let mut sheets = book.list();
     sheets.retain(|sheet| sheet.typ == SheetType::WorkSheet);
     let mut names: Vec<String> = sheets.iter().map(|sheet| sheet.name.clone()).collect();
     if let Some(wanted) = wanted {
@@ -93,7 +125,7 @@ pub(super) fn choose(
     sheets.retain(|sheet| sheet.visible == SheetVisible::Visible);
     let mut best = (0, sheets.first().map(|sheet| &sheet.name).or(names.first()));
     for sheet in sheets.iter().filter(|_| detects && sheets.len() > 1) {
-        let rows = Sample::read(book, &sheet.name).rows;
+        let rows = book.sample(&sheet.name).rows;
         if layout::is_table(&sheet.name, &rows) {
             best.1 = Some(&sheet.name);
             break;
@@ -118,7 +150,7 @@ pub(super) fn choose(
 
 /// Finds the header of the chosen sheet, unless the options say where it is.
 pub(super) fn find_table(
-    book: &mut Book<'_>,
+    book: &mut impl Sheets,
     chosen: &mut Chosen,
     options: &TextOptions,
 ) -> Layout {
@@ -130,7 +162,7 @@ pub(super) fn find_table(
     if !options.detects || !options.has_heading || options.skip_rows > 0 {
         return table;
     }
-    let sample = Sample::read(book, &chosen.name);
+    let sample = book.sample(&chosen.name);
     let found = layout::detect(&sample.rows);
     let data = found.skip + found.header_rows;
     let Some(last) = sample.numbers.get(data - 1) else {
@@ -171,52 +203,41 @@ pub(super) fn find_table(
 
 /// The first non-blank rows of a sheet, all of one length.
 #[derive(Default)]
-struct Sample {
+pub(super) struct Sample {
     rows: Vec<Vec<String>>,
     /// The number of each row in the sheet, from 0.
     numbers: Vec<u32>,
     /// The column of the sheet at which the rows start.
     first_column: usize,
+    /// Of the text of all cells.
+    bytes: usize,
 }
 
 impl Sample {
-    /// Errors are ignored here: the conversion reports those of the sheet that is chosen.
-    fn read(book: &mut Book<'_>, name: &str) -> Self {
-        let mut sample = Self::default();
-        let Ok(mut cells) = book.worksheet_cells_reader(name) else {
-            return sample;
-        };
-        let mut bytes = 0;
-        loop {
-            let cell = match cells.next_cell() {
-                Ok(Some(cell)) => cell,
-                Err(calamine::XlsxError::CellError(_)) => continue,
-                Ok(None) | Err(_) => break,
-            };
-            let (row, column) = cell.get_position();
-            let text = value::text(cell.get_value()).unwrap_or_default();
-            if text.trim().is_empty() || column as usize >= COLUMNS_MAX {
-                continue;
-            }
-            bytes += text.len();
-            let is_new = sample.numbers.last() != Some(&row);
-            if bytes > SAMPLE_BYTES_MAX || (is_new && sample.rows.len() == SAMPLE_ROWS) {
-                break;
-            }
-            if is_new {
-                sample.numbers.push(row);
-                sample.rows.push(Vec::new());
-            }
-            if let Some(cells) = sample.rows.last_mut() {
-                cells.resize(cells.len().max(column as usize + 1), String::new());
-                cells[column as usize] = text.into_owned();
-            }
+    /// Adds a cell; they come row by row. Returns whether the sample needs more.
+    pub(super) fn add(&mut self, (row, column): (u32, u32), cell: &DataRef<'_>) -> bool {
+        let text = value::text(cell).unwrap_or_default();
+        if text.trim().is_empty() || column as usize >= COLUMNS_MAX {
+            return true;
         }
-        sample.align();
-        sample
+        self.bytes += text.len();
+        let is_new = self.numbers.last() != Some(&row);
+        if self.bytes > SAMPLE_BYTES_MAX || (is_new && self.rows.len() == SAMPLE_ROWS) {
+            return false;
+        }
+        if is_new {
+            self.numbers.push(row);
+            self.rows.push(Vec::new());
+        }
+        if let Some(cells) = self.rows.last_mut() {
+            cells.resize(cells.len().max(column as usize + 1), String::new());
+            cells[column as usize] = text.into_owned();
+        }
+        true
     }
 
-    fn align(&mut self) {
+    /// The sample without the empty columns at its left, and with rows of one length.
+    pub(super) fn aligned(mut self) -> Self {
         let start = |row: &Vec<String>| row.iter().position(|cell| !cell.is_empty());
         self.first_column = self.rows.iter().filter_map(start).min().unwrap_or(0);
         let width = self.rows.iter().map(Vec::len).max().unwrap_or(0);
@@ -224,5 +245,6 @@ impl Sample {
             row.resize(width, String::new());
             row.drain(..self.first_column);
         }
+        self
     }
 }

@@ -44,7 +44,7 @@ pub(super) const ROW_BYTES_MAX: usize = 64 * 1024 * 1024;
 const TEXT_BYTES_MAX: u64 = 4 * 1024 * 1024 * 1024;
 
 /// What to do about a workbook that takes too much.
-const ADVICE: &str = "save the sheet as CSV";
+pub(super) const ADVICE: &str = "save the sheet as CSV";
 
 /// Why a file is no workbook that can be read, as the end of a sentence.
 ///

@@ -5,11 +5,16 @@
 //! identified by the digest of that text, so a correction that changes it must keep the earlier
 //! conversion available, as [`convert`] does.
 
+mod binary;
 mod choice;
+mod compound;
 mod convert;
 #[cfg(test)]
 mod format_tests;
+mod grid;
+mod html;
 mod limits;
+mod markup;
 mod merged;
 mod number_format;
 mod package;
@@ -18,6 +23,8 @@ mod rows;
 mod tests;
 mod value;
 mod workbook;
+#[cfg(test)]
+mod xls_tests;
 
 pub(crate) use self::choice::Chosen;
 pub(crate) use self::merged::MergedRange;

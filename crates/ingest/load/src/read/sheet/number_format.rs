@@ -1,4 +1,6 @@
-//! Number formats that change what a cell means and that calamine does not recognize.
+//! Number formats that change what a cell means.
+//!
+//! In an `.xlsx` file calamine recognizes a [`TimeFormat`], but no [`NumberFormat`].
 
 /// How a number is shown.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,9 +67,65 @@ impl NumberFormat {
     }
 }
 
+/// A format that shows a number of days as a time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum TimeFormat {
+    /// A date, a time of day, or both.
+    Date,
+    /// Elapsed time, such as `[h]:mm`.
+    Duration,
+}
+
+impl TimeFormat {
+    /// The built-in format `id`, among those of all locales.
+    pub(super) fn built_in(id: u16) -> Option<Self> {
+        match id {
+            14..=22 | 45 | 47 => Some(Self::Date),
+            46 => Some(Self::Duration),
+            _ => None,
+        }
+    }
+
+    /// The format that a workbook defines with `code`.
+    pub(super) fn custom(code: &str) -> Option<Self> {
+        let mut chars = code.chars().map(|c| c.to_ascii_lowercase());
+        while let Some(c) = chars.next() {
+            match c {
+                ';' => break,
+                'y' | 'm' | 'd' | 'h' | 's' => return Some(Self::Date),
+                '"' => {
+                    chars.find(|c| *c == '"');
+                }
+                '\\' | '_' | '*' => {
+                    chars.next();
+                }
+                '[' => {
+                    let inside: String = chars.by_ref().take_while(|c| *c != ']').collect();
+                    if matches!(inside.as_str(), "h" | "hh" | "m" | "mm" | "s" | "ss") {
+                        return Some(Self::Duration);
+                    }
+                }
+                _ => {}
+            }
+        }
+        None
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_unquoted_letters_make_a_time() {
+        for code in ["yyyy\"年\"m\"月\"", "[$-409]D-MMM-YY", "h:mm"] {
+            assert_eq!(TimeFormat::custom(code), Some(TimeFormat::Date), "{code}");
+        }
+        assert_eq!(TimeFormat::custom("[h]:mm"), Some(TimeFormat::Duration));
+        for code in ["General", "0\" days\"", "[Red]0.00", "0\\m", "0.00E+00"] {
+            assert_eq!(TimeFormat::custom(code), None, "{code}");
+        }
+    }
 
     #[test]
     fn codes_are_padded_and_quantities_are_not() {

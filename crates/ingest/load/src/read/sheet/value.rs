@@ -60,6 +60,15 @@ pub(super) fn date(days: f64, is_1904: bool) -> String {
     ))
 }
 
+/// The text of a length of time.
+pub(super) fn duration(days: f64) -> String {
+    moment(&ExcelDateTime::new(
+        days,
+        ExcelDateTimeType::TimeDelta,
+        false,
+    ))
+}
+
 /// Whether a stored number is written as an integer.
 pub(super) fn is_integer(stored: &str) -> bool {
     let digits = stored.strip_prefix('-').unwrap_or(stored);

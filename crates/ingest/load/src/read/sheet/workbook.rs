@@ -10,15 +10,19 @@ use calamine::{Reader, Xlsx};
 use memchr::memmem;
 
 use super::{
+    binary,
     choice::{Chosen, choose, find_table},
     convert::{ConvertError, Corrections, convert},
-    limits::{Limited, check},
+    grid::Grid,
+    html,
+    limits::{ADVICE, Limited, check},
     package::SharedFile,
     rows::Layout,
 };
 use crate::{
-    LoadError, ReadLimits, TextOptions,
-    error::{OLD_WORKBOOK, PROTECTED_WORKBOOK},
+    LoadError, TextOptions,
+    error::PROTECTED_WORKBOOK,
+    read::source::{START_BYTES, is_html},
 };
 
 /// Writes a sheet of the workbook `path`, whose bytes are in `content`, as text that starts with
@@ -47,10 +51,21 @@ fn write(
     output: impl Write,
 ) -> Result<Chosen, ConvertError> {
     let (limits, output) = (&options.limits, Limited::new(output, &options.limits));
-    require_workbook(content, limits).map_err(|reason| ConvertError::Workbook(reason.into()))?;
+    let rejected = |reason: String| ConvertError::Workbook(reason.into());
+    let file_bytes = content.metadata().map_or(0, |metadata| metadata.len());
+    if let Some(mut grid) = read_grid(content, file_bytes, options).map_err(rejected)? {
+        let mut chosen =
+            choose(&mut grid, sheet, options.detects).map_err(ConvertError::Workbook)?;
+        chosen.file_bytes = file_bytes;
+        let layout = find_table(&mut grid, &mut chosen, options);
+        chosen.cells = grid.convert(&chosen.name, layout, output)?;
+        return Ok(chosen);
+    }
+    // Before anything of it is in memory.
+    check(content, limits).map_err(rejected)?;
     let mut book = Xlsx::new(limits.stoppable(SharedFile::buffered(content)))?;
     let mut chosen = choose(&mut book, sheet, options.detects).map_err(ConvertError::Workbook)?;
-    chosen.file_bytes = content.metadata().map_or(0, |metadata| metadata.len());
+    chosen.file_bytes = file_bytes;
     let layout = find_table(&mut book, &mut chosen, options);
     let (name, all) = (&chosen.name, Corrections::Digits);
     let converted = convert(&mut book, content, name, layout.clone(), all, output)?;
@@ -85,39 +100,44 @@ fn write(
 /// First bytes of what is no ZIP archive: an old workbook, or one with a password.
 const COMPOUND: &[u8] = b"\xd0\xcf\x11\xe0";
 
-/// Of such a file, looked at in one go.
-const WINDOW_BYTES: u64 = 1 << 18;
-
 /// What such a file calls the workbook that has a password.
 const LOCKED: &str = "EncryptedPackage";
 
-/// Rejects a file that is not a workbook or that exceeds the limits.
-fn require_workbook(mut content: &File, limits: &ReadLimits) -> Result<(), String> {
+/// Maximum size of a file that is read into memory as a whole.
+const GRID_FILE_BYTES_MAX: u64 = 256 << 20;
+
+/// The cells of a binary workbook or an HTML page; `None` for any other file.
+fn read_grid(
+    content: &File,
+    file_bytes: u64,
+    options: &TextOptions,
+) -> Result<Option<Grid>, String> {
     let unreadable = |error: io::Error| format!("cannot be read: {error}");
-    let mut start = Vec::new();
-    let mut first = Read::by_ref(&mut content).take(COMPOUND.len() as u64);
-    first.read_to_end(&mut start).map_err(unreadable)?;
-    if start == COMPOUND {
-        // Its sectors may follow each other in a circle, which calamine would hold for ever.
-        return Err(match is_locked(content).map_err(unreadable)? {
-            true => PROTECTED_WORKBOOK.to_owned(),
-            false => OLD_WORKBOOK.to_owned(),
-        });
+    let mut bytes = Vec::new();
+    let mut start = SharedFile::buffered(content).take(START_BYTES);
+    start.read_to_end(&mut bytes).map_err(unreadable)?;
+    let is_compound = bytes.starts_with(COMPOUND);
+    if !is_compound && !is_html(&bytes) {
+        return Ok(None);
     }
-    // Before anything of it is in memory.
-    check(content, limits)
+    if file_bytes > GRID_FILE_BYTES_MAX {
+        let limit = GRID_FILE_BYTES_MAX >> 20;
+        return Err(format!(
+            "is larger than {limit} MiB, the limit for .xls: {ADVICE}"
+        ));
+    }
+    let mut rest = start.into_inner().take(GRID_FILE_BYTES_MAX);
+    rest.read_to_end(&mut bytes).map_err(unreadable)?;
+    if !is_compound {
+        return html::read(&bytes, options).map(Some);
+    }
+    if is_locked(&bytes) {
+        return Err(PROTECTED_WORKBOOK.to_owned());
+    }
+    binary::read(&bytes).map(Some)
 }
 
-fn is_locked(mut content: impl Read) -> io::Result<bool> {
+fn is_locked(content: &[u8]) -> bool {
     let name: Vec<u8> = LOCKED.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let mut window = Vec::new();
-    loop {
-        let mut next = Read::by_ref(&mut content).take(WINDOW_BYTES);
-        let read = next.read_to_end(&mut window)?;
-        if read == 0 || memmem::find(&window, &name).is_some() {
-            return Ok(read > 0);
-        }
-        // It may have begun.
-        window.drain(..window.len().saturating_sub(name.len()));
-    }
+    memmem::find(content, &name).is_some()
 }

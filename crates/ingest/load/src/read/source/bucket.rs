@@ -8,7 +8,7 @@ use tagma_client::Failure;
 use tagma_core::ErrorKind;
 use tagma_store::{BucketOptions, BucketUrl, Store};
 
-use super::{format::Format, key_pattern::KeyPattern};
+use super::{format::Format, key_pattern::KeyPattern, lake::LakePrefixes};
 
 /// Objects of one argument.
 pub(crate) struct FoundObjects {
@@ -22,6 +22,7 @@ pub(crate) struct FoundObjects {
     pub(crate) modified: BTreeMap<String, i64>,
     /// Objects of a folder whose names do not say that they hold rows.
     pub(crate) passed_over: usize,
+    lakes: LakePrefixes,
 }
 
 /// The argument, if it means objects of a bucket.
@@ -65,12 +66,13 @@ pub(crate) async fn list_objects(
         objects: Vec::new(),
         modified: BTreeMap::new(),
         passed_over: 0,
+        lakes: LakePrefixes::new(&rest[..first_wild(rest).unwrap_or(rest.len())]),
     };
     let is_folder = rest.is_empty() || argument.ends_with('/');
     match first_wild(rest) {
         Some(at) => {
             let folder = rest[..at].rsplit_once('/').map_or("", |(folder, _)| folder);
-            let listed = found.store.list_dated(folder).await.map_err(refused)?;
+            let listed = found.list(folder).await.map_err(refused)?;
             let pattern = KeyPattern::new(rest)
                 .map_err(|error| Failure::Usage(format!("`{argument}`: {error}")))?;
             let fits = |key: &str| pattern.matches(key);
@@ -109,13 +111,30 @@ fn some(argument: &str, found: FoundObjects) -> Result<FoundObjects, Failure> {
 }
 
 impl FoundObjects {
+    /// Checks that no object belongs to a Delta Lake, Iceberg or Hudi table.
+    ///
+    /// # Errors
+    /// Names the first such table.
+    pub(crate) async fn reject_lake_objects(&self) -> Result<(), Failure> {
+        let checked = self.lakes.reject(&self.store, &self.root, &self.objects);
+        Ok(checked.await?)
+    }
+
+    async fn list(&mut self, folder: &str) -> tagma_store::Result<Vec<(String, u64, i64)>> {
+        let listed = self.store.list_dated(folder).await?;
+        for (key, ..) in &listed {
+            self.lakes.observe(key);
+        }
+        Ok(listed)
+    }
+
     fn take(&mut self, key: String, size: u64, modified: i64) {
         self.modified.insert(key.clone(), modified);
         self.objects.push((key, size));
     }
 
     async fn take_folder(&mut self, folder: &str, is_given: bool) -> tagma_store::Result<()> {
-        let listed = self.store.list_dated(folder).await?;
+        let listed = self.list(folder).await?;
         let below = |key: &str| key[folder.len()..].trim_start_matches('/').to_owned();
         for (key, size, modified) in listed {
             match choose(&below(&key), is_given) {

@@ -18,7 +18,7 @@ use super::{
 use crate::{LoadError, ReadLimits, read::sheet::SheetCells};
 
 /// Of the content, looked at to tell what it is.
-const START_BYTES: u64 = 256;
+pub(crate) const START_BYTES: u64 = 256;
 
 /// A file as it was first seen.
 #[derive(Debug, Clone)]

@@ -95,7 +95,25 @@ impl Compression {
 /// Whether content with these first bytes may be a workbook.
 pub(crate) fn is_workbook(start: &[u8]) -> bool {
     let [(archive, _), (compound, _), ..] = FOREIGN;
-    start.starts_with(archive) || start.starts_with(compound)
+    start.starts_with(archive) || start.starts_with(compound) || is_html(start)
+}
+
+/// Whether content with these first bytes is HTML, in any encoding.
+pub(crate) fn is_html(start: &[u8]) -> bool {
+    const TAGS: &str = "!doctype ?xml html head meta style link script body div form table";
+    // Without the zero bytes of UTF-16.
+    let bytes: Vec<u8> = start.iter().copied().filter(|byte| *byte != 0).collect();
+    let text = String::from_utf8_lossy(&bytes).to_ascii_lowercase();
+    let is_mark = |c: char| matches!(c, '\u{feff}' | char::REPLACEMENT_CHARACTER);
+    let text = text.trim_start_matches(is_mark).trim_start();
+    let Some(tag) = text.strip_prefix('<') else {
+        return false;
+    };
+    let name = tag.split(|c: char| c == '>' || c.is_whitespace()).next();
+    let is_known = tag.starts_with("!--") || TAGS.split(' ').any(|known| name == Some(known));
+    // `<style>,<color>` is a header row.
+    let after = tag.split_once('>').map_or("", |(_, after)| after);
+    is_known && !after.starts_with([',', ';', '|'])
 }
 
 /// Why content with these first bytes cannot be loaded, as the end of a sentence.
@@ -178,6 +196,20 @@ mod tests {
         assert_eq!(Format::by_name(Path::new("README.md")), None);
         assert!(is_tabbed(Path::new("x/a.tsv.gz")) && is_tabbed(Path::new("a.TAB")));
         assert!(!is_tabbed(Path::new("tsv/a.csv")));
+    }
+
+    #[test]
+    fn html_starts_with_one_of_its_tags() {
+        for page in [
+            "<!DOCTYPE html>",
+            "\u{feff}\r\n<TABLE border=1>",
+            "<meta charset=gbk>",
+        ] {
+            assert!(is_html(page.as_bytes()), "{page}");
+        }
+        for text in ["<TICKER>\t<DATE>", "<style>,<color>", "id,<table>", ""] {
+            assert!(!is_html(text.as_bytes()), "{text}");
+        }
     }
 
     #[test]

@@ -13,7 +13,7 @@ use crate::read::{
 
 const SAMPLE_ROWS: usize = 100;
 const SAMPLE_BYTES: usize = 1 << 20;
-/// Of a row of units that is shown.
+/// Of a row of units or descriptions that is shown.
 const UNITS_CHARS_MAX: usize = 80;
 const DELIMITERS: [&str; 5] = [",", ";", "\t", "|", "，"];
 
@@ -61,16 +61,9 @@ impl TextRules {
         let mut data = rows.get(above..).unwrap_or_default();
         if let Some((first, below)) = data.split_first()
             && self.has_heading
-            && layout::is_units_row(first, below)
+            && let Some(decision) = skipped_below_header(first, below)
         {
-            let cells = first.iter().map(|cell| cell.trim());
-            let units: Vec<&str> = cells.filter(|cell| !cell.is_empty()).collect();
-            let units: String = units.join(", ").chars().take(UNITS_CHARS_MAX).collect();
-            self.decisions.push(message!(
-                "skipped_units",
-                "skipped a row of units below the header: `{units}` (--no-detect)",
-                units
-            ));
+            self.decisions.push(decision);
             (self.has_units_row, data) = (true, below);
         }
         let (_, width) = evenness(data);
@@ -88,6 +81,27 @@ impl TextRules {
         }
         self
     }
+}
+
+/// The decision to skip `first`, if it describes the rows `below` it.
+fn skipped_below_header(first: &[String], below: &[Vec<String>]) -> Option<Message> {
+    let cells = first.iter().map(|cell| cell.trim());
+    let cells: Vec<&str> = cells.filter(|cell| !cell.is_empty()).collect();
+    let shown: String = cells.join(", ").chars().take(UNITS_CHARS_MAX).collect();
+    if layout::is_description_row(first, below) {
+        return Some(message!(
+            "skipped_descriptions",
+            "skipped a row of descriptions below the header: `{labels}` (--no-detect)",
+            labels = shown
+        ));
+    }
+    layout::is_units_row(first, below).then(|| {
+        message!(
+            "skipped_units",
+            "skipped a row of units below the header: `{units}` (--no-detect)",
+            units = shown
+        )
+    })
 }
 
 fn describe(layout: &Layout) -> impl Iterator<Item = Message> {

@@ -24,7 +24,7 @@ pub(crate) struct TextRules {
     pub(crate) detects: bool,
     /// The detected rows above the data, unless they are just one header row.
     pub(crate) layout: Option<Layout>,
-    /// Whether a row of units was detected below the header.
+    /// Whether a row of units or descriptions was detected below the header.
     pub(crate) has_units_row: bool,
     /// For each field, the detected mark before its values.
     pub(crate) marks: Vec<Option<char>>,

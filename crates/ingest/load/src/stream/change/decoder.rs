@@ -16,6 +16,7 @@ use super::{
     letter::stored_parts,
     rows::RowEncoder,
     schemaless::ColumnHistory,
+    source_columns::SourceColumns,
     warnings,
 };
 use crate::LETTER_BYTES_MAX;
@@ -52,6 +53,8 @@ pub(crate) struct ChangeDecoder {
     skipped_tables: BTreeSet<String>,
     /// The number of columns in the last new row.
     row_width: usize,
+    /// Present once [`Self::watch_columns`] is called.
+    source_columns: Option<SourceColumns>,
     /// What may make the table differ from the source, until the caller takes it.
     pub(crate) warnings: BTreeSet<String>,
 }
@@ -68,7 +71,43 @@ impl ChangeDecoder {
             histories: BTreeMap::new(),
             skipped_tables: BTreeSet::new(),
             row_width: 0,
+            source_columns: None,
             warnings: BTreeSet::new(),
+        }
+    }
+
+    /// Makes the decoder stop at a change that has lost a column.
+    pub(crate) fn watch_columns(mut self) -> Self {
+        self.source_columns = Some(SourceColumns::new(self.options.allows_missing_columns));
+        self
+    }
+
+    /// Records the source's columns from `messages` that were applied earlier. Returns whether
+    /// those of every source table are certain to be known.
+    pub(crate) fn recall_columns(&mut self, table: &TableSchema, messages: &[Message]) -> bool {
+        let values = messages.iter().filter_map(|one| one.value.as_deref());
+        for value in values {
+            if let Ok(Some(event)) = self.event(value)
+                && matches!(self.is_wanted(table, &event, origin(&event)), Ok(true))
+                && let Ok(Action::Change(changes)) = &event.action
+                && let Some(columns) = &mut self.source_columns
+            {
+                columns.record(origin(&event), changes);
+            }
+        }
+        let columns = self.source_columns.as_ref();
+        self.is_one_table() && columns.is_some_and(|columns| !columns.is_empty())
+    }
+
+    fn is_one_table(&self) -> bool {
+        let tables = self.options.source_tables.as_ref();
+        tables.is_none_or(SourceTables::is_one)
+    }
+
+    fn event<'v>(&self, value: &'v [u8]) -> Result<Option<Event<'v>>, String> {
+        match self.options.envelope {
+            Envelope::Debezium => debezium::parse(object(value)?),
+            Envelope::Canal => canal::parse(object(value)?),
         }
     }
 
@@ -124,15 +163,11 @@ impl ChangeDecoder {
         key: Option<&[u8]>,
         value: &[u8],
     ) -> Result<Vec<Vec<u8>>, Problem> {
-        let event = match self.options.envelope {
-            Envelope::Debezium => debezium::parse(object(value)?)?,
-            Envelope::Canal => canal::parse(object(value)?)?,
-        };
-        let Some(event) = event else {
+        let Some(event) = self.event(value)? else {
             return Ok(Vec::new());
         };
         let name = event.table.join(".");
-        let origin = xxh3_64(format!("{}/{name}", event.server).as_bytes()) as u32;
+        let origin = origin(&event);
         if !self.is_wanted(table, &event, origin)? {
             if self.skipped_tables.len() < NAMES_MAX && self.skipped_tables.insert(name.clone()) {
                 tracing::info!("skipping the changes of source table `{name}`");
@@ -140,7 +175,14 @@ impl ChangeDecoder {
             return Ok(Vec::new());
         }
         match event.action? {
-            Action::Change(changes) => Ok(self.changes(table, key, origin, &changes)?),
+            Action::Change(changes) => {
+                if let Some(columns) = &mut self.source_columns {
+                    let adds_columns = table.add_columns && !self.ignores_unknown;
+                    let checked = columns.check(table, adds_columns, origin, &changes);
+                    checked.map_err(Problem::Fatal)?;
+                }
+                Ok(self.changes(table, key, origin, &changes)?)
+            }
             Action::Truncate if self.options.skips_truncates => {
                 tracing::warn!("source table `{name}` was truncated or dropped; its rows are kept");
                 Ok(Vec::new())
@@ -185,11 +227,7 @@ impl ChangeDecoder {
         changes: &Changes<'_>,
     ) -> Result<Vec<Vec<u8>>, String> {
         self.read_schema(table, changes);
-        let is_one_table = self
-            .options
-            .source_tables
-            .as_ref()
-            .is_none_or(SourceTables::is_one);
+        let is_one_table = self.is_one_table();
         self.warnings.extend(warnings::repeated_snapshot(
             table,
             changes,
@@ -280,6 +318,12 @@ impl ChangeDecoder {
             .map_err(explained)?;
         Ok(rows)
     }
+}
+
+/// Identifies the source table of an event.
+fn origin(event: &Event<'_>) -> u32 {
+    let name = event.table.join(".");
+    xxh3_64(format!("{}/{name}", event.server).as_bytes()) as u32
 }
 
 pub(super) fn object(bytes: &[u8]) -> Result<Object<'_>, String> {

@@ -11,6 +11,7 @@
 //! | a change gets a version | `clock` |
 //! | a change becomes a row, a deletion or both | `rows` |
 //! | large values that an update omits are filled in | `unchanged` |
+//! | a column disappears from the source | `source_columns` |
 //! | signs that the table may differ from its source | `warnings` |
 //! | what an undecodable message leaves | `letter` |
 //! | the messages of one partition | `decoder` |
@@ -25,6 +26,7 @@ mod letter;
 mod options;
 mod rows;
 mod schemaless;
+mod source_columns;
 mod unchanged;
 mod warnings;
 

@@ -104,6 +104,8 @@ pub struct ChangeOptions {
     pub source_tables: Option<SourceTables>,
     /// Whether to continue after a source table was truncated or dropped.
     pub skips_truncates: bool,
+    /// Whether each partition continues past the first change that has lost a column.
+    pub allows_missing_columns: bool,
 }
 
 impl ChangeOptions {

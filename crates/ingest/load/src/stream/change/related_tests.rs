@@ -19,6 +19,7 @@ fn rows(definition: &str, op: &str, before: Value, after: Value) -> Value {
         topic: "prod.shop.items".to_owned(),
         source_tables: None,
         skips_truncates: false,
+        allows_missing_columns: false,
     };
     let source = json!({
         "connector": "postgresql", "name": "prod", "db": "shop", "schema": "public",

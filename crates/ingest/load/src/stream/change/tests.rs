@@ -39,6 +39,7 @@ fn options(envelope: Envelope) -> ChangeOptions {
         topic: "prod.shop.sales".to_owned(),
         source_tables: None,
         skips_truncates: false,
+        allows_missing_columns: false,
     }
 }
 

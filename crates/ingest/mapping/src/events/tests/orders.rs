@@ -8,7 +8,7 @@ use tagma_core::{
 
 use super::{Shop, TableRole, name, scalar, table_role};
 
-fn shop() -> Shop {
+pub(super) fn shop() -> Shop {
     Shop {
         supports_orders: true,
         ..Shop::default()
@@ -17,7 +17,7 @@ fn shop() -> Shop {
 
 impl Shop {
     /// Adds the table `orders`, whose key is `order_id`.
-    fn with_parent(self, csv: &str) -> Self {
+    pub(super) fn with_parent(self, csv: &str) -> Self {
         let mut shop = self.with("orders", csv);
         let table = shop.tables.last_mut().unwrap();
         table.kind = TableKind::Keyed;
@@ -27,7 +27,7 @@ impl Shop {
     }
 
     /// Adds a child of the first table. Its first column is its key.
-    fn with_child(self, table: &str, csv: &str) -> Self {
+    pub(super) fn with_child(self, table: &str, csv: &str) -> Self {
         let mut shop = self.with_kind(table, csv, true);
         let parent = shop.tables[0].clone();
         let child = shop.tables.last_mut().unwrap();
@@ -42,7 +42,7 @@ impl Shop {
     }
 }
 
-fn lines(source: &EventSource) -> &SourceLines {
+pub(super) fn lines(source: &EventSource) -> &SourceLines {
     source.lines.as_deref().unwrap()
 }
 

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/common/v1/event_notice.proto.
  */
 export const file_tagma_common_v1_event_notice: GenFile = /*@__PURE__*/
-  fileDesc("CiJ0YWdtYS9jb21tb24vdjEvZXZlbnRfbm90aWNlLnByb3RvEg90YWdtYS5jb21tb24udjEiqwIKC0V2ZW50Tm90aWNlEg0KBWV2ZW50GAEgASgJEg8KB3ZlcnNpb24YAiABKAQSEQoJY29uZmlybWVkGAMgASgIEjQKDHVuY2xhc3NpZmllZBgEIAMoCzIeLnRhZ21hLmNvbW1vbi52MS5FeGNsdWRlZExpbmVzEjQKDHdpdGhvdXRfdGltZRgFIAMoCzIeLnRhZ21hLmNvbW1vbi52MS5FeGNsdWRlZExpbmVzEhAKCHdhcm5pbmdzGAYgAygJEjQKD3dhcm5pbmdfZGV0YWlscxgHIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEjUKDm9yZGVyX3Byb2JsZW1zGAggAygLMh0udGFnbWEuY29tbW9uLnYxLk9yZGVyUHJvYmxlbSJpCgxPcmRlclByb2JsZW0SDAoEa2luZBgBIAEoCRIOCgZzb3VyY2UYAiABKAkSDQoFb3RoZXIYAyABKAkSDAoEcm93cxgEIAEoBBITCgZhbW91bnQYBSABKAlIAIgBAUIJCgdfYW1vdW50Im0KDUV4Y2x1ZGVkTGluZXMSDgoGc291cmNlGAEgASgJEhMKBnN0YXR1cxgCIAEoCUgAiAEBEgwKBHJvd3MYAyABKAQSEwoGYW1vdW50GAQgASgJSAGIAQFCCQoHX3N0YXR1c0IJCgdfYW1vdW50QkEKE2Rldi50YWdtYS5jb21tb24udjFQAVoodGFnbWEuZGV2L3Byb3RvL3RhZ21hL2NvbW1vbi92MTtjb21tb252MWIGcHJvdG8z", [file_tagma_common_v1_error]);
+  fileDesc("CiJ0YWdtYS9jb21tb24vdjEvZXZlbnRfbm90aWNlLnByb3RvEg90YWdtYS5jb21tb24udjEi4gIKC0V2ZW50Tm90aWNlEg0KBWV2ZW50GAEgASgJEg8KB3ZlcnNpb24YAiABKAQSEQoJY29uZmlybWVkGAMgASgIEjQKDHVuY2xhc3NpZmllZBgEIAMoCzIeLnRhZ21hLmNvbW1vbi52MS5FeGNsdWRlZExpbmVzEjQKDHdpdGhvdXRfdGltZRgFIAMoCzIeLnRhZ21hLmNvbW1vbi52MS5FeGNsdWRlZExpbmVzEhAKCHdhcm5pbmdzGAYgAygJEjQKD3dhcm5pbmdfZGV0YWlscxgHIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEjUKDm9yZGVyX3Byb2JsZW1zGAggAygLMh0udGFnbWEuY29tbW9uLnYxLk9yZGVyUHJvYmxlbRI1Cg50YWJsZV9wcm9ibGVtcxgJIAMoCzIdLnRhZ21hLmNvbW1vbi52MS5UYWJsZVByb2JsZW0iaQoMT3JkZXJQcm9ibGVtEgwKBGtpbmQYASABKAkSDgoGc291cmNlGAIgASgJEg0KBW90aGVyGAMgASgJEgwKBHJvd3MYBCABKAQSEwoGYW1vdW50GAUgASgJSACIAQFCCQoHX2Ftb3VudCJtCg1FeGNsdWRlZExpbmVzEg4KBnNvdXJjZRgBIAEoCRITCgZzdGF0dXMYAiABKAlIAIgBARIMCgRyb3dzGAMgASgEEhMKBmFtb3VudBgEIAEoCUgBiAEBQgkKB19zdGF0dXNCCQoHX2Ftb3VudCKDAQoMVGFibGVQcm9ibGVtEg0KBXRhYmxlGAEgASgJEgoKAmlkGAIgASgJEgwKBGtpbmQYAyABKAkSDAoEbG9hZBgEIAEoBBIPCgdtZXNzYWdlGAUgASgJEisKBmRldGFpbBgGIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljQkEKE2Rldi50YWdtYS5jb21tb24udjFQAVoodGFnbWEuZGV2L3Byb3RvL3RhZ21hL2NvbW1vbi92MTtjb21tb252MWIGcHJvdG8z", [file_tagma_common_v1_error]);
 
 /**
  * Why the figures of a business event may be wrong. It covers all rows within the caller's row
@@ -78,6 +78,13 @@ export type EventNotice = Message<"tagma.common.v1.EventNotice"> & {
    * @generated from field: repeated tagma.common.v1.OrderProblem order_problems = 8;
    */
   orderProblems: OrderProblem[];
+
+  /**
+   * The unsettled problems of the event's tables. Empty: none.
+   *
+   * @generated from field: repeated tagma.common.v1.TableProblem table_problems = 9;
+   */
+  tableProblems: TableProblem[];
 };
 
 /**
@@ -94,8 +101,8 @@ export const EventNoticeSchema: GenMessage<EventNotice> = /*@__PURE__*/
  */
 export type OrderProblem = Message<"tagma.common.v1.OrderProblem"> & {
   /**
-   * `waiting_lines`, `refund_without_order`, `refund_of_uncounted_order`, `mixed_refund_signs` or
-   * `shared_orders`.
+   * `waiting_lines`, `refund_without_order`, `refund_of_uncounted_order`, `mixed_refund_signs`,
+   * `repeated_refunds` or `shared_orders`.
    *
    * @generated from field: string kind = 1;
    */
@@ -178,4 +185,61 @@ export type ExcludedLines = Message<"tagma.common.v1.ExcludedLines"> & {
  */
 export const ExcludedLinesSchema: GenMessage<ExcludedLines> = /*@__PURE__*/
   messageDesc(file_tagma_common_v1_event_notice, 2);
+
+/**
+ * A change of a table's data that may make figures wrong. It is reported until it is settled with
+ * `QualityService.SettleProblem`, or its cause is gone.
+ *
+ * @generated from message tagma.common.v1.TableProblem
+ */
+export type TableProblem = Message<"tagma.common.v1.TableProblem"> & {
+  /**
+   * Name of the table.
+   *
+   * @generated from field: string table = 1;
+   */
+  table: string;
+
+  /**
+   * Identifies the problem among those of the table.
+   *
+   * @generated from field: string id = 2;
+   */
+  id: string;
+
+  /**
+   * `repeated_rows`, `respelled_value`, `total_changed` or `second_project`.
+   *
+   * @generated from field: string kind = 3;
+   */
+  kind: string;
+
+  /**
+   * Producer number of the load that caused it. 0: no single load did.
+   *
+   * @generated from field: uint64 load = 4;
+   */
+  load: bigint;
+
+  /**
+   * Human-readable description, with the remedies.
+   *
+   * @generated from field: string message = 5;
+   */
+  message: string;
+
+  /**
+   * Translatable form of `message`. Always set.
+   *
+   * @generated from field: tagma.common.v1.Diagnostic detail = 6;
+   */
+  detail?: Diagnostic | undefined;
+};
+
+/**
+ * Describes the message tagma.common.v1.TableProblem.
+ * Use `create(TableProblemSchema)` to create a new message.
+ */
+export const TableProblemSchema: GenMessage<TableProblem> = /*@__PURE__*/
+  messageDesc(file_tagma_common_v1_event_notice, 3);
 

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/identity/v1/identity_service.proto.
  */
 export const file_tagma_identity_v1_identity_service: GenFile = /*@__PURE__*/
-  fileDesc("Cih0YWdtYS9pZGVudGl0eS92MS9pZGVudGl0eV9zZXJ2aWNlLnByb3RvEhF0YWdtYS5pZGVudGl0eS52MSJGCg5SZXNvbHZlUmVxdWVzdBIOCgZwZXJzb24YASABKAkSFgoJbG9nX2luZGV4GAIgASgESACIAQFCDAoKX2xvZ19pbmRleCJnCg9SZXNvbHZlUmVzcG9uc2USDQoFb25laWQYASABKAMSMgoLaWRlbnRpZmllcnMYAiADKAsyHS50YWdtYS5pZGVudGl0eS52MS5JZGVudGlmaWVyEhEKCWxvZ19pbmRleBgDIAEoBCJIChFGaW5kUGVvcGxlUmVxdWVzdBINCgV2YWx1ZRgBIAEoCRIWCglsb2dfaW5kZXgYAiABKARIAIgBAUIMCgpfbG9nX2luZGV4IoQBChJGaW5kUGVvcGxlUmVzcG9uc2USLgoGcGVvcGxlGAEgAygLMh4udGFnbWEuaWRlbnRpdHkudjEuRm91bmRQZXJzb24SKwoFdHJpZWQYAiADKAsyHC50YWdtYS5pZGVudGl0eS52MS5UcmllZFR5cGUSEQoJbG9nX2luZGV4GAMgASgEImcKC0ZvdW5kUGVyc29uEg0KBW9uZWlkGAEgASgDEhUKDW1hdGNoZWRfdHlwZXMYAiADKAkSMgoLaWRlbnRpZmllcnMYAyADKAsyHS50YWdtYS5pZGVudGl0eS52MS5JZGVudGlmaWVyIioKCVRyaWVkVHlwZRIMCgR0eXBlGAEgASgJEg8KB291dGNvbWUYAiABKAkiKQoKSWRlbnRpZmllchIMCgR0eXBlGAEgASgJEg0KBXZhbHVlGAIgASgJIkYKDkV4cGxhaW5SZXF1ZXN0Eg4KBnBlcnNvbhgBIAEoCRIWCglsb2dfaW5kZXgYAiABKARIAIgBAUIMCgpfbG9nX2luZGV4IpYBCg9FeHBsYWluUmVzcG9uc2USDQoFb25laWQYASABKAMSNwoLaWRlbnRpZmllcnMYAiADKAsyIi50YWdtYS5pZGVudGl0eS52MS5Lbm93bklkZW50aWZpZXISKAoGbWVyZ2VzGAMgAygLMhgudGFnbWEuaWRlbnRpdHkudjEuTWVyZ2USEQoJbG9nX2luZGV4GAQgASgEIqcBCghFdmlkZW5jZRIOCgZzb3VyY2UYASABKAkSEgoKc291cmNlX3JvdxgCIAEoBBIRCglsb2dfaW5kZXgYAyABKAQSFwoKYXRfdW5peF91cxgEIAEoA0gAiAEBEiIKFWxvYWRfdW5kb25lX2xvZ19pbmRleBgFIAEoBEgBiAEBQg0KC19hdF91bml4X3VzQhgKFl9sb2FkX3VuZG9uZV9sb2dfaW5kZXgicwoPS25vd25JZGVudGlmaWVyEgwKBHR5cGUYASABKAkSDQoFdmFsdWUYAiABKAkSFAoMb3JpZ2luX29uZWlkGAMgASgDEi0KCGV2aWRlbmNlGAQgASgLMhsudGFnbWEuaWRlbnRpdHkudjEuRXZpZGVuY2Ui6AEKBU1lcmdlEhMKC2xvc2VyX29uZWlkGAEgASgDEhYKDnN1cnZpdm9yX29uZWlkGAIgASgDEgwKBHR5cGUYAyABKAkSDQoFdmFsdWUYBCABKAkSLQoIZXZpZGVuY2UYBSABKAsyGy50YWdtYS5pZGVudGl0eS52MS5FdmlkZW5jZRIdChBsYW5kZWRfbG9nX2luZGV4GAYgASgESACIAQESHQoQdW5kb25lX2xvZ19pbmRleBgHIAEoBEgBiAEBQhMKEV9sYW5kZWRfbG9nX2luZGV4QhMKEV91bmRvbmVfbG9nX2luZGV4IkgKDE1lcmdlUmVxdWVzdBIOCgZwZXJzb24YASABKAkSFAoMb3RoZXJfcGVyc29uGAIgASgJEhIKCnJlcXVlc3RfaWQYAyABKAkiaQoNTWVyZ2VSZXNwb25zZRIWCg5zdXJ2aXZvcl9vbmVpZBgBIAEoAxITCgtsb3Nlcl9vbmVpZBgCIAEoAxIRCglsb2dfaW5kZXgYAyABKAQSGAoQbGFuZGVkX2xvZ19pbmRleBgEIAEoBCI0Cg5Vbm1lcmdlUmVxdWVzdBIOCgZwZXJzb24YASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoCSJjCg9Vbm1lcmdlUmVzcG9uc2USDQoFb25laWQYASABKAMSFAoMaG9sZGVyX29uZWlkGAIgASgDEhEKCWxvZ19pbmRleBgDIAEoBBIYChBsYW5kZWRfbG9nX2luZGV4GAQgASgEIkcKC0xpZnRSZXF1ZXN0Eg4KBnBlcnNvbhgBIAEoCRIUCgxvdGhlcl9wZXJzb24YAiABKAkSEgoKcmVxdWVzdF9pZBgDIAEoCSJFCgxMaWZ0UmVzcG9uc2USDQoFb25laWQYASABKAMSEwoLb3RoZXJfb25laWQYAiABKAMSEQoJbG9nX2luZGV4GAMgASgEIjcKDVVuYmluZFJlcXVlc3QSEgoKaWRlbnRpZmllchgBIAEoCRISCgpyZXF1ZXN0X2lkGAIgASgJIjIKDlVuYmluZFJlc3BvbnNlEg0KBW9uZWlkGAEgASgDEhEKCWxvZ19pbmRleBgCIAEoBCI3ChZMaXN0UXVhcmFudGluZWRSZXF1ZXN0Eg0KBWxpbWl0GAEgASgNEg4KBm9mZnNldBgCIAEoDSJ6ChdMaXN0UXVhcmFudGluZWRSZXNwb25zZRI9CgtpZGVudGlmaWVycxgBIAMoCzIoLnRhZ21hLmlkZW50aXR5LnYxLlF1YXJhbnRpbmVkSWRlbnRpZmllchINCgV0b3RhbBgCIAEoBBIRCglsb2dfaW5kZXgYAyABKAQidwoVUXVhcmFudGluZWRJZGVudGlmaWVyEgwKBHR5cGUYASABKAkSEgoFdmFsdWUYAiABKAlIAIgBARIMCgRydWxlGAMgASgJEhUKDXN0cm9uZ2VyX3R5cGUYBCABKAkSDQoFb25laWQYBSABKANCCAoGX3ZhbHVlIjgKDlJlbGVhc2VSZXF1ZXN0EhIKCmlkZW50aWZpZXIYASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoCSIkCg9SZWxlYXNlUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIjsKGFJlcGFpclNlcGFyYXRpb25zUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIEg4KBm9mZnNldBgCIAEoBCJ0ChlSZXBhaXJTZXBhcmF0aW9uc1Jlc3BvbnNlEi8KBXBhaXJzGAEgAygLMiAudGFnbWEuaWRlbnRpdHkudjEuU2VwYXJhdGVkUGFpchITCgtuZXh0X29mZnNldBgCIAEoBBIRCglsb2dfaW5kZXgYAyABKAQiRgoNU2VwYXJhdGVkUGFpchINCgVvbmVpZBgBIAEoAxITCgtvdGhlcl9vbmVpZBgCIAEoAxIRCgl0b29fbGFyZ2UYAyABKAgiKwoQUmVyZXNvbHZlUmVxdWVzdBIXCg9iZWd1bl9sb2dfaW5kZXgYASABKAQi6QEKEVJlcmVzb2x2ZVJlc3BvbnNlEhcKD2JlZ3VuX2xvZ19pbmRleBgBIAEoBBIaChJmaW5pc2hlZF9sb2dfaW5kZXgYAiABKAQSEwoLcGVvcGxlX2xlZnQYAyABKAQSFQoNcGVvcGxlX21lcmdlZBgEIAEoBBIUCgxwZW9wbGVfc3BsaXQYBSABKAQSFgoOcGVvcGxlX2NyZWF0ZWQYBiABKAQSFgoOcGVvcGxlX2NoYW5nZWQYByABKAQSGAoQcGVvcGxlX3VuY2hhbmdlZBgIIAEoBBITCgtwZW9wbGVfa2VwdBgJIAEoBDLKBwoPSWRlbnRpdHlTZXJ2aWNlElAKB1Jlc29sdmUSIS50YWdtYS5pZGVudGl0eS52MS5SZXNvbHZlUmVxdWVzdBoiLnRhZ21hLmlkZW50aXR5LnYxLlJlc29sdmVSZXNwb25zZRJZCgpGaW5kUGVvcGxlEiQudGFnbWEuaWRlbnRpdHkudjEuRmluZFBlb3BsZVJlcXVlc3QaJS50YWdtYS5pZGVudGl0eS52MS5GaW5kUGVvcGxlUmVzcG9uc2USUAoHRXhwbGFpbhIhLnRhZ21hLmlkZW50aXR5LnYxLkV4cGxhaW5SZXF1ZXN0GiIudGFnbWEuaWRlbnRpdHkudjEuRXhwbGFpblJlc3BvbnNlEkoKBU1lcmdlEh8udGFnbWEuaWRlbnRpdHkudjEuTWVyZ2VSZXF1ZXN0GiAudGFnbWEuaWRlbnRpdHkudjEuTWVyZ2VSZXNwb25zZRJQCgdVbm1lcmdlEiEudGFnbWEuaWRlbnRpdHkudjEuVW5tZXJnZVJlcXVlc3QaIi50YWdtYS5pZGVudGl0eS52MS5Vbm1lcmdlUmVzcG9uc2USRwoETGlmdBIeLnRhZ21hLmlkZW50aXR5LnYxLkxpZnRSZXF1ZXN0Gh8udGFnbWEuaWRlbnRpdHkudjEuTGlmdFJlc3BvbnNlEk0KBlVuYmluZBIgLnRhZ21hLmlkZW50aXR5LnYxLlVuYmluZFJlcXVlc3QaIS50YWdtYS5pZGVudGl0eS52MS5VbmJpbmRSZXNwb25zZRJoCg9MaXN0UXVhcmFudGluZWQSKS50YWdtYS5pZGVudGl0eS52MS5MaXN0UXVhcmFudGluZWRSZXF1ZXN0GioudGFnbWEuaWRlbnRpdHkudjEuTGlzdFF1YXJhbnRpbmVkUmVzcG9uc2USUAoHUmVsZWFzZRIhLnRhZ21hLmlkZW50aXR5LnYxLlJlbGVhc2VSZXF1ZXN0GiIudGFnbWEuaWRlbnRpdHkudjEuUmVsZWFzZVJlc3BvbnNlEm4KEVJlcGFpclNlcGFyYXRpb25zEisudGFnbWEuaWRlbnRpdHkudjEuUmVwYWlyU2VwYXJhdGlvbnNSZXF1ZXN0GiwudGFnbWEuaWRlbnRpdHkudjEuUmVwYWlyU2VwYXJhdGlvbnNSZXNwb25zZRJWCglSZXJlc29sdmUSIy50YWdtYS5pZGVudGl0eS52MS5SZXJlc29sdmVSZXF1ZXN0GiQudGFnbWEuaWRlbnRpdHkudjEuUmVyZXNvbHZlUmVzcG9uc2VCRwoVZGV2LnRhZ21hLmlkZW50aXR5LnYxUAFaLHRhZ21hLmRldi9wcm90by90YWdtYS9pZGVudGl0eS92MTtpZGVudGl0eXYxYgZwcm90bzM");
+  fileDesc("Cih0YWdtYS9pZGVudGl0eS92MS9pZGVudGl0eV9zZXJ2aWNlLnByb3RvEhF0YWdtYS5pZGVudGl0eS52MSJGCg5SZXNvbHZlUmVxdWVzdBIOCgZwZXJzb24YASABKAkSFgoJbG9nX2luZGV4GAIgASgESACIAQFCDAoKX2xvZ19pbmRleCJnCg9SZXNvbHZlUmVzcG9uc2USDQoFb25laWQYASABKAMSMgoLaWRlbnRpZmllcnMYAiADKAsyHS50YWdtYS5pZGVudGl0eS52MS5JZGVudGlmaWVyEhEKCWxvZ19pbmRleBgDIAEoBCJIChFGaW5kUGVvcGxlUmVxdWVzdBINCgV2YWx1ZRgBIAEoCRIWCglsb2dfaW5kZXgYAiABKARIAIgBAUIMCgpfbG9nX2luZGV4IoQBChJGaW5kUGVvcGxlUmVzcG9uc2USLgoGcGVvcGxlGAEgAygLMh4udGFnbWEuaWRlbnRpdHkudjEuRm91bmRQZXJzb24SKwoFdHJpZWQYAiADKAsyHC50YWdtYS5pZGVudGl0eS52MS5UcmllZFR5cGUSEQoJbG9nX2luZGV4GAMgASgEImcKC0ZvdW5kUGVyc29uEg0KBW9uZWlkGAEgASgDEhUKDW1hdGNoZWRfdHlwZXMYAiADKAkSMgoLaWRlbnRpZmllcnMYAyADKAsyHS50YWdtYS5pZGVudGl0eS52MS5JZGVudGlmaWVyIioKCVRyaWVkVHlwZRIMCgR0eXBlGAEgASgJEg8KB291dGNvbWUYAiABKAkiKQoKSWRlbnRpZmllchIMCgR0eXBlGAEgASgJEg0KBXZhbHVlGAIgASgJIkYKDkV4cGxhaW5SZXF1ZXN0Eg4KBnBlcnNvbhgBIAEoCRIWCglsb2dfaW5kZXgYAiABKARIAIgBAUIMCgpfbG9nX2luZGV4IpYBCg9FeHBsYWluUmVzcG9uc2USDQoFb25laWQYASABKAMSNwoLaWRlbnRpZmllcnMYAiADKAsyIi50YWdtYS5pZGVudGl0eS52MS5Lbm93bklkZW50aWZpZXISKAoGbWVyZ2VzGAMgAygLMhgudGFnbWEuaWRlbnRpdHkudjEuTWVyZ2USEQoJbG9nX2luZGV4GAQgASgEIqcBCghFdmlkZW5jZRIOCgZzb3VyY2UYASABKAkSEgoKc291cmNlX3JvdxgCIAEoBBIRCglsb2dfaW5kZXgYAyABKAQSFwoKYXRfdW5peF91cxgEIAEoA0gAiAEBEiIKFWxvYWRfdW5kb25lX2xvZ19pbmRleBgFIAEoBEgBiAEBQg0KC19hdF91bml4X3VzQhgKFl9sb2FkX3VuZG9uZV9sb2dfaW5kZXgicwoPS25vd25JZGVudGlmaWVyEgwKBHR5cGUYASABKAkSDQoFdmFsdWUYAiABKAkSFAoMb3JpZ2luX29uZWlkGAMgASgDEi0KCGV2aWRlbmNlGAQgASgLMhsudGFnbWEuaWRlbnRpdHkudjEuRXZpZGVuY2Ui6AEKBU1lcmdlEhMKC2xvc2VyX29uZWlkGAEgASgDEhYKDnN1cnZpdm9yX29uZWlkGAIgASgDEgwKBHR5cGUYAyABKAkSDQoFdmFsdWUYBCABKAkSLQoIZXZpZGVuY2UYBSABKAsyGy50YWdtYS5pZGVudGl0eS52MS5FdmlkZW5jZRIdChBsYW5kZWRfbG9nX2luZGV4GAYgASgESACIAQESHQoQdW5kb25lX2xvZ19pbmRleBgHIAEoBEgBiAEBQhMKEV9sYW5kZWRfbG9nX2luZGV4QhMKEV91bmRvbmVfbG9nX2luZGV4IkgKDE1lcmdlUmVxdWVzdBIOCgZwZXJzb24YASABKAkSFAoMb3RoZXJfcGVyc29uGAIgASgJEhIKCnJlcXVlc3RfaWQYAyABKAkiaQoNTWVyZ2VSZXNwb25zZRIWCg5zdXJ2aXZvcl9vbmVpZBgBIAEoAxITCgtsb3Nlcl9vbmVpZBgCIAEoAxIRCglsb2dfaW5kZXgYAyABKAQSGAoQbGFuZGVkX2xvZ19pbmRleBgEIAEoBCI0Cg5Vbm1lcmdlUmVxdWVzdBIOCgZwZXJzb24YASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoCSJjCg9Vbm1lcmdlUmVzcG9uc2USDQoFb25laWQYASABKAMSFAoMaG9sZGVyX29uZWlkGAIgASgDEhEKCWxvZ19pbmRleBgDIAEoBBIYChBsYW5kZWRfbG9nX2luZGV4GAQgASgEIkcKC0xpZnRSZXF1ZXN0Eg4KBnBlcnNvbhgBIAEoCRIUCgxvdGhlcl9wZXJzb24YAiABKAkSEgoKcmVxdWVzdF9pZBgDIAEoCSJFCgxMaWZ0UmVzcG9uc2USDQoFb25laWQYASABKAMSEwoLb3RoZXJfb25laWQYAiABKAMSEQoJbG9nX2luZGV4GAMgASgEIjcKDVVuYmluZFJlcXVlc3QSEgoKaWRlbnRpZmllchgBIAEoCRISCgpyZXF1ZXN0X2lkGAIgASgJIjIKDlVuYmluZFJlc3BvbnNlEg0KBW9uZWlkGAEgASgDEhEKCWxvZ19pbmRleBgCIAEoBCI3ChZMaXN0UXVhcmFudGluZWRSZXF1ZXN0Eg0KBWxpbWl0GAEgASgNEg4KBm9mZnNldBgCIAEoDSJ6ChdMaXN0UXVhcmFudGluZWRSZXNwb25zZRI9CgtpZGVudGlmaWVycxgBIAMoCzIoLnRhZ21hLmlkZW50aXR5LnYxLlF1YXJhbnRpbmVkSWRlbnRpZmllchINCgV0b3RhbBgCIAEoBBIRCglsb2dfaW5kZXgYAyABKAQidwoVUXVhcmFudGluZWRJZGVudGlmaWVyEgwKBHR5cGUYASABKAkSEgoFdmFsdWUYAiABKAlIAIgBARIMCgRydWxlGAMgASgJEhUKDXN0cm9uZ2VyX3R5cGUYBCABKAkSDQoFb25laWQYBSABKANCCAoGX3ZhbHVlIjIKEUxpc3RTaGFyZWRSZXF1ZXN0Eg0KBWxpbWl0GAEgASgNEg4KBm9mZnNldBgCIAEoDSJwChJMaXN0U2hhcmVkUmVzcG9uc2USOAoLaWRlbnRpZmllcnMYASADKAsyIy50YWdtYS5pZGVudGl0eS52MS5TaGFyZWRJZGVudGlmaWVyEg0KBXRvdGFsGAIgASgEEhEKCWxvZ19pbmRleBgDIAEoBCJUChBTaGFyZWRJZGVudGlmaWVyEgwKBHR5cGUYASABKAkSDQoFdmFsdWUYAiABKAkSDQoFb25laWQYAyABKAMSFAoMb3RoZXJfb25laWRzGAQgAygDIjgKDlJlbGVhc2VSZXF1ZXN0EhIKCmlkZW50aWZpZXIYASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoCSIkCg9SZWxlYXNlUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIjsKGFJlcGFpclNlcGFyYXRpb25zUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIEg4KBm9mZnNldBgCIAEoBCJ0ChlSZXBhaXJTZXBhcmF0aW9uc1Jlc3BvbnNlEi8KBXBhaXJzGAEgAygLMiAudGFnbWEuaWRlbnRpdHkudjEuU2VwYXJhdGVkUGFpchITCgtuZXh0X29mZnNldBgCIAEoBBIRCglsb2dfaW5kZXgYAyABKAQiRgoNU2VwYXJhdGVkUGFpchINCgVvbmVpZBgBIAEoAxITCgtvdGhlcl9vbmVpZBgCIAEoAxIRCgl0b29fbGFyZ2UYAyABKAgiKwoQUmVyZXNvbHZlUmVxdWVzdBIXCg9iZWd1bl9sb2dfaW5kZXgYASABKAQi6QEKEVJlcmVzb2x2ZVJlc3BvbnNlEhcKD2JlZ3VuX2xvZ19pbmRleBgBIAEoBBIaChJmaW5pc2hlZF9sb2dfaW5kZXgYAiABKAQSEwoLcGVvcGxlX2xlZnQYAyABKAQSFQoNcGVvcGxlX21lcmdlZBgEIAEoBBIUCgxwZW9wbGVfc3BsaXQYBSABKAQSFgoOcGVvcGxlX2NyZWF0ZWQYBiABKAQSFgoOcGVvcGxlX2NoYW5nZWQYByABKAQSGAoQcGVvcGxlX3VuY2hhbmdlZBgIIAEoBBITCgtwZW9wbGVfa2VwdBgJIAEoBDKlCAoPSWRlbnRpdHlTZXJ2aWNlElAKB1Jlc29sdmUSIS50YWdtYS5pZGVudGl0eS52MS5SZXNvbHZlUmVxdWVzdBoiLnRhZ21hLmlkZW50aXR5LnYxLlJlc29sdmVSZXNwb25zZRJZCgpGaW5kUGVvcGxlEiQudGFnbWEuaWRlbnRpdHkudjEuRmluZFBlb3BsZVJlcXVlc3QaJS50YWdtYS5pZGVudGl0eS52MS5GaW5kUGVvcGxlUmVzcG9uc2USUAoHRXhwbGFpbhIhLnRhZ21hLmlkZW50aXR5LnYxLkV4cGxhaW5SZXF1ZXN0GiIudGFnbWEuaWRlbnRpdHkudjEuRXhwbGFpblJlc3BvbnNlEkoKBU1lcmdlEh8udGFnbWEuaWRlbnRpdHkudjEuTWVyZ2VSZXF1ZXN0GiAudGFnbWEuaWRlbnRpdHkudjEuTWVyZ2VSZXNwb25zZRJQCgdVbm1lcmdlEiEudGFnbWEuaWRlbnRpdHkudjEuVW5tZXJnZVJlcXVlc3QaIi50YWdtYS5pZGVudGl0eS52MS5Vbm1lcmdlUmVzcG9uc2USRwoETGlmdBIeLnRhZ21hLmlkZW50aXR5LnYxLkxpZnRSZXF1ZXN0Gh8udGFnbWEuaWRlbnRpdHkudjEuTGlmdFJlc3BvbnNlEk0KBlVuYmluZBIgLnRhZ21hLmlkZW50aXR5LnYxLlVuYmluZFJlcXVlc3QaIS50YWdtYS5pZGVudGl0eS52MS5VbmJpbmRSZXNwb25zZRJoCg9MaXN0UXVhcmFudGluZWQSKS50YWdtYS5pZGVudGl0eS52MS5MaXN0UXVhcmFudGluZWRSZXF1ZXN0GioudGFnbWEuaWRlbnRpdHkudjEuTGlzdFF1YXJhbnRpbmVkUmVzcG9uc2USWQoKTGlzdFNoYXJlZBIkLnRhZ21hLmlkZW50aXR5LnYxLkxpc3RTaGFyZWRSZXF1ZXN0GiUudGFnbWEuaWRlbnRpdHkudjEuTGlzdFNoYXJlZFJlc3BvbnNlElAKB1JlbGVhc2USIS50YWdtYS5pZGVudGl0eS52MS5SZWxlYXNlUmVxdWVzdBoiLnRhZ21hLmlkZW50aXR5LnYxLlJlbGVhc2VSZXNwb25zZRJuChFSZXBhaXJTZXBhcmF0aW9ucxIrLnRhZ21hLmlkZW50aXR5LnYxLlJlcGFpclNlcGFyYXRpb25zUmVxdWVzdBosLnRhZ21hLmlkZW50aXR5LnYxLlJlcGFpclNlcGFyYXRpb25zUmVzcG9uc2USVgoJUmVyZXNvbHZlEiMudGFnbWEuaWRlbnRpdHkudjEuUmVyZXNvbHZlUmVxdWVzdBokLnRhZ21hLmlkZW50aXR5LnYxLlJlcmVzb2x2ZVJlc3BvbnNlQkcKFWRldi50YWdtYS5pZGVudGl0eS52MVABWix0YWdtYS5kZXYvcHJvdG8vdGFnbWEvaWRlbnRpdHkvdjE7aWRlbnRpdHl2MWIGcHJvdG8z");
 
 /**
  * @generated from message tagma.identity.v1.ResolveRequest
@@ -824,6 +824,107 @@ export const QuarantinedIdentifierSchema: GenMessage<QuarantinedIdentifier> = /*
   messageDesc(file_tagma_identity_v1_identity_service, 22);
 
 /**
+ * @generated from message tagma.identity.v1.ListSharedRequest
+ */
+export type ListSharedRequest = Message<"tagma.identity.v1.ListSharedRequest"> & {
+  /**
+   * Maximum number of identifiers to return, at most 1,000. 0: 100.
+   *
+   * @generated from field: uint32 limit = 1;
+   */
+  limit: number;
+
+  /**
+   * Number of identifiers to skip, for paging. 0: start at the first.
+   *
+   * @generated from field: uint32 offset = 2;
+   */
+  offset: number;
+};
+
+/**
+ * Describes the message tagma.identity.v1.ListSharedRequest.
+ * Use `create(ListSharedRequestSchema)` to create a new message.
+ */
+export const ListSharedRequestSchema: GenMessage<ListSharedRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_identity_v1_identity_service, 23);
+
+/**
+ * @generated from message tagma.identity.v1.ListSharedResponse
+ */
+export type ListSharedResponse = Message<"tagma.identity.v1.ListSharedResponse"> & {
+  /**
+   * The identifiers, sorted by the OneID of the person who has them.
+   *
+   * @generated from field: repeated tagma.identity.v1.SharedIdentifier identifiers = 1;
+   */
+  identifiers: SharedIdentifier[];
+
+  /**
+   * Total number of shared identifiers.
+   *
+   * @generated from field: uint64 total = 2;
+   */
+  total: bigint;
+
+  /**
+   * Log index at which the rows were read.
+   *
+   * @generated from field: uint64 log_index = 3;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message tagma.identity.v1.ListSharedResponse.
+ * Use `create(ListSharedResponseSchema)` to create a new message.
+ */
+export const ListSharedResponseSchema: GenMessage<ListSharedResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_identity_v1_identity_service, 24);
+
+/**
+ * An identifier that one person has, and that `unique` or `limit` dropped from other people's rows.
+ *
+ * @generated from message tagma.identity.v1.SharedIdentifier
+ */
+export type SharedIdentifier = Message<"tagma.identity.v1.SharedIdentifier"> & {
+  /**
+   * Name of the identifier type.
+   *
+   * @generated from field: string type = 1;
+   */
+  type: string;
+
+  /**
+   * The normalized value; masked without the `reveal` permission.
+   *
+   * @generated from field: string value = 2;
+   */
+  value: string;
+
+  /**
+   * OneID of the person who has it. Rows with no other identifier go to this person.
+   *
+   * @generated from field: int64 oneid = 3;
+   */
+  oneid: bigint;
+
+  /**
+   * OneIDs of the other people, ascending: at least one, and at most 20.
+   *
+   * @generated from field: repeated int64 other_oneids = 4;
+   */
+  otherOneids: bigint[];
+};
+
+/**
+ * Describes the message tagma.identity.v1.SharedIdentifier.
+ * Use `create(SharedIdentifierSchema)` to create a new message.
+ */
+export const SharedIdentifierSchema: GenMessage<SharedIdentifier> = /*@__PURE__*/
+  messageDesc(file_tagma_identity_v1_identity_service, 25);
+
+/**
  * @generated from message tagma.identity.v1.ReleaseRequest
  */
 export type ReleaseRequest = Message<"tagma.identity.v1.ReleaseRequest"> & {
@@ -848,7 +949,7 @@ export type ReleaseRequest = Message<"tagma.identity.v1.ReleaseRequest"> & {
  * Use `create(ReleaseRequestSchema)` to create a new message.
  */
 export const ReleaseRequestSchema: GenMessage<ReleaseRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_identity_v1_identity_service, 23);
+  messageDesc(file_tagma_identity_v1_identity_service, 26);
 
 /**
  * @generated from message tagma.identity.v1.ReleaseResponse
@@ -867,7 +968,7 @@ export type ReleaseResponse = Message<"tagma.identity.v1.ReleaseResponse"> & {
  * Use `create(ReleaseResponseSchema)` to create a new message.
  */
 export const ReleaseResponseSchema: GenMessage<ReleaseResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_identity_v1_identity_service, 24);
+  messageDesc(file_tagma_identity_v1_identity_service, 27);
 
 /**
  * @generated from message tagma.identity.v1.RepairSeparationsRequest
@@ -893,7 +994,7 @@ export type RepairSeparationsRequest = Message<"tagma.identity.v1.RepairSeparati
  * Use `create(RepairSeparationsRequestSchema)` to create a new message.
  */
 export const RepairSeparationsRequestSchema: GenMessage<RepairSeparationsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_identity_v1_identity_service, 25);
+  messageDesc(file_tagma_identity_v1_identity_service, 28);
 
 /**
  * @generated from message tagma.identity.v1.RepairSeparationsResponse
@@ -926,7 +1027,7 @@ export type RepairSeparationsResponse = Message<"tagma.identity.v1.RepairSeparat
  * Use `create(RepairSeparationsResponseSchema)` to create a new message.
  */
 export const RepairSeparationsResponseSchema: GenMessage<RepairSeparationsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_identity_v1_identity_service, 26);
+  messageDesc(file_tagma_identity_v1_identity_service, 29);
 
 /**
  * Two people whom an unmerge has separated, as they were before a repair.
@@ -961,7 +1062,7 @@ export type SeparatedPair = Message<"tagma.identity.v1.SeparatedPair"> & {
  * Use `create(SeparatedPairSchema)` to create a new message.
  */
 export const SeparatedPairSchema: GenMessage<SeparatedPair> = /*@__PURE__*/
-  messageDesc(file_tagma_identity_v1_identity_service, 27);
+  messageDesc(file_tagma_identity_v1_identity_service, 30);
 
 /**
  * @generated from message tagma.identity.v1.ReresolveRequest
@@ -981,7 +1082,7 @@ export type ReresolveRequest = Message<"tagma.identity.v1.ReresolveRequest"> & {
  * Use `create(ReresolveRequestSchema)` to create a new message.
  */
 export const ReresolveRequestSchema: GenMessage<ReresolveRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_identity_v1_identity_service, 28);
+  messageDesc(file_tagma_identity_v1_identity_service, 31);
 
 /**
  * @generated from message tagma.identity.v1.ReresolveResponse
@@ -1058,7 +1159,7 @@ export type ReresolveResponse = Message<"tagma.identity.v1.ReresolveResponse"> &
  * Use `create(ReresolveResponseSchema)` to create a new message.
  */
 export const ReresolveResponseSchema: GenMessage<ReresolveResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_identity_v1_identity_service, 29);
+  messageDesc(file_tagma_identity_v1_identity_service, 32);
 
 /**
  * Looks up people by identifier and lets an operator correct identity resolution.
@@ -1152,6 +1253,16 @@ export const IdentityService: GenService<{
     methodKind: "unary";
     input: typeof ListQuarantinedRequestSchema;
     output: typeof ListQuarantinedResponseSchema;
+  },
+  /**
+   * Lists the identifiers that rows of several people contain, such as a family's phone number.
+   *
+   * @generated from rpc tagma.identity.v1.IdentityService.ListShared
+   */
+  listShared: {
+    methodKind: "unary";
+    input: typeof ListSharedRequestSchema;
+    output: typeof ListSharedResponseSchema;
   },
   /**
    * Releases an identifier from quarantine.

@@ -8,13 +8,15 @@ import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegen
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { Diagnostic } from "../../common/v1/error_pb";
 import { file_tagma_common_v1_error } from "../../common/v1/error_pb";
+import type { TableSample } from "./sample_pb";
+import { file_tagma_ingest_v1_sample } from "./sample_pb";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file tagma/ingest/v1/connector_service.proto.
  */
 export const file_tagma_ingest_v1_connector_service: GenFile = /*@__PURE__*/
-  fileDesc("Cid0YWdtYS9pbmdlc3QvdjEvY29ubmVjdG9yX3NlcnZpY2UucHJvdG8SD3RhZ21hLmluZ2VzdC52MSLiBAoJQ29ubmVjdG9yEgwKBG5hbWUYASABKAkSDAoEa2luZBgCIAEoCRINCgV0YWJsZRgDIAEoCRIOCgZzb3VyY2UYBCABKAkSDAoEanNvbhgFIAEoCRIQCghyZXZpc2lvbhgGIAEoBBIXCg9mcm9tX3JlcG9zaXRvcnkYByABKAgSDQoFc3RhdGUYCCABKAkSDAoEcm93cxgJIAEoBBIQCghyZWplY3RlZBgKIAEoBBIQCghwb3NpdGlvbhgLIAEoCRIUCgdiYWNrbG9nGAwgASgESACIAQESEwoGbGFnX21zGA0gASgESAGIAQESHQoQbmV4dF9ydW5fdW5peF91cxgOIAEoA0gCiAEBEhIKCmxhc3RfZXJyb3IYDyABKAkSHwoSbGFzdF9lcnJvcl91bml4X3VzGBAgASgDSAOIAQESEAoId2FybmluZ3MYESADKAkSHQoQY29tcGFyZWRfdW5peF91cxgSIAEoA0gEiAEBEhYKDmhlbGRfZGVsZXRpb25zGBMgASgEEjYKEWxhc3RfZXJyb3JfZGV0YWlsGBQgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSNAoPd2FybmluZ19kZXRhaWxzGBUgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSEgoKc3VwcHJlc3NlZBgWIAEoBEIKCghfYmFja2xvZ0IJCgdfbGFnX21zQhMKEV9uZXh0X3J1bl91bml4X3VzQhUKE19sYXN0X2Vycm9yX3VuaXhfdXNCEwoRX2NvbXBhcmVkX3VuaXhfdXMiFwoVTGlzdENvbm5lY3RvcnNSZXF1ZXN0IkgKFkxpc3RDb25uZWN0b3JzUmVzcG9uc2USLgoKY29ubmVjdG9ycxgBIAMoCzIaLnRhZ21hLmluZ2VzdC52MS5Db25uZWN0b3IiqwEKFFNhdmVDb25uZWN0b3JSZXF1ZXN0EgwKBGpzb24YASABKAkSEAoIcmV2aXNpb24YAiABKAQSQwoHc2VjcmV0cxgDIAMoCzIyLnRhZ21hLmluZ2VzdC52MS5TYXZlQ29ubmVjdG9yUmVxdWVzdC5TZWNyZXRzRW50cnkaLgoMU2VjcmV0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiKgoVU2F2ZUNvbm5lY3RvclJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBCKZAQoUVGVzdENvbm5lY3RvclJlcXVlc3QSDAoEanNvbhgBIAEoCRJDCgdzZWNyZXRzGAIgAygLMjIudGFnbWEuaW5nZXN0LnYxLlRlc3RDb25uZWN0b3JSZXF1ZXN0LlNlY3JldHNFbnRyeRouCgxTZWNyZXRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASIXChVUZXN0Q29ubmVjdG9yUmVzcG9uc2UifAoXQ29udHJvbENvbm5lY3RvclJlcXVlc3QSDAoEbmFtZRgBIAEoCRIOCgZhY3Rpb24YAiABKAkSFwoPYWxsb3dfZGVsZXRpb25zGAMgASgIEhAKCHBvc2l0aW9uGAQgASgJEhgKEGFsbG93X2R1cGxpY2F0ZXMYBSABKAgiGgoYQ29udHJvbENvbm5lY3RvclJlc3BvbnNlIiYKFkRlbGV0ZUNvbm5lY3RvclJlcXVlc3QSDAoEbmFtZRgBIAEoCSIsChdEZWxldGVDb25uZWN0b3JSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQyhAQKEENvbm5lY3RvclNlcnZpY2USYQoOTGlzdENvbm5lY3RvcnMSJi50YWdtYS5pbmdlc3QudjEuTGlzdENvbm5lY3RvcnNSZXF1ZXN0GicudGFnbWEuaW5nZXN0LnYxLkxpc3RDb25uZWN0b3JzUmVzcG9uc2USXgoNU2F2ZUNvbm5lY3RvchIlLnRhZ21hLmluZ2VzdC52MS5TYXZlQ29ubmVjdG9yUmVxdWVzdBomLnRhZ21hLmluZ2VzdC52MS5TYXZlQ29ubmVjdG9yUmVzcG9uc2USXgoNVGVzdENvbm5lY3RvchIlLnRhZ21hLmluZ2VzdC52MS5UZXN0Q29ubmVjdG9yUmVxdWVzdBomLnRhZ21hLmluZ2VzdC52MS5UZXN0Q29ubmVjdG9yUmVzcG9uc2USZwoQQ29udHJvbENvbm5lY3RvchIoLnRhZ21hLmluZ2VzdC52MS5Db250cm9sQ29ubmVjdG9yUmVxdWVzdBopLnRhZ21hLmluZ2VzdC52MS5Db250cm9sQ29ubmVjdG9yUmVzcG9uc2USZAoPRGVsZXRlQ29ubmVjdG9yEicudGFnbWEuaW5nZXN0LnYxLkRlbGV0ZUNvbm5lY3RvclJlcXVlc3QaKC50YWdtYS5pbmdlc3QudjEuRGVsZXRlQ29ubmVjdG9yUmVzcG9uc2VCQQoTZGV2LnRhZ21hLmluZ2VzdC52MVABWih0YWdtYS5kZXYvcHJvdG8vdGFnbWEvaW5nZXN0L3YxO2luZ2VzdHYxYgZwcm90bzM", [file_tagma_common_v1_error]);
+  fileDesc("Cid0YWdtYS9pbmdlc3QvdjEvY29ubmVjdG9yX3NlcnZpY2UucHJvdG8SD3RhZ21hLmluZ2VzdC52MSLiBAoJQ29ubmVjdG9yEgwKBG5hbWUYASABKAkSDAoEa2luZBgCIAEoCRINCgV0YWJsZRgDIAEoCRIOCgZzb3VyY2UYBCABKAkSDAoEanNvbhgFIAEoCRIQCghyZXZpc2lvbhgGIAEoBBIXCg9mcm9tX3JlcG9zaXRvcnkYByABKAgSDQoFc3RhdGUYCCABKAkSDAoEcm93cxgJIAEoBBIQCghyZWplY3RlZBgKIAEoBBIQCghwb3NpdGlvbhgLIAEoCRIUCgdiYWNrbG9nGAwgASgESACIAQESEwoGbGFnX21zGA0gASgESAGIAQESHQoQbmV4dF9ydW5fdW5peF91cxgOIAEoA0gCiAEBEhIKCmxhc3RfZXJyb3IYDyABKAkSHwoSbGFzdF9lcnJvcl91bml4X3VzGBAgASgDSAOIAQESEAoId2FybmluZ3MYESADKAkSHQoQY29tcGFyZWRfdW5peF91cxgSIAEoA0gEiAEBEhYKDmhlbGRfZGVsZXRpb25zGBMgASgEEjYKEWxhc3RfZXJyb3JfZGV0YWlsGBQgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSNAoPd2FybmluZ19kZXRhaWxzGBUgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSEgoKc3VwcHJlc3NlZBgWIAEoBEIKCghfYmFja2xvZ0IJCgdfbGFnX21zQhMKEV9uZXh0X3J1bl91bml4X3VzQhUKE19sYXN0X2Vycm9yX3VuaXhfdXNCEwoRX2NvbXBhcmVkX3VuaXhfdXMiFwoVTGlzdENvbm5lY3RvcnNSZXF1ZXN0IkgKFkxpc3RDb25uZWN0b3JzUmVzcG9uc2USLgoKY29ubmVjdG9ycxgBIAMoCzIaLnRhZ21hLmluZ2VzdC52MS5Db25uZWN0b3IiqwEKFFNhdmVDb25uZWN0b3JSZXF1ZXN0EgwKBGpzb24YASABKAkSEAoIcmV2aXNpb24YAiABKAQSQwoHc2VjcmV0cxgDIAMoCzIyLnRhZ21hLmluZ2VzdC52MS5TYXZlQ29ubmVjdG9yUmVxdWVzdC5TZWNyZXRzRW50cnkaLgoMU2VjcmV0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiKgoVU2F2ZUNvbm5lY3RvclJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBCKZAQoUVGVzdENvbm5lY3RvclJlcXVlc3QSDAoEanNvbhgBIAEoCRJDCgdzZWNyZXRzGAIgAygLMjIudGFnbWEuaW5nZXN0LnYxLlRlc3RDb25uZWN0b3JSZXF1ZXN0LlNlY3JldHNFbnRyeRouCgxTZWNyZXRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASIXChVUZXN0Q29ubmVjdG9yUmVzcG9uc2UifAoXQ29udHJvbENvbm5lY3RvclJlcXVlc3QSDAoEbmFtZRgBIAEoCRIOCgZhY3Rpb24YAiABKAkSFwoPYWxsb3dfZGVsZXRpb25zGAMgASgIEhAKCHBvc2l0aW9uGAQgASgJEhgKEGFsbG93X2R1cGxpY2F0ZXMYBSABKAgiGgoYQ29udHJvbENvbm5lY3RvclJlc3BvbnNlIiYKFkRlbGV0ZUNvbm5lY3RvclJlcXVlc3QSDAoEbmFtZRgBIAEoCSIsChdEZWxldGVDb25uZWN0b3JSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQitAEKFVNhbXBsZURhdGFiYXNlUmVxdWVzdBIVCg1kYXRhYmFzZV9qc29uGAEgASgJEkQKB3NlY3JldHMYAiADKAsyMy50YWdtYS5pbmdlc3QudjEuU2FtcGxlRGF0YWJhc2VSZXF1ZXN0LlNlY3JldHNFbnRyeRIOCgZ0YWJsZXMYAyADKAkaLgoMU2VjcmV0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiRwoWU2FtcGxlRGF0YWJhc2VSZXNwb25zZRItCgdzYW1wbGVzGAEgAygLMhwudGFnbWEuaW5nZXN0LnYxLlRhYmxlU2FtcGxlMucEChBDb25uZWN0b3JTZXJ2aWNlEmEKDkxpc3RDb25uZWN0b3JzEiYudGFnbWEuaW5nZXN0LnYxLkxpc3RDb25uZWN0b3JzUmVxdWVzdBonLnRhZ21hLmluZ2VzdC52MS5MaXN0Q29ubmVjdG9yc1Jlc3BvbnNlEl4KDVNhdmVDb25uZWN0b3ISJS50YWdtYS5pbmdlc3QudjEuU2F2ZUNvbm5lY3RvclJlcXVlc3QaJi50YWdtYS5pbmdlc3QudjEuU2F2ZUNvbm5lY3RvclJlc3BvbnNlEl4KDVRlc3RDb25uZWN0b3ISJS50YWdtYS5pbmdlc3QudjEuVGVzdENvbm5lY3RvclJlcXVlc3QaJi50YWdtYS5pbmdlc3QudjEuVGVzdENvbm5lY3RvclJlc3BvbnNlEmEKDlNhbXBsZURhdGFiYXNlEiYudGFnbWEuaW5nZXN0LnYxLlNhbXBsZURhdGFiYXNlUmVxdWVzdBonLnRhZ21hLmluZ2VzdC52MS5TYW1wbGVEYXRhYmFzZVJlc3BvbnNlEmcKEENvbnRyb2xDb25uZWN0b3ISKC50YWdtYS5pbmdlc3QudjEuQ29udHJvbENvbm5lY3RvclJlcXVlc3QaKS50YWdtYS5pbmdlc3QudjEuQ29udHJvbENvbm5lY3RvclJlc3BvbnNlEmQKD0RlbGV0ZUNvbm5lY3RvchInLnRhZ21hLmluZ2VzdC52MS5EZWxldGVDb25uZWN0b3JSZXF1ZXN0GigudGFnbWEuaW5nZXN0LnYxLkRlbGV0ZUNvbm5lY3RvclJlc3BvbnNlQkEKE2Rldi50YWdtYS5pbmdlc3QudjFQAVoodGFnbWEuZGV2L3Byb3RvL3RhZ21hL2luZ2VzdC92MTtpbmdlc3R2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_ingest_v1_sample]);
 
 /**
  * A connector and its state.
@@ -412,6 +414,59 @@ export const DeleteConnectorResponseSchema: GenMessage<DeleteConnectorResponse> 
   messageDesc(file_tagma_ingest_v1_connector_service, 10);
 
 /**
+ * @generated from message tagma.ingest.v1.SampleDatabaseRequest
+ */
+export type SampleDatabaseRequest = Message<"tagma.ingest.v1.SampleDatabaseRequest"> & {
+  /**
+   * The `database` settings of a connector as a JSON object, without `query` and `cursor`.
+   * Required.
+   *
+   * @generated from field: string database_json = 1;
+   */
+  databaseJson: string;
+
+  /**
+   * Secrets by the name of their setting, as in `SaveConnector`. Empty: those of the settings.
+   *
+   * @generated from field: map<string, string> secrets = 2;
+   */
+  secrets: { [key: string]: string };
+
+  /**
+   * Names of the tables to read. Empty: all.
+   *
+   * @generated from field: repeated string tables = 3;
+   */
+  tables: string[];
+};
+
+/**
+ * Describes the message tagma.ingest.v1.SampleDatabaseRequest.
+ * Use `create(SampleDatabaseRequestSchema)` to create a new message.
+ */
+export const SampleDatabaseRequestSchema: GenMessage<SampleDatabaseRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_connector_service, 11);
+
+/**
+ * @generated from message tagma.ingest.v1.SampleDatabaseResponse
+ */
+export type SampleDatabaseResponse = Message<"tagma.ingest.v1.SampleDatabaseResponse"> & {
+  /**
+   * One per table, sorted by name. The values of columns such as passwords are empty.
+   *
+   * @generated from field: repeated tagma.ingest.v1.TableSample samples = 1;
+   */
+  samples: TableSample[];
+};
+
+/**
+ * Describes the message tagma.ingest.v1.SampleDatabaseResponse.
+ * Use `create(SampleDatabaseResponseSchema)` to create a new message.
+ */
+export const SampleDatabaseResponseSchema: GenMessage<SampleDatabaseResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_connector_service, 12);
+
+/**
  * Manages connectors, each of which keeps a table current from a Kafka topic, a database query, a
  * bucket prefix or a WeChat service. The leader runs them, and every call is forwarded to it.
  *
@@ -447,6 +502,16 @@ export const ConnectorService: GenService<{
     methodKind: "unary";
     input: typeof TestConnectorRequestSchema;
     output: typeof TestConnectorResponseSchema;
+  },
+  /**
+   * Reads the columns, keys and first rows of every table of a database. Stores nothing.
+   *
+   * @generated from rpc tagma.ingest.v1.ConnectorService.SampleDatabase
+   */
+  sampleDatabase: {
+    methodKind: "unary";
+    input: typeof SampleDatabaseRequestSchema;
+    output: typeof SampleDatabaseResponseSchema;
   },
   /**
    * Pauses, resumes or resets a connector, or makes it read its source now. Idempotent, except that

@@ -14,13 +14,15 @@ import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegen
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { Diagnostic } from "../../common/v1/error_pb";
 import { file_tagma_common_v1_error } from "../../common/v1/error_pb";
+import type { TableProblem } from "../../common/v1/event_notice_pb";
+import { file_tagma_common_v1_event_notice } from "../../common/v1/event_notice_pb";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file tagma/ingest/v1/quality_service.proto.
  */
 export const file_tagma_ingest_v1_quality_service: GenFile = /*@__PURE__*/
-  fileDesc("CiV0YWdtYS9pbmdlc3QvdjEvcXVhbGl0eV9zZXJ2aWNlLnByb3RvEg90YWdtYS5pbmdlc3QudjEiIwoSTGlzdFF1YWxpdHlSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJIqYBChNMaXN0UXVhbGl0eVJlc3BvbnNlEisKBWxvYWRzGAEgAygLMhwudGFnbWEuaW5nZXN0LnYxLkxvYWRRdWFsaXR5EhAKCHdhcm5pbmdzGAIgAygJEhoKEnByb3Bvc2VkX3NlbnNpdGl2ZRgDIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYBCADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyKfAwoLTG9hZFF1YWxpdHkSEAoIcHJvZHVjZXIYASABKAQSDQoFdGFibGUYAiABKAkSDAoEZmlsZRgDIAEoCRIRCglsb2dfaW5kZXgYBCABKAQSGAoQZmluaXNoZWRfdW5peF91cxgFIAEoAxIMCgRyb3dzGAYgASgEEhAKCHJlamVjdGVkGAcgASgEEg8KB2NyZWF0ZWQYCCABKAQSLQoHcHJvZmlsZRgJIAEoCzIcLnRhZ21hLmluZ2VzdC52MS5GaWxlUHJvZmlsZRI4CgtpZGVudGlmaWVycxgKIAMoCzIjLnRhZ21hLmluZ2VzdC52MS5JZGVudGlmaWVyQ292ZXJhZ2USGQoRcHJldmlvdXNfcHJvZHVjZXIYCyABKAQSFQoNcHJldmlvdXNfZmlsZRgMIAEoCRIlCgVkcmlmdBgNIAMoCzIWLnRhZ21hLmluZ2VzdC52MS5EcmlmdBItCgdyZWZ1c2VkGA4gAygLMhwudGFnbWEuaW5nZXN0LnYxLlJlZnVzZWRSb3dzEhIKCnN1cHByZXNzZWQYDyABKAQilQEKC0ZpbGVQcm9maWxlEgwKBHJvd3MYASABKAQSLQoHcmVmdXNlZBgCIAMoCzIcLnRhZ21hLmluZ2VzdC52MS5SZWZ1c2VkUm93cxIvCgdjb2x1bW5zGAMgAygLMh4udGFnbWEuaW5nZXN0LnYxLkNvbHVtblByb2ZpbGUSGAoQY29sdW1uc19sZWZ0X291dBgEIAEoDSIrCgtSZWZ1c2VkUm93cxIOCgZyZWFzb24YASABKAkSDAoEcm93cxgCIAEoBCKHAgoNQ29sdW1uUHJvZmlsZRIMCgRuYW1lGAEgASgJEgwKBHR5cGUYAiABKAkSFQoNaXNfaWRlbnRpZmllchgDIAEoCBINCgVudWxscxgEIAEoBBIPCgdyZWZ1c2VkGAUgASgEEhAKCGRpc3RpbmN0GAYgASgEEhAKCGlzX2V4YWN0GAcgASgIEhAKA21pbhgIIAEoCUgAiAEBEhAKA21heBgJIAEoCUgBiAEBEisKA3RvcBgKIAMoCzIeLnRhZ21hLmluZ2VzdC52MS5GcmVxdWVudFZhbHVlEhMKBnVubGlrZRgLIAEoBEgCiAEBQgYKBF9taW5CBgoEX21heEIJCgdfdW5saWtlIiwKDUZyZXF1ZW50VmFsdWUSDQoFdmFsdWUYASABKAkSDAoEcm93cxgCIAEoBCJiChJJZGVudGlmaWVyQ292ZXJhZ2USDAoEdHlwZRgBIAEoCRIMCgRyb3dzGAIgASgEEg4KBnVzYWJsZRgDIAEoBBIPCgdibG9ja2VkGAQgASgEEg8KB2ludmFsaWQYBSABKAQiuQEKBURyaWZ0EgwKBHJ1bGUYASABKAkSDwoHc3ViamVjdBgCIAEoCRIOCgZiZWZvcmUYAyABKAkSCwoDbm93GAQgASgJEg8KB21lc3NhZ2UYBSABKAkSMgoNYmVmb3JlX2RldGFpbBgGIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEi8KCm5vd19kZXRhaWwYByABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYzJqCg5RdWFsaXR5U2VydmljZRJYCgtMaXN0UXVhbGl0eRIjLnRhZ21hLmluZ2VzdC52MS5MaXN0UXVhbGl0eVJlcXVlc3QaJC50YWdtYS5pbmdlc3QudjEuTGlzdFF1YWxpdHlSZXNwb25zZUJBChNkZXYudGFnbWEuaW5nZXN0LnYxUAFaKHRhZ21hLmRldi9wcm90by90YWdtYS9pbmdlc3QvdjE7aW5nZXN0djFiBnByb3RvMw", [file_tagma_common_v1_error]);
+  fileDesc("CiV0YWdtYS9pbmdlc3QvdjEvcXVhbGl0eV9zZXJ2aWNlLnByb3RvEg90YWdtYS5pbmdlc3QudjEiIwoSTGlzdFF1YWxpdHlSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJItcBChNMaXN0UXVhbGl0eVJlc3BvbnNlEisKBWxvYWRzGAEgAygLMhwudGFnbWEuaW5nZXN0LnYxLkxvYWRRdWFsaXR5EhAKCHdhcm5pbmdzGAIgAygJEhoKEnByb3Bvc2VkX3NlbnNpdGl2ZRgDIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYBCADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIvCghwcm9ibGVtcxgFIAMoCzIdLnRhZ21hLmNvbW1vbi52MS5UYWJsZVByb2JsZW0inwMKC0xvYWRRdWFsaXR5EhAKCHByb2R1Y2VyGAEgASgEEg0KBXRhYmxlGAIgASgJEgwKBGZpbGUYAyABKAkSEQoJbG9nX2luZGV4GAQgASgEEhgKEGZpbmlzaGVkX3VuaXhfdXMYBSABKAMSDAoEcm93cxgGIAEoBBIQCghyZWplY3RlZBgHIAEoBBIPCgdjcmVhdGVkGAggASgEEi0KB3Byb2ZpbGUYCSABKAsyHC50YWdtYS5pbmdlc3QudjEuRmlsZVByb2ZpbGUSOAoLaWRlbnRpZmllcnMYCiADKAsyIy50YWdtYS5pbmdlc3QudjEuSWRlbnRpZmllckNvdmVyYWdlEhkKEXByZXZpb3VzX3Byb2R1Y2VyGAsgASgEEhUKDXByZXZpb3VzX2ZpbGUYDCABKAkSJQoFZHJpZnQYDSADKAsyFi50YWdtYS5pbmdlc3QudjEuRHJpZnQSLQoHcmVmdXNlZBgOIAMoCzIcLnRhZ21hLmluZ2VzdC52MS5SZWZ1c2VkUm93cxISCgpzdXBwcmVzc2VkGA8gASgEIpUBCgtGaWxlUHJvZmlsZRIMCgRyb3dzGAEgASgEEi0KB3JlZnVzZWQYAiADKAsyHC50YWdtYS5pbmdlc3QudjEuUmVmdXNlZFJvd3MSLwoHY29sdW1ucxgDIAMoCzIeLnRhZ21hLmluZ2VzdC52MS5Db2x1bW5Qcm9maWxlEhgKEGNvbHVtbnNfbGVmdF9vdXQYBCABKA0iKwoLUmVmdXNlZFJvd3MSDgoGcmVhc29uGAEgASgJEgwKBHJvd3MYAiABKAQihwIKDUNvbHVtblByb2ZpbGUSDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEhUKDWlzX2lkZW50aWZpZXIYAyABKAgSDQoFbnVsbHMYBCABKAQSDwoHcmVmdXNlZBgFIAEoBBIQCghkaXN0aW5jdBgGIAEoBBIQCghpc19leGFjdBgHIAEoCBIQCgNtaW4YCCABKAlIAIgBARIQCgNtYXgYCSABKAlIAYgBARIrCgN0b3AYCiADKAsyHi50YWdtYS5pbmdlc3QudjEuRnJlcXVlbnRWYWx1ZRITCgZ1bmxpa2UYCyABKARIAogBAUIGCgRfbWluQgYKBF9tYXhCCQoHX3VubGlrZSIsCg1GcmVxdWVudFZhbHVlEg0KBXZhbHVlGAEgASgJEgwKBHJvd3MYAiABKAQiYgoSSWRlbnRpZmllckNvdmVyYWdlEgwKBHR5cGUYASABKAkSDAoEcm93cxgCIAEoBBIOCgZ1c2FibGUYAyABKAQSDwoHYmxvY2tlZBgEIAEoBBIPCgdpbnZhbGlkGAUgASgEIrkBCgVEcmlmdBIMCgRydWxlGAEgASgJEg8KB3N1YmplY3QYAiABKAkSDgoGYmVmb3JlGAMgASgJEgsKA25vdxgEIAEoCRIPCgdtZXNzYWdlGAUgASgJEjIKDWJlZm9yZV9kZXRhaWwYBiABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIvCgpub3dfZGV0YWlsGAcgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiMQoUU2V0dGxlUHJvYmxlbVJlcXVlc3QSDQoFdGFibGUYASABKAkSCgoCaWQYAiABKAkiOwoVU2V0dGxlUHJvYmxlbVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIPCgdzZXR0bGVkGAIgASgNIj8KCURhdGVSYW5nZRIRCglmaXJzdF9kYXkYASABKAkSEAoIbGFzdF9kYXkYAiABKAkSDQoFc2NvcGUYAyADKAkiZAoUTGlzdFJhbmdlS2V5c1JlcXVlc3QSDQoFdGFibGUYASABKAkSKQoFcmFuZ2UYAiABKAsyGi50YWdtYS5pbmdlc3QudjEuRGF0ZVJhbmdlEhIKCnBhZ2VfdG9rZW4YAyABKAkiWgoVTGlzdFJhbmdlS2V5c1Jlc3BvbnNlEhAKCHJvd3NfaXBjGAEgASgMEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIWCg5oYXNfbGF0ZXJfcm93cxgDIAEoCCK0AQoLUmFuZ2VDaGFuZ2USKgoGcmFuZ2VzGAEgAygLMhoudGFnbWEuaW5nZXN0LnYxLkRhdGVSYW5nZRINCgV0b3RhbBgCIAEoBBIPCgdkZWxldGVkGAMgASgEEg0KBWFkZGVkGAQgASgEEgwKBGhlbGQYBSABKAkSDwoHbWVzc2FnZRgGIAEoCRIrCgZkZXRhaWwYByABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyJ8ChRHZXRMb2FkRWZmZWN0UmVxdWVzdBINCgV0YWJsZRgBIAEoCRINCgVsb2FkcxgCIAMoBBIQCghyb3dzX2lwYxgDIAEoDBIQCghyZXBsYWNlcxgEIAEoCBIVCghhdF9sZWFzdBgFIAEoBEgAiAEBQgsKCV9hdF9sZWFzdCJFChVHZXRMb2FkRWZmZWN0UmVzcG9uc2USLAoHZmlndXJlcxgBIAMoCzIbLnRhZ21hLmluZ2VzdC52MS5Mb2FkRmlndXJlInoKCkxvYWRGaWd1cmUSDAoEbmFtZRgBIAEoCRINCgVldmVudBgCIAEoCRITCgZiZWZvcmUYAyABKAlIAIgBARISCgVhZnRlchgEIAEoCUgBiAEBEhEKCWVzdGltYXRlZBgFIAEoCEIJCgdfYmVmb3JlQggKBl9hZnRlcjKKAwoOUXVhbGl0eVNlcnZpY2USWAoLTGlzdFF1YWxpdHkSIy50YWdtYS5pbmdlc3QudjEuTGlzdFF1YWxpdHlSZXF1ZXN0GiQudGFnbWEuaW5nZXN0LnYxLkxpc3RRdWFsaXR5UmVzcG9uc2USXgoNU2V0dGxlUHJvYmxlbRIlLnRhZ21hLmluZ2VzdC52MS5TZXR0bGVQcm9ibGVtUmVxdWVzdBomLnRhZ21hLmluZ2VzdC52MS5TZXR0bGVQcm9ibGVtUmVzcG9uc2USXgoNTGlzdFJhbmdlS2V5cxIlLnRhZ21hLmluZ2VzdC52MS5MaXN0UmFuZ2VLZXlzUmVxdWVzdBomLnRhZ21hLmluZ2VzdC52MS5MaXN0UmFuZ2VLZXlzUmVzcG9uc2USXgoNR2V0TG9hZEVmZmVjdBIlLnRhZ21hLmluZ2VzdC52MS5HZXRMb2FkRWZmZWN0UmVxdWVzdBomLnRhZ21hLmluZ2VzdC52MS5HZXRMb2FkRWZmZWN0UmVzcG9uc2VCQQoTZGV2LnRhZ21hLmluZ2VzdC52MVABWih0YWdtYS5kZXYvcHJvdG8vdGFnbWEvaW5nZXN0L3YxO2luZ2VzdHYxYgZwcm90bzM", [file_tagma_common_v1_error, file_tagma_common_v1_event_notice]);
 
 /**
  * @generated from message tagma.ingest.v1.ListQualityRequest
@@ -75,6 +77,13 @@ export type ListQualityResponse = Message<"tagma.ingest.v1.ListQualityResponse">
    * @generated from field: repeated tagma.common.v1.Diagnostic warning_details = 4;
    */
   warningDetails: Diagnostic[];
+
+  /**
+   * The unsettled problems of the requested table, or of all. Empty: none.
+   *
+   * @generated from field: repeated tagma.common.v1.TableProblem problems = 5;
+   */
+  problems: TableProblem[];
 };
 
 /**
@@ -518,6 +527,340 @@ export const DriftSchema: GenMessage<Drift> = /*@__PURE__*/
   messageDesc(file_tagma_ingest_v1_quality_service, 8);
 
 /**
+ * @generated from message tagma.ingest.v1.SettleProblemRequest
+ */
+export type SettleProblemRequest = Message<"tagma.ingest.v1.SettleProblemRequest"> & {
+  /**
+   * Name of the table. Required.
+   *
+   * @generated from field: string table = 1;
+   */
+  table: string;
+
+  /**
+   * `TableProblem.id`. Empty: all current problems of the table.
+   *
+   * @generated from field: string id = 2;
+   */
+  id: string;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.SettleProblemRequest.
+ * Use `create(SettleProblemRequestSchema)` to create a new message.
+ */
+export const SettleProblemRequestSchema: GenMessage<SettleProblemRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_quality_service, 9);
+
+/**
+ * @generated from message tagma.ingest.v1.SettleProblemResponse
+ */
+export type SettleProblemResponse = Message<"tagma.ingest.v1.SettleProblemResponse"> & {
+  /**
+   * Log index from which the problems are no longer reported. 0: there were none.
+   *
+   * @generated from field: uint64 log_index = 1;
+   */
+  logIndex: bigint;
+
+  /**
+   * Number of problems that this call settled.
+   *
+   * @generated from field: uint32 settled = 2;
+   */
+  settled: number;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.SettleProblemResponse.
+ * Use `create(SettleProblemResponseSchema)` to create a new message.
+ */
+export const SettleProblemResponseSchema: GenMessage<SettleProblemResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_quality_service, 10);
+
+/**
+ * The rows of a table that a file with a range of dates replaces.
+ *
+ * @generated from message tagma.ingest.v1.DateRange
+ */
+export type DateRange = Message<"tagma.ingest.v1.DateRange"> & {
+  /**
+   * First day, as `YYYY-MM-DD` in the table's time zone. Required.
+   *
+   * @generated from field: string first_day = 1;
+   */
+  firstDay: string;
+
+  /**
+   * Last day, inclusive. Required.
+   *
+   * @generated from field: string last_day = 2;
+   */
+  lastDay: string;
+
+  /**
+   * One value per column of the table's `range_scope`, as text. Null is the empty string.
+   *
+   * @generated from field: repeated string scope = 3;
+   */
+  scope: string[];
+};
+
+/**
+ * Describes the message tagma.ingest.v1.DateRange.
+ * Use `create(DateRangeSchema)` to create a new message.
+ */
+export const DateRangeSchema: GenMessage<DateRange> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_quality_service, 11);
+
+/**
+ * @generated from message tagma.ingest.v1.ListRangeKeysRequest
+ */
+export type ListRangeKeysRequest = Message<"tagma.ingest.v1.ListRangeKeysRequest"> & {
+  /**
+   * Name of the table. Required.
+   *
+   * @generated from field: string table = 1;
+   */
+  table: string;
+
+  /**
+   * The rows to list. Required.
+   *
+   * @generated from field: tagma.ingest.v1.DateRange range = 2;
+   */
+  range?: DateRange | undefined;
+
+  /**
+   * `next_page_token` of the previous page. Empty: the first page.
+   *
+   * @generated from field: string page_token = 3;
+   */
+  pageToken: string;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.ListRangeKeysRequest.
+ * Use `create(ListRangeKeysRequestSchema)` to create a new message.
+ */
+export const ListRangeKeysRequestSchema: GenMessage<ListRangeKeysRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_quality_service, 12);
+
+/**
+ * @generated from message tagma.ingest.v1.ListRangeKeysResponse
+ */
+export type ListRangeKeysResponse = Message<"tagma.ingest.v1.ListRangeKeysResponse"> & {
+  /**
+   * The rows in effect, including guests, as one Arrow IPC stream: the key columns, and then the
+   * time in a column `_time`. All pages are read at the same log index. Empty: there are none.
+   *
+   * @generated from field: bytes rows_ipc = 1;
+   */
+  rowsIpc: Uint8Array;
+
+  /**
+   * Token of the next page. Empty: this is the last page.
+   *
+   * @generated from field: string next_page_token = 2;
+   */
+  nextPageToken: string;
+
+  /**
+   * True if the scope has rows after `last_day`. Set on the first page.
+   *
+   * @generated from field: bool has_later_rows = 3;
+   */
+  hasLaterRows: boolean;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.ListRangeKeysResponse.
+ * Use `create(ListRangeKeysResponseSchema)` to create a new message.
+ */
+export const ListRangeKeysResponseSchema: GenMessage<ListRangeKeysResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_quality_service, 13);
+
+/**
+ * What a file with a range of dates changes, or would change if it is held.
+ *
+ * @generated from message tagma.ingest.v1.RangeChange
+ */
+export type RangeChange = Message<"tagma.ingest.v1.RangeChange"> & {
+  /**
+   * One range per scope of the file.
+   *
+   * @generated from field: repeated tagma.ingest.v1.DateRange ranges = 1;
+   */
+  ranges: DateRange[];
+
+  /**
+   * Number of rows that the table had in these ranges.
+   *
+   * @generated from field: uint64 total = 2;
+   */
+  total: bigint;
+
+  /**
+   * Number of those that the file lacks.
+   *
+   * @generated from field: uint64 deleted = 3;
+   */
+  deleted: bigint;
+
+  /**
+   * Number of rows of the file whose key the table lacked.
+   *
+   * @generated from field: uint64 added = 4;
+   */
+  added: bigint;
+
+  /**
+   * Why nothing was loaded: `older_export`, `partial_day`, `stray_dates`, `rejected_rows` or
+   * `unusual_deletions`. Empty: the file is not held.
+   *
+   * @generated from field: string held = 5;
+   */
+  held: string;
+
+  /**
+   * Human-readable description.
+   *
+   * @generated from field: string message = 6;
+   */
+  message: string;
+
+  /**
+   * Translatable form of `message`. Always set.
+   *
+   * @generated from field: tagma.common.v1.Diagnostic detail = 7;
+   */
+  detail?: Diagnostic | undefined;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.RangeChange.
+ * Use `create(RangeChangeSchema)` to create a new message.
+ */
+export const RangeChangeSchema: GenMessage<RangeChange> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_quality_service, 14);
+
+/**
+ * @generated from message tagma.ingest.v1.GetLoadEffectRequest
+ */
+export type GetLoadEffectRequest = Message<"tagma.ingest.v1.GetLoadEffectRequest"> & {
+  /**
+   * Name of the table. Required.
+   *
+   * @generated from field: string table = 1;
+   */
+  table: string;
+
+  /**
+   * Producer numbers of finished loads to measure. Empty: estimate the effect of `rows_ipc`.
+   *
+   * @generated from field: repeated uint64 loads = 2;
+   */
+  loads: bigint[];
+
+  /**
+   * Rows that are not loaded yet, as in `WriteRequest.rows_ipc`, including deletions. Empty: none.
+   *
+   * @generated from field: bytes rows_ipc = 3;
+   */
+  rowsIpc: Uint8Array;
+
+  /**
+   * If true, `rows_ipc` would become the table's whole contents.
+   *
+   * @generated from field: bool replaces = 4;
+   */
+  replaces: boolean;
+
+  /**
+   * Wait until this log index is served. Absent: do not wait.
+   *
+   * @generated from field: optional uint64 at_least = 5;
+   */
+  atLeast?: bigint | undefined;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.GetLoadEffectRequest.
+ * Use `create(GetLoadEffectRequestSchema)` to create a new message.
+ */
+export const GetLoadEffectRequestSchema: GenMessage<GetLoadEffectRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_quality_service, 15);
+
+/**
+ * @generated from message tagma.ingest.v1.GetLoadEffectResponse
+ */
+export type GetLoadEffectResponse = Message<"tagma.ingest.v1.GetLoadEffectResponse"> & {
+  /**
+   * The figures that apply to the table and that the caller may see. Empty: none.
+   *
+   * @generated from field: repeated tagma.ingest.v1.LoadFigure figures = 1;
+   */
+  figures: LoadFigure[];
+};
+
+/**
+ * Describes the message tagma.ingest.v1.GetLoadEffectResponse.
+ * Use `create(GetLoadEffectResponseSchema)` to create a new message.
+ */
+export const GetLoadEffectResponseSchema: GenMessage<GetLoadEffectResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_quality_service, 16);
+
+/**
+ * One figure before and after a load.
+ *
+ * @generated from message tagma.ingest.v1.LoadFigure
+ */
+export type LoadFigure = Message<"tagma.ingest.v1.LoadFigure"> & {
+  /**
+   * `rows`, `rejected`, `people`, `merges`, `sales`, `orders` or `refusals`.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The business event of `sales` and `orders`. Otherwise empty.
+   *
+   * @generated from field: string event = 2;
+   */
+  event: string;
+
+  /**
+   * The value before the load, as a decimal number. Absent: the figure counts only what the load
+   * does, or it is unknown.
+   *
+   * @generated from field: optional string before = 3;
+   */
+  before?: string | undefined;
+
+  /**
+   * The value after the load, as a decimal number. Absent: it is unknown.
+   *
+   * @generated from field: optional string after = 4;
+   */
+  after?: string | undefined;
+
+  /**
+   * True if `after` is an estimate.
+   *
+   * @generated from field: bool estimated = 5;
+   */
+  estimated: boolean;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.LoadFigure.
+ * Use `create(LoadFigureSchema)` to create a new message.
+ */
+export const LoadFigureSchema: GenMessage<LoadFigure> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_quality_service, 17);
+
+/**
  * Reports the data quality of loaded files: column statistics, rejected rows, and drift from the
  * previous load. Reports never contain values of identifier columns. Any coordinator serves this
  * API.
@@ -534,6 +877,38 @@ export const QualityService: GenService<{
     methodKind: "unary";
     input: typeof ListQualityRequestSchema;
     output: typeof ListQualityResponseSchema;
+  },
+  /**
+   * Accepts a problem of a table, so that it is no longer reported. Idempotent.
+   *
+   * @generated from rpc tagma.ingest.v1.QualityService.SettleProblem
+   */
+  settleProblem: {
+    methodKind: "unary";
+    input: typeof SettleProblemRequestSchema;
+    output: typeof SettleProblemResponseSchema;
+  },
+  /**
+   * Lists the keys that a table with `next_file: range` has for a range of dates, so that a client
+   * can delete those that its file lacks.
+   *
+   * @generated from rpc tagma.ingest.v1.QualityService.ListRangeKeys
+   */
+  listRangeKeys: {
+    methodKind: "unary";
+    input: typeof ListRangeKeysRequestSchema;
+    output: typeof ListRangeKeysResponseSchema;
+  },
+  /**
+   * Returns figures before and after finished loads, or estimates them for rows that are not loaded
+   * yet. Changes nothing.
+   *
+   * @generated from rpc tagma.ingest.v1.QualityService.GetLoadEffect
+   */
+  getLoadEffect: {
+    methodKind: "unary";
+    input: typeof GetLoadEffectRequestSchema;
+    output: typeof GetLoadEffectResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_tagma_ingest_v1_quality_service, 0);

@@ -12,10 +12,16 @@
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { ProposalQuestion, StatusChoice } from "../../catalog/v1/business_event_service_pb";
+import { file_tagma_catalog_v1_business_event_service } from "../../catalog/v1/business_event_service_pb";
 import type { Diagnostic, ErrorDetail } from "../../common/v1/error_pb";
 import { file_tagma_common_v1_error } from "../../common/v1/error_pb";
 import type { Load, ReplaceTableResponse } from "./ingest_service_pb";
 import { file_tagma_ingest_v1_ingest_service } from "./ingest_service_pb";
+import type { LoadFigure, RangeChange } from "./quality_service_pb";
+import { file_tagma_ingest_v1_quality_service } from "./quality_service_pb";
+import type { TableSample } from "./sample_pb";
+import { file_tagma_ingest_v1_sample } from "./sample_pb";
 import type { ListHeader, WriteListResponse } from "../../segment/v1/list_service_pb";
 import { file_tagma_segment_v1_list_service } from "../../segment/v1/list_service_pb";
 import type { Message } from "@bufbuild/protobuf";
@@ -24,7 +30,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/ingest/v1/upload_service.proto.
  */
 export const file_tagma_ingest_v1_upload_service: GenFile = /*@__PURE__*/
-  fileDesc("CiR0YWdtYS9pbmdlc3QvdjEvdXBsb2FkX3NlcnZpY2UucHJvdG8SD3RhZ21hLmluZ2VzdC52MSKOAgoGVXBsb2FkEgoKAmlkGAEgASgJEgwKBGZpbGUYAiABKAkSEgoKc2l6ZV9ieXRlcxgDIAEoBBIWCg5yZWNlaXZlZF9ieXRlcxgEIAEoBBIrCgVzdGF0ZRgFIAEoDjIcLnRhZ21hLmluZ2VzdC52MS5VcGxvYWRTdGF0ZRIxCghwcm9ncmVzcxgGIAEoCzIfLnRhZ21hLmluZ2VzdC52MS5VcGxvYWRQcm9ncmVzcxItCgZyZXBvcnQYByABKAsyHS50YWdtYS5pbmdlc3QudjEuVXBsb2FkUmVwb3J0Ei8KB2ZhaWx1cmUYCCABKAsyHi50YWdtYS5pbmdlc3QudjEuVXBsb2FkRmFpbHVyZSJYCg5VcGxvYWRQcm9ncmVzcxIpCgRzdGVwGAEgASgOMhsudGFnbWEuaW5nZXN0LnYxLlVwbG9hZFN0ZXASDAoEZG9uZRgCIAEoBBINCgV0b3RhbBgDIAEoBCLkAwoMVXBsb2FkUmVwb3J0Eg0KBXRhYmxlGAEgASgJEgwKBGxvYWQYAiABKAQSDAoEcm93cxgDIAEoBBIQCghyZWplY3RlZBgEIAEoBBIPCgdjcmVhdGVkGAUgASgEEhEKCWxvZ19pbmRleBgGIAEoBBIWCg5hbHJlYWR5X2xvYWRlZBgHIAEoCBITCgtxdWFyYW50aW5lZBgIIAEoBBI6CgtyZXBsYWNlbWVudBgJIAEoCzIlLnRhZ21hLmluZ2VzdC52MS5SZXBsYWNlVGFibGVSZXNwb25zZRIyCgpkdXBsaWNhdGVzGAogASgLMh4udGFnbWEuaW5nZXN0LnYxLkR1cGxpY2F0ZVJvd3MSHAoUZHVwbGljYXRlc191bmNoZWNrZWQYCyABKAkSDQoFbm90ZXMYDCADKAkSEQoJa2V5X3Njb3BlGA0gASgJEgwKBHRhZ3MYDiADKAkSFgoOdGFnc19sb2dfaW5kZXgYDyABKAQSNAoMdGFnc19mYWlsdXJlGBAgASgLMh4udGFnbWEuaW5nZXN0LnYxLlVwbG9hZEZhaWx1cmUSEgoKc3VwcHJlc3NlZBgRIAEoBBIWCg5leHBpcmVkX2JlZm9yZRgSIAEoCRIOCgZndWVzdHMYEyABKAQiZwoNRHVwbGljYXRlUm93cxIMCgRyb3dzGAEgASgEEhEKCWVzdGltYXRlZBgCIAEoCBILCgNrZXkYAyADKAkSFwoPY29udmVydF9jb21tYW5kGAQgASgJEg8KB21lc3NhZ2UYBSABKAkinAEKDVVwbG9hZEZhaWx1cmUSDwoHbWVzc2FnZRgBIAEoCRIsCgZkZXRhaWwYAiABKAsyHC50YWdtYS5jb21tb24udjEuRXJyb3JEZXRhaWwSFwoPaW5jb21wbGV0ZV9sb2FkGAMgASgEEjMKBGhlbGQYBCABKAsyJS50YWdtYS5pbmdlc3QudjEuUmVwbGFjZVRhYmxlUmVzcG9uc2Ui4QEKC0ZpbGVPcHRpb25zEg4KBmZvcm1hdBgBIAEoCRINCgVzaGVldBgCIAEoCRIQCghlbmNvZGluZxgDIAEoCRIRCglkZWxpbWl0ZXIYBCABKAkSEQoJc2tpcF9yb3dzGAUgASgEEhgKC3NraXBfZm9vdGVyGAYgASgNSACIAQESEQoJbm9faGVhZGVyGAcgASgIEhIKCmRhdGVfb3JkZXIYCCABKAkSFQoNZGVjaW1hbF9jb21tYRgJIAEoCBITCgtudWxsX3ZhbHVlcxgKIAMoCUIOCgxfc2tpcF9mb290ZXIiRAoRSWRlbnRpZmllck1hcHBpbmcSDAoEdHlwZRgBIAEoCRIOCgZjb2x1bW4YAiABKAkSEQoJbm9ybWFsaXplGAMgASgJIqwFCgxVcGxvYWRUYXJnZXQSDQoFdGFibGUYASABKAkSDgoGY3JlYXRlGAIgASgIEgwKBGtpbmQYAyABKAkSNwoLaWRlbnRpZmllcnMYBCADKAsyIi50YWdtYS5pbmdlc3QudjEuSWRlbnRpZmllck1hcHBpbmcSDAoEdGltZRgFIAEoCRINCgVldmVudBgGIAEoCRILCgNrZXkYByADKAkSNwoFdHlwZXMYCCADKAsyKC50YWdtYS5pbmdlc3QudjEuVXBsb2FkVGFyZ2V0LlR5cGVzRW50cnkSDwoHZXhjbHVkZRgJIAMoCRI5CgZyZW5hbWUYCiADKAsyKS50YWdtYS5pbmdlc3QudjEuVXBsb2FkVGFyZ2V0LlJlbmFtZUVudHJ5EhEKCWtleV9zY29wZRgLIAEoCRIOCgZkZWxldGUYDCABKAgSDwoHcmVwbGFjZRgNIAEoCBIXCg9hbGxvd19kZWxldGlvbnMYDiABKAgSQwoLc2Vuc2l0aXZpdHkYDyADKAsyLi50YWdtYS5pbmdlc3QudjEuVXBsb2FkVGFyZ2V0LlNlbnNpdGl2aXR5RW50cnkSGAoQcmVqZWN0X2RlbGV0aW9ucxgUIAEoCBIPCgd2ZXJzaW9uGBUgASgJEg4KBnBhcmVudBgWIAEoCRIWCg5wYXJlbnRfY29sdW1ucxgXIAMoCRIRCglndWVzdHNfYnkYGCADKAkaLAoKVHlwZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGi0KC1JlbmFtZUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMgoQU2Vuc2l0aXZpdHlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjcKE0NyZWF0ZVVwbG9hZFJlcXVlc3QSDAoEZmlsZRgBIAEoCRISCgpzaXplX2J5dGVzGAIgASgEIlcKFENyZWF0ZVVwbG9hZFJlc3BvbnNlEicKBnVwbG9hZBgBIAEoCzIXLnRhZ21hLmluZ2VzdC52MS5VcGxvYWQSFgoOcGFydF9ieXRlc19tYXgYAiABKAQiQAoUUHV0VXBsb2FkUGFydFJlcXVlc3QSCgoCaWQYASABKAkSDgoGb2Zmc2V0GAIgASgEEgwKBGRhdGEYAyABKAwiQAoVUHV0VXBsb2FkUGFydFJlc3BvbnNlEicKBnVwbG9hZBgBIAEoCzIXLnRhZ21hLmluZ2VzdC52MS5VcGxvYWQigAEKFFByZXZpZXdVcGxvYWRSZXF1ZXN0EgoKAmlkGAEgASgJEi0KB29wdGlvbnMYAiABKAsyHC50YWdtYS5pbmdlc3QudjEuRmlsZU9wdGlvbnMSLQoGdGFyZ2V0GAMgASgLMh0udGFnbWEuaW5nZXN0LnYxLlVwbG9hZFRhcmdldCKRBAoVUHJldmlld1VwbG9hZFJlc3BvbnNlEg4KBmZvcm1hdBgBIAEoCRINCgVzaGVldBgCIAEoCRIOCgZzaGVldHMYAyADKAkSEAoIZW5jb2RpbmcYBCABKAkSEQoJZGVsaW1pdGVyGAUgASgJEg0KBW5vdGVzGAYgAygJEhEKCXJvd19jb3VudBgHIAEoBBIuCgdjb2x1bW5zGAggAygLMh0udGFnbWEuaW5nZXN0LnYxLlVwbG9hZENvbHVtbhIoCgRyb3dzGAkgAygLMhoudGFnbWEuaW5nZXN0LnYxLlVwbG9hZFJvdxIVCg1pbnZhbGlkX2NvdW50GAogASgEEiwKB2ludmFsaWQYCyADKAsyGy50YWdtYS5pbmdlc3QudjEuSW52YWxpZFJvdxIzCg1lYXJsaWVyX2xvYWRzGAwgAygLMhwudGFnbWEuaW5nZXN0LnYxLkVhcmxpZXJMb2FkEjYKDnRhcmdldF9wcm9ibGVtGA0gASgLMh4udGFnbWEuaW5nZXN0LnYxLlVwbG9hZEZhaWx1cmUSFAoMcHJvcG9zZWRfa2V5GA4gAygJEhYKDnJlcGxhY2VkX2NvdW50GA8gASgEEjEKDG5vdGVfZGV0YWlscxgQIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEhUKDWNhdGFsb2d1ZV9rZXkYESABKAkigAEKDFVwbG9hZENvbHVtbhIMCgRuYW1lGAEgASgJEg4KBmhlYWRlchgCIAEoCRIMCgR0eXBlGAMgASgJEhMKC3ZhbHVlX2NvdW50GAQgASgEEhYKDmRpc3RpbmN0X2NvdW50GAUgASgEEhcKD2xvb2tzX3NlbnNpdGl2ZRgGIAEoCCIoCglVcGxvYWRSb3cSCwoDcm93GAEgASgEEg4KBnZhbHVlcxgCIAMoCSJtCgpJbnZhbGlkUm93EgsKA3JvdxgBIAEoBBIOCgZjb2x1bW4YAiABKAkSDgoGcmVhc29uGAMgASgJEjIKDXJlYXNvbl9kZXRhaWwYBCABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyJmCgtFYXJsaWVyTG9hZBIjCgRsb2FkGAEgASgLMhUudGFnbWEuaW5nZXN0LnYxLkxvYWQSHQoQZmluaXNoZWRfdW5peF91cxgCIAEoA0gAiAEBQhMKEV9maW5pc2hlZF91bml4X3VzIpsBChFMb2FkVXBsb2FkUmVxdWVzdBIKCgJpZBgBIAEoCRItCgdvcHRpb25zGAIgASgLMhwudGFnbWEuaW5nZXN0LnYxLkZpbGVPcHRpb25zEi0KBnRhcmdldBgDIAEoCzIdLnRhZ21hLmluZ2VzdC52MS5VcGxvYWRUYXJnZXQSDgoGc3RyaWN0GAQgASgIEgwKBHRhZ3MYBSADKAkiPQoSTG9hZFVwbG9hZFJlc3BvbnNlEicKBnVwbG9hZBgBIAEoCzIXLnRhZ21hLmluZ2VzdC52MS5VcGxvYWQivgEKGldyaXRlTGlzdEZyb21VcGxvYWRSZXF1ZXN0EgoKAmlkGAEgASgJEi0KB29wdGlvbnMYAiABKAsyHC50YWdtYS5pbmdlc3QudjEuRmlsZU9wdGlvbnMSLAoGaGVhZGVyGAMgASgLMhwudGFnbWEuc2VnbWVudC52MS5MaXN0SGVhZGVyEjcKC2lkZW50aWZpZXJzGAQgAygLMiIudGFnbWEuaW5nZXN0LnYxLklkZW50aWZpZXJNYXBwaW5nIlMKG1dyaXRlTGlzdEZyb21VcGxvYWRSZXNwb25zZRI0CgdvdXRjb21lGAEgASgLMiMudGFnbWEuc2VnbWVudC52MS5Xcml0ZUxpc3RSZXNwb25zZSIvChBHZXRVcGxvYWRSZXF1ZXN0EgoKAmlkGAEgASgJEg8KB3dhaXRfbXMYAiABKA0iPAoRR2V0VXBsb2FkUmVzcG9uc2USJwoGdXBsb2FkGAEgASgLMhcudGFnbWEuaW5nZXN0LnYxLlVwbG9hZCIhChNDYW5jZWxVcGxvYWRSZXF1ZXN0EgoKAmlkGAEgASgJIj8KFENhbmNlbFVwbG9hZFJlc3BvbnNlEicKBnVwbG9hZBgBIAEoCzIXLnRhZ21hLmluZ2VzdC52MS5VcGxvYWQiIQoTRGVsZXRlVXBsb2FkUmVxdWVzdBIKCgJpZBgBIAEoCSIWChREZWxldGVVcGxvYWRSZXNwb25zZSrHAQoLVXBsb2FkU3RhdGUSHAoYVVBMT0FEX1NUQVRFX1VOU1BFQ0lGSUVEEAASGgoWVVBMT0FEX1NUQVRFX1JFQ0VJVklORxABEhYKElVQTE9BRF9TVEFURV9SRUFEWRACEhgKFFVQTE9BRF9TVEFURV9MT0FESU5HEAMSFwoTVVBMT0FEX1NUQVRFX0xPQURFRBAEEhcKE1VQTE9BRF9TVEFURV9GQUlMRUQQBRIaChZVUExPQURfU1RBVEVfQ0FOQ0VMTEVEEAYqpgEKClVwbG9hZFN0ZXASGwoXVVBMT0FEX1NURVBfVU5TUEVDSUZJRUQQABIXChNVUExPQURfU1RFUF9SRUFESU5HEAESFwoTVVBMT0FEX1NURVBfV1JJVElORxACEhcKE1VQTE9BRF9TVEVQX01FUkdJTkcQAxIXChNVUExPQURfU1RFUF9VTkRPSU5HEAQSFwoTVVBMT0FEX1NURVBfVEFHR0lORxAFMoMGCg1VcGxvYWRTZXJ2aWNlElsKDENyZWF0ZVVwbG9hZBIkLnRhZ21hLmluZ2VzdC52MS5DcmVhdGVVcGxvYWRSZXF1ZXN0GiUudGFnbWEuaW5nZXN0LnYxLkNyZWF0ZVVwbG9hZFJlc3BvbnNlEl4KDVB1dFVwbG9hZFBhcnQSJS50YWdtYS5pbmdlc3QudjEuUHV0VXBsb2FkUGFydFJlcXVlc3QaJi50YWdtYS5pbmdlc3QudjEuUHV0VXBsb2FkUGFydFJlc3BvbnNlEl4KDVByZXZpZXdVcGxvYWQSJS50YWdtYS5pbmdlc3QudjEuUHJldmlld1VwbG9hZFJlcXVlc3QaJi50YWdtYS5pbmdlc3QudjEuUHJldmlld1VwbG9hZFJlc3BvbnNlElUKCkxvYWRVcGxvYWQSIi50YWdtYS5pbmdlc3QudjEuTG9hZFVwbG9hZFJlcXVlc3QaIy50YWdtYS5pbmdlc3QudjEuTG9hZFVwbG9hZFJlc3BvbnNlEnAKE1dyaXRlTGlzdEZyb21VcGxvYWQSKy50YWdtYS5pbmdlc3QudjEuV3JpdGVMaXN0RnJvbVVwbG9hZFJlcXVlc3QaLC50YWdtYS5pbmdlc3QudjEuV3JpdGVMaXN0RnJvbVVwbG9hZFJlc3BvbnNlElIKCUdldFVwbG9hZBIhLnRhZ21hLmluZ2VzdC52MS5HZXRVcGxvYWRSZXF1ZXN0GiIudGFnbWEuaW5nZXN0LnYxLkdldFVwbG9hZFJlc3BvbnNlElsKDENhbmNlbFVwbG9hZBIkLnRhZ21hLmluZ2VzdC52MS5DYW5jZWxVcGxvYWRSZXF1ZXN0GiUudGFnbWEuaW5nZXN0LnYxLkNhbmNlbFVwbG9hZFJlc3BvbnNlElsKDERlbGV0ZVVwbG9hZBIkLnRhZ21hLmluZ2VzdC52MS5EZWxldGVVcGxvYWRSZXF1ZXN0GiUudGFnbWEuaW5nZXN0LnYxLkRlbGV0ZVVwbG9hZFJlc3BvbnNlQkEKE2Rldi50YWdtYS5pbmdlc3QudjFQAVoodGFnbWEuZGV2L3Byb3RvL3RhZ21hL2luZ2VzdC92MTtpbmdlc3R2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_ingest_v1_ingest_service, file_tagma_segment_v1_list_service]);
+  fileDesc("CiR0YWdtYS9pbmdlc3QvdjEvdXBsb2FkX3NlcnZpY2UucHJvdG8SD3RhZ21hLmluZ2VzdC52MSKOAgoGVXBsb2FkEgoKAmlkGAEgASgJEgwKBGZpbGUYAiABKAkSEgoKc2l6ZV9ieXRlcxgDIAEoBBIWCg5yZWNlaXZlZF9ieXRlcxgEIAEoBBIrCgVzdGF0ZRgFIAEoDjIcLnRhZ21hLmluZ2VzdC52MS5VcGxvYWRTdGF0ZRIxCghwcm9ncmVzcxgGIAEoCzIfLnRhZ21hLmluZ2VzdC52MS5VcGxvYWRQcm9ncmVzcxItCgZyZXBvcnQYByABKAsyHS50YWdtYS5pbmdlc3QudjEuVXBsb2FkUmVwb3J0Ei8KB2ZhaWx1cmUYCCABKAsyHi50YWdtYS5pbmdlc3QudjEuVXBsb2FkRmFpbHVyZSJYCg5VcGxvYWRQcm9ncmVzcxIpCgRzdGVwGAEgASgOMhsudGFnbWEuaW5nZXN0LnYxLlVwbG9hZFN0ZXASDAoEZG9uZRgCIAEoBBINCgV0b3RhbBgDIAEoBCL4BAoMVXBsb2FkUmVwb3J0Eg0KBXRhYmxlGAEgASgJEgwKBGxvYWQYAiABKAQSDAoEcm93cxgDIAEoBBIQCghyZWplY3RlZBgEIAEoBBIPCgdjcmVhdGVkGAUgASgEEhEKCWxvZ19pbmRleBgGIAEoBBIWCg5hbHJlYWR5X2xvYWRlZBgHIAEoCBITCgtxdWFyYW50aW5lZBgIIAEoBBI6CgtyZXBsYWNlbWVudBgJIAEoCzIlLnRhZ21hLmluZ2VzdC52MS5SZXBsYWNlVGFibGVSZXNwb25zZRIyCgpkdXBsaWNhdGVzGAogASgLMh4udGFnbWEuaW5nZXN0LnYxLkR1cGxpY2F0ZVJvd3MSHAoUZHVwbGljYXRlc191bmNoZWNrZWQYCyABKAkSDQoFbm90ZXMYDCADKAkSEQoJa2V5X3Njb3BlGA0gASgJEgwKBHRhZ3MYDiADKAkSFgoOdGFnc19sb2dfaW5kZXgYDyABKAQSNAoMdGFnc19mYWlsdXJlGBAgASgLMh4udGFnbWEuaW5nZXN0LnYxLlVwbG9hZEZhaWx1cmUSEgoKc3VwcHJlc3NlZBgRIAEoBBIWCg5leHBpcmVkX2JlZm9yZRgSIAEoCRIOCgZndWVzdHMYEyABKAQSEwoLdW5pcXVlX3R5cGUYFCABKAkSDgoGam9pbmVkGBUgASgEEhMKC2pvaW5lZF90eXBlGBYgASgJEisKBXJhbmdlGBcgASgLMhwudGFnbWEuaW5nZXN0LnYxLlJhbmdlQ2hhbmdlEisKBmVmZmVjdBgYIAMoCzIbLnRhZ21hLmluZ2VzdC52MS5Mb2FkRmlndXJlImcKDUR1cGxpY2F0ZVJvd3MSDAoEcm93cxgBIAEoBBIRCgllc3RpbWF0ZWQYAiABKAgSCwoDa2V5GAMgAygJEhcKD2NvbnZlcnRfY29tbWFuZBgEIAEoCRIPCgdtZXNzYWdlGAUgASgJIs4BCg1VcGxvYWRGYWlsdXJlEg8KB21lc3NhZ2UYASABKAkSLAoGZGV0YWlsGAIgASgLMhwudGFnbWEuY29tbW9uLnYxLkVycm9yRGV0YWlsEhcKD2luY29tcGxldGVfbG9hZBgDIAEoBBIzCgRoZWxkGAQgASgLMiUudGFnbWEuaW5nZXN0LnYxLlJlcGxhY2VUYWJsZVJlc3BvbnNlEjAKCmhlbGRfcmFuZ2UYBSABKAsyHC50YWdtYS5pbmdlc3QudjEuUmFuZ2VDaGFuZ2Ui4QEKC0ZpbGVPcHRpb25zEg4KBmZvcm1hdBgBIAEoCRINCgVzaGVldBgCIAEoCRIQCghlbmNvZGluZxgDIAEoCRIRCglkZWxpbWl0ZXIYBCABKAkSEQoJc2tpcF9yb3dzGAUgASgEEhgKC3NraXBfZm9vdGVyGAYgASgNSACIAQESEQoJbm9faGVhZGVyGAcgASgIEhIKCmRhdGVfb3JkZXIYCCABKAkSFQoNZGVjaW1hbF9jb21tYRgJIAEoCBITCgtudWxsX3ZhbHVlcxgKIAMoCUIOCgxfc2tpcF9mb290ZXIiRAoRSWRlbnRpZmllck1hcHBpbmcSDAoEdHlwZRgBIAEoCRIOCgZjb2x1bW4YAiABKAkSEQoJbm9ybWFsaXplGAMgASgJIvwFCgxVcGxvYWRUYXJnZXQSDQoFdGFibGUYASABKAkSDgoGY3JlYXRlGAIgASgIEgwKBGtpbmQYAyABKAkSNwoLaWRlbnRpZmllcnMYBCADKAsyIi50YWdtYS5pbmdlc3QudjEuSWRlbnRpZmllck1hcHBpbmcSDAoEdGltZRgFIAEoCRINCgVldmVudBgGIAEoCRILCgNrZXkYByADKAkSNwoFdHlwZXMYCCADKAsyKC50YWdtYS5pbmdlc3QudjEuVXBsb2FkVGFyZ2V0LlR5cGVzRW50cnkSDwoHZXhjbHVkZRgJIAMoCRI5CgZyZW5hbWUYCiADKAsyKS50YWdtYS5pbmdlc3QudjEuVXBsb2FkVGFyZ2V0LlJlbmFtZUVudHJ5EhEKCWtleV9zY29wZRgLIAEoCRIOCgZkZWxldGUYDCABKAgSDwoHcmVwbGFjZRgNIAEoCBIXCg9hbGxvd19kZWxldGlvbnMYDiABKAgSQwoLc2Vuc2l0aXZpdHkYDyADKAsyLi50YWdtYS5pbmdlc3QudjEuVXBsb2FkVGFyZ2V0LlNlbnNpdGl2aXR5RW50cnkSGAoQcmVqZWN0X2RlbGV0aW9ucxgUIAEoCBIPCgd2ZXJzaW9uGBUgASgJEg4KBnBhcmVudBgWIAEoCRIWCg5wYXJlbnRfY29sdW1ucxgXIAMoCRIRCglndWVzdHNfYnkYGCADKAkSFgoOcHJvcG9zZV91bmlxdWUYGSABKAgSEQoJbmV4dF9maWxlGBogASgJEhMKC3JhbmdlX3Njb3BlGBsgAygJEg4KBmFwcGVuZBgcIAEoCBosCgpUeXBlc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaLQoLUmVuYW1lRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoyChBTZW5zaXRpdml0eUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiNwoTQ3JlYXRlVXBsb2FkUmVxdWVzdBIMCgRmaWxlGAEgASgJEhIKCnNpemVfYnl0ZXMYAiABKAQiVwoUQ3JlYXRlVXBsb2FkUmVzcG9uc2USJwoGdXBsb2FkGAEgASgLMhcudGFnbWEuaW5nZXN0LnYxLlVwbG9hZBIWCg5wYXJ0X2J5dGVzX21heBgCIAEoBCJAChRQdXRVcGxvYWRQYXJ0UmVxdWVzdBIKCgJpZBgBIAEoCRIOCgZvZmZzZXQYAiABKAQSDAoEZGF0YRgDIAEoDCJAChVQdXRVcGxvYWRQYXJ0UmVzcG9uc2USJwoGdXBsb2FkGAEgASgLMhcudGFnbWEuaW5nZXN0LnYxLlVwbG9hZCKaAQoUUHJldmlld1VwbG9hZFJlcXVlc3QSCgoCaWQYASABKAkSLQoHb3B0aW9ucxgCIAEoCzIcLnRhZ21hLmluZ2VzdC52MS5GaWxlT3B0aW9ucxItCgZ0YXJnZXQYAyABKAsyHS50YWdtYS5pbmdlc3QudjEuVXBsb2FkVGFyZ2V0EhgKEGVzdGltYXRlc19lZmZlY3QYBCABKAgi6AUKFVByZXZpZXdVcGxvYWRSZXNwb25zZRIOCgZmb3JtYXQYASABKAkSDQoFc2hlZXQYAiABKAkSDgoGc2hlZXRzGAMgAygJEhAKCGVuY29kaW5nGAQgASgJEhEKCWRlbGltaXRlchgFIAEoCRINCgVub3RlcxgGIAMoCRIRCglyb3dfY291bnQYByABKAQSLgoHY29sdW1ucxgIIAMoCzIdLnRhZ21hLmluZ2VzdC52MS5VcGxvYWRDb2x1bW4SKAoEcm93cxgJIAMoCzIaLnRhZ21hLmluZ2VzdC52MS5VcGxvYWRSb3cSFQoNaW52YWxpZF9jb3VudBgKIAEoBBIsCgdpbnZhbGlkGAsgAygLMhsudGFnbWEuaW5nZXN0LnYxLkludmFsaWRSb3cSMwoNZWFybGllcl9sb2FkcxgMIAMoCzIcLnRhZ21hLmluZ2VzdC52MS5FYXJsaWVyTG9hZBI2Cg50YXJnZXRfcHJvYmxlbRgNIAEoCzIeLnRhZ21hLmluZ2VzdC52MS5VcGxvYWRGYWlsdXJlEhQKDHByb3Bvc2VkX2tleRgOIAMoCRIWCg5yZXBsYWNlZF9jb3VudBgPIAEoBBIxCgxub3RlX2RldGFpbHMYECADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIVCg1jYXRhbG9ndWVfa2V5GBEgASgJEiwKBnNhbXBsZRgeIAEoCzIcLnRhZ21hLmluZ2VzdC52MS5UYWJsZVNhbXBsZRI0CgluZXh0X2ZpbGUYHyABKAsyIS50YWdtYS5pbmdlc3QudjEuTmV4dEZpbGVQcm9wb3NhbBIXCg9tYXRjaGluZ190YWJsZXMYICADKAkSKwoFcmFuZ2UYISABKAsyHC50YWdtYS5pbmdlc3QudjEuUmFuZ2VDaGFuZ2USKwoGZWZmZWN0GCIgAygLMhsudGFnbWEuaW5nZXN0LnYxLkxvYWRGaWd1cmUiVQoQTmV4dEZpbGVQcm9wb3NhbBIRCgluZXh0X2ZpbGUYASABKAkSDAoEa2luZBgCIAEoCRILCgNrZXkYAyADKAkSEwoLcmFuZ2Vfc2NvcGUYBCADKAkigAEKDFVwbG9hZENvbHVtbhIMCgRuYW1lGAEgASgJEg4KBmhlYWRlchgCIAEoCRIMCgR0eXBlGAMgASgJEhMKC3ZhbHVlX2NvdW50GAQgASgEEhYKDmRpc3RpbmN0X2NvdW50GAUgASgEEhcKD2xvb2tzX3NlbnNpdGl2ZRgGIAEoCCIoCglVcGxvYWRSb3cSCwoDcm93GAEgASgEEg4KBnZhbHVlcxgCIAMoCSJtCgpJbnZhbGlkUm93EgsKA3JvdxgBIAEoBBIOCgZjb2x1bW4YAiABKAkSDgoGcmVhc29uGAMgASgJEjIKDXJlYXNvbl9kZXRhaWwYBCABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyJmCgtFYXJsaWVyTG9hZBIjCgRsb2FkGAEgASgLMhUudGFnbWEuaW5nZXN0LnYxLkxvYWQSHQoQZmluaXNoZWRfdW5peF91cxgCIAEoA0gAiAEBQhMKEV9maW5pc2hlZF91bml4X3VzIpsBChFMb2FkVXBsb2FkUmVxdWVzdBIKCgJpZBgBIAEoCRItCgdvcHRpb25zGAIgASgLMhwudGFnbWEuaW5nZXN0LnYxLkZpbGVPcHRpb25zEi0KBnRhcmdldBgDIAEoCzIdLnRhZ21hLmluZ2VzdC52MS5VcGxvYWRUYXJnZXQSDgoGc3RyaWN0GAQgASgIEgwKBHRhZ3MYBSADKAkiPQoSTG9hZFVwbG9hZFJlc3BvbnNlEicKBnVwbG9hZBgBIAEoCzIXLnRhZ21hLmluZ2VzdC52MS5VcGxvYWQivgEKGldyaXRlTGlzdEZyb21VcGxvYWRSZXF1ZXN0EgoKAmlkGAEgASgJEi0KB29wdGlvbnMYAiABKAsyHC50YWdtYS5pbmdlc3QudjEuRmlsZU9wdGlvbnMSLAoGaGVhZGVyGAMgASgLMhwudGFnbWEuc2VnbWVudC52MS5MaXN0SGVhZGVyEjcKC2lkZW50aWZpZXJzGAQgAygLMiIudGFnbWEuaW5nZXN0LnYxLklkZW50aWZpZXJNYXBwaW5nIlMKG1dyaXRlTGlzdEZyb21VcGxvYWRSZXNwb25zZRI0CgdvdXRjb21lGAEgASgLMiMudGFnbWEuc2VnbWVudC52MS5Xcml0ZUxpc3RSZXNwb25zZSIvChBHZXRVcGxvYWRSZXF1ZXN0EgoKAmlkGAEgASgJEg8KB3dhaXRfbXMYAiABKA0iPAoRR2V0VXBsb2FkUmVzcG9uc2USJwoGdXBsb2FkGAEgASgLMhcudGFnbWEuaW5nZXN0LnYxLlVwbG9hZCIhChNDYW5jZWxVcGxvYWRSZXF1ZXN0EgoKAmlkGAEgASgJIj8KFENhbmNlbFVwbG9hZFJlc3BvbnNlEicKBnVwbG9hZBgBIAEoCzIXLnRhZ21hLmluZ2VzdC52MS5VcGxvYWQiIQoTRGVsZXRlVXBsb2FkUmVxdWVzdBIKCgJpZBgBIAEoCSIWChREZWxldGVVcGxvYWRSZXNwb25zZSLnAQoUUHJvcG9zZUltcG9ydFJlcXVlc3QSLQoHc2FtcGxlcxgBIAMoCzIcLnRhZ21hLmluZ2VzdC52MS5UYWJsZVNhbXBsZRJDCgdhbnN3ZXJzGAIgAygLMjIudGFnbWEuaW5nZXN0LnYxLlByb3Bvc2VJbXBvcnRSZXF1ZXN0LkFuc3dlcnNFbnRyeRIVCg1kYXRhYmFzZV9qc29uGAMgASgJEhQKDHBob25lX3JlZ2lvbhgEIAEoCRouCgxBbnN3ZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKEBAoVUHJvcG9zZUltcG9ydFJlc3BvbnNlEiwKBnRhYmxlcxgBIAMoCzIcLnRhZ21hLmluZ2VzdC52MS5JbXBvcnRUYWJsZRIvCgdza2lwcGVkGAIgAygLMh4udGFnbWEuaW5nZXN0LnYxLlNraXBwZWRTb3VyY2USNQoJcXVlc3Rpb25zGAMgAygLMiIudGFnbWEuY2F0YWxvZy52MS5Qcm9wb3NhbFF1ZXN0aW9uEhMKC3RhYmxlc195YW1sGAQgASgJEhcKD3B1cmNoYXNlX3RhYmxlcxgFIAMoCRJVChBwdXJjaGFzZV9hbnN3ZXJzGAYgAygLMjsudGFnbWEuaW5nZXN0LnYxLlByb3Bvc2VJbXBvcnRSZXNwb25zZS5QdXJjaGFzZUFuc3dlcnNFbnRyeRI5ChFwdXJjaGFzZV9zdGF0dXNlcxgHIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuU3RhdHVzQ2hvaWNlEhUKDXB1cmNoYXNlX3lhbWwYCCABKAkSEAoId2FybmluZ3MYCSADKAkSNAoPd2FybmluZ19kZXRhaWxzGAogAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMaNgoUUHVyY2hhc2VBbnN3ZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJ2CgtJbXBvcnRUYWJsZRIPCgdzYW1wbGVzGAEgAygNEi0KBnRhcmdldBgCIAEoCzIdLnRhZ21hLmluZ2VzdC52MS5VcGxvYWRUYXJnZXQSDwoHbG9va3VwcxgDIAMoCRIWCg5jb25uZWN0b3JfanNvbhgEIAEoCSJ3Cg1Ta2lwcGVkU291cmNlEg4KBnNhbXBsZRgBIAEoDRIOCgZyZWFzb24YAiABKAkSMgoNcmVhc29uX2RldGFpbBgDIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEhIKCnVucmVhZGFibGUYBCABKAgqxwEKC1VwbG9hZFN0YXRlEhwKGFVQTE9BRF9TVEFURV9VTlNQRUNJRklFRBAAEhoKFlVQTE9BRF9TVEFURV9SRUNFSVZJTkcQARIWChJVUExPQURfU1RBVEVfUkVBRFkQAhIYChRVUExPQURfU1RBVEVfTE9BRElORxADEhcKE1VQTE9BRF9TVEFURV9MT0FERUQQBBIXChNVUExPQURfU1RBVEVfRkFJTEVEEAUSGgoWVVBMT0FEX1NUQVRFX0NBTkNFTExFRBAGKqYBCgpVcGxvYWRTdGVwEhsKF1VQTE9BRF9TVEVQX1VOU1BFQ0lGSUVEEAASFwoTVVBMT0FEX1NURVBfUkVBRElORxABEhcKE1VQTE9BRF9TVEVQX1dSSVRJTkcQAhIXChNVUExPQURfU1RFUF9NRVJHSU5HEAMSFwoTVVBMT0FEX1NURVBfVU5ET0lORxAEEhcKE1VQTE9BRF9TVEVQX1RBR0dJTkcQBTLjBgoNVXBsb2FkU2VydmljZRJbCgxDcmVhdGVVcGxvYWQSJC50YWdtYS5pbmdlc3QudjEuQ3JlYXRlVXBsb2FkUmVxdWVzdBolLnRhZ21hLmluZ2VzdC52MS5DcmVhdGVVcGxvYWRSZXNwb25zZRJeCg1QdXRVcGxvYWRQYXJ0EiUudGFnbWEuaW5nZXN0LnYxLlB1dFVwbG9hZFBhcnRSZXF1ZXN0GiYudGFnbWEuaW5nZXN0LnYxLlB1dFVwbG9hZFBhcnRSZXNwb25zZRJeCg1QcmV2aWV3VXBsb2FkEiUudGFnbWEuaW5nZXN0LnYxLlByZXZpZXdVcGxvYWRSZXF1ZXN0GiYudGFnbWEuaW5nZXN0LnYxLlByZXZpZXdVcGxvYWRSZXNwb25zZRJeCg1Qcm9wb3NlSW1wb3J0EiUudGFnbWEuaW5nZXN0LnYxLlByb3Bvc2VJbXBvcnRSZXF1ZXN0GiYudGFnbWEuaW5nZXN0LnYxLlByb3Bvc2VJbXBvcnRSZXNwb25zZRJVCgpMb2FkVXBsb2FkEiIudGFnbWEuaW5nZXN0LnYxLkxvYWRVcGxvYWRSZXF1ZXN0GiMudGFnbWEuaW5nZXN0LnYxLkxvYWRVcGxvYWRSZXNwb25zZRJwChNXcml0ZUxpc3RGcm9tVXBsb2FkEisudGFnbWEuaW5nZXN0LnYxLldyaXRlTGlzdEZyb21VcGxvYWRSZXF1ZXN0GiwudGFnbWEuaW5nZXN0LnYxLldyaXRlTGlzdEZyb21VcGxvYWRSZXNwb25zZRJSCglHZXRVcGxvYWQSIS50YWdtYS5pbmdlc3QudjEuR2V0VXBsb2FkUmVxdWVzdBoiLnRhZ21hLmluZ2VzdC52MS5HZXRVcGxvYWRSZXNwb25zZRJbCgxDYW5jZWxVcGxvYWQSJC50YWdtYS5pbmdlc3QudjEuQ2FuY2VsVXBsb2FkUmVxdWVzdBolLnRhZ21hLmluZ2VzdC52MS5DYW5jZWxVcGxvYWRSZXNwb25zZRJbCgxEZWxldGVVcGxvYWQSJC50YWdtYS5pbmdlc3QudjEuRGVsZXRlVXBsb2FkUmVxdWVzdBolLnRhZ21hLmluZ2VzdC52MS5EZWxldGVVcGxvYWRSZXNwb25zZUJBChNkZXYudGFnbWEuaW5nZXN0LnYxUAFaKHRhZ21hLmRldi9wcm90by90YWdtYS9pbmdlc3QvdjE7aW5nZXN0djFiBnByb3RvMw", [file_tagma_catalog_v1_business_event_service, file_tagma_common_v1_error, file_tagma_ingest_v1_ingest_service, file_tagma_ingest_v1_quality_service, file_tagma_ingest_v1_sample, file_tagma_segment_v1_list_service]);
 
 /**
  * A staged file.
@@ -274,6 +280,43 @@ export type UploadReport = Message<"tagma.ingest.v1.UploadReport"> & {
    * @generated from field: uint64 guests = 19;
    */
   guests: bigint;
+
+  /**
+   * The identifier type that the load created as `unique`. Empty: none.
+   *
+   * @generated from field: string unique_type = 20;
+   */
+  uniqueType: string;
+
+  /**
+   * Number of people whom the load joined with another person, although they have different values
+   * of `joined_type`. Counted only with `UploadTarget.create`, for a caller with the `sql` and
+   * `reveal` permissions.
+   *
+   * @generated from field: uint64 joined = 21;
+   */
+  joined: bigint;
+
+  /**
+   * The identifier type of the table's member numbers. Empty: `joined` is 0.
+   *
+   * @generated from field: string joined_type = 22;
+   */
+  joinedType: string;
+
+  /**
+   * What the file replaced in a table with `next_file: range`. Absent: it is no such table.
+   *
+   * @generated from field: tagma.ingest.v1.RangeChange range = 23;
+   */
+  range?: RangeChange | undefined;
+
+  /**
+   * Figures before and after the load. Empty: they could not be measured.
+   *
+   * @generated from field: repeated tagma.ingest.v1.LoadFigure effect = 24;
+   */
+  effect: LoadFigure[];
 };
 
 /**
@@ -367,6 +410,14 @@ export type UploadFailure = Message<"tagma.ingest.v1.UploadFailure"> & {
    * @generated from field: tagma.ingest.v1.ReplaceTableResponse held = 4;
    */
   held?: ReplaceTableResponse | undefined;
+
+  /**
+   * The range of dates that was held. To confirm it, load the file again with `allow_deletions`.
+   * Absent: the load failed for another reason.
+   *
+   * @generated from field: tagma.ingest.v1.RangeChange held_range = 5;
+   */
+  heldRange?: RangeChange | undefined;
 };
 
 /**
@@ -547,7 +598,8 @@ export type UploadTarget = Message<"tagma.ingest.v1.UploadTarget"> & {
   event: string;
 
   /**
-   * Key columns of a new `keyed` or `reference` table.
+   * Key columns of a new `keyed` or `reference` table. If one is an identifier column, the table
+   * gets `keep_ids`, and reading it requires the `reveal` permission.
    *
    * @generated from field: repeated string key = 7;
    */
@@ -599,7 +651,7 @@ export type UploadTarget = Message<"tagma.ingest.v1.UploadTarget"> & {
   replace: boolean;
 
   /**
-   * If true, the replacement is never held. Requires `replace`.
+   * If true, the replacement is never held. Requires `replace`, or a table with `next_file`.
    *
    * @generated from field: bool allow_deletions = 14;
    */
@@ -652,6 +704,36 @@ export type UploadTarget = Message<"tagma.ingest.v1.UploadTarget"> & {
    * @generated from field: repeated string guests_by = 24;
    */
   guestsBy: string[];
+
+  /**
+   * If true, a member number among the new identifier types of a new table becomes `unique`, so
+   * that two members who share a phone stay two people. Existing types keep their rules.
+   *
+   * @generated from field: bool propose_unique = 25;
+   */
+  proposeUnique: boolean;
+
+  /**
+   * What the later files of a new table contain: `complete`, `range` or `changes`. Without `key`, a
+   * `keyed` table then gets a computed key. Empty: not declared.
+   *
+   * @generated from field: string next_file = 26;
+   */
+  nextFile: string;
+
+  /**
+   * With `range`, the columns that limit what a file replaces, such as a store. Empty: none.
+   *
+   * @generated from field: repeated string range_scope = 27;
+   */
+  rangeScope: string[];
+
+  /**
+   * If true, the rows are only added, whatever the table's `next_file` is.
+   *
+   * @generated from field: bool append = 28;
+   */
+  append: boolean;
 };
 
 /**
@@ -790,6 +872,13 @@ export type PreviewUploadRequest = Message<"tagma.ingest.v1.PreviewUploadRequest
    * @generated from field: tagma.ingest.v1.UploadTarget target = 3;
    */
   target?: UploadTarget | undefined;
+
+  /**
+   * If true, `effect` is estimated. Requires a `target`.
+   *
+   * @generated from field: bool estimates_effect = 4;
+   */
+  estimatesEffect: boolean;
 };
 
 /**
@@ -927,6 +1016,41 @@ export type PreviewUploadResponse = Message<"tagma.ingest.v1.PreviewUploadRespon
    * @generated from field: string catalogue_key = 17;
    */
   catalogueKey: string;
+
+  /**
+   * The file as `ProposeImport` needs it. Always set.
+   *
+   * @generated from field: tagma.ingest.v1.TableSample sample = 30;
+   */
+  sample?: TableSample | undefined;
+
+  /**
+   * What later files of this kind probably contain. Absent: the cluster cannot store that yet.
+   *
+   * @generated from field: tagma.ingest.v1.NextFileProposal next_file = 31;
+   */
+  nextFile?: NextFileProposal | undefined;
+
+  /**
+   * Names of the existing tables that have the file's columns, best match first. Empty: none.
+   *
+   * @generated from field: repeated string matching_tables = 32;
+   */
+  matchingTables: string[];
+
+  /**
+   * What the file would replace in a `target` with `next_file: range`. Absent: it is no such table.
+   *
+   * @generated from field: tagma.ingest.v1.RangeChange range = 33;
+   */
+  range?: RangeChange | undefined;
+
+  /**
+   * Figures before and after loading the file into `target`. Empty: they were not requested.
+   *
+   * @generated from field: repeated tagma.ingest.v1.LoadFigure effect = 34;
+   */
+  effect: LoadFigure[];
 };
 
 /**
@@ -935,6 +1059,48 @@ export type PreviewUploadResponse = Message<"tagma.ingest.v1.PreviewUploadRespon
  */
 export const PreviewUploadResponseSchema: GenMessage<PreviewUploadResponse> = /*@__PURE__*/
   messageDesc(file_tagma_ingest_v1_upload_service, 13);
+
+/**
+ * Settings for a new table, as in `UploadTarget`, that make its later files load correctly.
+ *
+ * @generated from message tagma.ingest.v1.NextFileProposal
+ */
+export type NextFileProposal = Message<"tagma.ingest.v1.NextFileProposal"> & {
+  /**
+   * `complete`, `range` or `changes`.
+   *
+   * @generated from field: string next_file = 1;
+   */
+  nextFile: string;
+
+  /**
+   * Kind of the table.
+   *
+   * @generated from field: string kind = 2;
+   */
+  kind: string;
+
+  /**
+   * Its key columns. Empty: it has none, or they are computed.
+   *
+   * @generated from field: repeated string key = 3;
+   */
+  key: string[];
+
+  /**
+   * With `range`, the columns that limit what a file replaces. Empty: none.
+   *
+   * @generated from field: repeated string range_scope = 4;
+   */
+  rangeScope: string[];
+};
+
+/**
+ * Describes the message tagma.ingest.v1.NextFileProposal.
+ * Use `create(NextFileProposalSchema)` to create a new message.
+ */
+export const NextFileProposalSchema: GenMessage<NextFileProposal> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_upload_service, 14);
 
 /**
  * A column of an uploaded file.
@@ -991,7 +1157,7 @@ export type UploadColumn = Message<"tagma.ingest.v1.UploadColumn"> & {
  * Use `create(UploadColumnSchema)` to create a new message.
  */
 export const UploadColumnSchema: GenMessage<UploadColumn> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_upload_service, 14);
+  messageDesc(file_tagma_ingest_v1_upload_service, 15);
 
 /**
  * A row of an uploaded file.
@@ -1020,7 +1186,7 @@ export type UploadRow = Message<"tagma.ingest.v1.UploadRow"> & {
  * Use `create(UploadRowSchema)` to create a new message.
  */
 export const UploadRowSchema: GenMessage<UploadRow> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_upload_service, 15);
+  messageDesc(file_tagma_ingest_v1_upload_service, 16);
 
 /**
  * A row that cannot be parsed.
@@ -1062,7 +1228,7 @@ export type InvalidRow = Message<"tagma.ingest.v1.InvalidRow"> & {
  * Use `create(InvalidRowSchema)` to create a new message.
  */
 export const InvalidRowSchema: GenMessage<InvalidRow> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_upload_service, 16);
+  messageDesc(file_tagma_ingest_v1_upload_service, 17);
 
 /**
  * An earlier load of the same content.
@@ -1091,7 +1257,7 @@ export type EarlierLoad = Message<"tagma.ingest.v1.EarlierLoad"> & {
  * Use `create(EarlierLoadSchema)` to create a new message.
  */
 export const EarlierLoadSchema: GenMessage<EarlierLoad> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_upload_service, 17);
+  messageDesc(file_tagma_ingest_v1_upload_service, 18);
 
 /**
  * @generated from message tagma.ingest.v1.LoadUploadRequest
@@ -1140,7 +1306,7 @@ export type LoadUploadRequest = Message<"tagma.ingest.v1.LoadUploadRequest"> & {
  * Use `create(LoadUploadRequestSchema)` to create a new message.
  */
 export const LoadUploadRequestSchema: GenMessage<LoadUploadRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_upload_service, 18);
+  messageDesc(file_tagma_ingest_v1_upload_service, 19);
 
 /**
  * @generated from message tagma.ingest.v1.LoadUploadResponse
@@ -1159,7 +1325,7 @@ export type LoadUploadResponse = Message<"tagma.ingest.v1.LoadUploadResponse"> &
  * Use `create(LoadUploadResponseSchema)` to create a new message.
  */
 export const LoadUploadResponseSchema: GenMessage<LoadUploadResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_upload_service, 19);
+  messageDesc(file_tagma_ingest_v1_upload_service, 20);
 
 /**
  * @generated from message tagma.ingest.v1.WriteListFromUploadRequest
@@ -1200,7 +1366,7 @@ export type WriteListFromUploadRequest = Message<"tagma.ingest.v1.WriteListFromU
  * Use `create(WriteListFromUploadRequestSchema)` to create a new message.
  */
 export const WriteListFromUploadRequestSchema: GenMessage<WriteListFromUploadRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_upload_service, 20);
+  messageDesc(file_tagma_ingest_v1_upload_service, 21);
 
 /**
  * @generated from message tagma.ingest.v1.WriteListFromUploadResponse
@@ -1219,7 +1385,7 @@ export type WriteListFromUploadResponse = Message<"tagma.ingest.v1.WriteListFrom
  * Use `create(WriteListFromUploadResponseSchema)` to create a new message.
  */
 export const WriteListFromUploadResponseSchema: GenMessage<WriteListFromUploadResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_upload_service, 21);
+  messageDesc(file_tagma_ingest_v1_upload_service, 22);
 
 /**
  * @generated from message tagma.ingest.v1.GetUploadRequest
@@ -1246,7 +1412,7 @@ export type GetUploadRequest = Message<"tagma.ingest.v1.GetUploadRequest"> & {
  * Use `create(GetUploadRequestSchema)` to create a new message.
  */
 export const GetUploadRequestSchema: GenMessage<GetUploadRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_upload_service, 22);
+  messageDesc(file_tagma_ingest_v1_upload_service, 23);
 
 /**
  * @generated from message tagma.ingest.v1.GetUploadResponse
@@ -1265,7 +1431,7 @@ export type GetUploadResponse = Message<"tagma.ingest.v1.GetUploadResponse"> & {
  * Use `create(GetUploadResponseSchema)` to create a new message.
  */
 export const GetUploadResponseSchema: GenMessage<GetUploadResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_upload_service, 23);
+  messageDesc(file_tagma_ingest_v1_upload_service, 24);
 
 /**
  * @generated from message tagma.ingest.v1.CancelUploadRequest
@@ -1284,7 +1450,7 @@ export type CancelUploadRequest = Message<"tagma.ingest.v1.CancelUploadRequest">
  * Use `create(CancelUploadRequestSchema)` to create a new message.
  */
 export const CancelUploadRequestSchema: GenMessage<CancelUploadRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_upload_service, 24);
+  messageDesc(file_tagma_ingest_v1_upload_service, 25);
 
 /**
  * @generated from message tagma.ingest.v1.CancelUploadResponse
@@ -1303,7 +1469,7 @@ export type CancelUploadResponse = Message<"tagma.ingest.v1.CancelUploadResponse
  * Use `create(CancelUploadResponseSchema)` to create a new message.
  */
 export const CancelUploadResponseSchema: GenMessage<CancelUploadResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_upload_service, 25);
+  messageDesc(file_tagma_ingest_v1_upload_service, 26);
 
 /**
  * @generated from message tagma.ingest.v1.DeleteUploadRequest
@@ -1322,7 +1488,7 @@ export type DeleteUploadRequest = Message<"tagma.ingest.v1.DeleteUploadRequest">
  * Use `create(DeleteUploadRequestSchema)` to create a new message.
  */
 export const DeleteUploadRequestSchema: GenMessage<DeleteUploadRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_upload_service, 26);
+  messageDesc(file_tagma_ingest_v1_upload_service, 27);
 
 /**
  * @generated from message tagma.ingest.v1.DeleteUploadResponse
@@ -1335,7 +1501,214 @@ export type DeleteUploadResponse = Message<"tagma.ingest.v1.DeleteUploadResponse
  * Use `create(DeleteUploadResponseSchema)` to create a new message.
  */
 export const DeleteUploadResponseSchema: GenMessage<DeleteUploadResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_upload_service, 27);
+  messageDesc(file_tagma_ingest_v1_upload_service, 28);
+
+/**
+ * @generated from message tagma.ingest.v1.ProposeImportRequest
+ */
+export type ProposeImportRequest = Message<"tagma.ingest.v1.ProposeImportRequest"> & {
+  /**
+   * The sources, from `PreviewUpload` or `ConnectorService.SampleDatabase`. At least one.
+   *
+   * @generated from field: repeated tagma.ingest.v1.TableSample samples = 1;
+   */
+  samples: TableSample[];
+
+  /**
+   * The user's answers, by `ProposalQuestion.key`.
+   *
+   * @generated from field: map<string, string> answers = 2;
+   */
+  answers: { [key: string]: string };
+
+  /**
+   * The `database` settings of the connectors as a JSON object, as in `SampleDatabaseRequest`.
+   * Empty: the samples are files.
+   *
+   * @generated from field: string database_json = 3;
+   */
+  databaseJson: string;
+
+  /**
+   * Region of phone numbers without a country code, such as `CN`. Empty: derived from the values.
+   *
+   * @generated from field: string phone_region = 4;
+   */
+  phoneRegion: string;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.ProposeImportRequest.
+ * Use `create(ProposeImportRequestSchema)` to create a new message.
+ */
+export const ProposeImportRequestSchema: GenMessage<ProposeImportRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_upload_service, 29);
+
+/**
+ * @generated from message tagma.ingest.v1.ProposeImportResponse
+ */
+export type ProposeImportResponse = Message<"tagma.ingest.v1.ProposeImportResponse"> & {
+  /**
+   * The tables, in the order in which to load them.
+   *
+   * @generated from field: repeated tagma.ingest.v1.ImportTable tables = 1;
+   */
+  tables: ImportTable[];
+
+  /**
+   * The sources that are not loaded.
+   *
+   * @generated from field: repeated tagma.ingest.v1.SkippedSource skipped = 2;
+   */
+  skipped: SkippedSource[];
+
+  /**
+   * The decisions that have alternatives.
+   *
+   * @generated from field: repeated tagma.catalog.v1.ProposalQuestion questions = 3;
+   */
+  questions: ProposalQuestion[];
+
+  /**
+   * YAML documents of the new identifier types and tables. Empty: all exist.
+   *
+   * @generated from field: string tables_yaml = 4;
+   */
+  tablesYaml: string;
+
+  /**
+   * `ProposeBusinessEventRequest.tables` for after the loads. Empty: no table looks like orders.
+   *
+   * @generated from field: repeated string purchase_tables = 5;
+   */
+  purchaseTables: string[];
+
+  /**
+   * The `answers` for that request which the samples decide.
+   *
+   * @generated from field: map<string, string> purchase_answers = 6;
+   */
+  purchaseAnswers: { [key: string]: string };
+
+  /**
+   * The `statuses` for that request which column comments explain.
+   *
+   * @generated from field: repeated tagma.catalog.v1.StatusChoice purchase_statuses = 7;
+   */
+  purchaseStatuses: StatusChoice[];
+
+  /**
+   * The unconfirmed purchase as the samples suggest it, as YAML. Empty: none.
+   *
+   * @generated from field: string purchase_yaml = 8;
+   */
+  purchaseYaml: string;
+
+  /**
+   * What deserves attention, as sentences.
+   *
+   * @generated from field: repeated string warnings = 9;
+   */
+  warnings: string[];
+
+  /**
+   * Translatable form of each of `warnings`, in the same order.
+   *
+   * @generated from field: repeated tagma.common.v1.Diagnostic warning_details = 10;
+   */
+  warningDetails: Diagnostic[];
+};
+
+/**
+ * Describes the message tagma.ingest.v1.ProposeImportResponse.
+ * Use `create(ProposeImportResponseSchema)` to create a new message.
+ */
+export const ProposeImportResponseSchema: GenMessage<ProposeImportResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_upload_service, 30);
+
+/**
+ * A table of a proposed import.
+ *
+ * @generated from message tagma.ingest.v1.ImportTable
+ */
+export type ImportTable = Message<"tagma.ingest.v1.ImportTable"> & {
+  /**
+   * Positions of its sources in `ProposeImportRequest.samples`, in the order in which to load them.
+   *
+   * @generated from field: repeated uint32 samples = 1;
+   */
+  samples: number[];
+
+  /**
+   * The table, as `LoadUpload` accepts it. `create` is false if it exists. Always set.
+   *
+   * @generated from field: tagma.ingest.v1.UploadTarget target = 2;
+   */
+  target?: UploadTarget | undefined;
+
+  /**
+   * Names of the reference tables that its columns refer to. Empty: none.
+   *
+   * @generated from field: repeated string lookups = 3;
+   */
+  lookups: string[];
+
+  /**
+   * Its `connector:` document as a JSON object. Empty: the samples are files, or it has one.
+   *
+   * @generated from field: string connector_json = 4;
+   */
+  connectorJson: string;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.ImportTable.
+ * Use `create(ImportTableSchema)` to create a new message.
+ */
+export const ImportTableSchema: GenMessage<ImportTable> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_upload_service, 31);
+
+/**
+ * A source that a proposed import does not load.
+ *
+ * @generated from message tagma.ingest.v1.SkippedSource
+ */
+export type SkippedSource = Message<"tagma.ingest.v1.SkippedSource"> & {
+  /**
+   * Its position in `ProposeImportRequest.samples`.
+   *
+   * @generated from field: uint32 sample = 1;
+   */
+  sample: number;
+
+  /**
+   * Human-readable reason.
+   *
+   * @generated from field: string reason = 2;
+   */
+  reason: string;
+
+  /**
+   * Translatable form of `reason`. Absent: it has no message ID.
+   *
+   * @generated from field: tagma.common.v1.Diagnostic reason_detail = 3;
+   */
+  reasonDetail?: Diagnostic | undefined;
+
+  /**
+   * True if it cannot be read. An import then does not start until the user removes it.
+   *
+   * @generated from field: bool unreadable = 4;
+   */
+  unreadable: boolean;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.SkippedSource.
+ * Use `create(SkippedSourceSchema)` to create a new message.
+ */
+export const SkippedSourceSchema: GenMessage<SkippedSource> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_upload_service, 32);
 
 /**
  * The state of an upload.
@@ -1498,6 +1871,16 @@ export const UploadService: GenService<{
     methodKind: "unary";
     input: typeof PreviewUploadRequestSchema;
     output: typeof PreviewUploadResponseSchema;
+  },
+  /**
+   * Proposes tables, keys, links and identifiers from samples. Changes nothing.
+   *
+   * @generated from rpc tagma.ingest.v1.UploadService.ProposeImport
+   */
+  proposeImport: {
+    methodKind: "unary";
+    input: typeof ProposeImportRequestSchema;
+    output: typeof ProposeImportResponseSchema;
   },
   /**
    * Starts to load the file into a table and returns immediately. Follow it with `GetUpload`.

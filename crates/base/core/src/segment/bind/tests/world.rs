@@ -179,6 +179,7 @@ impl Scope for World {
             parent: None,
             guests: None,
             derivation: None,
+            next_file: None,
         })
     }
 

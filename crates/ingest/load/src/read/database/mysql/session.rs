@@ -26,6 +26,10 @@ pub(in crate::read::database) async fn export(
     query: &Query,
     output: &mut Output<'_>,
 ) -> Result<Fetched, Failure> {
+    let query = &match &query.table {
+        Some(table) => query.with_quoted_table(table.quoted('`')),
+        None => query.clone(),
+    };
     let mut connection = connector.connect().await?;
     for statement in BEGIN {
         connection.query_drop(statement).await.map_err(failed)?;

@@ -28,10 +28,28 @@ pub(in crate::read::database) async fn export(
         client.batch_execute(&set).await.map_err(failed)?;
     }
     deallocate(&client).await?;
-    let fetched = copy(&client, query, output).await?;
+    let query = quote_table(&client, query).await?;
+    let fetched = copy(&client, &query, output).await?;
     deallocate(&client).await?;
     client.batch_execute("COMMIT").await.map_err(failed)?;
     Ok(fetched)
+}
+
+/// Quotes the query's table. `Member` means `member`, as in SQL, if that table exists, and
+/// otherwise `"Member"`.
+async fn quote_table(client: &Client, query: &Query) -> Result<Query, Failure> {
+    let Some(table) = &query.table else {
+        return Ok(query.clone());
+    };
+    let exact = table.quoted('"');
+    let folded = table.folded().quoted('"');
+    if folded != exact {
+        let lookup = format!("SELECT pg_catalog.to_regclass({})", literal(&folded));
+        if first_value(client, &lookup).await?.is_some() {
+            return Ok(query.with_quoted_table(folded));
+        }
+    }
+    Ok(query.with_quoted_table(exact))
 }
 
 /// Removes prepared statements that have the driver's names: `s0`, `s1` and so on. They outlive a

@@ -1,0 +1,1 @@
+import{t}from"./Select.js";import{a}from"./AnalysisPage.js";import{t as n}from"./weekStart.js";import{Pn as r}from"./vendor.js";var i=r();function e({value:r=`monday`,onChange:e}){let o=a();return i.jsx(t,{"aria-label":o(`weekStart`),data:n.map(t=>({value:t,label:o(`weekStart.${t}`)})),value:r,onChange:t=>t&&e(t===`monday`?void 0:t)})}export{e as t};

@@ -1,0 +1,1 @@
+import{a as e}from"./catalog.js";import{C as t}from"./index.js";function n(){let[n,r]=[t(),e().data?.tables];return e=>n.name(r?.find(t=>t.name===e)??{name:e})}export{n as t};

@@ -1,0 +1,1 @@
+var e=[`monday`,`sunday`],t=(t=`monday`)=>e.some(e=>e===t);export{t as n,e as t};

@@ -1,0 +1,77 @@
+// The figures before and after a load, and the dates that it replaces.
+import { Stack } from "@mantine/core";
+import { useBusinessEvents } from "@/api/businessEvents";
+import type { LoadFigure, RangeChange } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
+import { useFormat } from "@/i18n/format";
+import { type Column, DataTable } from "@/ui/DataTable";
+import { Section } from "@/ui/Section";
+import { Warnings } from "@/ui/Warnings";
+import { useT } from "./texts";
+
+const FIGURES = ["rows", "rejected", "people", "merges", "sales", "orders", "refusals"] as const;
+
+interface Props {
+  of: { effect: LoadFigure[]; range?: RangeChange };
+  /** Replaces the title. */
+  title?: string;
+  /** The file is not loaded yet. */
+  isPlanned?: boolean;
+  /** The figures are those of earlier settings. */
+  isStale?: boolean;
+}
+
+export function LoadEffect({ of: { effect, range }, title, isPlanned, isStale }: Props) {
+  const t = useT();
+  const f = useFormat();
+  const events = useBusinessEvents().data?.events;
+  if (effect.length === 0 && !range) return null;
+  function labelOf({ name, event }: LoadFigure) {
+    const known = FIGURES.find((one) => one === name);
+    const named = events?.find((one) => one.name === event) ?? { name: event };
+    return known ? t(`effect.${known}`, { event: f.name(named) }) : name;
+  }
+  const columns: Column<LoadFigure>[] = [
+    { key: "figure", header: t("effect.figure"), cell: labelOf },
+    {
+      key: "before",
+      header: t("effect.before"),
+      align: "right",
+      cell: (one) => f.number(one.before),
+    },
+    {
+      key: "after",
+      header: t("effect.after"),
+      align: "right",
+      cell: ({ after, estimated }) =>
+        estimated && after ? t("effect.about", { value: f.number(after) }) : f.number(after),
+    },
+  ];
+  const days = range?.ranges.flatMap(({ firstDay, lastDay }) => [firstDay, lastDay]).sort();
+  const replaced = range?.total
+    ? t("effect.range", {
+        first: days?.[0],
+        last: days?.at(-1),
+        total: f.number(range.total),
+        deleted: f.number(range.deleted),
+        added: f.number(range.added),
+      })
+    : undefined;
+  const label = title ?? t(isPlanned ? "effect.planned" : "effect.done");
+  return (
+    <Stack aria-busy={isStale}>
+      {range?.held && range.detail && (
+        <Warnings of={{ warnings: [range.message], warningDetails: [range.detail] }} />
+      )}
+      <Section title={label} description={replaced} flush>
+        {effect.length > 0 && (
+          <DataTable
+            label={label}
+            rows={effect}
+            rowKey={({ name, event }) => `${name} ${event}`}
+            columns={columns}
+          />
+        )}
+      </Section>
+    </Stack>
+  );
+}

@@ -1,0 +1,240 @@
+// The review of a proposed import, its progress, and its result with the purchase.
+import { Button, Progress, Stack, Text } from "@mantine/core";
+import { keepPreviousData, useMutation, useQuery } from "@tanstack/react-query";
+import { useRef, useState } from "react";
+import { call, newId } from "@/api";
+import { usePurchase } from "@/api/businessEvents";
+import {
+  type ProposeImportResponse,
+  UploadService,
+} from "@/api/gen/tagma/ingest/v1/upload_service_pb";
+import { useSession } from "@/api/session";
+import { Link, useFragmentJson } from "@/app/navigation";
+import { paths } from "@/app/paths";
+import { useErrorText, useMessageText } from "@/i18n/errors";
+import { useFormat } from "@/i18n/format";
+import { ErrorNotice } from "@/ui/ErrorNotice";
+import { Loaded } from "@/ui/Loaded";
+import { Section } from "@/ui/Section";
+import { Warnings } from "@/ui/Warnings";
+import { CLASSES } from "../../business-events/document";
+import { Proposal, Questions } from "../../business-events/Proposal";
+import { ConsentNotice } from "../../consent-columns/ConsentNotice";
+import { acceptProposedZone } from "../../timezone/TimezoneNotice";
+import { browserCountry } from "../defaults";
+import { LoadEffect } from "../LoadEffect";
+import { useT } from "../texts";
+import { UploadFrame } from "../UploadFrame";
+import { ProposedTables, SkippedSources } from "./ProposedTables";
+import { type Imported, type Outcome, runImport, TableFailure } from "./run";
+import type { Database, Source } from "./samples";
+
+const NO_ANSWERS: Record<string, string> = {};
+const isObject = (value: unknown) => typeof value === "object" && value !== null;
+
+/** A confirmed purchase keeps its decisions, and only gains new tables. */
+function purchaseHints(model: ProposeImportResponse, isConfirmed: boolean) {
+  const isOpen = (name: string | undefined) =>
+    !isConfirmed || model.tables.some(({ target }) => target?.create && target.table === name);
+  const answers = Object.entries(model.purchaseAnswers);
+  return {
+    tables: model.purchaseTables.filter(isOpen),
+    answers: Object.fromEntries(answers.filter(([key]) => isOpen(key.split(".")[0]))),
+    statuses: model.purchaseStatuses.flatMap(({ source, value, statusClass: given }) => {
+      const statusClass = CLASSES.find((one) => one === given);
+      return statusClass && isOpen(source) ? [{ source, value, statusClass }] : [];
+    }),
+  };
+}
+
+function ImportResult({ model, imported }: { model: ProposeImportResponse; imported: Imported[] }) {
+  const t = useT();
+  const { can } = useSession();
+  const { purchase } = usePurchase();
+  const [hints] = useState(() => purchaseHints(model, Boolean(purchase?.confirmed)));
+  const [isRejected, setRejected] = useState(false);
+  const [table] = hints.tables;
+  return (
+    <>
+      <Text role="status" fw={600}>
+        {t("import.done")}
+      </Text>
+      {table && !isRejected && can("define") && (
+        <Proposal
+          loaded={{ table, role: "orders", onReject: () => setRejected(true) }}
+          hints={hints}
+        />
+      )}
+      <ConsentNotice />
+      {imported.map((one) => {
+        const title = `${one.source} → ${one.table}`;
+        return <LoadEffect key={title} of={one} title={title} />;
+      })}
+    </>
+  );
+}
+
+function ImportFailure({ outcome }: { outcome: Exclude<Outcome, { imported: unknown }> }) {
+  const t = useT();
+  const f = useFormat();
+  const errorText = useErrorText();
+  const messageText = useMessageText();
+  const { table, error, isCancelled, remaining } = outcome;
+  function problem(reason: TableFailure["reason"]): string {
+    if (reason === "exists") return t("import.exists");
+    if (reason === "rejected") return t("report.none", { file: table });
+    const { held, heldRange, message = "", detail } = reason;
+    if (heldRange)
+      return `${messageText(heldRange.message, heldRange.detail)}\n${t("import.held")}`;
+    if (!held) return errorText(message, detail);
+    const counts = { deleted: f.number(held.deleted), total: f.number(held.total) };
+    return `${t("held.help", counts)}\n${t("import.held")}`;
+  }
+  const shown =
+    error instanceof TableFailure
+      ? t("import.failed", { table, problem: problem(error.reason) })
+      : error;
+  const reverted = t(isCancelled ? "load.cancelled" : "load.failed");
+  const state =
+    remaining.length > 0 ? t("import.remaining", { names: f.list(remaining) }) : reverted;
+  return (
+    <>
+      {!isCancelled && <ErrorNotice error={shown} />}
+      <Warnings of={{ warnings: [state] }} />
+    </>
+  );
+}
+
+/** Without a table, the import is being rolled back. */
+function ImportProgress({ table, onCancel }: { table?: string; onCancel(): void }) {
+  const t = useT();
+  const label = table === undefined ? t("step.undoing") : t("import.running", { table });
+  return (
+    <Section title={<span role="status">{label}</span>} description={t("import.keepOpen")}>
+      <Stack gap="sm" align="flex-start">
+        <Progress aria-label={label} w="100%" value={100} animated />
+        <Button variant="default" disabled={table === undefined} onClick={onCancel}>
+          {t("load.cancel")}
+        </Button>
+      </Stack>
+    </Section>
+  );
+}
+
+interface Props {
+  sources: Source[];
+  database?: Database;
+  onBack(): void;
+}
+
+function useImport({ sources, database }: Props) {
+  const [answers, setAnswers] = useFragmentJson("answers", NO_ANSWERS, isObject);
+  // The samples are too large for a key.
+  const [samplesId] = useState(newId);
+  const request = {
+    samples: sources.map(({ sample }) => sample),
+    answers,
+    databaseJson: database?.databaseJson,
+    phoneRegion: browserCountry(),
+  };
+  const query = useQuery({
+    queryKey: ["proposed import", samplesId, answers],
+    queryFn: ({ signal }) => call(UploadService.method.proposeImport, request, { signal }),
+    placeholderData: keepPreviousData,
+    refetchOnReconnect: false,
+  });
+  // An answer that the server rejects must not take away the form in which it can be changed.
+  const [model, setModel] = useState(query.data);
+  if (query.data && query.data !== model) setModel(query.data);
+  const [step, onStep] = useState<string>();
+  const running = useRef<AbortController>(undefined);
+  const run = useMutation({
+    async mutationFn(accepted: ProposeImportResponse) {
+      running.current = new AbortController();
+      onStep(accepted.tables[0]?.target?.table);
+      await acceptProposedZone();
+      const { signal } = running.current;
+      return await runImport({ model: accepted, sources, database, signal, onStep });
+    },
+  });
+  return { answers, setAnswers, query, model, step, run, cancel: () => running.current?.abort() };
+}
+
+export function ImportReview(props: Props) {
+  const { sources, onBack } = props;
+  const t = useT();
+  const { answers, setAnswers, query, model, step, run, cancel } = useImport(props);
+  const [omitsUnreadable, setOmitsUnreadable] = useState(false);
+  // The result needs to know at once whether the purchase is confirmed.
+  usePurchase();
+  if (run.isPending) {
+    return (
+      <UploadFrame>
+        <ImportProgress table={step} onCancel={cancel} />
+      </UploadFrame>
+    );
+  }
+  if (run.isSuccess && "imported" in run.data) {
+    const actions = (
+      <Button variant="default" component={Link} to={paths.sources()}>
+        {t("list.done")}
+      </Button>
+    );
+    return (
+      <UploadFrame actions={actions}>
+        <ImportResult model={run.variables} imported={run.data.imported} />
+      </UploadFrame>
+    );
+  }
+  const isBlocked = !omitsUnreadable && model?.skipped.some(({ unreadable }) => unreadable);
+  const isReady = query.isSuccess && !query.isPlaceholderData && query.data.tables.length > 0;
+  function startOver() {
+    setAnswers(NO_ANSWERS);
+    onBack();
+  }
+  const actions = (
+    <>
+      <Button variant="default" onClick={startOver}>
+        {t("import.back")}
+      </Button>
+      <Button disabled={!isReady || isBlocked} onClick={() => model && run.mutate(model)}>
+        {t("import.start")}
+      </Button>
+    </>
+  );
+  if (!model) {
+    return (
+      <UploadFrame actions={actions}>
+        <Loaded query={query}>{() => null}</Loaded>
+      </UploadFrame>
+    );
+  }
+  return (
+    <UploadFrame actions={actions}>
+      {run.data && "error" in run.data && <ImportFailure outcome={run.data} />}
+      <ErrorNotice error={run.error ?? query.error} />
+      {isBlocked && (
+        <>
+          <Warnings of={{ warnings: [t("import.unreadable")] }} />
+          <Button variant="default" mr="auto" onClick={() => setOmitsUnreadable(true)}>
+            {t("import.omit")}
+          </Button>
+        </>
+      )}
+      <Warnings of={model} />
+      <ProposedTables model={model} sources={sources} />
+      <SkippedSources model={model} sources={sources} />
+      {model.questions.length > 0 && (
+        <Section title={t("import.questions")}>
+          <Stack gap="sm">
+            <Questions
+              questions={model.questions}
+              answers={answers}
+              onAnswer={(key, value) => setAnswers({ ...answers, [key]: value })}
+            />
+          </Stack>
+        </Section>
+      )}
+    </UploadFrame>
+  );
+}

@@ -1,0 +1,84 @@
+// The order of an import's calls, its rollback, and the size of its samples.
+import { create, toBinary } from "@bufbuild/protobuf";
+import { beforeEach, expect, test, vi } from "vitest";
+import { TableSampleSchema } from "@/api/gen/tagma/ingest/v1/sample_pb";
+import {
+  ProposeImportResponseSchema,
+  UploadSchema,
+  UploadState,
+} from "@/api/gen/tagma/ingest/v1/upload_service_pb";
+import { runImport } from "./run";
+import { trimSamples } from "./samples";
+
+const server = vi.hoisted(() => ({ calls: [] as string[], tables: [] as string[] }));
+
+vi.mock("@/api", () => ({
+  refresh: () => undefined,
+  problemOf: () => ({ kind: "internal" }),
+  async call({ name }: { name: string }, input: { id?: string; name?: string; producer?: bigint }) {
+    if (name === "ListTables") return { tables: server.tables.map((name) => ({ name })) };
+    server.calls.push(`${name} ${input.id ?? input.name ?? input.producer}`);
+    const report = {
+      load: BigInt(server.calls.length),
+      rows: 1n,
+      alreadyLoaded: input.id === "known",
+    };
+    const upload =
+      input.id === "bad"
+        ? { state: UploadState.FAILED, failure: {} }
+        : { state: UploadState.LOADED, report };
+    return { upload: create(UploadSchema, upload), settledLogIndex: 1n, finishedLogIndex: 1n };
+  },
+}));
+
+beforeEach(() => {
+  server.calls = [];
+  server.tables = ["members"];
+});
+
+function importFiles(...ids: string[]) {
+  const tables = [
+    { samples: [0, 1], target: { table: "members" } },
+    { samples: [2], target: { table: "orders", create: true } },
+  ];
+  return runImport({
+    model: create(ProposeImportResponseSchema, { tables }),
+    sources: ids.map((upload) => ({ upload, sample: create(TableSampleSchema) })),
+    signal: new AbortController().signal,
+    onStep: () => undefined,
+  });
+}
+
+test("files are loaded in the proposed order", async () => {
+  expect(await importFiles("a", "b", "c")).toMatchObject({ imported: { length: 3 } });
+  expect(server.calls).toEqual(["LoadUpload a", "LoadUpload b", "LoadUpload c"]);
+});
+
+test("a failure removes the new table and this import's loads, but not an earlier load", async () => {
+  expect(await importFiles("known", "b", "bad")).toMatchObject({ table: "orders", remaining: [] });
+  expect(server.calls.slice(3)).toEqual(["DeleteTable orders", "UndoLoad 2"]);
+});
+
+test("a table that was created during the review is neither loaded nor deleted", async () => {
+  server.tables.push("orders");
+  expect(await importFiles("a", "b", "c")).toMatchObject({ error: { reason: "exists" } });
+  expect(server.calls).toEqual([]);
+});
+
+test("only the largest samples are trimmed, and are then incomplete", () => {
+  const samples = [10, 1000].map((length) => {
+    const column = () => ({ values: Array.from({ length }, () => "value") });
+    return create(TableSampleSchema, { complete: true, columns: [column(), column()] });
+  });
+  trimSamples(samples, 4000);
+  const bytes = samples.reduce((sum, one) => sum + toBinary(TableSampleSchema, one).length, 0);
+  expect(bytes).toBeLessThanOrEqual(4000);
+  const shapes = samples.map(({ complete, columns }) => [
+    complete,
+    ...columns.map(({ values }) => values.length),
+  ]);
+  expect(shapes).toEqual([
+    [true, 10, 10],
+    [false, 250, 250],
+  ]);
+});

@@ -1,0 +1,190 @@
+// Loads the tables of a proposed import in order, and rolls all of them back if one fails.
+import { create } from "@bufbuild/protobuf";
+import { call, newId, problemOf, refresh } from "@/api";
+import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { ConnectorService } from "@/api/gen/tagma/ingest/v1/connector_service_pb";
+import {
+  type LoadFigure,
+  LoadFigureSchema,
+  type RangeChange,
+} from "@/api/gen/tagma/ingest/v1/quality_service_pb";
+import {
+  type ImportTable,
+  type ProposeImportResponse,
+  type UploadFailure,
+  UploadService,
+  UploadState,
+} from "@/api/gen/tagma/ingest/v1/upload_service_pb";
+import { deleteTable, undoLoad } from "../removal";
+import { retried } from "../sendFile";
+import { type Database, type Source, sourceName } from "./samples";
+
+const POLL_MS = 500;
+
+/** What one file or connector did to a table. */
+export interface Imported {
+  table: string;
+  source: string;
+  effect: LoadFigure[];
+  range?: RangeChange;
+}
+
+/** A table could not be filled, for a reason that is not the error of a call. */
+export class TableFailure extends Error {
+  readonly reason: Partial<UploadFailure> | "exists" | "rejected";
+  constructor(reason: TableFailure["reason"]) {
+    super("the table could not be imported");
+    this.reason = reason;
+  }
+}
+
+export type Outcome =
+  | { imported: Imported[] }
+  | { table: string; error: unknown; isCancelled: boolean; remaining: string[] };
+
+interface Job {
+  model: ProposeImportResponse;
+  sources: Source[];
+  database?: Database;
+  signal: AbortSignal;
+  /** Called before each table, and without one before a rollback. */
+  onStep(table?: string): void;
+}
+
+/** One change. Without `revert`, it cannot be undone. */
+interface Change {
+  name: string;
+  revert?(): Promise<unknown>;
+}
+
+const tableName = ({ target }: ImportTable) => target?.table ?? "";
+const figures = (rows: bigint, rejected: bigint) => [
+  create(LoadFigureSchema, { name: "rows", after: String(rows) }),
+  create(LoadFigureSchema, { name: "rejected", after: String(rejected) }),
+];
+
+async function loadFile(source: Source, table: ImportTable, job: Job, changes: Change[]) {
+  const { upload: id, sample } = source;
+  const request = { id, options: { sheet: sample.sheet }, target: table.target };
+  let { upload } = await call(UploadService.method.loadUpload, request);
+  // A cancelled load is followed to its end too, because it may have finished first.
+  const never = new AbortController().signal;
+  while (upload?.state === UploadState.LOADING) {
+    if (job.signal.aborted) await call(UploadService.method.cancelUpload, { id });
+    const get = () => call(UploadService.method.getUpload, { id, waitMs: POLL_MS });
+    upload = (await retried(get, never)).upload;
+  }
+  const { report, failure } = upload ?? {};
+  const load = report?.alreadyLoaded ? undefined : (report?.load ?? failure?.incompleteLoad);
+  // The rows of a new table are deleted with it.
+  if (load && !table.target?.create) {
+    changes.push({ name: sourceName(sample), revert: () => undoLoad(load) });
+  }
+  if (!report) throw new TableFailure(failure ?? {});
+  if (report.rows === 0n && report.rejected > 0n) throw new TableFailure("rejected");
+  refresh(report.logIndex);
+  const effect = report.effect.length > 0 ? report.effect : figures(report.rows, report.rejected);
+  return { table: report.table, source: sourceName(sample), effect, range: report.range };
+}
+
+const listConnectors = async () =>
+  (await call(ConnectorService.method.listConnectors, {})).connectors;
+
+/** Runs a connector, and waits until its table has what the source had at the start. */
+async function catchUp(name: string, signal: AbortSignal) {
+  const started = performance.now();
+  const run = () => call(ConnectorService.method.controlConnector, { name, action: "run" });
+  await run();
+  for (;;) {
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    signal.throwIfAborted();
+    const connector = (await retried(listConnectors, signal)).find((one) => one.name === name);
+    if (!connector || ["failed", "retrying", "paused"].includes(connector.state)) {
+      throw new TableFailure({ message: connector?.lastError });
+    }
+    if (connector.state !== "waiting") continue;
+    const { lagMs } = connector;
+    if (lagMs !== undefined && lagMs <= performance.now() - started) return connector;
+    // A new leader does not know of the request.
+    await run();
+  }
+}
+
+async function connect(table: ImportTable, job: Job, changes: Change[]): Promise<Imported[]> {
+  const name = tableName(table);
+  if (table.connectorJson) {
+    const request = { json: table.connectorJson, secrets: job.database?.secrets };
+    await call(ConnectorService.method.saveConnector, request);
+    if (!table.target?.create) changes.push({ name });
+    const created = { name: String(JSON.parse(table.connectorJson).connector) };
+    changes.push({
+      ...created,
+      revert: () => call(ConnectorService.method.deleteConnector, created),
+    });
+  }
+  const imported: Imported[] = [];
+  for (const one of await listConnectors()) {
+    if (one.table !== name || one.kind !== "database" || one.state === "paused") continue;
+    const { rows, rejected } = await catchUp(one.name, job.signal);
+    if (rows === 0n && rejected > 0n) throw new TableFailure("rejected");
+    imported.push({ table: name, source: one.name, effect: figures(rows, rejected) });
+  }
+  return imported;
+}
+
+/** Reverts the changes, the last one first, and returns the names of those that remain. */
+async function rollBack(changes: Change[]): Promise<string[]> {
+  const remaining: string[] = [];
+  for (const { name, revert } of changes.toReversed()) {
+    const isReverted = await revert?.().then(
+      () => true,
+      (error) => problemOf(error).kind === "not_found",
+    );
+    if (!isReverted) remaining.push(name);
+  }
+  return remaining;
+}
+
+export async function runImport(job: Job): Promise<Outcome> {
+  const { model, sources, database, signal, onStep } = job;
+  const changes: Change[] = [];
+  const imported: Imported[] = [];
+  const created = model.tables.filter(({ target }) => target?.create).map(tableName);
+  let current = model.tables.map(tableName)[0] ?? "";
+  try {
+    // A rollback must not delete a table that was created while the user read the proposal.
+    const { tables } = await call(CatalogService.method.listTables, {
+      forWriting: created.length > 0,
+    });
+    const taken = created.find((name) => tables.some((table) => table.name === name));
+    current = taken ?? current;
+    if (taken) throw new TableFailure("exists");
+    const record = (name: string) => changes.push({ name, revert: () => deleteTable(name) });
+    if (database && model.tablesYaml) {
+      created.forEach(record);
+      const files = [{ name: "tables.yaml", text: model.tablesYaml }];
+      const request = { files, keepIdentifierTypes: true, requestId: newId() };
+      await call(CatalogService.method.apply, request);
+    }
+    for (const table of model.tables) {
+      current = tableName(table);
+      onStep(current);
+      if (database) {
+        imported.push(...(await connect(table, job, changes)));
+        continue;
+      }
+      if (table.target?.create) record(current);
+      for (const source of table.samples.flatMap((position) => sources[position] ?? [])) {
+        imported.push(await loadFile(source, table, job, changes));
+        signal.throwIfAborted();
+      }
+    }
+    return { imported };
+  } catch (error) {
+    onStep();
+    const isCancelled = signal.aborted;
+    return { table: current, error, isCancelled, remaining: await rollBack(changes) };
+  } finally {
+    refresh();
+  }
+}

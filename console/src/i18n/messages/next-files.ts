@@ -1,0 +1,36 @@
+// Chinese texts for the message IDs of a table's next file and of its problems.
+export default {
+  range_replaced:
+    "替换 {first} 至 {last} 的 {total:number} 行：新增 {added:number} 行，删除 {deleted:number} 行",
+  range_without_dates: "所有行都没有日期，因此不会替换已有数据",
+  range_held:
+    "“{file}”未导入：{reason}。如果导入，会新增 {added:number} 行，并删除 {first} 至 {last} 的 {total:number} 行中的 {deleted:number} 行",
+  range_older_export: "表中已有更晚的数据，这个文件可能是较早导出的",
+  range_partial_day: "文件从某一天的中途开始，而表中有当天更早的数据",
+  range_stray_dates: "文件中连续超过 7 天没有数据，而表中这段时间有数据，文件里可能有日期写错了",
+  range_rejected_rows: "部分行无法读取，表中对应的行会被删除",
+  range_unusual_deletions: "文件缺少的已有行比例异常",
+  range_deletions_denied: "删除数据需要“接入数据”权限",
+  next_file_deletions_denied:
+    "替换数据表“{table}”中的行需要“接入数据”权限，请联系管理员，或选择“只追加，不删除”",
+  range_with_row_scope:
+    "设有数据范围的账号不能按日期替换数据表“{table}”中的行，请联系管理员，或选择“只追加，不删除”",
+  list_older_export:
+    "“{file}”未导入：文件名中的日期是 {date}，而表中已有 {stored_date} 的“{stored}”，这个文件可能是较早导出的",
+  columns_disappeared:
+    "数据源中已没有“{columns:names}”，因此暂停导入，数据表“{table}”保留原有的值。请在查询或上传时把对应的列映射回原名；如果连接器不再需要这些列，请将其排除{remedy:omit}",
+  columns_renamed:
+    "数据源中已没有“{columns:names}”（可能已改名：{renames:list}），因此暂停导入，数据表“{table}”保留原有的值。请在查询或上传时把新列名映射回原名{remedy:omit}",
+  table_problem:
+    "数据表“{table}”有问题：{reason}。请撤销导入或更正数据；如果数据无误，请在数据表页面确认{problem:omit}{load:omit}",
+  problem_repeated_rows: "有 {rows:number} 行被重复导入，因此计算了两次",
+  problem_respelled_value: "“{column}”此前的取值是“{old}”，新数据中却是“{new}”",
+  problem_rows_fell: "行数从 {before:number} 降到了 {after:number}",
+  problem_sum_fell: "“{column}”的合计从 {before:number} 降到了 {after:number}",
+  problem_mean_changed: "“{column}”在新数据中的平均值为 {after:number}，此前为 {before:number}",
+  problem_second_project: "含有多个神策项目的事件，测试事件可能被当作正式数据（见“{column}”列）",
+  problem_some_rows: "部分行被计算了两次",
+  problem_some_value: "某个取值的写法变了",
+  problem_some_total: "某项合计突然变化",
+  settle_with_row_scope: "设有数据范围的账号不能确认数据表“{table}”的问题，请联系管理员",
+};

@@ -1,0 +1,180 @@
+//! The values that figures would have after unsent rows. Nothing is written.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use arrow::array::RecordBatch;
+use bytes::Bytes;
+use tagma_core::{
+    ErrorKind,
+    number::Decimal,
+    schema::{Name, TableSchema},
+};
+
+use super::{
+    figures::LoadFigure,
+    people::{PeopleEstimate, resolve_people},
+    rows::{RowChange, RowLayout, deletion_flags},
+    sales::SalesPlan,
+};
+use crate::{
+    error::{Error, Result},
+    service::{Context, read::point::ReadPoint},
+};
+
+/// Sets `after` in those `figures` that can be estimated, and adds `merges` and `rejected`.
+///
+/// # Errors
+/// Invalid if `ipc` is not an Arrow stream; those of the identity map.
+#[tagma_macros::boxed]
+pub(super) async fn estimate(
+    context: &Context,
+    point: &ReadPoint,
+    name: &Name,
+    ipc: Bytes,
+    replaces: bool,
+    figures: &mut Vec<LoadFigure>,
+) -> Result<()> {
+    if ipc.is_empty() {
+        for figure in figures {
+            figure.after = figure.before;
+        }
+        return Ok(());
+    }
+    let batch = tagma_cells::from_ipc(ipc).map_err(|error| {
+        let message = format!("the rows are not a valid Arrow IPC stream: {error}");
+        Error::new(ErrorKind::Invalid, message)
+    })?;
+    // The caller's catalog may hide the identifier columns, which every file has.
+    let table = context
+        .catalog()
+        .table_at(name.as_str(), point.index)
+        .cloned();
+    let table = table.ok_or_else(|| Error::unknown("table", name.as_str(), None))?;
+    let people = estimate_people(context, point, &table, &batch).await?;
+    let growth = people.created.cast_signed() - people.merges.cast_signed();
+    let mut of_load = vec![LoadFigure::of_load(
+        "rejected",
+        people.rejected.len() as u64,
+    )];
+    if add(figures, "people", None, Decimal::from(growth)) {
+        of_load.insert(0, LoadFigure::of_load("merges", people.merges));
+    }
+    for figure in &mut of_load {
+        figure.is_estimated = true;
+    }
+    figures.extend(of_load);
+    if !context.caller.sees_statistics() {
+        return Ok(());
+    }
+
+    let plans = sales_plans(point, &table, figures);
+    let needed = BTreeSet::from_iter(plans.values().flat_map(|plan| plan.stored_columns(&table)));
+    let layout = RowLayout::new(&table, needed);
+    let new = layout.planned_rows(&batch, &people)?;
+    let mut stored = Vec::new();
+    if !replaces {
+        let Ok(found) = layout.stored_rows(context, point, &new, &people).await else {
+            return Ok(());
+        };
+        stored = found;
+    }
+    let change = layout.net_change(new, stored);
+    add_rows(figures, &change, replaces);
+    for (event, plan) in &plans {
+        if let Some(change) = plan
+            .change(context, point, &layout, &change, replaces)
+            .await
+        {
+            add(figures, "sales", Some(event), change.sales);
+            add(figures, "orders", Some(event), change.orders);
+        }
+    }
+    Ok(())
+}
+
+async fn estimate_people(
+    context: &Context,
+    point: &ReadPoint,
+    table: &TableSchema,
+    batch: &RecordBatch,
+) -> Result<PeopleEstimate> {
+    context.directory.reached_soon(point.index).await?;
+    let context = context.clone();
+    let table = table.clone();
+    let batch = batch.clone();
+    let index = point.index;
+    let resolving = tokio::task::spawn_blocking(move || {
+        let deletions = deletion_flags(&table, &batch);
+        resolve_people(&context, &table, &batch, &deletions, index)
+    });
+    let resolved = resolving.await;
+    resolved.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
+}
+
+/// The events among `figures` whose change follows from the rows of `table` alone.
+fn sales_plans(
+    point: &ReadPoint,
+    table: &TableSchema,
+    figures: &[LoadFigure],
+) -> BTreeMap<Name, SalesPlan> {
+    let scope = point.catalog.event_scope(point.index);
+    let mut plans = BTreeMap::new();
+    for event in point.catalog.business_events_at(point.index) {
+        let is_shown = figures
+            .iter()
+            .any(|one| one.event.as_ref() == Some(&event.name));
+        if is_shown && let Some(plan) = SalesPlan::new(event, &scope, &table.name) {
+            plans.insert(event.name.clone(), plan);
+        }
+    }
+    plans
+}
+
+fn add_rows(figures: &mut [LoadFigure], change: &RowChange, replaces: bool) {
+    let added = change.added.len() as i64;
+    let removed = change.removed.len() as i64;
+    add(figures, "rows", None, Decimal::from(added - removed));
+    if replaces && let Some(rows) = figures.iter_mut().find(|one| one.name == "rows") {
+        rows.after = Some(Decimal::from(added));
+    }
+}
+
+/// Estimates a figure as its earlier value plus `change`. Returns whether there is such a figure.
+fn add(figures: &mut [LoadFigure], name: &str, event: Option<&Name>, change: Decimal) -> bool {
+    let mut all = figures.iter_mut();
+    let Some(figure) = all.find(|one| one.name == name && one.event.as_ref() == event) else {
+        return false;
+    };
+    figure.after = figure.before.and_then(|before| before.add(change).ok());
+    figure.is_estimated = figure.after.is_some();
+    true
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_is_added_exactly_and_only_to_the_figure_of_its_event() {
+        let number = |text: &str| text.parse::<Decimal>().expect("a number");
+        let name = |text: &str| Name::new(text).expect("a name");
+        let sales = |event: &str| LoadFigure {
+            name: "sales",
+            event: Some(name(event)),
+            before: Some(number("100.10")),
+            after: None,
+            is_estimated: false,
+        };
+        let mut figures = [sales("booking"), sales("purchase")];
+        assert!(add(
+            &mut figures,
+            "sales",
+            Some(&name("purchase")),
+            number("-0.3")
+        ));
+        assert!(!add(&mut figures, "people", None, number("1")));
+        assert_eq!(figures[0], sales("booking"));
+        assert_eq!(figures[1].after, Some(number("99.80")));
+        assert!(figures[1].is_estimated);
+    }
+}

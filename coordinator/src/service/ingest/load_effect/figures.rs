@@ -1,0 +1,353 @@
+//! The figures that apply to a table, and their values at a log index.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use bytes::Bytes;
+use futures::{StreamExt, future::join, stream};
+use tagma_core::{
+    LogIndex,
+    business_event::BusinessEvent,
+    catalog::{Catalog, Producer, ProducerId, TAG_REUSE_LEVEL},
+    number::Decimal,
+    schema::{Name, TableKind, TableSchema},
+    sql_text::{PEOPLE, quoted, string_literal},
+};
+use tagma_delivery::consent::ConsentColumn;
+use tokio::time::{Instant, timeout_at};
+
+use super::{
+    budget::{EFFECT_TIMEOUT, QueryBudget},
+    estimate::estimate,
+    sales::SalesPlan,
+};
+use crate::{
+    error::{Error, Result},
+    service::{
+        Context,
+        read::{
+            internal_sql::select_with_guests,
+            point::{ReadPoint, ReadRequest},
+        },
+    },
+};
+
+/// Figures that are read concurrently. Each needs up to two permits of the insights' limit.
+const CONCURRENT_FIGURES: usize = 3;
+
+/// The rows whose effect is requested.
+pub(crate) enum EffectSubject {
+    /// Those of finished loads.
+    Loads(Vec<ProducerId>),
+    /// Unsent ones, as an Arrow IPC stream. With `replaces`, they become the table's contents.
+    Rows { ipc: Bytes, replaces: bool },
+}
+
+/// One figure before and after a load. `None` is unknown.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct LoadFigure {
+    pub(crate) name: &'static str,
+    /// The event of `sales` and `orders`.
+    pub(crate) event: Option<Name>,
+    pub(crate) before: Option<Decimal>,
+    pub(crate) after: Option<Decimal>,
+    pub(crate) is_estimated: bool,
+}
+
+impl LoadFigure {
+    /// A figure that counts only what the load does.
+    pub(super) fn of_load(name: &'static str, count: u64) -> Self {
+        Self {
+            name,
+            event: None,
+            before: None,
+            after: Some(Decimal::from(count.cast_signed())),
+            is_estimated: false,
+        }
+    }
+}
+
+/// A query whose only row has a value for each of `names`.
+struct FigureQuery {
+    names: &'static [&'static str],
+    event: Option<Name>,
+    sql: String,
+    /// Counted from the start of the first query.
+    timeout: Duration,
+    /// Whether the values are known to be the same before and after, so that one read is enough.
+    is_unchanged: bool,
+}
+
+/// The figures that the caller may see. One that fails or is too slow is omitted.
+///
+/// # Errors
+/// NotFound for the table or a load; Invalid rows; Unavailable without a leader.
+#[tagma_macros::boxed]
+pub(in crate::service) async fn load_effect(
+    context: &Context,
+    table: &Name,
+    subject: EffectSubject,
+    at_least: Option<LogIndex>,
+) -> Result<Vec<LoadFigure>> {
+    let read = ReadRequest {
+        at_least,
+        ..ReadRequest::default()
+    };
+    let point = ReadPoint::resolve(context, &read).await?;
+    let schema = point.named_table(table.as_str())?;
+    match subject {
+        EffectSubject::Loads(loads) => {
+            let producers = producers(&context.catalog(), table, &loads)?;
+            measure(context, &point, &schema, &producers).await
+        }
+        EffectSubject::Rows { ipc, replaces } => {
+            let deadline = Instant::now() + EFFECT_TIMEOUT;
+            let queries = queries(context, &point, &schema, QueryBudget::FULL, point.index)?;
+            let mut figures = read_figures(context, &queries, Some(&point), None).await;
+            let estimating = estimate(context, &point, table, ipc, replaces, &mut figures);
+            // Figures that are not estimated in time keep an unknown `after`.
+            timeout_at(deadline, estimating).await.unwrap_or(Ok(()))?;
+            Ok(figures)
+        }
+    }
+}
+
+fn producers(catalog: &Catalog, table: &Name, loads: &[ProducerId]) -> Result<Vec<Producer>> {
+    let is_own = |one: &&Producer| one.load.as_ref().is_some_and(|load| load.table == *table);
+    let mut producers = Vec::new();
+    for load in BTreeSet::from_iter(loads) {
+        let found = catalog.producers.get(load).filter(is_own).cloned();
+        producers.push(found.ok_or_else(|| Error::unknown("load", &load.0.to_string(), None))?);
+    }
+    Ok(producers)
+}
+
+async fn measure(
+    context: &Context,
+    point: &ReadPoint,
+    table: &TableSchema,
+    loads: &[Producer],
+) -> Result<Vec<LoadFigure>> {
+    let indexes = loads
+        .iter()
+        .filter_map(|one| one.first_index.0.checked_sub(1));
+    let since = indexes.min().map_or(point.index, LogIndex);
+    let budget = QueryBudget {
+        loaded_rows: loads.iter().map(|load| load.rows).sum(),
+    };
+    let queries = queries(context, point, table, budget, since)?;
+    let read = ReadRequest {
+        index: Some(since),
+        ..ReadRequest::default()
+    };
+    let earlier = ReadPoint::resolve(context, &read).await.ok();
+    let mut figures = read_figures(context, &queries, earlier.as_ref(), Some(point)).await;
+    figures.retain(|figure| figure.after.is_some());
+    let created: u64 = loads.iter().map(|load| load.created).sum();
+    let people = figures.iter().find(|figure| figure.name == "people");
+    if let Some((before, after)) = people.and_then(|people| people.before.zip(people.after)) {
+        let merges = before.unscaled() + i128::from(created) - after.unscaled();
+        let merges = u64::try_from(merges).unwrap_or(0);
+        figures.push(LoadFigure::of_load("merges", merges));
+    }
+    let rejected = loads.iter().map(|load| load.rejected).sum();
+    figures.push(LoadFigure::of_load("rejected", rejected));
+    Ok(figures)
+}
+
+/// Runs `queries` concurrently, and keeps their order.
+#[tagma_macros::boxed]
+async fn read_figures(
+    context: &Context,
+    queries: &[FigureQuery],
+    before: Option<&ReadPoint>,
+    after: Option<&ReadPoint>,
+) -> Vec<LoadFigure> {
+    let start = Instant::now();
+    let mut reads = Vec::new();
+    for query in queries {
+        reads.push(query.read(context, before, after, start + query.timeout));
+    }
+    let mut results = stream::iter(reads).buffered(CONCURRENT_FIGURES).boxed();
+    let mut figures = Vec::new();
+    while let Some(found) = results.next().await {
+        figures.extend(found);
+    }
+    figures
+}
+
+impl FigureQuery {
+    fn new(names: &'static [&'static str], sql: String, timeout: Duration) -> Self {
+        Self {
+            names,
+            event: None,
+            sql,
+            timeout,
+            is_unchanged: false,
+        }
+    }
+
+    #[tagma_macros::boxed]
+    async fn read(
+        &self,
+        context: &Context,
+        before: Option<&ReadPoint>,
+        after: Option<&ReadPoint>,
+        deadline: Instant,
+    ) -> Vec<LoadFigure> {
+        if self.is_unchanged && after.is_some() {
+            let values = self.values(context, after, deadline).await;
+            return self.figures(&values, &values);
+        }
+        let (old, new) = join(
+            self.values(context, before, deadline),
+            self.values(context, after, deadline),
+        )
+        .await;
+        self.figures(&old, &new)
+    }
+
+    /// Empty if there is no `point`, or the query fails or misses the deadline.
+    async fn values(
+        &self,
+        context: &Context,
+        point: Option<&ReadPoint>,
+        deadline: Instant,
+    ) -> Vec<Decimal> {
+        let Some(point) = point else {
+            return Vec::new();
+        };
+        let values = timeout_at(deadline, numbers(context, point, &self.sql)).await;
+        values.ok().flatten().unwrap_or_default()
+    }
+
+    fn figures(&self, before: &[Decimal], after: &[Decimal]) -> Vec<LoadFigure> {
+        let known = self.names.iter().take(before.len().max(after.len()));
+        let figures = known.enumerate().map(|(position, &name)| LoadFigure {
+            name,
+            event: self.event.clone(),
+            before: before.get(position).copied(),
+            after: after.get(position).copied(),
+            is_estimated: false,
+        });
+        figures.collect()
+    }
+}
+
+/// The only row of a query over people and guests; `None` if it fails.
+#[tagma_macros::boxed]
+pub(super) async fn numbers(
+    context: &Context,
+    point: &ReadPoint,
+    sql: &str,
+) -> Option<Vec<Decimal>> {
+    match select_with_guests(context, point, sql).await {
+        Ok(rows) => {
+            let values = rows.first()?.iter();
+            values
+                .map(|value| value.to_text().parse::<Decimal>().ok())
+                .collect()
+        }
+        Err(error) => {
+            // The message may quote values of the rows.
+            tracing::debug!(kind = ?error.kind(), "a figure of a load cannot be read");
+            None
+        }
+    }
+}
+
+/// The figures of a load that started after `since`. All describe the whole population, so a caller
+/// who may not count it gets none.
+fn queries(
+    context: &Context,
+    point: &ReadPoint,
+    table: &TableSchema,
+    budget: QueryBudget,
+    since: LogIndex,
+) -> Result<Vec<FigureQuery>> {
+    if !context.caller.sees_statistics() {
+        return Ok(Vec::new());
+    }
+    let catalog = &point.catalog;
+    let stored = catalog.rows_of(&table.name).rows;
+    let timeout = budget.timeout(stored);
+    let sql = format!("SELECT count(*) FROM {}", quoted(&table.name));
+    let mut queries = vec![FigureQuery::new(&["rows"], sql, timeout)];
+    if table.kind.is_of_people() && table.parent.is_none() {
+        let ordinals = catalog.people.next_ordinal.iter();
+        let people: u64 = ordinals.map(|count| u64::from(*count)).sum();
+        let sql = format!("SELECT count(*) FROM {PEOPLE}");
+        queries.push(FigureQuery {
+            is_unchanged: catalog.level >= TAG_REUSE_LEVEL
+                && catalog.input_changes.last_of_people() <= since,
+            ..FigureQuery::new(&["people"], sql, budget.timeout(people))
+        });
+    }
+    for event in catalog.business_events_at(point.index) {
+        if event.has_amount() && event.tables().contains(&table.name) {
+            queries.push(sales_query(point, event, &table.name, budget));
+        }
+    }
+    let mut refusing = Vec::new();
+    for column in ConsentColumn::all(&context.catalog())? {
+        if column.table == table.name && !column.is_ignored {
+            refusing.push(refusing_sql(table, &column));
+        }
+    }
+    if !refusing.is_empty() && budget.allows_grouping(stored) {
+        let people = refusing.join(" UNION ALL ");
+        let sql = format!("SELECT count(DISTINCT oneid) FROM ({people}) AS refusing");
+        queries.push(FigureQuery::new(&["refusals"], sql, timeout));
+    }
+    Ok(queries)
+}
+
+/// Counting orders groups the event's lines, so a small budget gets only the sum of the lines.
+fn sales_query(
+    point: &ReadPoint,
+    event: &BusinessEvent,
+    table: &Name,
+    budget: QueryBudget,
+) -> FigureQuery {
+    let tables = event.tables().into_iter();
+    let stored: u64 = tables.map(|name| point.catalog.rows_of(name).rows).sum();
+    let timeout = budget.timeout(stored);
+    let query = if budget.allows_grouping(stored) {
+        let view = quoted(&event.occurrences_view());
+        let sql = format!("SELECT coalesce(sum(amount), 0), count(*) FROM {view}");
+        FigureQuery::new(&["sales", "orders"], sql, timeout)
+    } else {
+        let view = quoted(&event.name);
+        let sql = format!("SELECT coalesce(sum(amount), 0) FROM {view}");
+        FigureQuery::new(&["sales"], sql, timeout)
+    };
+    let plan = SalesPlan::new(event, &point.catalog.event_scope(point.index), table);
+    FigureQuery {
+        event: Some(event.name.clone()),
+        is_unchanged: plan.is_some_and(|plan| plan.changes_nothing()),
+        ..query
+    }
+}
+
+/// Selects the people whose newest value in a consent column does not agree.
+fn refusing_sql(table: &TableSchema, consent: &ConsentColumn) -> String {
+    let column = quoted(&consent.column);
+    let mut order = format!("{column} IS NULL");
+    let time = table.time.as_ref().or(table.version.as_ref());
+    if let Some(time) = time.filter(|_| table.kind != TableKind::Attributes) {
+        order += &format!(", {} DESC NULLS LAST", quoted(time));
+    }
+    let mut agreeing = Vec::from_iter(consent.agrees.iter().map(|value| string_literal(value)));
+    if consent.blank_agrees {
+        agreeing.push(string_literal(""));
+    }
+    let mut sql = format!(
+        "SELECT oneid FROM (SELECT oneid, coalesce(lower(trim(CAST({column} AS VARCHAR))), '') AS \
+         consent, row_number() OVER (PARTITION BY oneid ORDER BY {order}) AS recency FROM {}) AS \
+         consents WHERE recency = 1",
+        quoted(&table.name)
+    );
+    if !agreeing.is_empty() {
+        sql += &format!(" AND consent NOT IN ({})", agreeing.join(", "));
+    }
+    sql
+}

@@ -1,0 +1,258 @@
+//! The keys that a table with `next_file: range` has for some dates, in pages.
+
+use std::sync::Arc;
+
+use arrow::{
+    array::RecordBatch,
+    compute::{cast, concat_batches},
+    datatypes::{Field, Schema},
+    error::ArrowError,
+};
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex, message,
+    schema::{Column, ColumnType, Name, NextFile, TableSchema},
+    sql_text::string_literal,
+    time::{TimeError, Zone, local_date, local_midnight, print_date, print_timestamp, zone},
+};
+
+use super::quality::QualityService;
+use crate::{
+    error::{Error, Result},
+    service::read::{
+        internal_sql::batches_with_guests,
+        point::{ReadPoint, ReadRequest},
+    },
+};
+
+const PAGE_ROWS: usize = 50_000;
+
+/// The rows that a file replaces in one scope.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct DateRange {
+    /// Days since 1970, in the table's zone.
+    pub(crate) first_day: i32,
+    /// Inclusive.
+    pub(crate) last_day: i32,
+    /// One value per column of the table's `range_scope`. Empty: null.
+    pub(crate) scope: Vec<String>,
+}
+
+/// Where a page begins, in the order of the keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct RangePosition {
+    pub(crate) index: LogIndex,
+    pub(crate) as_of: AsOf,
+    /// The number of rows on the earlier pages.
+    pub(crate) offset: usize,
+}
+
+/// A page of the rows in a [`DateRange`].
+pub(crate) struct RangeKeys {
+    /// The key columns, and the time as `_time`.
+    pub(crate) rows: RecordBatch,
+    /// `None` for the last page.
+    pub(crate) next: Option<RangePosition>,
+    /// Whether the scope has rows after the range, up to today. Only the first page says so.
+    pub(crate) has_later_rows: bool,
+}
+
+impl QualityService {
+    /// The page at `position`, or the first one, which has everything that is committed.
+    ///
+    /// # Errors
+    /// PermissionDenied for a caller who may not delete or cannot see all rows; NotFound; Invalid
+    /// for another kind of table, or a range that does not fit it; those of the workers.
+    pub(crate) async fn range_keys(
+        &self,
+        table: &Name,
+        range: &DateRange,
+        position: Option<RangePosition>,
+    ) -> Result<RangeKeys> {
+        let context = &self.context;
+        context.authorize_row_removal(table)?;
+        if context.caller.row_scope().is_some() {
+            let message = message!(
+                "range_with_row_scope",
+                "a caller with a row scope cannot replace a range of dates in table `{table}`: ask \
+                 an admin, or only add the rows",
+                table
+            );
+            return Err(Error::new(ErrorKind::PermissionDenied, message));
+        }
+        let read = ReadRequest {
+            index: position.map(|at| at.index),
+            as_of: position.map(|at| at.as_of),
+            linearizable: position.is_none(),
+            ..ReadRequest::default()
+        };
+        let point = ReadPoint::resolve(context, &read).await?;
+        let table = point.named_table(table.as_str())?;
+        let own_zone = table.timezone.as_deref().unwrap_or(&point.cluster_zone);
+        let own_zone = zone(own_zone).map_err(invalid_time)?;
+        let today = local_date(point.as_of.0, own_zone).map_err(invalid_time)?;
+        let query = RangeQuery::new(&table, range, own_zone, today)?;
+        let offset = position.map_or(0, |at| at.offset);
+        let batches = batches_with_guests(context, &point, &query.page(offset)).await?;
+        let rows = query.stored_types(&batches);
+        let rows = rows.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
+        let mut has_later_rows = false;
+        if position.is_none() {
+            let later = batches_with_guests(context, &point, &query.later).await?;
+            has_later_rows = later.iter().any(|batch| batch.num_rows() > 0);
+        }
+        let next = (rows.num_rows() == PAGE_ROWS).then_some(RangePosition {
+            index: point.index,
+            as_of: point.as_of,
+            offset: offset.saturating_add(PAGE_ROWS),
+        });
+        Ok(RangeKeys {
+            rows,
+            next,
+            has_later_rows,
+        })
+    }
+}
+
+/// The SQL for one range.
+struct RangeQuery {
+    /// Selects its rows in the order of their keys.
+    ordered: String,
+    /// Selects a row of the scope after it, up to today. A date in the future may be mistyped, and
+    /// is no sign of a newer export.
+    later: String,
+    /// The columns of `ordered`, with their stored types.
+    fields: Vec<Field>,
+}
+
+impl RangeQuery {
+    fn new(table: &TableSchema, range: &DateRange, zone: Zone, today: i32) -> Result<Self> {
+        let name = &table.name;
+        let column = |name: &Name| table.column(name.as_str());
+        let is_range = matches!(table.next_file, Some(NextFile::Range { .. }));
+        let Some(time) = table.time.as_ref().and_then(column).filter(|_| is_range) else {
+            let message = format!("table `{name}` does not have `next_file: range`");
+            return Err(Error::new(ErrorKind::Invalid, message));
+        };
+        let scope = Vec::from_iter(table.range_scope().iter().filter_map(column));
+        if scope.len() != range.scope.len() {
+            let message = format!(
+                "`range.scope` must have one value per column of the `range_scope` of `{name}`"
+            );
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        let from_day = |day: i32| -> Result<String> {
+            Ok(match time.column_type {
+                ColumnType::Date => format!("DATE '{}'", print_date(day)),
+                _ => {
+                    let micros = local_midnight(day, zone).map_err(invalid_time)?;
+                    format!("CAST('{}' AS TIMESTAMP)", print_timestamp(micros))
+                }
+            })
+        };
+        let start = from_day(range.first_day)?;
+        let end = from_day(range.last_day + 1)?;
+        let tomorrow = from_day(today + 1)?;
+        let mut rows = format!("FROM \"{name}\" WHERE ");
+        for (column, value) in scope.into_iter().zip(&range.scope) {
+            rows += &format!("{} AND ", has_value(column, value));
+        }
+        let key = Vec::from_iter(table.key.iter().map(|name| format!("\"{name}\"")));
+        let key = key.join(", ");
+        let field = |name: &str, column: &Column| {
+            Field::new(
+                name,
+                tagma_cells::column_data_type(column.column_type),
+                true,
+            )
+        };
+        let key_columns = table.key.iter().filter_map(column);
+        let mut fields = Vec::from_iter(key_columns.map(|one| field(one.name.as_str(), one)));
+        fields.push(field("_time", time));
+        let time = format!("\"{}\"", time.name);
+        Ok(Self {
+            ordered: format!(
+                "SELECT {key}, {time} AS \"_time\" {rows}{time} >= {start} AND {time} < {end} \
+                 ORDER BY {key}"
+            ),
+            later: format!("SELECT {time} {rows}{time} >= {end} AND {time} < {tomorrow} LIMIT 1"),
+            fields,
+        })
+    }
+
+    fn page(&self, offset: usize) -> String {
+        format!("{} LIMIT {PAGE_ROWS} OFFSET {offset}", self.ordered)
+    }
+
+    /// The result of [`Self::page`] as one batch, with the types in which rows are written.
+    fn stored_types(
+        &self,
+        batches: &[RecordBatch],
+    ) -> std::result::Result<RecordBatch, ArrowError> {
+        let schema = Arc::new(Schema::new(self.fields.clone()));
+        let mut converted = Vec::new();
+        for batch in batches {
+            let mut columns = Vec::new();
+            for (column, field) in batch.columns().iter().zip(&self.fields) {
+                columns.push(cast(column, field.data_type())?);
+            }
+            converted.push(RecordBatch::try_new(schema.clone(), columns)?);
+        }
+        concat_batches(&schema, &converted)
+    }
+}
+
+/// The condition that a column has the value with this text. Null is the empty string.
+fn has_value(column: &Column, value: &str) -> String {
+    let name = &column.name;
+    let literal = string_literal(value);
+    let sql_type = match column.column_type {
+        ColumnType::Text => return format!("coalesce(\"{name}\", '') = {literal}"),
+        _ if value.is_empty() => return format!("\"{name}\" IS NULL"),
+        ColumnType::Bool => "BOOLEAN".to_owned(),
+        ColumnType::Int => "BIGINT".to_owned(),
+        ColumnType::Float => "DOUBLE".to_owned(),
+        ColumnType::Decimal { precision, scale } => format!("DECIMAL({precision}, {scale})"),
+        ColumnType::Date => "DATE".to_owned(),
+        ColumnType::Timestamp => "TIMESTAMP".to_owned(),
+    };
+    format!("\"{name}\" = CAST({literal} AS {sql_type})")
+}
+
+fn invalid_time(error: TimeError) -> Error {
+    Error::wrap(ErrorKind::Invalid, &error)
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::document::{Document, parse_documents};
+
+    use super::*;
+
+    #[test]
+    fn a_range_covers_whole_local_days_of_its_scope() {
+        let text = "table: till\nkind: keyed\nkey: [_row_key]\nkey_scope: table\ntime: at\n\
+                    identifiers: {id: id}\ncolumns: {store: text}\nnext_file: range\n\
+                    range_scope: [store]\n";
+        let documents = parse_documents(text, "a.yaml").expect("valid");
+        let [Document::Table(table)] = documents.as_slice() else {
+            panic!("{documents:?}");
+        };
+        let mut range = DateRange {
+            first_day: 1,
+            last_day: 2,
+            scope: vec!["Ann's".to_owned()],
+        };
+        let zone = zone("Asia/Shanghai").expect("a zone");
+        let query = RangeQuery::new(table, &range, zone, 9).expect("a range table");
+        let expected = "WHERE coalesce(\"store\", '') = 'Ann''s' \
+                        AND \"at\" >= CAST('1970-01-01T16:00:00Z' AS TIMESTAMP) \
+                        AND \"at\" < CAST('1970-01-03T16:00:00Z' AS TIMESTAMP) \
+                        ORDER BY \"_row_key\"";
+        assert!(query.ordered.ends_with(expected), "{}", query.ordered);
+        let until_today = "\"at\" >= CAST('1970-01-03T16:00:00Z' AS TIMESTAMP) \
+                           AND \"at\" < CAST('1970-01-10T16:00:00Z' AS TIMESTAMP) LIMIT 1";
+        assert!(query.later.ends_with(until_today), "{}", query.later);
+        range.scope.clear();
+        assert!(RangeQuery::new(table, &range, zone, 9).is_err());
+    }
+}

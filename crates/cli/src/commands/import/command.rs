@@ -1,0 +1,225 @@
+//! The flags of `tagma import`, and the order of its steps.
+
+use std::{collections::BTreeMap, path::PathBuf};
+
+use tagma_client::{Connection, Failure};
+use tagma_proto::pb::{
+    cluster::v1::StatusRequest,
+    ingest::v1::{ProposeImportRequest, ProposeImportResponse},
+    segment::v1::CountRequest,
+};
+use tokio_util::sync::CancellationToken;
+
+use super::{
+    consent::offer_consent_columns,
+    documents::write_documents,
+    output::{ImportReport, describe_model},
+    purchase::propose_purchase,
+    questions::{ask_open_question, confirm},
+    rollback::ImportChanges,
+    source::ImportSource,
+    tables::load_tables,
+};
+use crate::{
+    commands::event::{describe_preview, describe_questions, parse_answer, save_changes},
+    confirmation::is_interactive,
+    console::Console,
+    output::quantity,
+};
+
+/// Import a folder, workbook or database, with proposed tables, identifiers and a purchase
+///
+///     tagma import exports/                    # show the proposal, and ask what is open
+///     tagma import exports/ --yes              # accept its assumptions
+///     tagma import mysql://tagma@db/shop --password env:TAGMA_SECRET_SHOP
+///     tagma import shop.xlsx --out project/    # write the YAML, and load nothing
+///
+/// A later export finds its tables, and follows their `next_file`. A database gets a connector for
+/// each table, so its host must be in the server's --channel-hosts. If a step fails, the loads are
+/// undone and the new tables are deleted.
+#[derive(Debug, clap::Args)]
+#[command(verbatim_doc_comment)]
+pub(crate) struct ImportArgs {
+    /// Files, directories and patterns, or one postgres:// or mysql:// URL
+    #[arg(value_name = "SOURCE", required = true)]
+    pub(super) sources: Vec<PathBuf>,
+    /// Accept the assumed answers, load, and confirm the purchase; required without a terminal
+    #[arg(long)]
+    yes: bool,
+    /// Directory to write the YAML documents to, instead of importing
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// Answer to a question about the tables or the purchase; can be repeated
+    #[arg(long = "answer", value_name = "KEY=VALUE", value_parser = parse_answer)]
+    answers: Vec<(String, String)>,
+    /// File, sheet or database table to import; can be repeated [default: all]
+    #[arg(long, value_name = "NAME")]
+    pub(super) only: Vec<String>,
+    /// File, sheet or database table to omit; can be repeated
+    #[arg(long, value_name = "NAME")]
+    pub(super) skip: Vec<String>,
+    /// Database password on the server: env:NAME or file:/PATH [default: the URL's is stored]
+    #[arg(long, value_name = "REFERENCE")]
+    pub(super) password: Option<String>,
+    /// Load files that would be held because of the rows that they delete
+    #[arg(long, conflicts_with = "out")]
+    allow_deletions: bool,
+}
+
+/// What the steps of an import share.
+pub(super) struct ImportSession<'a> {
+    pub(super) connection: &'a Connection,
+    pub(super) console: &'a mut Console,
+    pub(super) stop: &'a CancellationToken,
+    /// Whether the user replies to questions. Otherwise, the assumed answers apply.
+    pub(super) is_interactive: bool,
+    pub(super) allows_deletions: bool,
+}
+
+/// Runs a step that Ctrl-C can end at any point.
+pub(super) async fn unless_stopped<T>(
+    stop: &CancellationToken,
+    step: impl Future<Output = Result<T, Failure>>,
+) -> Result<T, Failure> {
+    let done = stop.run_until_cancelled(step).await;
+    done.unwrap_or_else(|| Err(Failure::Interrupted("interrupted".to_owned())))
+}
+
+pub(crate) async fn run(
+    args: &ImportArgs,
+    connection: &Connection,
+    console: &mut Console,
+    stop: &CancellationToken,
+) -> Result<(), Failure> {
+    let source = unless_stopped(stop, ImportSource::sample(args, connection, console)).await?;
+    let mut session = ImportSession {
+        is_interactive: !args.yes && is_interactive(console),
+        allows_deletions: args.allow_deletions,
+        connection,
+        console,
+        stop,
+    };
+    let mut answers = BTreeMap::from_iter(args.answers.iter().cloned());
+    let model = unless_stopped(stop, propose_model(&mut session, &source, &mut answers)).await?;
+    describe_model(&model, &source.samples, session.console);
+    describe_questions(&model.questions, session.console);
+    session.console.warn(model.warnings.clone());
+    if model.tables.is_empty() {
+        return Err(Failure::invalid("no source has customers or their rows"));
+    }
+    let mut report = ImportReport::new(&model, &source.samples);
+    if let Some(directory) = &args.out {
+        if let Some(key) = answers.keys().next() {
+            let rule = format!("`{key}` is not a question about the tables, as --out requires");
+            return Err(Failure::Usage(rule));
+        }
+        report.files = write_documents(directory, &model, &source, session.console)?;
+        return session.console.json(&report).map(drop);
+    }
+    warn_of_default_zone(&mut session).await?;
+    if !args.yes && !session.is_interactive {
+        session.console.json(&report)?;
+        let rule = "nothing was imported: without a terminal, add --yes to accept the proposal";
+        return Err(Failure::Usage(rule.to_owned()));
+    }
+    if session.is_interactive && !confirm(&mut session, "Load these tables?").await? {
+        return Err(Failure::Interrupted("nothing was imported".to_owned()));
+    }
+    let mut changes = ImportChanges::default();
+    let imported = import(
+        &mut session,
+        &source,
+        &model,
+        answers,
+        &mut changes,
+        &mut report,
+    )
+    .await;
+    if let Err(failure) = imported {
+        return Err(changes
+            .roll_back(&failure, connection, session.console)
+            .await);
+    }
+    report.imported = true;
+    report.consent_columns = offer_consent_columns(&mut session, &model).await;
+    let tables = quantity(model.tables.len() as u64, "table", "tables");
+    session.console.note(&format!("imported {tables}"));
+    session.console.json(&report).map(drop)
+}
+
+/// Proposes the tables until no question is left to ask. The answers that it does not use remain in
+/// `given`, for the purchase.
+async fn propose_model(
+    session: &mut ImportSession<'_>,
+    source: &ImportSource,
+    given: &mut BTreeMap<String, String>,
+) -> Result<ProposeImportResponse, Failure> {
+    let mut request = ProposeImportRequest {
+        samples: source.samples.clone(),
+        database_json: source.database_json.clone(),
+        ..ProposeImportRequest::default()
+    };
+    loop {
+        let model = session.connection.propose_import(request.clone()).await?;
+        source.check_readable(&model)?;
+        let mut keys = model.questions.iter().map(|question| &question.key);
+        let answer = match keys.find_map(|key| given.remove_entry(key)) {
+            Some(answer) => Some(answer),
+            None => ask_open_question(session, &model.questions).await?,
+        };
+        let Some((key, value)) = answer else {
+            return Ok(model);
+        };
+        request.answers.insert(key, value);
+    }
+}
+
+/// The first table ends the choice of the cluster's time zone.
+async fn warn_of_default_zone(session: &mut ImportSession<'_>) -> Result<(), Failure> {
+    if !session.console.shows_progress() {
+        return Ok(());
+    }
+    let status = session.connection.status(StatusRequest::default()).await?;
+    if status.timezone == "UTC" && status.timezone_changeable && !status.timezone_chosen {
+        session.console.note(
+            "the cluster's time zone is UTC: to change it, run `tagma cluster timezone` before the \
+             first import",
+        );
+    }
+    Ok(())
+}
+
+/// The steps that are rolled back together. The purchase is saved last, so it needs no rollback.
+async fn import(
+    session: &mut ImportSession<'_>,
+    source: &ImportSource,
+    model: &ProposeImportResponse,
+    answers: BTreeMap<String, String>,
+    changes: &mut ImportChanges,
+    report: &mut ImportReport,
+) -> Result<(), Failure> {
+    report.set_effects(&load_tables(session, source, model, changes).await?);
+    let everyone = CountRequest {
+        expression: Some("TRUE".to_owned().into()),
+        ..CountRequest::default()
+    };
+    // A caller may load without the permission to count.
+    let counted = session.connection.count(everyone).await;
+    report.people = counted.ok().map(|counted| counted.count);
+    let purchase = unless_stopped(session.stop, propose_purchase(session, model, answers)).await?;
+    if let Some(people) = report.people {
+        let people = quantity(people, "person", "people");
+        session.console.note(&format!("the cluster has {people}"));
+    }
+    if let Some(preview) = &purchase.preview {
+        describe_preview(preview, &purchase.questions, session.console);
+        report.set_purchase(preview, &purchase.questions);
+    }
+    if session.is_interactive && !confirm(session, "Keep this import?").await? {
+        return Err(Failure::Interrupted("the import was declined".to_owned()));
+    }
+    if let Some(preview) = &purchase.preview {
+        save_changes(preview, session.connection, session.console).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,167 @@
+//! The purchase of an import, proposed from the loaded rows.
+
+use std::collections::BTreeMap;
+
+use tagma_client::Failure;
+use tagma_core::{
+    ErrorKind,
+    business_event::{StatusClass, UNCLASSIFIED},
+};
+use tagma_proto::pb::{
+    catalog::v1::{
+        ListBusinessEventsRequest, PreviewBusinessEventRequest, ProposeBusinessEventRequest,
+        ProposeBusinessEventResponse, StatusChoice, StatusTotal,
+    },
+    ingest::v1::ProposeImportResponse,
+};
+
+use super::{
+    command::ImportSession,
+    questions::{ask_open_question, choose},
+    tables::is_new_table,
+};
+use crate::output::quantity;
+
+/// Proposes the confirmed purchase, without saving it. A purchase that is confirmed already keeps
+/// its decisions, and only gains new tables.
+pub(super) async fn propose_purchase(
+    session: &mut ImportSession<'_>,
+    model: &ProposeImportResponse,
+    answers: BTreeMap<String, String>,
+) -> Result<ProposeBusinessEventResponse, Failure> {
+    let request = ListBusinessEventsRequest::default();
+    let events = session
+        .connection
+        .list_business_events(request)
+        .await?
+        .events;
+    let saved = events
+        .into_iter()
+        .find(|one| one.kind == "purchase" && one.confirmed);
+    let mut tables = model.purchase_tables.clone();
+    let mut hints = BTreeMap::from_iter(model.purchase_answers.clone());
+    let mut statuses = model.purchase_statuses.clone();
+    if saved.is_some() {
+        tables.retain(|table| is_new_table(model, table));
+        hints.retain(|key, _| is_new_table(model, key.split('.').next().unwrap_or_default()));
+        statuses.retain(|choice| is_new_table(model, &choice.source));
+    }
+    if tables.is_empty() {
+        let unused = answers
+            .keys()
+            .map(|key| format!("--answer `{key}` matches no question"));
+        session.console.warn(unused.collect());
+        return Ok(saved_figures(session, saved.map(|event| event.name)).await);
+    }
+    let mut request = ProposeBusinessEventRequest {
+        tables,
+        answers: answers.into_iter().collect(),
+        statuses,
+        confirm: true,
+        ..ProposeBusinessEventRequest::default()
+    };
+    let mut proposal = propose(session, &request, &mut hints).await?;
+    while let Some((key, value)) = ask_open_question(session, &proposal.questions).await? {
+        request.answers.insert(key, value);
+        proposal = propose(session, &request, &mut hints).await?;
+    }
+    let totals = proposal
+        .preview
+        .iter()
+        .flat_map(|preview| &preview.statuses);
+    let mut choices = Vec::new();
+    for status in totals.filter(|status| status.status_class == UNCLASSIFIED) {
+        choices.extend(classify(session, status).await?);
+    }
+    if choices.is_empty() {
+        return Ok(proposal);
+    }
+    request.statuses.append(&mut choices);
+    propose(session, &request, &mut hints).await
+}
+
+/// The figures of an unchanged purchase. A caller may load without the permission to read them.
+async fn saved_figures(
+    session: &mut ImportSession<'_>,
+    name: Option<String>,
+) -> ProposeBusinessEventResponse {
+    let mut unchanged = ProposeBusinessEventResponse::default();
+    let Some(name) = name else {
+        session
+            .console
+            .note("no table looks like orders: see `tagma event propose --help`");
+        return unchanged;
+    };
+    let request = PreviewBusinessEventRequest {
+        name,
+        ..PreviewBusinessEventRequest::default()
+    };
+    match session.connection.preview_business_event(request).await {
+        Ok(response) => unchanged.preview = response.preview,
+        Err(error) => {
+            let warning = format!("the purchases are not shown: {}", error.message);
+            session.console.warn(vec![warning]);
+        }
+    }
+    unchanged
+}
+
+/// Proposes with `hints`, the answers that the samples suggest. They are dropped if they do not fit
+/// all of the rows or the user's answers.
+async fn propose(
+    session: &mut ImportSession<'_>,
+    request: &ProposeBusinessEventRequest,
+    hints: &mut BTreeMap<String, String>,
+) -> Result<ProposeBusinessEventResponse, Failure> {
+    let connection = session.connection;
+    let mut hinted = request.clone();
+    for (key, value) in &*hints {
+        hinted
+            .answers
+            .entry(key.clone())
+            .or_insert_with(|| value.clone());
+    }
+    match connection.propose_business_event(hinted).await {
+        Err(error) if error.kind == ErrorKind::Invalid && !hints.is_empty() => {
+            let proposal = connection.propose_business_event(request.clone()).await?;
+            hints.clear();
+            let reason = error.message;
+            session.console.warn(vec![format!(
+                "the purchase is proposed without what the samples suggested: {reason}"
+            )]);
+            Ok(proposal)
+        }
+        proposal => Ok(proposal?),
+    }
+}
+
+/// The class that the user chooses, or else the suggested one. `None`: it stays unclassified.
+async fn classify(
+    session: &mut ImportSession<'_>,
+    status: &StatusTotal,
+) -> Result<Option<StatusChoice>, Failure> {
+    let mut class = status.suggested_class.as_str();
+    if session.is_interactive {
+        let classes = [
+            UNCLASSIFIED,
+            StatusClass::Counted.name(),
+            StatusClass::Pending.name(),
+            StatusClass::Cancelled.name(),
+            StatusClass::Refunded.name(),
+        ];
+        let question = format!(
+            "Which class has the status `{}` of `{}` ({})?",
+            status.value.as_deref().unwrap_or("NULL"),
+            status.source,
+            quantity(status.rows, "row", "rows")
+        );
+        let assumed = classes.iter().position(|one| *one == class).unwrap_or(0);
+        class = classes[choose(session, &question, &classes, assumed).await?];
+    }
+    let is_classified = !class.is_empty() && class != UNCLASSIFIED;
+    Ok(is_classified.then(|| StatusChoice {
+        source: status.source.clone(),
+        value: status.value.clone(),
+        status_class: class.to_owned(),
+    }))
+}

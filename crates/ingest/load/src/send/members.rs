@@ -1,0 +1,182 @@
+//! Member numbers in a load: making a new one unique, and counting the people who were joined
+//! although their numbers differ.
+
+use serde::Serialize;
+use tagma_client::{Connection, Failure, thousands};
+use tagma_core::schema::Name;
+use tagma_proto::pb::{access::v1::WhoAmIRequest, catalog::v1::ListIdentifierTypesRequest};
+
+use super::{
+    load_files::{Run, Scanned},
+    sample::unreadable,
+};
+use crate::{
+    LoadEvent, LoadOptions, LoadReport,
+    query::{QueryOptions, numbers},
+    read::scan::Scan,
+    table::{
+        member_number::{SharedContacts, Types},
+        row_key::KEY_ROWS_MAX,
+        schema,
+    },
+};
+
+const QUERY_TIME_MAX_MS: u64 = 10_000;
+
+impl Run<'_> {
+    /// Makes the member number of a new table its strongest identifier and, if its type is new and
+    /// the rows agree, unique.
+    ///
+    /// # Errors
+    /// As for every call; those of inferring the table.
+    pub(super) async fn propose_unique(
+        &mut self,
+        scanned: &[Scanned],
+        scans: &[Scan],
+        options: &mut LoadOptions,
+    ) -> Result<(), Failure> {
+        let connection = self.session.connection;
+        let known = connection.list_identifier_types(ListIdentifierTypesRequest {});
+        let known = known.await?.types;
+        let types = Types {
+            options: &*options,
+            known: &known,
+        };
+        let Some(member) = types.member_number().cloned() else {
+            return Ok(());
+        };
+        let can_be_unique = types.can_be_unique(&member.identifier);
+        let ids = options.ids.iter();
+        let contacts = ids.filter(|id| types.is_contact(&id.identifier));
+        let contacts = Vec::from_iter(contacts.map(|id| id.column.clone()));
+        options.ids.sort_by_key(|id| *id != member);
+        if !can_be_unique {
+            return Ok(());
+        }
+        let table = schema::infer(options, scans)?;
+        let longest = scanned.iter().max_by_key(|file| file.scan.rows);
+        let longest = longest.filter(|_| !contacts.is_empty());
+        let mut shared = SharedContacts::default();
+        if let Some(mut batches) = longest.and_then(|file| self.batches(file, &table)) {
+            let column = member.column.clone();
+            let read = tokio::task::spawn_blocking(move || {
+                let mut rows = 0;
+                while rows < KEY_ROWS_MAX
+                    && let Ok(Some(batch)) = batches.next()
+                {
+                    rows += batch.num_rows();
+                    for contact in &contacts {
+                        shared.add(&batch, &column, contact);
+                    }
+                }
+                shared
+            });
+            shared = read.await.map_err(unreadable)?;
+        }
+        if !shared.are_common() {
+            let name = member.identifier;
+            self.tell(LoadEvent::Note(&format!(
+                "new identifier type `{name}` is unique: different values are different people, \
+                 even if they share a phone number"
+            )));
+            self.done.unique_type = Some(name.clone());
+            options.unique = Some(name);
+        }
+        Ok(())
+    }
+}
+
+/// People whom a load joined with another person, although their member numbers differ. Field names
+/// are a promise to scripts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct JoinedPeople {
+    /// The type of the member numbers.
+    pub identifier_type: String,
+    /// How many more people there would be with one person for each number.
+    pub count: u64,
+    /// The same as a warning, with the remedy.
+    pub message: String,
+}
+
+/// The member numbers beyond each person's first, counted with the caller's permissions.
+pub(super) struct ExtraNumbers {
+    member: Name,
+    /// The table's other identifier types, quoted.
+    others: Vec<String>,
+    count: u64,
+}
+
+impl ExtraNumbers {
+    /// `None` if the load cannot join members, or if they cannot be counted.
+    pub(super) async fn before_load(
+        connection: &Connection,
+        options: &LoadOptions,
+    ) -> Option<Self> {
+        if !options.create || options.ids.len() < 2 {
+            return None;
+        }
+        // Checking first keeps a denied query out of the audit log.
+        let caller = connection.who_am_i(WhoAmIRequest {}).await.ok()?;
+        let has = |needed: &str| caller.permissions.iter().any(|name| name == needed);
+        if !has("sql") || !has("reveal") {
+            return None;
+        }
+        let known = connection.list_identifier_types(ListIdentifierTypesRequest {});
+        let known = known.await.ok()?.types;
+        let types = Types {
+            options,
+            known: &known,
+        };
+        let member = types.member_number()?.identifier.clone();
+        let others = options.ids.iter().filter(|id| id.identifier != member);
+        let others = Vec::from_iter(others.map(|id| format!("`{}`", id.identifier)));
+        let count = count_extra(connection, &member).await?;
+        Some(Self {
+            member,
+            others,
+            count,
+        })
+    }
+
+    /// The people whom `loads`, whose merges are applied, have joined; `None`: none.
+    pub(super) async fn joined_by(
+        &self,
+        connection: &Connection,
+        loads: &[LoadReport],
+    ) -> Option<JoinedPeople> {
+        if loads.iter().all(|load| load.already_loaded) {
+            return None;
+        }
+        let member = &self.member;
+        let after = count_extra(connection, member).await?;
+        let count = after.saturating_sub(self.count);
+        let people = match count {
+            0 => return None,
+            1 => "1 person was".to_owned(),
+            _ => format!("{} people were", thousands(count)),
+        };
+        let message = format!(
+            "{people} joined with another person who has a different `{member}`, because they \
+             share a value of {}. To separate them, give identifier type `{member}` the highest \
+             priority and `unique: true`, and run `tagma identity re-resolve`",
+            self.others.join(" or ")
+        );
+        Some(JoinedPeople {
+            identifier_type: member.to_string(),
+            count,
+            message,
+        })
+    }
+}
+
+async fn count_extra(connection: &Connection, member: &Name) -> Option<u64> {
+    let sql = format!(
+        "SELECT count(*), count(DISTINCT oneid) FROM person_identifiers WHERE type = '{member}'"
+    );
+    let options = QueryOptions {
+        time_max_ms: QUERY_TIME_MAX_MS,
+        ..QueryOptions::default()
+    };
+    let [values, people] = numbers::<2>(connection, sql, options).await.ok()?;
+    u64::try_from(values - people).ok()
+}

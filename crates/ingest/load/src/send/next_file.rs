@@ -1,0 +1,142 @@
+//! Whether a load follows its table's `next_file`, and the files that the table already has.
+
+use std::path::Path;
+
+use tagma_client::{Connection, Failure};
+use tagma_core::{
+    ErrorKind, message,
+    schema::{Name, NextFile, TableSchema},
+};
+use tagma_proto::pb::{catalog::v1::ListTablesRequest, ingest::v1::Load};
+
+use super::{
+    attempt::{is_deletion, suffix},
+    load_files::{Run, Scanned},
+};
+use crate::{
+    LoadEvent, LoadMode, LoadOptions, LoadReport,
+    read::{partition::partition_path, scan::Scan},
+    table_loads,
+};
+
+/// The table's `next_file`, unless the options say what the rows do.
+fn followed<'a>(options: &LoadOptions, table: &'a TableSchema) -> Option<&'a NextFile> {
+    let follows = options.mode == LoadMode::Add && !options.appends;
+    table.next_file.as_ref().filter(|_| follows)
+}
+
+/// Whether the files become the whole contents of `table` without `--replace`.
+pub(super) fn is_complete_list(options: &LoadOptions, table: &TableSchema) -> bool {
+    matches!(followed(options, table), Some(NextFile::Complete))
+}
+
+/// Whether each file replaces a range of dates in `table`.
+pub(super) fn is_range(options: &LoadOptions, table: &TableSchema) -> bool {
+    matches!(followed(options, table), Some(NextFile::Range { .. }))
+}
+
+/// The error for a caller who may only add rows.
+pub(super) fn deletions_denied(table: &Name) -> Failure {
+    let message = message!(
+        "next_file_deletions_denied",
+        "replacing rows of table `{table}` requires the `load` permission: ask an admin, or only \
+         add the rows",
+        table
+    );
+    Failure::local(ErrorKind::PermissionDenied, message)
+}
+
+/// The loads of a table that have rows and are not undone.
+pub(super) struct TableHistory {
+    loads: Vec<Load>,
+    /// The index of its last replacement; 0: there is none.
+    replaced_at: u64,
+    /// The producer numbers of the loads of that replacement.
+    replacing: Vec<u64>,
+}
+
+impl TableHistory {
+    /// # Errors
+    /// As for every call.
+    pub(super) async fn read(connection: &Connection, table: &Name) -> Result<Self, Failure> {
+        let mut loads = table_loads(connection, table).await?.loads;
+        loads.retain(|load| load.undone_log_index == 0 && load.rows > 0);
+        let listed = connection.list_tables(ListTablesRequest { for_writing: true });
+        let mut tables = listed.await?.tables.into_iter();
+        let listed = tables.find(|one| one.name == table.as_str());
+        let replacement = listed.and_then(|one| one.replacement).unwrap_or_default();
+        Ok(Self {
+            loads,
+            replaced_at: replacement.log_index,
+            replacing: replacement.loads,
+        })
+    }
+
+    /// The files of the last replacement, and those that were loaded after it.
+    pub(super) fn current_files(&self) -> impl Iterator<Item = &Path> {
+        let current = self.loads.iter().filter(|load| {
+            load.last_log_index > self.replaced_at || self.replacing.contains(&load.producer)
+        });
+        current.map(|load| Path::new(&load.file))
+    }
+
+    /// The newest load of a file's content.
+    fn newest(&self, scan: &Scan) -> Option<&Load> {
+        let is_same = |load: &&Load| {
+            load.content == scan.content
+                && partition_path(Path::new(&load.file)) == scan.partition
+                && !is_deletion(load)
+        };
+        let same = self.loads.iter().filter(is_same);
+        same.max_by_key(|load| load.producer)
+    }
+
+    /// The load in which a file took effect. One whose replacement is held or was interrupted has
+    /// not yet.
+    pub(super) fn completed(&self, scan: &Scan) -> Option<&Load> {
+        self.newest(scan).filter(|load| {
+            load.finished && (suffix(load).is_empty() || load.last_log_index <= self.replaced_at)
+        })
+    }
+
+    /// Whether the table's last load is an interrupted one of this file.
+    pub(super) fn is_resumed(&self, scan: &Scan) -> bool {
+        let last = self.loads.iter().map(|load| load.last_log_index).max();
+        self.newest(scan)
+            .is_some_and(|load| !load.finished && Some(load.last_log_index) == last)
+    }
+}
+
+impl Run<'_> {
+    /// Reports `files` as already loaded if all of them are, and returns whether they are.
+    pub(super) fn skip_loaded(&mut self, history: &TableHistory, files: &[Scanned]) -> bool {
+        let loads = files.iter().map(|file| history.completed(&file.scan));
+        let Some(loads) = loads.collect::<Option<Vec<&Load>>>() else {
+            return false;
+        };
+        for (file, load) in files.iter().zip(loads) {
+            let report = LoadReport {
+                file: file.scan.file.display().to_string(),
+                table: self.options.table.to_string(),
+                producer: load.producer,
+                rows: file_rows(load, &file.scan),
+                rejected: load.rejected,
+                suppressed: load.suppressed,
+                guests: load.guests,
+                created: load.created,
+                index: load.last_log_index,
+                already_loaded: true,
+                seconds: file.reading.as_secs_f64(),
+                ..LoadReport::default()
+            };
+            self.tell(LoadEvent::Loaded(&report));
+            self.done.loads.push(report);
+        }
+        !files.is_empty()
+    }
+}
+
+/// The rows of a load without the deletions that followed those of its file.
+pub(super) fn file_rows(load: &Load, scan: &Scan) -> u64 {
+    load.rows.min(scan.rows.saturating_sub(load.rejected))
+}

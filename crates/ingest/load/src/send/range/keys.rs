@@ -1,0 +1,157 @@
+//! The keys and times of a file's rows, and those that its table has for the same dates.
+
+use std::{
+    collections::{BTreeMap, HashSet},
+    sync::Arc,
+};
+
+use arrow::{
+    array::{Array, ArrayRef, AsArray, BooleanArray, RecordBatch},
+    compute::filter_record_batch,
+    datatypes::{Date32Type, TimestampMicrosecondType},
+    error::ArrowError,
+};
+use tagma_client::{Connection, Failure};
+use tagma_core::{
+    schema::{DELETED_COLUMN, Name, TableSchema},
+    time::{Zone, local_date, print_date},
+};
+use tagma_proto::pb::ingest::v1::{DateRange, ListRangeKeysRequest};
+
+use super::hold::DatedKey;
+use crate::read::computed_key::{RowDigest, digest, value_text};
+
+/// The valid rows of a file.
+pub(super) struct FileKeys {
+    table: TableSchema,
+    zone: Zone,
+    /// The keys of all rows.
+    pub(super) all: HashSet<RowDigest>,
+    /// The rows that have a time and are no deletions, by their values in the table's scope.
+    pub(super) by_scope: BTreeMap<Vec<String>, Vec<DatedKey>>,
+}
+
+impl FileKeys {
+    pub(super) fn new(table: TableSchema, zone: Zone) -> Self {
+        Self {
+            table,
+            zone,
+            all: HashSet::new(),
+            by_scope: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn add(&mut self, rows: &RecordBatch) {
+        let column = |name: &Name| rows.column_by_name(name.as_str()).cloned();
+        let key_columns = Vec::from_iter(self.table.key.iter().filter_map(column));
+        let scope = Vec::from_iter(self.table.range_scope().iter().filter_map(column));
+        let times = self.table.time.as_ref().and_then(column);
+        let flags = rows.column_by_name(DELETED_COLUMN);
+        let flags = flags.and_then(|flags| flags.as_boolean_opt());
+        for row in 0..rows.num_rows() {
+            let key = digest(&texts(&key_columns, row));
+            self.all.insert(key);
+            let is_deletion = flags.is_some_and(|flags| flags.is_valid(row) && flags.value(row));
+            let times = times.as_ref().filter(|_| !is_deletion);
+            if let Some(dated) = times.and_then(|times| dated(key, times, row, self.zone)) {
+                let own = self.by_scope.entry(texts(&scope, row)).or_default();
+                own.push(dated);
+            }
+        }
+    }
+
+    /// Lists the table's rows in one of the file's ranges.
+    ///
+    /// # Errors
+    /// As for every call.
+    pub(super) async fn stored(
+        &self,
+        connection: &Connection,
+        range: &DateRange,
+    ) -> Result<StoredKeys, Failure> {
+        let unreadable = |error: ArrowError| Failure::internal("ListRangeKeys", error);
+        let mut stored = StoredKeys::default();
+        let mut page_token = String::new();
+        loop {
+            let request = ListRangeKeysRequest {
+                table: self.table.name.to_string(),
+                range: Some(range.clone()),
+                page_token,
+            };
+            let page = connection.list_range_keys(request).await?;
+            stored.has_later_days |= page.has_later_rows;
+            if !page.rows_ipc.is_empty() {
+                let rows = tagma_cells::from_ipc(page.rows_ipc).map_err(unreadable)?;
+                self.add_page(&mut stored, &rows).map_err(unreadable)?;
+            }
+            if page.next_page_token.is_empty() {
+                return Ok(stored);
+            }
+            page_token = page.next_page_token;
+        }
+    }
+
+    /// `rows` has the key columns, and then the time.
+    fn add_page(&self, stored: &mut StoredKeys, rows: &RecordBatch) -> Result<(), ArrowError> {
+        let Some((times, key_columns)) = rows.columns().split_last() else {
+            return Ok(());
+        };
+        let mut is_lacking = Vec::with_capacity(rows.num_rows());
+        for row in 0..rows.num_rows() {
+            let key = digest(&texts(key_columns, row));
+            stored.rows.extend(dated(key, times, row, self.zone));
+            is_lacking.push(!self.all.contains(&key));
+        }
+        let flags: ArrayRef = Arc::new(BooleanArray::from(vec![true; rows.num_rows()]));
+        let names = self.table.key.iter().map(Name::as_str);
+        let columns = names.zip(key_columns.iter().cloned());
+        let all = RecordBatch::try_from_iter(columns.chain([(DELETED_COLUMN, flags)]))?;
+        let markers = filter_record_batch(&all, &BooleanArray::from(is_lacking))?;
+        if markers.num_rows() > 0 {
+            stored.markers.push(markers);
+        }
+        Ok(())
+    }
+}
+
+/// The rows that a table has in one range.
+#[derive(Default)]
+pub(super) struct StoredKeys {
+    pub(super) rows: Vec<DatedKey>,
+    /// Whether the scope has rows after the range.
+    pub(super) has_later_days: bool,
+    /// The rows that delete those that the file lacks.
+    pub(super) markers: Vec<RecordBatch>,
+}
+
+/// The days from the first to the last of the `rows` of a scope.
+pub(super) fn date_range(scope: &[String], rows: &[DatedKey]) -> DateRange {
+    let days = || rows.iter().map(|row| row.day);
+    DateRange {
+        first_day: days().min().map(print_date).unwrap_or_default(),
+        last_day: days().max().map(print_date).unwrap_or_default(),
+        scope: scope.to_vec(),
+    }
+}
+
+/// Null is the empty string.
+fn texts(columns: &[ArrayRef], row: usize) -> Vec<String> {
+    let text = |column: &ArrayRef| value_text(column.as_ref(), row).unwrap_or_default();
+    columns.iter().map(text).collect()
+}
+
+/// `None` if the row has no time.
+fn dated(key: RowDigest, times: &ArrayRef, row: usize, zone: Zone) -> Option<DatedKey> {
+    if times.is_null(row) {
+        return None;
+    }
+    if let Some(days) = times.as_primitive_opt::<Date32Type>() {
+        let day = days.value(row);
+        let time = i64::from(day);
+        return Some(DatedKey { key, day, time });
+    }
+    let time = times.as_primitive_opt::<TimestampMicrosecondType>()?;
+    let time = time.value(row);
+    let day = local_date(time, zone).ok()?;
+    Some(DatedKey { key, day, time })
+}

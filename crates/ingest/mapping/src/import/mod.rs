@@ -1,0 +1,28 @@
+//! Proposes tables, keys, links and identifiers from samples of files or of a database.
+//!
+//! Names nominate and values decide. Nothing here reads a source or saves a definition.
+
+mod documents;
+mod existing;
+mod links;
+mod model;
+mod names;
+mod orders;
+mod people;
+mod propose;
+mod purchase;
+mod roles;
+mod sample;
+mod source;
+
+pub use self::documents::{connector_document, table_documents};
+pub use self::model::{
+    ColumnLink, ImportModel, PlannedIdentifier, PlannedTable, SkippedSource, TableLink,
+};
+pub use self::propose::{ImportRequest, propose};
+pub use self::purchase::{PurchaseHints, purchase_hints};
+pub use self::sample::{ColumnSample, TableSample};
+pub use self::source::is_secret;
+
+#[cfg(test)]
+mod tests;

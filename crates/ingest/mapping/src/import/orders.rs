@@ -1,0 +1,135 @@
+//! Recognizes orders and their lines, and chooses the tables of the purchase.
+
+use tagma_core::{
+    error::ServiceResult as Result,
+    message,
+    schema::{Name, TableKind},
+};
+
+use super::{PlannedTable, source::Source};
+use crate::events::{
+    questions::{Questionnaire, none_option, plain_option},
+    words,
+};
+
+/// The topic of the question which table has the purchases.
+pub(super) const PURCHASE_TOPIC: &str = "purchase";
+/// The most telling word comes first.
+const ORDERS: &str = "order 订单 sale 销售 收银 消费 purchase invoice receipt 小票 transaction 交易 \
+    payment 收款 visit 到店";
+/// Money that is no sale, or was one earlier.
+const NOT_ORDERS: &str = "划扣 消耗 核销 充值 储值 剩余 余额 积分 购物车 采购 退款 退货 售后 topup top_up \
+    recharge deposit balance point cart wishlist coupon refund return quote";
+const LINES: &str = "*item *line *detail *product *position 明细 商品";
+const PAYMENTS: &str = "*payment 支付 付款 收款";
+
+pub(super) fn has_order_name(source: &Source<'_>) -> bool {
+    source.noun.has(ORDERS) && !source.noun.has(NOT_ORDERS)
+}
+
+/// Whether its rows are named as orders, unlike those of `order_addresses`.
+pub(super) fn is_named_orders(source: &Source<'_>) -> bool {
+    has_order_name(source) && source.noun.ends_with(ORDERS)
+}
+
+pub(super) fn has_lines_name(source: &Source<'_>) -> bool {
+    source.noun.has(LINES)
+}
+
+pub(super) fn order_number(source: &Source<'_>) -> Option<usize> {
+    let fields = source.fields.iter().enumerate();
+    let codes = fields.filter(|(_, field)| field.is_code() && field.is_full);
+    let ranked = codes.filter_map(|(at, field)| Some((field.rank(&words::ORDER_NUMBER)?, at)));
+    ranked.min().map(|(_, position)| position)
+}
+
+/// How much the name suggests orders; 0 is best. `orders` comes before `order_stats`.
+pub(super) fn name_rank(source: &Source<'_>) -> usize {
+    match source.noun.position(ORDERS) {
+        Some(rank) => rank * 2 + usize::from(!source.noun.ends_with(ORDERS)),
+        None => usize::MAX,
+    }
+}
+
+fn is_refunds(source: &Source<'_>) -> bool {
+    let names = [source.noun.snake.as_str()];
+    words::REFUND_TABLE.rank(&names).is_some()
+}
+
+/// A table that the import loads, with its source.
+pub(super) struct LoadedTable<'s> {
+    pub(super) source: &'s Source<'s>,
+    pub(super) table: PlannedTable,
+}
+
+impl LoadedTable<'_> {
+    /// Its child with the products, or else that with the payments.
+    fn lines<'t>(&self, tables: &'t [Self]) -> Option<&'t Self> {
+        let children = tables.iter().filter(|child| {
+            let parent = child.table.parent.as_ref();
+            parent.is_some_and(|parent| parent.table == self.table.name)
+                && !child.source.noun.has(NOT_ORDERS)
+                && (child.source.has_amount() || !child.table.lookups.is_empty())
+        });
+        children.min_by_key(|child| {
+            let source = child.source;
+            let is_payments = source.noun.has(PAYMENTS);
+            (!source.has_amount(), is_payments, !has_lines_name(source))
+        })
+    }
+
+    /// How much it looks like the orders; the lowest is best. `None`: it does not.
+    pub(super) fn order_rank(&self, tables: &[Self]) -> Option<(bool, usize)> {
+        let source = self.source;
+        let is_activity = matches!(self.table.kind, TableKind::Keyed | TableKind::Events);
+        if !is_activity || self.table.parent.is_some() || source.noun.has(NOT_ORDERS) {
+            return None;
+        }
+        let lines = self.lines(tables);
+        let has_amount = source.has_amount() || lines.is_some_and(|one| one.source.has_amount());
+        let is_likely = self.table.time.is_some() && (has_amount || has_order_name(source));
+        is_likely.then(|| (!has_amount, name_rank(source)))
+    }
+}
+
+/// One table of orders, its lines, their lookups, and a table of refunds.
+pub(super) fn purchase_tables(
+    tables: &[LoadedTable<'_>],
+    asked: &mut Questionnaire<'_>,
+) -> Result<Vec<Name>> {
+    let ranked = tables
+        .iter()
+        .filter_map(|one| Some((one.order_rank(tables)?, one)));
+    let mut ranked = Vec::from_iter(ranked);
+    ranked.sort_by_key(|(rank, _)| *rank);
+    let Some((best, first)) = ranked.first() else {
+        return Ok(Vec::new());
+    };
+    let is_tie = ranked.get(1).is_some_and(|(rank, _)| rank == best);
+    let names = ranked.iter().map(|(_, one)| one.table.name.as_str());
+    let mut options = Vec::from_iter(names.map(plain_option));
+    options.push(none_option());
+    let text = message!("import_ask_purchase", "Which table has the purchases?");
+    let chosen = asked.decide(&first.table.name, PURCHASE_TOPIC, text, options, is_tie)?;
+    let Some((_, orders)) = ranked.get(chosen) else {
+        return Ok(Vec::new());
+    };
+    let mut names = vec![orders.table.name.clone()];
+    names.extend(orders.lines(tables).map(|lines| lines.table.name.clone()));
+    // Products, and then their categories.
+    for _ in 0..2 {
+        let known = tables.iter().filter(|one| names.contains(&one.table.name));
+        let lookups = Vec::from_iter(known.flat_map(|one| &one.table.lookups));
+        for lookup in lookups {
+            if !names.contains(&lookup.table) {
+                names.push(lookup.table.clone());
+            }
+        }
+    }
+    let refunds = tables.iter().find(|one| {
+        let has_rows = matches!(one.table.kind, TableKind::Keyed | TableKind::Events);
+        has_rows && is_refunds(one.source)
+    });
+    names.extend(refunds.map(|one| one.table.name.clone()));
+    Ok(names)
+}

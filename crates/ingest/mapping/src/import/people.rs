@@ -1,0 +1,327 @@
+//! Finds the table of customers, and the columns that identify people.
+
+use std::collections::BTreeSet;
+
+use tagma_core::schema::Name;
+
+use super::{
+    ImportRequest, PlannedIdentifier,
+    names::STAFF,
+    orders,
+    source::{Field, ORDER_DATE, Source},
+};
+
+const MEMBER: &str = "member";
+const PLATFORM_IDS: [&str; 3] = ["unionid", "openid", "external_userid"];
+const PHONE: &str = "手机 电话 联系方式 *phone *mobile tel cell";
+/// Columns about another person than the customer, or about a business.
+const OTHER_PARTY: &str = "*receiver *recipient shipping ship *billing bill *fax *referr \
+    *invit parent emergency store shop company by 收货 收件 传真 推荐 邀请 介绍 紧急 门店 添加人";
+const OTHER_CUSTOMER: &str = "*referr *invit parent by 推荐 邀请 介绍";
+const STAFF_COLUMN: &str = "hire_date hired salary report_to 入职 工资 工号";
+/// Tables of things and places, even if they have a phone number or an owner.
+const THING: &str = "product category brand sku store shop office branch shipper carrier \
+    warehouse location region territory 商品 产品 分类 品牌 门店 店铺 仓库";
+const PROFILE: &str = "姓名 昵称 性别 生日 出生 年龄 等级 级别 积分 注册 入会 开卡 办卡 =name \
+    first_name last_name full_name customer_name member_name nickname gender sex *birth dob age \
+    tier level point *regist *signup joined";
+
+fn is_chinese_mobile(value: &str) -> bool {
+    let number = value.replace([' ', '-'], "");
+    let number = number.trim_start_matches('+');
+    let digits = number.strip_prefix("86").unwrap_or(number).as_bytes();
+    digits.len() == 11
+        && matches!(digits, [b'1', b'3'..=b'9', ..])
+        && digits.iter().all(u8::is_ascii_digit)
+}
+
+fn is_phone(value: &str) -> bool {
+    let is_part = |letter: char| letter.is_ascii_digit() || "+ ().-".contains(letter);
+    value.chars().all(is_part) && value.chars().filter(char::is_ascii_digit).count() >= 7
+}
+
+fn is_email(value: &str) -> bool {
+    let parts = value.split_once('@');
+    !value.trim().contains(' ')
+        && parts.is_some_and(|(user, host)| !user.is_empty() && host.contains('.'))
+}
+
+pub(super) fn has_phones(field: &Field<'_>) -> bool {
+    if field.phrase.has(PHONE) {
+        return field.mostly(is_phone);
+    }
+    !field.is_id() && field.mostly(is_chinese_mobile)
+}
+
+/// The type of a column with a person's own phone numbers, addresses or IDs on a platform.
+fn contact_type(field: &Field<'_>) -> Option<&'static str> {
+    if field.phrase.has(OTHER_PARTY) || field.phrase.has(STAFF) || field.values.is_empty() {
+        return None;
+    }
+    let mut platforms = PLATFORM_IDS.into_iter();
+    platforms
+        .find(|name| field.phrase.compact.ends_with(&name.replace('_', "")))
+        .or_else(|| has_phones(field).then_some("phone"))
+        .or_else(|| field.mostly(is_email).then_some("email"))
+}
+
+/// Whether the members mostly have different values, unlike with a placeholder.
+fn differs_by_member(field: &Field<'_>, member: &Field<'_>) -> bool {
+    let rows = field.sample.values.iter().zip(&member.sample.values);
+    let rows = rows.filter(|(value, member)| !value.is_empty() && !member.is_empty());
+    let members = BTreeSet::from_iter(rows.map(|(_, member)| member));
+    field.values.len() * 5 >= members.len() * 4
+}
+
+/// `sales_by_store` has sales, not stores.
+fn is_thing(source: &Source<'_>) -> bool {
+    source.noun.ends_with(THING) && !orders::has_order_name(source)
+}
+
+pub(super) fn is_staff(source: &Source<'_>) -> bool {
+    let noun = &source.noun;
+    if noun.is_customer_table() && !noun.is_user_table() {
+        return false;
+    }
+    let has_staff_column = source.fields.iter().any(|one| one.phrase.has(STAFF_COLUMN));
+    noun.has(STAFF) || (has_staff_column && customer_column(source).is_none())
+}
+
+/// The column that is named like a customer's number, or else like a customer.
+fn customer_column(source: &Source<'_>) -> Option<usize> {
+    let named =
+        source.fields_where(|one| one.phrase.is_customer_column() && !one.values.is_empty());
+    named.into_iter().min_by_key(|position| {
+        let field = &source.fields[*position];
+        (!field.is_id(), field.phrase.compact.starts_with("user"))
+    })
+}
+
+fn contacts(source: &Source<'_>) -> Vec<usize> {
+    source.fields_where(|field| contact_type(field).is_some())
+}
+
+fn traits(source: &Source<'_>) -> usize {
+    source.fields_where(|field| field.phrase.has(PROFILE)).len()
+}
+
+/// Whether each row describes a customer, and not something that a customer did.
+pub(super) fn is_per_customer(source: &Source<'_>) -> bool {
+    if source.noun.is_customer_table() {
+        return true;
+    }
+    let mut identifying = customer_column(source).into_iter().chain(contacts(source));
+    let repeats = (identifying.next()).is_some_and(|one| !source.fields[one].is_mostly_unique());
+    if repeats || orders::has_order_name(source) || orders::order_number(source).is_some() {
+        return false;
+    }
+    // In a short export of visits, too, every customer appears once.
+    source.activity_dates().into_iter().all(|date| {
+        let phrase = &source.fields[date].phrase;
+        if phrase.has("*creat 创建") {
+            traits(source) >= 1
+        } else {
+            traits(source) >= 3 && !phrase.has(ORDER_DATE)
+        }
+    })
+}
+
+/// The lowest score that rests on more than links.
+pub(super) const CERTAIN_SCORE: usize = 4;
+
+/// How much a source looks like the list of customers. `None`: it is not one.
+pub(super) fn customer_score(sources: &[Source<'_>], position: usize) -> Option<usize> {
+    let source = &sources[position];
+    let is_named = source.noun.is_customer_table();
+    let number = customer_column(source);
+    let has_contacts = !contacts(source).is_empty();
+    let dated = Vec::from_iter(sources.iter().filter(|other| {
+        other.links.iter().any(|link| link.target == position) && !other.activity_dates().is_empty()
+    }));
+    let is_extension = source
+        .links
+        .iter()
+        .any(|link| Some(link.field) == number && sources[link.target].noun.is_customer_table());
+    let is_identified = number.is_some() || has_contacts || source.key.len() == 1;
+    if is_extension || !is_identified || is_thing(source) {
+        return None;
+    }
+    // Without a telling name, only a table that dated rows need for their customer qualifies.
+    let is_needed = (dated.iter())
+        .any(|one| customer_column(one).is_none() && contacts(one).is_empty() && !is_staff(one));
+    let is_priced = source.has_amount() && !has_contacts && number.is_none();
+    let is_described = number.is_some() || (has_contacts && traits(source) > 0);
+    let is_likely = (is_described || is_needed) && !is_priced && is_per_customer(source);
+    let signs = [
+        (is_named, 4),
+        (is_named && !source.noun.is_user_table(), 2),
+        (number.is_some(), 2),
+        (has_contacts, 2),
+        (traits(source) > 1, 1),
+        (!dated.is_empty(), 3),
+    ];
+    let points = signs.into_iter().filter(|(is_true, _)| *is_true);
+    (is_named || is_likely).then(|| points.map(|(_, points)| points).sum())
+}
+
+/// Assigns identifier types, so that the columns with the same people get the same type.
+pub(super) struct IdentifierFinder<'s> {
+    pub(super) request: &'s ImportRequest<'s>,
+    pub(super) sources: &'s [Source<'s>],
+    /// The position of the list of customers.
+    pub(super) customers: Option<usize>,
+}
+
+impl IdentifierFinder<'_> {
+    /// The identifiers of a source, highest priority first.
+    pub(super) fn identifiers(&self, position: usize) -> Vec<PlannedIdentifier> {
+        let source = &self.sources[position];
+        if let Some(table) = source.existing {
+            let stored = table.identifiers.iter();
+            return Vec::from_iter(stored.map(|(name, column)| plain(name.clone(), column, false)));
+        }
+        let is_customers = self.customers == Some(position);
+        if !is_customers && is_thing(source) {
+            return Vec::new();
+        }
+        let mut found = if is_customers {
+            self.member_numbers(position)
+        } else {
+            Vec::from_iter(self.customer_of(position))
+        };
+        let member = found
+            .first()
+            .and_then(|one| source.field_named(&one.column));
+        let member = member.map(|member| &source.fields[member]);
+        let is_linked = !is_customers && self.customers.is_some();
+        if is_linked && member.is_some_and(Field::identifies_every_row) {
+            return found;
+        }
+        let mut fields = Vec::from_iter(source.fields.iter());
+        fields.retain(|field| member.is_none_or(|member| differs_by_member(field, member)));
+        let mut contacts = Vec::from_iter(fields.into_iter().filter_map(|one| self.contact(one)));
+        // People can share a phone or an address, but not an account.
+        contacts.sort_by_key(|one| ["phone", "email"].contains(&one.type_name.as_str()));
+        for contact in contacts {
+            let mut known = found.iter();
+            if !known.any(|one| one.type_name == contact.type_name || one.column == contact.column)
+            {
+                found.push(contact);
+            }
+        }
+        found
+    }
+
+    /// The numbers in the list of customers: the member number, and those that links use.
+    fn member_numbers(&self, position: usize) -> Vec<PlannedIdentifier> {
+        let source = &self.sources[position];
+        // Olist's `customer_id` is new for each order, and `customer_unique_id` is the person.
+        let mut numbers =
+            source.fields_where(|one| one.phrase.is_customer_column() && one.phrase.has("unique"));
+        let links = self.sources.iter().flat_map(|other| &other.links);
+        let links = links.filter(|link| link.target == position);
+        numbers.extend(links.map(|link| link.target_field));
+        if numbers.is_empty() {
+            numbers.extend(customer_column(source));
+        }
+        if numbers.is_empty()
+            && let [key] = source.key[..]
+            && (source.fields[key].is_id() || contacts(source).is_empty())
+        {
+            numbers.push(key);
+        }
+        let mut found: Vec<PlannedIdentifier> = Vec::new();
+        for field in numbers.into_iter().map(|number| &source.fields[number]) {
+            if found.iter().any(|one| one.column == *field.name) {
+                continue;
+            }
+            let is_first = found.iter().all(|one| !one.is_unique);
+            let contact = self.contact(field);
+            found.push(contact.unwrap_or_else(|| self.number(field, is_first)));
+        }
+        found
+    }
+
+    /// The column with the customer of a row.
+    pub(super) fn customer_of(&self, position: usize) -> Option<PlannedIdentifier> {
+        let source = &self.sources[position];
+        let named = customer_column(source).map(|column| &source.fields[column]);
+        let Some(customers) = self.customers else {
+            // `user_id` in one file and `customer_id` in another need not be the same numbers.
+            let field = named?;
+            let mut all = self.sources.iter();
+            let first = all.find_map(|one| Some(&one.fields[customer_column(one)?]))?;
+            let is_same = first.phrase.compact == field.phrase.compact;
+            return Some(self.number(field, is_same));
+        };
+        let list = &self.sources[customers];
+        let links = source.links.iter().filter(|link| link.target == customers);
+        let pairs = links.map(|link| (&source.fields[link.field], &list.fields[link.target_field]));
+        let pairs =
+            pairs.filter(|(own, _)| !own.phrase.has(OTHER_CUSTOMER) && !own.phrase.has(STAFF));
+        let linked = pairs.min_by_key(|(own, _)| !own.phrase.is_customer_column());
+        // A list with only the new customers has few of the values.
+        let (own, theirs) = linked.or_else(|| {
+            let own = named?;
+            let mut fields = list.fields.iter();
+            Some((
+                own,
+                fields.find(|one| one.phrase.compact == own.phrase.compact)?,
+            ))
+        })?;
+        let mut known = self.identifiers(customers).into_iter();
+        let mut identifier = known.find(|one| one.column == *theirs.name)?;
+        identifier.column = own.name.clone();
+        Some(identifier)
+    }
+
+    /// A customer's number, with the type that existing tables give to a column of its name.
+    fn number(&self, field: &Field<'_>, is_member: bool) -> PlannedIdentifier {
+        let tables = self.request.tables.iter();
+        let mut used = tables.flat_map(|table| &table.identifiers);
+        let used = used.find(|(_, column)| column == field.name && column.as_str() != "id");
+        let mut types = self.request.identifier_types.iter();
+        let known = used.map(|(name, _)| name);
+        let type_name = match known.or_else(|| types.find(|name| *name == field.name)) {
+            Some(name) => name.clone(),
+            None if is_member => type_named(MEMBER),
+            None => field.name.clone(),
+        };
+        plain(type_name, field.name, is_member)
+    }
+
+    /// `None` also for phone numbers whose region is unknown.
+    fn contact(&self, field: &Field<'_>) -> Option<PlannedIdentifier> {
+        let kind = contact_type(field)?;
+        let mut identifier = plain(type_named(kind), field.name, false);
+        if self
+            .request
+            .identifier_types
+            .contains(&identifier.type_name)
+        {
+            return Some(identifier);
+        }
+        let region = self.request.phone_region;
+        identifier.normalize = match kind {
+            "phone" if field.mostly(is_chinese_mobile) => "phone:CN".to_owned(),
+            "phone" if !region.is_empty() => format!("phone:{region}"),
+            "phone" if !field.mostly(|value| value.starts_with('+')) => return None,
+            "phone" | "email" => kind.to_owned(),
+            _ => String::new(),
+        };
+        Some(identifier)
+    }
+}
+
+fn type_named(name: &str) -> Name {
+    Name::new(name).expect("the proposed types have valid names")
+}
+
+fn plain(type_name: Name, column: &Name, is_unique: bool) -> PlannedIdentifier {
+    PlannedIdentifier {
+        type_name,
+        column: column.clone(),
+        normalize: String::new(),
+        is_unique,
+    }
+}

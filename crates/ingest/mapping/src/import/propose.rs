@@ -1,0 +1,197 @@
+//! [`propose`]: from samples and answers to an [`ImportModel`].
+
+use std::collections::BTreeMap;
+
+use tagma_core::{
+    error::ServiceResult,
+    schema::{Name, TableKind, TableSchema, looks_sensitive},
+};
+
+use super::{
+    ColumnLink, ImportModel, PlannedTable, SkippedSource, TableLink, TableSample,
+    links::link_sources,
+    orders::{self, LoadedTable, PURCHASE_TOPIC},
+    people,
+    roles::{Decision, SourceRole, decide_roles},
+    source::{Link, Source, sources},
+};
+use crate::events::questions::Questionnaire;
+
+/// What an import is proposed from.
+#[derive(Debug, Clone, Copy)]
+pub struct ImportRequest<'a> {
+    /// The sources. Their order does not affect the tables.
+    pub samples: &'a [TableSample],
+    /// The user's answers, by the key of their question.
+    pub answers: &'a BTreeMap<String, String>,
+    /// The existing tables.
+    pub tables: &'a [TableSchema],
+    /// The existing identifier types.
+    pub identifier_types: &'a [Name],
+    /// The region of phone numbers without a country code. Empty: unknown.
+    pub phone_region: &'a str,
+    /// Whether the samples are tables of a database, and not files.
+    pub is_database: bool,
+}
+
+/// Proposes what to do with each sample.
+///
+/// # Errors
+/// `Invalid` for an answer to no question, or one that the source's columns rule out.
+pub fn propose(request: &ImportRequest<'_>) -> ServiceResult<ImportModel> {
+    let mut asked = Questionnaire {
+        answers: request.answers,
+        questions: Vec::new(),
+    };
+    let mut sources = sources(request);
+    link_sources(&mut sources, request.is_database, &mut asked)?;
+    let decisions = decide_roles(request, &sources, &mut asked)?;
+    let mut order = Vec::from_iter(0..sources.len());
+    order.sort_by_key(|position| decisions[*position].role);
+    let mut model = ImportModel::default();
+    let mut loaded = Vec::new();
+    for position in order {
+        let source = &sources[position];
+        if decisions[position].role == Some(SourceRole::Skip) {
+            let skipped = source.samples.iter().map(|sample| SkippedSource {
+                sample: *sample,
+                reason: decisions[position].reason.clone(),
+            });
+            model.skipped.extend(skipped);
+            continue;
+        }
+        let mut table = new_table(&sources, &decisions, position);
+        if let Some(existing) = source.existing {
+            keep_definition(&mut table, existing, request.tables);
+        }
+        loaded.push(LoadedTable { source, table });
+    }
+    for position in 0..loaded.len() {
+        let one = &loaded[position];
+        if !one.table.exists && one.order_rank(&loaded).is_some() {
+            loaded[position].table.guests_by = guests_by(one);
+        }
+    }
+    model.purchase_tables = orders::purchase_tables(&loaded, &mut asked)?;
+    model.tables = Vec::from_iter(loaded.into_iter().map(|one| one.table));
+    // An answer about a role can make the question about the purchase unnecessary.
+    let mut answers = request.answers.clone();
+    answers.retain(|key, _| key.rsplit('.').next() != Some(PURCHASE_TOPIC));
+    let checked = Questionnaire {
+        answers: &answers,
+        questions: asked.questions,
+    };
+    model.questions = checked.finish()?;
+    for question in &mut model.questions {
+        let is_loaded = model.tables.iter().any(|one| one.name == question.table);
+        question.is_open &= is_loaded || question.key == format!("{}.role", question.table);
+    }
+    Ok(model)
+}
+
+fn new_table(sources: &[Source<'_>], decisions: &[Decision], position: usize) -> PlannedTable {
+    let source = &sources[position];
+    let decision = &decisions[position];
+    let is_activity = decision.role == Some(SourceRole::Activity);
+    let kind = match decision.role {
+        Some(SourceRole::Reference) => TableKind::Reference,
+        Some(SourceRole::Customers) => TableKind::Attributes,
+        _ if is_activity && source.noun.is_customer_table() => TableKind::Attributes,
+        _ if decision.keeps_key(source) => TableKind::Keyed,
+        // A child is always keyed. If it has no key, a load computes one.
+        Some(SourceRole::Lines) => TableKind::Keyed,
+        _ if source.time().is_some() && !people::is_per_customer(source) => TableKind::Events,
+        _ => TableKind::Attributes,
+    };
+    let name_of = |field: usize| source.fields[field].name.clone();
+    let table_link = |link: Link| TableLink {
+        table: sources[link.target].name.clone(),
+        on: vec![ColumnLink {
+            column: name_of(link.field),
+            key: sources[link.target].fields[link.target_field].name.clone(),
+        }],
+    };
+    let mut lookups = source.links.clone();
+    lookups.retain(|link| {
+        decisions[link.target].role == Some(SourceRole::Reference)
+            && sources[link.target].key == [link.target_field]
+    });
+    lookups.sort_by_key(|link| link.target);
+    lookups.dedup_by_key(|link| link.target);
+    let has_time = is_activity && kind != TableKind::Attributes;
+    let mut table = PlannedTable {
+        name: source.name.clone(),
+        samples: source.samples.clone(),
+        exists: false,
+        kind,
+        key: source.names(if kind.has_key() { &source.key[..] } else { &[] }),
+        identifiers: decision.identifiers.clone(),
+        time: source.time().filter(|_| has_time).map(name_of),
+        updated: source.updated().map(name_of),
+        parent: decision.parent.map(table_link),
+        lookups: Vec::from_iter(lookups.into_iter().map(table_link)),
+        guests_by: Vec::new(),
+        excluded: source.excluded.clone(),
+        sensitive: Vec::new(),
+    };
+    table.sensitive = sensitive_columns(source, &table);
+    table
+}
+
+/// Identifiers are hidden already, and hiding a key or a link would hide the whole table.
+fn sensitive_columns(source: &Source<'_>, table: &PlannedTable) -> Vec<Name> {
+    let mut fields = source.fields_where(|field| {
+        let example = field.values.first().copied().unwrap_or_default();
+        let is_identifier = table
+            .identifiers
+            .iter()
+            .any(|one| one.column == *field.name);
+        let is_personal =
+            looks_sensitive(&field.phrase.snake, example) || people::has_phones(field);
+        is_personal
+            && field.column_type.can_look_sensitive()
+            && !is_identifier
+            && !table.key.contains(field.name)
+    });
+    fields.retain(|field| source.links.iter().all(|link| link.field != *field));
+    source.names(&fields)
+}
+
+fn keep_definition(table: &mut PlannedTable, existing: &TableSchema, all: &[TableSchema]) {
+    table.exists = true;
+    table.kind = existing.kind;
+    table.key.clone_from(&existing.key);
+    table.time = existing.time.clone().filter(|_| existing.parent.is_none());
+    table.sensitive.clear();
+    if let Some(guests) = &existing.guests {
+        table.guests_by.clone_from(&guests.by);
+    }
+    table.parent = existing.parent.as_ref().and_then(|parent| {
+        let parent = all.iter().find(|one| one.name == parent.table)?;
+        let columns = existing.parent_key()?.iter().zip(&parent.key);
+        let on = columns.map(|(column, key)| ColumnLink {
+            column: column.clone(),
+            key: key.clone(),
+        });
+        Some(TableLink {
+            table: parent.name.clone(),
+            on: on.collect(),
+        })
+    });
+}
+
+/// The columns that the rows of an order share, if an order may lack its customer.
+fn guests_by(loaded: &LoadedTable<'_>) -> Vec<Name> {
+    let LoadedTable { source, table } = loaded;
+    let mut columns = table
+        .identifiers
+        .iter()
+        .filter_map(|one| source.field_named(&one.column));
+    if source.is_complete && columns.any(|column| source.fields[column].identifies_every_row()) {
+        return Vec::new();
+    }
+    match orders::order_number(source).map(|number| source.fields[number].name) {
+        Some(number) if table.key.is_empty() || table.key.contains(number) => vec![number.clone()],
+        _ => table.key.clone(),
+    }
+}

@@ -1,0 +1,321 @@
+//! What samples say about the purchase that the loaded rows cannot: the chosen lines, and the
+//! meaning of statuses and units in the comments of a database.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
+
+use async_trait::async_trait;
+use tagma_core::{
+    Value,
+    business_event::{Definitions, EventSource, StatusClass},
+    document::{Document, ToDocument, parse_documents},
+    error::ServiceResult as Result,
+    schema::Name,
+    segment::Scalar,
+};
+
+use super::{
+    ColumnSample, ImportModel, PlannedTable, TableSample,
+    documents::{column_named, table_document},
+};
+use crate::events::{
+    self, Host, Proposal, ProposalRequest, Question, StatusChoice, VALUES_MAX, ValueCounts,
+    classify, suggested_class, words,
+};
+
+/// The inputs for proposing the purchase after the loads.
+#[derive(Debug, Clone, Default)]
+pub struct PurchaseHints {
+    /// Answers that the samples decide, by [`Question::key`].
+    pub answers: BTreeMap<String, String>,
+    /// The statuses that column comments explain.
+    pub statuses: Vec<StatusChoice>,
+    /// The unconfirmed purchase as the samples suggest it. Empty: there is none.
+    pub yaml: String,
+}
+
+/// The hints for `model.purchase_tables`. They are empty if the samples give no purchase: the
+/// proposal from the loaded rows then reports why.
+///
+/// # Errors
+/// Invalid if a status cannot be classified.
+pub async fn purchase_hints(model: &ImportModel, samples: &[TableSample]) -> Result<PurchaseHints> {
+    let host = SampleHost { model, samples };
+    let mut request = ProposalRequest {
+        tables: model.purchase_tables.clone(),
+        ..ProposalRequest::default()
+    };
+    let Some(mut proposal) = host.propose(&request).await else {
+        return Ok(PurchaseHints::default());
+    };
+    // An answer can raise another question: the unit belongs to the chosen lines.
+    while let Some((key, answer)) = host.next_answer(&proposal, &request) {
+        request.answers.insert(key, answer);
+        let Some(next) = host.propose(&request).await else {
+            return Ok(PurchaseHints::default());
+        };
+        proposal = next;
+    }
+    let mut statuses = Vec::new();
+    for source in &proposal.event.sources {
+        statuses.extend(host.status_choices(source, &source.name, false));
+        if let Some(refunds) = source.refund_table() {
+            statuses.extend(host.status_choices(refunds, &refunds.table, true));
+        }
+    }
+    classify(&mut proposal.event, &statuses)?;
+    Ok(PurchaseHints {
+        answers: request.answers,
+        statuses,
+        yaml: proposal.event.to_document().to_yaml(),
+    })
+}
+
+/// The codes and labels in a comment such as `0->待付款；1->待发货` or `0: unpaid, 1: paid`.
+fn labelled_codes(comment: &str) -> Vec<(&str, &str)> {
+    let is_digit = |letter: char| letter.is_ascii_digit();
+    let mut found = Vec::new();
+    for item in comment.split([';', '；', ',', '，', '、', '|', '\n']) {
+        let mut codes = Vec::new();
+        let mut rest = item;
+        while let Some(start) = rest.find(is_digit) {
+            let before = rest[..start].strip_suffix('-');
+            let is_negative = before.is_some_and(|text| !text.ends_with(char::is_alphanumeric));
+            let after = rest[start..].trim_start_matches(is_digit);
+            let code = &rest[start - usize::from(is_negative)..rest.len() - after.len()];
+            let label = after.split(is_digit).next().unwrap_or_default();
+            let label = label.trim_start_matches(|letter: char| !letter.is_alphanumeric());
+            codes.push((
+                code,
+                label
+                    .split(['(', '（', ')', '）'])
+                    .next()
+                    .unwrap_or_default(),
+            ));
+            rest = after;
+        }
+        // In `unpaid=0 paid=1`, each label belongs to the next code.
+        if codes.iter().all(|(_, label)| !label.is_empty()) {
+            found.extend(codes);
+        }
+    }
+    found
+}
+
+/// The codes whose labels in the column's comment are well-known statuses.
+fn explained_statuses(column: &ColumnSample, is_refund_table: bool) -> Vec<(&str, StatusClass)> {
+    let codes = labelled_codes(&column.comment).into_iter();
+    codes
+        .filter_map(|(code, label)| Some((code, suggested_class(label, is_refund_table)?)))
+        .collect()
+}
+
+fn is_in_cents(column: &ColumnSample) -> bool {
+    let comment = column.comment.replace([':', '：', ' '], "");
+    let units = ["单位分", "单位为分", "(分)", "（分）"];
+    units.iter().any(|unit| comment.contains(unit))
+        || words::CENTS.rank(&[column.comment.as_str()]).is_some()
+}
+
+/// The samples, as if they were the loaded tables.
+struct SampleHost<'a> {
+    model: &'a ImportModel,
+    samples: &'a [TableSample],
+}
+
+impl SampleHost<'_> {
+    fn table(&self, name: &Name) -> Option<&PlannedTable> {
+        self.model.tables.iter().find(|table| table.name == *name)
+    }
+
+    fn column(&self, table: &Name, column: &Name) -> Option<&ColumnSample> {
+        column_named(self.table(table)?.newest_sample(self.samples), column)
+    }
+
+    fn cells(&self, table: &Name, column: &Name) -> &[String] {
+        let column = self.column(table, column);
+        column.map(|one| one.values.as_slice()).unwrap_or_default()
+    }
+
+    async fn propose(&self, request: &ProposalRequest) -> Option<Proposal> {
+        if request.tables.is_empty() {
+            return None;
+        }
+        let mut documents = Vec::new();
+        for table in &self.model.tables {
+            documents.push(table_document(self.model, table, self.samples));
+        }
+        let mut tables = Vec::new();
+        for document in parse_documents(&documents.join("---\n"), "tables.yaml").ok()? {
+            if let Document::Table(table) = document {
+                tables.push(table);
+            }
+        }
+        let saved = Definitions {
+            tables: &tables,
+            events: &[],
+            metrics: &[],
+        };
+        events::propose(self, &saved, request).await.ok()?
+    }
+
+    /// The first question without an answer that the samples decide, and that answer.
+    fn next_answer(
+        &self,
+        proposal: &Proposal,
+        request: &ProposalRequest,
+    ) -> Option<(String, String)> {
+        let questions = proposal.questions.iter();
+        let mut questions = questions.filter(|one| !request.answers.contains_key(&one.key));
+        questions.find_map(|question| {
+            let mut sources = proposal.event.sources.iter();
+            let source = sources.find(|source| source.table == question.table)?;
+            Some((question.key.clone(), self.answer(question, source)?))
+        })
+    }
+
+    fn answer(&self, question: &Question, source: &EventSource) -> Option<String> {
+        let options = question.options.iter();
+        let mut names = options.filter_map(|(value, _)| Name::new(value).ok());
+        match question.key.rsplit_once('.')?.1 {
+            "lines" if question.is_open => {
+                let chosen = names.find(|name| self.model.purchase_tables.contains(name));
+                chosen.map(String::from)
+            }
+            "status" if source.status.as_ref()?.classes.is_empty() => {
+                let explained = names.find(|name| {
+                    let column = self.column(&source.table, name);
+                    column.is_some_and(|column| !explained_statuses(column, false).is_empty())
+                });
+                explained.map(String::from)
+            }
+            "cents" => {
+                let table = source.lines_table()?;
+                let read = source.lines.as_ref()?.amount.as_ref()?.columns();
+                let mut columns = read.iter().filter_map(|one| self.column(table, &one.name));
+                columns.any(is_in_cents).then(|| "yes".to_owned())
+            }
+            _ => None,
+        }
+    }
+
+    fn status_choices(
+        &self,
+        source: &EventSource,
+        name: &Name,
+        is_refund_table: bool,
+    ) -> Vec<StatusChoice> {
+        let Some(Scalar::Column(status)) = source.status.as_ref().map(|one| &one.value) else {
+            return Vec::new();
+        };
+        let columns = self.column(&source.table, &status.name).into_iter();
+        let explained = columns.flat_map(|column| explained_statuses(column, is_refund_table));
+        let choices = explained.map(|(code, class)| StatusChoice {
+            source: Some(name.to_string()),
+            value: Some(code.to_owned()),
+            class,
+        });
+        choices.collect()
+    }
+}
+
+#[async_trait]
+impl Host for SampleHost<'_> {
+    fn supports_orders(&self) -> bool {
+        true
+    }
+
+    async fn sample(&self, table: &Name, columns: &[&Name]) -> Result<Vec<Vec<Value>>> {
+        // The rows of one order belong to one person.
+        let person = self.table(table).and_then(|table| match &table.parent {
+            Some(parent) => parent.on.first().map(|link| &link.column),
+            None => table.identifiers.first().map(|one| &one.column),
+        });
+        let people = person.map(|column| self.cells(table, column));
+        let mut all = vec![people.unwrap_or_default()];
+        all.extend(columns.iter().map(|column| self.cells(table, column)));
+        let count = all.iter().map(|cells| cells.len()).max().unwrap_or(0);
+        let row = |row: usize| {
+            Vec::from_iter(all.iter().map(|cells| {
+                let cell = cells.get(row).filter(|cell| !cell.is_empty());
+                cell.cloned().map_or(Value::Null, Value::Text)
+            }))
+        };
+        Ok((0..count).map(row).collect())
+    }
+
+    async fn values(&self, table: &Name, column: &Name) -> Result<ValueCounts> {
+        let mut counts = BTreeMap::new();
+        for cell in self.cells(table, column) {
+            let value = (!cell.is_empty()).then(|| cell.clone());
+            *counts.entry(value).or_insert(0_u64) += 1;
+        }
+        let mut counts = Vec::from_iter(counts);
+        counts.sort_by_key(|(_, rows)| Reverse(*rows));
+        counts.truncate(VALUES_MAX + 1);
+        Ok(counts)
+    }
+
+    async fn count_contained(&self, table: &Name, column: &Name, values: &[&str]) -> Result<usize> {
+        // The rows beyond a sample are unknown, so the model's links decide.
+        let is_partial = |one: &PlannedTable| !one.newest_sample(self.samples).is_complete;
+        if self.table(table).is_some_and(is_partial) {
+            return Ok(values.len());
+        }
+        let cells = BTreeSet::from_iter(self.cells(table, column).iter().map(String::as_str));
+        Ok(values.iter().filter(|one| cells.contains(**one)).count())
+    }
+
+    async fn has_negative(&self, table: &Name, column: &Name) -> Result<bool> {
+        let cells = self.cells(table, column);
+        Ok(cells.iter().any(|cell| cell.starts_with('-')))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+
+    use super::*;
+    use crate::import::documents::tests::{mall, name};
+
+    #[test]
+    fn comments_explain_codes_in_several_notations() {
+        for (comment, expected) in [
+            ("订单状态：0->待付款；1->待发货", "0 待付款,1 待发货"),
+            ("status (0: unpaid, 10=paid)", "0 unpaid,10 paid"),
+            ("-1已取消（超时）、2已完成", "-1 已取消,2 已完成"),
+            ("unpaid=0 paid=1", ""),
+        ] {
+            let codes = labelled_codes(comment).into_iter();
+            let codes = Vec::from_iter(codes.map(|(code, label)| format!("{code} {label}")));
+            assert_eq!(codes.join(","), expected);
+        }
+    }
+
+    #[test]
+    fn the_comment_of_a_status_classifies_its_codes() {
+        let (model, mut samples) = mall();
+        let mut columns = samples[1].columns.iter_mut();
+        let status = columns.find(|one| one.name == name("status")).unwrap();
+        status.comment = "订单状态：0->待付款；1->待发货；4->已关闭；5->无效订单".to_owned();
+        let hints = purchase_hints(&model, &samples).now_or_never();
+        let hints = hints.unwrap().unwrap();
+        let answers = [("oms_order.status".to_owned(), "status".to_owned())];
+        assert_eq!(hints.answers, BTreeMap::from(answers));
+        let classes = Vec::from_iter(hints.statuses.iter().map(|one| one.class.name()));
+        assert_eq!(classes, ["pending", "counted", "cancelled", "cancelled"]);
+        assert_eq!(hints.statuses[3].value.as_deref(), Some("5"));
+        assert!(hints.yaml.contains("pay_amount"), "{}", hints.yaml);
+    }
+
+    #[test]
+    fn tables_that_give_no_purchase_give_no_hints() {
+        let (mut model, samples) = mall();
+        model.purchase_tables = vec![name("ums_member")];
+        let hints = purchase_hints(&model, &samples).now_or_never();
+        assert_eq!(hints.unwrap().unwrap().yaml, "");
+    }
+}

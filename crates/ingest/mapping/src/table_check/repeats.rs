@@ -1,0 +1,31 @@
+//! Rows that an events table has received a second time.
+
+use std::ops::Range;
+
+use tagma_core::{schema::TableSchema, sql_text::quoted};
+
+use crate::events::words::data_columns;
+
+/// Fewer repeated rows can be chance.
+pub const REPEATS_MIN: u64 = 5;
+
+/// Whether `repeated` of `new` rows are too many for chance: at least 5, and 1%.
+pub fn is_repeated(repeated: u64, new: u64) -> bool {
+    repeated >= REPEATS_MIN && repeated.saturating_mul(100) >= new
+}
+
+/// Counts the rows that satisfy `condition`, whose `_seq` is in `arrivals`, and that equal an
+/// earlier row in person and columns. Equal rows within `arrivals` do not count.
+pub fn repeats_sql(table: &TableSchema, arrivals: &Range<i64>, condition: &str) -> String {
+    let Range { start, end } = arrivals;
+    let mut groups = vec!["oneid".to_owned()];
+    groups.extend(data_columns(table).map(|column| quoted(&column.name)));
+    format!(
+        "SELECT sum(CASE WHEN earlier_rows < later_rows THEN earlier_rows ELSE later_rows END) \
+         FROM (SELECT sum(CASE WHEN _seq < {start} THEN 1 ELSE 0 END) AS earlier_rows, \
+         sum(CASE WHEN _seq < {start} THEN 0 ELSE 1 END) AS later_rows FROM {table} \
+         WHERE _seq < {end} AND {condition} GROUP BY {groups}) AS equal_rows",
+        table = quoted(&table.name),
+        groups = groups.join(", ")
+    )
+}

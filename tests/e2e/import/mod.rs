@@ -1,0 +1,73 @@
+//! `tagma import`, on made-up rows in the shapes of well-known sample shops.
+
+mod database;
+mod failures;
+mod next_export;
+mod shops;
+
+use std::fs;
+
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+use tagma_tests::harness::Server;
+
+/// Writes files, given by name and text, into a directory. Returns its path.
+fn export(server: &Server, name: &str, files: &[(&str, &str)]) -> Result<String> {
+    let directory = server.folder().join(name);
+    fs::create_dir_all(&directory)?;
+    for (file, text) in files {
+        fs::write(directory.join(file), text)?;
+    }
+    Ok(directory.display().to_string())
+}
+
+fn import(server: &Server, source: &str) -> Result<Value> {
+    server.client().ask(&["import", source, "--yes"])
+}
+
+/// A table of an import's report.
+fn table<'a>(report: &'a Value, name: &str) -> Result<&'a Value> {
+    let mut tables = report["tables"].as_array().into_iter().flatten();
+    let found = tables.find(|table| table["table"] == name);
+    found.with_context(|| format!("no table `{name}` in {report}"))
+}
+
+fn is_skipped(report: &Value, source: &str) -> bool {
+    let mut skipped = report["skipped"].as_array().into_iter().flatten();
+    skipped.any(|one| one["source"] == source)
+}
+
+fn rows(server: &Server, query: &str) -> Result<Value> {
+    Ok(server.client().ask(&["sql", query])?["rows"].clone())
+}
+
+fn table_count(server: &Server) -> Result<usize> {
+    let listed = server.client().ask(&["table", "list"])?;
+    Ok(listed["tables"].as_array().context("no list")?.len())
+}
+
+/// A decimal of a report, in hundredths.
+fn cents(decimal: &Value) -> Result<u64> {
+    let number: f64 = decimal.as_str().context("no decimal")?.parse()?;
+    Ok((number * 100.0).round() as u64)
+}
+
+/// What the generated rows add up to.
+#[derive(Debug, PartialEq, Eq)]
+struct Totals {
+    orders: u64,
+    buyers: u64,
+    sales_cents: u64,
+}
+
+fn check_purchase(report: &Value, expected: &Totals) -> Result<()> {
+    let purchase = &report["purchase"];
+    ensure!(purchase["event"]["confirmed"] == true, "{report}");
+    let found = Totals {
+        orders: purchase["occurrences"].as_u64().context("no orders")?,
+        buyers: purchase["people"].as_u64().context("no buyers")?,
+        sales_cents: cents(&purchase["net_amount"])?,
+    };
+    ensure!(found == *expected, "expected {expected:?}: {report}");
+    Ok(())
+}

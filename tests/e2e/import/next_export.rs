@@ -1,0 +1,96 @@
+//! A clinic's weekly exports: a complete list of members, and a till without line numbers.
+
+use std::{fmt::Write, ops::RangeInclusive};
+
+use anyhow::{Context, Result};
+use serde_json::json;
+use tagma_tests::harness::Server;
+
+use super::{cents, export, import, rows, table, table_count};
+
+/// The lines of each day, two of which are identical.
+const LINES: [&str; 3] = ["面膜,100.00", "面膜,100.00", "清洁,50.00"];
+const DAY_CENTS: u64 = 25_000;
+
+/// An export of these days in March. Each member's balance is the number of the last day.
+fn clinic(
+    server: &Server,
+    members: u64,
+    days: RangeInclusive<u64>,
+    lines: &[&str],
+) -> Result<String> {
+    let last = *days.end();
+    let mut list = String::from("会员号,姓名,手机号,余额\n");
+    for member in 0..members {
+        writeln!(
+            list,
+            "M{member:03},顾客{member},199000000{member:02},{last}"
+        )?;
+    }
+    let mut till = String::from("会员号,消费日期,项目,实收金额\n");
+    for day in days {
+        for line in lines {
+            writeln!(till, "M{:03},2026-03-{day:02},{line}", day % 6)?;
+        }
+    }
+    let list_name = format!("会员_202603{last:02}.csv");
+    let till_name = format!("收银明细_202603{last:02}.csv");
+    let files = [
+        (list_name.as_str(), list.as_str()),
+        (till_name.as_str(), till.as_str()),
+    ];
+    export(server, &format!("until-{last}"), &files)
+}
+
+#[test]
+fn the_next_export_finds_its_tables_and_repeats_no_week() -> Result<()> {
+    let server = Server::start()?;
+    let first = import(&server, &clinic(&server, 6, 1..=14, &LINES)?)?;
+    assert_eq!(table(&first, "会员")?["next_file"], "complete");
+    assert_eq!(table(&first, "收银明细")?["next_file"], "range");
+    assert_eq!(cents(&first["purchase"]["net_amount"])?, 14 * DAY_CENTS);
+
+    let second = import(&server, &clinic(&server, 7, 8..=21, &LINES)?)?;
+    assert_eq!(table_count(&server)?, 2);
+    assert_eq!(second["people"], 7);
+    let current = rows(&server, "SELECT count(*) AS n FROM 会员 WHERE 余额 = 21")?;
+    assert_eq!(current, json!([{"n": 7}]));
+    assert_eq!(cents(&second["purchase"]["net_amount"])?, 21 * DAY_CENTS);
+    let mut figures = table(&second, "收银明细")?["effect"]
+        .as_array()
+        .into_iter()
+        .flatten();
+    let sales = figures
+        .find(|one| one["name"] == "sales")
+        .context("no effect on sales")?;
+    assert_eq!(cents(&sales["before"])?, 14 * DAY_CENTS);
+    assert_eq!(cents(&sales["after"])?, 21 * DAY_CENTS);
+    Ok(())
+}
+
+#[test]
+fn an_older_export_is_held_and_its_members_are_rolled_back() -> Result<()> {
+    let server = Server::start()?;
+    let client = server.client();
+    import(&server, &clinic(&server, 6, 1..=21, &LINES)?)?;
+    let older = clinic(&server, 7, 1..=14, &LINES[1..])?;
+    let held = client.refused(&["import", &older, "--yes"])?;
+    assert!(held.message.contains("会员_20260321.csv"), "{held:?}");
+    // Without a date in its name, the list is loaded before the till is held.
+    let list = format!("{older}/会员_20260314.csv");
+    std::fs::rename(list, format!("{older}/会员.csv"))?;
+    let held = client.refused(&["import", &older, "--yes"])?;
+    for part in [
+        "收银明细_20260314.csv",
+        "--allow-deletions",
+        "nothing was imported",
+    ] {
+        assert!(held.message.contains(part), "{held:?}");
+    }
+    assert_eq!(client.count("TRUE")?, 6);
+    let current = rows(&server, "SELECT count(*) AS n FROM 会员 WHERE 余额 = 21")?;
+    assert_eq!(current, json!([{"n": 6}]));
+    let shown = client.ask(&["event", "show", "purchase"])?;
+    assert_eq!(cents(&shown["net_amount"])?, 21 * DAY_CENTS);
+    Ok(())
+}

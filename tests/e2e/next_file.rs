@@ -1,0 +1,277 @@
+//! Later exports give a table the state of their source: ranges of dates and complete lists.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context, Result};
+use rand::{Rng, SeedableRng, rngs::StdRng};
+use serde_json::Value;
+use tagma_tests::{
+    findings::{Named, command, test_seed},
+    harness::Server,
+};
+
+const TABLES: &str = "\
+identifier: member
+priority: 1
+---
+table: till
+kind: keyed
+key: [_row_key]
+key_scope: table
+time: sold_on
+identifiers: {member: member}
+guests: {by: receipt}
+columns: {sold_on: date, store: text, receipt: text, amount: int}
+next_file: range
+range_scope: [store]
+---
+table: cards
+kind: keyed
+key: [card]
+key_scope: table
+identifiers: {member: member}
+columns: {card: text, sessions: int}
+next_file: complete
+";
+const HEADER: &str = "member,sold_on,store,receipt,amount\n";
+const STORES: [&str; 2] = ["north", "south"];
+
+/// A line of a receipt. Member 0 is a guest.
+#[derive(Debug, Clone, Copy)]
+struct Line {
+    member: u32,
+    receipt: u32,
+    amount: u32,
+}
+
+/// The lines of each store and day of March.
+type Till = BTreeMap<(&'static str, u32), Vec<Line>>;
+
+struct Shop(Server);
+
+impl Shop {
+    fn start() -> Result<Self> {
+        let shop = Self(Server::start_with(&["--shards=2"])?);
+        let file = shop.write("tables.yaml", TABLES)?;
+        shop.0.client().ask(&["apply", "-f", &file])?;
+        Ok(shop)
+    }
+
+    fn write(&self, name: &str, text: &str) -> Result<String> {
+        let path = self.0.folder().join(name);
+        std::fs::write(&path, text)?;
+        Ok(path.display().to_string())
+    }
+
+    /// Returns the file's report.
+    fn load(&self, table: &str, csv: &str, flags: &[&str]) -> Result<Value> {
+        let file = self.write("export.csv", csv)?;
+        let mut arguments = vec!["load", &file, "--table", table];
+        arguments.extend(flags);
+        Ok(self.0.client().ask(&arguments)?["loads"][0].take())
+    }
+
+    fn undo_last_load(&self) -> Result<()> {
+        let listed = self.0.client().ask(&["load", "list"])?;
+        let id = listed["loads"][0]["id"].to_string().replace('"', "");
+        self.0.client().ask(&["load", "undo", &id])?;
+        Ok(())
+    }
+
+    /// The values of an integer expression, in order.
+    fn numbers(&self, expression: &str, table: &str) -> Result<Vec<u32>> {
+        let sql = format!("SELECT {expression} AS n FROM {table} ORDER BY 1");
+        let result = self.0.client().ask(&["sql", &sql])?;
+        let mut numbers = Vec::new();
+        for row in result["rows"].as_array().context("no rows")? {
+            numbers.push(row["n"].to_string().replace('"', "").parse()?);
+        }
+        Ok(numbers)
+    }
+
+    /// As [`lines_of`]. A receipt belongs to one member, store and day.
+    fn lines(&self) -> Result<Vec<u32>> {
+        self.numbers("CAST(receipt AS BIGINT) * 100 + amount", "till")
+    }
+}
+
+fn lines_of(till: &Till) -> Vec<u32> {
+    let lines = till.values().flatten();
+    let mut numbers = Vec::from_iter(lines.map(|line| line.receipt * 100 + line.amount));
+    numbers.sort_unstable();
+    numbers
+}
+
+fn export(till: &Till) -> String {
+    let mut csv = HEADER.to_owned();
+    for ((store, day), lines) in till {
+        for line in lines {
+            let member = match line.member {
+                0 => String::new(),
+                number => format!("m{number}"),
+            };
+            let Line {
+                receipt, amount, ..
+            } = line;
+            csv += &format!("{member},2026-03-{day:02},{store},{receipt},{amount}\n");
+        }
+    }
+    csv
+}
+
+/// Three receipts, some of which have the same line twice.
+fn sell(rng: &mut StdRng, first_receipt: u32) -> Vec<Line> {
+    let mut lines = Vec::new();
+    for receipt in first_receipt..first_receipt + 3 {
+        let line = Line {
+            member: rng.random_range(0..4),
+            receipt,
+            amount: rng.random_range(1..50),
+        };
+        lines.extend(vec![line; rng.random_range(1..=2)]);
+    }
+    lines
+}
+
+/// Voids or corrects a line. The first line of a day stays, so no export is held.
+fn amend(rng: &mut StdRng, lines: &mut Vec<Line>) {
+    if lines.len() > 1 {
+        let position = rng.random_range(1..lines.len());
+        if rng.random_bool(0.5) {
+            lines.remove(position);
+        } else {
+            lines[position].amount += 1;
+        }
+    }
+}
+
+#[test]
+fn any_sequence_of_exports_gives_the_final_state() -> Result<()> {
+    let seed = test_seed();
+    let test = "any_sequence_of_exports_gives_the_final_state";
+    let _named = Named::new(command("e2e", test, seed));
+    let mut rng = StdRng::seed_from_u64(seed);
+    let shop = Shop::start()?;
+    let mut source = Till::new();
+    let mut last_days = [0_u32; 2];
+    let mut exports = Vec::new();
+    for _ in 0..10 {
+        let before = lines_of(&source);
+        let mut exported = Till::new();
+        let chosen: &[usize] = [&[0][..], &[1], &[0, 1]][rng.random_range(0..3_usize)];
+        for &number in chosen {
+            let store = STORES[number];
+            last_days[number] += 1;
+            let today = last_days[number];
+            let first_receipt = (today * 2 + number as u32) * 10;
+            source.insert((store, today), sell(&mut rng, first_receipt));
+            let first = rng.random_range(1..=today);
+            for _ in 0..2 {
+                let day = rng.random_range(first..=today);
+                amend(&mut rng, source.entry((store, day)).or_default());
+            }
+            let days = source.range((store, first)..=(store, today));
+            exported.extend(days.map(|(key, lines)| (*key, lines.clone())));
+        }
+        let csv = export(&exported);
+        let loaded = shop.load("till", &csv, &[])?;
+        assert_eq!(loaded["rows"], lines_of(&exported).len(), "seed {seed}");
+        assert_eq!(shop.lines()?, lines_of(&source), "seed {seed}");
+        if rng.random_bool(0.4) {
+            shop.undo_last_load()?;
+            assert_eq!(shop.lines()?, before, "seed {seed}");
+            shop.load("till", &csv, &[])?;
+        }
+        exports.push(csv);
+        let repeated = &exports[rng.random_range(0..exports.len())];
+        assert_eq!(shop.load("till", repeated, &[])?["already_loaded"], true);
+        assert_eq!(shop.lines()?, lines_of(&source), "seed {seed}");
+    }
+    Ok(())
+}
+
+#[test]
+fn an_older_export_is_held_and_another_store_is_untouched() -> Result<()> {
+    let shop = Shop::start()?;
+    let newer = "m1,2026-03-01,north,1,10\nm1,2026-03-02,north,2,20\nm2,2026-03-01,south,3,30\n";
+    shop.load("till", &format!("{HEADER}{newer}"), &[])?;
+    let older = format!("{HEADER}m1,2026-03-01,north,1,11\n");
+    assert!(shop.load("till", &older, &["--yes"]).is_err());
+    assert_eq!(shop.lines()?, [110, 220, 330]);
+    shop.load("till", &older, &["--allow-deletions"])?;
+    assert_eq!(shop.lines()?, [111, 220, 330]);
+    let late = format!("{HEADER}m1,2026-03-01,north,4,40\n");
+    shop.load("till", &late, &["--append"])?;
+    assert_eq!(shop.lines()?, [111, 220, 330, 440]);
+    Ok(())
+}
+
+#[test]
+fn a_complete_list_replaces_the_table_once() -> Result<()> {
+    let shop = Shop::start()?;
+    let sessions = || shop.numbers("sessions", "cards");
+    let first = "member,card,sessions\nm1,a,6\nm2,b,1\nm3,c,9\n";
+    let second = "member,card,sessions\nm1,a,3\nm3,c,9\n";
+    shop.load("cards", first, &[])?;
+    shop.load("cards", second, &["--allow-deletions"])?;
+    assert_eq!(sessions()?, [3, 9]);
+    assert_eq!(shop.load("cards", first, &[])?["already_loaded"], true);
+    assert_eq!(sessions()?, [3, 9]);
+    shop.undo_last_load()?;
+    assert_eq!(sessions()?, [1, 6, 9]);
+    Ok(())
+}
+
+#[test]
+fn an_older_complete_list_is_held() -> Result<()> {
+    let shop = Shop::start()?;
+    let client = shop.0.client();
+    let sessions = || shop.numbers("sessions", "cards");
+    let list = |day: u32, left: u32| {
+        let csv = format!("member,card,sessions\nm1,a,{left}\n");
+        shop.write(&format!("cards_202603{day:02}.csv"), &csv)
+    };
+    client.ask(&["load", &list(21, 3)?, "--table=cards"])?;
+    let older = list(14, 6)?;
+    for flag in ["--dry-run", "--yes"] {
+        let held = client.refused(&["load", &older, "--table=cards", flag])?;
+        assert!(held.message.contains("cards_20260321.csv"), "{held:?}");
+    }
+    assert_eq!(sessions()?, [3]);
+    client.ask(&["load", &older, "--table=cards", "--allow-deletions"])?;
+    assert_eq!(sessions()?, [6]);
+    // The list of the 21st is replaced, so it holds nothing.
+    client.ask(&["load", &list(15, 5)?, "--table=cards"])?;
+    assert_eq!(sessions()?, [5]);
+    client.ask(&["load", &list(7, 9)?, "--table=cards", "--replace"])?;
+    assert_eq!(sessions()?, [9]);
+    Ok(())
+}
+
+#[test]
+fn a_stored_date_in_the_future_holds_no_correction() -> Result<()> {
+    let shop = Shop::start()?;
+    let first = format!("{HEADER}m1,2026-03-01,north,1,10\nm1,2062-03-01,north,2,20\n");
+    shop.load("till", &first, &[])?;
+    shop.load("till", &format!("{HEADER}m1,2026-03-01,north,1,11\n"), &[])?;
+    assert_eq!(shop.lines()?, [111, 220]);
+    Ok(())
+}
+
+#[test]
+fn a_till_without_line_numbers_is_created_without_a_key() -> Result<()> {
+    let shop = Shop::start()?;
+    let header = "member,sold_at,amount\n";
+    let first = "m1,2026-03-01 09:00:00,5\nm1,2026-03-02 09:00:00,7\nm1,2026-03-02 10:00:00,8\n";
+    let flags = [
+        "--create",
+        "--id=member",
+        "--time=sold_at",
+        "--next-file=range",
+    ];
+    shop.load("sales", &format!("{header}{first}"), &flags)?;
+    let second = "m1,2026-03-02 09:00:00,7\nm2,2026-03-03 09:00:00,9\nm2,2026-03-03 09:00:00,9\n";
+    shop.load("sales", &format!("{header}{second}"), &[])?;
+    assert_eq!(shop.numbers("amount", "sales")?, [5, 7, 9, 9]);
+    Ok(())
+}
