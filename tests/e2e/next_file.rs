@@ -233,8 +233,9 @@ fn an_older_complete_list_is_held() -> Result<()> {
     };
     client.ask(&["load", &list(21, 3)?, "--table=cards"])?;
     let older = list(14, 6)?;
-    for flag in ["--dry-run", "--yes"] {
-        let held = client.refused(&["load", &older, "--table=cards", flag])?;
+    let load = |flag| ["load", older.as_str(), "--table=cards", flag];
+    let predicted = client.refused_after_output(&load("--dry-run"))?;
+    for held in [predicted, client.refused(&load("--yes"))?] {
         assert!(held.message.contains("cards_20260321.csv"), "{held:?}");
     }
     assert_eq!(sessions()?, [3]);
@@ -251,10 +252,12 @@ fn an_older_complete_list_is_held() -> Result<()> {
 #[test]
 fn a_stored_date_in_the_future_holds_no_correction() -> Result<()> {
     let shop = Shop::start()?;
-    let first = format!("{HEADER}m1,2026-03-01,north,1,10\nm1,2062-03-01,north,2,20\n");
+    let unchanged = format!("{HEADER}m1,2026-03-01,north,3,30\n");
+    let first = format!("{unchanged}m1,2026-03-01,north,1,10\nm1,2062-03-01,north,2,20\n");
     shop.load("till", &first, &[])?;
-    shop.load("till", &format!("{HEADER}m1,2026-03-01,north,1,11\n"), &[])?;
-    assert_eq!(shop.lines()?, [111, 220]);
+    let second = format!("{unchanged}m1,2026-03-01,north,1,11\n");
+    shop.load("till", &second, &[])?;
+    assert_eq!(shop.lines()?, [111, 220, 330]);
     Ok(())
 }
 

@@ -102,18 +102,25 @@ fn an_overlap_is_reported_until_it_is_undone_or_settled() -> Result<()> {
 }
 
 #[test]
-fn a_respelled_value_and_lost_rows_end_with_their_cause() -> Result<()> {
+fn a_respelled_value_ends_with_its_cause() -> Result<()> {
     let server = with_first_export()?;
     let loaded = load(&server, 30..60, "CARD", &[])?.to_string();
     let expected = "`method` was `card` in earlier rows, and is `CARD` in new ones";
     assert!(loaded.contains(expected), "{loaded}");
     load(&server, 60..90, "card", &[])?;
     assert_eq!(kinds(&server)?, json!([]));
+    Ok(())
+}
 
+#[test]
+fn lost_rows_are_reported_until_they_return() -> Result<()> {
+    let server = Server::start_with(&["--shards=2"])?;
+    let list = |rows, flags: &[&str]| load_one_per_customer(&server, rows, "state", "live", flags);
+    list(0..90, &["--time=at", "--create", "--kind=attributes"])?;
     let replace = ["--replace", "--allow-deletions"];
-    load(&server, 1..6, "card", &replace)?;
-    assert!(count_mentions(&server, "its rows fell from 180 to 10")?);
-    load(&server, 2..92, "card", &replace)?;
+    list(1..6, &replace)?;
+    assert!(count_mentions(&server, "its rows fell from 90 to 5")?);
+    list(2..92, &replace)?;
     assert_eq!(kinds(&server)?, json!([]));
     Ok(())
 }

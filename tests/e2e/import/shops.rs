@@ -132,7 +132,7 @@ fn without_yes_nothing_is_loaded_and_out_writes_a_valid_project() -> Result<()> 
     let server = Server::start()?;
     let client = server.client();
     let (directory, _) = northwind(&server)?;
-    let unconfirmed = client.refused(&["import", &directory])?;
+    let unconfirmed = client.refused_after_output(&["import", &directory])?;
     assert_eq!(unconfirmed.code, 2, "{unconfirmed:?}");
     assert!(unconfirmed.message.contains("--yes"), "{unconfirmed:?}");
 

@@ -213,8 +213,8 @@ fn unmatched_refunds(
     }
     let results = (0..kinds.len()).map(|state| {
         format!(
-            "sum(CASE WHEN order_state = {state} THEN line_count END) AS rows_{state}, \
-             sum(CASE WHEN order_state = {state} THEN total END) AS total_{state}"
+            "CAST(sum(CASE WHEN order_state = {state} THEN line_count END) AS BIGINT) AS \
+             rows_{state}, sum(CASE WHEN order_state = {state} THEN total END) AS total_{state}"
         )
     });
     let results = Vec::from_iter(results).join(", ");
@@ -241,7 +241,8 @@ fn repeated_refunds(
     let read = EventRead::new(&[OCCURRENCE, REFUND], Lines::WithRefunds);
     let refunds = input.lines_sql(event, &read, true, &mut derived)?;
     let sql = format!(
-        "SELECT sum(line_count - 1) AS extra_rows, sum(total - refund) AS extra_total FROM \
+        "SELECT CAST(sum(line_count - 1) AS BIGINT) AS extra_rows, \
+         sum(total - refund) AS extra_total FROM \
          (SELECT refund, count(*) AS line_count, sum(refund) AS total FROM ({refunds}) AS \
          refund_lines WHERE occurrence IS NOT NULL AND refund > 0 \
          GROUP BY oneid, occurrence, refund) AS equal_refunds"

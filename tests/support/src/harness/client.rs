@@ -107,6 +107,18 @@ impl Client {
         }
     }
 
+    /// The error of a command that prints a plan as JSON, and then has to fail.
+    ///
+    /// # Errors
+    /// It succeeds, or its plan or its error is not JSON.
+    pub fn refused_after_output(&self, arguments: &[&str]) -> Result<Refused> {
+        let mut output = self.spawn(arguments)?.wait_with_output()?;
+        ensure!(!output.status.success(), "{arguments:?} succeeded");
+        let plan = serde_json::from_slice::<Value>(&std::mem::take(&mut output.stdout));
+        plan.with_context(|| format!("{arguments:?} printed no plan"))?;
+        refusal(arguments, &output)
+    }
+
     /// The answer of a command, or what it says where it fails.
     ///
     /// # Errors

@@ -116,10 +116,12 @@ impl ExtraNumbers {
             return None;
         }
         // Checking first keeps a denied query out of the audit log.
-        let caller = connection.who_am_i(WhoAmIRequest {}).await.ok()?;
-        let has = |needed: &str| caller.permissions.iter().any(|name| name == needed);
-        if !has("sql") || !has("reveal") {
-            return None;
+        // A server without authentication rejects this call, and allows everything.
+        if let Ok(caller) = connection.who_am_i(WhoAmIRequest {}).await {
+            let has = |needed: &str| caller.permissions.iter().any(|name| name == needed);
+            if !has("sql") || !has("reveal") {
+                return None;
+            }
         }
         let known = connection.list_identifier_types(ListIdentifierTypesRequest {});
         let known = known.await.ok()?.types;

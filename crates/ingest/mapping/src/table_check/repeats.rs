@@ -21,7 +21,8 @@ pub fn repeats_sql(table: &TableSchema, arrivals: &Range<i64>, condition: &str) 
     let mut groups = vec!["oneid".to_owned()];
     groups.extend(data_columns(table).map(|column| quoted(&column.name)));
     format!(
-        "SELECT sum(CASE WHEN earlier_rows < later_rows THEN earlier_rows ELSE later_rows END) \
+        "SELECT CAST(sum(CASE WHEN earlier_rows < later_rows THEN earlier_rows ELSE later_rows \
+         END) AS BIGINT) \
          FROM (SELECT sum(CASE WHEN _seq < {start} THEN 1 ELSE 0 END) AS earlier_rows, \
          sum(CASE WHEN _seq < {start} THEN 0 ELSE 1 END) AS later_rows FROM {table} \
          WHERE _seq < {end} AND {condition} GROUP BY {groups}) AS equal_rows",
