@@ -46,6 +46,7 @@ export default {
   proposal_status: "哪一列决定某一行是否计入？",
   proposal_status_on_one_line:
     "“{table}”中每笔订单只有一行填有“{column}”，因此只有订单总额能得出正确的销售额，且不含商品。如需分析商品，请在文件的每一行填上该列，并选择每行的金额",
+  proposal_stored_value: "充值已经计入，需要排除哪些使用储值余额的付款？",
   proposal_time: "哪一列是发生时间？",
   proposal_total_omits_products:
     "“{table}”的金额是订单总额，因此不含商品。如需分析商品，请选择每行的金额，如单价乘以数量",

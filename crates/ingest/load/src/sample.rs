@@ -14,7 +14,7 @@ use tagma_core::schema::ColumnType;
 use tagma_proto::pb::ingest::v1::{ColumnSample, TableSample};
 
 use crate::{
-    LoadError, TextOptions,
+    Format, LoadError, TextOptions,
     export::text_of,
     read::{
         chunk::arrow_schema,
@@ -83,7 +83,7 @@ fn list_files(arguments: &[PathBuf]) -> Result<Vec<PathBuf>, LoadError> {
     let mut known = HashSet::new();
     let mut files = Vec::new();
     for argument in arguments {
-        let found = expand(argument, false)?.files;
+        let found = files_of(argument)?;
         reject_lake_files(&found)?;
         for path in found {
             let is_wanted = path == *argument || !is_auxiliary(&path);
@@ -93,6 +93,24 @@ fn list_files(arguments: &[PathBuf]) -> Result<Vec<PathBuf>, LoadError> {
         }
     }
     Ok(files)
+}
+
+/// Unlike a load, an import reads the `.xls` files of a directory that have no converted copy.
+fn files_of(argument: &Path) -> Result<Vec<PathBuf>, LoadError> {
+    if argument.is_dir() {
+        let mut files = expand(argument, true)?.files;
+        files.retain(|path| Format::by_name(path).is_some() || is_unconverted_xls(path));
+        if !files.is_empty() {
+            return Ok(files);
+        }
+    }
+    Ok(expand(argument, false)?.files)
+}
+
+fn is_unconverted_xls(path: &Path) -> bool {
+    let has_copy = |extension: &str| path.with_extension(extension).exists();
+    let extension = path.extension().unwrap_or_default();
+    extension.eq_ignore_ascii_case("xls") && !has_copy("xlsx") && !has_copy("csv")
 }
 
 /// Whether a file is a document such as `README.txt`, or Excel's lock on an open workbook.

@@ -56,6 +56,17 @@ fn a_directory_gives_typed_samples_of_its_data_files() {
 }
 
 #[test]
+fn a_directory_gives_the_xls_files_that_have_no_converted_copy() {
+    let directory = directory(&[
+        ("orders.csv", ORDERS),
+        ("orders.xls", ORDERS),
+        ("returns.xls", ORDERS),
+    ]);
+    let sources = Vec::from_iter(samples_of(&directory).into_iter().map(|one| one.source));
+    assert_eq!(sources, ["orders.csv", "returns.xls"]);
+}
+
+#[test]
 fn each_sheet_with_rows_is_a_sample() {
     let directory = directory(&[]);
     let mut book = Workbook::new();

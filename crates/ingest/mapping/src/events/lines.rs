@@ -118,7 +118,10 @@ fn line_amounts<'a>(child: &'a TableSchema, sample: &Sample) -> Vec<LineAmount<'
     for name in words::PAID.columns(child, is_number) {
         amounts.push(LineAmount::of(name, true));
     }
-    let prices = words::PRICE.columns(child, is_number);
+    let mut prices = words::PRICE.columns(child, is_number);
+    if prices.is_empty() {
+        prices = words::LIST_PRICE.columns(child, is_number);
+    }
     let mut named = words::AMOUNT.columns(child, is_number);
     // `total_price` is named like both.
     let unit_price = prices.iter().copied().find(|name| !named.contains(name));

@@ -9,6 +9,7 @@ use tagma_core::{
     message,
     schema::{Name, TableKind, TableSchema},
     segment::nearest,
+    sql_text::quoted,
 };
 
 use super::{
@@ -19,7 +20,7 @@ use super::{
     properties::{SourcePart, add_properties, share_with_refunds},
     questions::{Question, Questionnaire, invalid, none_option, plain_option},
     sample::Sample,
-    source::{DerivedSource, derive, order_columns, time_columns},
+    source::{DerivedSource, derive, expression, order_columns, time_columns},
     words::{self, is_number},
 };
 
@@ -259,7 +260,11 @@ pub async fn propose(
         draft.add_refunds(table).await?;
     }
     for source in 0..draft.event.sources.len() {
+        let is_derived = draft.samples.contains_key(&source);
         draft.add_lookups(source, &request.tables).await?;
+        if is_derived {
+            draft.add_catalogue_price(source)?;
+        }
         if !before.contains(&draft.event.sources[source]) {
             share_with_refunds(&mut draft.event.sources[source], saved);
         }
@@ -437,6 +442,49 @@ impl EventDraft<'_> {
             linker.link(&mut self.event, lines, table, None).await?;
         }
         linker.link(&mut self.event, own, table, sample).await
+    }
+
+    /// Lines that have only a quantity get their price from a lookup. That is today's price, which
+    /// may not be the one that was paid, so the question is open.
+    fn add_catalogue_price(&mut self, position: usize) -> Result<()> {
+        let saved = self.saved;
+        let asked = &mut self.questionnaire;
+        let source = &mut self.event.sources[position];
+        let (topic, lookups) = match &source.lines {
+            Some(lines) => ("line_amount", &lines.lookups),
+            None => ("amount", &source.lookups),
+        };
+        let amount_key = format!("{}.{topic}", source.table);
+        let is_decided = source.has_amount() || asked.answers.contains_key(&amount_key);
+        let quantities = words::QUANTITY.columns(lines_table(saved, source)?, is_number);
+        let Some(quantity) = quantities.first().filter(|_| !is_decided) else {
+            return Ok(());
+        };
+        let mut amounts = Vec::new();
+        let mut options = Vec::new();
+        for lookup in lookups {
+            let table = &lookup.table;
+            for price in words::PRICE.columns(named_table(saved, table)?, is_number) {
+                let qualified = format!("{}.{}", quoted(table), quoted(price));
+                amounts.push(expression(&format!("{qualified} * {}", quoted(quantity)))?);
+                options.push(plain_option(&format!("{table}.{price} * {quantity}")));
+            }
+        }
+        if amounts.is_empty() {
+            return Ok(());
+        }
+        for question in &mut asked.questions {
+            question.is_open &= question.key != amount_key;
+        }
+        options.push(none_option());
+        let text = message!("proposal_line_amount", "What is the amount of one line?");
+        let chosen = asked.decide(&source.table, "price", text, options, true)?;
+        let amount = amounts.into_iter().nth(chosen);
+        match &mut source.lines {
+            Some(lines) => lines.amount = amount,
+            None => source.amount = amount,
+        }
+        Ok(())
     }
 }
 

@@ -72,7 +72,7 @@ impl Questionnaire<'_> {
     pub(crate) fn finish(self) -> Result<Vec<Question>> {
         let is_asked = |key: &String| {
             // Another answer can make these questions unnecessary.
-            let table = [".refunds", ".paid", ".cancelled"]
+            let table = [".refunds", ".paid", ".cancelled", ".price", ".stored_value"]
                 .into_iter()
                 .find_map(|topic| key.strip_suffix(topic));
             let mut asked = self.questions.iter();

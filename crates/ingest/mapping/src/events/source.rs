@@ -93,6 +93,7 @@ pub(super) async fn derive(
     draft.choose_status().await?;
     draft.choose_payment_time()?;
     draft.choose_cancel_time()?;
+    draft.choose_stored_value()?;
     draft.choose_amounts().await?;
     draft.read_child().await?;
     draft.use_total()?;
@@ -426,6 +427,38 @@ impl<'a> SourceDraft<'a, '_> {
         );
         if self.decide("cancelled", text, options, true)? == 0 {
             self.conditions.push(format!("{} IS NULL", quoted(time)));
+        }
+        Ok(())
+    }
+
+    /// The sampled values of a column that have a role.
+    fn values_like(&self, name: &Name, role: &words::Role) -> Vec<&str> {
+        let mut values = self.sample.distinct(name, &self.sample.rows);
+        values.retain(|value| role.rank(&[*value]).is_some());
+        Vec::from_iter(values)
+    }
+
+    /// Money would count twice if both its top-up and the payments from the balance did.
+    fn choose_stored_value(&mut self) -> Result<()> {
+        let table = self.table;
+        let columns = words::PAYMENT_METHOD.columns(table, is_text);
+        let Some(name) = columns.first().filter(|_| !self.is_refund_table) else {
+            return Ok(());
+        };
+        let methods = self.values_like(name, &words::STORED_VALUE);
+        let roles = [words::EVENT, words::ITEM, words::CATEGORY];
+        let mut kinds = roles.iter().flat_map(|role| role.columns(table, is_text));
+        if methods.is_empty() || kinds.all(|one| self.values_like(one, &words::TOP_UP).is_empty()) {
+            return Ok(());
+        }
+        let condition = is_none_of(name, &methods);
+        let options = vec![plain_option(&methods.join(", ")), none_option()];
+        let text = message!(
+            "proposal_stored_value",
+            "Which payments must be excluded, because they spend top-ups that already count?"
+        );
+        if self.decide("stored_value", text, options, true)? == 0 {
+            self.conditions.push(condition);
         }
         Ok(())
     }

@@ -98,6 +98,16 @@ pub(crate) const DISCOUNT: Role = Role(
 pub(crate) const PERCENT: Role = Role("percent percentage pct", "");
 pub(crate) const CENTS: Role = Role("cents fen", "");
 pub(crate) const PRICE: Role = Role("成交价 单价 售价 价格 price item_cost unit_price", NOT_PAID);
+/// A price before discounts, which matters only where there is no other.
+pub(crate) const LIST_PRICE: Role = Role("list_price 标价 原价", "");
+pub(crate) const PAYMENT_METHOD: Role = Role(
+    "支付方式 付款方式 结算方式 收款方式 payment_method payment_type pay_type tender",
+    "",
+);
+/// Payment methods that spend a customer's balance.
+pub(crate) const STORED_VALUE: Role = Role("储值 余额 卡扣 stored_value balance", "余额宝");
+/// Sales that add to that balance.
+pub(crate) const TOP_UP: Role = Role("充值 top_up recharge", "");
 pub(crate) const REFUND: Role = Role(
     "退款金额 退货金额 已退金额 退款 refunded refund refunds returned",
     "数量 单号 编号 状态 是否 quantity qty id no is status tax shipping",
@@ -131,9 +141,11 @@ pub(crate) const COUNTED: &str = "paid completed complete processing shipped del
     success succeeded settled captured done finished partially_refunded trade_finished \
     trade_success 已付款 已支付 支付成功 待发货 已发货 待收货 已收货 已签收 待评价 已完成 完成 成功 \
     交易成功 交易完成 已结账 已结算 已核销 正常 部分退款 未退款 无退款 没有申请退款 买家已付款 \
-    卖家已发货 卖家部分发货 买家已付款等待卖家发货 卖家已发货等待买家确认 in_process invoiced";
+    卖家已发货 卖家部分发货 买家已付款等待卖家发货 卖家已发货等待买家确认 in_process invoiced \
+    已结清 已收费 已收款";
 pub(crate) const PENDING: &str = "pending pending_payment unpaid awaiting_payment on_hold \
-    authorized draft checkout_draft wait_buyer_pay 待付款 待支付 未付款 未支付 等待买家付款 挂单";
+    authorized draft checkout_draft wait_buyer_pay 待付款 待支付 未付款 未支付 等待买家付款 挂单 \
+    待收费 待收款 待结账";
 pub(crate) const CANCELLED: &str = "cancelled canceled void voided failed expired rejected trash \
     trade_closed 已取消 取消 已关闭 关闭 交易关闭 交易取消 作废 已作废 失败 支付失败 已拒绝 \
     unavailable 无效订单";

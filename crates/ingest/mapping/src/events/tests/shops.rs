@@ -140,3 +140,49 @@ fn returns_without_an_amount_are_omitted_with_a_warning() {
     assert_eq!(proposal.event.sources.len(), 1);
     assert_eq!(proposal.warnings[0].diagnostic.id, "proposal_table_omitted");
 }
+
+#[test]
+fn a_list_price_is_the_price_of_lines_that_have_no_other() {
+    let items = "n,order_id,product_id,quantity,list_price,discount\n1,1,20,2,599.99,0.20";
+    let shop = shop()
+        .with_parent("customer,at,order_id\na,2026-01-01,1")
+        .with_child("order_items", items);
+    let amount = scalar("list_price * quantity * (1 - coalesce(discount, 0))");
+    assert_eq!(lines(&source(&shop)).amount, amount);
+}
+
+#[test]
+fn lines_without_a_price_assume_that_of_the_catalogue() {
+    let products = "product_id,unit_cost,unit_price\np1,6.62,12.99";
+    let amount = scalar("products.unit_price * quantity");
+    let sales = "customer,at,order_id,product_id,quantity\na,2026-01-01,1,p1,2";
+    let flat = shop().with("sales", sales).with("products", products);
+    let (event, open) = flat.proposal(&["sales"], &[]);
+    assert_eq!(event.sources[0].amount, amount);
+    assert_eq!(open, "sales.price");
+    let (event, _) = flat.proposal(&["sales"], &[("sales.price", "")]);
+    assert!(!event.has_amount());
+
+    let nested = shop()
+        .with_parent("customer,at,order_id\na,2026-01-01,1")
+        .with_child("items", "n,order_id,product_id,quantity\n1,1,p1,2")
+        .with("products", products);
+    let (event, open) = nested.proposal(&["orders"], &[]);
+    assert_eq!(lines(&event.sources[0]).amount, amount);
+    assert_eq!(open, "orders.price");
+}
+
+#[test]
+fn a_top_up_does_not_count_again_when_it_is_spent() {
+    let spent = "客户,时间,收费单号,项目名称,实收金额,支付方式,单据状态\n\
+                 a,2026-01-02,S2,清洁,199,储值卡,已结清\nb,2026-01-03,S3,清洁,199,微信,待收费";
+    let both = format!("{spent}\na,2026-01-01,S1,储值卡充值,2000,微信,已结清");
+    let (event, open) = shop().with("till", &both).proposal(&[], &[]);
+    let filter = scalar("(支付方式 IS NULL OR 支付方式 NOT IN ('储值卡'))");
+    assert_eq!(event.sources[0].filter, filter);
+    assert_eq!(open, "till.stored_value");
+    assert_eq!(class(&event, "已结清"), Some("counted"));
+    assert_eq!(class(&event, "待收费"), Some("pending"));
+    // Without the top-ups, these payments are the only record of the money.
+    assert_eq!(source(&shop().with("till", spent)).filter, None);
+}

@@ -97,3 +97,10 @@ fn the_next_export_goes_to_the_table_of_the_first_and_similar_files_do_not() {
     assert!(!exists("退款_20270104.csv", other));
     assert!(!exists("订单明细.csv", MEMBERS));
 }
+
+#[test]
+fn credit_card_numbers_are_not_loaded() {
+    let csv = "customer_id,creditcardtype,creditcard; 1,1,1979279217775911; 2,1,3144519586581737";
+    let expected = "a attributes() member=customer_id -creditcard";
+    assert_eq!(table_for(csv), expected);
+}
