@@ -12,6 +12,7 @@ use super::{
 };
 
 const MEMBER: &str = "member";
+const CUSTOMER: &str = "customer";
 const PLATFORM_IDS: [&str; 3] = ["unionid", "openid", "external_userid"];
 const PHONE: &str = "手机 电话 联系方式 *phone *mobile tel cell";
 /// Columns about another person than the customer, or about a business.
@@ -284,10 +285,23 @@ impl IdentifierFinder<'_> {
         let known = used.map(|(name, _)| name);
         let type_name = match known.or_else(|| types.find(|name| *name == field.name)) {
             Some(name) => name.clone(),
-            None if is_member => type_named(MEMBER),
+            None if is_member => type_named(self.member_type(field)),
             None => field.name.clone(),
         };
         plain(type_name, field.name, is_member)
+    }
+
+    /// Without a list of customers, a column `customer` names its type, as it does in a load. A
+    /// later list must then use that type, or its people would have no orders.
+    fn member_type(&self, field: &Field<'_>) -> &'static str {
+        let types = self.request.identifier_types;
+        let exists = |name: &str| types.iter().any(|one| one.as_str() == name);
+        let is_named = self.customers.is_none() && field.name.as_str() == CUSTOMER;
+        if !exists(MEMBER) && (is_named || exists(CUSTOMER)) {
+            CUSTOMER
+        } else {
+            MEMBER
+        }
     }
 
     /// `None` also for phone numbers whose region is unknown.

@@ -235,10 +235,24 @@ fn orders_need_no_list_of_customers() {
     ]);
     let expected = [
         "products reference(sku)",
-        "orders keyed(order_id) member=customer @ordered_at",
+        "orders keyed(order_id) customer=customer @ordered_at",
         "order_items keyed(item_id) <orders >products",
     ];
     assert_eq!(summary(&found), expected);
+}
+
+#[test]
+fn a_later_list_of_customers_gets_the_type_of_the_orders() {
+    let found = propose(&ImportRequest {
+        samples: &[sample("customers.csv", "id,name; ann,Ann; bo,Bo")],
+        answers: &BTreeMap::new(),
+        tables: &[],
+        identifier_types: &[Name::new("customer").unwrap()],
+        phone_region: "",
+        is_database: false,
+    });
+    let expected = ["customers attributes() customer=id"];
+    assert_eq!(summary(&found.unwrap()), expected);
 }
 
 #[test]
