@@ -217,6 +217,24 @@ fn an_order_counts_once_and_a_second_run_changes_nothing() -> Result<()> {
 }
 
 #[test]
+fn the_figures_of_an_import_include_guests() -> Result<()> {
+    let server = Server::start()?;
+    let orders = format!("{ORDERS}5,,2026-05-06 10:00:00,paid,45.00\n");
+    let items = format!("{ITEMS}7,5,T1,1,40.00\n");
+    let files = [
+        ("orders.csv", orders.as_str()),
+        ("order_items.csv", items.as_str()),
+    ];
+    let report = import(&server, &export(&server, "shop", &files)?)?;
+    let totals = Totals {
+        orders: 4,
+        buyers: 3,
+        sales_cents: 42_500,
+    };
+    check_purchase(&report, &totals)
+}
+
+#[test]
 fn a_clear_consent_column_is_bound_and_passwords_are_not_loaded() -> Result<()> {
     let server = Server::start()?;
     let members = "member_id,email,password,newsletter,sms_opt_in

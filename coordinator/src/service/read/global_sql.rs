@@ -6,8 +6,9 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use arrow::datatypes::SchemaRef;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, Message, ShardId,
-    business_event::{BusinessEvent, Definitions, Metric},
+    business_event::{BusinessEvent, Definitions, EventView, Metric},
     catalog::{Catalog, FEATURE_LEVEL},
+    id::Owners,
     job::{SqlQuestion, SqlRowScope, Workload},
     schema::{Name, TableSchema, TagKind},
     segment::{Scope, TagSlot},
@@ -128,6 +129,21 @@ impl SqlSnapshot {
                 self.derived.push(table);
             }
         }
+    }
+
+    /// Adds or replaces the views of an event that need not be saved, with the tables behind them.
+    pub(super) fn declare_event(&mut self, event: &BusinessEvent, scope: &dyn Scope) {
+        self.events.retain(|known| known.name != event.name);
+        self.events.push(event.clone());
+        let views = [EventView::Lines, EventView::Occurrences];
+        let schemas = views.map(|view| event.view_schema(view, scope));
+        for schema in schemas.into_iter().flatten() {
+            self.views.retain(|known| known.name != schema.name);
+            self.views.push(schema);
+        }
+        let derived = event.derived_tables(scope).unwrap_or_default();
+        self.declare(derived.iter().filter_map(|one| one.unowned(Owners::Guests)));
+        self.declare(derived);
     }
 
     /// Answers `sql` in the calendar `own_zone`; `tag`: as rows of such a tag. The work runs on

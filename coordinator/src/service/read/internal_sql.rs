@@ -11,6 +11,7 @@ use arrow::{
 use futures::TryStreamExt;
 use tagma_core::{
     ErrorKind, Value,
+    business_event::BusinessEvent,
     schema::{Name, TableSchema},
     segment::nearest,
 };
@@ -69,6 +70,24 @@ pub(in crate::service) async fn select_with_guests(
 ) -> Result<Vec<Row>> {
     let at = (point.index, point.as_of);
     let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+    snapshot.reads_guests = true;
+    select_in(context, point, snapshot, sql).await
+}
+
+/// [`select_with_guests`] that can read the views of `event`, which need not be saved.
+///
+/// # Errors
+/// As [`select`].
+#[tagma_macros::boxed]
+pub(in crate::service) async fn select_from_event(
+    context: &Context,
+    point: &ReadPoint,
+    event: &BusinessEvent,
+    sql: &str,
+) -> Result<Vec<Row>> {
+    let at = (point.index, point.as_of);
+    let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+    snapshot.declare_event(event, &point.catalog.event_scope(point.index));
     snapshot.reads_guests = true;
     select_in(context, point, snapshot, sql).await
 }
