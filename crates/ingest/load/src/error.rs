@@ -232,7 +232,8 @@ pub enum LoadError {
     /// A column that the table does not have.
     #[error(
         "`{}` has a column `{name}` that is not in table `{table}` (columns: {}): add it to the \
-         table definition and run `tagma apply`, or use --exclude {name}",
+         table definition and run `tagma apply`, or run `tagma load` with --exclude {name}, or \
+         with --rename HEADER=NAME if the source has renamed a column",
         .file.display(), .columns.join(", ")
     )]
     UnknownColumn {

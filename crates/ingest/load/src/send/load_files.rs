@@ -213,7 +213,7 @@ impl<'a> Run<'a> {
         let history = TableHistory::read(self.session.connection, &self.options.table).await?;
         if self.skip_loaded(&history, &scanned) {
             self.tell(LoadEvent::Note(
-                "to make these files the table's contents again, add --replace",
+                "to make these files the table's contents again, run `tagma load` with --replace",
             ));
             return Ok(self.done);
         }
