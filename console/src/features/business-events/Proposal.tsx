@@ -27,10 +27,12 @@ import { useT } from "./texts";
 interface QuestionProps {
   questions: ProposalQuestion[];
   answers: Record<string, string>;
+  /** Opens the questions that the server has answered. */
+  othersLabel?: string;
   onAnswer(key: string, value: string): void;
 }
 
-export function Questions({ questions, answers, onAnswer }: QuestionProps) {
+export function Questions({ questions, answers, othersLabel, onAnswer }: QuestionProps) {
   const t = useT();
   const text = useMessageText();
   // An answered question is no longer open, but must not move away under the pointer.
@@ -63,7 +65,7 @@ export function Questions({ questions, answers, onAnswer }: QuestionProps) {
       ))}
       {others.length > 0 && (
         <details className={classes.more}>
-          <summary>{t("propose.adjust")}</summary>
+          <summary>{othersLabel ?? t("propose.adjust")}</summary>
           <Stack gap="xs">
             {others.map((question) => (
               <Select

@@ -6,6 +6,7 @@ import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
+import { money } from "../business-events/metrics";
 import { useT } from "./texts";
 
 const FIGURES = ["rows", "rejected", "people", "merges", "sales", "orders", "refusals"] as const;
@@ -30,20 +31,26 @@ export function LoadEffect({ of: { effect, range }, title, isPlanned, isStale }:
     const named = events?.find((one) => one.name === event) ?? { name: event };
     return known ? t(`effect.${known}`, { event: f.name(named) }) : name;
   }
+  const shown = (name: string, value?: string) =>
+    name === "sales" ? money(f, value) : f.number(value);
   const columns: Column<LoadFigure>[] = [
     { key: "figure", header: t("effect.figure"), cell: labelOf },
     {
       key: "before",
       header: t("effect.before"),
       align: "right",
-      cell: (one) => f.number(one.before),
+      width: "25%",
+      cell: ({ name, before }) => shown(name, before),
     },
     {
       key: "after",
       header: t("effect.after"),
       align: "right",
-      cell: ({ after, estimated }) =>
-        estimated && after ? t("effect.about", { value: f.number(after) }) : f.number(after),
+      width: "25%",
+      cell: ({ name, after, estimated }) => {
+        const value = shown(name, after);
+        return estimated && Number(after) ? t("effect.about", { value }) : value;
+      },
     },
   ];
   const days = range?.ranges.flatMap(({ firstDay, lastDay }) => [firstDay, lastDay]).sort();

@@ -47,7 +47,7 @@ function Overview({ table, described }: { table: Table; described?: DescribeTabl
         <Facts
           items={[
             { label: common("name"), value: table.name },
-            { label: t("kind"), value: kindName(t, table.kind) },
+            { label: t("kind"), value: kindName(t, table) },
             parent && {
               label: t("parent"),
               value: t.rich(parent.array ? "parent.array" : "parent.by", {

@@ -39,7 +39,7 @@ export function TablesTab() {
         </Group>
       ),
     },
-    { key: "kind", header: t("kind"), cell: (table) => kindName(t, table.kind) },
+    { key: "kind", header: t("kind"), cell: (table) => kindName(t, table) },
     {
       key: "ids",
       header: t("identifiers"),

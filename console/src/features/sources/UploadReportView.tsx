@@ -9,9 +9,7 @@ import type { UploadReport } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
-import { useErrorText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
-import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
@@ -26,6 +24,7 @@ import { MemberReport } from "./MemberReport";
 import { NextSteps } from "./NextSteps";
 import { reasonName } from "./reasons";
 import { TableLink } from "./TableLink";
+import { TagsFailure } from "./TagsFailure";
 import { useT } from "./texts";
 import { UploadFrame } from "./UploadFrame";
 
@@ -98,14 +97,8 @@ interface Props {
 export function UploadReportView({ file, report, onNext }: Props) {
   const [t, f, { can }] = [useT(), useFormat(), useSession()];
   const { table, load, rows, rejected, created, quarantined, alreadyLoaded, replacement } = report;
-  const [errorText, total] = [useErrorText(), useRowsInTable(table)];
+  const total = useRowsInTable(table);
   const tags = report.tags.map((name) => ({ kind: "tag", name }));
-  const failure = report.tagsFailure;
-  const tagsError =
-    failure &&
-    t(tags.length > 0 ? "tags.notComputed" : "tags.notCreated", {
-      problem: errorText(failure.message, failure.detail),
-    });
   const isUnchanged = alreadyLoaded && (replacement?.wasReplaced ?? true);
   const listed = useRpc(QualityService.method.listQuality, { table }).data;
   const quality = listed?.loads.find((one) => one.producer === load);
@@ -151,7 +144,7 @@ export function UploadReportView({ file, report, onNext }: Props) {
         />
       </Section>
       {!isUnchanged && <LoadEffect of={report} />}
-      <ErrorNotice error={tagsError} />
+      <TagsFailure of={report} />
       <ReportWarnings report={report} />
       <Warnings of={listed} />
       <MemberReport report={report} />

@@ -74,7 +74,7 @@ export interface Mapping {
 
 /** The column that marks the rows to delete. Every table but an events table accepts it. */
 export const DELETED = "_deleted";
-const CLEAR = "_clear";
+export const CLEAR = "_clear";
 
 const CHINESE_MOBILE = /^(\+?86)?1[3-9]\d{9}$/;
 const EVENT_COLUMN = /^(event|event_name|事件|事件名称|行为)$/;

@@ -12,14 +12,15 @@ export type Kind = (typeof KINDS)[number];
 
 const TYPES = ["text", "int", "decimal", "float", "bool", "date", "timestamp"] as const;
 
-export function kindName(t: T, kind: string): string {
+export function kindName(t: T, { kind, parent }: { kind: string; parent?: unknown }): string {
+  if (parent) return t("rowKind.child");
   const known = KINDS.find((one) => one === kind);
   return known ? t(`kind.${known}`) : kind;
 }
 
-/** An identifier type, of which uploads name two in English. */
+/** An identifier type, of which uploads name three in English. */
 export function identifierName(t: T, type: string): string {
-  return type === "phone" || type === "email" ? t(`id.${type}`) : type;
+  return type === "phone" || type === "email" || type === "member" ? t(`id.${type}`) : type;
 }
 
 /** The role of an identifier column. That of a hashed form says what is hashed, and how. */

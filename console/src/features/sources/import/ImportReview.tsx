@@ -4,6 +4,7 @@ import { keepPreviousData, useMutation, useQuery } from "@tanstack/react-query";
 import { useRef, useState } from "react";
 import { call, newId } from "@/api";
 import { usePurchase } from "@/api/businessEvents";
+import { useTags } from "@/api/catalog";
 import {
   type ProposeImportResponse,
   UploadService,
@@ -11,6 +12,7 @@ import {
 import { useSession } from "@/api/session";
 import { Link, useFragmentJson } from "@/app/navigation";
 import { paths } from "@/app/paths";
+import { useLanguage } from "@/i18n";
 import { useErrorText, useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
 import { ErrorNotice } from "@/ui/ErrorNotice";
@@ -23,11 +25,13 @@ import { ConsentNotice } from "../../consent-columns/ConsentNotice";
 import { acceptProposedZone } from "../../timezone/TimezoneNotice";
 import { browserCountry } from "../defaults";
 import { LoadEffect } from "../LoadEffect";
+import { TagsFailure } from "../TagsFailure";
 import { useT } from "../texts";
 import { UploadFrame } from "../UploadFrame";
 import { ProposedTables, SkippedSources } from "./ProposedTables";
 import { type Imported, type Outcome, runImport, TableFailure } from "./run";
 import type { Database, Source } from "./samples";
+import { importTags } from "./tags";
 
 const NO_ANSWERS: Record<string, string> = {};
 const isObject = (value: unknown) => typeof value === "object" && value !== null;
@@ -54,11 +58,16 @@ function ImportResult({ model, imported }: { model: ProposeImportResponse; impor
   const [hints] = useState(() => purchaseHints(model, Boolean(purchase?.confirmed)));
   const [isRejected, setRejected] = useState(false);
   const [table] = hints.tables;
+  const tagCount = imported.flatMap(({ tags = [] }) => tags).length;
   return (
     <>
       <Text role="status" fw={600}>
         {t("import.done")}
       </Text>
+      {tagCount > 0 && <Link to={paths.tags()}>{t("tags.created", { count: tagCount })}</Link>}
+      {imported.map((one) => (
+        <TagsFailure key={`${one.source} ${one.table}`} of={one} />
+      ))}
       {table && !isRejected && can("define") && (
         <Proposal
           loaded={{ table, role: "orders", onReject: () => setRejected(true) }}
@@ -146,6 +155,9 @@ function useImport({ sources, database }: Props) {
   // An answer that the server rejects must not take away the form in which it can be changed.
   const [model, setModel] = useState(query.data);
   if (query.data && query.data !== model) setModel(query.data);
+  const language = useLanguage();
+  const taken = useTags().data?.tags.map(({ name }) => name) ?? [];
+  const tags = model ? importTags(model, sources, { language, taken }) : new Map();
   const [step, onStep] = useState<string>();
   const running = useRef<AbortController>(undefined);
   const run = useMutation({
@@ -154,16 +166,17 @@ function useImport({ sources, database }: Props) {
       onStep(accepted.tables[0]?.target?.table);
       await acceptProposedZone();
       const { signal } = running.current;
-      return await runImport({ model: accepted, sources, database, signal, onStep });
+      return await runImport({ model: accepted, sources, database, tags, signal, onStep });
     },
   });
-  return { answers, setAnswers, query, model, step, run, cancel: () => running.current?.abort() };
+  const cancel = () => running.current?.abort();
+  return { answers, setAnswers, query, model, tags, step, run, cancel };
 }
 
 export function ImportReview(props: Props) {
   const { sources, onBack } = props;
   const t = useT();
-  const { answers, setAnswers, query, model, step, run, cancel } = useImport(props);
+  const { answers, setAnswers, query, model, tags, step, run, cancel } = useImport(props);
   const [omitsUnreadable, setOmitsUnreadable] = useState(false);
   // The result needs to know at once whether the purchase is confirmed.
   usePurchase();
@@ -222,7 +235,7 @@ export function ImportReview(props: Props) {
         </>
       )}
       <Warnings of={model} />
-      <ProposedTables model={model} sources={sources} />
+      <ProposedTables model={model} sources={sources} tags={tags} />
       <SkippedSources model={model} sources={sources} />
       {model.questions.length > 0 && (
         <Section title={t("import.questions")}>
@@ -230,6 +243,7 @@ export function ImportReview(props: Props) {
             <Questions
               questions={model.questions}
               answers={answers}
+              othersLabel={t("import.adjust")}
               onAnswer={(key, value) => setAnswers({ ...answers, [key]: value })}
             />
           </Stack>

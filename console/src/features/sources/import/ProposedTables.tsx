@@ -13,13 +13,14 @@ import { Section } from "@/ui/Section";
 import { NEXT_FILES } from "../mapping";
 import { kindName, useT } from "../texts";
 import { type Source, sourceName } from "./samples";
+import { tagName } from "./tags";
 
 interface Props {
   model: ProposeImportResponse;
   sources: Source[];
 }
 
-export function ProposedTables({ model, sources }: Props) {
+export function ProposedTables({ model, sources, tags }: Props & { tags: Map<string, string[]> }) {
   const t = useT();
   const f = useFormat();
   const samplesOf = ({ samples }: ImportTable) =>
@@ -27,7 +28,7 @@ export function ProposedTables({ model, sources }: Props) {
   const list = (items: string[] = []) => f.list(items.filter(Boolean)) || "—";
   function kindOf({ target }: ImportTable) {
     if (!target?.create) return t("import.existing");
-    return target.parent ? t("rowKind.child") : kindName(t, target.kind);
+    return kindName(t, target);
   }
   function nextFileOf({ target }: ImportTable) {
     const known = NEXT_FILES.find((one) => one === target?.nextFile);
@@ -64,9 +65,11 @@ export function ProposedTables({ model, sources }: Props) {
     if (!target) return [];
     const { table, exclude, guestsBy } = target;
     const sensitive = Object.keys(target.sensitivity).sort();
+    const tagged = tags.get(table)?.map(tagName) ?? [];
     return [
       exclude.length > 0 ? t("import.excluded", { table, columns: f.list(exclude) }) : [],
       sensitive.length > 0 ? t("import.sensitive", { table, columns: f.list(sensitive) }) : [],
+      tagged.length > 0 ? t("import.tags", { table, tags: f.list(tagged) }) : [],
       guestsBy.length > 0 ? t("import.guests", { table }) : [],
     ].flat();
   });

@@ -9,18 +9,31 @@ import {
 } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { runImport } from "./run";
 import { trimSamples } from "./samples";
+import { importTags, tagName } from "./tags";
+
+interface Input {
+  id?: string;
+  name?: string;
+  producer?: bigint;
+  target?: { table: string };
+  tags?: string[];
+  deleteTags?: string[];
+}
 
 const server = vi.hoisted(() => ({ calls: [] as string[], tables: [] as string[] }));
 
 vi.mock("@/api", () => ({
   refresh: () => undefined,
   problemOf: () => ({ kind: "internal" }),
-  async call({ name }: { name: string }, input: { id?: string; name?: string; producer?: bigint }) {
+  async call({ name }: { name: string }, input: Input) {
     if (name === "ListTables") return { tables: server.tables.map((name) => ({ name })) };
-    server.calls.push(`${name} ${input.id ?? input.name ?? input.producer}`);
+    const tags = input.tags ?? input.deleteTags ?? [];
+    server.calls.push([name, input.id ?? input.name ?? input.producer, ...tags].join(" "));
     const report = {
       load: BigInt(server.calls.length),
+      table: input.target?.table,
       rows: 1n,
+      tags,
       alreadyLoaded: input.id === "known",
     };
     const upload =
@@ -39,11 +52,12 @@ beforeEach(() => {
 function importFiles(...ids: string[]) {
   const tables = [
     { samples: [0, 1], target: { table: "members" } },
-    { samples: [2], target: { table: "orders", create: true } },
+    { samples: [2, 3], target: { table: "orders", create: true } },
   ];
   return runImport({
     model: create(ProposeImportResponseSchema, { tables }),
     sources: ids.map((upload) => ({ upload, sample: create(TableSampleSchema) })),
+    tags: new Map(ids.includes("tagged") ? [["orders", ["city"]]] : []),
     signal: new AbortController().signal,
     onStep: () => undefined,
   });
@@ -57,6 +71,34 @@ test("files are loaded in the proposed order", async () => {
 test("a failure removes the new table and this import's loads, but not an earlier load", async () => {
   expect(await importFiles("known", "b", "bad")).toMatchObject({ table: "orders", remaining: [] });
   expect(server.calls.slice(3)).toEqual(["DeleteTable orders", "UndoLoad 2"]);
+});
+
+test("tags are created with a table's first file, and rolled back with the table", async () => {
+  await importFiles("known", "known", "tagged", "bad");
+  expect(server.calls.slice(2)).toEqual([
+    "LoadUpload tagged city",
+    "LoadUpload bad",
+    "DeleteTable orders city",
+  ]);
+});
+
+test("the stored columns of new customer tables become tags with free names", () => {
+  const columns = ["phone", "city", "password"].map((name) => ({ name, type: "text" }));
+  const source = { upload: "a", sample: create(TableSampleSchema, { columns }) };
+  const identifiers = [{ column: "phone" }];
+  const target = { create: true, kind: "attributes", identifiers, exclude: ["password"] };
+  const tables = [
+    { ...target, table: "members" },
+    { ...target, table: "leads" },
+    { ...target, table: "orders", kind: "keyed" },
+    { ...target, table: "known", create: false },
+  ].map((target) => ({ samples: [0], target }));
+  const model = create(ProposeImportResponseSchema, { tables });
+  const tags = importTags(model, [source], { language: "en", taken: ["city"] });
+  expect([...tags].map(([table, documents]) => [table, ...documents.map(tagName)])).toEqual([
+    ["members", "city_2"],
+    ["leads", "city_3"],
+  ]);
 });
 
 test("a table that was created during the review is neither loaded nor deleted", async () => {

@@ -27,6 +27,9 @@ export interface Imported {
   source: string;
   effect: LoadFigure[];
   range?: RangeChange;
+  /** The tags that were created from its columns. */
+  tags?: string[];
+  tagsFailure?: UploadFailure;
 }
 
 /** A table could not be filled, for a reason that is not the error of a call. */
@@ -46,6 +49,8 @@ interface Job {
   model: ProposeImportResponse;
   sources: Source[];
   database?: Database;
+  /** The tag documents of new tables, by table. */
+  tags: Map<string, string[]>;
   signal: AbortSignal;
   /** Called before each table, and without one before a rollback. */
   onStep(table?: string): void;
@@ -65,7 +70,9 @@ const figures = (rows: bigint, rejected: bigint) => [
 
 async function loadFile(source: Source, table: ImportTable, job: Job, changes: Change[]) {
   const { upload: id, sample } = source;
-  const request = { id, options: { sheet: sample.sheet }, target: table.target };
+  const isFirst = source === job.sources[table.samples[0] ?? -1];
+  const documents = isFirst ? job.tags.get(tableName(table)) : undefined;
+  const request = { id, options: { sheet: sample.sheet }, target: table.target, tags: documents };
   let { upload } = await call(UploadService.method.loadUpload, request);
   // A cancelled load is followed to its end too, because it may have finished first.
   const never = new AbortController().signal;
@@ -84,7 +91,8 @@ async function loadFile(source: Source, table: ImportTable, job: Job, changes: C
   if (report.rows === 0n && report.rejected > 0n) throw new TableFailure("rejected");
   refresh(report.logIndex);
   const effect = report.effect.length > 0 ? report.effect : figures(report.rows, report.rejected);
-  return { table: report.table, source: sourceName(sample), effect, range: report.range };
+  const { range, tags, tagsFailure } = report;
+  return { table: report.table, source: sourceName(sample), effect, range, tags, tagsFailure };
 }
 
 const listConnectors = async () =>
@@ -159,7 +167,9 @@ export async function runImport(job: Job): Promise<Outcome> {
     const taken = created.find((name) => tables.some((table) => table.name === name));
     current = taken ?? current;
     if (taken) throw new TableFailure("exists");
-    const record = (name: string) => changes.push({ name, revert: () => deleteTable(name) });
+    const tagsOf = (name: string) => imported.find(({ table }) => table === name)?.tags;
+    const record = (name: string) =>
+      changes.push({ name, revert: () => deleteTable(name, tagsOf(name)) });
     if (database && model.tablesYaml) {
       created.forEach(record);
       const files = [{ name: "tables.yaml", text: model.tablesYaml }];
