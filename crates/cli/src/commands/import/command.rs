@@ -18,7 +18,7 @@ use super::{
     questions::{ask_open_question, confirm},
     rollback::ImportChanges,
     source::ImportSource,
-    tables::load_tables,
+    tables::{load_tables, table_name},
 };
 use crate::{
     commands::event::{describe_preview, describe_questions, parse_answer, save_changes},
@@ -116,6 +116,14 @@ pub(crate) async fn run(
         report.files = write_documents(directory, &model, &source, session.console)?;
         return session.console.json(&report).map(drop);
     }
+    let mut tables = Vec::from_iter(model.tables.iter().map(table_name));
+    tables.extend(model.purchase_tables.iter().map(String::as_str));
+    if let Some(key) = answers.keys().find(|key| !names_table(key, &tables)) {
+        return Err(Failure::Usage(format!(
+            "nothing was imported: --answer `{key}` must start with a table of the proposal, as in \
+             TABLE.QUESTION"
+        )));
+    }
     warn_of_default_zone(&mut session).await?;
     if !args.yes && !session.is_interactive {
         session.console.json(&report)?;
@@ -142,9 +150,20 @@ pub(crate) async fn run(
     }
     report.imported = true;
     report.consent_columns = offer_consent_columns(&mut session, &model).await;
-    let tables = quantity(model.tables.len() as u64, "table", "tables");
-    session.console.note(&format!("imported {tables}"));
+    // The rows of an existing connector are not recorded as changes.
+    if changes.is_empty() && !source.is_database() {
+        session.console.note("no table changed");
+    } else {
+        let tables = quantity(model.tables.len() as u64, "table", "tables");
+        session.console.note(&format!("imported {tables}"));
+    }
     session.console.json(&report).map(drop)
+}
+
+/// Whether the key of an answer starts with one of `tables`.
+fn names_table(key: &str, tables: &[&str]) -> bool {
+    key.split_once('.')
+        .is_some_and(|(table, _)| tables.contains(&table))
 }
 
 /// Proposes the tables until no question is left to ask. The answers that it does not use remain in
@@ -222,4 +241,16 @@ async fn import(
         save_changes(preview, session.connection, session.console).await?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::names_table;
+
+    #[test]
+    fn an_answer_must_start_with_a_proposed_table() {
+        assert!(names_table("orders.amount", &["members", "orders"]));
+        assert!(!names_table("order.amount", &["members", "orders"]));
+        assert!(!names_table("amount", &["members", "orders"]));
+    }
 }

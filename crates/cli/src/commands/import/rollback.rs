@@ -32,6 +32,10 @@ pub(super) enum ImportChange {
 pub(super) struct ImportChanges(Vec<ImportChange>);
 
 impl ImportChanges {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub(super) fn record(&mut self, change: ImportChange) {
         if !self.0.contains(&change) {
             self.0.push(change);

@@ -109,7 +109,7 @@ impl Run<'_> {
             let is_new = |file: &Scanned| read.completed(&file.scan).is_none();
             planned.replaces = is_complete_list(options, &target.table) && files.iter().any(is_new);
             if planned.replaces {
-                planned.range = self.hold_older_list(&read, &files);
+                planned.range = self.hold_older_list(&target.table, &read, &files).await;
             } else {
                 files.retain(is_new);
             }

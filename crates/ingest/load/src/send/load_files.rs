@@ -19,6 +19,7 @@ use super::{
     merges::merges_landed,
     modes,
     next_file::{TableHistory, deletions_denied, is_complete_list},
+    older_list::{is_named_newer, shrink_warning},
     omitted::check_missing,
     waiting::WaitingChildren,
 };
@@ -200,9 +201,9 @@ impl<'a> Run<'a> {
     ) -> Result<LoadOutcome, Failure> {
         let (scanned, known) = self.scan_for_table(sources).await?;
         let table = known.as_ref().map(|known| &known.table);
-        if !table.is_some_and(|table| is_complete_list(self.options, table)) {
+        let Some(table) = table.filter(|table| is_complete_list(self.options, table)) else {
             return self.load_scanned(scanned, known).await;
-        }
+        };
         // Without one of its files, a complete list would delete that file's rows.
         if let Some(failed) = self.done.failed.first() {
             return Err(failed.failure.clone());
@@ -217,18 +218,25 @@ impl<'a> Run<'a> {
             ));
             return Ok(self.done);
         }
-        if let Some(held) = self.hold_older_list(&history, &scanned) {
-            self.done.range = Some(held);
+        let held = self.hold_older_list(table, &history, &scanned).await;
+        if held.is_some() {
+            self.done.range = held;
             return Ok(self.done);
         }
         let allow_deletions = self.options.allow_deletions;
+        let may_be_older = !allow_deletions && !is_named_newer(&history, &scanned);
+        let rows: u64 = scanned.iter().map(|file| file.scan.rows).sum();
         let options = LoadOptions {
             mode: LoadMode::Replace { allow_deletions },
             ..self.options.clone()
         };
         let mut replacing = Run::new(self.session, &options, &mut *self.tell);
         replacing.done = self.done;
-        replacing.load_scanned(scanned, known).await
+        let mut done = replacing.load_scanned(scanned, known).await?;
+        let replacement = done.replacement.as_ref().filter(|_| may_be_older);
+        let warning = replacement.and_then(|one| shrink_warning(one, rows));
+        done.warnings.extend(warning);
+        Ok(done)
     }
 
     async fn load_scanned(

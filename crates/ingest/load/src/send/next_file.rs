@@ -72,12 +72,21 @@ impl TableHistory {
         })
     }
 
+    /// The loads of the last replacement, and those after it.
+    fn current(&self) -> impl Iterator<Item = &Load> {
+        self.loads.iter().filter(|load| {
+            load.last_log_index > self.replaced_at || self.replacing.contains(&load.producer)
+        })
+    }
+
     /// The files of the last replacement, and those that were loaded after it.
     pub(super) fn current_files(&self) -> impl Iterator<Item = &Path> {
-        let current = self.loads.iter().filter(|load| {
-            load.last_log_index > self.replaced_at || self.replacing.contains(&load.producer)
-        });
-        current.map(|load| Path::new(&load.file))
+        self.current().map(|load| Path::new(&load.file))
+    }
+
+    /// Whether the load with this producer number is one of those files.
+    pub(super) fn is_current(&self, producer: u64) -> bool {
+        self.current().any(|load| load.producer == producer)
     }
 
     /// The newest load of a file's content.

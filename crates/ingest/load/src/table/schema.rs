@@ -195,6 +195,12 @@ fn display_names(options: &LoadOptions, scans: &[Scan]) -> BTreeMap<Name, String
 fn check_flags(options: &LoadOptions, kind: TableKind) -> Result<(), LoadError> {
     let refuse = |message: Message| Err(LoadError::Options(message));
     let name = kind.name();
+    if options.parent.is_some() && options.key.is_empty() {
+        return refuse(Message::from(
+            "no key was detected, and a table with --parent requires --key COLUMN: repeat it for \
+             each column that identifies a row, such as the order and the line number",
+        ));
+    }
     if kind.has_key() && options.key.is_empty() {
         return refuse(message!(
             "key_required",
