@@ -225,9 +225,9 @@ impl<'a> SourceDraft<'a, '_> {
             } else {
                 Basis::Unnamed
             }
-        } else if sample.spread(name) == Spread::Repeated && self.supports_total() {
+        } else if self.is_repeated_total(name) && self.supports_total() {
             Basis::Total
-        } else if sample.spread(name) == Spread::Repeated {
+        } else if self.is_repeated_total(name) {
             self.first_line()
                 .map_or(Basis::Repeated, |_| Basis::FirstLine)
         } else if is_paid {

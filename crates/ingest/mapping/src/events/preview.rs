@@ -47,7 +47,7 @@ pub struct StatusTotal {
     pub class: Option<StatusClass>,
     /// Otherwise the class that its wording suggests.
     pub suggested: Option<StatusClass>,
-    /// The number of rows.
+    /// The number of rows, without adjustment lines.
     pub rows: u64,
     /// The sum of their amounts.
     pub amount: Option<String>,
@@ -55,6 +55,10 @@ pub struct StatusTotal {
 
 fn rejected(error: BindError) -> ServiceError {
     invalid(error.to_message())
+}
+
+fn has_adjustments(event: &BusinessEvent) -> bool {
+    event.has_lines() && !event.has_property(columns::IS_ADJUSTMENT)
 }
 
 /// Computes the figures of a definition, which need not be saved. `engine` must know its derived
@@ -79,7 +83,15 @@ pub async fn preview(
     if event.has_amount() {
         read.extend([columns::AMOUNT, columns::REFUND]);
     }
+    if has_adjustments(event) {
+        read.push(columns::IS_ADJUSTMENT);
+    }
     let all = expand(event, &scope, &EventRead::new(&read, Lines::All)).map_err(rejected)?;
+    let row_count = if has_adjustments(event) {
+        "count(CASE WHEN NOT is_adjustment THEN 1 END)"
+    } else {
+        "count(*)"
+    };
     let mut preview = Preview::default();
     for (number, source) in event.sources.iter().enumerate() {
         let mut own = all.clone();
@@ -88,10 +100,10 @@ pub async fn preview(
             let mut refunds = own.clone();
             refunds.branches.retain(|branch| branch.is_refund);
             own.branches.retain(|branch| !branch.is_refund);
-            preview.add_part(engine, source, &own).await?;
-            preview.add_part(engine, table, &refunds).await?;
+            preview.add_part(engine, source, &own, row_count).await?;
+            preview.add_part(engine, table, &refunds, row_count).await?;
         } else {
-            preview.add_part(engine, source, &own).await?;
+            preview.add_part(engine, source, &own, row_count).await?;
         }
     }
     preview.add_totals(engine, scope, event).await?;
@@ -104,6 +116,7 @@ impl Preview {
         engine: &dyn Select,
         part: &EventSource,
         lines: &Expansion,
+        row_count: &str,
     ) -> Result<()> {
         let is_refund_table = lines.branches.iter().all(|branch| branch.is_refund);
         let source = if is_refund_table {
@@ -126,7 +139,8 @@ impl Preview {
             ),
         };
         let sql = format!(
-            "SELECT {status}, count(*) AS n, count(CASE WHEN \"class\" = '{NO_TIME}' THEN 1 END), \
+            "SELECT {status}, {row_count} AS n, \
+             count(CASE WHEN \"class\" = '{NO_TIME}' THEN 1 END), \
              count(CASE WHEN is_counted AND is_unmatched THEN 1 END){amount} \
              FROM ({}) AS all_lines {grouping}",
             lines.sql()
@@ -185,7 +199,7 @@ impl Preview {
             let rows = event.view_sql(view, &scope).map_err(rejected);
             rows.map(|rows| format!("SELECT {counts}{sums} FROM ({rows}) AS counted"))
         };
-        let counts = if event.has_lines() && !event.has_property(columns::IS_ADJUSTMENT) {
+        let counts = if has_adjustments(event) {
             "count(CASE WHEN NOT is_refund AND NOT is_adjustment THEN 1 END)"
         } else {
             "count(CASE WHEN NOT is_refund THEN 1 END)"

@@ -8,11 +8,32 @@ use tagma_core::{
 
 use super::{
     sample::Spread,
-    source::{SourceDraft, expression},
+    source::{SourceDraft, expression, time_columns},
     words::{self, is_code},
 };
 
+/// Different products have the same amount by chance in fewer orders than this.
+const MIXED_ORDERS_MIN: usize = 5;
+
 impl SourceDraft<'_, '_> {
+    /// Whether each line repeats the total of its order. Without an order number, identical lines
+    /// are separate sales, so only orders of different products are evidence.
+    pub(super) fn is_repeated_total(&self, name: &Name) -> bool {
+        let sample = &self.sample;
+        let is_repeated = sample.spread(name) == Spread::Repeated;
+        let times = time_columns(self.table);
+        if !matches!(self.source.occurrence.as_slice(), [only] if times.contains(&only)) {
+            return is_repeated;
+        }
+        let mut products = words::ITEM.columns(self.table, is_code);
+        products.extend(words::PRODUCT_KEY.columns(self.table, is_code));
+        let mixed = sample.orders.iter().filter(|lines| {
+            let mut columns = products.iter();
+            columns.any(|product| sample.distinct(product, lines).len() > 1)
+        });
+        is_repeated && mixed.count() >= MIXED_ORDERS_MIN
+    }
+
     /// Whether each chosen event of a log is a whole order with this total. A reloaded page sends
     /// such an event again, even if no row of the sample shows it yet.
     pub(super) fn is_order_event(&self, total: &Name) -> bool {

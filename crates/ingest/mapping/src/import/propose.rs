@@ -192,6 +192,8 @@ fn guests_by(loaded: &LoadedTable<'_>) -> Vec<Name> {
     }
     match orders::order_number(source).map(|number| source.fields[number].name) {
         Some(number) if table.key.is_empty() || table.key.contains(number) => vec![number.clone()],
+        // Without an order number, the purchase groups lines by their time.
+        None if table.key.is_empty() => Vec::from_iter(table.time.clone()),
         _ => table.key.clone(),
     }
 }

@@ -132,6 +132,14 @@ fn a_computed_key_is_no_order_number() {
 }
 
 #[test]
+fn identical_lines_without_an_order_number_are_summed() {
+    let csv = "card,at,product,amount\na,2026-01-01,mug,10.00\na,2026-01-01,mug,10.00";
+    let found = source(&keyed("till", ROW_KEY_COLUMN, csv));
+    assert_eq!(found.amount, scalar("amount"));
+    assert_eq!(found.total, None);
+}
+
+#[test]
 fn returns_without_an_amount_are_omitted_with_a_warning() {
     let shop = shop()
         .with_parent("customer,at,order_id,sales\na,2026-01-01,1,10.00")

@@ -65,6 +65,14 @@ fn a_number_that_each_export_counts_from_one_is_no_key() {
 }
 
 #[test]
+fn a_till_without_order_numbers_keeps_its_guests() {
+    let csv = "下单时间,手机号,金额; 2026-01-01,13700000001,5; 2026-01-02,13700000001,6; \
+        2026-01-02,13700000002,6; 2026-01-02,,7";
+    let expected = "a events() phone=手机号 @下单时间 guests:下单时间";
+    assert_eq!(table_for(csv), expected);
+}
+
+#[test]
 fn a_catalogue_is_a_reference_table() {
     let csv = "商品编码,商品名称; S1,甲; S2,乙";
     assert_eq!(table_for(csv), "a reference(商品编码)");
