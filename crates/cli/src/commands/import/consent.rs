@@ -85,6 +85,12 @@ async fn bind_columns(
     Ok(())
 }
 
+/// Whether a load's warning reports an unbound consent column of `table`. The last step of an
+/// import binds such a column or warns of it.
+pub(super) fn is_unbound_warning(text: &str, table: &str) -> bool {
+    text.starts_with(&format!("`{table}.")) && text.contains("` looks like marketing consent")
+}
+
 /// Whether at most one value is neither blank nor a known way to agree, so that it must mean "no".
 fn is_unambiguous(column: &ConsentColumn) -> bool {
     let values = column.values.iter().map(|one| &one.value);
@@ -97,6 +103,14 @@ mod tests {
     use tagma_proto::pb::delivery::v1::ConsentValue;
 
     use super::*;
+
+    #[test]
+    fn only_the_consent_warning_of_the_loaded_table_is_deferred() {
+        let warning = "`members.sms` looks like marketing consent, but people who refuse still get";
+        assert!(is_unbound_warning(warning, "members"));
+        assert!(!is_unbound_warning(warning, "orders"));
+        assert!(!is_unbound_warning("`members.sms` is empty", "members"));
+    }
 
     #[test]
     fn a_third_value_makes_a_column_ambiguous() {
