@@ -192,11 +192,11 @@ fn people_scans_omit_waiting_and_guest_rows() {
             assert_eq!(found, expected, "{owners:?}, scan {number}");
         }
     }
-    let counts = world.ints("SELECT oneid, count(*) FROM lines GROUP BY oneid");
+    let counts = world.ints("SELECT oneid, count(*) AS value FROM lines GROUP BY oneid");
     assert_eq!(counts, [(1, 6), (2, 6)]);
     let hidden = world.run(
         TagKind::Int,
-        "SELECT oneid, max(_arrival) FROM lines GROUP BY oneid",
+        "SELECT oneid, max(_arrival) AS value FROM lines GROUP BY oneid",
     );
     assert!(hidden.is_err());
 }

@@ -183,7 +183,7 @@ fn a_view_can_read_the_table_whose_name_it_has() {
     let view = "SET VIEW t = 'SELECT id FROM t UNION ALL SELECT id FROM t';\n";
     assert_eq!(
         rows(&format!("{view}SELECT count(*) FROM t")),
-        rows("SELECT 2 * count(*) FROM t")
+        rows("SELECT CAST(2 * count(*) AS BIGINT) FROM t")
     );
 }
 
