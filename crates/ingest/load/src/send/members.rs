@@ -65,9 +65,7 @@ impl Run<'_> {
                     && let Ok(Some(batch)) = batches.next()
                 {
                     rows += batch.num_rows();
-                    for contact in &contacts {
-                        shared.add(&batch, &column, contact);
-                    }
+                    shared.add_all(&batch, &column, &contacts);
                 }
                 shared
             });

@@ -86,7 +86,13 @@ pub(crate) struct SharedContacts {
 }
 
 impl SharedContacts {
-    pub(crate) fn add(&mut self, batch: &RecordBatch, member: &Name, contact: &Name) {
+    pub(crate) fn add_all(&mut self, batch: &RecordBatch, member: &Name, contacts: &[Name]) {
+        for contact in contacts {
+            self.add(batch, member, contact);
+        }
+    }
+
+    fn add(&mut self, batch: &RecordBatch, member: &Name, contact: &Name) {
         let column = |name: &Name| batch.column_by_name(name.as_str());
         let (Some(members), Some(contacts)) = (column(member), column(contact)) else {
             return;
