@@ -55,6 +55,7 @@ INSERT INTO orders VALUES (25, 9, '2026-02-01 10:00+00', 'paid', 90.25);
 INSERT INTO "Order Items" VALUES (25, 2, 1, 90.25);
 "#;
 
+#[allow(clippy::print_stdout, reason = "the test runner looks for this line")]
 fn start_mall() -> Result<Option<(MariaDb, Server)>> {
     let Some(database) = MariaDb::start()? else {
         println!("skipped: needs {}", MariaDb::NEEDS);
