@@ -233,9 +233,8 @@ fn an_older_complete_list_is_held() -> Result<()> {
     };
     client.ask(&["load", &list(21, 3)?, "--table=cards"])?;
     let older = list(14, 6)?;
-    let load = |flag| ["load", older.as_str(), "--table=cards", flag];
-    let predicted = client.refused_after_output(&load("--dry-run"))?;
-    for held in [predicted, client.refused(&load("--yes"))?] {
+    for flag in ["--dry-run", "--yes"] {
+        let held = client.refused_after_output(&["load", &older, "--table=cards", flag])?;
         assert!(held.message.contains("cards_20260321.csv"), "{held:?}");
     }
     assert_eq!(sessions()?, [3]);
