@@ -155,7 +155,13 @@ fn order_likeness(saved: &Definitions<'_>, table: &TableSchema) -> Option<[bool;
     let has_order_name = words::ORDER_TABLE.fits_table(table);
     let is_named = has_order_name || !order_columns(table).is_empty();
     let mut tables = once(table).chain(line_tables(saved, table));
-    let (owner, amount) = tables.find_map(|one| Some((one, *money_columns(one).first()?)))?;
+    let (owner, amount) = tables.find_map(|one| {
+        let mut columns = money_columns(one);
+        if one.name != table.name {
+            columns.extend(words::LIST_PRICE.columns(one, is_number));
+        }
+        Some((one, *columns.first()?))
+    })?;
     let is_paid = words::PAID.fits(owner, amount);
     let is_likely = is_named || is_paid || words::AMOUNT.fits(owner, amount);
     let signs = [is_named, has_order_name, is_paid, table.event.is_none()];
