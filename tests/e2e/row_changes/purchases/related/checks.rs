@@ -1,6 +1,7 @@
 //! Replays a history on one server, and collects the results that differ from the oracle's.
 
 use std::collections::BTreeSet;
+use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use tagma_tests::harness::Peer;
@@ -37,6 +38,7 @@ struct Replay {
 }
 
 /// A report for each query that had a wrong result, and for the error that ended the replay.
+#[allow(clippy::print_stderr, reason = "shows the progress of a long run")]
 pub(super) fn replay(
     form: Form,
     setup: Setup,
@@ -56,11 +58,19 @@ pub(super) fn replay(
     };
     for (position, entry) in entries.iter().enumerate() {
         replay.place = format!("{form:?}, change {position} ({:?})", entry.step);
+        let started = Instant::now();
         let performed = replay.store.perform(entry);
+        let changing = started.elapsed();
         let reports = replay.reports.len();
         if let Err(error) = performed.and_then(|()| replay.check(entry, position)) {
             replay.reports.push(format!("{}: {error:#}", replay.place));
             break;
+        }
+        let checking = started.elapsed() - changing;
+        let place = &replay.place;
+        eprintln!("{place}: {changing:.1?}, checked in {checking:.1?}");
+        for report in &replay.reports[reports..] {
+            eprintln!("{report}");
         }
         if reports == 0 && !replay.reports.is_empty() {
             let change = format!("{} was {:?}", replay.place, entry.change);
@@ -132,11 +142,13 @@ impl Replay {
         self.compare("the timeline on a customer's page", found, &expected)
     }
 
-    /// Reports a wrong result. Fails only if DuckDB does.
+    /// Reports a wrong result. Fails only if DuckDB does, or the server has exited.
     fn compare(&mut self, name: &str, found: Result<Rows>, expected: &Expected<'_>) -> Result<()> {
         let found = match found {
             Ok(found) => found,
             Err(error) => {
+                // Otherwise each remaining query would be retried until its timeout.
+                self.store.api.server.process().check_running()?;
                 self.report(name, &format!("{error:#}"));
                 return Ok(());
             }

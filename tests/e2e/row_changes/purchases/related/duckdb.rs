@@ -7,6 +7,7 @@ use tagma_tests::harness::Peer;
 
 use super::model::{CATEGORIES, PRODUCTS, State};
 use super::runs::{RANDOM_STEP_COUNT, SETUPS, run};
+use super::store::Setup;
 
 const TABLES: &str = "
 CREATE OR REPLACE TABLE orders (number INT, oneid BIGINT, time_us BIGINT, state TEXT,
@@ -16,8 +17,8 @@ CREATE OR REPLACE TABLE items (item_id INT, number INT, sku INT, quantity INT,
 ";
 
 /// `all_lines` has every status, `lines` are counted, and `sales` are also without guests.
-const VIEWS: &str = "
-CREATE OR REPLACE VIEW all_lines AS
+const DERIVED_TABLES: &str = "
+CREATE OR REPLACE TABLE all_lines AS
 WITH bought AS (
   SELECT number, 's' || sku AS sku, name AS category, FALSE AS is_adjustment,
     price * quantity AS paid, returned AS refund
@@ -30,9 +31,9 @@ adjustments AS (
 SELECT *, paid - coalesce(refund, 0) AS net, state IN ('paid', 'shipped') AS is_counted,
   make_timestamp(time_us) AS happened, (happened + INTERVAL 8 HOUR)::DATE AS day
 FROM (FROM bought UNION ALL FROM adjustments) JOIN orders USING (number);
-CREATE OR REPLACE VIEW lines AS
+CREATE OR REPLACE TABLE lines AS
 SELECT *, min(day) OVER (PARTITION BY oneid) AS first_day FROM all_lines WHERE is_counted;
-CREATE OR REPLACE VIEW sales AS FROM lines WHERE oneid IS NOT NULL;
+CREATE OR REPLACE TABLE sales AS FROM lines WHERE oneid IS NOT NULL;
 ";
 
 /// Replaces DuckDB's tables.
@@ -46,43 +47,61 @@ pub(super) fn load(peer: &mut Peer, state: &State, oneids: &[i64]) -> Result<()>
          CREATE OR REPLACE TABLE categories AS
          SELECT range AS id, 'g' || range AS name FROM range({CATEGORIES} - 1);"
     );
-    for (number, order) in &state.orders {
-        sql += &format!(
-            "INSERT INTO orders VALUES ({number}, {}, {}, '{}', {} * 0.01, {} * 0.01);",
+    let orders = state.orders.iter().map(|(number, order)| {
+        format!(
+            "({number}, {}, {}, '{}', {} * 0.01, {} * 0.01)",
             literal(order.person.map(|person| oneids[person])),
             order.time_us,
             order.state,
             order.total,
             literal(order.refunded)
-        );
-    }
-    for (id, item) in &state.items {
-        sql += &format!(
-            "INSERT INTO items VALUES ({id}, {}, {}, {}, {} * 0.01, {} * 0.01);",
+        )
+    });
+    sql += &insert("orders", orders);
+    let items = state.items.iter().map(|(id, item)| {
+        format!(
+            "({id}, {}, {}, {}, {} * 0.01, {} * 0.01)",
             item.number,
             item.sku,
             item.quantity,
             item.price,
             literal(item.returned)
-        );
+        )
+    });
+    sql += &insert("items", items);
+    peer.ask(&format!("{sql}{DERIVED_TABLES}")).map(drop)
+}
+
+/// One statement for all rows, because DuckDB needs milliseconds for each statement.
+fn insert(table: &str, rows: impl Iterator<Item = String>) -> String {
+    let rows = Vec::from_iter(rows).join(", ");
+    if rows.is_empty() {
+        return String::new();
     }
-    peer.ask(&format!("{sql}{VIEWS}")).map(drop)
+    format!("INSERT INTO {table} VALUES {rows};")
 }
 
 fn literal(value: Option<i64>) -> String {
     value.map_or("NULL".to_owned(), |value| value.to_string())
 }
 
-#[test]
-fn flat_and_related_shops_agree_with_duckdb() -> Result<()> {
-    for setup in SETUPS {
-        let peers = [Peer::duckdb()?, Peer::duckdb()?];
-        if peers.iter().any(Option::is_none) {
-            println!("skipped: needs {}", Peer::NEEDS);
-            return Ok(());
-        }
-        let test = "flat_and_related_shops_agree_with_duckdb";
-        run(test, setup, RANDOM_STEP_COUNT / 2, peers)?;
+/// Without Python, the results are still compared with the oracle.
+#[allow(clippy::print_stdout, reason = "the test runner looks for this line")]
+fn long_run(test: &str, setup: Setup) -> Result<()> {
+    let peers = [Peer::duckdb()?, Peer::duckdb()?];
+    if peers.iter().any(Option::is_none) {
+        println!("skipped: needs {}", Peer::NEEDS);
     }
-    Ok(())
+    run(test, setup, RANDOM_STEP_COUNT, peers)
+}
+
+#[test]
+fn long_flat_and_related_shops_agree_on_one_shard() -> Result<()> {
+    long_run("long_flat_and_related_shops_agree_on_one_shard", SETUPS[0])
+}
+
+#[test]
+fn long_flat_and_related_shops_agree_on_eight_shards() -> Result<()> {
+    let test = "long_flat_and_related_shops_agree_on_eight_shards";
+    long_run(test, SETUPS[1])
 }

@@ -61,7 +61,7 @@ pub(super) const TIMELINE: &str = "SELECT 'n' || number, time_us, if(is_counted,
 
 pub(super) struct Question {
     pub(super) query: Query,
-    /// Gives the expected rows from the views of `duckdb.rs`.
+    /// Gives the expected rows from the tables of `duckdb.rs`.
     pub(super) duckdb: String,
 }
 

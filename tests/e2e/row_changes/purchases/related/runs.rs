@@ -74,18 +74,6 @@ fn flat_and_related_shops_agree() -> Result<()> {
     run("runs::flat_and_related_shops_agree", setup, 0, [None, None])
 }
 
-#[test]
-fn long_flat_and_related_shops_agree_on_one_shard() -> Result<()> {
-    let test = "long_flat_and_related_shops_agree_on_one_shard";
-    run(test, SETUPS[0], RANDOM_STEP_COUNT, [None, None])
-}
-
-#[test]
-fn long_flat_and_related_shops_agree_on_eight_shards() -> Result<()> {
-    let test = "long_flat_and_related_shops_agree_on_eight_shards";
-    run(test, SETUPS[1], RANDOM_STEP_COUNT, [None, None])
-}
-
 /// Without random steps, it is the short run. `peers` has a DuckDB for each form, or none.
 pub(super) fn run(
     test: &str,
