@@ -1,10 +1,12 @@
 //! Orders without a customer count in sales and orders, and never as people.
 
 use anyhow::Result;
+use serde_json::{Value, json};
 use tagma_tests::harness::wait_until;
 
 use super::shop::{
-    EVENT, ITEMS, ORDERS, SALES_BY_SKU, Shop, TABLES, expect_text, metric_totals, tables_with,
+    EVENT, ITEMS, ORDER_HEADER, ORDERS, SALES_BY_SKU, Shop, TABLES, expect_text, list,
+    metric_totals, tables_with, text,
 };
 
 const GUESTS: &str = "guests: {by: order_id}";
@@ -44,6 +46,52 @@ fn guests_count_in_sales_and_orders_and_results_show_their_share() -> Result<()>
     let customers = shop.chart("sales orders", &["--in=EXISTS (SELECT 1 FROM orders)"])?;
     assert_eq!(metric_totals(&customers, "all")?, "175 3");
     expect_text(&customers["warnings"], "omits the guests")
+}
+
+/// The values `before` and `after` of the item with this name.
+fn change(items: &Value, name: &str) -> Result<String> {
+    let found = list(items)?.iter().filter(|item| item["name"] == name);
+    let changes = found.map(|item| format!("{} {}", text(&item["before"]), text(&item["after"])));
+    Ok(String::from_iter(changes))
+}
+
+#[test]
+fn guests_are_in_statuses_plans_and_estimates() -> Result<()> {
+    let shop = start()?;
+    shop.expect_warnings(&[])?;
+    shop.load_orders(",8,2025-03-14,picked_up,north,30\n")?;
+    shop.expect_warnings(&["picked_up"])?;
+    let shown = shop.run("event show purchase")?;
+    expect_text(&shown["statuses"], "picked_up")?;
+    assert_eq!(
+        json!([shown["occurrences"], shown["people"]]),
+        json!([5, 2])
+    );
+
+    let event = EVENT.replace("[paid]", "[paid, picked_up]");
+    let file = shop.file("event.yaml", &event)?;
+    let plan = shop.client.ask(&["plan", "-f", &file])?;
+    assert_eq!(change(&plan["metrics"], "purchase.sales")?, "250 280");
+    assert_eq!(change(&plan["metrics"], "purchase.buyers")?, "2 2");
+    shop.apply(&[&event])?;
+
+    let estimate = |table: &str, csv: &str| -> Result<String> {
+        let file = shop.file("next.csv", csv)?;
+        let planned = shop
+            .client
+            .ask(&["load", &file, "--table", table, "--dry-run"])?;
+        change(&planned["effect"], "sales")
+    };
+    let orders = ",5,2025-02-12,closed,north,25\nann,9,2025-03-15,paid,north,100\n";
+    assert_eq!(
+        estimate("orders", &format!("{ORDER_HEADER}{orders}"))?,
+        "280 355"
+    );
+    assert_eq!(
+        estimate("items", "item_id,order_id,sku,price\n9,8,tea,30\n")?,
+        "280 280"
+    );
+    Ok(())
 }
 
 #[test]

@@ -29,7 +29,7 @@ fn lines_without_an_order_are_counted_and_shown() -> Result<()> {
     assert_eq!(loaded["waiting"], json!([waiting]));
     assert_eq!(shop.items()?, "1, 2, 3, 4, 5");
     assert_eq!(shop.sales(&["--split=sku"])?, SALES_BY_SKU);
-    shop.expect_warnings(&["whose order has not arrived (2)"])?;
+    shop.expect_warnings(&["lines of `items` whose order has not arrived (2)"])?;
     expect_text(&shop.run("table show items")?, "has 2 rows waiting")?;
 
     shop.load_orders("bob,9,2025-03-09,paid,south,7\n")?;

@@ -2,11 +2,10 @@
 
 use tagma_core::{
     ErrorKind, Value,
-    business_event::{BusinessEvent, Definitions, columns::IS_ADJUSTMENT},
+    business_event::{BusinessEvent, Definitions},
     catalog::Catalog,
     document::{Document, parse_json_document},
     schema::{Name, TableSchema},
-    sql_text::{count_in, quoted},
 };
 use tagma_mapping::events::{
     self, Preview, Proposal, ProposalRequest, Question, Select, SqlHost, StatusChoice,
@@ -20,7 +19,7 @@ use crate::{
         host::NodeSnapshot,
         read::{
             event_notices::currency_warning,
-            internal_sql::{select, select_from_event, select_over},
+            internal_sql::{select_over, select_with_guests},
             point::ReadRequest,
         },
     },
@@ -29,7 +28,7 @@ use crate::{
 #[tagma_macros::async_impl]
 impl Select for NodeSnapshot {
     async fn select(&self, sql: &str) -> Result<Vec<Vec<Value>>> {
-        select(&self.context, &self.point, sql).await
+        select_with_guests(&self.context, &self.point, sql).await
     }
 
     fn level(&self) -> u32 {
@@ -47,13 +46,8 @@ struct PreviewEngine<'a> {
 impl Select for PreviewEngine<'_> {
     async fn select(&self, sql: &str) -> Result<Vec<Vec<Value>>> {
         let snapshot = self.snapshot;
-        select_over(
-            &snapshot.context,
-            &snapshot.point,
-            self.derived.clone(),
-            sql,
-        )
-        .await
+        let derived = self.derived.clone();
+        select_over(&snapshot.context, &snapshot.point, derived, true, sql).await
     }
 
     fn level(&self) -> u32 {
@@ -176,44 +170,6 @@ fn parse_draft(json: &str) -> Result<BusinessEvent> {
     }
 }
 
-/// Replaces the totals of a preview, which cover only people, with those that include guests.
-async fn include_guests(
-    snapshot: &NodeSnapshot,
-    event: &BusinessEvent,
-    figures: &mut Preview,
-) -> Result<()> {
-    let point = &snapshot.point;
-    let has_guests = |table: &Name| point.catalog.guests_of(table, point.index).is_some();
-    if !event.tables().into_iter().any(has_guests) {
-        return Ok(());
-    }
-    let is_line = if event.has_lines() && !event.has_property(IS_ADJUSTMENT) {
-        "NOT is_refund AND NOT is_adjustment"
-    } else {
-        "NOT is_refund"
-    };
-    let sums = if event.has_amount() {
-        ", sum(amount), sum(refund), sum(net_amount)"
-    } else {
-        ""
-    };
-    let view = quoted(&event.name);
-    let sql = format!("SELECT count(CASE WHEN {is_line} THEN 1 END){sums} FROM {view}");
-    let mut rows = select_from_event(&snapshot.context, point, event, &sql).await?;
-    let totals = rows.pop().unwrap_or_default();
-    figures.lines = count_in(&totals, 0);
-    let amounts = figures.amounts.iter_mut().flatten();
-    for (amount, total) in amounts.zip(totals.iter().skip(1)) {
-        if !total.is_null() {
-            *amount = total.to_text();
-        }
-    }
-    let sql = format!("SELECT count(*) FROM {}", quoted(&event.occurrences_view()));
-    let rows = select_from_event(&snapshot.context, point, event, &sql).await?;
-    figures.occurrences = rows.first().map_or(0, |row| count_in(row, 0));
-    Ok(())
-}
-
 async fn edited(
     snapshot: &NodeSnapshot,
     mut event: BusinessEvent,
@@ -229,7 +185,6 @@ async fn edited(
     let derived = event.derived_tables(&scope).unwrap_or_default();
     let engine = PreviewEngine { snapshot, derived };
     let mut figures = Box::pin(events::preview(&engine, scope, &event)).await?;
-    include_guests(snapshot, &event, &mut figures).await?;
     let mixed = currency_warning(&snapshot.context, &snapshot.point, &event).await?;
     figures.warnings.extend(mixed);
     let is_changed = named_event(catalog, &event.name).ok() != Some(&event);

@@ -6,7 +6,9 @@ use serde::{Deserialize, Serialize};
 use tagma_core::{
     ErrorKind, ToMessage, Value,
     access::Permission,
-    business_event::{EventKind, MetricFormat, MetricRef, ResolvedMetric, resolve_metric},
+    business_event::{
+        EventAggregate, EventKind, MetricFormat, MetricRef, ResolvedMetric, resolve_metric,
+    },
     catalog::Catalog,
     number::Decimal,
     schema::TableSchema,
@@ -136,18 +138,25 @@ impl Totals<'_> {
             let sql = measure.total_sql(event, &scope).map_err(invalid)?;
             let mut derived = event.derived_tables(&scope).map_err(invalid)?;
             derived.retain(|table| is_named_in(table, &sql));
-            values.push(self.number(&sql, derived).await?);
+            let is_of_people = measure.buyers.is_some()
+                || matches!(measure.aggregate, EventAggregate::People { .. });
+            values.push(self.number(&sql, derived, !is_of_people).await?);
         }
         let value = metric.evaluate(&values);
         value.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))
     }
 
-    async fn number(&mut self, sql: &str, derived: Vec<TableSchema>) -> Result<Value> {
-        let key = format!("{sql} {derived:?}");
+    async fn number(
+        &mut self,
+        sql: &str,
+        derived: Vec<TableSchema>,
+        reads_guests: bool,
+    ) -> Result<Value> {
+        let key = format!("{sql} {derived:?} {reads_guests}");
         if let Some(known) = self.by_sql.get(&key) {
             return Ok(known.clone());
         }
-        let rows = select_over(self.context, self.point, derived, sql).await?;
+        let rows = select_over(self.context, self.point, derived, reads_guests, sql).await?;
         let cell = rows.first().and_then(|row| row.first());
         let number = cell.and_then(|cell| cell.to_text().parse::<Decimal>().ok());
         let value = number.map_or(Value::Null, |number| Value::Decimal {

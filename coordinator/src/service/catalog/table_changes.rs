@@ -22,7 +22,7 @@ use crate::{
     service::{
         authz::View,
         connector::StoredConnector,
-        read::{internal_sql::select, point::ReadPoint},
+        read::{internal_sql::select_with_guests, point::ReadPoint},
         staging::{sql_dependencies::sql_reads, staged::StagedCatalog},
     },
 };
@@ -237,16 +237,18 @@ impl CatalogService {
         let stored = with_every_row(&point, old);
         let count = async |point: &ReadPoint, rows: String| -> Result<u64> {
             let sql = format!("SELECT count(*) AS total FROM {rows}");
-            let result = select(context, point, &sql).await?;
+            let result = select_with_guests(context, point, &sql).await?;
             Ok(result.first().map_or(0, |row| count_in(row, 0)))
         };
         let (table, from) = (&new.name, quoted(&new.name));
         let mut key = Vec::from_iter(new.key.iter().map(quoted));
+        let present = key
+            .iter()
+            .map(|column| format!(" AND {column} IS NOT NULL"));
+        let keyed = format!("{from} WHERE TRUE{}", String::from_iter(present));
         if !new.has_table_keys() {
             key.push("oneid".to_owned());
         }
-        let present = key.iter().map(|column| format!("{column} IS NOT NULL"));
-        let keyed = format!("{from} WHERE {}", Vec::from_iter(present).join(" AND "));
         let rows = count(&stored, from.clone()).await?;
         let missing = rows.saturating_sub(count(&stored, keyed.clone()).await?);
         let mut warnings = Vec::new();

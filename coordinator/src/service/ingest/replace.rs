@@ -14,6 +14,7 @@ use tagma_core::{
     time::MICROS_PER_DAY,
 };
 use tagma_journal::{DumpComparison, ReplacedKeys};
+use tagma_load::{USUAL_DELETION_PERCENT, holds_replacement};
 
 use super::loads::IngestService;
 use crate::{
@@ -22,12 +23,6 @@ use crate::{
     sequencer::PeopleChange,
     service::identity::child_placement::{children_placed, is_related},
 };
-
-/// A replacement is held if it deletes more than this percentage of the keys...
-const USUAL_PERCENT: u64 = 10;
-
-/// ...and more than this many, or all of them.
-const FEW_KEYS: u64 = 5;
 
 /// For this long after its arrival, a change survives older dumps. The limit lets dumps correct a
 /// version that was wrong.
@@ -232,17 +227,14 @@ fn reason_to_hold(replacement: &Replacement, kind: TableKind, rejected: u64) -> 
         TableKind::Attributes => "people",
         _ => "keys",
     };
-    let is_unusual = deleted * 100 > total * USUAL_PERCENT && deleted > FEW_KEYS;
-    let why = if deleted == 0 {
+    let why = if !holds_replacement(deleted, total, rejected) {
         return None;
     } else if rejected > 0 {
         format!(
             "and some of them may be missing only because the dump has {rejected} rejected rows"
         )
-    } else if is_unusual || deleted == total {
-        format!("which is more than {USUAL_PERCENT} %")
     } else {
-        return None;
+        format!("which is more than {USUAL_DELETION_PERCENT} %")
     };
     Some(format!(
         "it would delete {deleted} of {total} {unit}, {why}"

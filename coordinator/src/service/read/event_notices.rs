@@ -17,7 +17,7 @@ use tagma_core::{
     },
     event_notice::{EventNotice, EventWarning, ExcludedLines},
     job::SqlRowScope,
-    schema::{Column, ColumnType, Name},
+    schema::Name,
     segment::Warning,
     sql_text::count_in,
 };
@@ -59,7 +59,7 @@ impl Default for LastSearches {
     }
 }
 
-/// The excluded lines of all people at an index.
+/// The excluded lines of all people and guests at an index.
 struct SearchResult {
     index: LogIndex,
     /// The last erasure or expiry before the search. These also change earlier snapshots.
@@ -367,14 +367,8 @@ impl Search {
         snapshot.published.clear();
         snapshot.manifests.clear();
         snapshot.declare(self.lines.branches.iter().map(|one| one.table.clone()));
-        for table in &mut snapshot.tables {
-            if after.is_some() && table.kind.is_of_people() {
-                table.columns.push(Column {
-                    name: Name::new(SEQ).expect("a valid name"),
-                    column_type: ColumnType::Int,
-                });
-            }
-        }
+        snapshot.reads_guests = true;
+        snapshot.show_arrivals(|table| after.is_some() && table.kind.is_of_people());
         let mut branches = Vec::new();
         for branch in &self.lines.branches {
             if self.may_have_lines(branch, after, &snapshot).await? {

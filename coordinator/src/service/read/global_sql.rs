@@ -6,11 +6,11 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use arrow::datatypes::SchemaRef;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, Message, ShardId,
-    business_event::{BusinessEvent, Definitions, EventView, Metric},
+    business_event::{BusinessEvent, Definitions, Metric},
     catalog::{Catalog, FEATURE_LEVEL},
     id::Owners,
     job::{SqlQuestion, SqlRowScope, Workload},
-    schema::{Name, TableSchema, TagKind},
+    schema::{Column, ColumnType, Derivation, Name, TableSchema, TagKind},
     segment::{Scope, TagSlot},
     sql_summary::SqlSummary,
     sql_views::{declare_guest_views, declare_views},
@@ -69,7 +69,7 @@ pub(in crate::service) struct SqlSnapshot {
     /// Whether a query adds to the usage counts of the tags that it names.
     pub(in crate::service) counts_usage: bool,
     /// Whether tables and events also have their guests' rows, unless `within` selects people.
-    pub(super) reads_guests: bool,
+    pub(in crate::service) reads_guests: bool,
     /// Whether a user writes the SQL, which then cannot name `derived` tables.
     pub(super) is_user_sql: bool,
     /// The stored metrics; `None` if the SQL cannot call `metric()`.
@@ -120,30 +120,56 @@ impl SqlSnapshot {
         }
     }
 
-    /// Adds or replaces derived tables, such as those of an event that is not saved. Stored tables
-    /// and array tables among `tables` are ignored.
+    /// Adds or replaces derived tables, such as those of an event that is not saved, and the tables
+    /// of their guests. Stored tables and array tables among `tables` are ignored.
     pub(in crate::service) fn declare(&mut self, tables: impl IntoIterator<Item = TableSchema>) {
         for table in tables {
             if table.derivation.is_some() && table.parent_array().is_none() {
-                self.derived.retain(|known| known.name != table.name);
-                self.derived.push(table);
+                for one in table.unowned(Owners::Guests).into_iter().chain([table]) {
+                    self.derived.retain(|known| known.name != one.name);
+                    self.derived.push(one);
+                }
             }
         }
     }
 
-    /// Adds or replaces the views of an event that need not be saved, with the tables behind them.
-    pub(super) fn declare_event(&mut self, event: &BusinessEvent, scope: &dyn Scope) {
-        self.events.retain(|known| known.name != event.name);
-        self.events.push(event.clone());
-        let views = [EventView::Lines, EventView::Occurrences];
-        let schemas = views.map(|view| event.view_schema(view, scope));
-        for schema in schemas.into_iter().flatten() {
-            self.views.retain(|known| known.name != schema.name);
-            self.views.push(schema);
+    /// Gives the selected tables, and the tables of their guests, the column `_seq`.
+    pub(in crate::service) fn show_arrivals(&mut self, is_selected: impl Fn(&TableSchema) -> bool) {
+        for table in &mut self.tables {
+            if !is_selected(table) {
+                continue;
+            }
+            table.columns.push(Column {
+                name: Name::new("_seq").expect("a valid name"),
+                column_type: ColumnType::Int,
+            });
+            if let Some(guests) = table.unowned(Owners::Guests)
+                && let Some(known) = self.derived.iter_mut().find(|one| one.name == guests.name)
+            {
+                *known = guests;
+            }
         }
-        let derived = event.derived_tables(scope).unwrap_or_default();
-        self.declare(derived.iter().filter_map(|one| one.unowned(Owners::Guests)));
-        self.declare(derived);
+    }
+
+    /// The tables of orders that a query names. Each keeps guests if its stored table does, so that
+    /// [`declare_guest_views`] gives it a view too.
+    fn named_order_tables(&self, summary: &SqlSummary) -> Vec<TableSchema> {
+        let mut tables = Vec::new();
+        for table in &self.derived {
+            let derivation = table.derivation.as_deref();
+            if summary.tables.contains(&table.name)
+                && !matches!(derivation, Some(Derivation::Unowned { .. }))
+                && let Some(first) = table.stored_tables().first()
+                && let Some(stored) = self.tables.iter().find(|one| one.name == first.name)
+            {
+                tables.push(TableSchema {
+                    guests: stored.guests.clone(),
+                    parent: stored.parent.clone(),
+                    ..table.clone()
+                });
+            }
+        }
+        tables
     }
 
     /// Answers `sql` in the calendar `own_zone`; `tag`: as rows of such a tag. The work runs on
@@ -232,6 +258,9 @@ impl SqlSnapshot {
             table
                 .timezone
                 .get_or_insert_with(|| self.cluster_zone.clone());
+        }
+        if self.reads_guests {
+            tables.extend(self.named_order_tables(&summary));
         }
         let scope = Definitions {
             tables: &tables,

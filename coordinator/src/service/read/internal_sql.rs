@@ -11,7 +11,6 @@ use arrow::{
 use futures::TryStreamExt;
 use tagma_core::{
     ErrorKind, Value,
-    business_event::BusinessEvent,
     schema::{Name, TableSchema},
     segment::nearest,
 };
@@ -43,7 +42,8 @@ pub(in crate::service) async fn select(
     select_in(context, point, snapshot, sql).await
 }
 
-/// [`select`] in which these `derived` tables replace those of the saved events.
+/// [`select`] in which these `derived` tables replace those of the saved events. With
+/// `reads_guests`, it is like [`select_with_guests`].
 ///
 /// # Errors
 /// As [`select`].
@@ -51,11 +51,13 @@ pub(in crate::service) async fn select_over(
     context: &Context,
     point: &ReadPoint,
     derived: Vec<TableSchema>,
+    reads_guests: bool,
     sql: &str,
 ) -> Result<Vec<Row>> {
     let at = (point.index, point.as_of);
     let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
     snapshot.declare(derived);
+    snapshot.reads_guests = reads_guests;
     select_in(context, point, snapshot, sql).await
 }
 
@@ -70,24 +72,6 @@ pub(in crate::service) async fn select_with_guests(
 ) -> Result<Vec<Row>> {
     let at = (point.index, point.as_of);
     let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
-    snapshot.reads_guests = true;
-    select_in(context, point, snapshot, sql).await
-}
-
-/// [`select_with_guests`] that can read the views of `event`, which need not be saved.
-///
-/// # Errors
-/// As [`select`].
-#[tagma_macros::boxed]
-pub(in crate::service) async fn select_from_event(
-    context: &Context,
-    point: &ReadPoint,
-    event: &BusinessEvent,
-    sql: &str,
-) -> Result<Vec<Row>> {
-    let at = (point.index, point.as_of);
-    let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
-    snapshot.declare_event(event, &point.catalog.event_scope(point.index));
     snapshot.reads_guests = true;
     select_in(context, point, snapshot, sql).await
 }

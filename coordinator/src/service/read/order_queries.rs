@@ -144,8 +144,8 @@ pub(super) fn order_queries(
                 sql: waiting_sql(&child.name),
                 derived: Vec::new(),
                 problems: vec![OrderProblem {
-                    other: Some(child.name),
-                    ..problem(OrderProblemKind::WaitingLines, &source.name)
+                    other: Some(source.name.clone()),
+                    ..problem(OrderProblemKind::WaitingLines, &child.name)
                 }],
                 precheck: None,
             });

@@ -17,7 +17,7 @@ use tagma_channels::{
 };
 use tagma_client::Failure;
 use tagma_core::{ErrorKind, ToMessage, message};
-use tagma_load::connector::{ContactRun, is_unusual_deletion};
+use tagma_load::{connector::ContactRun, is_unusual_deletion};
 use tokio::sync::{Mutex, Semaphore};
 
 use crate::{Changes, ContactEvent, Store};

@@ -20,6 +20,7 @@
 //! Start at [`load_files`].
 
 pub mod connector;
+mod deletion_limits;
 mod effect;
 mod error;
 pub mod events;
@@ -37,6 +38,7 @@ pub mod stream;
 mod table;
 pub mod upload;
 
+pub use self::deletion_limits::{USUAL_DELETION_PERCENT, holds_replacement, is_unusual_deletion};
 pub use self::effect::{estimate_effect, measure_effect};
 pub use self::error::LoadError;
 pub use self::load_list::{list_loads, table_loads};

@@ -123,7 +123,7 @@ fn sales_plans(
         let is_shown = figures
             .iter()
             .any(|one| one.event.as_ref() == Some(&event.name));
-        if is_shown && let Some(plan) = SalesPlan::new(event, &scope, &table.name) {
+        if is_shown && let Some(plan) = SalesPlan::for_estimate(event, &scope, &table.name) {
             plans.insert(event.name.clone(), plan);
         }
     }

@@ -63,6 +63,33 @@ impl SalesPlan {
         is_known.then_some(Self(expansion))
     }
 
+    /// As [`Self::new`], but an order with a total and child lines counts as one line with that
+    /// total. This misses only the lines of orders whose total is NULL.
+    pub(super) fn for_estimate(
+        event: &BusinessEvent,
+        scope: &dyn Scope,
+        table: &Name,
+    ) -> Option<Self> {
+        let mut flat = event.clone();
+        for source in &mut flat.sources {
+            let parent = scope.table(source.table.as_str())?;
+            let has_row_per_order = parent.has_table_keys()
+                && (source.occurrence.is_empty() || source.occurrence == parent.key);
+            if has_row_per_order && source.total.is_some() && source.lines_table().is_some() {
+                source.amount = source.total.take();
+                source.lines = None;
+                source.occurrence = parent.key;
+            }
+        }
+        if !flat.tables().contains(table) {
+            return Some(Self(Expansion {
+                columns: Vec::new(),
+                branches: Vec::new(),
+            }));
+        }
+        Self::new(&flat, scope, table)
+    }
+
     /// Whether the table has only the event's refunds.
     pub(super) fn changes_nothing(&self) -> bool {
         self.0.branches.is_empty()

@@ -223,8 +223,11 @@ impl<'a> Comparison<'a> {
             return Ok(0);
         };
         let one_in = (earlier.rows + new.rows).div_ceil(COMPARED_ROWS_MAX);
-        let overlap = self.between(earlier.first, earlier.last);
-        let condition = format!("{overlap} AND oneid % {one_in} = 0");
+        let mut condition = self.between(earlier.first, earlier.last);
+        // A sample has no guests, whose `oneid` is NULL.
+        if one_in > 1 {
+            condition += &format!(" AND oneid % {one_in} = 0");
+        }
         let sql = repeats_sql(self.table, &arrivals, &condition);
         let rows = self.select(now, &sql).await?;
         let sampled = rows.first().map_or(0, |row| count_in(row, 0));
@@ -495,20 +498,14 @@ impl<'a> Comparison<'a> {
         Ok(counts.collect())
     }
 
-    /// Runs SQL at an index. If the table has arrivals, it also has the column `_seq`.
+    /// Runs SQL at an index, with guests. If the table has arrivals, it also has the column `_seq`.
     async fn select(&self, index: LogIndex, sql: &str) -> Result<Vec<Row>> {
         let point = self.point;
         let mut snapshot = SqlSnapshot::at(self.catalog, (index, point.as_of), &point.cluster_zone);
         snapshot.published.clear();
         snapshot.manifests.clear();
-        for table in &mut snapshot.tables {
-            if table.name == self.table.name && self.has_arrivals() {
-                table.columns.push(Column {
-                    name: Name::new("_seq").expect("a valid name"),
-                    column_type: ColumnType::Int,
-                });
-            }
-        }
+        snapshot.reads_guests = true;
+        snapshot.show_arrivals(|table| table.name == self.table.name && self.has_arrivals());
         let _permit = self.context.gates.insights.enter().await?;
         select_unscoped(self.context, point, &snapshot, sql).await
     }

@@ -5,7 +5,10 @@ use std::path::PathBuf;
 use serde::Serialize;
 use tagma_client::{Connection, Failure, thousands};
 use tagma_core::ErrorKind;
-use tagma_load::{LoadOptions, PlannedRows, Session, declared_table, estimate_effect, plan_files};
+use tagma_load::{
+    LoadOptions, PlannedRows, Session, declared_table, estimate_effect, holds_replacement,
+    plan_files,
+};
 use tagma_proto::pb::ingest::v1::{LoadFigure, RangeChange};
 use tokio_util::sync::CancellationToken;
 
@@ -14,11 +17,6 @@ use crate::{
     console::Console,
     output::{Bars, Grid},
 };
-
-/// The server holds a replacement that deletes more than both this number and this percentage of
-/// the rows.
-const DELETED_ROWS_MAX: u64 = 5;
-const DELETED_PERCENT_MAX: u64 = 10;
 
 /// A figure in JSON. Field names are a promise to scripts.
 #[derive(Debug, Serialize)]
@@ -176,6 +174,9 @@ impl PendingLoad<'_> {
         if let Some(range) = planned.range.as_ref().filter(|range| range.held.is_empty()) {
             console.note(&range.message);
         }
+        if let Some(reason) = why_sales_are_unknown(&planned, &figures) {
+            console.note(&format!("sales are known only after the load: {reason}"));
+        }
         let is_confirmed = self.options.allow_deletions;
         Ok(Estimate {
             held: expected_hold(&planned, &figures).filter(|_| !is_confirmed),
@@ -186,15 +187,29 @@ impl PendingLoad<'_> {
     }
 }
 
+fn why_sales_are_unknown(planned: &PlannedRows, figures: &[LoadFigure]) -> Option<&'static str> {
+    let is_unknown = |name: &str| {
+        let mut all = figures.iter();
+        all.any(|figure| figure.name == name && figure.after.is_none())
+    };
+    if !is_unknown("sales") {
+        None
+    } else if planned.rows_ipc.is_none() {
+        Some("the files are too large for an estimate")
+    } else if is_unknown("rows") {
+        Some("the stored rows could not be read in time")
+    } else {
+        Some("an estimate cannot join rows, and the event joins these to their orders or lookups")
+    }
+}
+
 /// Judges a replacement by its net loss of rows, which is a lower bound of its deletions.
 fn expected_hold(planned: &PlannedRows, figures: &[LoadFigure]) -> Option<String> {
     let number = |value: &Option<String>| value.as_deref()?.parse::<u64>().ok();
     let rows = figures.iter().find(|figure| figure.name == "rows")?;
     let total = number(&rows.before)?;
     let lost = total.saturating_sub(number(&rows.after).unwrap_or(planned.rows));
-    let is_unusual = lost > DELETED_ROWS_MAX && lost * 100 > total * DELETED_PERCENT_MAX;
-    let is_held = is_unusual || (lost > 0 && (planned.rejected > 0 || lost == total));
-    (planned.replaces && is_held).then(|| {
+    (planned.replaces && holds_replacement(lost, total, planned.rejected)).then(|| {
         format!(
             "the files lack at least {} of the table's {} rows, so the replacement would be held. \
              To confirm the deletions, add --allow-deletions",
@@ -285,6 +300,25 @@ mod tests {
         assert!(is_held(99, 1, true));
         assert!(!is_held(100, 1, true));
         assert!(!is_held(10, 0, false));
+    }
+
+    #[test]
+    fn unknown_sales_have_a_reason() {
+        let reason = |rows_ipc: Option<Vec<u8>>, after: Option<&str>| {
+            let planned = PlannedRows {
+                rows_ipc,
+                ..PlannedRows::default()
+            };
+            let sales = LoadFigure {
+                name: "sales".to_owned(),
+                after: after.map(str::to_owned),
+                ..LoadFigure::default()
+            };
+            why_sales_are_unknown(&planned, &[sales]).unwrap_or_default()
+        };
+        assert_eq!(reason(Some(vec![1]), Some("5")), "");
+        assert!(reason(Some(vec![1]), None).contains("cannot join"));
+        assert!(reason(None, None).contains("too large"));
     }
 
     #[test]

@@ -207,7 +207,7 @@ pub(crate) async fn run(
     let mut waiting = Vec::new();
     if outcome.is_ok() && args.until_end && report.index > 0 && !stop.is_cancelled() {
         connection.wait_served(report.index).await?;
-        let placed = await_children(&connection, args.table.as_str(), report.index);
+        let placed = await_children(&connection, &args.table, report.index);
         let placed = stop.run_until_cancelled(placed).await;
         waiting = placed.transpose()?.unwrap_or_default();
     }
@@ -275,23 +275,16 @@ impl KafkaArgs {
 /// `index`, and counts those that have no parent.
 async fn await_children(
     connection: &Connection,
-    table: &str,
+    table: &Name,
     index: u64,
 ) -> Result<Vec<WaitingChildren>, Failure> {
     let request = ListTablesRequest { for_writing: true };
     let tables = connection.list_tables(request).await?.tables;
-    if !is_related(&tables, table) {
+    if !is_related(&tables, table.as_str()) {
         return Ok(Vec::new());
     }
-    let mut waiting = merges_landed(connection, &NoProgress, table, index).await?;
-    waiting.retain(|rows| rows.table == table || rows.parent == table);
-    let children = waiting.into_iter().map(|rows| WaitingChildren {
-        table: rows.table,
-        parent: rows.parent,
-        rows: rows.rows,
-        of_deleted_parents: rows.of_deleted_parents,
-    });
-    Ok(children.collect())
+    let waiting = merges_landed(connection, &NoProgress, table.as_str(), index).await?;
+    Ok(WaitingChildren::of(table, waiting))
 }
 
 /// Whether `name` is a stored child table or the parent of one.

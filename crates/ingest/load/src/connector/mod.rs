@@ -13,7 +13,7 @@ mod kafka;
 mod monitor;
 mod reset;
 
-pub use self::database::{is_unusual_deletion, sample_database};
+pub use self::database::sample_database;
 pub use self::document::ConnectorDocument;
 pub use self::environment::ConnectorEnvironment;
 pub use self::host::{ConnectorHost, ContactRun, IdentifierMatch};

@@ -222,7 +222,11 @@ impl Comparison<'_> {
         let [count] = numbers(self.connection, format!("SELECT count(*) {rows}"), after).await?;
         let one_in = count.unsigned_abs().div_ceil(rows_max).max(1);
         let columns = quoted(&columns);
-        let sql = format!("SELECT oneid, {columns} {rows} AND oneid % {one_in} = 0");
+        let mut sql = format!("SELECT oneid, {columns} {rows}");
+        // A sample has no guests, whose `oneid` is NULL.
+        if one_in > 1 {
+            sql += &format!(" AND oneid % {one_in} = 0");
+        }
         let old = RowCounts::of(
             &query(self.connection, sql.clone(), before).await?,
             key.len(),

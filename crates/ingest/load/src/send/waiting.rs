@@ -23,7 +23,7 @@ pub struct WaitingChildren {
 
 impl WaitingChildren {
     /// Those of `all` that are in `table` or in its children.
-    pub(super) fn of(table: &Name, all: Vec<WaitingRows>) -> Vec<Self> {
+    pub fn of(table: &Name, all: Vec<WaitingRows>) -> Vec<Self> {
         let name = table.as_str();
         let related = (all.into_iter()).filter(|one| one.table == name || one.parent == name);
         Vec::from_iter(related.map(|one| Self {

@@ -18,13 +18,9 @@ use super::{
 };
 use crate::{
     connector::{RunRequest, document::comparison_of_events, monitor::now},
+    is_unusual_deletion,
     read::database::Selection,
 };
-
-/// Whether deleting `deletions` of `rows` rows needs a confirmation, as it does for `ReplaceTable`.
-pub fn is_unusual_deletion(deletions: u64, rows: u64) -> bool {
-    deletions > 5 && deletions * 10 > rows || deletions > 0 && deletions == rows
-}
 
 /// Whether the comparison of a connector without `compare` is due.
 fn is_daily_due(source: &DatabaseSource, kind: TableKind, position: &Position, now: i64) -> bool {

@@ -25,7 +25,6 @@ mod sample;
 mod settings;
 mod writer;
 
-pub use self::compare::is_unusual_deletion;
 pub(super) use self::reread::SeenRows;
 pub use self::sample::sample_database;
 pub(super) use self::settings::DatabaseSource;
