@@ -340,6 +340,7 @@ class Related(Shop):
         }
 
     def regulars(self) -> list[int]:
+        self.flat.generate()
         return self.flat.regulars()
 
 
