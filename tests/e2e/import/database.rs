@@ -145,8 +145,8 @@ fn postgres_is_imported_after_a_rollback_and_a_second_run_reads_new_rows() -> Re
         Ok(listed["connectors"].as_array().context("no list")?.len())
     };
 
-    let rejected = client.refused(&["import", &url, "--yes", "--answer=orders.colour=red"])?;
-    for part in ["orders.colour", "nothing was imported"] {
+    let rejected = client.refused(&["import", &url, "--yes", "--answer=orders.time=colour"])?;
+    for part in ["orders.time", "nothing was imported"] {
         assert!(rejected.message.contains(part), "{rejected:?}");
     }
     assert_eq!(table_count(&server)?, 0);

@@ -50,21 +50,23 @@ fn the_next_export_finds_its_tables_and_repeats_no_week() -> Result<()> {
     assert_eq!(table(&first, "收银明细")?["next_file"], "range");
     assert_eq!(cents(&first["purchase"]["net_amount"])?, 14 * DAY_CENTS);
 
-    let second = import(&server, &clinic(&server, 7, 8..=21, &LINES)?)?;
+    let next = clinic(&server, 7, 8..=21, &LINES)?;
+    let estimate = server.client().ask(&["import", &next, "--dry-run"])?;
+    assert_eq!(server.client().count("TRUE")?, 6);
+    let second = import(&server, &next)?;
     assert_eq!(table_count(&server)?, 2);
     assert_eq!(second["people"], 7);
     let current = rows(&server, "SELECT count(*) AS n FROM 会员 WHERE 余额 = 21")?;
     assert_eq!(current, json!([{"n": 7}]));
     assert_eq!(cents(&second["purchase"]["net_amount"])?, 21 * DAY_CENTS);
-    let mut figures = table(&second, "收银明细")?["effect"]
-        .as_array()
-        .into_iter()
-        .flatten();
-    let sales = figures
-        .find(|one| one["name"] == "sales")
-        .context("no effect on sales")?;
-    assert_eq!(cents(&sales["before"])?, 14 * DAY_CENTS);
-    assert_eq!(cents(&sales["after"])?, 21 * DAY_CENTS);
+    for report in [&estimate, &second] {
+        let effect = &table(report, "收银明细")?["effect"];
+        let mut figures = effect.as_array().into_iter().flatten();
+        let sales = figures.find(|one| one["name"] == "sales");
+        let sales = sales.context("no effect on sales")?;
+        assert_eq!(cents(&sales["before"])?, 14 * DAY_CENTS);
+        assert_eq!(cents(&sales["after"])?, 21 * DAY_CENTS);
+    }
     Ok(())
 }
 
@@ -74,6 +76,8 @@ fn an_older_export_is_held_and_its_members_are_rolled_back() -> Result<()> {
     let client = server.client();
     import(&server, &clinic(&server, 6, 1..=21, &LINES)?)?;
     let older = clinic(&server, 7, 1..=14, &LINES[1..])?;
+    let expected = client.refused_after_output(&["import", &older, "--dry-run"])?;
+    assert!(expected.message.contains("would be held"), "{expected:?}");
     let held = client.refused(&["import", &older, "--yes"])?;
     assert!(held.message.contains("会员_20260321.csv"), "{held:?}");
     // Without a date in its name, the list is loaded before the till is held.

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, path::PathBuf};
 
 use tagma_client::{Connection, Failure};
+use tagma_core::ErrorKind;
 use tagma_proto::pb::{
     cluster::v1::StatusRequest,
     ingest::v1::{ProposeImportRequest, ProposeImportResponse},
@@ -13,12 +14,13 @@ use tokio_util::sync::CancellationToken;
 use super::{
     consent::offer_consent_columns,
     documents::write_documents,
+    dry_run::dry_run,
     output::{ImportReport, describe_model},
-    purchase::propose_purchase,
+    purchase::{confirmed_purchase, propose_purchase},
     questions::{ask_open_question, confirm},
     rollback::ImportChanges,
     source::ImportSource,
-    tables::{load_tables, table_name},
+    tables::load_tables,
 };
 use crate::{
     commands::event::{describe_preview, describe_questions, parse_answer, save_changes},
@@ -31,12 +33,13 @@ use crate::{
 ///
 ///     tagma import exports/                    # show the proposal, and ask what is open
 ///     tagma import exports/ --yes              # accept its assumptions
+///     tagma import exports/ --dry-run          # estimate its effect, and load nothing
 ///     tagma import mysql://tagma@db/shop --password env:TAGMA_SECRET_SHOP
 ///     tagma import shop.xlsx --out project/    # write the YAML, and load nothing
 ///
 /// A later export finds its tables, and follows their `next_file`. A database gets a connector for
 /// each table, so its host must be in the server's --channel-hosts. If a step fails, the loads are
-/// undone and the new tables are deleted.
+/// undone and the new tables are deleted. If the process is killed, run the same command again.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ImportArgs {
@@ -46,6 +49,9 @@ pub(crate) struct ImportArgs {
     /// Accept the assumed answers, load, and confirm the purchase; required without a terminal
     #[arg(long)]
     yes: bool,
+    /// Show the proposal and the estimated effect on each table, and change nothing
+    #[arg(long, conflicts_with = "out")]
+    dry_run: bool,
     /// Directory to write the YAML documents to, instead of importing
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
@@ -93,7 +99,7 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     let source = unless_stopped(stop, ImportSource::sample(args, connection, console)).await?;
     let mut session = ImportSession {
-        is_interactive: !args.yes && is_interactive(console),
+        is_interactive: !args.yes && !args.dry_run && is_interactive(console),
         allows_deletions: args.allow_deletions,
         connection,
         console,
@@ -116,15 +122,10 @@ pub(crate) async fn run(
         report.files = write_documents(directory, &model, &source, session.console)?;
         return session.console.json(&report).map(drop);
     }
-    let mut tables = Vec::from_iter(model.tables.iter().map(table_name));
-    tables.extend(model.purchase_tables.iter().map(String::as_str));
-    if let Some(key) = answers.keys().find(|key| !names_table(key, &tables)) {
-        return Err(Failure::Usage(format!(
-            "nothing was imported: --answer `{key}` must start with a table of the proposal, as in \
-             TABLE.QUESTION"
-        )));
-    }
     warn_of_default_zone(&mut session).await?;
+    if args.dry_run {
+        return unless_stopped(stop, dry_run(&mut session, &source, &model, report)).await;
+    }
     if !args.yes && !session.is_interactive {
         session.console.json(&report)?;
         let rule = "nothing was imported: without a terminal, add --yes to accept the proposal";
@@ -149,7 +150,6 @@ pub(crate) async fn run(
             .await);
     }
     report.imported = true;
-    report.consent_columns = offer_consent_columns(&mut session, &model).await;
     // The rows of an existing connector are not recorded as changes.
     if changes.is_empty() && !source.is_database() {
         session.console.note("no table changed");
@@ -158,12 +158,6 @@ pub(crate) async fn run(
         session.console.note(&format!("imported {tables}"));
     }
     session.console.json(&report).map(drop)
-}
-
-/// Whether the key of an answer starts with one of `tables`.
-fn names_table(key: &str, tables: &[&str]) -> bool {
-    key.split_once('.')
-        .is_some_and(|(table, _)| tables.contains(&table))
 }
 
 /// Proposes the tables until no question is left to ask. The answers that it does not use remain in
@@ -187,9 +181,29 @@ async fn propose_model(
             None => ask_open_question(session, &model.questions).await?,
         };
         let Some((key, value)) = answer else {
+            check_purchase_answers(session.connection, request, given).await?;
             return Ok(model);
         };
         request.answers.insert(key, value);
+    }
+}
+
+/// Rejects an answer to a question that the purchase cannot have, whatever the rows are.
+async fn check_purchase_answers(
+    connection: &Connection,
+    mut request: ProposeImportRequest,
+    answers: &BTreeMap<String, String>,
+) -> Result<(), Failure> {
+    if answers.is_empty() {
+        return Ok(());
+    }
+    request.answers.extend(answers.clone());
+    match connection.propose_import(request).await {
+        Err(error) if error.kind == ErrorKind::Invalid => Err(Failure::Usage(format!(
+            "nothing was imported: {}; write each --answer as it is printed with its question",
+            error.message
+        ))),
+        checked => Ok(checked.map(drop)?),
     }
 }
 
@@ -208,7 +222,7 @@ async fn warn_of_default_zone(session: &mut ImportSession<'_>) -> Result<(), Fai
     Ok(())
 }
 
-/// The steps that are rolled back together. The purchase is saved last, so it needs no rollback.
+/// The steps that are rolled back together. Nothing fails once the purchase is saved.
 async fn import(
     session: &mut ImportSession<'_>,
     source: &ImportSource,
@@ -225,7 +239,10 @@ async fn import(
     // A caller may load without the permission to count.
     let counted = session.connection.count(everyone).await;
     report.people = counted.ok().map(|counted| counted.count);
-    let purchase = unless_stopped(session.stop, propose_purchase(session, model, answers)).await?;
+    let saved = confirmed_purchase(session.connection).await?;
+    let had_purchase = saved.is_some();
+    let stop = session.stop;
+    let purchase = unless_stopped(stop, propose_purchase(session, model, saved, answers)).await?;
     if let Some(people) = report.people {
         let people = quantity(people, "person", "people");
         session.console.note(&format!("the cluster has {people}"));
@@ -240,17 +257,7 @@ async fn import(
     if let Some(preview) = &purchase.preview {
         save_changes(preview, session.connection, session.console).await?;
     }
+    let is_first = !had_purchase && purchase.preview.is_some();
+    report.consent_columns = offer_consent_columns(session, model, is_first).await;
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::names_table;
-
-    #[test]
-    fn an_answer_must_start_with_a_proposed_table() {
-        assert!(names_table("orders.amount", &["members", "orders"]));
-        assert!(!names_table("order.amount", &["members", "orders"]));
-        assert!(!names_table("amount", &["members", "orders"]));
-    }
 }

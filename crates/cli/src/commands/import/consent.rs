@@ -13,13 +13,15 @@ use super::{
 };
 
 /// Returns the columns that it has bound, as `TABLE.COLUMN`. The import is complete by now, so a
-/// failure is only a warning.
+/// failure is only a warning. In the `is_first` import, existing tables count as new, because an
+/// interrupted run may have created them.
 pub(super) async fn offer_consent_columns(
     session: &mut ImportSession<'_>,
     model: &ProposeImportResponse,
+    is_first: bool,
 ) -> Vec<String> {
     let mut bound = Vec::new();
-    if let Err(failure) = bind_columns(session, model, &mut bound).await {
+    if let Err(failure) = bind_columns(session, model, is_first, &mut bound).await {
         session.console.warn(vec![format!(
             "consent columns may be unbound, see `tagma consent columns`: {failure}"
         )]);
@@ -30,6 +32,7 @@ pub(super) async fn offer_consent_columns(
 async fn bind_columns(
     session: &mut ImportSession<'_>,
     model: &ProposeImportResponse,
+    is_first: bool,
     bound: &mut Vec<String>,
 ) -> Result<(), Failure> {
     let connection = session.connection;
@@ -56,7 +59,8 @@ async fn bind_columns(
             }
         );
         // A later import must not revert a `tagma consent unbind`.
-        let mut binds = is_new_table(model, &column.table) && !column.agrees.is_empty();
+        let is_new = is_first || is_new_table(model, &column.table);
+        let mut binds = is_new && !column.agrees.is_empty();
         if binds && session.is_interactive {
             let question = format!("Enforce `{name}` as marketing consent, where {rule}?");
             binds = confirm(session, &question).await?;

@@ -6,6 +6,7 @@
 mod command;
 mod consent;
 mod documents;
+mod dry_run;
 mod output;
 mod purchase;
 mod questions;

@@ -19,6 +19,8 @@ use crate::{
 #[derive(Debug, Default, Serialize)]
 pub(super) struct ImportReport {
     pub(super) imported: bool,
+    /// Whether the tables' effects are estimates.
+    pub(super) dry_run: bool,
     tables: Vec<Value>,
     skipped: Vec<Value>,
     questions: Vec<Value>,

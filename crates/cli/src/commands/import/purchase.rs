@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use tagma_client::Failure;
+use tagma_client::{Connection, Failure};
 use tagma_core::{
     ErrorKind,
     business_event::{StatusClass, UNCLASSIFIED},
 };
 use tagma_proto::pb::{
     catalog::v1::{
-        ListBusinessEventsRequest, PreviewBusinessEventRequest, ProposeBusinessEventRequest,
-        ProposeBusinessEventResponse, StatusChoice, StatusTotal,
+        BusinessEvent, ListBusinessEventsRequest, PreviewBusinessEventRequest,
+        ProposeBusinessEventRequest, ProposeBusinessEventResponse, StatusChoice, StatusTotal,
     },
     ingest::v1::ProposeImportResponse,
 };
@@ -22,26 +22,49 @@ use super::{
 };
 use crate::output::quantity;
 
+pub(super) async fn confirmed_purchase(
+    connection: &Connection,
+) -> Result<Option<BusinessEvent>, Failure> {
+    let request = ListBusinessEventsRequest::default();
+    let events = connection.list_business_events(request).await?.events;
+    let mut events = events.into_iter();
+    Ok(events.find(|one| one.kind == "purchase" && one.confirmed))
+}
+
+/// Warns of existing tables of orders or refunds that `saved` does not read. They are not added:
+/// an interrupted import may have created them, but a user may also have removed them.
+fn unread_table_warnings(model: &ProposeImportResponse, saved: &BusinessEvent) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for target in model.tables.iter().filter_map(|one| one.target.as_ref()) {
+        let table = &target.table;
+        let mut sources = saved.sources.iter();
+        let is_read =
+            sources.any(|one| [&one.table, &one.lines_table, &one.refunds].contains(&table));
+        let is_wanted = model.purchase_tables.contains(table) && target.kind != "reference";
+        if is_wanted && !target.create && !is_read {
+            warnings.push(format!(
+                "the figures of `{}` omit table `{table}`: to add it, see `tagma event propose \
+                 {table}`",
+                saved.name
+            ));
+        }
+    }
+    warnings
+}
+
 /// Proposes the confirmed purchase, without saving it. A purchase that is confirmed already keeps
 /// its decisions, and only gains new tables.
 pub(super) async fn propose_purchase(
     session: &mut ImportSession<'_>,
     model: &ProposeImportResponse,
+    saved: Option<BusinessEvent>,
     answers: BTreeMap<String, String>,
 ) -> Result<ProposeBusinessEventResponse, Failure> {
-    let request = ListBusinessEventsRequest::default();
-    let events = session
-        .connection
-        .list_business_events(request)
-        .await?
-        .events;
-    let saved = events
-        .into_iter()
-        .find(|one| one.kind == "purchase" && one.confirmed);
     let mut tables = model.purchase_tables.clone();
     let mut hints = BTreeMap::from_iter(model.purchase_answers.clone());
     let mut statuses = model.purchase_statuses.clone();
-    if saved.is_some() {
+    if let Some(saved) = &saved {
+        session.console.warn(unread_table_warnings(model, saved));
         tables.retain(|table| is_new_table(model, table));
         hints.retain(|key, _| is_new_table(model, key.split('.').next().unwrap_or_default()));
         statuses.retain(|choice| is_new_table(model, &choice.source));

@@ -89,19 +89,19 @@ struct DryRunJson {
 }
 
 /// A load that has not started.
-pub(super) struct PendingLoad<'a> {
-    pub(super) connection: &'a Connection,
-    pub(super) files: &'a [PathBuf],
-    pub(super) options: &'a LoadOptions,
-    pub(super) stop: &'a CancellationToken,
+pub(crate) struct PendingLoad<'a> {
+    pub(crate) connection: &'a Connection,
+    pub(crate) files: &'a [PathBuf],
+    pub(crate) options: &'a LoadOptions,
+    pub(crate) stop: &'a CancellationToken,
 }
 
-struct Estimate {
-    figures: Vec<LoadFigure>,
+pub(crate) struct Estimate {
+    pub(crate) figures: Vec<LoadFigure>,
     replaces: bool,
-    range: Option<RangeChange>,
+    pub(crate) range: Option<RangeChange>,
     /// Why the replacement is expected to be held.
-    held: Option<String>,
+    pub(crate) held: Option<String>,
 }
 
 impl PendingLoad<'_> {
@@ -157,7 +157,7 @@ impl PendingLoad<'_> {
     }
 
     /// Also prints which rows the load would replace.
-    async fn estimate(&self, console: &mut Console) -> Result<Estimate, Failure> {
+    pub(crate) async fn estimate(&self, console: &mut Console) -> Result<Estimate, Failure> {
         let bars = Bars::new(console.shows_progress());
         let session = Session {
             connection: self.connection,

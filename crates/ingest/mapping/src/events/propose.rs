@@ -18,7 +18,9 @@ use super::{
     lines::{line_tables, orders_of},
     lookups::{Linker, MATCH_PERCENT_MIN, link_columns},
     properties::{SourcePart, add_properties, share_with_refunds},
-    questions::{Question, Questionnaire, invalid, none_option, plain_option},
+    questions::{
+        Question, Questionnaire, invalid, none_option, plain_option, purchase_question_table,
+    },
     sample::Sample,
     source::{DerivedSource, derive, expression, order_columns, time_columns},
     words::{self, is_number},
@@ -283,9 +285,12 @@ pub async fn propose(
         .check(saved)
         .map_err(|error| invalid(error.message))?;
     draft.note_unlinked(&request.tables)?;
+    let questions = draft.questionnaire.finish()?;
+    let is_listed = |one: &Question| purchase_question_table(&one.key).is_some();
+    debug_assert!(questions.iter().all(is_listed), "a topic is not listed");
     Ok(Some(Proposal {
         event: draft.event,
-        questions: draft.questionnaire.finish()?,
+        questions,
         warnings: draft.warnings,
     }))
 }

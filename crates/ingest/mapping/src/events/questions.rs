@@ -9,6 +9,10 @@ use tagma_core::{
     schema::Name,
 };
 
+/// The topics of all questions about a purchase. The rows decide which of them are asked.
+const PURCHASE_TOPICS: &str = "event time order status paid cancelled stored_value \
+    amount refunds lines line_refunds line_status line_amount cents price add of";
+
 /// A decision that has alternatives.
 #[derive(Debug, Clone)]
 pub struct Question {
@@ -87,6 +91,13 @@ impl Questionnaire<'_> {
         }
         Ok(self.questions)
     }
+}
+
+/// The table of a key, if a purchase can have that question.
+pub(crate) fn purchase_question_table(key: &str) -> Option<&str> {
+    let (table, topic) = key.split_once('.')?;
+    let mut topics = PURCHASE_TOPICS.split(' ');
+    topics.any(|one| one == topic).then_some(table)
 }
 
 /// An option that describes itself, such as a column.

@@ -253,9 +253,14 @@ impl<'a> SourceDraft<'a, '_> {
         }
         let (mut keys, is_doubtful) = self.likely_keys(time);
         keys.push(Vec::new());
+        let question = format!("{}.order", self.table.name);
+        let answer = self.questionnaire.answers.get(&question);
         for other in data_columns(self.table).filter(|one| is_code(one.column_type)) {
-            let key = vec![other.name.clone()];
-            if !keys.contains(&key) && !words::PERSONAL.fits(self.table, &other.name) {
+            let name = &other.name;
+            let key = vec![name.clone()];
+            let is_offered = answer.is_some_and(|answer| answer == name.as_str())
+                || self.resembles_order_number(name);
+            if is_offered && !keys.contains(&key) && !words::PERSONAL.fits(self.table, name) {
                 keys.push(key);
             }
         }
@@ -273,6 +278,26 @@ impl<'a> SourceDraft<'a, '_> {
             self.child = None;
         }
         Ok(())
+    }
+
+    /// Whether a column is named like an order number, or has no other role and values that few
+    /// people share.
+    fn resembles_order_number(&self, name: &Name) -> bool {
+        let other_roles = [
+            words::QUANTITY,
+            words::DISCOUNT,
+            words::ITEM,
+            words::PRODUCT_KEY,
+            words::CATEGORY,
+            words::STATUS,
+            words::PAYMENT_METHOD,
+            words::OUTLET,
+        ];
+        let has_role = money_columns(self.table).contains(&name)
+            || other_roles.iter().any(|role| role.fits(self.table, name));
+        let values = self.sample.distinct(name, &self.sample.rows).len();
+        let is_shared = 2 * values < self.sample.groups(from_ref(name)).len();
+        order_columns(self.table).contains(&name) || !(has_role || is_shared)
     }
 
     /// The table's key, unless a load computes it.

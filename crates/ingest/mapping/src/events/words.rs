@@ -135,6 +135,17 @@ pub(crate) const PERSONAL: Role = Role(
      ship_name ship_address =customer =member",
     "",
 );
+/// Contact details that `looks_sensitive` does not know: fax numbers, and who receives an order.
+pub(crate) const CONTACT: Role = Role(
+    "=fax fax_no fax_number 传真 =shipname shipping_name billing_name recipient_name \
+     receiver_name =收货人 =收件人 收货人姓名 收件人姓名",
+    "store shop 门店 店铺",
+);
+/// Where or by whom something is sold.
+pub(crate) const OUTLET: Role = Role(
+    "store shop branch channel cashier 门店 店铺 渠道 收银员",
+    "",
+);
 
 // Statuses and event names match only as a whole: `unpaid` and `not paid` are not `paid`.
 pub(crate) const COUNTED: &str = "paid completed complete processing shipped delivered fulfilled \
@@ -162,7 +173,8 @@ const NAME_PARTS: &str = "order orders ordered sale sales invoice invoices purch
     stock unit units price each total amount amt value due paid pay payment qty quantity discount \
     percent tax freight shipping ship billing net gross grand list cost refund refunded return \
     returned status date time create created update updated modified cancel cancelled number no \
-    id key code name type currency customer member user email phone address first last";
+    id key code name type currency customer member user email phone address first last \
+    home mobile street fax";
 
 /// The [`NAME_PARTS`] that make up all of `word`, the last one first.
 fn name_parts(word: &str) -> Option<Vec<&str>> {

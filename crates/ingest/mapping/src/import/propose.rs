@@ -15,7 +15,10 @@ use super::{
     roles::{Decision, SourceRole, decide_roles},
     source::{Link, Source, sources},
 };
-use crate::events::questions::Questionnaire;
+use crate::events::{
+    questions::{Questionnaire, purchase_question_table},
+    words,
+};
 
 /// What an import is proposed from.
 #[derive(Debug, Clone, Copy)]
@@ -37,7 +40,8 @@ pub struct ImportRequest<'a> {
 /// Proposes what to do with each sample.
 ///
 /// # Errors
-/// `Invalid` for an answer to no question, or one that the source's columns rule out.
+/// `Invalid` for an answer that the source's columns rule out, or to a question that neither the
+/// tables nor their purchase can have.
 pub fn propose(request: &ImportRequest<'_>) -> ServiceResult<ImportModel> {
     let mut asked = Questionnaire {
         answers: request.answers,
@@ -77,6 +81,12 @@ pub fn propose(request: &ImportRequest<'_>) -> ServiceResult<ImportModel> {
     // An answer about a role can make the question about the purchase unnecessary.
     let mut answers = request.answers.clone();
     answers.retain(|key, _| key.rsplit('.').next() != Some(PURCHASE_TOPIC));
+    // The purchase is proposed after the loads.
+    answers.retain(|key, _| {
+        let table = purchase_question_table(key);
+        let mut names = model.tables.iter().map(|one| one.name.as_str());
+        !names.any(|name| table == Some(name))
+    });
     let checked = Questionnaire {
         answers: &answers,
         questions: asked.questions,
@@ -146,8 +156,10 @@ fn sensitive_columns(source: &Source<'_>, table: &PlannedTable) -> Vec<Name> {
             .identifiers
             .iter()
             .any(|one| one.column == *field.name);
-        let is_personal =
-            looks_sensitive(&field.phrase.snake, example) || people::has_phones(field);
+        let unnumbered = field.phrase.snake.trim_end_matches(char::is_numeric);
+        let is_personal = looks_sensitive(&words::name_words(unnumbered), example)
+            || field.rank(&words::CONTACT).is_some()
+            || people::has_phones(field);
         is_personal
             && field.column_type.can_look_sensitive()
             && !is_identifier

@@ -412,6 +412,9 @@ fn answers_override_roles_unless_the_columns_rule_them_out() {
     assert!(answer("raw_customers.role", "lines").is_err());
     assert!(answer("raw_orders.role", "other").is_err());
     assert!(answer("missing.role", "skip").is_err());
+    assert!(answer("raw_orders.cents", "yes").is_ok());
+    assert!(answer("raw_orders.cent", "yes").is_err());
+    assert!(answer("raw_order.cents", "yes").is_err());
 }
 
 #[test]

@@ -130,6 +130,7 @@ pub(crate) fn misnamed(path: &Path, start: &[u8]) -> Option<&'static str> {
         "gz" | "gzip" => "is not a gzip file, despite its extension: fetch it again",
         "zst" | "zstd" => "is not a zstd file, despite its extension: fetch it again",
         "xlsx" | "xlsm" => "is not an Excel workbook, despite its extension: fetch it again",
+        "xls" => "is corrupt, or older than Excel 97: export it again, or save it as .xlsx",
         _ => return None,
     };
     (!is_text(start)).then_some(reason)
@@ -234,7 +235,7 @@ mod tests {
             b"\xc9\xcf,\xba\n",
         ];
         let of = |name: &str, start: &[u8]| misnamed(Path::new(name), start).is_some();
-        for name in ["a.XLSX", "a.csv.gz", "a.ndjson.zst"] {
+        for name in ["a.XLSX", "a.xls", "a.csv.gz", "a.ndjson.zst"] {
             assert!(of(name, b"\x13\xd2id"), "{name}");
             for text in TEXTS {
                 assert!(!of(name, text), "{name}: {text:?}");

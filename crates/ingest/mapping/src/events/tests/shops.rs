@@ -194,3 +194,19 @@ fn a_top_up_does_not_count_again_when_it_is_spent() {
     // Without the top-ups, these payments are the only record of the money.
     assert_eq!(source(&shop().with("till", spent)).filter, None);
 }
+
+#[test]
+fn a_till_without_order_numbers_offers_only_columns_that_could_be_one() {
+    let till = Shop::default().with(
+        "till",
+        "id,at,product,amount,store,region,slip\na,2026-01-01,tea,9,S1,east,x1\n\
+         a,2026-01-01,cup,20,S1,east,x1\nb,2026-01-02,pot,30,S2,east,x2\n\
+         c,2026-01-03,mug,15,S3,east,x3",
+    );
+    let questions = till.attempt(&[], &[]).unwrap().unwrap().questions;
+    let order = questions.iter().find(|one| one.key == "till.order");
+    let values = order.unwrap().options.iter().map(|(value, _)| value);
+    assert_eq!(Vec::from_iter(values), ["at", "", "slip"]);
+    let (event, _) = till.proposal(&[], &[("till.order", "region")]);
+    assert_eq!(event.sources[0].occurrence, [name("region")]);
+}

@@ -6,7 +6,7 @@ use tagma_core::{
     schema::Name,
 };
 
-use super::{model, propose_with, sample, summary};
+use super::{joined, model, propose_with, sample, summary};
 
 const MEMBERS: &str = "会员卡号,姓名,手机号,生日,注册日期; \
     A1,甲,13700000001,2026-01-01,2026-02-01; A2,乙,13700000002,2026-01-02,2026-02-02";
@@ -111,4 +111,13 @@ fn credit_card_numbers_are_not_loaded() {
     let csv = "customer_id,creditcardtype,creditcard; 1,1,1979279217775911; 2,1,3144519586581737";
     let expected = "a attributes() member=customer_id -creditcard";
     assert_eq!(table_for(csv), expected);
+}
+
+#[test]
+fn contact_details_are_sensitive_however_their_names_are_spelled() {
+    let csv = "orderid,customerid,orderdate,shipaddress,ShipName,fax,homephone,addressline1,\
+        shipcity,membershipname,store_fax; 1,7,2026-01-01,a,b,c,d,e,f,g,h";
+    let found = model(&[sample("orders.csv", csv)]);
+    let expected = "shipaddress,shipname,fax,homephone,addressline1";
+    assert_eq!(joined(&found.tables[0].sensitive), expected);
 }
