@@ -109,14 +109,14 @@ export type OrderProblem = Message<"tagma.common.v1.OrderProblem"> & {
   kind: string;
 
   /**
-   * Name of the source.
+   * Name of the source; for `waiting_lines`, of the child table.
    *
    * @generated from field: string source = 2;
    */
   source: string;
 
   /**
-   * The other source or table that is involved. Empty: none.
+   * For `shared_orders`, the other source; for `waiting_lines`, the source. Otherwise empty.
    *
    * @generated from field: string other = 3;
    */
