@@ -54,6 +54,8 @@ impl server::ModelService for Models {
         let host = &*service.open_snapshot().await.map_err(status)?;
         let review = tagma_predictions::review(host, &request.tag, version(request.version)).await;
         let review = review.map_err(status)?;
+        let warnings = Vec::from_iter(review.warning());
+        let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
         Ok(Response::new(pb::ReviewPredictionsResponse {
             version: review.version.0,
             cutoff: print_date(review.cutoff),
@@ -61,6 +63,8 @@ impl server::ModelService for Models {
             complete: review.is_complete,
             observed: review.observed.as_ref().map(evaluation),
             reported_auc: review.reported_auc.unwrap_or_default(),
+            warnings,
+            warning_details,
         }))
     }
 

@@ -11,6 +11,7 @@ import {
 import { type Formats, useFormat } from "@/i18n/format";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
+import { Warnings } from "@/ui/Warnings";
 import { DecileChart } from "./DecileChart";
 import { Figures } from "./Figures";
 import { againstBaseline, captured, strength } from "./quality";
@@ -108,6 +109,7 @@ function Outcome({ review }: { review: ReviewPredictionsResponse }) {
   const reported = { label: t("auc.reported"), value: reportedAuc.toFixed(3) };
   return (
     <Stack>
+      <Warnings of={review} />
       <Stack gap={4}>
         <Text>{t("review.period", { ...period, people: f.number(observed.people) })}</Text>
         <Text>{topSentence(t, f, observed)}</Text>

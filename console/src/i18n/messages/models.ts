@@ -11,6 +11,8 @@ export default {
   model_not_an_amount: "表“{table}”的字段“{column}”必须是数值",
   model_undated_table: "表“{table}”没有记录行为发生的时间，请选择带时间字段的行为表或主键表",
   model_no_event_column: "表“{table}”没有事件字段，请改用筛选条件",
+  predictions_worse_than_test:
+    "已发布的预测明显不如测试时准确（AUC 为 {actual}，测试时为 {tested}）。客户或数据可能已经变化，请先在小范围人群中试用",
   model_not_published: "未发布模型：{reason}",
   model_short_history:
     "预测未来 {horizon} 天需要 {needed} 天的历史数据，但该行为只有 {found} 天。请缩短预测期或导入更早的数据",

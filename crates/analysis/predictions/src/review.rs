@@ -1,7 +1,7 @@
 //! Compares the published values of a `predict` tag with what happened within their horizon.
 
 use tagma_core::{
-    ErrorKind, TagVersion,
+    ErrorKind, Message, TagVersion,
     business_event::columns,
     catalog::Published,
     error::ServiceError as Error,
@@ -12,7 +12,7 @@ use tagma_core::{
     time::print_date,
 };
 use tagma_ml::{
-    evaluation::{Evaluation, TieGroup},
+    evaluation::{Auc, Evaluation, TieGroup},
     features::Sampling,
     scan::{Scan, Task, row_conditions},
 };
@@ -25,6 +25,10 @@ use crate::{
 
 /// Probabilities are rounded to this many steps, which bounds the size of the query's result.
 const STEPS: u32 = 10_000;
+
+/// Published values whose AUC is lower than that of their validation by more than this did much
+/// worse.
+const AUC_DROP_MAX: f64 = 0.05;
 
 /// How one version's predictions have turned out. Days count from 1970-01-01.
 #[derive(Debug, Clone)]
@@ -41,6 +45,29 @@ pub struct Review {
     pub observed: Option<Evaluation>,
     /// The AUC of its validation, if the caller may see it.
     pub reported_auc: Option<f64>,
+}
+
+impl Review {
+    /// Says so if the published values did much worse than their validation.
+    pub fn warning(&self) -> Option<Message> {
+        let observed = &self.observed.as_ref()?.auc;
+        let reported = self.reported_auc?;
+        is_much_worse(observed, reported).then(|| {
+            message!(
+                "predictions_worse_than_test",
+                "the published values did much worse than the model's test (AUC {actual} instead \
+                 of {tested}): customers or data may have changed, so try the values on a small \
+                 audience before relying on them",
+                actual = format!("{:.3}", observed.value),
+                tested = format!("{reported:.3}")
+            )
+        })
+    }
+}
+
+/// Whether the drop is large, and too large to be chance.
+fn is_much_worse(observed: &Auc, reported: f64) -> bool {
+    reported - observed.value > AUC_DROP_MAX && observed.high < reported
 }
 
 /// The published predictions of one version.
@@ -189,5 +216,27 @@ impl<'h> Predictions<'h> {
             &Vec::from_iter(groups),
             Sampling::ALL,
         ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_large_and_significant_drop_is_much_worse() {
+        for (value, margin, expected) in [
+            (0.62, 0.03, true),
+            (0.62, 0.25, false),
+            (0.78, 0.01, false),
+            (0.9, 0.01, false),
+        ] {
+            let observed = Auc {
+                value,
+                low: value - margin,
+                high: value + margin,
+            };
+            assert_eq!(is_much_worse(&observed, 0.8), expected, "{value} {margin}");
+        }
     }
 }

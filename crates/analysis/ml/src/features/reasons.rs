@@ -7,7 +7,10 @@ use tagma_core::{
     schema::Name,
 };
 
-use super::{measure::Measure, plan::FeaturePlan};
+use super::{
+    measure::Measure,
+    plan::{FeaturePlan, SourceKind},
+};
 use crate::{Error, Result};
 
 const REASONS_MAX: usize = 3;
@@ -32,6 +35,8 @@ enum Topic<'a> {
     Trend,
     Column(&'a str),
     Value(&'a str, &'a str),
+    /// The person has no such activity, or has not repeated it.
+    Absence,
 }
 
 impl<'a> Topic<'a> {
@@ -97,27 +102,61 @@ impl FeaturePlan {
         }
         let mut events = Vec::from_iter(events);
         events.retain(|event| self.sources.iter().any(|one| one.rows.table == event.name));
-        let mut topics: BTreeMap<_, Vec<usize>> = BTreeMap::new();
-        for (number, feature) in self.features.iter().enumerate() {
-            let table = self.sources.get(feature.source).map(|one| &one.rows.table);
-            let topic = table.map(|table| subject(table, &feature.measure, &events));
-            topics.entry(topic).or_default().push(number);
-        }
-        let reasons = topics.into_values().filter_map(|features| {
-            let contribution: f64 = features.iter().map(|one| contributions[*one]).sum();
-            let agreement = |one: &usize| contributions[*one] * contribution;
-            let feature = features
-                .into_iter()
-                .max_by(|a, b| agreement(a).total_cmp(&agreement(b)))?;
-            (contribution != 0.0).then(|| Reason {
-                feature,
-                value: Some(values[feature]).filter(|value| !value.is_nan()),
-                contribution,
-            })
+        let single = (0..values.len()).map(|feature| Reason {
+            feature,
+            value: Some(values[feature]).filter(|value| !value.is_nan()),
+            contribution: contributions[feature],
         });
-        let mut reasons = Vec::from_iter(reasons);
+        let subject_of = |reason: &Reason| {
+            let feature = &self.features[reason.feature];
+            let source = self.sources.get(feature.source)?;
+            Some(subject(&source.rows.table, &feature.measure, &events))
+        };
+        let related = merge(single.collect(), subject_of);
+        // Only now is it known which feature, and so which words, each topic has.
+        let mut reasons = merge(related, |reason| {
+            let (table, topic) = subject_of(reason)?;
+            Some((table, self.worded_as(reason).unwrap_or(topic)))
+        });
         reasons.sort_by(|a, b| b.contribution.abs().total_cmp(&a.contribution.abs()));
         reasons.truncate(REASONS_MAX);
         Ok(reasons)
     }
+
+    /// The topic that a reason reads like, if that is not its own.
+    fn worded_as(&self, reason: &Reason) -> Option<Topic<'static>> {
+        let feature = &self.features[reason.feature];
+        let source = self.sources.get(feature.source)?;
+        let event = &self.sources.first()?.rows;
+        let is_event = |value: &str| event.table == source.rows.table && event.events == [value];
+        if source.kind != SourceKind::Activity || !feature.measure.value().is_none_or(is_event) {
+            return None;
+        }
+        match feature.measure {
+            _ if reason.value.is_none() => Some(Topic::Absence),
+            Measure::DaysSinceValue { .. } => Some(Topic::Recency),
+            Measure::ValueRows { .. } => Some(Topic::Frequency),
+            _ => None,
+        }
+    }
+}
+
+/// Sums the reasons of each key, which the strongest one then represents. Drops sums of zero.
+fn merge<K: Ord>(reasons: Vec<Reason>, key: impl Fn(&Reason) -> K) -> Vec<Reason> {
+    let mut groups: BTreeMap<K, Vec<Reason>> = BTreeMap::new();
+    for reason in reasons {
+        groups.entry(key(&reason)).or_default().push(reason);
+    }
+    let merged = groups.into_values().filter_map(|group| {
+        let contribution: f64 = group.iter().map(|one| one.contribution).sum();
+        let agreement = |one: &Reason| one.contribution * contribution;
+        let strongest = group
+            .into_iter()
+            .max_by(|a, b| agreement(a).total_cmp(&agreement(b)))?;
+        (contribution != 0.0).then_some(Reason {
+            contribution,
+            ..strongest
+        })
+    });
+    merged.collect()
 }

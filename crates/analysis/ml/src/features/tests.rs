@@ -266,15 +266,40 @@ fn related_features_make_one_reason() {
         number
     });
     values[numbers[1]] = 4.0;
+    // Without any rows, each of the four topics would say that the person has never bought.
+    let absent = plan.reasons(&vec![f32::NAN; values.len()], &terms, &[]);
+    assert_eq!(
+        Vec::from_iter(absent.unwrap().iter().map(|one| one.contribution)),
+        [0.312_5]
+    );
+    values[numbers[2]] = 2.0;
+    values[numbers[3]] = 9.0;
     let reasons = plan.reasons(&values, &terms, &[]).unwrap().into_iter();
     let expected = [
         (numbers[1], Some(4.0), 0.75),
-        (0, None, -0.625),
-        (numbers[3], None, 0.125),
+        (0, Some(2.0), -0.625),
+        (numbers[3], Some(9.0), 0.125),
     ];
     assert_eq!(
         Vec::from_iter(reasons.map(|one| (one.feature, one.value, one.contribution))),
         expected
+    );
+}
+
+#[test]
+fn an_event_and_its_value_in_the_event_column_make_one_reason() {
+    let mut plan = plan();
+    plan.sources[0].rows.events = vec!["paid".to_owned()];
+    let since = |value: &str| Measure::DaysSinceValue {
+        column: Name::new("status").unwrap(),
+        value: value.to_owned(),
+    };
+    let measures = [Measure::DaysSinceLast, since("paid"), since("open")];
+    plan.features = Vec::from(measures.map(|measure| super::plan::Feature { source: 0, measure }));
+    let reasons = plan.reasons(&[1.0; 3], &[4.0, 2.0, 1.0], &[]).unwrap();
+    assert_eq!(
+        Vec::from_iter(reasons.iter().map(|one| one.contribution)),
+        [6.0, 1.0]
     );
 }
 

@@ -102,6 +102,7 @@ async fn show(
     }
     if let Some(review) = &review {
         console.line(&review_line(review))?;
+        console.warn(review.warnings.clone());
     }
     if !model.features.is_empty() {
         let mut grid = Grid::new(&["feature", "importance"]);
@@ -325,7 +326,7 @@ fn model_json(model: &GetModelResponse, review: Option<&ReviewPredictionsRespons
         None => {}
     }
     if let Some(review) = review {
-        json["review"] = fields!(review; version cutoff last_day complete reported_auc);
+        json["review"] = fields!(review; version cutoff last_day complete reported_auc warnings);
         json["review"]["observed"] = review.observed.as_ref().map(evaluation_json).into();
     }
     let features = model.features.iter();
