@@ -7,6 +7,10 @@ export function notify(message: string): void {
   notifications.show({ message, role: "status" });
 }
 
+export function notifyWarning(message: string): void {
+  notifications.show({ message, role: "status", color: "yellow", autoClose: 10_000 });
+}
+
 export function notifyError(error: unknown): void {
   notifications.show({
     message: errorText(currentLanguage(), error),

@@ -6,6 +6,8 @@ const en = {
   "readPoint.hint": "Refresh · {{zone}} · log index {{index}}",
   openPeople: "Show these people: {{title}}",
   person: "Person {{oneid}}",
+  scopeNote:
+    "These figures cover the customers in your data scope, in whichever store they bought. They are not your store’s till.",
   showTable: "Show as table",
   showChart: "Show as chart",
   "plan.added": "New",
@@ -37,6 +39,7 @@ export const useT = defineTexts("ui", en, {
   "readPoint.hint": "刷新 · {{zone}} · 日志序号 {{index}}",
   openPeople: "查看这些客户：{{title}}",
   person: "客户 {{oneid}}",
+  scopeNote: "以下数据统计你可见的客户，包含他们在任何门店的消费，不等于本店的收银流水。",
   showTable: "以表格查看",
   showChart: "以图表查看",
   "plan.added": "新增",

@@ -3,7 +3,7 @@
 use tagma_core::{
     AsOf, LogIndex, Message, TagVersion,
     catalog::{self, FailureReason, JobId, Published, TagFailure},
-    schema::{TagRefresh, TagRule, UniqueText},
+    schema::{Sensitivity, TagRefresh, TagRule, UniqueText},
     sql_summary::SqlSummary,
 };
 use tagma_proto::{
@@ -281,6 +281,7 @@ fn tag(listed: &service::ListedTag, followed: LogIndex) -> Tag {
         value: one.value,
         display: one.display.into_iter().collect(),
     });
+    let inherited = Some(listed.label.sensitivity).filter(|level| *level > definition.sensitivity);
     Tag {
         name: definition.name.to_string(),
         kind: definition.kind.to_string(),
@@ -299,6 +300,8 @@ fn tag(listed: &service::ListedTag, followed: LogIndex) -> Tag {
             .unwrap_or_default(),
         rules: definition.rules.iter().map(rule).collect(),
         sensitivity: definition.sensitivity.name().to_owned(),
+        inherited_sensitivity: inherited.map_or("", Sensitivity::name).to_owned(),
+        identifying: listed.label.identifying,
         tests: definition.tests.iter().map(ToString::to_string).collect(),
         failing: listed
             .failing

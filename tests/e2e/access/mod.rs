@@ -17,6 +17,7 @@ mod launch;
 mod lookups;
 mod manual_tags;
 mod marked;
+mod marketing;
 mod matrix;
 mod mcp;
 mod models;

@@ -19,6 +19,7 @@ import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Loaded, Loading } from "@/ui/Loaded";
 import { notify, notifyError } from "@/ui/notify";
 import { Page } from "@/ui/Page";
+import { ScopeNote } from "@/ui/ScopeNote";
 import { AddTileDialog } from "./AddTileDialog";
 import { FilterBar, type Filters, useFilters } from "./Filters";
 import { Grid } from "./Grid";
@@ -112,6 +113,7 @@ export function DashboardPage({ name }: { name: string }) {
           dashboard ? (
             <Stack>
               <ErrorNotice error={save.error} />
+              <ScopeNote />
               {tiles.length > 0 ? (
                 <Tiles tiles={tiles} onChange={draft && setTiles} />
               ) : (

@@ -17,6 +17,7 @@ import { StaleTags } from "@/features/tags/StaleTags";
 import { useFormat } from "@/i18n/format";
 import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
+import { ScopeNote } from "@/ui/ScopeNote";
 import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
 import { useZoneLabel } from "@/ui/zoneLabel";
@@ -47,6 +48,7 @@ export function Result(props: FormProps<EventForm>) {
       {!(rowsComplete(rows) && isComplete(form.audience)) && <IncompleteNote />}
       {settings.split_tag && <StaleTags names={[settings.split_tag]} />}
       {audience && <StaleTags tree={audience} />}
+      <ScopeNote />
       <Loaded query={query} height={400}>
         {(events) =>
           byMetric(events).some(hasRows) ? (

@@ -15,6 +15,7 @@ import { changeOf } from "@/features/event-chart/values";
 import { useFormat } from "@/i18n/format";
 import { Empty } from "@/ui/Empty";
 import { Loaded, Loading } from "@/ui/Loaded";
+import { ScopeNote } from "@/ui/ScopeNote";
 import { Section } from "@/ui/Section";
 import classes from "./Overview.module.css";
 import { useT } from "./texts";
@@ -91,6 +92,7 @@ function Purchases({ purchase }: { purchase: BusinessEvent }) {
       }
       actions={<Link to={paths.events()}>{t("revenue.analyze")}</Link>}
     >
+      <ScopeNote />
       <Loaded query={query} height={HEIGHT}>
         {(events) => <Figures events={events} />}
       </Loaded>

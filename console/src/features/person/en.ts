@@ -202,7 +202,7 @@ export const en = {
   "editor.zh": "Chinese name",
   "editor.en": "English name",
   "editor.priority": "Priority",
-  "editor.priorityHint": "Lower numbers are tried first",
+  "editor.priorityHint": "Lower numbers are tried first. At 100, the most specific condition wins.",
   "editor.when": "Applies to",
   "editor.whenHint": "Without conditions, it applies to all people.",
   "editor.sections": "Sections",

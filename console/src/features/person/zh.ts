@@ -194,7 +194,7 @@ export const zh: Translation<typeof en> = {
   "editor.zh": "中文名称",
   "editor.en": "英文名称",
   "editor.priority": "优先级",
-  "editor.priorityHint": "数字越小越优先",
+  "editor.priorityHint": "数字越小越优先；保持 100 时，条件最具体的模板优先",
   "editor.when": "适用客户",
   "editor.whenHint": "不设条件则适用于全部客户。",
   "editor.sections": "版块",

@@ -17,13 +17,15 @@ import { useCommon } from "@/i18n";
 import { Loaded } from "@/ui/Loaded";
 import {
   allows,
+  choiceOf,
   defaultsOf,
   isImplied,
   LEVELS,
+  ofChoice,
   ofRole,
   PERMISSIONS,
   type Rights,
-  ROLES,
+  ROLE_CHOICES,
   withPermission,
   worksWithScope,
 } from "./grant";
@@ -60,12 +62,12 @@ export function GrantFields({ draft }: { draft: ReturnType<typeof useGrantDraft>
     <>
       <Select
         label={t("role")}
-        description={label(t, "about", rights.role)}
+        description={label(t, "about", choiceOf(rights))}
         inputWrapperOrder={["label", "input", "description"]}
         allowDeselect={false}
-        data={ROLES.map((value) => ({ value, label: t(`role.${value}`) }))}
-        value={rights.role}
-        onChange={(role) => role && setRights(ofRole(role))}
+        data={ROLE_CHOICES.map((value) => ({ value, label: t(`role.${value}`) }))}
+        value={choiceOf(rights)}
+        onChange={(role) => role && setRights(ofChoice(role))}
       />
       <Radio.Group
         label={t("scope")}

@@ -4,17 +4,18 @@ import type { Grant } from "@/api/gen/tagma/access/v1/access_service_pb";
 import { useSession } from "@/api/session";
 import { ExpressionWords } from "@/conditions";
 import { useCommon } from "@/i18n";
-import { isAdjusted } from "./grant";
+import { choiceOf, isAdjusted } from "./grant";
 import { label } from "./labels";
 import { useT } from "./texts";
 
 export function RoleName({ grant }: { grant?: Grant }) {
   const t = useT();
   if (!grant) return null;
+  const choice = choiceOf(grant);
   return (
     <>
-      {label(t, "role", grant.role)}
-      {isAdjusted(grant) && (
+      {label(t, "role", choice)}
+      {choice === grant.role && isAdjusted(grant) && (
         <Text span size="xs" c="dimmed" ml="xs">
           {t("adjusted")}
         </Text>

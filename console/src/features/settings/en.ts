@@ -18,6 +18,7 @@ export const en = {
   "role.admin": "Administrator",
   "role.engineer": "Data engineer",
   "role.marketer": "Marketer",
+  "role.marketing_lead": "Marketing lead",
   "role.staff": "Store staff",
   "role.service": "Service",
   "role.auditor": "Auditor",
@@ -25,6 +26,8 @@ export const en = {
   "about.admin": "Has every permission",
   "about.engineer": "Loads data, writes SQL and defines tags",
   "about.marketer": "Builds tags and audiences, analyzes and exports them",
+  "about.marketing_lead":
+    "Uploads the next export and undoes it, sees sensitive data, and runs tags, audiences and campaigns",
   "about.staff": "Looks up single customers",
   "about.service": "A program that queries audiences and writes rows",
   "about.auditor": "Reads the audit log and the definitions",

@@ -1,7 +1,17 @@
 // The console's table of roles agrees with the manual, and adjustments stay minimal.
 import { expect, test } from "vitest";
 import manual from "../../../../docs/reference/security.md?raw";
-import { allows, DEFAULTS, isAdjusted, ofRole, PERMISSIONS, ROLES, withPermission } from "./grant";
+import {
+  allows,
+  choiceOf,
+  DEFAULTS,
+  isAdjusted,
+  ofChoice,
+  ofRole,
+  PERMISSIONS,
+  ROLES,
+  withPermission,
+} from "./grant";
 
 test("the roles have the permissions and clearances of the manual", () => {
   const table = manual.slice(manual.indexOf("| Permission |")).split("\n\n")[0] ?? "";
@@ -29,4 +39,13 @@ test("switching a permission and switching it back leaves the plain role", () =>
 
 test("managing all definitions includes building tags", () => {
   expect(allows(withPermission(ofRole("staff"), "define", true), "define_tags")).toBe(true);
+});
+
+test("a marketing lead is the adjusted marketer of the manual", () => {
+  const lead = ofChoice("marketing_lead");
+  expect(manual).toContain(
+    `--role ${lead.role} --permit ${lead.permit.join()} --clearance ${lead.clearance}\n`,
+  );
+  expect(choiceOf(lead)).toBe("marketing_lead");
+  expect(choiceOf(withPermission(lead, "sql", true))).toBe("marketer");
 });

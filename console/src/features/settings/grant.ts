@@ -75,6 +75,26 @@ export function ofRole(role: string): Rights {
   return { role, permit: [], deny: [], clearance: "" };
 }
 
+/** Offered like a role. The server stores it as these adjustments of `marketer`. */
+const MARKETING_LEAD: Rights = { ...ofRole("marketer"), permit: ["load"], clearance: "sensitive" };
+
+export const ROLE_CHOICES = ROLES.flatMap((role) =>
+  role === "marketer" ? ([role, "marketing_lead"] as const) : [role],
+);
+
+export function ofChoice(choice: string): Rights {
+  return choice === "marketing_lead" ? MARKETING_LEAD : ofRole(choice);
+}
+
+export function choiceOf({ role, permit, deny, clearance }: Rights): string {
+  const isLead =
+    role === MARKETING_LEAD.role &&
+    permit.join() === MARKETING_LEAD.permit.join() &&
+    deny.length === 0 &&
+    clearance === MARKETING_LEAD.clearance;
+  return isLead ? "marketing_lead" : role;
+}
+
 export function defaultsOf(role: string): Defaults | undefined {
   const known = ROLES.find((name) => name === role);
   return known && DEFAULTS[known];

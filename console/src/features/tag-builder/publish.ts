@@ -10,7 +10,8 @@ import { ownWritesVisible } from "@/api/readPoint";
 import { go, useFragmentValue } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useLanguage } from "@/i18n";
-import { notify, notifyError } from "@/ui/notify";
+import { useWarningTexts } from "@/i18n/errors";
+import { notify, notifyError, notifyWarning } from "@/ui/notify";
 import { parseDocument } from "../tags/document";
 import type { TagForm } from "./form";
 import { nameOf } from "./names";
@@ -22,6 +23,7 @@ export function usePublish(form: TagForm, storedJson = "{}") {
   const change = useFragmentValue("change") ?? "";
   const draftId = /^\d+$/.test(change) ? BigInt(change) : undefined;
   const [t, language] = [useT(), useLanguage()];
+  const warningTexts = useWarningTexts();
   const [planned, setPlanned] = useState<{ edits: { json: string; revision: bigint }[] }>();
   const [saved, setSaved] = useState(false);
 
@@ -84,7 +86,8 @@ export function usePublish(form: TagForm, storedJson = "{}") {
       const { edits } = await proposal();
       // Nothing reads a new tag, so only a change has a plan to review.
       if (form.revision) return setPlanned({ edits });
-      await write(CatalogService.method.apply, { edits });
+      const applied = await write(CatalogService.method.apply, { edits });
+      for (const warning of warningTexts(applied)) notifyWarning(warning);
       await finish();
     },
     onError: (error) => problemOf(error).kind === "conflict" && refresh(),

@@ -14,7 +14,7 @@ import { HealthSection } from "../tag-health/HealthSection";
 import { seesHealth } from "../tag-health/queries";
 import { parseDocument } from "../tags/document";
 import { useT as useTagsT } from "../tags/texts";
-import { kindName, levelName, sensitivityName } from "../tags/words";
+import { kindName, levelName, sensitivityInEffect } from "../tags/words";
 import classes from "./Detail.module.css";
 import { References } from "./References";
 import { useT } from "./texts";
@@ -34,7 +34,7 @@ export function Sidebar({ tag, saved }: { tag: Tag; saved?: Document }) {
       ),
     },
     { label: words("level"), value: levelName(words, tag.level) },
-    { label: words("sensitivity"), value: sensitivityName(words, tag.sensitivity) },
+    { label: words("sensitivity"), value: sensitivityInEffect(words, tag) },
     { label: words("owner"), value: tag.owner },
     tag.creator !== "" && { label: words("creator"), value: tag.creator },
     { label: t("schedule"), value: scheduleWords(t, locale, tag) },

@@ -84,7 +84,7 @@ export function filterTags(
     (tag) =>
       passes(filters.level, tag.level) &&
       passes(filters.owner, tag.owner) &&
-      passes(filters.sensitivity, tag.sensitivity) &&
+      passes(filters.sensitivity, tag.inheritedSensitivity || tag.sensitivity) &&
       passes(filters.state, stateOf(tag)) &&
       found(tag),
   );

@@ -54,6 +54,8 @@ export const en = {
   "sensitivity.internal": "Internal",
   "sensitivity.sensitive": "Sensitive",
   "sensitivity.restricted": "Restricted",
+  "sensitivity.inherited": "{{level}} (inherited from the data that it reads)",
+  "sensitivity.identifying": "{{level}}; only for users who may see unmasked identifiers",
   "kind.bool": "Yes or no",
   "kind.category": "Category",
   "kind.set": "Set",

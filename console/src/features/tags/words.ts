@@ -1,4 +1,5 @@
 // Words for the API's names of kinds, levels and sensitivities.
+import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { LEVELS, SENSITIVITIES } from "./document";
 import type { T } from "./texts";
 
@@ -12,6 +13,15 @@ export function kindName(t: T, kind: string): string {
 export function levelName(t: T, level: string): string {
   const known = LEVELS.find((each) => each === level);
   return known ? t(`level.${known}`) : level;
+}
+
+/** The level in effect, and why it differs from the declared one. */
+export function sensitivityInEffect(t: T, tag: Tag): string {
+  const inherited = tag.inheritedSensitivity;
+  const level = inherited
+    ? t("sensitivity.inherited", { level: sensitivityName(t, inherited) })
+    : sensitivityName(t, tag.sensitivity);
+  return tag.identifying ? t("sensitivity.identifying", { level }) : level;
 }
 
 export function sensitivityName(t: T, sensitivity: string): string {

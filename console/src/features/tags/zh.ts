@@ -53,6 +53,8 @@ export const zh: Translation<typeof en> = {
   "sensitivity.internal": "内部",
   "sensitivity.sensitive": "敏感",
   "sensitivity.restricted": "受限",
+  "sensitivity.inherited": "{{level}}（继承自所用数据）",
+  "sensitivity.identifying": "{{level}}；仅可查看明文标识的用户可见",
   "kind.bool": "是否",
   "kind.category": "枚举",
   "kind.set": "多值",

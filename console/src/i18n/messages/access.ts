@@ -4,6 +4,12 @@ export default {
     "数据表“{table}”的这些字段可能含有敏感信息，但营销人员和店员都能查看：{columns:list}。请为它们设置敏感级别",
   tag_over_open_columns:
     "标签“{tag}”的级别为“{level:sensitivity}”，但权限更低的用户仍能查看它的来源字段：{columns:list}。请为这些字段设置相同的级别",
+  tags_inherit_sensitive:
+    "这些标签用到了敏感数据，运营和门店顾问将看不到它们，除非提高其可见级别：{tags:list}",
+  tags_inherit_restricted:
+    "这些标签用到了受限数据，数据工程师、运营和门店顾问将看不到它们，除非提高其可见级别：{tags:list}",
+  tags_inherit_identifiers:
+    "这些标签用到了客户标识的明文，运营和门店顾问将看不到它们，除非有权查看明文标识：{tags:list}",
   no_authentication:
     "此服务器未开启登录认证，因此没有用户、令牌和审计日志。请运维人员使用 --auth 启动",
   grant_admin_role: "管理员角色",

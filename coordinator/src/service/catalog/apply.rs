@@ -18,6 +18,7 @@ use super::{
     definitions::CatalogService,
     drafts::Drafts,
     hashed_forms::check_new_forms,
+    inherited_labels::inherited_label_warnings,
     likely_mistakes::{priority_warning, sum_warnings},
     open_columns::open_column_warnings,
 };
@@ -174,6 +175,8 @@ impl CatalogService {
         // Without authentication, a sensitivity hides nothing.
         if context.caller.principal().is_some() {
             warnings.extend(open_column_warnings(view.visible(), &documents));
+            let inherited = inherited_label_warnings(context, &view, &documents);
+            warnings.extend(inherited.boxed().await);
         }
         warnings.extend(self.event_warnings(&view, &documents).boxed().await);
         warnings.extend(context.outcome_warnings(&view, &documents).await);

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use tagma_core::{
     AsOf, Diagnostic, ErrorKind, LogIndex, Message, TagVersion,
+    access::Label,
     catalog::{
         Catalog, Command, DataObject, DefinitionKind, DefinitionRef, Due, Published, RequestId,
         TagFailure,
@@ -56,6 +57,8 @@ pub(crate) struct ListedTag {
     pub(crate) stale: Option<Staleness>,
     /// What its SQL refers to.
     pub(crate) sql: Arc<SqlSummary>,
+    /// What a caller needs to see it now, including what it inherits.
+    pub(crate) label: Label,
 }
 
 /// A tag with its past, newest first.
@@ -91,7 +94,7 @@ impl TagService {
         Ok(tags)
     }
 
-    /// Adds the staleness of each tag, and the summary of its SQL.
+    /// Adds the staleness and label of each tag, and the summary of its SQL.
     async fn add_derived(&self, tags: &mut [ListedTag]) {
         let catalog = self.context.catalog();
         let graph = tag_graph(&self.context, &catalog).await;
@@ -100,6 +103,7 @@ impl TagService {
         let freshness = Freshness::new(&graph, &catalog, now_micros(), &mut names);
         for tag in tags {
             tag.sql = lineage.summaries().of_tag(&tag.definition);
+            tag.label = lineage.label(&DataObject::Tag(tag.definition.name.clone()));
             tag.stale = freshness.staleness(&tag.definition.name);
         }
     }
@@ -207,5 +211,6 @@ fn listed(catalog: &Catalog, name: &str, index: LogIndex) -> Option<ListedTag> {
         next_due: next_due(catalog, name, now_micros()),
         stale: None,
         sql: Arc::default(),
+        label: Label::LOWEST,
     })
 }

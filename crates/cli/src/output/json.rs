@@ -155,6 +155,10 @@ pub(crate) struct TagAnswer {
     display: BTreeMap<String, String>,
     description: Option<String>,
     sensitivity: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    inherited_sensitivity: Option<String>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    identifying: bool,
     sql: Option<String>,
     source: Option<String>,
     rules: Vec<RuleAnswer>,
@@ -220,6 +224,8 @@ impl From<&Tag> for TagAnswer {
             display: display.collect(),
             description: text(&tag.description),
             sensitivity: text(&tag.sensitivity),
+            inherited_sensitivity: text(&tag.inherited_sensitivity),
+            identifying: tag.identifying,
             sql: text(&tag.sql),
             source: text(&tag.source),
             rules: tag.rules.iter().map(rule).collect(),

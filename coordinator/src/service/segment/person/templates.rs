@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
-    service::{Context, read::point::ReadPoint},
+    service::{Context, catalog::templates::in_trial_order, read::point::ReadPoint},
 };
 
 /// The template that is used for somebody, if any; and what is wrong with those before it.
@@ -34,7 +34,7 @@ pub(super) async fn fitting(
     person: OneId,
     name: Option<&str>,
 ) -> Result<Fitting> {
-    let templates = point.catalog.templates_at(point.index);
+    let templates = in_trial_order(point.catalog.templates_at(point.index));
     if let Some(name) = name {
         return named(&templates, name);
     }

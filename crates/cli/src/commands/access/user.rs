@@ -37,6 +37,10 @@ pub(crate) enum UserVerb {
 /// Create a user
 ///
 ///     tagma user create ann --role marketer --deny export --scope "city = 'Shanghai'"
+///
+/// A marketing lead also loads the next export, undoes loads and sees sensitive tags:
+///
+///     tagma user create lin --role marketer --permit load --clearance sensitive
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment, mut_arg("role", |role| role.required(true)))]
 pub(crate) struct CreateArgs {

@@ -182,6 +182,18 @@ fn rules(tag: &Tag) -> Grid {
     grid
 }
 
+/// The level in effect.
+fn sensitivity(tag: &Tag) -> String {
+    let mut text = match tag.inherited_sensitivity.as_str() {
+        "" => tag.sensitivity.clone(),
+        inherited => format!("{inherited} (inherited)"),
+    };
+    if tag.identifying {
+        text.push_str(", needs reveal");
+    }
+    text
+}
+
 fn definition(tag: &Tag) -> Grid {
     let mut grid = Grid::new(&[
         "tag",
@@ -198,7 +210,7 @@ fn definition(tag: &Tag) -> Grid {
         tag.level.clone(),
         tag.category.clone(),
         tag.owner.clone(),
-        tag.sensitivity.clone(),
+        sensitivity(tag),
         tag.description.clone(),
     ]);
     grid
