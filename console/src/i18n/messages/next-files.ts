@@ -17,6 +17,14 @@ export default {
     "设有数据范围的账号不能按日期替换数据表“{table}”中的行，请联系管理员，或选择“只追加，不删除”",
   list_older_export:
     "“{file}”未导入：文件名中的日期是 {date}，而表中已有 {stored_date} 的“{stored}”，这个文件可能是较早导出的",
+  list_older_dates: "“{file}”未导入：{evidence}，这个文件可能是较早导出的",
+  list_dates_end_earlier: "文件中的日期只到 {date}，而表中的“{column}”已有 {stored_date}",
+  version_empty:
+    "“{file}”中有 {unversioned:number} 行的版本字段“{version}”为空，它们不会更新已有版本的记录",
+  version_compared_as_text:
+    "版本字段“{version}”是文本，因此 9 大于 10，而“{file}”中的数字位数不同。请在前面补零，或导入版本字段为整数的数据表",
+  keys_under_several_people:
+    "“{table}”中有[约 {count:number} 个]编号出现在多位客户名下，每位客户的行都会计入。如果一个编号只对应一行（如订单号），请在数据表页面选择“更改每行的含义”{keys:omit}",
   columns_disappeared:
     "数据源中已没有“{columns:names}”，因此暂停导入，数据表“{table}”保留原有的值。请在查询或上传时把对应的列映射回原名；如果连接器不再需要这些列，请将其排除{remedy:omit}",
   columns_renamed:

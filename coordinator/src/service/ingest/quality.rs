@@ -3,6 +3,7 @@
 use tagma_core::{
     ErrorKind, LogIndex, Message,
     catalog::{Catalog, ProducerId},
+    message,
     quality::{Drift, FileProfile, LoadQuality, drift},
     schema::{ColumnType, Name},
 };
@@ -71,9 +72,8 @@ impl QualityService {
             return Vec::new();
         };
         let catalog = self.context.listed_catalog().await;
-        let mut texts = version_warnings(&catalog, &table).unwrap_or_default();
-        texts.extend(shared_keys_warning(&self.context, &table).await);
-        let mut warnings = Vec::from_iter(texts.into_iter().map(Message::from));
+        let mut warnings = version_warnings(&catalog, &table).unwrap_or_default();
+        warnings.extend(shared_keys_warning(&self.context, &table).await);
         warnings.extend(waiting_warning(&self.context, &table).await);
         warnings
     }
@@ -125,16 +125,20 @@ impl QualityService {
 }
 
 /// Versions in a table's last load that probably let the wrong row win.
-fn version_warnings(catalog: &Catalog, table: &Name) -> Option<Vec<String>> {
+fn version_warnings(catalog: &Catalog, table: &Name) -> Option<Vec<Message>> {
     let schema = catalog.table_at(table.as_str(), catalog.applied)?;
     let version = schema.version.as_ref()?;
     let last = catalog.load_quality.get(table)?.last()?;
     let (file, unversioned) = (&last.file, last.counts.unversioned);
     let mut warnings = Vec::new();
     if unversioned > 0 && catalog.rows_of(table).rows > catalog.producers.get(&last.load)?.rows {
-        warnings.push(format!(
+        warnings.push(message!(
+            "version_empty",
             "the version `{version}` is empty in {unversioned} of the rows of {file}: they have no \
-             effect on keys that already have a version"
+             effect on keys that already have a version",
+            version,
+            unversioned,
+            file
         ));
     }
     let column = last.profile.column(version.as_str());
@@ -142,9 +146,12 @@ fn version_warnings(catalog: &Catalog, table: &Name) -> Option<Vec<String>> {
     let bounds = column.and_then(|column| column.min.as_ref().zip(column.max.as_ref()));
     let is_number = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
     if bounds.is_some_and(|(min, max)| min.len() != max.len() && is_number(min) && is_number(max)) {
-        warnings.push(format!(
+        warnings.push(message!(
+            "version_compared_as_text",
             "the version `{version}` is text, so 9 is higher than 10, and {file} has numbers of \
-             different lengths: pad them with zeros, or load into a table with an int version"
+             different lengths: pad them with zeros, or load into a table with an int version",
+            version,
+            file
         ));
     }
     Some(warnings)

@@ -15,8 +15,9 @@ use futures::{
 };
 use parking_lot::Mutex;
 use tagma_core::{
-    LogIndex,
+    LogIndex, Message,
     catalog::Catalog,
+    message,
     schema::{Name, TableKind, TableSchema},
 };
 use tagma_journal::SharedKeys;
@@ -52,7 +53,7 @@ struct Finding {
 }
 
 /// The warning about a table, if it has shared keys and no `key_scope`.
-pub(super) async fn shared_keys_warning(context: &Context, table: &Name) -> Option<String> {
+pub(super) async fn shared_keys_warning(context: &Context, table: &Name) -> Option<Message> {
     let catalog = context.catalog();
     let schema = catalog.table_at(table.as_str(), catalog.applied)?;
     let is_unscoped = schema.kind == TableKind::Keyed && schema.key_scope.is_none();
@@ -68,11 +69,15 @@ pub(super) async fn shared_keys_warning(context: &Context, table: &Name) -> Opti
         (shared, false) => format!("{shared} keys appear"),
         (shared, true) => format!("about {shared} keys appear"),
     };
-    Some(format!(
+    let warning = message!(
+        "keys_under_several_people",
         "{keys} under several people in table `{table}`, and each person's row counts. If a key \
          identifies one row, as an order number does, set `key_scope: table`; otherwise set \
-         `key_scope: person`"
-    ))
+         `key_scope: person`",
+        keys,
+        table
+    );
+    Some(warning.with_optional("count", Some(finding.shared)))
 }
 
 /// The last check, or a new one if the table has changed since.

@@ -81,10 +81,12 @@ impl Run<'_> {
         let elapsed = SystemTime::UNIX_EPOCH.elapsed().ok()?;
         let today = i32::try_from(elapsed.as_secs() / DAY_SECONDS).ok()?;
         let evidence = missing_latest_date(&stored, &new, today)?;
-        let file = files.first()?.scan.file.display();
-        Some(Message::from(format!(
-            "`{file}` was not loaded: {evidence}, so this looks like an older export"
-        )))
+        Some(message!(
+            "list_older_dates",
+            "`{file}` was not loaded: {evidence}, so this looks like an older export",
+            file = files.first()?.scan.file.display(),
+            evidence
+        ))
     }
 }
 
@@ -112,7 +114,7 @@ fn date_maximum(column: &ColumnProfile) -> Option<DateMaximum<'_>> {
 
 /// Describes the latest stored date if the new files end before it in every column. A column with
 /// a date in the future, such as an expiry, does not show when a list was exported.
-fn missing_latest_date(stored: &[FileProfile], new: &[FileProfile], today: i32) -> Option<String> {
+fn missing_latest_date(stored: &[FileProfile], new: &[FileProfile], today: i32) -> Option<Message> {
     let stored = date_maxima(stored);
     let new = date_maxima(new);
     let is_comparable = |column: &str| {
@@ -127,11 +129,12 @@ fn missing_latest_date(stored: &[FileProfile], new: &[FileProfile], today: i32) 
     if new_day >= latest.day {
         return None;
     }
-    Some(format!(
-        "its dates end on {}, and the table already has {} in `{}`",
-        print_date(new_day),
-        print_date(latest.day),
-        latest.column
+    Some(message!(
+        "list_dates_end_earlier",
+        "its dates end on {date}, and the table already has {stored_date} in `{column}`",
+        date = print_date(new_day),
+        stored_date = print_date(latest.day),
+        column = latest.column
     ))
 }
 
@@ -256,10 +259,12 @@ mod tests {
         let today = parse_date("2026-04-01").unwrap();
         let stored = profile("2026-03-20", "2026-03-21");
         let older = profile("2026-03-10", "2026-03-14");
+        let evidence = missing_latest_date(&stored, &older, today).unwrap();
         assert_eq!(
-            missing_latest_date(&stored, &older, today).as_deref(),
-            Some("its dates end on 2026-03-14, and the table already has 2026-03-21 in `visited`")
+            evidence.text,
+            "its dates end on 2026-03-14, and the table already has 2026-03-21 in `visited`"
         );
+        assert!(tagma_proto::message_detail(&evidence).is_some());
         let without_latest_member = profile("2026-03-10", "2026-03-28");
         assert!(missing_latest_date(&stored, &without_latest_member, today).is_none());
         let with_future_date = profile("2026-03-10", "2062-03-21");
