@@ -8,7 +8,7 @@ import { useT } from "@/features/sources/texts";
 import { api, cli, count, HOSTILE, languages, open, unique } from "./harness";
 import { chooseFile, fact } from "./harness/uploads";
 
-/** Orders as a workbook. Two rows have no usable phone number, and one amount is a word. */
+/** Orders as a workbook, with an invalid phone number, a guest, and a word as an amount. */
 async function workbook(note: string): Promise<Buffer> {
   const rows = [
     ["19900000001", "10", HOSTILE],
@@ -53,11 +53,12 @@ test.each(languages)("an Excel file is loaded and explained in 6 clicks (%s)", a
   const letters = page.getByRole("table", { name: t("tab.rejected") });
   await letters.getByText(language === "zh" ? "不是有效的电话号码" : "phone number").waitFor();
   await letters.getByText("<script>alert(2)</script>").waitFor();
-  await page.getByText(`${t("why.no_identifier")} 1`).waitFor();
+  await page.getByText(`${t("why.unusable_identifier")} 1`).waitFor();
   expect(await tab.clicks()).toBeLessThanOrEqual(6);
   const { loads } = await cli<{ loads: Record<string, number>[] }>("load", "list", "--table", name);
-  expect(loads).toMatchObject([{ rows: 4, rejected: 3 }]);
-  expect([await fact(tab, t("rowsWritten")), await fact(tab, t("rejected"))]).toEqual(["4", "3"]);
+  expect(loads).toMatchObject([{ rows: 5, rejected: 2 }]);
+  const facts = ["rowsWritten", "report.guests", "rejected"] as const;
+  expect(await Promise.all(facts.map((key) => fact(tab, t(key))))).toEqual(["5", "1", "2"]);
   expect(await tab.axe()).toEqual([]);
 
   await page.getByRole("button", { name: t("report.another") }).click();

@@ -9,7 +9,7 @@ export interface ShopFile {
 
 export interface Order {
   number: string;
-  /** In E.164 form. Empty: the customer gave none, so the row is rejected. */
+  /** In E.164 form. Empty: the customer gave none, so the order is a guest's. */
   phone: string;
   daysAgo: number;
   cents: number;

@@ -178,16 +178,23 @@ async fn proposal(
     let samples = sources.readable.as_slice();
     let database = Some(request.database_json.as_str()).filter(|json| !json.is_empty());
     let database = database.map(database_settings).transpose()?;
+    let type_names = Vec::from_iter(scope.identifier_types.iter().map(|one| one.name.clone()));
+    let input = ImportRequest {
+        samples,
+        answers: &BTreeMap::from_iter(request.answers),
+        tables: &scope.tables,
+        identifier_types: &type_names,
+        phone_region: &request.phone_region,
+        is_database: database.is_some(),
+    };
     let mut model = ImportModel::default();
     if !samples.is_empty() {
-        model = import::propose(&ImportRequest {
-            samples,
-            answers: &BTreeMap::from_iter(request.answers),
-            tables: &scope.tables,
-            identifier_types: &scope.identifier_types,
-            phone_region: &request.phone_region,
-            is_database: database.is_some(),
-        })?;
+        model = import::propose(&input)?;
+    }
+    let mut columns = Vec::new();
+    if database.is_none() {
+        let proposed = import::propose_columns(&input, &model, &scope.identifier_types);
+        columns.extend(proposed.iter().map(|one| proposed_column(one, &sources)));
     }
     let mut connectors = BTreeMap::new();
     let mut next_files = BTreeMap::new();
@@ -217,8 +224,7 @@ async fn proposal(
             connector_json: connector.unwrap_or_default(),
         }
     }));
-    let tables_yaml =
-        import::table_documents(&model, samples, &scope.identifier_types, &next_files);
+    let tables_yaml = import::table_documents(&model, samples, &type_names, &next_files);
     let mut skipped = sources.unreadable;
     skipped.extend(model.skipped.into_iter().map(|one| pb::SkippedSource {
         sample: positions[one.sample],
@@ -239,7 +245,22 @@ async fn proposal(
         purchase_yaml: hints.yaml,
         warnings,
         warning_details,
+        columns,
     })
+}
+
+fn proposed_column(column: &import::ProposedColumn, sources: &Sources) -> pb::ProposedColumn {
+    let identifier_type = column.identifier_type.as_ref().map(Name::to_string);
+    let keys = column.parent_keys.iter();
+    let keys = keys.map(|(table, key)| (table.to_string(), key.to_string()));
+    pb::ProposedColumn {
+        sample: sources.positions[column.sample],
+        name: column.name.to_string(),
+        meaning: column.meaning.to_owned(),
+        identifier_type: identifier_type.unwrap_or_default(),
+        phone_region: column.phone_region.clone(),
+        parent_keys: keys.collect(),
+    }
 }
 
 /// What the later files of a new table contain. Gives the table the kind and key that this needs.

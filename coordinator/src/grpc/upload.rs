@@ -8,7 +8,10 @@ use std::{
 use tagma_client::Connection;
 use tagma_core::access::Permission;
 use tagma_load::upload::{PART_BYTES_MAX, StagedUpload, Uploads};
-use tagma_mapping::events::{FileColumn, catalogue_key};
+use tagma_mapping::{
+    events::{FileColumn, catalogue_key},
+    import::looks_like_data,
+};
 use tagma_proto::{
     MESSAGE_BYTES_MAX,
     channel::{GrpcChannel, Routes, in_process_routes},
@@ -167,6 +170,8 @@ impl UploadService for UploadCalls {
             is_unique: column.value_count > 0 && column.distinct_count == column.value_count,
         }));
         preview.catalogue_key = catalogue_key(&columns).unwrap_or_default().to_owned();
+        let mut headers = preview.columns.iter().map(|column| column.header.as_str());
+        preview.header_looks_like_data = headers.any(looks_like_data);
         Ok(Response::new(preview))
     }
 

@@ -2,6 +2,7 @@
 import { Stack } from "@mantine/core";
 import { useBusinessEvents } from "@/api/businessEvents";
 import type { LoadFigure, RangeChange } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
+import { useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Section } from "@/ui/Section";
@@ -24,6 +25,7 @@ interface Props {
 export function LoadEffect({ of: { effect, range }, title, isPlanned, isStale }: Props) {
   const t = useT();
   const f = useFormat();
+  const messageText = useMessageText();
   const events = useBusinessEvents().data?.events;
   if (effect.length === 0 && !range) return null;
   function labelOf({ name, event }: LoadFigure) {
@@ -66,9 +68,7 @@ export function LoadEffect({ of: { effect, range }, title, isPlanned, isStale }:
   const label = title ?? t(isPlanned ? "effect.planned" : "effect.done");
   return (
     <Stack aria-busy={isStale}>
-      {range?.held && range.detail && (
-        <Warnings of={{ warnings: [range.message], warningDetails: [range.detail] }} />
-      )}
+      {range?.held && <Warnings of={{ warnings: [messageText(range.message, range.detail)] }} />}
       <Section title={label} description={replaced} flush>
         {effect.length > 0 && (
           <DataTable

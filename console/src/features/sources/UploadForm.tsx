@@ -26,7 +26,7 @@ import { acceptProposedZone } from "../timezone/TimezoneNotice";
 import { ColumnTagFields } from "./ColumnTagFields";
 import { offeredTags, tagDocuments } from "./columnTags";
 import { Destination, nameProblem } from "./Destination";
-import { browserCountry, proposedFile, useProposedTarget } from "./defaults";
+import { proposedFile, useProposedTarget } from "./defaults";
 import { followLoad } from "./followLoad";
 import { InvalidRows } from "./InvalidRows";
 import { LoadEffect } from "./LoadEffect";
@@ -66,15 +66,13 @@ function useUploadForm({ id, file }: Upload) {
 
   const plan = useMemo(() => {
     if (!preview.data || !tables.data || !types.data || proposal.isPending) return undefined;
-    const region = browserCountry();
     const catalog = {
       tables: tables.data.tables.filter(isLoadable),
       types: types.data.types,
       mayCreate,
-      region,
     };
     const table = choices.table ?? preview.data.earlierLoads[0]?.load?.table;
-    const proposed = proposedFile(preview.data, proposal.target, catalog);
+    const proposed = proposedFile(preview.data, proposal.data, catalog.tables);
     const mapping = mappingOf(file, proposed, { ...choices, table }, catalog);
     const need = mapping.existing || mayCreate ? missing(mapping) : ("table" as const);
     const isComplete = !need && !nameProblem(mapping, catalog) && proposal.isCurrent;
@@ -87,7 +85,7 @@ function useUploadForm({ id, file }: Upload) {
     choices,
     mayCreate,
     preview.data,
-    proposal.target,
+    proposal.data,
     proposal.isPending,
     proposal.isCurrent,
     tables.data,
@@ -113,7 +111,7 @@ function useUploadForm({ id, file }: Upload) {
     isChecked,
     error,
     request,
-    skipped: proposal.skipped,
+    skipped: proposal.data?.skipped[0],
   };
 }
 

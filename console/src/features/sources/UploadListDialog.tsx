@@ -13,7 +13,7 @@ import {
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { call, newId, refresh, useRpc } from "@/api";
-import { useIdentifierTypes, useLists, useTables } from "@/api/catalog";
+import { useIdentifierTypes, useLists } from "@/api/catalog";
 import { type Upload, UploadService } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { ListChange, type WriteListResponse } from "@/api/gen/tagma/segment/v1/list_service_pb";
 import { useFormat } from "@/i18n/format";
@@ -22,7 +22,7 @@ import { proposedFile, useProposedTarget } from "./defaults";
 import { FileDrop } from "./FileDrop";
 import { InvalidRows } from "./InvalidRows";
 import { ListOutcome } from "./ListOutcome";
-import { isName, isOneId, looksLikeData, nameFor } from "./mapping";
+import { isName, isOneId, nameFor } from "./mapping";
 import { fileOptions, type Reading, ReadingFields } from "./ReadingFields";
 import { discard } from "./sendFile";
 import { useT } from "./texts";
@@ -40,7 +40,7 @@ function useListPreview({ id }: Upload) {
   const [chosen, setReading] = useState<Reading>({});
   const options = fileOptions({ ...chosen, noHeader: false });
   const headed = useRpc(UploadService.method.previewUpload, { id, options });
-  const isBare = headed.data?.columns.some((column) => looksLikeData(column.header)) ?? false;
+  const isBare = headed.data?.headerLooksLikeData ?? false;
   const reading = { ...chosen, noHeader: chosen.noHeader ?? isBare };
   const preview = useRpc(UploadService.method.previewUpload, { id, options: fileOptions(reading) });
   return { reading, setReading, preview };
@@ -51,14 +51,11 @@ function ListForm({ upload, onDiscard, onWritten }: FormProps) {
   const { reading, setReading, preview } = useListPreview(upload);
   const [choices, setChoices] = useState<{ column?: string; type?: string; name?: string }>({});
   const [formId] = useState(newId);
-  const catalog = {
-    tables: useTables().data?.tables ?? [],
-    types: useIdentifierTypes().data?.types ?? [],
-  };
+  const declared = useIdentifierTypes().data?.types ?? [];
   const taken = useLists().data?.lists.map((list) => list.name) ?? [];
-  const types = [...catalog.types.map((type) => type.name), "oneid"];
+  const types = [...declared.map((type) => type.name), "oneid"];
   const proposal = useProposedTarget(upload.id, preview);
-  const file = preview.data && proposedFile(preview.data, proposal.target, catalog);
+  const file = preview.data && proposedFile(preview.data, proposal.data, []);
   const columns = (file?.columns ?? []).map((column) => {
     const guess = isOneId(column) ? "oneid" : column.identifier;
     return { ...column, guess: types.find((type) => type === guess) };
@@ -103,7 +100,7 @@ function ListForm({ upload, onDiscard, onWritten }: FormProps) {
         detected={preview.data}
         file={upload.file}
       />
-      <ErrorNotice error={preview.error ?? create.error} />
+      <ErrorNotice error={preview.error ?? proposal.error ?? create.error} />
       <InvalidRows of={preview.data} blocking />
       {preview.isPending && (
         <Skeleton height={136} role="status" aria-busy aria-label={t("step.reading")} />

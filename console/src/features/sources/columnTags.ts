@@ -1,8 +1,4 @@
 // The tags that the columns of a customer table are offered as, and their documents.
-import { isDate } from "./defaults";
-
-const isBirthday = (column: { name: string; type: string }) =>
-  isDate(column) && /生日|出生|birth|^dob$/.test(column.name);
 
 /** `value` is compared and charted. `name` and `code` are unique text, which is only shown. */
 export const TEXT_ROLES = ["value", "name", "code"] as const;
@@ -18,9 +14,8 @@ export interface SourceColumn {
   header: string;
   type: string;
   samples: readonly string[];
-  values: number;
-  distinct: number;
-  sensitive: boolean;
+  /** As `ProposedColumn.meaning`. */
+  meaning?: string;
 }
 
 export interface OfferedTag {
@@ -39,37 +34,13 @@ export interface OfferedTag {
   roles: readonly TextRole[];
 }
 
-const FIRST_NAME = /^(first|given)_?name$/;
-const LAST_NAME = /^((last|family)_?name|surname)$/;
-/** Headers of a customer's own name, the best first. */
-const NAMES = [
-  /^((客户|会员|顾客|用户|真实)?(姓名|名字)|(客户|会员|顾客)名称?|((full|customer|member|client|contact)_?)?name)$/,
-  FIRST_NAME,
-  /昵称|^nick_?name$/,
-];
-const CODE =
-  /(编号|编码|号码|证号|卡号|工号|单号|邮编)$|(^|_)(id|no|zip|zipcode|postcode|postal_code)$/;
-const FREE_TEXT =
-  /备注|说明|地址|住址|昵称|(last|family|first|given)_?name|surname|note|remark|comment|address/;
-/** What many customers share although it is a number, such as that of a store. */
-const SHARED_CODE = /门店|店铺|渠道|等级|顾问|导购|store|shop|branch|channel|tier|level/;
-const AGE = /^(年龄|age)$/;
-const CATEGORIES_MAX = 5_000;
-/** In a short file, any column has mostly different values. */
-const CATEGORIES_MIN = 50;
+/** The meanings of columns whose values are only shown, unless they are the customer's name. */
+const UNCHARTED = ["code", "first_name", "last_name"];
 
 const GENDERS: Record<string, Record<string, string>> = {
   female: { zh: "女", en: "Female" },
   male: { zh: "男", en: "Male" },
 };
-
-function guessRole({ name, type, values, distinct, sensitive }: SourceColumn): TextRole {
-  const isCode = CODE.test(name) && !SHARED_CODE.test(name);
-  if (type !== "text") return type === "int" && isCode ? "code" : "value";
-  const isUnique = distinct > Math.min(CATEGORIES_MAX, Math.max(CATEGORIES_MIN, values / 2));
-  const isPrivate = sensitive && distinct > values / 2;
-  return isCode || isUnique || isPrivate || FREE_TEXT.test(name) ? "code" : "value";
-}
 
 function rolesOf({ type }: SourceColumn): readonly TextRole[] {
   if (type === "text") return TEXT_ROLES;
@@ -81,21 +52,17 @@ export function offeredTags(
   choices: Record<string, TagChoice> = {},
   onByDefault = true,
 ): OfferedTag[] {
-  const texts = columns.filter(({ type }) => type === "text");
-  const named = NAMES.flatMap((header) => texts.filter(({ name }) => header.test(name)))[0];
-  const lastName =
-    named && FIRST_NAME.test(named.name)
-      ? texts.find(({ name }) => LAST_NAME.test(name))
-      : undefined;
-  const birthday = columns.some(({ name }) => AGE.test(name))
-    ? undefined
-    : columns.find(isBirthday);
+  const meant = (wanted: string) => columns.find(({ meaning }) => meaning === wanted);
+  const named = meant("name") ?? meant("first_name");
+  const lastName = meant("last_name");
+  const birthday = meant("birthday");
   function offer(column: SourceColumn, isAge: boolean): OfferedTag {
     const key = isAge ? `${column.name}.age` : column.name;
     const chosen = Object.hasOwn(choices, key) ? choices[key] : undefined;
     const roles = rolesOf(column);
-    const guessed = column === named && !lastName ? "name" : guessRole(column);
-    const role = roles.find((one) => one === chosen?.role) ?? guessed;
+    const usual = UNCHARTED.includes(column.meaning ?? "") ? "code" : "value";
+    const wanted = [chosen?.role, column === named && !lastName ? "name" : usual] as const;
+    const role = wanted.find((one) => one && roles.includes(one)) ?? "value";
     const title = column.header.replace(/^[a-z](?=[a-z]*$)/, (first) => first.toUpperCase());
     return { key, column, title, isAge, on: chosen?.on ?? onByDefault, role, roles };
   }
@@ -120,8 +87,8 @@ export interface TagContext {
   taken: readonly string[];
 }
 
-function genderLabels({ name, samples }: SourceColumn) {
-  if (!/性别|gender|^sex$/.test(name)) return undefined;
+function genderLabels({ meaning, samples }: SourceColumn) {
+  if (meaning !== "gender") return undefined;
   const values = [...new Set(samples)].sort().flatMap((value) => {
     const known = Object.keys(GENDERS).find((word) =>
       [word, word[0]].includes(value.toLowerCase()),

@@ -2,10 +2,11 @@
 import { create } from "@bufbuild/protobuf";
 import { keepPreviousData, type UseQueryResult, useQuery } from "@tanstack/react-query";
 import { call } from "@/api";
-import type { IdentifierType, Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import {
   IdentifierMappingSchema,
   type PreviewUploadResponse,
+  type ProposeImportResponse,
   UploadService,
   type UploadTarget,
   UploadTargetSchema,
@@ -16,9 +17,12 @@ export interface FileColumn {
   header: string;
   type: string;
   samples: string[];
-  /** The number of values in the first rows of the file, and of different ones among them. */
-  values: number;
-  distinct: number;
+  /** As `ProposedColumn.meaning`. */
+  meaning?: string;
+  /** The region of its values as phone numbers. */
+  phoneRegion?: string;
+  /** The key column that it is named after, by table. */
+  parentKeys?: Record<string, string>;
   /** The identifier type that it holds, which may not exist yet. */
   identifier?: string;
   /** Alone or with another column, it identifies the rows of the file. */
@@ -39,16 +43,8 @@ export interface ProposedFile {
   supportsNextFile: boolean;
 }
 
-interface Declared {
-  tables: readonly Table[];
-  types: readonly IdentifierType[];
-}
-
 /** The computed key of a table whose rows have none. */
 export const ROW_KEY = "_row_key";
-
-const PHONE_HEADER = /手机|电话|phone|mobile|^tel$/i;
-const EMAIL_HEADER = /邮箱|e-?_?mail/i;
 
 export const isDate = ({ type }: { type: string }) => type === "date" || type === "timestamp";
 
@@ -70,8 +66,7 @@ export function useProposedTarget(id: string, preview: UseQueryResult<PreviewUpl
     placeholderData: keepPreviousData,
   });
   return {
-    target: query.data?.tables[0]?.target,
-    skipped: query.data?.skipped[0],
+    data: query.data,
     error: query.error,
     isPending: query.isPending,
     isCurrent: !query.isPending && !query.isPlaceholderData,
@@ -89,34 +84,13 @@ function declaredLike(table: Table, { exclude }: UploadTarget): UploadTarget {
   return create(UploadTargetSchema, { table: name, ...settings });
 }
 
-/** The catalog can know a column, have another name for its type, or a hashed form of that. */
-function identifierOf(name: string, samples: string[], target: UploadTarget, catalog: Declared) {
-  const { tables, types } = catalog;
-  const normalizing = (rule: string) => types.find((type) => type.normalize === rule)?.name;
-  const proposed = target.identifiers.find(({ column }) => column === name)?.type;
-  // Every table can have an `id` of its own.
-  const used = name === "id" ? [] : tables.flatMap((table) => table.identifiers);
-  const known =
-    types.find((type) => type.name === name)?.name ??
-    used.find(({ column }) => column === name)?.type ??
-    types.find((type) => type.name === proposed)?.name;
-  // A marketplace's column of digests often has the header of the plain values.
-  const header = PHONE_HEADER.test(name) ? "phone" : EMAIL_HEADER.test(name) && "email";
-  const plain = known ?? (header ? normalizing(header) : undefined);
-  const form = types.find(({ hashOf, normalize }) => {
-    const digest = normalize === "md5" ? /^[\da-f]{32}$/i : /^[\da-f]{64}$/i;
-    const digests = samples.filter((value) => digest.test(value));
-    return hashOf === plain && digests.length * 2 > samples.length;
-  });
-  return form?.name ?? known ?? (proposed && (normalizing(proposed) ?? proposed));
-}
-
 export function proposedFile(
   preview: PreviewUploadResponse,
-  proposed: UploadTarget | undefined,
-  catalog: Declared,
+  proposal: ProposeImportResponse | undefined,
+  tables: readonly Table[],
 ): ProposedFile {
-  const find = (name?: string) => catalog.tables.find((table) => table.name === name);
+  const proposed = proposal?.tables[0]?.target;
+  const find = (name?: string) => tables.find((table) => table.name === name);
   const named = proposed?.create ? undefined : find(proposed?.table);
   const catalogue = preview.catalogueKey ? { kind: "reference", key: [preview.catalogueKey] } : {};
   const given = proposed ?? create(UploadTargetSchema, catalogue);
@@ -124,14 +98,16 @@ export function proposedFile(
   const columns = preview.columns.map((column, index): FileColumn => {
     const { name, header, type } = column;
     const samples = preview.rows.map((row) => row.values[index] ?? "").filter(Boolean);
+    const own = proposal?.columns.find((one) => one.name === name);
     return {
       name,
       header,
       type,
       samples,
-      values: Number(column.valueCount),
-      distinct: Number(column.distinctCount),
-      identifier: identifierOf(name, samples, target, catalog),
+      meaning: own?.meaning,
+      phoneRegion: own?.phoneRegion,
+      parentKeys: own?.parentKeys,
+      identifier: own?.identifierType || undefined,
       looksSensitive: column.looksSensitive || Object.hasOwn(target.sensitivity, name),
       isKey: preview.proposedKey.includes(name),
       isCatalogueKey: name === preview.catalogueKey,

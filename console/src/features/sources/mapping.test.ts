@@ -4,7 +4,8 @@ import { expect, test } from "vitest";
 import { IdentifierTypeSchema, TableSchema } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import {
   PreviewUploadResponseSchema,
-  UploadTargetSchema,
+  ProposeImportResponseSchema,
+  type UploadTargetSchema,
 } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { proposedFile } from "./defaults";
 import {
@@ -33,7 +34,21 @@ function proposed({ columns: specs, target, ...rest }: File, catalog: Catalog) {
   });
   const rows = [{ values: parts.map(([, , value = "7"]) => value) }];
   const preview = create(PreviewUploadResponseSchema, { ...rest, columns, rows });
-  return proposedFile(preview, target && create(UploadTargetSchema, target), catalog);
+  const phoneType = catalog.types[0]?.name ?? "phone";
+  const identifiers: Record<string, string> = {
+    手机号: phoneType,
+    tel: phoneType,
+    会员号: "member",
+  };
+  const proposal = create(ProposeImportResponseSchema, {
+    tables: target && [{ target }],
+    columns: columns.map(({ name }) => ({
+      name,
+      identifierType: Object.hasOwn(identifiers, name) ? identifiers[name] : "",
+      phoneRegion: "CN",
+    })),
+  });
+  return proposedFile(preview, proposal, catalog.tables);
 }
 
 const mapped = (file: File, choices: Choices = {}, catalog = empty) =>
@@ -102,15 +117,6 @@ test("a new table gets the proposed settings and the chosen types", () => {
   expect(requested(file, { sensitive: { 生日: false } }).sensitivity).toEqual({ 生日: "internal" });
 });
 
-test("a phone gets the user's country, or the type that the catalog has for phones", () => {
-  const american = { ...empty, region: "US" };
-  const foreign = { ...till, columns: ["手机号:text:(415) 555-0100"] };
-  expect(requested(foreign, {}, american).identifiers?.[0]?.normalize).toBe("phone:US");
-  expect(requested(till, {}, shop).identifiers).toEqual([
-    { type: "mobile", column: "手机号", normalize: "" },
-  ]);
-});
-
 test("an existing table is filled by display names and identifier types", () => {
   expect(requested(file, { table: "orders" }, shop)).toEqual({
     table: "orders",
@@ -156,6 +162,11 @@ test("a range of dates needs no key, and its scope and guests can be removed", (
   });
   const plain = requested(till, { rangeScope: [], guestsBy: "" });
   expect([plain.rangeScope, plain.guestsBy]).toEqual([[], undefined]);
+});
+
+test("a till without order numbers keeps its guests by their time", () => {
+  const target = { ...till.target, guestsBy: ["时间"] } as File["target"];
+  expect(requested({ ...till, target }).guestsBy).toEqual(["时间"]);
 });
 
 test("a table that no longer fits its proposal never deletes rows by default", () => {
@@ -207,16 +218,6 @@ test("a reserved header is renamed, and names are valid and free", () => {
   expect(nameFor("Orders (1).csv.gz", ["orders_1", "orders_1_2"])).toBe("orders_1_3");
   expect(nameFor(`${"客".repeat(60)}.csv`, [])).toBe("客".repeat(41));
   expect(nameFor("--.csv", [])).toBe("upload");
-});
-
-test("a column of digests is the hashed form of the type that its header names", () => {
-  const form = { name: "mobile_md5", normalize: "md5", hashOf: "mobile" };
-  const catalog = { ...shop, types: [...types, create(IdentifierTypeSchema, form)] };
-  const digest = "5DEF6BD8960D1A9D65BE27780F67FC8C";
-  const typeOf = (name: string, value: string) =>
-    proposed({ columns: [`${name}:text:${value}`] }, catalog).columns[0]?.identifier;
-  expect([typeOf("手机号", digest), typeOf("tel", digest)]).toEqual(["mobile_md5", "mobile_md5"]);
-  expect([typeOf("tel", "13700000001"), typeOf("checksum", digest)]).toEqual(["mobile", undefined]);
 });
 
 test("a product catalogue becomes a reference table, unless the user disagrees", () => {

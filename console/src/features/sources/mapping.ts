@@ -44,8 +44,6 @@ export interface Catalog {
   tables: readonly Table[];
   types: readonly IdentifierType[];
   mayCreate: boolean;
-  /** The user's country, for phone numbers without a country code that are not Chinese. */
-  region?: string;
 }
 
 export interface MappedColumn extends FileColumn {
@@ -76,11 +74,7 @@ export interface Mapping {
 export const DELETED = "_deleted";
 export const CLEAR = "_clear";
 
-const CHINESE_MOBILE = /^(\+?86)?1[3-9]\d{9}$/;
-const EVENT_COLUMN = /^(event|event_name|事件|事件名称|行为)$/;
 const NAME_BYTES_MAX = 128;
-
-const isChineseMobile = (value: string) => CHINESE_MOBILE.test(value.replace(/[\s-]/g, ""));
 
 function own<V>(record: Record<string, V> | undefined, key: string): V | undefined {
   return record && Object.hasOwn(record, key) ? record[key] : undefined;
@@ -114,9 +108,6 @@ export function nameFor(file: string, taken: readonly string[]): string {
   while (base && !isName(`${base}_999`)) base = [...base].slice(0, -1).join("");
   return freeName(base, taken);
 }
-
-/** Whether a supposed header is an email address or has a long number, as identifiers do. */
-export const looksLikeData = (header: string) => /\S@\S|\d{5}/.test(header.replace(/[\s-]/g, ""));
 
 /** The reserved header `oneid` is previewed as `one_id`. */
 export const isOneId = ({ name, header }: FileColumn) =>
@@ -171,12 +162,12 @@ function usesInNew({ columns, target }: ProposedFile, kind: Kind, parent: Mappin
   // An order has several lines, so its number alone is never their key.
   const lineKey = detected.some((name) => !parent?.on.includes(name)) ? detected : [];
   const key = parent ? lineKey : target.key;
-  const uses = columns.map(({ name, identifier }): Use => {
+  const uses = columns.map(({ name, identifier, meaning }): Use => {
     if (target.exclude.includes(name)) return "skip";
     if (identifier && kind !== "reference") return `id:${identifier}`;
     if (key.includes(name)) return "key";
     if (name === (target.time || onlyDate)) return "time";
-    return EVENT_COLUMN.test(name) ? "event" : "data";
+    return meaning === "event" ? "event" : "data";
   });
   return firstOnly(uses, "data");
 }
@@ -185,12 +176,11 @@ function usesInNew({ columns, target }: ProposedFile, kind: Kind, parent: Mappin
 export const canBeParent = ({ kind, keyScope, parent }: Table) =>
   kind === "keyed" && keyScope === "table" && !parent;
 
-/** The column for each key column of a parent: the chosen one, or else that of the same name. */
+/** The column for each key column of a parent: the chosen one, or else the proposed one. */
 function linkTo({ name: table, key }: Table, columns: FileColumn[], chosen?: Choices["on"]) {
   const find = (name?: string) => columns.find((column) => column.name === name)?.name;
-  // A child's own `id` is not its parent's.
-  const usual = (name: string) => (name === "id" ? `${table.replace(/s$/, "")}_id` : name);
-  return key.map((name) => find(own(chosen, name)) ?? find(usual(name)));
+  const proposed = (name: string) => columns.find((one) => own(one.parentKeys, table) === name);
+  return key.map((name) => find(own(chosen, name)) ?? proposed(name)?.name);
 }
 
 /** The chosen parent. Without a choice, a file that names no customer but has a table's key is its child. */
@@ -304,10 +294,10 @@ function nextFileOf(rows: Rows, { target, supportsNextFile }: ProposedFile, choi
 export const scopeColumns = ({ columns }: Rows) =>
   columns.filter(({ use, type }) => (use === "data" || use === "key") && /^(text|int)/.test(type));
 
-/** The columns that can hold the order number of a guest's row; none if guests cannot be declared. */
+/** The columns that the rows of a guest's order can share; none if guests cannot be declared. */
 export function guestColumns({ existing, kind, parent, columns }: Rows) {
   if (existing || parent || !isActivity(kind)) return [];
-  return columns.filter(({ use, type }) => use === "key" || (use === "data" && type !== "float"));
+  return columns.filter(({ use, type }) => use === "key" || (hasType(use) && type !== "float"));
 }
 
 export const canReplace = ({ existing, kind }: Pick<Mapping, "existing" | "kind">) =>
@@ -358,7 +348,7 @@ export function tagColumns(
     }
     const stored = untagged.find(({ name }) => column.use === `to:${name}`);
     if (!stored) return [];
-    return [{ ...column, name: stored.name, type: stored.type, sensitive: isSensitive(stored) }];
+    return [{ ...column, name: stored.name, type: stored.type }];
   });
 }
 
@@ -400,13 +390,12 @@ export function missing({ existing, kind, columns, parent, nextFile }: Mapping):
 export const nameInTable = ({ name, use }: MappedColumn) =>
   use.startsWith("to:") ? use.slice(3) : name;
 
-function identifiersOf(columns: MappedColumn[], { types, region: home }: Catalog) {
+function identifiersOf(columns: MappedColumn[], { types }: Catalog) {
   const ids = columns.filter((column) => column.use.startsWith("id:"));
-  const mapped = ids.map(({ name, use, samples }) => {
+  const mapped = ids.map(({ name, use, phoneRegion }) => {
     const type = use.slice(3);
     const known = types.find((known) => known.name === type);
-    const country = samples.some(isChineseMobile) ? "CN" : home;
-    const region = type === "phone" && country ? `:${country}` : "";
+    const region = type === "phone" && phoneRegion ? `:${phoneRegion}` : "";
     const isContact = type === "phone" || type === "email";
     // New types: a customer number is stronger than a contact, which people can share.
     const rank =

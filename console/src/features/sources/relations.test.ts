@@ -8,7 +8,8 @@ import { type Catalog, type Choices, isLoadable, mappingOf, missing, targetOf } 
 
 function column(name: string, type: string, isKey = false): FileColumn {
   const identifier = name === "customer_id" ? "customer" : undefined;
-  return { name, header: name, type, samples: [], values: 0, distinct: 0, isKey, identifier };
+  const parentKeys = name === "order_id" ? { orders: "id" } : undefined;
+  return { name, header: name, type, samples: [], isKey, identifier, parentKeys };
 }
 
 const orders = create(TableSchema, {

@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 use tagma_channels::{SecretValues, StoredSecrets};
 use tagma_core::{
     catalog::NEXT_FILE_LEVEL,
-    schema::{Name, TableSchema},
+    schema::{IdentifierType, Name, TableSchema},
 };
 
 use super::{JobFactory, OperatorLimits, StoredConnector, secrets};
@@ -39,7 +39,7 @@ impl DatabaseAccess {
 /// The definitions that an import reuses, as far as the caller may see them.
 pub(crate) struct ImportScope {
     pub(crate) tables: Vec<TableSchema>,
-    pub(crate) identifier_types: Vec<Name>,
+    pub(crate) identifier_types: Vec<IdentifierType>,
     /// The tables that have a connector.
     pub(crate) connected: Vec<Name>,
     /// The tables that a business event reads.
@@ -59,8 +59,8 @@ impl ImportScope {
         let events = catalog.business_events.values();
         let events = events.filter_map(|one| one.current());
         // A type that was deleted with its table keeps its entry, but must be declared again.
-        let types = catalog.identifiers.keys();
-        let types = types.filter(|name| !catalog.deleted_identifiers.contains(*name));
+        let types = catalog.identifiers.values();
+        let types = types.filter(|one| !catalog.deleted_identifiers.contains(&one.name));
         Ok(Self {
             tables: tables.cloned().collect(),
             identifier_types: types.cloned().collect(),

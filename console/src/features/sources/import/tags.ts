@@ -14,8 +14,9 @@ export function importTags(
   const names = [...taken];
   for (const { target, samples } of model.tables) {
     const source = sources[samples[0] ?? -1];
+    const proposed = model.columns.filter(({ sample }) => sample === samples[0]);
     if (!source?.upload || !target?.create || target.kind !== "attributes") continue;
-    const { table, exclude, rename, types, sensitivity, identifiers } = target;
+    const { table, exclude, rename, types, identifiers } = target;
     const untagged = [CLEAR, DELETED, ...identifiers.map(({ column }) => column)];
     const columns = source.sample.columns
       .filter(({ name, type }) => type && !exclude.includes(name))
@@ -26,9 +27,7 @@ export function importTags(
           header: column.header,
           type: types[name] ?? column.type,
           samples: column.values,
-          values: Number(column.valueCount),
-          distinct: Number(column.distinctCount),
-          sensitive: name in sensitivity,
+          meaning: proposed.find((one) => one.name === column.name)?.meaning,
         };
       })
       .filter(({ name }) => !untagged.includes(name));

@@ -2,6 +2,7 @@
 //!
 //! Names nominate and values decide. Nothing here reads a source or saves a definition.
 
+mod columns;
 mod documents;
 mod existing;
 mod links;
@@ -15,6 +16,7 @@ mod roles;
 mod sample;
 mod source;
 
+pub use self::columns::{ProposedColumn, looks_like_data, propose_columns};
 pub use self::documents::{connector_document, table_documents};
 pub use self::model::{
     ColumnLink, ImportModel, PlannedIdentifier, PlannedTable, SkippedSource, TableLink,

@@ -14,7 +14,7 @@ use super::{
 const MEMBER: &str = "member";
 const CUSTOMER: &str = "customer";
 const PLATFORM_IDS: [&str; 3] = ["unionid", "openid", "external_userid"];
-const PHONE: &str = "手机 电话 联系方式 *phone *mobile tel cell";
+pub(super) const PHONE: &str = "手机 电话 联系方式 *phone *mobile tel cell";
 /// Columns about another person than the customer, or about a business.
 const OTHER_PARTY: &str = "*receiver *recipient shipping ship *billing bill *fax *referr \
     *invit parent emergency store shop company by 收货 收件 传真 推荐 邀请 介绍 紧急 门店 添加人";
@@ -27,7 +27,7 @@ const PROFILE: &str = "姓名 昵称 性别 生日 出生 年龄 等级 级别 �
     first_name last_name full_name customer_name member_name nickname gender sex *birth dob age \
     tier level point *regist *signup joined";
 
-fn is_chinese_mobile(value: &str) -> bool {
+pub(super) fn is_chinese_mobile(value: &str) -> bool {
     let number = value.replace([' ', '-'], "");
     let number = number.trim_start_matches('+');
     let digits = number.strip_prefix("86").unwrap_or(number).as_bytes();

@@ -1,5 +1,6 @@
 //! Models for made-up rows in the layouts of well-known sample shops.
 
+mod columns;
 mod single_files;
 
 use std::collections::{BTreeMap, BTreeSet};
