@@ -1,10 +1,18 @@
 //! Later exports give a table the state of their source: ranges of dates and complete lists.
 
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    fs::File,
+    time::{Duration, SystemTime},
+};
 
 use anyhow::{Context, Result};
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use serde_json::Value;
+use tagma_proto::{
+    channel::connect,
+    pb::ingest::v1::{self as pb, ingest_service_client::IngestServiceClient, value::Kind},
+};
 use tagma_tests::{
     findings::{Named, command, test_seed},
     harness::Server,
@@ -32,7 +40,23 @@ key_scope: table
 identifiers: {member: member}
 columns: {card: text, sessions: int}
 next_file: complete
+---
+table: orders
+kind: keyed
+key: [id]
+key_scope: table
+time: sold_on
+identifiers: {member: member}
+columns: {id: int, sold_on: date}
+next_file: range
+---
+table: items
+key: [_row_key]
+parent: {table: orders, on: {order_id: id}}
+columns: {_row_key: text, order_id: int, amount: int}
+next_file: changes
 ";
+const ORDERS_HEADER: &str = "member,sold_on,id\n";
 const HEADER: &str = "member,sold_on,store,receipt,amount\n";
 const STORES: [&str; 2] = ["north", "south"];
 
@@ -76,6 +100,49 @@ impl Shop {
         let id = listed["loads"][0]["id"].to_string().replace('"', "");
         self.0.client().ask(&["load", "undo", &id])?;
         Ok(())
+    }
+
+    /// Leaves the load of these `orders` as if it was killed between its rows and its deletions.
+    fn interrupt(&self, csv: &str) -> Result<()> {
+        // An undone load reveals the digests by which the command recognizes the file.
+        self.load("orders", csv, &["--append"])?;
+        self.undo_last_load()?;
+        let row = |line: &str| {
+            let cells = ORDERS_HEADER.trim().split(',').zip(line.split(','));
+            let values = cells.map(|(name, text)| {
+                let number = text.parse::<i64>().map(Kind::IntValue);
+                let kind = number.unwrap_or_else(|_| Kind::TextValue(text.to_owned()));
+                (name.to_owned(), pb::Value { kind: Some(kind) })
+            });
+            pb::Row {
+                values: values.collect(),
+            }
+        };
+        tokio::runtime::Runtime::new()?.block_on(async {
+            let mut ingest = IngestServiceClient::new(connect(self.0.client().endpoint())?);
+            let listed = ingest.list_loads(pb::ListLoadsRequest::default()).await?;
+            let undone = listed.into_inner().loads.remove(0);
+            let open = pb::OpenLoadRequest {
+                table: undone.table,
+                mapping: undone.mapping,
+                content: undone.content,
+                file: undone.file,
+                file_bytes: undone.file_bytes,
+            };
+            let opened = ingest.open_load(open).await?.into_inner();
+            let load = opened.load.context("no load")?;
+            let write = pb::WriteRequest {
+                producer: load.producer,
+                epoch: load.epoch,
+                sequence: 1,
+                table: "orders".to_owned(),
+                first_row: 1,
+                rows: csv.lines().skip(1).map(row).collect(),
+                ..pb::WriteRequest::default()
+            };
+            ingest.write(write).await?;
+            Ok(())
+        })
     }
 
     /// The values of an integer expression, in order.
@@ -275,5 +342,96 @@ fn a_till_without_line_numbers_is_created_without_a_key() -> Result<()> {
     let second = "m1,2026-03-02 09:00:00,7\nm2,2026-03-03 09:00:00,9\nm2,2026-03-03 09:00:00,9\n";
     shop.load("sales", &format!("{header}{second}"), &[])?;
     assert_eq!(shop.numbers("amount", "sales")?, [5, 7, 9, 9]);
+    Ok(())
+}
+
+/// An export of orders of one day.
+fn orders(ids: impl IntoIterator<Item = u32>) -> String {
+    let mut csv = ORDERS_HEADER.to_owned();
+    csv.extend(ids.into_iter().map(|id| format!("m1,2026-03-01,{id}\n")));
+    csv
+}
+
+#[test]
+fn the_lines_of_a_repeated_order_replace_its_stored_lines() -> Result<()> {
+    let shop = Shop::start()?;
+    let load = |lines: &str, flags: &[&str]| {
+        shop.load("items", &format!("order_id,amount\n{lines}"), flags)
+    };
+    let lines = || shop.numbers("order_id * 100 + amount", "items");
+    shop.load("orders", &orders(1..=3), &[])?;
+    load("1,10\n2,20\n2,20\n2,21\n", &[])?;
+    assert_eq!(load("2,20\n2,22\n3,30\n", &[])?["rows"], 3);
+    assert_eq!(lines()?, [110, 220, 222, 330]);
+    shop.undo_last_load()?;
+    assert_eq!(lines()?, [110, 220, 220, 221]);
+    // Without a line in common, the file may as well continue the order.
+    assert!(load("2,23\n", &["--yes"]).is_err());
+    load("2,23\n", &["--append"])?;
+    assert_eq!(lines()?, [110, 220, 220, 221, 223]);
+    load("2,24\n", &["--allow-deletions"])?;
+    assert_eq!(lines()?, [110, 224]);
+    Ok(())
+}
+
+#[test]
+fn a_list_that_was_modified_earlier_is_held() -> Result<()> {
+    let shop = Shop::start()?;
+    let load = |left: u32, days_ago: u64, flag: &str| -> Result<Value> {
+        let path = shop.write("cards.csv", &format!("member,card,sessions\nm1,a,{left}\n"))?;
+        let modified = SystemTime::now() - Duration::from_secs(days_ago * 86_400);
+        let file = File::options().write(true).open(&path)?;
+        file.set_modified(modified)?;
+        shop.0.client().ask(&["load", &path, "--table=cards", flag])
+    };
+    load(6, 14, "--yes")?;
+    load(3, 7, "--yes")?;
+    assert!(load(5, 10, "--yes").is_err());
+    assert_eq!(shop.numbers("sessions", "cards")?, [3]);
+    load(5, 10, "--allow-deletions")?;
+    assert_eq!(shop.numbers("sessions", "cards")?, [5]);
+    Ok(())
+}
+
+#[test]
+fn a_confirmed_range_counts_no_rejected_row_and_is_no_problem() -> Result<()> {
+    let shop = Shop::start()?;
+    let client = shop.0.client();
+    shop.load("orders", &orders(1..=40), &[])?;
+    let file = shop.write("few.csv", &(orders([1, 41]) + ",2026-03-01,42\n"))?;
+    let done = client.ask(&["load", &file, "--table=orders", "--allow-deletions"])?;
+    assert_eq!(done["loads"][0]["rejected"], 1);
+    assert_eq!(done["range"]["added"], 1);
+    assert_eq!(done["range"]["deleted"], 39);
+    let shown = client.ask(&["table", "show", "orders"])?;
+    assert!(shown["problems"][0].is_null(), "{shown}");
+    Ok(())
+}
+
+#[test]
+fn an_interrupted_range_resumes_with_its_deletions() -> Result<()> {
+    let shop = Shop::start()?;
+    let ids = || shop.numbers("id", "orders");
+    shop.load("orders", &orders(1..=3), &[])?;
+    // Beside its own rows, the file would shorten its last day, and be held.
+    let second = orders([1, 2, 4]);
+    shop.interrupt(&second)?;
+    assert_eq!(shop.load("orders", &second, &[])?["rows"], 3);
+    assert_eq!(ids()?, [1, 2, 4]);
+    shop.undo_last_load()?;
+    assert_eq!(ids()?, [1, 2, 3]);
+
+    // After another export, resuming would delete order 6 and not restore order 5.
+    let third = orders([1, 2, 5]);
+    shop.interrupt(&third)?;
+    shop.load("orders", &orders([1, 2, 6]), &["--allow-deletions"])?;
+    let failure = shop
+        .load("orders", &third, &["--allow-deletions"])
+        .unwrap_err();
+    assert!(
+        format!("{failure:#}").contains("tagma load undo"),
+        "{failure:#}"
+    );
+    assert_eq!(ids()?, [1, 2, 6]);
     Ok(())
 }

@@ -113,14 +113,19 @@ fn a_respelled_value_ends_with_its_cause() -> Result<()> {
 }
 
 #[test]
-fn lost_rows_are_reported_until_they_return() -> Result<()> {
+fn lost_rows_are_reported_until_they_return_unless_they_were_confirmed() -> Result<()> {
     let server = Server::start_with(&["--shards=2"])?;
-    let list = |rows, flags: &[&str]| load_one_per_customer(&server, rows, "state", "live", flags);
-    list(0..90, &["--time=at", "--create", "--kind=attributes"])?;
-    let replace = ["--replace", "--allow-deletions"];
-    list(1..6, &replace)?;
+    let list = |rows: Range<u32>, flags: &[&str]| {
+        let mut text = "customer,state\n".to_owned();
+        text.extend(rows.clone().map(|number| format!("k{number},live\n")));
+        load_text(&server, rows.start, &text, flags)
+    };
+    list(0..90, &["--create", "--kind=attributes"])?;
+    list(5..90, &["--delete"])?;
     assert!(count_mentions(&server, "its rows fell from 90 to 5")?);
-    list(2..92, &replace)?;
+    list(2..92, &[])?;
+    assert_eq!(kinds(&server)?, json!([]));
+    list(1..6, &["--replace", "--allow-deletions"])?;
     assert_eq!(kinds(&server)?, json!([]));
     Ok(())
 }

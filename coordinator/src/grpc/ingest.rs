@@ -121,6 +121,13 @@ impl Ingest {
             .close_load(producer, sent, profile, merges)
             .await
             .map_err(status)?;
+        let note = service::LoadNote {
+            modified_us: request.modified_unix_us,
+            confirms_deletions: request.confirms_deletions,
+        };
+        let loads = [producer];
+        let noting = service.note_loads(&closed.table, &loads, note);
+        noting.await.map_err(status)?;
         let kept = reports.of_load(&closed.table, producer).await;
         let waiting = service.visible(closed.waiting.clone()).await;
         Ok(CloseLoadResponse {
@@ -346,8 +353,13 @@ impl IngestService for Ingest {
             limit: (request.page_size > 0).then_some(request.page_size as usize),
         };
         let page = self.service.list_loads(&filter).map_err(status)?;
+        let mut loads = Vec::from_iter(page.loads.into_iter().map(load));
+        for one in &mut loads {
+            let note = page.notes.get(&one.producer);
+            one.modified_unix_us = note.and_then(|note| note.modified_us);
+        }
         Ok(Response::new(ListLoadsResponse {
-            loads: page.loads.into_iter().map(load).collect(),
+            loads,
             next_before: page.next_before.map_or(0, |id| id.0),
             last_write_unix_us: page.last_write_us,
         }))
@@ -392,6 +404,7 @@ fn load(load: service::Load) -> Load {
         content: load.content,
         mapping: load.mapping,
         guests: load.guests,
+        modified_unix_us: None,
     }
 }
 

@@ -129,7 +129,12 @@ impl UploadService for UploadCalls {
         }
         self.context.room.check().map_err(status)?;
         let uploads = &self.context.uploads;
-        let created = uploads.create(caller.actor(), &request.file, request.size_bytes);
+        let created = uploads.create(
+            caller.actor(),
+            &request.file,
+            request.size_bytes,
+            request.modified_unix_ms,
+        );
         let upload = created.map_err(failure_status)?.state();
         caller.note("upload", &upload.id);
         Ok(Response::new(CreateUploadResponse {

@@ -63,7 +63,7 @@ pub(crate) use self::identity::{search::LookupOutcome, shared_values::SplitProgr
 pub(crate) use self::ingest::dead_letters::{DeadLetter, DeadLetterFilter, DeadLetterService};
 pub(crate) use self::ingest::load_effect::{EffectSubject, LoadFigure};
 pub(crate) use self::ingest::quality::{EvaluatedLoad, QualityService};
-pub(crate) use self::ingest::range_keys::{DateRange, RangePosition};
+pub(crate) use self::ingest::range_keys::{DateRange, KeySelection, RangePosition};
 pub(crate) use self::ingest::table_check::{check_written_tables, list_problems, settle_problems};
 pub(crate) use self::ingest::{erased_children::erase_children, loads::*, undo::UndoProgress};
 pub(crate) use self::read::active_queries::{ActiveQueries, QueryId};

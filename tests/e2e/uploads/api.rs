@@ -98,8 +98,11 @@ impl Files {
     }
 
     pub(crate) async fn create(&self, file: &str, size: usize) -> Result<String> {
-        let (file, size_bytes) = (file.to_owned(), size as u64);
-        let request = self.request(ingest::CreateUploadRequest { file, size_bytes })?;
+        let request = self.request(ingest::CreateUploadRequest {
+            file: file.to_owned(),
+            size_bytes: size as u64,
+            modified_unix_ms: 0,
+        })?;
         let response = self.uploads().create_upload(request).await?.into_inner();
         Ok(response.upload.context("no upload")?.id)
     }

@@ -56,7 +56,7 @@ export function LoadEffect({ of: { effect, range }, title, isPlanned, isStale }:
     },
   ];
   const days = range?.ranges.flatMap(({ firstDay, lastDay }) => [firstDay, lastDay]).sort();
-  const replaced = range?.total
+  const dates = range?.total
     ? t("effect.range", {
         first: days?.[0],
         last: days?.at(-1),
@@ -65,6 +65,8 @@ export function LoadEffect({ of: { effect, range }, title, isPlanned, isStale }:
         added: f.number(range.added),
       })
     : undefined;
+  const isChild = range?.parent && range.total && !range.held;
+  const replaced = isChild ? messageText(range.message, range.detail) : days?.[0] && dates;
   const label = title ?? t(isPlanned ? "effect.planned" : "effect.done");
   return (
     <Stack aria-busy={isStale}>

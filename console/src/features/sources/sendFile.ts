@@ -24,7 +24,11 @@ export async function sendFile(
   signal: AbortSignal,
   onProgress: (bytes: number) => void,
 ): Promise<Upload> {
-  const announced = { file: file.name, sizeBytes: BigInt(file.size) };
+  const announced = {
+    file: file.name,
+    sizeBytes: BigInt(file.size),
+    modifiedUnixMs: BigInt(Math.max(0, Math.trunc(file.lastModified))),
+  };
   const create = () => call(UploadService.method.createUpload, announced, { signal });
   const created = await retried(create, signal);
   let { upload } = created;

@@ -1,10 +1,14 @@
 // Chinese texts for the message IDs of a table's next file and of its problems.
 export default {
   range_replaced:
-    "替换 {first} 至 {last} 的 {total:number} 行：新增 {added:number} 行，删除 {deleted:number} 行",
+    "替换{rows}（共 {total:number} 行）：新增 {added:number} 行，删除 {deleted:number} 行",
+  range_of_dates: "日期在 {first} 至 {last} 之间的行",
+  range_of_parents: "文件所涉及的“{parent}”记录的明细",
+  range_load_overtaken:
+    "“{file}”未导入：它此前的导入（编号 {load}）已中断，之后数据表又有变化。请先撤销那次导入，再重新导入",
   range_without_dates: "所有行都没有日期，因此不会替换已有数据",
   range_held:
-    "“{file}”未导入：{reason}。如果导入，会新增 {added:number} 行，并删除 {first} 至 {last} 的 {total:number} 行中的 {deleted:number} 行",
+    "“{file}”未导入：{reason}。如果导入，会替换{rows}（共 {total:number} 行）：新增 {added:number} 行，删除 {deleted:number} 行",
   range_older_export: "表中已有更晚的数据，这个文件可能是较早导出的",
   range_partial_day: "文件从某一天的中途开始，而表中有当天更早的数据",
   range_stray_dates: "文件中连续超过 7 天没有数据，而表中这段时间有数据，文件里可能有日期写错了",
@@ -14,7 +18,7 @@ export default {
   next_file_deletions_denied:
     "替换数据表“{table}”中的行需要“接入数据”权限，请联系管理员，或选择“只追加，不删除”",
   range_with_row_scope:
-    "设有数据范围的账号不能按日期替换数据表“{table}”中的行，请联系管理员，或选择“只追加，不删除”",
+    "设有数据范围的账号不能替换数据表“{table}”中的行，请联系管理员，或选择“只追加，不删除”",
   list_older_export:
     "“{file}”未导入：文件名中的日期是 {date}，而表中已有 {stored_date} 的“{stored}”，这个文件可能是较早导出的",
   list_older_dates: "“{file}”未导入：{evidence}，这个文件可能是较早导出的",
@@ -25,6 +29,8 @@ export default {
     "版本字段“{version}”是文本，因此 9 大于 10，而“{file}”中的数字位数不同。请在前面补零，或导入版本字段为整数的数据表",
   keys_under_several_people:
     "“{table}”中有[约 {count:number} 个]编号出现在多位客户名下，每位客户的行都会计入。如果一个编号只对应一行（如订单号），请在数据表页面选择“更改每行的含义”{keys:omit}",
+  list_modified_earlier:
+    "“{file}”未导入：它的修改时间是 {time}，而表中已有 {stored_time} 的“{stored}”，这个文件可能是较早导出的",
   columns_disappeared:
     "数据源中已没有“{columns:names}”，因此暂停导入，数据表“{table}”保留原有的值。请在查询或上传时把对应的列映射回原名；如果连接器不再需要这些列，请将其排除{remedy:omit}",
   columns_renamed:

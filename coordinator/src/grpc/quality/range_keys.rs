@@ -7,7 +7,7 @@ use tonic::Status;
 use crate::{
     error::Error,
     grpc::convert::{invalid, status},
-    service::{DateRange, QualityService, RangePosition},
+    service::{DateRange, KeySelection, QualityService, RangePosition},
 };
 
 pub(super) async fn list_range_keys(
@@ -15,13 +15,16 @@ pub(super) async fn list_range_keys(
     request: ListRangeKeysRequest,
 ) -> Result<ListRangeKeysResponse, Status> {
     let table = Name::new(&request.table).map_err(|error| invalid(error.to_string()))?;
-    let given = request
-        .range
-        .ok_or_else(|| invalid("`range` is required"))?;
-    let range = DateRange {
-        first_day: parse_date(&given.first_day).map_err(|error| invalid(error.to_string()))?,
-        last_day: parse_date(&given.last_day).map_err(|error| invalid(error.to_string()))?,
-        scope: given.scope,
+    let day = |text: &str| parse_date(text).map_err(|error| invalid(error.to_string()));
+    let parents = Vec::from_iter(request.parents.into_iter().map(|one| one.values));
+    let selection = match request.range {
+        Some(given) if parents.is_empty() => KeySelection::Dates(DateRange {
+            first_day: day(&given.first_day)?,
+            last_day: day(&given.last_day)?,
+            scope: given.scope,
+        }),
+        None if !parents.is_empty() => KeySelection::Parents(parents),
+        _ => return Err(invalid("exactly one of `range` and `parents` is required")),
     };
     let position = parse_token(&request.page_token);
     if position.is_none() && !request.page_token.is_empty() {
@@ -29,7 +32,7 @@ pub(super) async fn list_range_keys(
             "`page_token` must be the `next_page_token` of the previous page",
         ));
     }
-    let page = service.range_keys(&table, &range, position).await;
+    let page = service.range_keys(&table, &selection, position).await;
     let page = page.map_err(status)?;
     let mut response = ListRangeKeysResponse {
         next_page_token: page.next.map(token).unwrap_or_default(),

@@ -1,6 +1,10 @@
 //! Rows in: loads, producers, writes.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use futures::{Stream, StreamExt};
 use tagma_core::{
@@ -14,7 +18,8 @@ use tagma_core::{
     schema::Name,
 };
 
-use super::quality::admitted;
+pub(crate) use super::load_notes::LoadNote;
+use super::{load_notes::load_notes, quality::admitted};
 use crate::{
     backlog::until_stored,
     error::{Error, Result},
@@ -94,6 +99,8 @@ pub(crate) struct LoadPage {
     pub(crate) next_before: Option<ProducerId>,
     /// When the filter's table last received rows, UTC microseconds.
     pub(crate) last_write_us: Option<i64>,
+    /// The notes of that table's loads, by producer number.
+    pub(crate) notes: BTreeMap<u64, LoadNote>,
 }
 
 /// What closing a load does about the merges that its rows decided.
@@ -488,6 +495,9 @@ impl IngestService {
                 .filter(|_| has_more)
                 .map(|load| load.state.producer),
             last_write_us: table.and_then(|table| catalog.last_writes.get(table).copied()),
+            notes: table
+                .map(|table| load_notes(&catalog, table))
+                .unwrap_or_default(),
             loads,
         })
     }

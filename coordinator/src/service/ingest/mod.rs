@@ -5,6 +5,7 @@ pub(super) mod dead_letters;
 pub(super) mod erased_children;
 pub(super) mod erasure;
 pub(super) mod load_effect;
+pub(super) mod load_notes;
 pub(super) mod loads;
 pub(super) mod quality;
 pub(super) mod range_keys;

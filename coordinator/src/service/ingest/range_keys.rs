@@ -1,4 +1,4 @@
-//! The keys that a table with `next_file: range` has for some dates, in pages.
+//! The keys that a range table has for some dates, or a child table for some parents, in pages.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use arrow::{
 };
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, message,
-    schema::{Column, ColumnType, Name, NextFile, TableSchema},
+    schema::{Column, ColumnType, Name, NextFile, ROW_KEY_COLUMN, TableSchema},
     sql_text::string_literal,
     time::{TimeError, Zone, local_date, local_midnight, print_date, print_timestamp, zone},
 };
@@ -25,6 +25,14 @@ use crate::{
 };
 
 const PAGE_ROWS: usize = 50_000;
+const PARENTS_MAX: usize = 2_000;
+
+/// The rows whose keys are listed.
+pub(crate) enum KeySelection {
+    Dates(DateRange),
+    /// For each `on` column of a child table, the values that it may have.
+    Parents(Vec<Vec<String>>),
+}
 
 /// The rows that a file replaces in one scope.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,9 +54,9 @@ pub(crate) struct RangePosition {
     pub(crate) offset: usize,
 }
 
-/// A page of the rows in a [`DateRange`].
+/// A page of the rows in a [`KeySelection`].
 pub(crate) struct RangeKeys {
-    /// The key columns, and the time as `_time`.
+    /// The key columns, and the time as `_time` or the `on` columns.
     pub(crate) rows: RecordBatch,
     /// `None` for the last page.
     pub(crate) next: Option<RangePosition>,
@@ -65,7 +73,7 @@ impl QualityService {
     pub(crate) async fn range_keys(
         &self,
         table: &Name,
-        range: &DateRange,
+        selection: &KeySelection,
         position: Option<RangePosition>,
     ) -> Result<RangeKeys> {
         let context = &self.context;
@@ -73,8 +81,8 @@ impl QualityService {
         if context.caller.row_scope().is_some() {
             let message = message!(
                 "range_with_row_scope",
-                "a caller with a row scope cannot replace a range of dates in table `{table}`: ask \
-                 an admin, or only add the rows",
+                "a caller with a row scope cannot replace rows of table `{table}`: ask an admin, \
+                 or only add the rows",
                 table
             );
             return Err(Error::new(ErrorKind::PermissionDenied, message));
@@ -90,14 +98,17 @@ impl QualityService {
         let own_zone = table.timezone.as_deref().unwrap_or(&point.cluster_zone);
         let own_zone = zone(own_zone).map_err(invalid_time)?;
         let today = local_date(point.as_of.0, own_zone).map_err(invalid_time)?;
-        let query = RangeQuery::new(&table, range, own_zone, today)?;
+        let query = match selection {
+            KeySelection::Dates(range) => RangeQuery::new(&table, range, own_zone, today)?,
+            KeySelection::Parents(values) => RangeQuery::of_parents(&table, values)?,
+        };
         let offset = position.map_or(0, |at| at.offset);
         let batches = batches_with_guests(context, &point, &query.page(offset)).await?;
         let rows = query.stored_types(&batches);
         let rows = rows.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
         let mut has_later_rows = false;
-        if position.is_none() {
-            let later = batches_with_guests(context, &point, &query.later).await?;
+        if let Some(sql) = query.later.as_ref().filter(|_| position.is_none()) {
+            let later = batches_with_guests(context, &point, sql).await?;
             has_later_rows = later.iter().any(|batch| batch.num_rows() > 0);
         }
         let next = (rows.num_rows() == PAGE_ROWS).then_some(RangePosition {
@@ -119,7 +130,7 @@ struct RangeQuery {
     ordered: String,
     /// Selects a row of the scope after it, up to today. A date in the future may be mistyped, and
     /// is no sign of a newer export.
-    later: String,
+    later: Option<String>,
     /// The columns of `ordered`, with their stored types.
     fields: Vec<Field>,
 }
@@ -158,13 +169,6 @@ impl RangeQuery {
         }
         let key = Vec::from_iter(table.key.iter().map(|name| format!("\"{name}\"")));
         let key = key.join(", ");
-        let field = |name: &str, column: &Column| {
-            Field::new(
-                name,
-                tagma_cells::column_data_type(column.column_type),
-                true,
-            )
-        };
         let key_columns = table.key.iter().filter_map(column);
         let mut fields = Vec::from_iter(key_columns.map(|one| field(one.name.as_str(), one)));
         fields.push(field("_time", time));
@@ -174,8 +178,41 @@ impl RangeQuery {
                 "SELECT {key}, {time} AS \"_time\" {rows}{time} >= {start} AND {time} < {end} \
                  ORDER BY {key}"
             ),
-            later: format!("SELECT {time} {rows}{time} >= {end} AND {time} < {tomorrow} LIMIT 1"),
+            later: Some(format!(
+                "SELECT {time} {rows}{time} >= {end} AND {time} < {tomorrow} LIMIT 1"
+            )),
             fields,
+        })
+    }
+
+    fn of_parents(table: &TableSchema, parents: &[Vec<String>]) -> Result<Self> {
+        let name = &table.name;
+        let link = table.parent_key().unwrap_or_default();
+        let fits = |values: &Vec<String>| (1..=PARENTS_MAX).contains(&values.len());
+        if !table.has_computed_key() || link.len() != parents.len() || !parents.iter().all(fits) {
+            let message = format!(
+                "`parents` requires a child table with the key `{ROW_KEY_COLUMN}`, and 1 to \
+                 {PARENTS_MAX} values for each of its `on` columns"
+            );
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        let column = |name: &Name| table.column(name.as_str());
+        let mut conditions = Vec::new();
+        for (column, values) in link.iter().filter_map(column).zip(parents) {
+            let values = Vec::from_iter(values.iter().map(|value| literal(column, value)));
+            conditions.push(format!("\"{}\" IN ({})", column.name, values.join(", ")));
+        }
+        let selected = Vec::from_iter(table.key.iter().chain(link).filter_map(column));
+        let names = Vec::from_iter(selected.iter().map(|one| format!("\"{}\"", one.name)));
+        let fields = selected.iter().map(|one| field(one.name.as_str(), one));
+        Ok(Self {
+            ordered: format!(
+                "SELECT {} FROM \"{name}\" WHERE {} ORDER BY \"{ROW_KEY_COLUMN}\"",
+                names.join(", "),
+                conditions.join(" AND ")
+            ),
+            later: None,
+            fields: fields.collect(),
         })
     }
 
@@ -201,13 +238,26 @@ impl RangeQuery {
     }
 }
 
+fn field(name: &str, column: &Column) -> Field {
+    let data_type = tagma_cells::column_data_type(column.column_type);
+    Field::new(name, data_type, true)
+}
+
 /// The condition that a column has the value with this text. Null is the empty string.
 fn has_value(column: &Column, value: &str) -> String {
     let name = &column.name;
-    let literal = string_literal(value);
+    match column.column_type {
+        ColumnType::Text => format!("coalesce(\"{name}\", '') = {}", literal(column, value)),
+        _ if value.is_empty() => format!("\"{name}\" IS NULL"),
+        _ => format!("\"{name}\" = {}", literal(column, value)),
+    }
+}
+
+/// The SQL for the value of a column with this text.
+fn literal(column: &Column, value: &str) -> String {
+    let text = string_literal(value);
     let sql_type = match column.column_type {
-        ColumnType::Text => return format!("coalesce(\"{name}\", '') = {literal}"),
-        _ if value.is_empty() => return format!("\"{name}\" IS NULL"),
+        ColumnType::Text => return text,
         ColumnType::Bool => "BOOLEAN".to_owned(),
         ColumnType::Int => "BIGINT".to_owned(),
         ColumnType::Float => "DOUBLE".to_owned(),
@@ -215,7 +265,7 @@ fn has_value(column: &Column, value: &str) -> String {
         ColumnType::Date => "DATE".to_owned(),
         ColumnType::Timestamp => "TIMESTAMP".to_owned(),
     };
-    format!("\"{name}\" = CAST({literal} AS {sql_type})")
+    format!("CAST({text} AS {sql_type})")
 }
 
 fn invalid_time(error: TimeError) -> Error {
@@ -251,7 +301,8 @@ mod tests {
         assert!(query.ordered.ends_with(expected), "{}", query.ordered);
         let until_today = "\"at\" >= CAST('1970-01-03T16:00:00Z' AS TIMESTAMP) \
                            AND \"at\" < CAST('1970-01-10T16:00:00Z' AS TIMESTAMP) LIMIT 1";
-        assert!(query.later.ends_with(until_today), "{}", query.later);
+        let later = query.later.expect("a range has later rows");
+        assert!(later.ends_with(until_today), "{later}");
         range.scope.clear();
         assert!(RangeQuery::new(table, &range, zone, 9).is_err());
     }

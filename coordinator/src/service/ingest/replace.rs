@@ -16,7 +16,7 @@ use tagma_core::{
 use tagma_journal::{DumpComparison, ReplacedKeys};
 use tagma_load::{USUAL_DELETION_PERCENT, holds_replacement};
 
-use super::loads::IngestService;
+use super::{load_notes::LoadNote, loads::IngestService};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -135,6 +135,11 @@ impl IngestService {
         replacement.deleted = effect.deleted;
         let rejected = rejected_rows(&catalog, &loads);
         let held = reason_to_hold(&replacement, schema.kind, rejected);
+        let note = LoadNote {
+            modified_us: None,
+            confirms_deletions: allow_deletions && held.is_some(),
+        };
+        self.note_loads(table, &loads, note).await?;
         let mut outcome = ReplaceOutcome {
             replacement,
             index: LogIndex::ZERO,

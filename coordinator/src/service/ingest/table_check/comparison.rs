@@ -21,6 +21,7 @@ use crate::{
     error::Result,
     service::{
         Context,
+        ingest::load_notes::load_notes,
         read::{
             global_sql::SqlSnapshot,
             internal_sql::{Row, select_unscoped},
@@ -281,13 +282,19 @@ impl<'a> Comparison<'a> {
         }
         if !only_appends && (may_delete || amount.is_some()) && !self.has_lost_rows(span.after) {
             let now = self.totals(span.through, amount, ALL).await?;
-            if may_delete && has_fallen(earlier.rows as f64, now.rows as f64) {
+            // The share that is expected to remain. The remaining rows must still have amounts.
+            let kept = if self.has_confirmed_deletions() {
+                (now.rows as f64 / earlier.rows as f64).min(1.0)
+            } else {
+                1.0
+            };
+            if may_delete && has_fallen(earlier.rows as f64 * kept, now.rows as f64) {
                 let cause = Cause::Rows {
                     before: earlier.rows,
                     after: now.rows,
                 };
                 found.push(self.finding(None, cause));
-            } else if has_fallen(earlier.sum, now.sum) {
+            } else if has_fallen(earlier.sum * kept, now.sum) {
                 let cause = Cause::Sum {
                     before: earlier.sum,
                     after: now.sum,
@@ -370,6 +377,21 @@ impl<'a> Comparison<'a> {
     fn is_replaced(&self) -> bool {
         let span = self.span;
         was_replaced(self.catalog, &self.table.name, span.after, span.through)
+    }
+
+    /// Whether the user has confirmed the deletions of a load or a replacement in the span.
+    fn has_confirmed_deletions(&self) -> bool {
+        let span = self.span;
+        let name = &self.table.name;
+        let notes = load_notes(self.catalog, name);
+        let mut loads = span.loads.clone();
+        for (at, replacement) in self.catalog.replacements.get(name).into_iter().flatten() {
+            if span.after < *at && *at <= span.through {
+                loads.extend(&replacement.loads);
+            }
+        }
+        let mut own = loads.iter().filter_map(|id| notes.get(&id.0));
+        own.any(|note| note.confirms_deletions)
     }
 
     /// Whether `old` has the column, and it was text or no text then as now.

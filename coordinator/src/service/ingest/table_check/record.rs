@@ -16,6 +16,7 @@ use crate::{
     proposal::propose_accepted,
     service::{
         Context,
+        ingest::load_notes::NOTES_PREFIX,
         read::{
             point::ReadPoint,
             table_problems::{Finding, RECORD_PREFIX, TableCheck, table_problems},
@@ -133,6 +134,15 @@ pub(super) async fn delete_obsolete(context: &Context, catalog: &Catalog) -> Res
             changes.push(RecordChange::delete(
                 key,
                 Expected::Revision(record.revision),
+            ));
+        }
+    }
+    for (name, record) in catalog.records_under(NOTES_PREFIX) {
+        if catalog.table_at(name, catalog.applied).is_none() {
+            let expected = Expected::Revision(record.revision);
+            changes.push(RecordChange::delete(
+                format!("{NOTES_PREFIX}{name}"),
+                expected,
             ));
         }
     }

@@ -15,7 +15,7 @@ use tagma_core::{
     Diagnostic, Message,
     catalog::{Catalog, LoadInfo},
     message,
-    schema::{Name, NextFile},
+    schema::Name,
 };
 use tagma_proto::pb::ingest::v1::Load;
 use tagma_store::{BucketOptions, BucketUrl, Credentials, Patience};
@@ -30,6 +30,7 @@ use crate::{
     load_named, parse_encoding,
     read::source::{Copies, FoundObjects, list_objects},
     send::staged::content_digest,
+    table::next_file::replaces_part,
 };
 
 /// When objects that need no more work were modified, by URL and size.
@@ -423,10 +424,10 @@ async fn load_object(
     Ok(outcome)
 }
 
-/// Whether each object replaces a range of dates. A complete list needs the `replace` setting.
+/// Whether each object replaces some rows. A complete list needs the `replace` setting.
 fn has_ranges(catalog: &Catalog, table: &Name) -> bool {
     let table = catalog.table_at(table.as_str(), catalog.applied);
-    table.is_some_and(|table| matches!(table.next_file, Some(NextFile::Range { .. })))
+    table.is_some_and(replaces_part)
 }
 
 fn replaced(partial: &Load) -> Failure {

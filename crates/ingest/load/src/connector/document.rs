@@ -7,7 +7,7 @@ use tagma_core::{
     LogIndex,
     catalog::Catalog,
     schedule::Schedule,
-    schema::{Name, NextFile, TableKind, TableSchema},
+    schema::{Name, TableKind, TableSchema},
     time::{self, Zone},
 };
 
@@ -18,6 +18,7 @@ use super::{
     environment::{SyntaxCheck, invalid_setting, secret},
     kafka::KafkaSource,
 };
+use crate::table::next_file::replaces_part;
 
 const DOCUMENT_BYTES_MAX: usize = 64 << 10;
 
@@ -221,7 +222,6 @@ impl ConnectorDocument {
     /// Invalid, with what to do instead.
     pub fn check_run(&self, table: &TableSchema, request: &RunRequest) -> Result<(), Failure> {
         let kind = table.kind;
-        let has_ranges = matches!(table.next_file, Some(NextFile::Range { .. }));
         let deletes = match &self.source {
             SourceSettings::Database(source) => {
                 request.compares || source.comparisons(Zone::UTC)?.is_some()
@@ -231,7 +231,7 @@ impl ConnectorDocument {
                     "only a database connector can compare its source with the table",
                 ));
             }
-            SourceSettings::Bucket(source) => source.replace || has_ranges,
+            SourceSettings::Bucket(source) => source.replace || replaces_part(table),
             SourceSettings::Contacts(..) => true,
             SourceSettings::Kafka(source) if source.envelope.is_some() => kind == TableKind::Events,
             SourceSettings::Kafka(_) => false,

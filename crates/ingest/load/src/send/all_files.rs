@@ -120,11 +120,6 @@ impl Run<'_> {
             let warning = stop.run_until_cancelled(comparing).await.flatten();
             self.done.warnings.extend(warning);
         }
-        if self.options.finds_duplicates && self.options.mode == LoadMode::Add {
-            let comparing = self.stale_children_warning(&planned, table);
-            let warning = stop.run_until_cancelled(comparing).await.flatten();
-            self.done.warnings.extend(warning);
-        }
         if !sent.is_empty() {
             let finding = find_duplicates(connection, table, &sent, &mut self.done.loads);
             // The load is complete, with or without this check.

@@ -21,6 +21,7 @@ use tokio::{
 use super::{
     duplicates::{FileOutline, OutlineBuilder},
     file_order::FileTurn,
+    next_file::compares_file_times,
     window::Window,
 };
 use crate::{
@@ -71,6 +72,8 @@ pub(crate) struct SendRequest<'a> {
     pub(super) profiled: &'a FilePlan,
     /// The deletions that follow the file's rows, without those that the load has already sent.
     pub(super) markers: &'a [RecordBatch],
+    /// Whether the user has confirmed those deletions.
+    pub(super) confirms_deletions: bool,
     pub(crate) table: &'a TableSchema,
     /// Where nulls take away what earlier rows gave.
     pub(crate) clears: Option<Clears>,
@@ -150,12 +153,15 @@ impl SendRequest<'_> {
             .map_err(|error| Failure::internal("cannot read the file", error))??;
         self.progress.done();
         self.source.check_unchanged()?;
+        let is_ordered = compares_file_times(self.table);
         let request = CloseLoadRequest {
             producer: load.producer,
             epoch: load.epoch,
             sequences: state.sequence,
             leaves_merges: true,
             profile: self.is_profiled.then_some(profile),
+            modified_unix_us: self.source.exported_us.filter(|_| is_ordered),
+            confirms_deletions: self.confirms_deletions,
         };
         self.turn.to_close().await;
         let closed = self.session.connection.close_load(request).await?;

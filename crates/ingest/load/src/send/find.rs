@@ -5,7 +5,7 @@ use std::{
     collections::BTreeSet,
     fs::File,
     path::{Path, PathBuf},
-    time::Duration,
+    time::{Duration, SystemTime},
 };
 
 use tagma_client::Failure;
@@ -187,13 +187,19 @@ impl Run<'_> {
         content: &Path,
     ) -> Result<Option<Source>, Failure> {
         let (format, limits) = (self.options.format, self.options.text.limits.clone());
+        // The copy of an object has the time of its download.
+        let exported_us = modified_us(content).filter(|_| as_bucket(path).is_none());
+        let finished = |mut source: Source| {
+            source.exported_us = exported_us;
+            Some(source.limited(&limits))
+        };
         if !Source::is_workbook(content, format) {
             return match Source::look_at_copy(path, content, format) {
                 Err(error) if error.is_empty_part() => {
                     self.pass_over_empty(path, Duration::ZERO);
                     Ok(None)
                 }
-                source => Ok(Some(source?.limited(&limits))),
+                source => Ok(finished(source?)),
             };
         }
         let unreadable = |error| Failure::file("cannot read", path, &error);
@@ -215,7 +221,7 @@ impl Run<'_> {
         if let Some(note) = chosen.note(path) {
             self.tell(LoadEvent::Note(&note));
         }
-        Ok(Some(chosen.source(path, &copy)?.limited(&limits)))
+        Ok(finished(chosen.source(path, &copy)?))
     }
 
     async fn unless_stopped<T>(
@@ -240,4 +246,12 @@ impl Run<'_> {
             )));
         }
     }
+}
+
+/// A file's modification time in UTC microseconds, unless it is the Unix epoch or in the future.
+fn modified_us(file: &Path) -> Option<i64> {
+    let modified = file.metadata().ok()?.modified().ok()?;
+    let since_epoch = modified.duration_since(SystemTime::UNIX_EPOCH).ok()?;
+    let micros = i64::try_from(since_epoch.as_micros()).ok()?;
+    (micros > 0 && modified <= SystemTime::now()).then_some(micros)
 }

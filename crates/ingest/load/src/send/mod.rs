@@ -22,6 +22,5 @@ pub(crate) mod quarantined;
 mod range;
 mod sample;
 pub(super) mod staged;
-mod stale_children;
 pub(super) mod waiting;
 mod window;

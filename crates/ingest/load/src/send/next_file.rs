@@ -4,8 +4,9 @@ use std::path::Path;
 
 use tagma_client::{Connection, Failure};
 use tagma_core::{
-    ErrorKind, message,
+    ErrorKind, Message, message,
     schema::{Name, NextFile, TableSchema},
+    time::print_timestamp,
 };
 use tagma_proto::pb::{catalog::v1::ListTablesRequest, ingest::v1::Load};
 
@@ -16,23 +17,32 @@ use super::{
 use crate::{
     LoadEvent, LoadMode, LoadOptions, LoadReport,
     read::{partition::partition_path, scan::Scan},
+    table::next_file::replaces_part,
     table_loads,
 };
 
-/// The table's `next_file`, unless the options say what the rows do.
-fn followed<'a>(options: &LoadOptions, table: &'a TableSchema) -> Option<&'a NextFile> {
-    let follows = options.mode == LoadMode::Add && !options.appends;
-    table.next_file.as_ref().filter(|_| follows)
+/// Files that were copied or unpacked together have times within this span, in any order.
+const SAME_EXPORT_US: i64 = 60_000_000;
+
+/// Whether the table, and not the options, says what the rows do.
+fn follows_table(options: &LoadOptions) -> bool {
+    options.mode == LoadMode::Add && !options.appends
 }
 
 /// Whether the files become the whole contents of `table` without `--replace`.
 pub(super) fn is_complete_list(options: &LoadOptions, table: &TableSchema) -> bool {
-    matches!(followed(options, table), Some(NextFile::Complete))
+    follows_table(options) && table.next_file == Some(NextFile::Complete)
 }
 
-/// Whether each file replaces a range of dates in `table`.
+/// Whether each file replaces a range of dates in `table`, or the rows of its parents.
 pub(super) fn is_range(options: &LoadOptions, table: &TableSchema) -> bool {
-    matches!(followed(options, table), Some(NextFile::Range { .. }))
+    follows_table(options) && replaces_part(table)
+}
+
+/// Whether the modification times of a table's files show which export is older.
+pub(super) fn compares_file_times(table: &TableSchema) -> bool {
+    table.next_file == Some(NextFile::Complete)
+        || (table.parent_key().is_some() && table.has_computed_key())
 }
 
 /// The error for a caller who may only add rows.
@@ -89,6 +99,27 @@ impl TableHistory {
         self.current().any(|load| load.producer == producer)
     }
 
+    /// Why `files` look like an older export, if they were modified before one of those files.
+    pub(super) fn older_modification(&self, files: &[Scanned]) -> Option<Message> {
+        let file = files.iter().max_by_key(|file| file.source.exported_us)?;
+        let stored = self.current().max_by_key(|load| load.modified_unix_us)?;
+        let time = file.source.exported_us?;
+        let stored_time = stored.modified_unix_us?;
+        if time + SAME_EXPORT_US >= stored_time {
+            return None;
+        }
+        let seconds = |micros: i64| print_timestamp(micros - micros % 1_000_000);
+        Some(message!(
+            "list_modified_earlier",
+            "`{file}` was not loaded: it was last modified at {time}, and the table already has \
+             `{stored}` of {stored_time}, so this looks like an older export",
+            file = file.scan.file.display(),
+            time = seconds(time),
+            stored = stored.file.as_str(),
+            stored_time = seconds(stored_time)
+        ))
+    }
+
     /// The newest load of a file's content.
     fn newest(&self, scan: &Scan) -> Option<&Load> {
         let is_same = |load: &&Load| {
@@ -106,6 +137,12 @@ impl TableHistory {
         self.newest(scan).filter(|load| {
             load.finished && (suffix(load).is_empty() || load.last_log_index <= self.replaced_at)
         })
+    }
+
+    /// The interrupted load of a file, if another load has written to the table since.
+    pub(super) fn overtaken(&self, scan: &Scan) -> Option<&Load> {
+        let newest = self.newest(scan);
+        newest.filter(|load| !load.finished && !self.is_resumed(scan))
     }
 
     /// Whether the table's last load is an interrupted one of this file.
@@ -147,5 +184,6 @@ impl Run<'_> {
 
 /// The rows of a load without the deletions that followed those of its file.
 pub(super) fn file_rows(load: &Load, scan: &Scan) -> u64 {
-    load.rows.min(scan.rows.saturating_sub(load.rejected))
+    let dropped = load.rejected + load.suppressed;
+    load.rows.min(scan.rows.saturating_sub(dropped))
 }

@@ -1,4 +1,4 @@
-//! Holds a complete list whose file name or dates show that it is older than the table's contents.
+//! Holds a complete list whose file name, file time or dates show that it is an older export.
 
 use std::{path::Path, time::SystemTime};
 
@@ -36,7 +36,7 @@ impl Run<'_> {
         if self.options.allow_deletions || is_resumed || is_named_newer(history, files) {
             return None;
         }
-        let message = match older_name(history, files) {
+        let message = match older_file(history, files) {
             Some(message) => message,
             None => self.older_dates(table, history, files).await?,
         };
@@ -163,6 +163,16 @@ pub(super) fn is_named_newer(history: &TableHistory, files: &[Scanned]) -> bool 
     let new = newest(files.iter().map(|file| file.scan.file.as_path()));
     let stored = newest(history.current_files());
     matches!((new, stored), (Some(new), Some(stored)) if new.day > stored.day)
+}
+
+/// Whether a file's name or modification time is earlier than that of one of the table's files.
+pub(super) fn is_older_file(history: &TableHistory, file: &Scanned) -> bool {
+    let files = std::slice::from_ref(file);
+    !is_named_newer(history, files) && older_file(history, files).is_some()
+}
+
+fn older_file(history: &TableHistory, files: &[Scanned]) -> Option<Message> {
+    older_name(history, files).or_else(|| history.older_modification(files))
 }
 
 fn older_name(history: &TableHistory, files: &[Scanned]) -> Option<Message> {

@@ -129,6 +129,7 @@ impl OneFile<'_> {
             plan,
             profiled: own_columns.as_ref().unwrap_or(plan),
             markers: self.markers,
+            confirms_deletions: self.options.allow_deletions && is_range(self.options, table),
             table,
             clears: self.options.null_clears.then(|| Clears::of(plan, table)),
             outline: compares.then(|| OutlineBuilder::new(self.scan, plan, table)),

@@ -2,7 +2,7 @@
 //! table of a later file.
 
 use tagma_core::schema::{
-    ColumnType, KeyScope, Name, NextFile, ROW_KEY_COLUMN, TableKind, similar_tables,
+    ColumnType, KeyScope, Name, NextFile, ROW_KEY_COLUMN, TableKind, TableSchema, similar_tables,
 };
 use tagma_proto::pb::catalog::v1::Table;
 
@@ -117,6 +117,16 @@ pub fn matching_tables(columns: &[Name], tables: &[Table]) -> Vec<String> {
     let tables = Vec::from_iter(tables.iter().filter_map(|table| from_wire(table).ok()));
     let found = similar_tables(columns, &tables).into_iter();
     found.map(|table| table.name.to_string()).collect()
+}
+
+/// Whether each file replaces some of the table's rows: those of its dates or, in a child table
+/// without a key of its own, those of its parents.
+pub(crate) fn replaces_part(table: &TableSchema) -> bool {
+    match table.next_file {
+        Some(NextFile::Range { .. }) => true,
+        Some(NextFile::Complete) => false,
+        Some(NextFile::Changes) | None => table.parent_key().is_some() && table.has_computed_key(),
+    }
 }
 
 /// The name of the computed key.

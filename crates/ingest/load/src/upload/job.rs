@@ -22,6 +22,7 @@ use crate::{
     LoadEvent, LoadMode, LoadOptions, LoadOutcome, LoadProgress, LoadReport, LoadStep, Replacement,
     Session, declared_table, measure_effect,
     send::staged::{NamedFile, check_staged, load_named},
+    table::next_file::replaces_part,
 };
 
 /// How a load ended.
@@ -113,6 +114,7 @@ impl LoadJob {
             return Ok(matches!(target.mode, LoadMode::Replace { .. }));
         }
         let next_file = match declared_table(&self.connection, target).await? {
+            Some(table) if replaces_part(&table) => return Ok(false),
             Some(table) => table.next_file,
             None => target.next_file.clone(),
         };

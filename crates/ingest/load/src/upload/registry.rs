@@ -92,11 +92,18 @@ impl Uploads {
     }
 
     /// Starts an upload. If its owner has no space left, the owner's least recently used uploads
-    /// are deleted, so that abandoned files block no one.
+    /// are deleted, so that abandoned files block no one. `modified_ms` is the file's modification
+    /// time since the Unix epoch, or 0 if it is unknown.
     ///
     /// # Errors
     /// An `Invalid` name or size; `Exhausted` if there is no space.
-    pub fn create(&self, owner: &str, name: &str, size: u64) -> Result<Arc<StagedUpload>, Failure> {
+    pub fn create(
+        &self,
+        owner: &str,
+        name: &str,
+        size: u64,
+        modified_ms: u64,
+    ) -> Result<Arc<StagedUpload>, Failure> {
         self.check(name, size)?;
         let mut entries = self.entries();
         while !self.has_owner_space(&entries, owner, size) {
@@ -115,6 +122,7 @@ impl Uploads {
         let expanded = size.saturating_mul(EXPANSION_MAX);
         let expanded = expanded.clamp(self.file_bytes_max, largest);
         let file = StagedFile::create(&self.directory, name, size, expanded)?;
+        let file = file.modified_at(modified_ms);
         let upload = Arc::new(StagedUpload::new(id.clone(), file, self.limits.clone()));
         let entry = Entry {
             owner: owner.to_owned(),
@@ -240,7 +248,7 @@ mod tests {
     }
 
     fn create(uploads: &Uploads, owner: &str) -> Result<String, Failure> {
-        Ok(uploads.create(owner, "a.csv", 10)?.state().id)
+        Ok(uploads.create(owner, "a.csv", 10, 0)?.state().id)
     }
 
     #[test]

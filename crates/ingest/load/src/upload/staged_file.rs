@@ -5,6 +5,7 @@ use std::{
     io::{self, Seek, SeekFrom, Write},
     path::{Path, PathBuf},
     sync::{Mutex, PoisonError},
+    time::{Duration, SystemTime},
 };
 
 use tagma_client::Failure;
@@ -21,6 +22,8 @@ pub(crate) struct StagedFile {
     size_bytes: u64,
     expanded_bytes_max: u64,
     content: NamedTempFile,
+    /// The modification time that `content` keeps. The Unix epoch: the client gave none.
+    modified: SystemTime,
     received_bytes: Mutex<u64>,
 }
 
@@ -38,8 +41,16 @@ impl StagedFile {
             size_bytes,
             expanded_bytes_max,
             content: NamedTempFile::new_in(directory).map_err(unwritable)?,
+            modified: SystemTime::UNIX_EPOCH,
             received_bytes: Mutex::new(0),
         })
+    }
+
+    /// The same file with the client's modification time, in milliseconds since the Unix epoch.
+    pub(super) fn modified_at(self, unix_ms: u64) -> Self {
+        let modified = SystemTime::UNIX_EPOCH.checked_add(Duration::from_millis(unix_ms));
+        let modified = modified.unwrap_or(SystemTime::UNIX_EPOCH);
+        Self { modified, ..self }
     }
 
     pub(crate) fn name(&self) -> &Path {
@@ -84,6 +95,7 @@ impl StagedFile {
         let mut file = self.content.as_file();
         file.seek(SeekFrom::Start(*received)).map_err(unwritable)?;
         file.write_all(new).map_err(unwritable)?;
+        file.set_modified(self.modified).map_err(unwritable)?;
         *received += new.len() as u64;
         Ok(*received)
     }

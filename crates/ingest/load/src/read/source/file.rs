@@ -34,6 +34,8 @@ pub(crate) struct Source {
     /// The size that is reported. For a workbook, `bytes` is that of its sheet as text.
     pub(crate) file_bytes: u64,
     modified: Option<SystemTime>,
+    /// The modification time of the user's file, in UTC microseconds. `None`: it is unknown.
+    pub(crate) exported_us: Option<i64>,
     /// The types of its columns, where it is the answer of a query.
     pub(crate) answer: Option<Arc<[Option<ColumnType>]>>,
     /// What was detected while it was converted to text, as sentences.
@@ -86,6 +88,7 @@ impl Source {
             bytes: metadata.len(),
             file_bytes: metadata.len(),
             modified: metadata.modified().ok(),
+            exported_us: None,
             answer: None,
             decisions: Vec::new(),
             released_content: Vec::new(),

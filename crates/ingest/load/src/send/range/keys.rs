@@ -1,4 +1,4 @@
-//! The keys and times of a file's rows, and those that its table has for the same dates.
+//! The keys and times of a file's rows, and those that its table has for the same dates or parents.
 
 use std::{
     collections::{BTreeMap, HashSet},
@@ -16,10 +16,18 @@ use tagma_core::{
     schema::{DELETED_COLUMN, Name, TableSchema},
     time::{Zone, local_date, print_date},
 };
-use tagma_proto::pb::ingest::v1::{DateRange, ListRangeKeysRequest};
+use tagma_proto::pb::ingest::v1::{DateRange, ListRangeKeysRequest, ParentValues};
 
 use super::hold::DatedKey;
 use crate::read::computed_key::{RowDigest, digest, value_text};
+
+/// The maximum of `ListRangeKeys`.
+const PARENTS_PER_REQUEST: usize = 2_000;
+
+/// A child's rows have no dates. Those of parents with stored rows are compared as one day, and the
+/// others as the next, so that new parents do not make up for a loss.
+const REPEATED_PARENT_DAY: i32 = 0;
+const NEW_PARENT_DAY: i32 = 1;
 
 /// The valid rows of a file.
 pub(super) struct FileKeys {
@@ -27,7 +35,8 @@ pub(super) struct FileKeys {
     zone: Zone,
     /// The keys of all rows.
     pub(super) all: HashSet<RowDigest>,
-    /// The rows that have a time and are no deletions, by their values in the table's scope.
+    /// The rows that have a time and are no deletions, by their values in the table's scope. For a
+    /// child table, the rows that are no deletions, by their parent's key.
     pub(super) by_scope: BTreeMap<Vec<String>, Vec<DatedKey>>,
 }
 
@@ -44,7 +53,9 @@ impl FileKeys {
     pub(super) fn add(&mut self, rows: &RecordBatch) {
         let column = |name: &Name| rows.column_by_name(name.as_str()).cloned();
         let key_columns = Vec::from_iter(self.table.key.iter().filter_map(column));
-        let scope = Vec::from_iter(self.table.range_scope().iter().filter_map(column));
+        let link = self.table.parent_key();
+        let scope = link.unwrap_or(self.table.range_scope());
+        let scope = Vec::from_iter(scope.iter().filter_map(column));
         let times = self.table.time.as_ref().and_then(column);
         let flags = rows.column_by_name(DELETED_COLUMN);
         let flags = flags.and_then(|flags| flags.as_boolean_opt());
@@ -52,8 +63,14 @@ impl FileKeys {
             let key = digest(&texts(&key_columns, row));
             self.all.insert(key);
             let is_deletion = flags.is_some_and(|flags| flags.is_valid(row) && flags.value(row));
-            let times = times.as_ref().filter(|_| !is_deletion);
-            if let Some(dated) = times.and_then(|times| dated(key, times, row, self.zone)) {
+            let found = if link.is_some() {
+                let has_parent = scope.iter().all(|column| column.is_valid(row));
+                has_parent.then(|| undated(key, NEW_PARENT_DAY))
+            } else {
+                let times = times.as_ref();
+                times.and_then(|times| dated(key, times, row, self.zone))
+            };
+            if let Some(dated) = found.filter(|_| !is_deletion) {
                 let own = self.by_scope.entry(texts(&scope, row)).or_default();
                 own.push(dated);
             }
@@ -69,37 +86,101 @@ impl FileKeys {
         connection: &Connection,
         range: &DateRange,
     ) -> Result<StoredKeys, Failure> {
-        let unreadable = |error: ArrowError| Failure::internal("ListRangeKeys", error);
+        let request = ListRangeKeysRequest {
+            range: Some(range.clone()),
+            ..ListRangeKeysRequest::default()
+        };
         let mut stored = StoredKeys::default();
-        let mut page_token = String::new();
+        self.list(connection, request, &[], &mut stored).await?;
+        Ok(stored)
+    }
+
+    /// Lists the rows that a child table has for the file's parents.
+    ///
+    /// # Errors
+    /// As for every call.
+    pub(super) async fn stored_children(
+        &self,
+        connection: &Connection,
+    ) -> Result<StoredKeys, Failure> {
+        let columns = self.table.parent_key().unwrap_or_default().len();
+        let all = Vec::from_iter(self.by_scope.keys());
+        let mut stored = StoredKeys::default();
+        for parents in all.chunks(PARENTS_PER_REQUEST) {
+            let mut request = ListRangeKeysRequest::default();
+            for position in 0..columns {
+                let values = parents.iter().filter_map(|parent| parent.get(position));
+                let values = values.cloned().collect();
+                request.parents.push(ParentValues { values });
+            }
+            self.list(connection, request, parents, &mut stored).await?;
+        }
+        Ok(stored)
+    }
+
+    /// The file's rows of a child table, for a comparison with the `stored` ones.
+    pub(super) fn children(&self, stored: &StoredKeys) -> Vec<DatedKey> {
+        let mut children = Vec::new();
+        for (parent, rows) in &self.by_scope {
+            if stored.parents.contains(parent) {
+                children.extend(rows.iter().map(|row| undated(row.key, REPEATED_PARENT_DAY)));
+            } else {
+                children.extend_from_slice(rows);
+            }
+        }
+        children
+    }
+
+    /// Adds all pages of `request` to `stored`. `parents` are its parents, in order.
+    async fn list(
+        &self,
+        connection: &Connection,
+        mut request: ListRangeKeysRequest,
+        parents: &[&Vec<String>],
+        stored: &mut StoredKeys,
+    ) -> Result<(), Failure> {
+        let unreadable = |error: ArrowError| Failure::internal("ListRangeKeys", error);
+        request.table = self.table.name.to_string();
         loop {
-            let request = ListRangeKeysRequest {
-                table: self.table.name.to_string(),
-                range: Some(range.clone()),
-                page_token,
-            };
-            let page = connection.list_range_keys(request).await?;
+            let page = connection.list_range_keys(request.clone()).await?;
             stored.has_later_days |= page.has_later_rows;
             if !page.rows_ipc.is_empty() {
                 let rows = tagma_cells::from_ipc(page.rows_ipc).map_err(unreadable)?;
-                self.add_page(&mut stored, &rows).map_err(unreadable)?;
+                self.add_page(stored, &rows, parents).map_err(unreadable)?;
             }
             if page.next_page_token.is_empty() {
-                return Ok(stored);
+                return Ok(());
             }
-            page_token = page.next_page_token;
+            request.page_token = page.next_page_token;
         }
     }
 
-    /// `rows` has the key columns, and then the time.
-    fn add_page(&self, stored: &mut StoredKeys, rows: &RecordBatch) -> Result<(), ArrowError> {
-        let Some((times, key_columns)) = rows.columns().split_last() else {
+    /// `rows` has the key columns, and then the time or the parent's key.
+    fn add_page(
+        &self,
+        stored: &mut StoredKeys,
+        rows: &RecordBatch,
+        parents: &[&Vec<String>],
+    ) -> Result<(), ArrowError> {
+        let split = rows.columns().split_at_checked(self.table.key.len());
+        let Some((key_columns, others @ [times, ..])) = split else {
             return Ok(());
         };
         let mut is_lacking = Vec::with_capacity(rows.num_rows());
         for row in 0..rows.num_rows() {
             let key = digest(&texts(key_columns, row));
-            stored.rows.extend(dated(key, times, row, self.zone));
+            if parents.is_empty() {
+                stored.rows.extend(dated(key, times, row, self.zone));
+            } else {
+                let parent = texts(others, row);
+                // The server also lists other combinations of the values of several columns.
+                if parents.binary_search(&&parent).is_err() {
+                    is_lacking.push(false);
+                    continue;
+                }
+                stored.rows.push(undated(key, REPEATED_PARENT_DAY));
+                stored.parents.insert(parent);
+            }
             is_lacking.push(!self.all.contains(&key));
         }
         let flags: ArrayRef = Arc::new(BooleanArray::from(vec![true; rows.num_rows()]));
@@ -114,10 +195,12 @@ impl FileKeys {
     }
 }
 
-/// The rows that a table has in one range.
+/// The rows that a table has in one range, or for some parents.
 #[derive(Default)]
 pub(super) struct StoredKeys {
     pub(super) rows: Vec<DatedKey>,
+    /// The keys of the parents that have such rows.
+    parents: HashSet<Vec<String>>,
     /// Whether the scope has rows after the range.
     pub(super) has_later_days: bool,
     /// The rows that delete those that the file lacks.
@@ -138,6 +221,10 @@ pub(super) fn date_range(scope: &[String], rows: &[DatedKey]) -> DateRange {
 fn texts(columns: &[ArrayRef], row: usize) -> Vec<String> {
     let text = |column: &ArrayRef| value_text(column.as_ref(), row).unwrap_or_default();
     columns.iter().map(text).collect()
+}
+
+fn undated(key: RowDigest, day: i32) -> DatedKey {
+    DatedKey { key, day, time: 0 }
 }
 
 /// `None` if the row has no time.

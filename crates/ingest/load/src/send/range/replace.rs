@@ -1,11 +1,11 @@
-//! Compares each file with the table's rows of its dates, and sends it unless it is held.
+//! Compares each file with the stored rows of its dates or parents, and sends it unless it is held.
 
 use std::path::Path;
 
 use arrow::array::RecordBatch;
 use tagma_client::{Failure, thousands};
 use tagma_core::{
-    message,
+    ErrorKind, Message, message,
     schema::{ColumnType, TableSchema},
     time::Zone,
 };
@@ -19,6 +19,7 @@ use crate::{
     send::{
         load_files::{Run, Scanned},
         next_file::{TableHistory, deletions_denied},
+        older_list::is_older_file,
     },
     table::{
         plan::{self, FilePlan},
@@ -34,6 +35,8 @@ pub(in crate::send) struct RangePlan {
     pub(in crate::send) change: RangeChange,
     /// The deletions that follow the file's rows.
     pub(in crate::send) markers: Vec<RecordBatch>,
+    /// The number of rows that cannot be parsed, which `change` omits.
+    unparsed: u64,
 }
 
 impl Run<'_> {
@@ -65,8 +68,14 @@ impl Run<'_> {
             let loaded = self.done.loads.len();
             let alone = [(*file, plan.clone())];
             self.send(&alone, target, &range.markers).await?;
-            if self.done.loads.len() > loaded {
-                self.done.range = Some(combined(self.done.range.take(), range.change));
+            let report = self.done.loads.get(loaded);
+            if let Some(report) = report.filter(|report| !report.already_loaded) {
+                // The server drops further rows, such as those without an identifier.
+                let dropped = (report.rejected + report.suppressed).saturating_sub(range.unparsed);
+                let mut change = range.change;
+                change.added = change.added.saturating_sub(dropped);
+                let change = described(change, None);
+                self.done.range = Some(combined(self.done.range.take(), change));
             }
         }
         Ok(())
@@ -75,7 +84,8 @@ impl Run<'_> {
     /// Compares a file with the table. Changes nothing.
     ///
     /// # Errors
-    /// As for every call; a file that is unreadable or lacks a column of the scope.
+    /// As for every call; a file that is unreadable or lacks a column of the scope; Conflict if
+    /// its interrupted load can no longer be resumed.
     pub(in crate::send) async fn plan_range(
         &self,
         (file, plan): &(&Scanned, FilePlan),
@@ -93,7 +103,7 @@ impl Run<'_> {
         }
         let keys = FileKeys::new(table.clone(), zone);
         let (keys, rejected) = self.read_rows(file, plan, keys, FileKeys::add).await?;
-        let time = table.time.as_ref();
+        let time = table.time.as_ref().filter(|_| table.parent.is_none());
         let time = time.and_then(|name| table.column(name.as_str()));
         let mut change = FileChange {
             scopes: Vec::new(),
@@ -103,13 +113,38 @@ impl Run<'_> {
         };
         let mut ranges = Vec::new();
         let mut markers = Vec::new();
-        for (scope, rows) in &keys.by_scope {
-            let range = date_range(scope, rows);
-            let stored = keys.stored(self.session.connection, &range).await?;
-            let compared = ScopeChange::new(rows, &keys.all, &stored.rows, stored.has_later_days);
+        if table.parent.is_some() {
+            let stored = keys.stored_children(self.session.connection).await?;
+            let rows = keys.children(&stored);
+            let is_older = is_older_file(history, file);
+            let compared = ScopeChange::new(&rows, &keys.all, &stored.rows, is_older);
             change.scopes.push(compared);
             markers.extend(stored.markers);
-            ranges.push(range);
+        } else {
+            for (scope, rows) in &keys.by_scope {
+                let range = date_range(scope, rows);
+                let stored = keys.stored(self.session.connection, &range).await?;
+                let is_older = stored.has_later_days;
+                let compared = ScopeChange::new(rows, &keys.all, &stored.rows, is_older);
+                change.scopes.push(compared);
+                markers.extend(stored.markers);
+                ranges.push(range);
+            }
+        }
+        // A resumed load does not send its first rows again, and a later load may have deleted
+        // them. Deleting that load's rows too would leave neither version.
+        if let Some(load) = history
+            .overtaken(&file.scan)
+            .filter(|_| change.deleted() > 0)
+        {
+            let message = message!(
+                "range_load_overtaken",
+                "`{file}` was not loaded: its load {load} was interrupted, and the table has \
+                 changed since. Undo that load with `tagma load undo {load}`, then load it again",
+                file = file.scan.file.display(),
+                load = load.producer
+            );
+            return Err(Failure::local(ErrorKind::Conflict, message));
         }
         // An interrupted load was accepted when it began, and its own rows would now hold it.
         let is_accepted = options.allow_deletions || history.is_resumed(&file.scan);
@@ -118,15 +153,21 @@ impl Run<'_> {
         } else {
             change.hold().filter(|_| !is_accepted)
         };
+        let parent = table.parent.as_ref().map(|parent| parent.table.to_string());
         let counts = RangeChange {
             ranges,
+            parent: parent.unwrap_or_default(),
             total: change.total(),
             deleted: change.deleted(),
             added: change.added(),
             ..RangeChange::default()
         };
         let change = described(counts, hold.map(|hold| (file.scan.file.as_path(), hold)));
-        Ok(RangePlan { change, markers })
+        Ok(RangePlan {
+            change,
+            markers,
+            unparsed: rejected,
+        })
     }
 }
 
@@ -142,36 +183,51 @@ pub(in crate::send) fn combined(earlier: Option<RangeChange>, next: RangeChange)
     described(sum, None)
 }
 
+/// Names the stored rows that a change replaces. `None` if its file has no dates.
+fn replaced_rows(change: &RangeChange) -> Option<Message> {
+    if !change.parent.is_empty() {
+        return Some(message!(
+            "range_of_parents",
+            "the rows of the parents that it names in `{parent}`",
+            parent = change.parent.as_str()
+        ));
+    }
+    let first = change.ranges.iter().map(|range| &range.first_day).min()?;
+    let last = change.ranges.iter().map(|range| &range.last_day).max()?;
+    Some(message!(
+        "range_of_dates",
+        "the rows from {first} to {last}",
+        first,
+        last
+    ))
+}
+
 /// Adds the message, and the reason if a file is held.
 fn described(mut change: RangeChange, held: Option<(&Path, Hold)>) -> RangeChange {
-    let first = change.ranges.iter().map(|range| &range.first_day).min();
-    let last = change.ranges.iter().map(|range| &range.last_day).max();
     let [total, added, deleted] = [change.total, change.added, change.deleted].map(thousands);
-    let message = match (first.zip(last), held) {
+    let message = match (replaced_rows(&change), held) {
         (None, _) => message!(
             "range_without_dates",
             "no row has a date, so nothing is replaced"
         ),
-        (Some((first, last)), None) => message!(
+        (Some(rows), None) => message!(
             "range_replaced",
-            "replaces the {total} rows from {first} to {last}: adds {added} and deletes {deleted}",
-            total,
-            first,
-            last,
-            added,
-            deleted
-        ),
-        (Some((first, last)), Some((file, hold))) => message!(
-            "range_held",
-            "`{file}` was not loaded: {reason}. It would add {added} rows, and delete {deleted} of \
-             the {total} from {first} to {last}",
-            file = file.display(),
-            reason = hold.reason(),
+            "replaces {rows}: adds {added}, and deletes {deleted} of {total}",
+            rows,
             added,
             deleted,
-            total,
-            first,
-            last
+            total
+        ),
+        (Some(rows), Some((file, hold))) => message!(
+            "range_held",
+            "`{file}` was not loaded: {reason}. To replace {rows}, it would add {added}, and \
+             delete {deleted} of {total}",
+            file = file.display(),
+            reason = hold.reason(),
+            rows,
+            added,
+            deleted,
+            total
         ),
     };
     change.held = held.map_or("", |(_, hold)| hold.name()).to_owned();

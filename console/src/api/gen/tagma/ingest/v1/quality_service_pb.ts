@@ -22,7 +22,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/ingest/v1/quality_service.proto.
  */
 export const file_tagma_ingest_v1_quality_service: GenFile = /*@__PURE__*/
-  fileDesc("CiV0YWdtYS9pbmdlc3QvdjEvcXVhbGl0eV9zZXJ2aWNlLnByb3RvEg90YWdtYS5pbmdlc3QudjEiIwoSTGlzdFF1YWxpdHlSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJItcBChNMaXN0UXVhbGl0eVJlc3BvbnNlEisKBWxvYWRzGAEgAygLMhwudGFnbWEuaW5nZXN0LnYxLkxvYWRRdWFsaXR5EhAKCHdhcm5pbmdzGAIgAygJEhoKEnByb3Bvc2VkX3NlbnNpdGl2ZRgDIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYBCADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIvCghwcm9ibGVtcxgFIAMoCzIdLnRhZ21hLmNvbW1vbi52MS5UYWJsZVByb2JsZW0inwMKC0xvYWRRdWFsaXR5EhAKCHByb2R1Y2VyGAEgASgEEg0KBXRhYmxlGAIgASgJEgwKBGZpbGUYAyABKAkSEQoJbG9nX2luZGV4GAQgASgEEhgKEGZpbmlzaGVkX3VuaXhfdXMYBSABKAMSDAoEcm93cxgGIAEoBBIQCghyZWplY3RlZBgHIAEoBBIPCgdjcmVhdGVkGAggASgEEi0KB3Byb2ZpbGUYCSABKAsyHC50YWdtYS5pbmdlc3QudjEuRmlsZVByb2ZpbGUSOAoLaWRlbnRpZmllcnMYCiADKAsyIy50YWdtYS5pbmdlc3QudjEuSWRlbnRpZmllckNvdmVyYWdlEhkKEXByZXZpb3VzX3Byb2R1Y2VyGAsgASgEEhUKDXByZXZpb3VzX2ZpbGUYDCABKAkSJQoFZHJpZnQYDSADKAsyFi50YWdtYS5pbmdlc3QudjEuRHJpZnQSLQoHcmVmdXNlZBgOIAMoCzIcLnRhZ21hLmluZ2VzdC52MS5SZWZ1c2VkUm93cxISCgpzdXBwcmVzc2VkGA8gASgEIpUBCgtGaWxlUHJvZmlsZRIMCgRyb3dzGAEgASgEEi0KB3JlZnVzZWQYAiADKAsyHC50YWdtYS5pbmdlc3QudjEuUmVmdXNlZFJvd3MSLwoHY29sdW1ucxgDIAMoCzIeLnRhZ21hLmluZ2VzdC52MS5Db2x1bW5Qcm9maWxlEhgKEGNvbHVtbnNfbGVmdF9vdXQYBCABKA0iKwoLUmVmdXNlZFJvd3MSDgoGcmVhc29uGAEgASgJEgwKBHJvd3MYAiABKAQihwIKDUNvbHVtblByb2ZpbGUSDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEhUKDWlzX2lkZW50aWZpZXIYAyABKAgSDQoFbnVsbHMYBCABKAQSDwoHcmVmdXNlZBgFIAEoBBIQCghkaXN0aW5jdBgGIAEoBBIQCghpc19leGFjdBgHIAEoCBIQCgNtaW4YCCABKAlIAIgBARIQCgNtYXgYCSABKAlIAYgBARIrCgN0b3AYCiADKAsyHi50YWdtYS5pbmdlc3QudjEuRnJlcXVlbnRWYWx1ZRITCgZ1bmxpa2UYCyABKARIAogBAUIGCgRfbWluQgYKBF9tYXhCCQoHX3VubGlrZSIsCg1GcmVxdWVudFZhbHVlEg0KBXZhbHVlGAEgASgJEgwKBHJvd3MYAiABKAQiYgoSSWRlbnRpZmllckNvdmVyYWdlEgwKBHR5cGUYASABKAkSDAoEcm93cxgCIAEoBBIOCgZ1c2FibGUYAyABKAQSDwoHYmxvY2tlZBgEIAEoBBIPCgdpbnZhbGlkGAUgASgEIrkBCgVEcmlmdBIMCgRydWxlGAEgASgJEg8KB3N1YmplY3QYAiABKAkSDgoGYmVmb3JlGAMgASgJEgsKA25vdxgEIAEoCRIPCgdtZXNzYWdlGAUgASgJEjIKDWJlZm9yZV9kZXRhaWwYBiABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIvCgpub3dfZGV0YWlsGAcgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiMQoUU2V0dGxlUHJvYmxlbVJlcXVlc3QSDQoFdGFibGUYASABKAkSCgoCaWQYAiABKAkiOwoVU2V0dGxlUHJvYmxlbVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIPCgdzZXR0bGVkGAIgASgNIj8KCURhdGVSYW5nZRIRCglmaXJzdF9kYXkYASABKAkSEAoIbGFzdF9kYXkYAiABKAkSDQoFc2NvcGUYAyADKAkiZAoUTGlzdFJhbmdlS2V5c1JlcXVlc3QSDQoFdGFibGUYASABKAkSKQoFcmFuZ2UYAiABKAsyGi50YWdtYS5pbmdlc3QudjEuRGF0ZVJhbmdlEhIKCnBhZ2VfdG9rZW4YAyABKAkiWgoVTGlzdFJhbmdlS2V5c1Jlc3BvbnNlEhAKCHJvd3NfaXBjGAEgASgMEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIWCg5oYXNfbGF0ZXJfcm93cxgDIAEoCCK0AQoLUmFuZ2VDaGFuZ2USKgoGcmFuZ2VzGAEgAygLMhoudGFnbWEuaW5nZXN0LnYxLkRhdGVSYW5nZRINCgV0b3RhbBgCIAEoBBIPCgdkZWxldGVkGAMgASgEEg0KBWFkZGVkGAQgASgEEgwKBGhlbGQYBSABKAkSDwoHbWVzc2FnZRgGIAEoCRIrCgZkZXRhaWwYByABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyJ8ChRHZXRMb2FkRWZmZWN0UmVxdWVzdBINCgV0YWJsZRgBIAEoCRINCgVsb2FkcxgCIAMoBBIQCghyb3dzX2lwYxgDIAEoDBIQCghyZXBsYWNlcxgEIAEoCBIVCghhdF9sZWFzdBgFIAEoBEgAiAEBQgsKCV9hdF9sZWFzdCJFChVHZXRMb2FkRWZmZWN0UmVzcG9uc2USLAoHZmlndXJlcxgBIAMoCzIbLnRhZ21hLmluZ2VzdC52MS5Mb2FkRmlndXJlInoKCkxvYWRGaWd1cmUSDAoEbmFtZRgBIAEoCRINCgVldmVudBgCIAEoCRITCgZiZWZvcmUYAyABKAlIAIgBARISCgVhZnRlchgEIAEoCUgBiAEBEhEKCWVzdGltYXRlZBgFIAEoCEIJCgdfYmVmb3JlQggKBl9hZnRlcjKKAwoOUXVhbGl0eVNlcnZpY2USWAoLTGlzdFF1YWxpdHkSIy50YWdtYS5pbmdlc3QudjEuTGlzdFF1YWxpdHlSZXF1ZXN0GiQudGFnbWEuaW5nZXN0LnYxLkxpc3RRdWFsaXR5UmVzcG9uc2USXgoNU2V0dGxlUHJvYmxlbRIlLnRhZ21hLmluZ2VzdC52MS5TZXR0bGVQcm9ibGVtUmVxdWVzdBomLnRhZ21hLmluZ2VzdC52MS5TZXR0bGVQcm9ibGVtUmVzcG9uc2USXgoNTGlzdFJhbmdlS2V5cxIlLnRhZ21hLmluZ2VzdC52MS5MaXN0UmFuZ2VLZXlzUmVxdWVzdBomLnRhZ21hLmluZ2VzdC52MS5MaXN0UmFuZ2VLZXlzUmVzcG9uc2USXgoNR2V0TG9hZEVmZmVjdBIlLnRhZ21hLmluZ2VzdC52MS5HZXRMb2FkRWZmZWN0UmVxdWVzdBomLnRhZ21hLmluZ2VzdC52MS5HZXRMb2FkRWZmZWN0UmVzcG9uc2VCQQoTZGV2LnRhZ21hLmluZ2VzdC52MVABWih0YWdtYS5kZXYvcHJvdG8vdGFnbWEvaW5nZXN0L3YxO2luZ2VzdHYxYgZwcm90bzM", [file_tagma_common_v1_error, file_tagma_common_v1_event_notice]);
+  fileDesc("CiV0YWdtYS9pbmdlc3QvdjEvcXVhbGl0eV9zZXJ2aWNlLnByb3RvEg90YWdtYS5pbmdlc3QudjEiIwoSTGlzdFF1YWxpdHlSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJItcBChNMaXN0UXVhbGl0eVJlc3BvbnNlEisKBWxvYWRzGAEgAygLMhwudGFnbWEuaW5nZXN0LnYxLkxvYWRRdWFsaXR5EhAKCHdhcm5pbmdzGAIgAygJEhoKEnByb3Bvc2VkX3NlbnNpdGl2ZRgDIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYBCADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIvCghwcm9ibGVtcxgFIAMoCzIdLnRhZ21hLmNvbW1vbi52MS5UYWJsZVByb2JsZW0inwMKC0xvYWRRdWFsaXR5EhAKCHByb2R1Y2VyGAEgASgEEg0KBXRhYmxlGAIgASgJEgwKBGZpbGUYAyABKAkSEQoJbG9nX2luZGV4GAQgASgEEhgKEGZpbmlzaGVkX3VuaXhfdXMYBSABKAMSDAoEcm93cxgGIAEoBBIQCghyZWplY3RlZBgHIAEoBBIPCgdjcmVhdGVkGAggASgEEi0KB3Byb2ZpbGUYCSABKAsyHC50YWdtYS5pbmdlc3QudjEuRmlsZVByb2ZpbGUSOAoLaWRlbnRpZmllcnMYCiADKAsyIy50YWdtYS5pbmdlc3QudjEuSWRlbnRpZmllckNvdmVyYWdlEhkKEXByZXZpb3VzX3Byb2R1Y2VyGAsgASgEEhUKDXByZXZpb3VzX2ZpbGUYDCABKAkSJQoFZHJpZnQYDSADKAsyFi50YWdtYS5pbmdlc3QudjEuRHJpZnQSLQoHcmVmdXNlZBgOIAMoCzIcLnRhZ21hLmluZ2VzdC52MS5SZWZ1c2VkUm93cxISCgpzdXBwcmVzc2VkGA8gASgEIpUBCgtGaWxlUHJvZmlsZRIMCgRyb3dzGAEgASgEEi0KB3JlZnVzZWQYAiADKAsyHC50YWdtYS5pbmdlc3QudjEuUmVmdXNlZFJvd3MSLwoHY29sdW1ucxgDIAMoCzIeLnRhZ21hLmluZ2VzdC52MS5Db2x1bW5Qcm9maWxlEhgKEGNvbHVtbnNfbGVmdF9vdXQYBCABKA0iKwoLUmVmdXNlZFJvd3MSDgoGcmVhc29uGAEgASgJEgwKBHJvd3MYAiABKAQihwIKDUNvbHVtblByb2ZpbGUSDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEhUKDWlzX2lkZW50aWZpZXIYAyABKAgSDQoFbnVsbHMYBCABKAQSDwoHcmVmdXNlZBgFIAEoBBIQCghkaXN0aW5jdBgGIAEoBBIQCghpc19leGFjdBgHIAEoCBIQCgNtaW4YCCABKAlIAIgBARIQCgNtYXgYCSABKAlIAYgBARIrCgN0b3AYCiADKAsyHi50YWdtYS5pbmdlc3QudjEuRnJlcXVlbnRWYWx1ZRITCgZ1bmxpa2UYCyABKARIAogBAUIGCgRfbWluQgYKBF9tYXhCCQoHX3VubGlrZSIsCg1GcmVxdWVudFZhbHVlEg0KBXZhbHVlGAEgASgJEgwKBHJvd3MYAiABKAQiYgoSSWRlbnRpZmllckNvdmVyYWdlEgwKBHR5cGUYASABKAkSDAoEcm93cxgCIAEoBBIOCgZ1c2FibGUYAyABKAQSDwoHYmxvY2tlZBgEIAEoBBIPCgdpbnZhbGlkGAUgASgEIrkBCgVEcmlmdBIMCgRydWxlGAEgASgJEg8KB3N1YmplY3QYAiABKAkSDgoGYmVmb3JlGAMgASgJEgsKA25vdxgEIAEoCRIPCgdtZXNzYWdlGAUgASgJEjIKDWJlZm9yZV9kZXRhaWwYBiABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIvCgpub3dfZGV0YWlsGAcgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiMQoUU2V0dGxlUHJvYmxlbVJlcXVlc3QSDQoFdGFibGUYASABKAkSCgoCaWQYAiABKAkiOwoVU2V0dGxlUHJvYmxlbVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIPCgdzZXR0bGVkGAIgASgNIj8KCURhdGVSYW5nZRIRCglmaXJzdF9kYXkYASABKAkSEAoIbGFzdF9kYXkYAiABKAkSDQoFc2NvcGUYAyADKAkilAEKFExpc3RSYW5nZUtleXNSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEikKBXJhbmdlGAIgASgLMhoudGFnbWEuaW5nZXN0LnYxLkRhdGVSYW5nZRISCgpwYWdlX3Rva2VuGAMgASgJEi4KB3BhcmVudHMYBCADKAsyHS50YWdtYS5pbmdlc3QudjEuUGFyZW50VmFsdWVzIh4KDFBhcmVudFZhbHVlcxIOCgZ2YWx1ZXMYASADKAkiWgoVTGlzdFJhbmdlS2V5c1Jlc3BvbnNlEhAKCHJvd3NfaXBjGAEgASgMEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIWCg5oYXNfbGF0ZXJfcm93cxgDIAEoCCLEAQoLUmFuZ2VDaGFuZ2USKgoGcmFuZ2VzGAEgAygLMhoudGFnbWEuaW5nZXN0LnYxLkRhdGVSYW5nZRINCgV0b3RhbBgCIAEoBBIPCgdkZWxldGVkGAMgASgEEg0KBWFkZGVkGAQgASgEEgwKBGhlbGQYBSABKAkSDwoHbWVzc2FnZRgGIAEoCRIrCgZkZXRhaWwYByABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIOCgZwYXJlbnQYCCABKAkifAoUR2V0TG9hZEVmZmVjdFJlcXVlc3QSDQoFdGFibGUYASABKAkSDQoFbG9hZHMYAiADKAQSEAoIcm93c19pcGMYAyABKAwSEAoIcmVwbGFjZXMYBCABKAgSFQoIYXRfbGVhc3QYBSABKARIAIgBAUILCglfYXRfbGVhc3QiRQoVR2V0TG9hZEVmZmVjdFJlc3BvbnNlEiwKB2ZpZ3VyZXMYASADKAsyGy50YWdtYS5pbmdlc3QudjEuTG9hZEZpZ3VyZSJ6CgpMb2FkRmlndXJlEgwKBG5hbWUYASABKAkSDQoFZXZlbnQYAiABKAkSEwoGYmVmb3JlGAMgASgJSACIAQESEgoFYWZ0ZXIYBCABKAlIAYgBARIRCgllc3RpbWF0ZWQYBSABKAhCCQoHX2JlZm9yZUIICgZfYWZ0ZXIyigMKDlF1YWxpdHlTZXJ2aWNlElgKC0xpc3RRdWFsaXR5EiMudGFnbWEuaW5nZXN0LnYxLkxpc3RRdWFsaXR5UmVxdWVzdBokLnRhZ21hLmluZ2VzdC52MS5MaXN0UXVhbGl0eVJlc3BvbnNlEl4KDVNldHRsZVByb2JsZW0SJS50YWdtYS5pbmdlc3QudjEuU2V0dGxlUHJvYmxlbVJlcXVlc3QaJi50YWdtYS5pbmdlc3QudjEuU2V0dGxlUHJvYmxlbVJlc3BvbnNlEl4KDUxpc3RSYW5nZUtleXMSJS50YWdtYS5pbmdlc3QudjEuTGlzdFJhbmdlS2V5c1JlcXVlc3QaJi50YWdtYS5pbmdlc3QudjEuTGlzdFJhbmdlS2V5c1Jlc3BvbnNlEl4KDUdldExvYWRFZmZlY3QSJS50YWdtYS5pbmdlc3QudjEuR2V0TG9hZEVmZmVjdFJlcXVlc3QaJi50YWdtYS5pbmdlc3QudjEuR2V0TG9hZEVmZmVjdFJlc3BvbnNlQkEKE2Rldi50YWdtYS5pbmdlc3QudjFQAVoodGFnbWEuZGV2L3Byb3RvL3RhZ21hL2luZ2VzdC92MTtpbmdlc3R2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_common_v1_event_notice]);
 
 /**
  * @generated from message tagma.ingest.v1.ListQualityRequest
@@ -625,7 +625,7 @@ export type ListRangeKeysRequest = Message<"tagma.ingest.v1.ListRangeKeysRequest
   table: string;
 
   /**
-   * The rows to list. Required.
+   * The rows to list. Required, unless `parents` is set.
    *
    * @generated from field: tagma.ingest.v1.DateRange range = 2;
    */
@@ -637,6 +637,14 @@ export type ListRangeKeysRequest = Message<"tagma.ingest.v1.ListRangeKeysRequest
    * @generated from field: string page_token = 3;
    */
   pageToken: string;
+
+  /**
+   * For a child table, instead of `range`: one list per `on` column. A row is listed if each of
+   * these columns has a value of its list. Empty: `range` selects the rows.
+   *
+   * @generated from field: repeated tagma.ingest.v1.ParentValues parents = 4;
+   */
+  parents: ParentValues[];
 };
 
 /**
@@ -647,12 +655,34 @@ export const ListRangeKeysRequestSchema: GenMessage<ListRangeKeysRequest> = /*@_
   messageDesc(file_tagma_ingest_v1_quality_service, 12);
 
 /**
+ * Values of one `on` column of a child table.
+ *
+ * @generated from message tagma.ingest.v1.ParentValues
+ */
+export type ParentValues = Message<"tagma.ingest.v1.ParentValues"> & {
+  /**
+   * From 1 to 2,000 values, as text.
+   *
+   * @generated from field: repeated string values = 1;
+   */
+  values: string[];
+};
+
+/**
+ * Describes the message tagma.ingest.v1.ParentValues.
+ * Use `create(ParentValuesSchema)` to create a new message.
+ */
+export const ParentValuesSchema: GenMessage<ParentValues> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_quality_service, 13);
+
+/**
  * @generated from message tagma.ingest.v1.ListRangeKeysResponse
  */
 export type ListRangeKeysResponse = Message<"tagma.ingest.v1.ListRangeKeysResponse"> & {
   /**
    * The rows in effect, including guests, as one Arrow IPC stream: the key columns, and then the
-   * time in a column `_time`. All pages are read at the same log index. Empty: there are none.
+   * time in a column `_time`, or for `parents` the `on` columns. All pages are read at the same log
+   * index. Empty: there are none.
    *
    * @generated from field: bytes rows_ipc = 1;
    */
@@ -678,7 +708,7 @@ export type ListRangeKeysResponse = Message<"tagma.ingest.v1.ListRangeKeysRespon
  * Use `create(ListRangeKeysResponseSchema)` to create a new message.
  */
 export const ListRangeKeysResponseSchema: GenMessage<ListRangeKeysResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 13);
+  messageDesc(file_tagma_ingest_v1_quality_service, 14);
 
 /**
  * What a file with a range of dates changes, or would change if it is held.
@@ -735,6 +765,14 @@ export type RangeChange = Message<"tagma.ingest.v1.RangeChange"> & {
    * @generated from field: tagma.common.v1.Diagnostic detail = 7;
    */
   detail?: Diagnostic | undefined;
+
+  /**
+   * The parent table, if the file replaces the rows of the parents that it names. `ranges` is then
+   * empty. Empty: it replaces dates.
+   *
+   * @generated from field: string parent = 8;
+   */
+  parent: string;
 };
 
 /**
@@ -742,7 +780,7 @@ export type RangeChange = Message<"tagma.ingest.v1.RangeChange"> & {
  * Use `create(RangeChangeSchema)` to create a new message.
  */
 export const RangeChangeSchema: GenMessage<RangeChange> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 14);
+  messageDesc(file_tagma_ingest_v1_quality_service, 15);
 
 /**
  * @generated from message tagma.ingest.v1.GetLoadEffectRequest
@@ -789,7 +827,7 @@ export type GetLoadEffectRequest = Message<"tagma.ingest.v1.GetLoadEffectRequest
  * Use `create(GetLoadEffectRequestSchema)` to create a new message.
  */
 export const GetLoadEffectRequestSchema: GenMessage<GetLoadEffectRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 15);
+  messageDesc(file_tagma_ingest_v1_quality_service, 16);
 
 /**
  * @generated from message tagma.ingest.v1.GetLoadEffectResponse
@@ -808,7 +846,7 @@ export type GetLoadEffectResponse = Message<"tagma.ingest.v1.GetLoadEffectRespon
  * Use `create(GetLoadEffectResponseSchema)` to create a new message.
  */
 export const GetLoadEffectResponseSchema: GenMessage<GetLoadEffectResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 16);
+  messageDesc(file_tagma_ingest_v1_quality_service, 17);
 
 /**
  * One figure before and after a load.
@@ -858,7 +896,7 @@ export type LoadFigure = Message<"tagma.ingest.v1.LoadFigure"> & {
  * Use `create(LoadFigureSchema)` to create a new message.
  */
 export const LoadFigureSchema: GenMessage<LoadFigure> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 17);
+  messageDesc(file_tagma_ingest_v1_quality_service, 18);
 
 /**
  * Reports the data quality of loaded files: column statistics, rejected rows, and drift from the
@@ -889,8 +927,8 @@ export const QualityService: GenService<{
     output: typeof SettleProblemResponseSchema;
   },
   /**
-   * Lists the keys that a table with `next_file: range` has for a range of dates, so that a client
-   * can delete those that its file lacks.
+   * Lists the keys that a table with `next_file: range` has for a range of dates, or that a child
+   * table has for some parents, so that a client can delete those that its file lacks.
    *
    * @generated from rpc tagma.ingest.v1.QualityService.ListRangeKeys
    */

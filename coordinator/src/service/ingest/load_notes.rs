@@ -1,0 +1,77 @@
+//! What clients report about a table's recent loads, in the record `load-notes/TABLE`.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use tagma_core::{
+    ErrorKind,
+    catalog::{Catalog, Command, Expected, NEXT_FILE_LEVEL, ProducerId, RecordChange},
+    schema::Name,
+};
+use tokio::sync::Mutex;
+
+use super::loads::IngestService;
+use crate::{
+    error::{Error, Result},
+    proposal::propose_accepted,
+};
+
+pub(super) const NOTES_PREFIX: &str = "load-notes/";
+
+/// The loads that a record keeps. The oldest are dropped.
+const NOTES_MAX: usize = 100;
+
+/// What is known about a load apart from its rows.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LoadNote {
+    /// When its file was last modified, in UTC microseconds.
+    pub(crate) modified_us: Option<i64>,
+    /// Whether the user has confirmed its deletions.
+    pub(crate) confirms_deletions: bool,
+}
+
+/// Serializes the changes of the records on the leader.
+#[derive(Default)]
+struct NotesLock(Mutex<()>);
+
+/// The notes of a table's loads, by producer number.
+pub(super) fn load_notes(catalog: &Catalog, table: &Name) -> BTreeMap<u64, LoadNote> {
+    let record = catalog.records.get(&format!("{NOTES_PREFIX}{table}"));
+    let notes = record.and_then(|record| serde_json::from_str(&record.body).ok());
+    notes.unwrap_or_default()
+}
+
+impl IngestService {
+    /// Adds what `note` says to the notes of `loads`. Does nothing below feature level 8.
+    ///
+    /// # Errors
+    /// Those of the log.
+    #[tagma_macros::boxed]
+    pub(crate) async fn note_loads(
+        &self,
+        table: &Name,
+        loads: &[ProducerId],
+        note: LoadNote,
+    ) -> Result<()> {
+        let context = self.context();
+        if note == LoadNote::default() || context.catalog().level < NEXT_FILE_LEVEL {
+            return Ok(());
+        }
+        let lock = context.state::<NotesLock>();
+        let _guard = lock.0.lock().await;
+        let mut notes = load_notes(&context.catalog(), table);
+        for load in loads {
+            let own = notes.entry(load.0).or_default();
+            own.modified_us = own.modified_us.or(note.modified_us);
+            own.confirms_deletions |= note.confirms_deletions;
+        }
+        while notes.len() > NOTES_MAX {
+            notes.pop_first();
+        }
+        let body = serde_json::to_string(&notes);
+        let body = body.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
+        let change = RecordChange::put(format!("{NOTES_PREFIX}{table}"), Expected::Any, body);
+        propose_accepted(&context.raft, Command::ChangeRecords(vec![change]), None).await?;
+        Ok(())
+    }
+}
