@@ -87,6 +87,7 @@ impl InsightService for Insights {
                 table: column.table,
                 name: column.name,
                 events: request.events,
+                include_guests: request.include_guests,
             },
             _ if !request.events.is_empty() => return Err(invalid("`events` requires `column`")),
             Some(Source::Tag(name)) => ValueSource::Tag(name),

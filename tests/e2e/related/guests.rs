@@ -2,12 +2,14 @@
 
 use anyhow::Result;
 use serde_json::{Value, json};
+use tagma_proto::pb::insight::v1::SuggestValuesRequest;
 use tagma_tests::harness::wait_until;
 
 use super::shop::{
     EVENT, ITEMS, ORDER_HEADER, ORDERS, SALES_BY_SKU, Shop, TABLES, expect_text, list,
     metric_totals, tables_with, text,
 };
+use crate::reads::api::{Api, column};
 
 const GUESTS: &str = "guests: {by: order_id}";
 
@@ -91,6 +93,28 @@ fn guests_are_in_statuses_plans_and_estimates() -> Result<()> {
         estimate("items", "item_id,order_id,sku,price\n9,8,tea,30\n")?,
         "280 280"
     );
+    Ok(())
+}
+
+#[tokio::test]
+async fn values_that_only_guests_have_are_suggested_on_request() -> Result<()> {
+    let shop = start()?;
+    shop.load_orders(",8,2025-03-14,paid,kiosk,30\n")?;
+    let api = Api::new(shop.client.endpoint(), None);
+    for (table, include_guests, expected) in [
+        ("orders", false, "south=2 north=1"),
+        ("orders", true, "south=2 north=1 kiosk=0"),
+        ("purchase", true, "north=1 south=1 kiosk=0"),
+    ] {
+        let request = SuggestValuesRequest {
+            source: column(table, "store"),
+            include_guests,
+            ..SuggestValuesRequest::default()
+        };
+        let values = api.suggest(request).await?.values.into_iter();
+        let values = Vec::from_iter(values.map(|one| format!("{}={}", one.value, one.people)));
+        assert_eq!(values.join(" "), expected, "{table}");
+    }
     Ok(())
 }
 

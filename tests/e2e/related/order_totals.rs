@@ -139,5 +139,12 @@ fn a_total_that_flat_lines_repeat_counts_once_and_their_amounts_add_up() -> Resu
     let large =
         "SELECT sku FROM purchase WHERE order_amount > 500 AND NOT is_adjustment ORDER BY 1";
     assert_eq!(shop.sql(large)?, "cup, pot");
+
+    let chart = shop.run("events --table=purchase --sum=order_amount");
+    let metric = shop.apply(&["{metric: turnover, of: purchase, sum: order_amount}"]);
+    for result in [chart, metric] {
+        let error = format!("{:#}", result.expect_err("order 2 would count twice"));
+        ensure!(error.contains("each line repeats it"), "{error}");
+    }
     Ok(())
 }

@@ -51,6 +51,7 @@ function useSuggestions(source: ValueSource | undefined, search: string) {
       : {
           source: { case: "column" as const, value: { table: source.table, name: source.column } },
           events: source.events,
+          includeGuests: true,
         });
   return useRead(
     InsightService.method.suggestValues,

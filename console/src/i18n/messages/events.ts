@@ -22,6 +22,8 @@ export default {
   events_metrics_and_measure: "metrics 和 measure 只能设置其中一个",
   events_metric_event: "指标“{metric}”统计的是“{event}”，但筛选条件针对的是“{table}”",
   events_event_time: "业务事件已定义发生时间，请去掉 time",
+  events_sums_order_amount:
+    "整单金额（order_amount）在每行明细中重复，不能求和或求平均，请改用金额（amount）",
   events_too_many_distinct: "去重指标的取值过多，请添加筛选条件、取消分组或改用 SQL",
   events_overflow: "结果超过 38 位数字，无法精确计算",
   events_old_worker: "有计算节点的版本还不支持事件分析，请在升级完成后重试",

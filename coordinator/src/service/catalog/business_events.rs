@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tagma_core::{
     ErrorKind, LogIndex, Message, ToMessage,
     access::Permission,
-    business_event::resolve_metric,
+    business_event::{MetricDefinition, resolve_metric},
     catalog::{
         ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog, DefinitionKind, DefinitionRef, Origin,
         RequestId,
@@ -14,6 +14,7 @@ use tagma_core::{
     schema::Name,
     segment::Scope,
 };
+use tagma_insight::events::check_sum;
 use tagma_sql::analyse::summarize;
 
 use super::{
@@ -208,6 +209,10 @@ fn event_problems(catalog: &Catalog, documents: &ApplyDocuments, zone: &str) -> 
     for metric in names.iter().filter_map(|name| after.metric(name)) {
         if let Err(error) = metric.check(&after) {
             problems.push(report(DefinitionKind::Metric, &metric.name, error.message));
+        } else if let MetricDefinition::Measure(measure) = &metric.definition
+            && let Err(problem) = check_sum(measure, &after)
+        {
+            problems.push(report(DefinitionKind::Metric, &metric.name, problem));
         }
     }
     for (name, saved) in &rest.views {

@@ -40,6 +40,8 @@ pub enum ValueSource {
         name: String,
         /// Only rows of these events; empty: all rows.
         events: Vec<String>,
+        /// Whether to add the values that only guests have.
+        include_guests: bool,
     },
 }
 
@@ -131,9 +133,10 @@ pub async fn suggest_values(host: &dyn Host, query: ValueQuery) -> Result<Sugges
             table,
             name,
             events,
+            include_guests,
         } => {
             let table = table_or_event(point, table)?;
-            search_column(&search, &table, name, events).await?
+            search_column(&search, &table, name, events, *include_guests).await?
         }
     };
     // Stable, so ties stay in the order of tags and values.
@@ -252,29 +255,55 @@ async fn search_column(
     table: &TableSchema,
     name: &str,
     events: &[String],
+    include_guests: bool,
 ) -> Result<Vec<SuggestedValue>> {
     let column = column_named(table, name)?;
     note_column(search.point, table, column);
-    let rows = SearchedRows {
+    let mut rows = SearchedRows {
         table: quoted(&table.name),
         column,
         people: people_count(table),
         filter: event_filter(table, events)?,
     };
-    search_rows(search, &rows).await
+    let mut values = search_rows(search, &rows).await?;
+    if include_guests && has_guests(search.point, &table.name) {
+        // With guests in the same query, shards could not count their own people.
+        rows.people = "0";
+        let filter = rows.filter.as_deref().unwrap_or("TRUE");
+        rows.filter = Some(format!("oneid IS NULL AND {filter}"));
+        let sql = search_sql(search, &rows);
+        let mut of_guests = column_values(&search.point.select_with_guests(&sql).await?);
+        of_guests.retain(|one| values.iter().all(|known| known.value != one.value));
+        values.extend(of_guests);
+    }
+    Ok(values)
+}
+
+/// Whether a table, or a table of an event's view, keeps guests.
+fn has_guests(point: &dyn Snapshot, name: &Name) -> bool {
+    let catalog = point.catalog();
+    let keeps_guests = |table: &Name| catalog.guests_of(table, point.index()).is_some();
+    match catalog.event_view_at(name.as_str(), point.index()) {
+        Some((event, _)) => event.tables().into_iter().any(keeps_guests),
+        None => keeps_guests(name),
+    }
 }
 
 /// The best matches, and one more if there is one.
 async fn search_rows(search: &Search<'_>, rows: &SearchedRows<'_>) -> Result<Vec<SuggestedValue>> {
     let sql = search_sql(search, rows);
-    let found = search.point.select(&sql).await?;
+    Ok(column_values(&search.point.select(&sql).await?))
+}
+
+/// Decodes the result of [`search_sql`].
+fn column_values(found: &[Vec<Value>]) -> Vec<SuggestedValue> {
     let values = found.iter().map(|row| SuggestedValue {
         tag: None,
         value: row.first().map(Value::to_text).unwrap_or_default(),
         people: count_in(row, 1),
         rows: count_in(row, 2),
     });
-    Ok(values.collect())
+    values.collect()
 }
 
 /// The query for values, people and rows. Its aliases cannot be the names of columns.

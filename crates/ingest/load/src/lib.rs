@@ -63,6 +63,7 @@ pub use self::sample::{SampledFile, sample_files, trim_samples};
 pub use self::send::attempt::is_deletion;
 pub(crate) use self::send::dry_run::plan_named;
 pub use self::send::dry_run::{PlannedRows, plan_files};
+pub use self::send::duplicates::sample_condition;
 pub use self::send::load_files::{Session, draft_table, load_files};
 pub use self::send::members::JoinedPeople;
 pub use self::send::merges::merges_landed;

@@ -8,7 +8,7 @@ use tagma_core::{
     schema::{Column, ColumnType, Name, Sensitivity, TableKind, TableSchema},
     sql_text::{count_in, people_count, quoted, string_literal},
 };
-use tagma_load::events::SENSORS_PROJECT;
+use tagma_load::{events::SENSORS_PROJECT, sample_condition};
 use tagma_mapping::{
     events::{VALUES_MAX, ValueCounts, value_filters},
     table_check::{
@@ -224,11 +224,8 @@ impl<'a> Comparison<'a> {
             return Ok(0);
         };
         let one_in = (earlier.rows + new.rows).div_ceil(COMPARED_ROWS_MAX);
-        let mut condition = self.between(earlier.first, earlier.last);
-        // A sample has no guests, whose `oneid` is NULL.
-        if one_in > 1 {
-            condition += &format!(" AND oneid % {one_in} = 0");
-        }
+        let overlap = self.between(earlier.first, earlier.last);
+        let condition = format!("{overlap} AND {}", sample_condition(self.table, one_in));
         let sql = repeats_sql(self.table, &arrivals, &condition);
         let rows = self.select(now, &sql).await?;
         let sampled = rows.first().map_or(0, |row| count_in(row, 0));

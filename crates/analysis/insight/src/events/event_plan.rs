@@ -1,7 +1,7 @@
 //! Plans an analysis of business events. Measures of the same lines share one pass.
 
 use tagma_core::{
-    Value, ValueType,
+    Message, Value, ValueType,
     business_event::{
         self, BuyerType, EventAggregate, EventMeasure as Measure, Lines, ResolvedMetric, columns,
     },
@@ -9,8 +9,8 @@ use tagma_core::{
     message,
     schema::{ColumnType, LineJoin, Name},
     segment::{
-        BoundBranch, ColumnRef, Node, NodeKind, RowColumn, RowSource, Rows, Scalar, bind_branches,
-        bind_order_branches,
+        BoundBranch, ColumnRef, Node, NodeKind, RowColumn, RowSource, Rows, Scalar, Scope,
+        bind_branches, bind_order_branches,
     },
     time::{self, TimeError, Zone, local_date, local_midnight},
 };
@@ -61,6 +61,7 @@ pub(super) fn plan(
     let filter = query.selected().and_then(|rows| rows.filter.as_ref());
     let mut selections: Vec<Selection> = Vec::new();
     for measure in wanted.iter().flat_map(|(measures, _)| measures) {
+        check_sum(measure, &*point.names()).map_err(invalid)?;
         let rows = Rows {
             table: measure.event.clone(),
             join: None,
@@ -104,6 +105,25 @@ pub(super) fn plan(
         passes,
         outputs: outputs.collect(),
     })
+}
+
+/// Checks that a measure does not count an order's amount once for each of its lines.
+///
+/// # Errors
+/// It sums the built-in `order_amount`.
+pub fn check_sum(measure: &Measure, scope: &dyn Scope) -> std::result::Result<(), Message> {
+    if let EventAggregate::Sum(column) = &measure.aggregate
+        && column.as_str() == columns::ORDER_AMOUNT
+        && let Some(event) = scope.business_event(measure.event.as_str())
+        && !event.has_property(columns::ORDER_AMOUNT)
+    {
+        return Err(message!(
+            "events_sums_order_amount",
+            "`order_amount` cannot be summed or averaged, because each line repeats it: use \
+             `amount`, which adds up to the same totals"
+        ));
+    }
+    Ok(())
 }
 
 /// The operands of a query without metrics.

@@ -17,5 +17,6 @@ pub use tagma_core::insight::SeriesKind;
 pub use self::analyze::{EventAnalysis, MetricSeries, analyze};
 pub use self::calendar::{Period, Range};
 pub use self::coverage::Coverage;
+pub use self::event_plan::check_sum;
 pub use self::series::{Point, Series, Values};
 pub(crate) use self::split::{note_event_column, split_type};

@@ -30,6 +30,7 @@ async fn searching_identifiers_is_a_reveal_and_quotes_the_text() {
         table: "events".to_owned(),
         name: "member".to_owned(),
         events: Vec::new(),
+        include_guests: true,
     };
     suggest_values(&host, search(column, "O'Neil"))
         .await

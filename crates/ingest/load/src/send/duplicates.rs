@@ -2,7 +2,7 @@
 //!
 //! The table's rows in the file's time range are read before and after the load, with the caller's
 //! permissions, and compared here. Only the server knows which person a row belongs to, and reading
-//! both sides from it makes their values comparable. A large range is sampled by person.
+//! both sides from it makes their values comparable. A large range is sampled.
 
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
@@ -222,11 +222,8 @@ impl Comparison<'_> {
         let [count] = numbers(self.connection, format!("SELECT count(*) {rows}"), after).await?;
         let one_in = count.unsigned_abs().div_ceil(rows_max).max(1);
         let columns = quoted(&columns);
-        let mut sql = format!("SELECT oneid, {columns} {rows}");
-        // A sample has no guests, whose `oneid` is NULL.
-        if one_in > 1 {
-            sql += &format!(" AND oneid % {one_in} = 0");
-        }
+        let sampled = sample_condition(self.table, one_in);
+        let sql = format!("SELECT oneid, {columns} {rows} AND {sampled}");
         let old = RowCounts::of(
             &query(self.connection, sql.clone(), before).await?,
             key.len(),
@@ -261,6 +258,19 @@ impl Comparison<'_> {
         let sql = format!("SELECT count(*), min(\"{time}\"), max(\"{time}\") {rows}");
         let [count, first, last] = numbers(self.connection, sql, before).await?;
         Ok((count > 0).then(|| between(first, last)))
+    }
+}
+
+/// The SQL condition for the rows of one in `one_in` people, and of as many orders of guests.
+pub fn sample_condition(table: &TableSchema, one_in: u64) -> String {
+    let owner = match &table.guests {
+        Some(guests) => format!("coalesce(oneid, xxhash64({}))", quoted(&guests.by)),
+        None => "oneid".to_owned(),
+    };
+    if one_in > 1 {
+        format!("{owner} % {one_in} = 0")
+    } else {
+        "TRUE".to_owned()
     }
 }
 
@@ -328,6 +338,7 @@ mod tests {
     use std::sync::Arc;
 
     use arrow::array::{ArrayRef, Int64Array};
+    use tagma_core::document::declared_tables;
 
     use super::*;
 
@@ -343,6 +354,18 @@ mod tests {
         };
         let after = counts(&[old, file].concat());
         counts(old).repeated_in(&after, has_key, file.len() as u64)
+    }
+
+    #[test]
+    fn guests_are_sampled_by_their_order() {
+        let till = "table: till\nkind: events\ntime: at\nidentifiers: {member: member}\n\
+                    guests: {by: [store, receipt]}\n\
+                    columns: {at: date, store: text, receipt: int}\n";
+        let mut table = declared_tables(till).remove(0);
+        let by_order = r#"coalesce(oneid, xxhash64("store", "receipt")) % 3 = 0"#;
+        assert_eq!(sample_condition(&table, 3), by_order);
+        table.guests = None;
+        assert_eq!(sample_condition(&table, 3), "oneid % 3 = 0");
     }
 
     #[test]

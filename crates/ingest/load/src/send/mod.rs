@@ -5,7 +5,7 @@ pub(super) mod attempt;
 mod chunks;
 mod deletions;
 pub(super) mod dry_run;
-mod duplicates;
+pub(super) mod duplicates;
 mod earlier;
 mod expired;
 mod file_order;
