@@ -24,12 +24,11 @@ pub(in crate::service) fn sums_in_sql(
         let reads_event = views.iter().any(|view| summary.tables.contains(view));
         let is_summed = |column: &Name| summary.selected_columns.contains(column);
         let is_read = |column: &Name| summary.columns.contains(column);
-        if summary.tables.contains(&source.table)
-            && !reads_event
-            && ignores_status(source, &is_summed, &is_read)
-            && calls_sum(sql)
-        {
-            warnings.insert(warning(event, source));
+        for table in &summary.tables {
+            if !reads_event && ignores_status(source, table, &is_summed, &is_read) && calls_sum(sql)
+            {
+                warnings.insert(warning(event, table));
+            }
         }
     }
     warnings
@@ -47,13 +46,13 @@ pub(in crate::service) fn sums_in_plan(
             continue;
         }
         let rows = &plan.sources[query.source];
+        let table = &rows.table.name;
         let is_read = |column: &Name| rows.stored_columns().any(|read| read == column);
         for (event, source) in purchase_sources(catalog, index) {
-            if rows.table.name == source.table
-                && !plan.events.contains(&event.name)
-                && ignores_status(source, &is_read, &is_read)
+            if !plan.events.contains(&event.name)
+                && ignores_status(source, table, &is_read, &is_read)
             {
-                warnings.insert(warning(event, source));
+                warnings.insert(warning(event, table));
             }
         }
     }
@@ -71,28 +70,32 @@ fn purchase_sources(catalog: &Catalog, index: LogIndex) -> Vec<(&BusinessEvent, 
     sources
 }
 
-/// Whether a query uses the amount of a source that has a status, but not that status.
+/// Whether a query uses an amount of a source that is in `table`, but not the source's status.
 fn ignores_status(
     source: &EventSource,
+    table: &Name,
     is_summed: &dyn Fn(&Name) -> bool,
     is_read: &dyn Fn(&Name) -> bool,
 ) -> bool {
     let Some(status) = &source.status else {
         return false;
     };
-    let flat_lines = source.lines.iter().filter(|lines| lines.table.is_none());
-    let line_amounts = flat_lines.filter_map(|lines| lines.amount.as_ref());
-    let mut amounts = source
-        .amount
-        .iter()
-        .chain(&source.total)
-        .chain(line_amounts);
+    let mut amounts: Vec<&Scalar> = Vec::new();
+    if source.table == *table {
+        amounts.extend(source.amount.iter().chain(&source.total));
+    }
+    if let Some(lines) = &source.lines
+        && lines.table.as_ref().unwrap_or(&source.table) == table
+    {
+        amounts.extend(&lines.amount);
+    }
     let has_all_columns = |value: &Scalar| {
         let columns = value.columns();
         !columns.is_empty() && columns.iter().all(|column| is_summed(&column.name))
     };
     let of_status = status.value.columns();
-    amounts.any(has_all_columns) && !of_status.iter().any(|column| is_read(&column.name))
+    amounts.into_iter().any(has_all_columns)
+        && !of_status.iter().any(|column| is_read(&column.name))
 }
 
 fn calls_sum(sql: &str) -> bool {
@@ -101,9 +104,9 @@ fn calls_sum(sql: &str) -> bool {
     rests.any(|rest| rest.trim_start().starts_with('('))
 }
 
-fn warning(event: &BusinessEvent, source: &EventSource) -> Warning {
+fn warning(event: &BusinessEvent, table: &Name) -> Warning {
     Warning::SumBesideEvent {
-        table: source.table.clone(),
+        table: table.clone(),
         event: event.name.clone(),
     }
 }
@@ -119,7 +122,9 @@ mod tests {
     fn only_a_sum_of_the_amount_that_ignores_the_status_points_to_the_event() {
         let documents = documents(
             "{business_event: purchase, kind: purchase, sources: [{table: orders, amount: paid, \
-             status: {value: state, counted: [paid], cancelled: [closed]}}]}",
+             status: {value: state, counted: [paid], cancelled: [closed]}}, \
+             {table: carts, status: {value: state, counted: [paid], cancelled: [closed]}, \
+             lines: {table: items, amount: price}}]}",
         );
         let mut catalog = Catalog::default();
         for event in documents.business_events {
@@ -131,6 +136,11 @@ mod tests {
             ("SELECT sum(paid) FROM orders WHERE state = 'paid'", 0),
             ("SELECT sum(quantity) FROM orders", 0),
             ("SELECT paid FROM orders", 0),
+            ("SELECT sum(price) FROM items", 1),
+            (
+                "SELECT sum(price) FROM items JOIN carts USING (id) WHERE state = 'paid'",
+                0,
+            ),
             ("SELECT sum(amount) FROM purchase", 0),
         ] {
             let warnings = sums_in_sql(&catalog, LogIndex(1), sql, &summarize(sql));
