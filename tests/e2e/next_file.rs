@@ -55,6 +55,12 @@ key: [_row_key]
 parent: {table: orders, on: {order_id: id}}
 columns: {_row_key: text, order_id: int, amount: int}
 next_file: changes
+---
+table: payments
+key: [_row_key]
+parent: {table: orders, on: {order_id: id}}
+columns: {_row_key: text, order_id: int, paid_on: date, amount: int}
+next_file: changes
 ";
 const ORDERS_HEADER: &str = "member,sold_on,id\n";
 const HEADER: &str = "member,sold_on,store,receipt,amount\n";
@@ -367,10 +373,24 @@ fn the_lines_of_a_repeated_order_replace_its_stored_lines() -> Result<()> {
     assert_eq!(lines()?, [110, 220, 220, 221]);
     // Without a line in common, the file may as well continue the order.
     assert!(load("2,23\n", &["--yes"]).is_err());
+    assert!(load("1,10\n2,23\n", &["--yes"]).is_err());
+    let changes = "order_id,amount,_deleted\n2,21,true\n2,23,false\n";
+    assert!(shop.load("items", changes, &["--yes"]).is_err());
     load("2,23\n", &["--append"])?;
     assert_eq!(lines()?, [110, 220, 220, 221, 223]);
     load("2,24\n", &["--allow-deletions"])?;
     assert_eq!(lines()?, [110, 224]);
+
+    // Exports by the date of payment overlap, and the later one lacks the deposit.
+    let pay = |rows: &str, flag: &str| {
+        let csv = format!("order_id,paid_on,amount\n{rows}");
+        shop.load("payments", &csv, &[flag])
+    };
+    pay("1,2026-03-01,5\n1,2026-03-08,6\n", "--yes")?;
+    let later = "1,2026-03-08,6\n1,2026-03-15,7\n";
+    assert!(pay(later, "--yes").is_err());
+    pay(later, "--append")?;
+    assert_eq!(shop.numbers("amount", "payments")?, [5, 6, 7]);
     Ok(())
 }
 

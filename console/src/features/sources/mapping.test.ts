@@ -195,6 +195,9 @@ test("a file needs no computed key, and can be added to a table whose files repl
   expect(missing(mapping)).toBeUndefined();
   expect(targetOf(mapping, shop).append).toBe(true);
   expect(requested(file, { table: "orders", append: true }, shop).append).toBeUndefined();
+  const lines = create(TableSchema, { ...table, nextFile: "changes", parent: { table: "sales" } });
+  const added = mapped(file, { table: "orders", append: true }, { ...shop, tables: [lines] });
+  expect(added.append).toBe(true);
 });
 
 test("deletions reach a table with a key, which alone can be replaced", () => {

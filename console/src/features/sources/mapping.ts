@@ -262,7 +262,7 @@ export function mappingOf(
     kind,
     name: existing?.name ?? choices.name ?? newName,
     replace: Boolean(choices.replace) && canReplace(rows),
-    append: Boolean(choices.append) && deletesRows(existing?.nextFile),
+    append: Boolean(choices.append) && replacesRows(existing),
     guestsBy: among(guestColumns(rows), guestsBy),
     nextFile,
     rangeScope: among(scopeColumns(rows), scope),
@@ -275,6 +275,11 @@ const isActivity = (kind: string) => kind === "events" || kind === "keyed";
 
 /** Whether a file of this kind deletes the stored rows that it lacks. */
 export const deletesRows = (nextFile?: string) => nextFile === "complete" || nextFile === "range";
+
+/** Whether a table's next file can delete rows. Lines without a key replace those of their order. */
+export const replacesRows = (table?: Table) =>
+  deletesRows(table?.nextFile) ||
+  Boolean(table?.parent && table.nextFile === "changes" && table.key.includes(ROW_KEY));
 
 /** What the later files of a new table can contain. A range of dates needs a time. */
 export function nextFilesFor({ kind, columns }: Rows): NextFile[] {

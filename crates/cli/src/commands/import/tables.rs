@@ -226,10 +226,13 @@ fn check_not_held(done: &LoadOutcome, paths: &[PathBuf]) -> Result<(), Failure> 
         (None, None) => return Ok(()),
     };
     let files = Vec::from_iter(paths.iter().map(|path| path.display().to_string())).join("`, `");
-    let message = format!(
-        "`{files}` is held: {reason}\nif the file is right, import it with --allow-deletions; \
-         otherwise, omit it with --skip"
-    );
+    let remedy = if range.is_some_and(|range| !range.parent.is_empty()) {
+        "if the stored rows are obsolete, import it with --allow-deletions; to keep them, omit it \
+         with --skip, and add its rows with `tagma load --append`"
+    } else {
+        "if the file is right, import it with --allow-deletions; otherwise, omit it with --skip"
+    };
+    let message = format!("`{files}` is held: {reason}\n{remedy}");
     Err(Failure::local(ErrorKind::Conflict, message))
 }
 

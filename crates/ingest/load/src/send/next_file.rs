@@ -41,8 +41,7 @@ pub(super) fn is_range(options: &LoadOptions, table: &TableSchema) -> bool {
 
 /// Whether the modification times of a table's files show which export is older.
 pub(super) fn compares_file_times(table: &TableSchema) -> bool {
-    table.next_file == Some(NextFile::Complete)
-        || (table.parent_key().is_some() && table.has_computed_key())
+    table.next_file == Some(NextFile::Complete) || (table.parent.is_some() && replaces_part(table))
 }
 
 /// The error for a caller who may only add rows.

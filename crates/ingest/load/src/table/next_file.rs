@@ -120,12 +120,12 @@ pub fn matching_tables(columns: &[Name], tables: &[Table]) -> Vec<String> {
 }
 
 /// Whether each file replaces some of the table's rows: those of its dates or, in a child table
-/// without a key of its own, those of its parents.
+/// without a key of its own, those of its parents. A table without `next_file` only adds rows.
 pub(crate) fn replaces_part(table: &TableSchema) -> bool {
     match table.next_file {
         Some(NextFile::Range { .. }) => true,
-        Some(NextFile::Complete) => false,
-        Some(NextFile::Changes) | None => table.parent_key().is_some() && table.has_computed_key(),
+        Some(NextFile::Complete) | None => false,
+        Some(NextFile::Changes) => table.parent_key().is_some() && table.has_computed_key(),
     }
 }
 

@@ -147,6 +147,8 @@ pub(super) struct FileChange {
     pub(super) has_computed_key: bool,
     /// Whether the time column has dates without a time of day.
     pub(super) has_only_dates: bool,
+    /// Whether it would delete rows of a child table that it may only continue.
+    pub(super) may_continue_parents: bool,
 }
 
 impl FileChange {
@@ -177,6 +179,8 @@ impl FileChange {
         };
         if scopes().any(is_older) {
             Some(Hold::OlderExport)
+        } else if self.may_continue_parents {
+            Some(Hold::PartialParents)
         } else if scopes().any(|scope| scope.deletes_before_start) {
             Some(Hold::PartialDay)
         } else if scopes().any(ScopeChange::deletes_in_gap) {
@@ -198,6 +202,7 @@ impl FileChange {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Hold {
     OlderExport,
+    PartialParents,
     PartialDay,
     StrayDates,
     RejectedRows,
@@ -211,6 +216,7 @@ impl Hold {
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::OlderExport => OLDER_EXPORT,
+            Self::PartialParents => "partial_parents",
             Self::PartialDay => "partial_day",
             Self::StrayDates => "stray_dates",
             Self::RejectedRows => "rejected_rows",
@@ -223,6 +229,11 @@ impl Hold {
             Self::OlderExport => message!(
                 "range_older_export",
                 "the table has later rows, so this looks like an older export"
+            ),
+            Self::PartialParents => message!(
+                "range_partial_parents",
+                "it lacks rows of its parents that may still be valid, such as an order's earlier \
+                 payments, or its lines in another file"
             ),
             Self::PartialDay => message!(
                 "range_partial_day",

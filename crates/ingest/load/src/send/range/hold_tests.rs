@@ -23,6 +23,7 @@ fn change(file: &[DatedKey], stored: &[DatedKey], has_later_days: bool) -> FileC
         rejected: 0,
         has_computed_key: true,
         has_only_dates: false,
+        may_continue_parents: false,
     }
 }
 

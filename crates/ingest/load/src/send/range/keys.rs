@@ -13,7 +13,7 @@ use arrow::{
 };
 use tagma_client::{Connection, Failure};
 use tagma_core::{
-    schema::{DELETED_COLUMN, Name, TableSchema},
+    schema::{ColumnType, DELETED_COLUMN, Name, TableSchema},
     time::{Zone, local_date, print_date},
 };
 use tagma_proto::pb::ingest::v1::{DateRange, ListRangeKeysRequest, ParentValues};
@@ -38,6 +38,7 @@ pub(super) struct FileKeys {
     /// The rows that have a time and are no deletions, by their values in the table's scope. For a
     /// child table, the rows that are no deletions, by their parent's key.
     pub(super) by_scope: BTreeMap<Vec<String>, Vec<DatedKey>>,
+    has_deletions: bool,
 }
 
 impl FileKeys {
@@ -47,6 +48,7 @@ impl FileKeys {
             zone,
             all: HashSet::new(),
             by_scope: BTreeMap::new(),
+            has_deletions: false,
         }
     }
 
@@ -63,6 +65,7 @@ impl FileKeys {
             let key = digest(&texts(&key_columns, row));
             self.all.insert(key);
             let is_deletion = flags.is_some_and(|flags| flags.is_valid(row) && flags.value(row));
+            self.has_deletions |= is_deletion;
             let found = if link.is_some() {
                 let has_parent = scope.iter().all(|column| column.is_valid(row));
                 has_parent.then(|| undated(key, NEW_PARENT_DAY))
@@ -131,6 +134,18 @@ impl FileKeys {
         children
     }
 
+    /// Whether the `stored` rows that the file lacks may still be valid.
+    ///
+    /// Rows with dates of their own, such as payments, can be exported by those dates. A file
+    /// with deletions lists only changes. One that repeats none of a parent's rows may continue an
+    /// earlier file.
+    pub(super) fn may_continue_parents(&self, stored: &StoredKeys) -> bool {
+        let mut types = self.table.columns.iter().map(|column| column.column_type);
+        let has_dates = types.any(|one| matches!(one, ColumnType::Date | ColumnType::Timestamp));
+        let empties_a_parent = stored.repeated_parents != stored.parents;
+        !stored.markers.is_empty() && (has_dates || self.has_deletions || empties_a_parent)
+    }
+
     /// Adds all pages of `request` to `stored`. `parents` are its parents, in order.
     async fn list(
         &self,
@@ -179,6 +194,9 @@ impl FileKeys {
                     continue;
                 }
                 stored.rows.push(undated(key, REPEATED_PARENT_DAY));
+                if self.all.contains(&key) {
+                    stored.repeated_parents.insert(parent.clone());
+                }
                 stored.parents.insert(parent);
             }
             is_lacking.push(!self.all.contains(&key));
@@ -201,6 +219,8 @@ pub(super) struct StoredKeys {
     pub(super) rows: Vec<DatedKey>,
     /// The keys of the parents that have such rows.
     parents: HashSet<Vec<String>>,
+    /// Those of them with a row that the file repeats.
+    repeated_parents: HashSet<Vec<String>>,
     /// Whether the scope has rows after the range.
     pub(super) has_later_days: bool,
     /// The rows that delete those that the file lacks.

@@ -110,11 +110,13 @@ impl Run<'_> {
             rejected,
             has_computed_key: table.has_computed_key(),
             has_only_dates: time.is_some_and(|column| column.column_type == ColumnType::Date),
+            may_continue_parents: false,
         };
         let mut ranges = Vec::new();
         let mut markers = Vec::new();
         if table.parent.is_some() {
             let stored = keys.stored_children(self.session.connection).await?;
+            change.may_continue_parents = keys.may_continue_parents(&stored);
             let rows = keys.children(&stored);
             let is_older = is_older_file(history, file);
             let compared = ScopeChange::new(&rows, &keys.all, &stored.rows, is_older);

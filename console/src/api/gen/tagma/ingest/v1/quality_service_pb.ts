@@ -745,8 +745,8 @@ export type RangeChange = Message<"tagma.ingest.v1.RangeChange"> & {
   added: bigint;
 
   /**
-   * Why nothing was loaded: `older_export`, `partial_day`, `stray_dates`, `rejected_rows` or
-   * `unusual_deletions`. Empty: the file is not held.
+   * Why nothing was loaded: `older_export`, `partial_parents`, `partial_day`, `stray_dates`,
+   * `rejected_rows` or `unusual_deletions`. Empty: the file is not held.
    *
    * @generated from field: string held = 5;
    */
