@@ -63,6 +63,8 @@ pub struct SqlSummary {
     pub reads_unnamed_columns: bool,
     /// Those of `tables` that it reads somewhere without `WHERE NOT is_refund`.
     pub tables_with_refunds: BTreeSet<Name>,
+    /// Whether it sums or averages `order_amount`, and no part of it reduces lines to orders.
+    pub sums_order_amount: bool,
     /// The metrics that it names in `metric(…)`.
     pub metrics: BTreeSet<MetricRef>,
     /// Its string literals.

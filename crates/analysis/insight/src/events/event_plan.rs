@@ -113,15 +113,9 @@ pub(super) fn plan(
 /// It sums the built-in `order_amount`.
 pub fn check_sum(measure: &Measure, scope: &dyn Scope) -> std::result::Result<(), Message> {
     if let EventAggregate::Sum(column) = &measure.aggregate
-        && column.as_str() == columns::ORDER_AMOUNT
         && let Some(event) = scope.business_event(measure.event.as_str())
-        && !event.has_property(columns::ORDER_AMOUNT)
     {
-        return Err(message!(
-            "events_sums_order_amount",
-            "`order_amount` cannot be summed or averaged, because each line repeats it: use \
-             `amount`, which adds up to the same totals"
-        ));
+        event.check_sum(column)?;
     }
     Ok(())
 }

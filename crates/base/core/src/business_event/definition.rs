@@ -7,8 +7,9 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::expression::NULL;
+use super::{columns::ORDER_AMOUNT, expression::NULL};
 use crate::{
+    Message, message,
     schema::Name,
     segment::{Join, Scalar},
 };
@@ -274,6 +275,21 @@ impl BusinessEvent {
     pub fn has_property(&self, name: &str) -> bool {
         let mut properties = self.parts().flat_map(EventSource::all_properties);
         properties.any(|(known, _)| known.as_str() == name)
+    }
+
+    /// Checks that a column can be summed or averaged over the lines.
+    ///
+    /// # Errors
+    /// It is the built-in `order_amount`.
+    pub fn check_sum(&self, column: &Name) -> Result<(), Message> {
+        if column.as_str() == ORDER_AMOUNT && !self.has_property(ORDER_AMOUNT) {
+            return Err(message!(
+                "events_sums_order_amount",
+                "`order_amount` cannot be summed or averaged, because each line repeats it: use \
+                 `amount`, which adds up to the same totals"
+            ));
+        }
+        Ok(())
     }
 
     /// Whether it has a field that nodes without related tables would ignore.

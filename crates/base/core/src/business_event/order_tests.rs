@@ -281,6 +281,22 @@ fn a_condition_on_a_lines_amount_points_to_the_orders() {
 }
 
 #[test]
+fn a_segment_cannot_add_up_order_amounts() {
+    let declared = Declarations::of(&[TABLES, FLAT]);
+    for (value, is_rejected) in [
+        ("avg(2 * coalesce(order_amount, 0))", true),
+        ("sum(CASE WHEN amount > 5 THEN order_amount END)", true),
+        ("sum(CASE WHEN order_amount > 5 THEN amount END)", false),
+        ("sum(amount / order_amount)", false),
+    ] {
+        let expr = parse(&format!("(SELECT {value} FROM purchase) > 1")).unwrap();
+        let error = bind(&expr, &declared.scope(), AsOf(0), "UTC").err();
+        let is_sum = error.map(|error| error.diagnostic().id == "events_sums_order_amount");
+        assert_eq!(is_sum, is_rejected.then_some(true), "{value}");
+    }
+}
+
+#[test]
 fn only_ad_hoc_sql_reads_guests() {
     let declared = Declarations::of(&[TABLES, EVENT]);
     let scope = declared.scope();

@@ -88,6 +88,8 @@ pub enum Warning {
         /// The event.
         event: Name,
     },
+    /// SQL sums or averages `order_amount` over the lines of this event.
+    SumsOrderAmount(Name),
     /// The warning of a worker that is too old to send more than its text.
     Text(String),
 }
@@ -131,6 +133,9 @@ impl Warning {
             Self::SumBesideEvent { table, event } => Diagnostic::new("sum_beside_event")
                 .with("table", table)
                 .with("event", event),
+            Self::SumsOrderAmount(event) => {
+                Diagnostic::new("sums_order_amount").with("event", event)
+            }
             Self::Text(_) => Diagnostic::default(),
         }
     }
@@ -215,6 +220,11 @@ impl fmt::Display for Warning {
                 f,
                 "a sum over `{table}` includes rows that the event `{event}` does not count, such \
                  as cancelled orders; to omit them, read `{event}`"
+            ),
+            Self::SumsOrderAmount(event) => write!(
+                f,
+                "each line of `{event}` repeats `order_amount`, so a sum or an average counts an \
+                 order once per line; sum `amount`, or read `{event}_occurrences`"
             ),
             Self::Text(text) => f.write_str(text),
         }

@@ -2,7 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{definition::RowSelection, order_lines::LineSql, tag_form::TagForm};
+use super::{
+    definition::{AggregateFunction, Computation, RowSelection},
+    order_lines::LineSql,
+    tag_form::TagForm,
+};
 use crate::{
     Message,
     business_event::{
@@ -58,7 +62,7 @@ impl TagDefinition {
     /// [`Self::expanded_sql`] and [`Self::events`].
     ///
     /// # Errors
-    /// The form has a key that the event decides, or as [`declare_views`].
+    /// The form has a key that the event decides or sums `order_amount`, or as [`declare_views`].
     pub fn expand_events(
         &mut self,
         events: &[BusinessEvent],
@@ -77,6 +81,16 @@ impl TagDefinition {
                     event = event.name
                 ));
             }
+            let summed = match &form.computation {
+                Computation::Aggregate(form) => match form.function {
+                    AggregateFunction::Sum | AggregateFunction::Avg => form.column.as_ref(),
+                    _ => None,
+                },
+                Computation::Preference(form) => form.amount.as_ref(),
+                Computation::Rfm(form) => Some(&form.amount),
+                _ => None,
+            };
+            summed.map_or(Ok(()), |column| event.check_sum(column))?;
             form.rows.business_event = Some(EventShape::of(event));
             self.sql = form.sql(self.kind)?;
         } else if !self.is_written_in_sql() {

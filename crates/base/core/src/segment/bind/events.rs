@@ -18,7 +18,7 @@ use crate::{
         row_plan::{OccurrenceKey, RowFigure, RowQuery},
         rows::{Aggregate, ColumnRef, Rows},
         timeline::{FunnelMode, FunnelStep},
-        tree::{Literal, Scalar},
+        tree::{ArithmeticOp, Literal, Scalar},
         warning::Warning,
     },
     value::{Value, ValueType},
@@ -53,6 +53,10 @@ impl Binder<'_> {
         };
         let mut read = event_read(&[call]);
         if let Scalar::Subquery(query) = call {
+            if let (Aggregate::Sum | Aggregate::Avg, Some(sum)) = (query.aggregate, &query.argument)
+            {
+                check_summand(&event, sum)?;
+            }
             if query.aggregate == Aggregate::Sum {
                 read.lines = Lines::WithRefunds;
             }
@@ -249,6 +253,25 @@ impl Binder<'_> {
             *node = folded(wanted, NodeKind::Coalesce(vec![self.lifted(node.clone())]));
         }
         Ok(())
+    }
+}
+
+/// Checks the columns whose values a sum adds up. Conditions and divisors may read any column.
+fn check_summand(event: &BusinessEvent, value: &Scalar) -> Result<(), BindError> {
+    let check = |part: &Scalar| check_summand(event, part);
+    match value {
+        Scalar::Column(read) => event.check_sum(&read.name).map_err(BindError::Definition),
+        Scalar::Arithmetic { op, left, .. } if *op == ArithmeticOp::Div => check(left),
+        Scalar::Arithmetic { left, right, .. } => check(left).and_then(|()| check(right)),
+        Scalar::Coalesce(values) => values.iter().try_for_each(check),
+        Scalar::Case {
+            branches,
+            otherwise,
+        } => {
+            let results = branches.iter().map(|(_, result)| result);
+            results.chain(otherwise.as_deref()).try_for_each(check)
+        }
+        _ => Ok(()),
     }
 }
 
