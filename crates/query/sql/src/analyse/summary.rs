@@ -11,13 +11,13 @@ use sqlparser::ast::{
     ObjectName, OrderByExpr, OrderByKind, Query, Select, SelectItem, TableFactor, TableWithJoins,
     UnaryOperator, WildcardAdditionalOptions, WindowSpec, WindowType,
 };
-use tagma_core::business_event::columns::IS_REFUND;
+use tagma_core::business_event::columns::{IS_REFUND, OCCURRENCE, ORDER_AMOUNT};
 use tagma_core::schema::{Name, TagDefinition};
 use tagma_core::sql_summary::SqlSummary;
 
 use super::clock::time_use;
 use crate::global::{Question, table_columns};
-use crate::guard::syntax::{as_string, plain_name};
+use crate::guard::syntax::{as_string, column_of, normalized, plain_name};
 use crate::guard::walk::{Node, Step, walk_query};
 use crate::guard::{Error, WithScopes, called_metric, read_allowed_forms, translate_ad_hoc_query};
 use crate::session::TRAIN_MODEL;
@@ -53,6 +53,7 @@ pub(crate) fn summarize_query(query: &mut Query) -> SqlSummary {
         collector.step(step);
         Ok(())
     });
+    collector.summary.sums_order_amount &= !collector.is_reduced;
     match walked {
         Ok(()) => collector.summary,
         Err(_) => SqlSummary::unknown(),
@@ -69,6 +70,12 @@ struct Collector {
     in_criterion: Vec<bool>,
     /// The addresses of the table names whose `SELECT` excludes refund lines.
     without_refunds: BTreeSet<usize>,
+    /// For each enclosing query and expression, whether its operands are added up.
+    in_sum: Vec<bool>,
+    /// For each enclosing `SELECT`, whether it reduces lines to orders without such a sum.
+    reductions: Vec<bool>,
+    /// Whether any `SELECT` does, or lines are numbered to keep one per order.
+    is_reduced: bool,
 }
 
 fn address<T>(node: &T) -> usize {
@@ -102,13 +109,16 @@ impl Collector {
             Step::Enter(Node::Expr(expr)) => self.enter_expr(expr),
             Step::Leave(Node::Expr(_) | Node::Query(_)) => {
                 self.in_criterion.pop();
+                self.in_sum.pop();
             }
+            Step::Leave(Node::Select(_)) => self.is_reduced |= self.reductions.pop() == Some(true),
             _ => {}
         }
     }
 
     fn enter_query(&mut self, query: &Query) {
         self.in_criterion.push(false);
+        self.in_sum.push(false);
         if let Some(order) = &query.order_by
             && let OrderByKind::Expressions(keys) = &order.kind
         {
@@ -117,6 +127,7 @@ impl Collector {
     }
 
     fn enter_select(&mut self, select: &Select) {
+        self.reductions.push(reduces_to_orders(select));
         for condition in [&select.selection, &select.having, &select.qualify] {
             self.mark(condition.as_slice());
         }
@@ -151,9 +162,11 @@ impl Collector {
     }
 
     fn enter_expr(&mut self, expr: &mut Expr) {
-        let in_criterion =
-            self.criteria.remove(&address::<Expr>(expr)) || self.in_criterion.last() == Some(&true);
+        let is_criterion = self.criteria.remove(&address::<Expr>(expr));
+        let in_criterion = is_criterion || self.in_criterion.last() == Some(&true);
         self.in_criterion.push(in_criterion);
+        let is_summed = !is_criterion && self.in_sum.last() == Some(&true);
+        self.in_sum.push(sums_operands(expr, is_summed));
         self.summary.time = self.summary.time.join(time_use(expr));
         self.summary
             .strings
@@ -166,6 +179,12 @@ impl Collector {
             _ => return,
         };
         for name in parts.iter().filter_map(name_of) {
+            if is_summed && name.as_str() == ORDER_AMOUNT {
+                self.summary.sums_order_amount = true;
+                if let Some(reduces) = self.reductions.last_mut() {
+                    *reduces = false;
+                }
+            }
             if !in_criterion {
                 self.summary.selected_columns.insert(name.clone());
             }
@@ -174,7 +193,10 @@ impl Collector {
     }
 
     fn enter_call(&mut self, function: &Function) {
-        self.summary.trains_model |= plain_name(&function.name) == TRAIN_MODEL;
+        let name = plain_name(&function.name);
+        self.summary.trains_model |= name == TRAIN_MODEL;
+        let is_mean_of_order = name == "avg" && self.reductions.last() == Some(&true);
+        self.is_reduced |= is_mean_of_order || name == "row_number";
         self.summary.metrics.extend(called_metric(function));
         self.criteria
             .extend(function.filter.as_deref().map(address));
@@ -249,6 +271,37 @@ impl Collector {
         self.mark(&window.partition_by);
         self.mark_order(&window.order_by);
     }
+}
+
+/// Whether the operands of `expr` are added up, given whether `expr` itself is. Conditions,
+/// quotients of columns and the arguments of other aggregates are not.
+fn sums_operands(expr: &Expr, is_summed: bool) -> bool {
+    match expr {
+        Expr::Function(function) => match plain_name(&function.name).as_str() {
+            "sum" | "avg" => true,
+            "min" | "max" | "any_value" => false,
+            _ => is_summed,
+        },
+        Expr::BinaryOp { op, right, .. } => {
+            use BinaryOperator::{Divide, Minus, Multiply, Plus};
+            let is_scaled = *op == Divide && matches!(**right, Expr::Value(_));
+            is_summed && (is_scaled || matches!(op, Plus | Minus | Multiply))
+        }
+        Expr::Nested(_) | Expr::Cast { .. } | Expr::Case { .. } => is_summed,
+        _ => false,
+    }
+}
+
+/// Whether `select` may return one row per order, judged by the names of its columns.
+fn reduces_to_orders(select: &Select) -> bool {
+    let is_plain = matches!(&select.group_by, GroupByExpr::Expressions(keys, _) if keys.is_empty());
+    let mut names = select.projection.iter().filter_map(|item| match item {
+        SelectItem::UnnamedExpr(expr) => column_of(expr),
+        SelectItem::ExprWithAlias { alias, .. } => Some(normalized(alias)),
+        _wildcard => Some(OCCURRENCE.to_owned()),
+    });
+    (!is_plain || select.distinct.is_some())
+        && names.any(|name| name == OCCURRENCE || name == ORDER_AMOUNT)
 }
 
 fn excludes_refunds(condition: &Expr) -> bool {

@@ -59,7 +59,7 @@ pub(crate) fn normalized(name: &Ident) -> String {
 }
 
 /// The name of the column that `expr` is, without its table.
-pub(super) fn column_of(expr: &Expr) -> Option<String> {
+pub(crate) fn column_of(expr: &Expr) -> Option<String> {
     match expr {
         Expr::Identifier(name) => Some(normalized(name)),
         Expr::CompoundIdentifier(parts) => parts.last().map(normalized),

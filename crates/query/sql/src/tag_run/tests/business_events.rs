@@ -212,6 +212,10 @@ fn a_tag_cannot_replace_the_definition_of_an_event() {
             "kind: int\nsql: SET VIEW v = 'SELECT 1'; SELECT 1",
             "sql_declares_view",
         ),
+        (
+            "rfm: {table: purchase, amount: order_amount}",
+            "events_sums_order_amount",
+        ),
     ] {
         assert_eq!(tag(1, keys).expect_err(keys).diagnostic.id, id);
     }
