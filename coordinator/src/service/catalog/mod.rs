@@ -26,6 +26,6 @@ mod table_changes;
 pub(super) mod table_contents;
 pub(super) mod table_deletion;
 pub(crate) mod tag_preview;
-pub(super) mod templates;
+mod templates;
 mod unique_types;
 pub(crate) use self::campaign_checks::authorize_running_edit;

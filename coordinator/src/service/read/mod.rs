@@ -19,3 +19,4 @@ pub(super) mod selections;
 pub(super) mod sql;
 mod sql_metrics;
 pub(super) mod table_problems;
+pub(super) mod template_order;

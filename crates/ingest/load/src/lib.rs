@@ -52,9 +52,8 @@ pub(crate) use self::read::chunk::stream as encode_stream;
 pub use self::read::limits::ReadLimits;
 pub use self::read::list_file::{FoundIdentifiers, IdentifierFile, Identifiers, list_messages};
 pub use self::read::source::Format;
-pub use self::read::text::Delimiter;
 pub(crate) use self::read::text::LETTER_BYTES_MAX;
-pub use self::read::text::ONLY_ITS_START;
+pub use self::read::text::{Delimiter, ONLY_ITS_START};
 pub use self::report::{
     DuplicateRows, FailedFile, FlaggedDrift, LoadDrift, LoadEvent, LoadOutcome, LoadReport,
     ProposedKey, Replacement, is_zero,
@@ -65,11 +64,9 @@ pub(crate) use self::send::dry_run::plan_named;
 pub use self::send::dry_run::{PlannedRows, plan_files};
 pub use self::send::duplicates::sample_condition;
 pub use self::send::load_files::{Session, draft_table, load_files};
-pub use self::send::members::JoinedPeople;
-pub use self::send::merges::merges_landed;
 pub use self::send::quarantined::{Quarantined, QuarantinedValue};
 pub use self::send::staged::{NamedFile, load_named};
-pub use self::send::waiting::WaitingChildren;
+pub use self::send::{members::JoinedPeople, merges::merges_landed, waiting::WaitingChildren};
 pub use self::table::card_number::propose_next_file_for_rows;
 pub use self::table::convert::{
     Conversion, Converted, MaxAgeChange, allow_widening, convert_table, rename_table, set_max_age,

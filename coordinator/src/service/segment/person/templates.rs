@@ -13,7 +13,10 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
-    service::{Context, catalog::templates::in_trial_order, read::point::ReadPoint},
+    service::{
+        Context,
+        read::{point::ReadPoint, template_order::in_trial_order},
+    },
 };
 
 /// The template that is used for somebody, if any; and what is wrong with those before it.
