@@ -261,7 +261,8 @@ def customer(server: ShopServer, member: int) -> Result:
             found.append(["month", month.value, scaled(month.net_amount), month.lines])
         for place, group in enumerate(summary.favourites):
             found.append(["favourite", place, group.value, scaled(group.net_amount), group.lines])
-        for entry in timeline.entries:
+        # An item that the event excludes is listed as a plain row.
+        for entry in (each for each in timeline.entries if each.HasField("occurrence")):
             order = entry.occurrence
             key = [int(order.key[1:]), order.is_refund, wall_clock(entry.row.at_unix_us)]
             found.append(["entry", *key, scaled(order.amount), scaled(order.refund)])

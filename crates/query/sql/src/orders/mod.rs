@@ -20,7 +20,7 @@ mod order_rows;
 mod scan;
 mod strays;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod window;
 
 pub(crate) use self::scan::{DerivedOrder, DerivedRead, derived_rows};

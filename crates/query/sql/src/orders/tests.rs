@@ -23,7 +23,7 @@ use crate::columns::numbers;
 use crate::run::{Bounds, encode_run};
 use crate::session::scan_context;
 use crate::tables::{TableAt, WindowSize};
-use crate::test_world::{DAY, MARCH, World, block_on, options, person, table};
+use crate::test_world::{DAY, MARCH, World, block_on, name, options, person, table};
 
 const TABLES: &str = "table: orders
 kind: keyed
@@ -302,6 +302,24 @@ impl Shop {
             (batches, peak)
         })
     }
+}
+
+/// Table `t` has an order on each 30th day from March on, each in a run of its own. Its only line
+/// has the order's number, 1 to 6, as `_line_qty`.
+pub(crate) fn monthly_orders() -> World {
+    let orders = Vec::from_iter((1..=6).map(|qty| Order {
+        oneid: person(0).get(),
+        id: format!("order-{qty}"),
+        at: MARCH + (qty - 1) * 30 * DAY,
+        state: "paid",
+        total: None,
+        lines: vec![Line { qty, price: 1 }],
+    }));
+    let mut shop = Shop::new();
+    let mut at = shop.with_orders(&orders, Form::Child, 6);
+    Arc::make_mut(&mut at.schema).name = name("t");
+    shop.world.tables = vec![at];
+    shop.world
 }
 
 /// A read of `columns` and then `_seq`.

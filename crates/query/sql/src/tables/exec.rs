@@ -183,7 +183,7 @@ impl ShardScanExec {
         let is_time = scan.exposure.time.as_ref() == Some(&exposed.source);
         let is_stored_time = is_time && exposed.how != How::Midnight;
         let is_plain = scan.combine == Combine::Each && scan.rewind.is_none();
-        (is_stored_time && is_plain && scan.stored.section_count() > 2).then(|| Self {
+        (is_stored_time && is_plain && scan.stored.has_inner_times()).then(|| Self {
             scan: Arc::clone(scan),
             windows: None,
             seen: Some(Arc::clone(seen)),

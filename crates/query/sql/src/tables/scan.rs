@@ -14,7 +14,7 @@ use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use futures::future::{BoxFuture, join_all, try_join_all};
 use futures::{FutureExt, Stream, StreamExt, TryStreamExt, stream};
 use tagma_core::limits::CHUNK_ORDINALS;
-use tagma_core::schema::{TableKind, TableSchema};
+use tagma_core::schema::{Derivation, LineLink, Name, TableKind, TableSchema};
 
 use super::event_filter::EventFilter;
 use super::exposure::Exposure;
@@ -31,7 +31,7 @@ use super::predicate::{
 use super::section_rows::SectionScan;
 use super::sections::{Section, needed_sections};
 use super::table_at::TableAt;
-use super::time_bounds::SeenTimes;
+use super::time_bounds::{SeenTimes, outer_and_inner_periods};
 use super::windows::{WindowSize, by_window};
 use crate::arrow_types::{ONEID, stored_schema};
 use crate::orders::{DerivedOrder, DerivedRead, derived_rows};
@@ -331,11 +331,6 @@ impl StoredRows {
         streams
     }
 
-    /// The number of sections that are read.
-    pub(super) fn section_count(&self) -> usize {
-        self.sections.len()
-    }
-
     /// The bounds of the declared time in each of the first [`Self::parts`], which are sections.
     pub(super) fn section_times(&self) -> impl Iterator<Item = Option<Bounds>> {
         self.sections.iter().map(|(run, at)| run.sections[*at].time)
@@ -348,10 +343,61 @@ impl StoredRows {
         seen: &Arc<SeenTimes>,
         context: &TaskContext,
     ) -> Result<SendableRecordBatchStream> {
-        let times = self.section_times();
-        // The hot rows come last.
-        let parts = times.chain([None]).zip(self.parts(columns, context)?);
-        let rows = Arc::clone(seen).uncovered(parts.collect()).flatten();
+        let parts = if let Some((time, periods)) = self.order_periods() {
+            let part = |period| {
+                Ok((
+                    Some(period),
+                    self.in_period(time, period, columns, context)?,
+                ))
+            };
+            periods.into_iter().map(part).collect::<Result<_>>()?
+        } else {
+            // The hot rows come last.
+            let times = self.section_times().chain([None]);
+            times.zip(self.parts(columns, context)?).collect()
+        };
+        let rows = Arc::clone(seen).uncovered(parts).flatten();
+        Ok(with_schema(&self.projected(columns)?, rows))
+    }
+
+    /// Whether [`Self::beyond`] may skip any rows.
+    pub(super) fn has_inner_times(&self) -> bool {
+        self.sections.len() > 2 || self.order_periods().is_some()
+    }
+
+    /// The time column of orders with child lines, and the periods that replace their sections.
+    /// Other derived tables read all their inputs for any period.
+    fn order_periods(&self) -> Option<(&Name, [Bounds; 3])> {
+        let Some(Derivation::Lines(join)) = self.table.derivation.as_deref() else {
+            return None;
+        };
+        let name = &join.orders.rows.sources.first()?.table.name;
+        let orders = self.at.inputs.iter().find(|at| at.schema.name == *name)?;
+        let time = self.table.time.as_ref()?;
+        if join.link != LineLink::Child || orders.schema.time.as_ref() != Some(time) {
+            return None;
+        }
+        let sections = needed_sections(orders, None, &self.ranges);
+        let times = sections
+            .iter()
+            .filter_map(|(run, at)| run.sections[*at].time);
+        Some((time, outer_and_inner_periods(&Vec::from_iter(times))?))
+    }
+
+    /// Exactly the rows of a derived table whose `time`, one of `columns`, is within `period`.
+    fn in_period(
+        &self,
+        time: &Name,
+        period: Bounds,
+        columns: &[usize],
+        context: &TaskContext,
+    ) -> Result<SendableRecordBatchStream> {
+        let time = time.to_string();
+        let mut narrowed = self.clone();
+        narrowed.ranges = intersection(narrowed.ranges, [(time.clone(), period)].into());
+        let order = DerivedOrder::Windows(WindowSize(CHUNK_ORDINALS));
+        let rows = narrowed.derived(columns, order, context)?;
+        let rows = rows.map(move |batch| Ok(rows_within(&batch?, &time, period)?));
         Ok(with_schema(&self.projected(columns)?, rows))
     }
 

@@ -99,6 +99,26 @@ impl SeenTimes {
     }
 }
 
+/// Divides all times into three periods: until the first of `sections` ends, between, and from the
+/// start of the last. `None` if no time is between.
+pub(super) fn outer_and_inner_periods(sections: &[Bounds]) -> Option<[Bounds; 3]> {
+    let first_end = sections.iter().map(|times| times.max).min()?;
+    let last_start = sections.iter().map(|times| times.min).max()?;
+    let inner = Bounds {
+        min: first_end.checked_add(1)?,
+        max: last_start.checked_sub(1)?,
+    };
+    let earliest = Bounds {
+        min: i64::MIN,
+        max: first_end,
+    };
+    let latest = Bounds {
+        min: last_start,
+        max: i64::MAX,
+    };
+    (inner.min <= inner.max).then_some([earliest, inner, latest])
+}
+
 /// The physical optimizer rule. It must follow all rules that rely on the order of a scan.
 #[derive(Debug)]
 pub(crate) struct TimeBoundsRule;

@@ -11,6 +11,7 @@ use tagma_core::AsOf;
 use tagma_core::schema::{KeyScope, TableKind};
 
 use crate::guard::read_query;
+use crate::orders::tests::monthly_orders;
 use crate::session::{SessionSpec, Stop, bounded, build_session, on_deep_stack, written_plan};
 use crate::test_world::{DAY, MARCH, Row, World, block_on, name, row, shard, table};
 
@@ -131,4 +132,22 @@ fn the_months_between_the_bounds_and_outside_a_range_are_not_read() {
     let days = |row: &Row| (161..171).contains(&((row.at.unwrap_or(0) - MARCH) / DAY));
     let (_, found) = run(&world, recent);
     assert_eq!(found.expect("reads one run"), bounds(&rows, days));
+}
+
+#[test]
+fn orders_between_the_bounds_are_not_joined_to_their_lines() {
+    let mut world = monthly_orders();
+    let time_of = |order: i64| Some(MARCH + (order - 1) * 30 * DAY);
+    for (condition, expected) in [
+        ("_line_qty BETWEEN 2 AND 4", [time_of(2), time_of(4)]),
+        ("_line_qty IN (1, 5)", [time_of(1), time_of(5)]),
+        ("_line_qty IS NULL", [None, None]),
+    ] {
+        let sql = format!("SELECT min(at), max(at) FROM t WHERE {condition}");
+        assert_eq!(run(&world, &sql).1.expect(condition), expected);
+    }
+    let orders = &mut world.tables[0].inputs[0];
+    Arc::make_mut(&mut orders.runs[3]).key = "missing".to_owned();
+    let (_, found) = run(&world, "SELECT min(at), max(at) FROM t");
+    assert_eq!(found.expect("reads two runs"), [time_of(1), time_of(6)]);
 }
