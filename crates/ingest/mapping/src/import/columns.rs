@@ -62,8 +62,9 @@ pub fn propose_columns(
             let planned = identifiers.find(|one| one.column == column.name);
             let planned = planned.map(|one| &one.type_name);
             let plain = plain_type(&column.name, planned, request.tables, types);
-            let is_chinese = column.values.iter().any(|value| is_chinese_mobile(value));
-            let region = if is_chinese {
+            let values = column.values.iter().filter(|value| !value.is_empty());
+            let chinese = values.clone().filter(|value| is_chinese_mobile(value));
+            let region = if chinese.count() * 2 > values.count() {
                 "CN"
             } else {
                 request.phone_region

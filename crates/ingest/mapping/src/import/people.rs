@@ -27,11 +27,13 @@ const PROFILE: &str = "姓名 昵称 性别 生日 出生 年龄 等级 级别 �
     first_name last_name full_name customer_name member_name nickname gender sex *birth dob age \
     tier level point *regist *signup joined";
 
+/// A North American number with its country code also has 11 digits and starts with 1.
 pub(super) fn is_chinese_mobile(value: &str) -> bool {
     let number = value.replace([' ', '-'], "");
-    let number = number.trim_start_matches('+');
-    let digits = number.strip_prefix("86").unwrap_or(number).as_bytes();
+    let local = number.strip_prefix("+86").or(number.strip_prefix("86"));
+    let digits = local.unwrap_or(&number).as_bytes();
     digits.len() == 11
+        && value.trim().split([' ', '-']).next() != Some("1")
         && matches!(digits, [b'1', b'3'..=b'9', ..])
         && digits.iter().all(u8::is_ascii_digit)
 }

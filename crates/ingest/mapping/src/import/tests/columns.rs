@@ -63,6 +63,9 @@ fn phones_get_the_existing_type_or_its_hashed_form() {
     for (header, value, expected) in [
         ("手机号", "13700000001", "mobile CN"),
         ("tel", "(415) 555-0100", "mobile US"),
+        ("tel", "+14155550100", "mobile US"),
+        ("tel", "1-415-555-0100", "mobile US"),
+        ("tel", "+86 137 0000 0001", "mobile CN"),
         ("手机号", digest, "mobile_md5 US"),
         ("checksum", digest, " US"),
     ] {
