@@ -75,7 +75,9 @@ impl Selection {
         if !mask.has_false() {
             return Self::All;
         }
-        Self::Rows(UInt32Array::from(Vec::from_iter(mask.set_indices_u32())))
+        let mut rows = Vec::with_capacity(mask.count_set_bits());
+        rows.extend(mask.set_indices_u32());
+        Self::Rows(UInt32Array::from(rows))
     }
 
     pub(super) fn apply(&self, column: &ArrayRef) -> Result<ArrayRef> {

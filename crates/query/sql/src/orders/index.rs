@@ -20,14 +20,18 @@ pub(super) struct KeyIndex<'k> {
     first_oneid: i64,
     /// The entries of person `n` of the window are from `starts[n]` to `starts[n + 1]`.
     starts: Vec<u32>,
-    entries: Vec<Entry<'k>>,
+    entries: Vec<Entry>,
+    batches: &'k [KeyedRows],
+    /// The position of each batch's first row.
+    offsets: Vec<u32>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Entry<'k> {
+/// It omits the key, so that a window's entries fit in the processor's cache.
+#[derive(Clone, Copy, Default)]
+struct Entry {
     time: i64,
-    key: Key<'k>,
-    position: u32,
+    batch: u32,
+    row: u32,
 }
 
 impl<'k> KeyIndex<'k> {
@@ -46,35 +50,38 @@ impl<'k> KeyIndex<'k> {
             total += *start;
             *start = total;
         }
-        let unset = Entry {
-            time: 0,
-            key: Key::Number(0),
-            position: NO_MATCH,
-        };
-        let mut entries = vec![unset; total as usize];
+        let mut entries = vec![Entry::default(); total as usize];
+        let mut offsets = Vec::with_capacity(batches.len());
         let mut offset = 0;
-        for rows in batches {
+        for (batch, rows) in batches.iter().enumerate() {
             let oneids: &[i64] = &rows.oneids;
             for row in rows.selected.set_indices() {
                 let next = &mut starts[(oneids[row] - first_oneid) as usize + 1];
                 entries[*next as usize] = Entry {
                     time: rows.time(row),
-                    key: rows.key(row),
-                    position: (offset + row) as u32,
+                    batch: batch as u32,
+                    row: row as u32,
                 };
                 *next += 1;
             }
-            offset += oneids.len();
+            offsets.push(offset);
+            offset += oneids.len() as u32;
         }
         for bounds in starts.windows(2) {
             if (bounds[1] - bounds[0]) as usize > SCANNED_ENTRIES_MAX {
-                entries[bounds[0] as usize..bounds[1] as usize].sort_unstable();
+                // A stable sort keeps the lowest position first.
+                entries[bounds[0] as usize..bounds[1] as usize].sort_by(|left, right| {
+                    let by_key = || left.key(batches).cmp(&right.key(batches));
+                    left.time.cmp(&right.time).then_with(by_key)
+                });
             }
         }
         Self {
             first_oneid,
             starts,
             entries,
+            batches,
+            offsets,
         }
     }
 
@@ -83,45 +90,57 @@ impl<'k> KeyIndex<'k> {
     pub(super) fn find(&self, rows: &KeyedRows) -> Vec<u32> {
         let oneids: &[i64] = &rows.oneids;
         let mut found = vec![NO_MATCH; oneids.len()];
-        let mut last: Option<&Entry<'_>> = None;
         let mut last_oneid = i64::MIN;
+        let mut last_time = 0;
+        let mut last_key = Key::Number(0);
+        let mut position = NO_MATCH;
         for row in rows.selected.set_indices() {
             let oneid = oneids[row];
-            let person = (oneid - self.first_oneid) as usize;
-            let own = &self.entries[self.starts[person] as usize..self.starts[person + 1] as usize];
-            if own.is_empty() {
-                continue;
-            }
             let time = rows.time(row);
             let key = rows.key(row);
-            if oneid != last_oneid || !last.is_some_and(|entry| entry.has(time, key)) {
-                last = search(own, time, key);
+            if oneid != last_oneid || time != last_time || !is_same_key(key, last_key) {
+                position = self.search(oneid, time, key);
                 last_oneid = oneid;
+                last_time = time;
+                last_key = key;
             }
-            found[row] = last.map_or(NO_MATCH, |entry| entry.position);
+            found[row] = position;
         }
         found
     }
+
+    #[inline]
+    fn search(&self, oneid: i64, time: i64, key: Key<'_>) -> u32 {
+        let person = (oneid - self.first_oneid) as usize;
+        let mut own = &self.entries[self.starts[person] as usize..self.starts[person + 1] as usize];
+        if own.len() > SCANNED_ENTRIES_MAX {
+            let first = own.partition_point(|entry| {
+                entry.time < time || (entry.time == time && entry.key(self.batches) < key)
+            });
+            own = &own[first..own.len().min(first + 1)];
+        }
+        for entry in own {
+            if entry.time == time && is_same_key(entry.key(self.batches), key) {
+                return self.offsets[entry.batch as usize] + entry.row;
+            }
+        }
+        NO_MATCH
+    }
 }
 
-impl Entry<'_> {
+impl Entry {
     #[inline]
-    fn has(&self, time: i64, key: Key<'_>) -> bool {
-        self.time == time
-            && match (self.key, key) {
-                (Key::Bytes(own), Key::Bytes(other)) => is_same(own, other),
-                (own, other) => own == other,
-            }
+    fn key(self, batches: &[KeyedRows]) -> Key<'_> {
+        batches[self.batch as usize].key(self.row as usize)
     }
 }
 
 #[inline]
-fn search<'e>(entries: &'e [Entry<'e>], time: i64, key: Key<'_>) -> Option<&'e Entry<'e>> {
-    if entries.len() <= SCANNED_ENTRIES_MAX {
-        return entries.iter().find(|entry| entry.has(time, key));
+fn is_same_key(left: Key<'_>, right: Key<'_>) -> bool {
+    match (left, right) {
+        (Key::Bytes(left), Key::Bytes(right)) => is_same(left, right),
+        (left, right) => left == right,
     }
-    let first = entries.partition_point(|entry| (entry.time, entry.key) < (time, key));
-    entries.get(first).filter(|entry| entry.has(time, key))
 }
 
 /// The rows that have a match.

@@ -185,10 +185,8 @@ impl KeyedRows {
     pub(super) fn key(&self, row: usize) -> Key<'_> {
         match &self.keys {
             KeyValues::Numbers(numbers) => Key::Number(numbers[row]),
-            KeyValues::Strings(strings) => Key::Bytes(strings.value(row).as_bytes()),
-            KeyValues::Coded(codes, strings) => {
-                Key::Bytes(strings.value(codes[row] as usize).as_bytes())
-            }
+            KeyValues::Strings(strings) => Key::Bytes(bytes_at(strings, row)),
+            KeyValues::Coded(codes, strings) => Key::Bytes(bytes_at(strings, codes[row] as usize)),
             KeyValues::Encoded(rows) => Key::Bytes(rows.row(row).data()),
         }
     }
@@ -198,4 +196,11 @@ impl KeyedRows {
     pub(super) fn time(&self, row: usize) -> i64 {
         self.times.as_ref().map_or(0, |times| times[row])
     }
+}
+
+/// `StringArray::value` is not inlined.
+#[inline]
+fn bytes_at(strings: &StringArray, row: usize) -> &[u8] {
+    let offsets = strings.value_offsets();
+    &strings.value_data()[offsets[row] as usize..offsets[row + 1] as usize]
 }
