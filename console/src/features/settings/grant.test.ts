@@ -41,6 +41,12 @@ test("managing all definitions includes building tags", () => {
   expect(allows(withPermission(ofRole("staff"), "define", true), "define_tags")).toBe(true);
 });
 
+test("loading data includes uploading into existing tables", () => {
+  const lead = ofChoice("marketing_lead");
+  expect(allows(lead, "upload")).toBe(true);
+  expect(allows(withPermission(lead, "load", false), "upload")).toBe(false);
+});
+
 test("a marketing lead is the adjusted marketer of the manual", () => {
   const lead = ofChoice("marketing_lead");
   expect(manual).toContain(

@@ -110,6 +110,7 @@ export function worksWithScope(permission: Permission): boolean {
 
 /** Whether another permission includes this one, so that it cannot be withheld. */
 export function isImplied(rights: Rights, permission: Permission): boolean {
+  if (permission === "upload") return allows(rights, "load");
   return permission === "define_tags" && allows(rights, "define");
 }
 

@@ -392,6 +392,7 @@ export const en = {
   "import.tablesHelp": "If a table fails to load, the whole import is rolled back.",
   "import.source": "Source",
   "import.key": "Key",
+  "import.noKey": "No key column",
   "import.links": "Related tables",
   "import.nextFile": "Next file",
   "import.existing": "Existing table",

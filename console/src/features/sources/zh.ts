@@ -367,6 +367,7 @@ export const zh: Translation<typeof en> = {
   "import.tablesHelp": "任何一张表导入失败，整次导入都会撤销。",
   "import.source": "来源",
   "import.key": "唯一编号",
+  "import.noKey": "无编号列",
   "import.links": "关联的表",
   "import.nextFile": "下次的文件",
   "import.existing": "已有的数据表",

@@ -178,6 +178,9 @@ export function ImportReview(props: Props) {
   const t = useT();
   const { answers, setAnswers, query, model, tags, step, run, cancel } = useImport(props);
   const [omitsUnreadable, setOmitsUnreadable] = useState(false);
+  // An answered question is no longer open, but stays under its heading.
+  const [hasAsked, setHasAsked] = useState(false);
+  if (!hasAsked && model?.questions.some(({ open }) => open)) setHasAsked(true);
   // The result needs to know at once whether the purchase is confirmed.
   usePurchase();
   if (run.isPending) {
@@ -238,7 +241,7 @@ export function ImportReview(props: Props) {
       <ProposedTables model={model} sources={sources} tags={tags} />
       <SkippedSources model={model} sources={sources} />
       {model.questions.length > 0 && (
-        <Section title={t("import.questions")}>
+        <Section title={hasAsked && t("import.questions")}>
           <Stack gap="sm">
             <Questions
               questions={model.questions}

@@ -10,6 +10,7 @@ import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Section } from "@/ui/Section";
+import { ROW_KEY } from "../defaults";
 import { NEXT_FILES } from "../mapping";
 import { kindName, useT } from "../texts";
 import { type Source, sourceName } from "./samples";
@@ -26,6 +27,9 @@ export function ProposedTables({ model, sources, tags }: Props & { tags: Map<str
   const samplesOf = ({ samples }: ImportTable) =>
     samples.flatMap((at) => sources[at]?.sample ?? []);
   const list = (items: string[] = []) => f.list(items.filter(Boolean)) || "—";
+  function keyOf({ target }: ImportTable) {
+    return target?.key.includes(ROW_KEY) ? t("import.noKey") : list(target?.key);
+  }
   function kindOf({ target }: ImportTable) {
     if (!target?.create) return t("import.existing");
     return kindName(t, target);
@@ -48,7 +52,7 @@ export function ProposedTables({ model, sources, tags }: Props & { tags: Map<str
       cell: (one) => f.number(samplesOf(one).reduce((sum, { rowCount }) => sum + rowCount, 0n)),
     },
     { key: "kind", header: t("kind"), cell: kindOf },
-    { key: "key", header: t("import.key"), cell: ({ target }) => list(target?.key) },
+    { key: "key", header: t("import.key"), cell: keyOf },
     {
       key: "identifiers",
       header: t("identifiers"),

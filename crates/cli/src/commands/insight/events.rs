@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     args::ReadAtArgs,
-    console::Console,
+    console::{Console, Format},
     output::{Grid, Instant},
 };
 
@@ -196,6 +196,12 @@ pub(crate) async fn run(
         console.note(&format!("warning: {warning}"));
     }
     console.grid(&grid(&answer))?;
+    if args.split_buyers && console.format() == Format::Table {
+        console.note(
+            "a total is not the sum of its periods: buyers who first bought in the range count \
+             as new for all of it",
+        );
+    }
     for metric in &answer.metrics {
         console.note(&format!("{}: {}", metric.name, metric.sentence));
     }
