@@ -20,7 +20,7 @@ export default {
     "“{column}”此前有 {rows} 行为“{value}”，本次导入中却没有，请检查“{readers}”的筛选条件",
   load_not_reviewed: "未能检查数据表“{name}”是否出现新的状态和取值",
   preview_refunds_without_order:
-    "退款共 {total}，其中只有 {matched} 能对应到已计入的订单；全部退款都会从净销售额中扣除",
+    "有退款对应不到已计入的订单，但仍会从净销售额中扣除（退款共 {total}，已对应 {matched}）",
   preview_unmatched:
     "“{source}”有 {rows} 个已计入的行关联键为空或在“{tables}”中没有匹配项，仍计入合计",
   preview_without_time: "“{source}”有 {rows} 行没有时间，未计入",

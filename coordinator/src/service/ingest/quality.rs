@@ -4,8 +4,8 @@ use tagma_core::{
     ErrorKind, LogIndex, Message,
     catalog::{Catalog, ProducerId},
     message,
-    quality::{Drift, FileProfile, LoadQuality, drift},
-    schema::{ColumnType, Name},
+    quality::{Drift, DriftRule, FileProfile, LoadQuality, drift},
+    schema::{ColumnType, Name, NextFile},
 };
 
 use super::{
@@ -174,14 +174,22 @@ pub(in crate::service) fn admitted(
 
 /// Loads of a table that are kept, oldest first.
 fn judged(catalog: &Catalog, table: &Name) -> Vec<EvaluatedLoad> {
+    let schema = catalog.table_at(table.as_str(), catalog.applied);
+    // Such a file covers any period, from the whole history to a day, so its size shows nothing.
+    let has_partial_files = matches!(
+        schema.and_then(|schema| schema.next_file.as_ref()),
+        Some(NextFile::Range { .. } | NextFile::Changes)
+    );
     let mut before: Option<&LoadQuality> = None;
     let mut all = Vec::new();
     for quality in catalog.load_quality.get(table).into_iter().flatten() {
+        let mut flagged = before.map_or_else(Vec::new, |before| drift(before, quality));
+        flagged.retain(|one| !has_partial_files || one.rule != DriftRule::Rows);
         all.push(EvaluatedLoad {
             table: table.clone(),
             quality: quality.clone(),
             previous: before.map(|before| (before.load, before.file.clone())),
-            drift: before.map_or_else(Vec::new, |before| drift(before, quality)),
+            drift: flagged,
         });
         before = Some(quality);
     }

@@ -19,7 +19,7 @@ use super::{
     merges::merges_landed,
     modes,
     next_file::{TableHistory, deletions_denied, is_complete_list},
-    older_list::{is_named_newer, shrink_warning},
+    older_list::{follows_added_files, is_named_newer, shrink_warning},
     omitted::check_missing,
     waiting::WaitingChildren,
 };
@@ -202,7 +202,7 @@ impl<'a> Run<'a> {
         let (scanned, known) = self.scan_for_table(sources).await?;
         let table = known.as_ref().map(|known| &known.table);
         let Some(table) = table.filter(|table| is_complete_list(self.options, table)) else {
-            return self.load_scanned(scanned, known).await;
+            return self.load_scanned(scanned, known, false).await;
         };
         // Without one of its files, a complete list would delete that file's rows.
         if let Some(failed) = self.done.failed.first() {
@@ -232,17 +232,20 @@ impl<'a> Run<'a> {
         };
         let mut replacing = Run::new(self.session, &options, &mut *self.tell);
         replacing.done = self.done;
-        let mut done = replacing.load_scanned(scanned, known).await?;
+        let is_newest = follows_added_files(&history, &scanned);
+        let mut done = replacing.load_scanned(scanned, known, is_newest).await?;
         let replacement = done.replacement.as_ref().filter(|_| may_be_older);
         let warning = replacement.and_then(|one| shrink_warning(one, rows));
         done.warnings.extend(warning);
         Ok(done)
     }
 
+    /// `is_newest`: the files are known to be newer than those that changed the table.
     async fn load_scanned(
         mut self,
         scanned: Vec<Scanned>,
         known: Option<Target>,
+        is_newest: bool,
     ) -> Result<LoadOutcome, Failure> {
         let may_have_warnings = known.as_ref().is_some_and(|known| {
             let table = &known.table;
@@ -264,6 +267,9 @@ impl<'a> Run<'a> {
         }
         let replaced = modes::replace(self.session.connection, self.options, &self.done.loads);
         self.done.replacement = replaced.await?;
+        if is_newest && let Some(replacement) = &mut self.done.replacement {
+            replacement.last_change_unix_us = None;
+        }
         self.recount_waiting().await;
         if may_have_warnings && self.options.finds_duplicates {
             self.add_warnings().await;

@@ -93,6 +93,12 @@ impl TableHistory {
         self.current().map(|load| Path::new(&load.file))
     }
 
+    /// Whether a file was loaded after the last replacement, or without any.
+    pub(super) fn has_added_files(&self) -> bool {
+        let mut loads = self.loads.iter();
+        loads.any(|load| load.last_log_index > self.replaced_at)
+    }
+
     /// Whether the load with this producer number is one of those files.
     pub(super) fn is_current(&self, producer: u64) -> bool {
         self.current().any(|load| load.producer == producer)

@@ -165,6 +165,15 @@ pub(super) fn is_named_newer(history: &TableHistory, files: &[Scanned]) -> bool 
     matches!((new, stored), (Some(new), Some(stored)) if new.day > stored.day)
 }
 
+/// Whether files have changed the table since its last replacement, and dates in the names show
+/// that `files` are newer than each of them.
+pub(super) fn follows_added_files(history: &TableHistory, files: &[Scanned]) -> bool {
+    let mut stored = history.current_files();
+    history.has_added_files()
+        && stored.all(|path| export_day(path).is_some())
+        && is_named_newer(history, files)
+}
+
 /// Whether a file's name or modification time is earlier than that of one of the table's files.
 pub(super) fn is_older_file(history: &TableHistory, file: &Scanned) -> bool {
     let files = std::slice::from_ref(file);

@@ -217,8 +217,8 @@ impl Preview {
         if event.has_key() && event.has_refund_lines() && matched != amounts[1] {
             self.warnings.push(message!(
                 "preview_refunds_without_order",
-                "of refunds of {total}, only {matched} belong to a counted order; all of them \
-                 reduce net sales",
+                "some refunds match no counted order, but still reduce net sales (all refunds: \
+                 {total}; matched: {matched})",
                 total = amounts[1],
                 matched
             ));

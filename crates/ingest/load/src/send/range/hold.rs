@@ -224,7 +224,8 @@ impl Hold {
         }
     }
 
-    pub(super) fn reason(self) -> Message {
+    /// `example` is the key of a parent that would lose rows.
+    pub(super) fn reason(self, example: &str) -> Message {
         match self {
             Self::OlderExport => message!(
                 "range_older_export",
@@ -233,7 +234,8 @@ impl Hold {
             Self::PartialParents => message!(
                 "range_partial_parents",
                 "it lacks rows of its parents that may still be valid, such as an order's earlier \
-                 payments, or its lines in another file"
+                 payments, or its lines in another file (see the parent `{example}`)",
+                example
             ),
             Self::PartialDay => message!(
                 "range_partial_day",

@@ -1,7 +1,7 @@
 //! The keys and times of a file's rows, and those that its table has for the same dates or parents.
 
 use std::{
-    collections::{BTreeMap, HashSet},
+    collections::{BTreeMap, BTreeSet, HashSet},
     sync::Arc,
 };
 
@@ -196,6 +196,8 @@ impl FileKeys {
                 stored.rows.push(undated(key, REPEATED_PARENT_DAY));
                 if self.all.contains(&key) {
                     stored.repeated_parents.insert(parent.clone());
+                } else {
+                    stored.partial_parents.insert(parent.clone());
                 }
                 stored.parents.insert(parent);
             }
@@ -221,10 +223,21 @@ pub(super) struct StoredKeys {
     parents: HashSet<Vec<String>>,
     /// Those of them with a row that the file repeats.
     repeated_parents: HashSet<Vec<String>>,
+    /// Those of them with a row that the file lacks.
+    partial_parents: BTreeSet<Vec<String>>,
     /// Whether the scope has rows after the range.
     pub(super) has_later_days: bool,
     /// The rows that delete those that the file lacks.
     pub(super) markers: Vec<RecordBatch>,
+}
+
+impl StoredKeys {
+    /// The key of a parent that would lose rows, preferably all of them. Empty: there is none.
+    pub(super) fn example_parent(&self) -> String {
+        let partial = self.partial_parents.iter();
+        let example = partial.min_by_key(|parent| self.repeated_parents.contains(*parent));
+        example.map(|key| key.join(", ")).unwrap_or_default()
+    }
 }
 
 /// The days from the first to the last of the `rows` of a scope.
@@ -261,4 +274,20 @@ fn dated(key: RowDigest, times: &ArrayRef, row: usize, zone: Zone) -> Option<Dat
     let time = time.value(row);
     let day = local_date(time, zone).ok()?;
     Some(DatedKey { key, day, time })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_example_is_a_parent_that_loses_all_rows_if_there_is_one() {
+        let key = |order: &str| vec!["north".to_owned(), order.to_owned()];
+        let mut stored = StoredKeys::default();
+        stored.partial_parents.insert(key("A1"));
+        stored.repeated_parents.insert(key("A1"));
+        assert_eq!(stored.example_parent(), "north, A1");
+        stored.partial_parents.insert(key("A2"));
+        assert_eq!(stored.example_parent(), "north, A2");
+    }
 }

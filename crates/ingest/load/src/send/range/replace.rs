@@ -114,9 +114,11 @@ impl Run<'_> {
         };
         let mut ranges = Vec::new();
         let mut markers = Vec::new();
+        let mut example_parent = String::new();
         if table.parent.is_some() {
             let stored = keys.stored_children(self.session.connection).await?;
             change.may_continue_parents = keys.may_continue_parents(&stored);
+            example_parent = stored.example_parent();
             let rows = keys.children(&stored);
             let is_older = is_older_file(history, file);
             let compared = ScopeChange::new(&rows, &keys.all, &stored.rows, is_older);
@@ -164,7 +166,12 @@ impl Run<'_> {
             added: change.added(),
             ..RangeChange::default()
         };
-        let change = described(counts, hold.map(|hold| (file.scan.file.as_path(), hold)));
+        let held = hold.map(|hold| HeldFile {
+            path: file.scan.file.as_path(),
+            hold,
+            example_parent: &example_parent,
+        });
+        let change = described(counts, held);
         Ok(RangePlan {
             change,
             markers,
@@ -204,8 +211,17 @@ fn replaced_rows(change: &RangeChange) -> Option<Message> {
     ))
 }
 
+/// A file that is not loaded.
+#[derive(Clone, Copy)]
+struct HeldFile<'a> {
+    path: &'a Path,
+    hold: Hold,
+    /// The key of a parent that would lose rows. Empty: there is none.
+    example_parent: &'a str,
+}
+
 /// Adds the message, and the reason if a file is held.
-fn described(mut change: RangeChange, held: Option<(&Path, Hold)>) -> RangeChange {
+fn described(mut change: RangeChange, held: Option<HeldFile<'_>>) -> RangeChange {
     let [total, added, deleted] = [change.total, change.added, change.deleted].map(thousands);
     let message = match (replaced_rows(&change), held) {
         (None, _) => message!(
@@ -220,19 +236,19 @@ fn described(mut change: RangeChange, held: Option<(&Path, Hold)>) -> RangeChang
             deleted,
             total
         ),
-        (Some(rows), Some((file, hold))) => message!(
+        (Some(rows), Some(held)) => message!(
             "range_held",
             "`{file}` was not loaded: {reason}. To replace {rows}, it would add {added}, and \
              delete {deleted} of {total}",
-            file = file.display(),
-            reason = hold.reason(),
+            file = held.path.display(),
+            reason = held.hold.reason(held.example_parent),
             rows,
             added,
             deleted,
             total
         ),
     };
-    change.held = held.map_or("", |(_, hold)| hold.name()).to_owned();
+    change.held = held.map_or("", |held| held.hold.name()).to_owned();
     change.detail = tagma_proto::message_detail(&message);
     change.message = message.text;
     change
