@@ -1,7 +1,11 @@
 // From the server's proposal and the user's corrections to the request for a file.
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { IdentifierTypeSchema, TableSchema } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import {
+  IdentifierTypeSchema,
+  TableParentSchema,
+  TableSchema,
+} from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import {
   PreviewUploadResponseSchema,
   ProposeImportResponseSchema,
@@ -195,7 +199,8 @@ test("a file needs no computed key, and can be added to a table whose files repl
   expect(missing(mapping)).toBeUndefined();
   expect(targetOf(mapping, shop).append).toBe(true);
   expect(requested(file, { table: "orders", append: true }, shop).append).toBeUndefined();
-  const lines = create(TableSchema, { ...table, nextFile: "changes", parent: { table: "sales" } });
+  const parent = create(TableParentSchema, { table: "sales" });
+  const lines = create(TableSchema, { ...table, nextFile: "changes", parent });
   const added = mapped(file, { table: "orders", append: true }, { ...shop, tables: [lines] });
   expect(added.append).toBe(true);
 });
