@@ -184,7 +184,10 @@ fn judged(catalog: &Catalog, table: &Name) -> Vec<EvaluatedLoad> {
     let mut all = Vec::new();
     for quality in catalog.load_quality.get(table).into_iter().flatten() {
         let mut flagged = before.map_or_else(Vec::new, |before| drift(before, quality));
-        flagged.retain(|one| !has_partial_files || one.rule != DriftRule::Rows);
+        if has_partial_files && flagged.iter().any(|one| one.rule == DriftRule::Rows) {
+            // A shorter period also has fewer different customers.
+            flagged.retain(|one| !matches!(one.rule, DriftRule::Rows | DriftRule::Distinct));
+        }
         all.push(EvaluatedLoad {
             table: table.clone(),
             quality: quality.clone(),
