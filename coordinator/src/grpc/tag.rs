@@ -3,7 +3,7 @@
 use tagma_core::{
     AsOf, LogIndex, Message, TagVersion,
     catalog::{self, FailureReason, JobId, Published, TagFailure},
-    schema::{Sensitivity, TagRefresh, TagRule, UniqueText},
+    schema::{Concept, Sensitivity, TagRefresh, TagRule, UniqueText},
     sql_summary::SqlSummary,
 };
 use tagma_proto::{
@@ -319,6 +319,7 @@ fn tag(listed: &service::ListedTag, followed: LogIndex) -> Tag {
         live_log_index: followed_up_to(listed.newest.as_ref(), followed),
         live_now_unix_us: live_now(listed.newest.as_ref()),
         refresh: definition.refresh.map_or("", TagRefresh::name).to_owned(),
+        concept: definition.concept.map_or("", Concept::name).to_owned(),
         text: definition.text.map_or("", UniqueText::name).to_owned(),
         values: values.collect(),
         stale: listed.stale.map(|stale| Staleness {

@@ -21,6 +21,8 @@ export default {
   same_priority:
     "客户标识 {names} 与同表的另一种标识优先级相同，一个共用的值（如门店设备）可能把很多客户合并为一人",
   existing_violation: "现有{kept}，仍会照常计算",
+  concept_in_use: "标签“{other}”已表示 {concept}，请先在该标签上移除，再用于“{tag}”",
+  booking_no_show_type: "预约的属性 no_show 必须是一个条件，例如 状态 = '爽约'",
   republished: "已下线的标签“{name}”将重新发布",
   breaks_definition: "此变更会影响 {dependent}：{problem}",
   needs_event_rows:

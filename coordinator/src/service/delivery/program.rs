@@ -32,11 +32,7 @@ pub(crate) async fn requested_goal(context: &Context, json: &str) -> Result<Goal
     let mut keys: Map<String, Json> = serde_json::from_str(json).map_err(unreadable)?;
     if !keys.contains_key("table") {
         let catalog = context.listed_catalog().await;
-        let events = catalog.business_events_at(catalog.applied).into_iter();
-        let purchases = events.filter(|event| event.kind == EventKind::Purchase);
-        let Some(purchase) =
-            purchases.min_by_key(|one| (!one.confirmed, one.name.as_str() != "purchase"))
-        else {
+        let Some(purchase) = catalog.event_of_kind(EventKind::Purchase) else {
             return Err(invalid(message!(
                 "goal_needs_purchase",
                 "no purchase is defined: define one, or name the goal's table"

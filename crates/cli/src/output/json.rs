@@ -180,6 +180,8 @@ pub(crate) struct TagAnswer {
     refresh: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     text: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    concept: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     values: Vec<LabelAnswer>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -244,6 +246,7 @@ impl From<&Tag> for TagAnswer {
             failing: tag.failing.as_ref().map(FailureAnswer::from),
             refresh: text(&tag.refresh),
             text: text(&tag.text),
+            concept: text(&tag.concept),
             values: values.collect(),
             stale: tag.stale.as_ref().map(|stale| StaleAnswer {
                 cause: stale.cause.clone(),

@@ -103,6 +103,7 @@ impl CatalogService {
     ) -> Result<Vec<Message>> {
         let catalog = view.visible();
         check_replacements(catalog, documents)?;
+        check_concepts(catalog, documents)?;
         let (retired, tags): (Vec<_>, Vec<_>) = std::mem::take(&mut documents.tags)
             .into_iter()
             .partition(|tag| tag.status == TagStatus::Retired);
@@ -227,6 +228,36 @@ fn refuse_readers(
             let message = format!("tag `{}` is used by {}", tag.name, readers.join(", "));
             let diagnostic = Diagnostic::in_use("tag", &tag.name, &readers);
             return Err(Error::new(ErrorKind::Conflict, message).with_diagnostic(diagnostic));
+        }
+    }
+    Ok(())
+}
+
+/// Rejects a concept that another tag has.
+fn check_concepts(catalog: &Catalog, documents: &ApplyDocuments) -> Result<()> {
+    let remaining = || {
+        let tags = documents.tags.iter();
+        tags.filter(|tag| tag.status != TagStatus::Retired)
+    };
+    for tag in remaining() {
+        let Some(concept) = tag.concept else {
+            continue;
+        };
+        let stored = catalog.concept_tag(concept).filter(|one| {
+            !documents.removed.contains(&tag_ref(one))
+                && documents.tags.iter().all(|new| new.name != one.name)
+        });
+        let mut others = remaining().filter(|one| one.name != tag.name).chain(stored);
+        if let Some(other) = others.find(|one| one.concept == tag.concept) {
+            let message = message!(
+                "concept_in_use",
+                "tag `{tag}` cannot have `concept: {concept}`, because `{other}` has it: remove \
+                 it there first",
+                tag = &tag.name,
+                concept = concept.name(),
+                other = &other.name
+            );
+            return Err(Error::new(ErrorKind::Invalid, message));
         }
     }
     Ok(())

@@ -1,7 +1,8 @@
 //! Validation of events and metrics against the definitions that they name.
 
 use super::{
-    definition::BusinessEvent,
+    columns::NO_SHOW,
+    definition::{BusinessEvent, EventKind},
     derived_tables::name_taken,
     metric::{Metric, MetricRef},
     resolved_metric::resolve_definition,
@@ -12,7 +13,7 @@ use crate::{
     journal::BUILT_IN,
     limits::NAME_BYTES_MAX,
     message,
-    schema::{Derivation, ManualForm, Name},
+    schema::{ColumnType, Derivation, ManualForm, Name},
     segment::{BindError, Scope, nearest},
     sql_text::PEOPLE,
 };
@@ -86,7 +87,19 @@ impl BusinessEvent {
     /// The first problem.
     pub fn check(&self, scope: &dyn Scope) -> Result<(), DefinitionError> {
         self.check_name(scope).under(&["business_event"])?;
-        TypedEvent::new(self, scope)?;
+        let typed = TypedEvent::new(self, scope)?;
+        let mut columns = typed.columns(self).into_iter();
+        let no_show = columns.find(|column| column.name.as_str() == NO_SHOW);
+        if self.kind == EventKind::Booking
+            && no_show.is_some_and(|column| column.column_type != ColumnType::Bool)
+        {
+            let problem = message!(
+                "booking_no_show_type",
+                "the property `no_show` of a booking must be a condition, such as \
+                 `state = 'missed'`"
+            );
+            return Err(problem).under(&["sources"]);
+        }
         if self.uses_related_tables() {
             self.check_derived_tables(scope).under(&["sources"])?;
         }

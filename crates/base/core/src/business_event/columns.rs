@@ -37,6 +37,9 @@ pub const HAS_ORDER: &str = "_has_order";
 /// Only with `Lines::All`: whether that order counts. NULL where [`HAS_ORDER`] is.
 pub const HAS_COUNTED_ORDER: &str = "_has_counted_order";
 
+/// The property of a booking that says whether the customer did not come.
+pub const NO_SHOW: &str = "no_show";
+
 /// The columns that exist only if the event has an amount.
 pub const AMOUNTS: [&str; 3] = [AMOUNT, REFUND, NET_AMOUNT];
 

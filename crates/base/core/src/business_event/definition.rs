@@ -49,21 +49,41 @@ pub struct BusinessEvent {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum EventKind {
-    /// Its occurrences are orders.
+    /// Money that is received. Its occurrences are orders.
     Purchase,
-    /// Anything else, such as a visit.
+    /// Service that is given, such as a session of a prepaid course. Its occurrences are visits.
+    Consumption,
+    /// A customer comes to a store.
+    Visit,
+    /// An appointment. The property `no_show` marks those that were missed.
+    Booking,
+    /// Anything else, such as a page view.
     #[default]
     Other,
 }
 
 impl EventKind {
     /// Every kind.
-    pub const ALL: [Self; 2] = [Self::Purchase, Self::Other];
+    pub const ALL: [Self; 5] = [
+        Self::Purchase,
+        Self::Consumption,
+        Self::Visit,
+        Self::Booking,
+        Self::Other,
+    ];
+
+    /// Whether version 0.4.0 knows it.
+    pub fn is_known_at_level_7(self) -> bool {
+        matches!(self, Self::Purchase | Self::Other)
+    }
 
     /// The name in documents.
     pub fn name(self) -> &'static str {
         match self {
             Self::Purchase => "purchase",
+            Self::Consumption => "consumption",
+            Self::Visit => "visit",
+            Self::Booking => "booking",
             Self::Other => "other",
         }
     }

@@ -1,19 +1,16 @@
-//! Metrics as the catalog stores them, and those that every event has built in.
+//! Metrics as the catalog stores them.
 
 use std::{collections::BTreeMap, fmt};
 
 use serde::{Deserialize, Serialize};
 
 use super::{
-    columns::{AMOUNT, IS_REFUND, NET_AMOUNT, REFUND},
-    definition::{BusinessEvent, EventKind},
+    columns::{AMOUNT, IS_REFUND},
     expansion::{EventRead, Lines},
-    expression::fixed_name,
-    view::bilingual,
 };
 use crate::{
     schema::{InvalidName, Name},
-    segment::{ArithmeticOp, ColumnRef, Scalar},
+    segment::{ColumnRef, Scalar},
 };
 
 /// The name of a metric: `cat_food_sales`, or `purchase.sales` for a built-in one.
@@ -197,96 +194,5 @@ impl EventMeasure {
             read.lines = Lines::WithRefunds;
         }
         read
-    }
-}
-
-impl BusinessEvent {
-    /// The names of its built-in metrics, in the order in which to offer them.
-    pub fn metrics(&self) -> Vec<MetricRef> {
-        let metrics = self.built_in_metrics().into_iter();
-        Vec::from_iter(metrics.map(|metric| MetricRef {
-            event: Some(self.name.clone()),
-            name: metric.name,
-        }))
-    }
-
-    pub(super) fn built_in_metrics(&self) -> Vec<Metric> {
-        use MetricFormat::{Money, Number, Percent};
-        let of_buyers = |buyers, aggregate| {
-            MetricDefinition::Measure(EventMeasure {
-                event: self.name.clone(),
-                aggregate,
-                filter: None,
-                buyers,
-            })
-        };
-        let measure = |aggregate| of_buyers(None, aggregate);
-        let buyers = |kind| of_buyers(Some(kind), EventAggregate::People { at_least: 1 });
-        let sales = |kind| of_buyers(Some(kind), EventAggregate::Sum(fixed_name(AMOUNT)));
-        let sum = |column: &str| measure(EventAggregate::Sum(fixed_name(column)));
-        let people = |at_least| measure(EventAggregate::People { at_least });
-        let count = || measure(EventAggregate::Occurrences);
-        let operand = |name: &str| {
-            Box::new(Scalar::Column(ColumnRef {
-                table: Some(self.name.clone()),
-                name: fixed_name(name),
-            }))
-        };
-        let ratio = |left: &str, right: &str| {
-            MetricDefinition::Formula(Scalar::Arithmetic {
-                op: ArithmeticOp::Div,
-                left: operand(left),
-                right: operand(right),
-            })
-        };
-        let mut metrics = Vec::new();
-        let mut add = |name: &str, english: &str, chinese: &str, format, definition| {
-            if format != Money || self.has_amount() {
-                metrics.push(Metric {
-                    name: fixed_name(name),
-                    definition,
-                    format: Some(format),
-                    display: bilingual(english, chinese),
-                    description: None,
-                    owner: None,
-                });
-            }
-        };
-        if self.kind == EventKind::Purchase {
-            add("sales", "Sales", "销售额", Money, sum(AMOUNT));
-            add("net_sales", "Net sales", "净销售额", Money, sum(NET_AMOUNT));
-            add("refunds", "Refunds", "退款额", Money, sum(REFUND));
-            add("orders", "Orders", "订单数", Number, count());
-            add("buyers", "Buyers", "购买人数", Number, people(1));
-            let average = ratio("sales", "orders");
-            add("average_order", "Average order", "客单价", Money, average);
-            let repeat = people(2);
-            add("repeat_buyers", "Repeat buyers", "复购人数", Number, repeat);
-            let rate = ratio("repeat_buyers", "buyers");
-            add("repeat_rate", "Repeat rate", "复购率", Percent, rate);
-            let new = buyers(BuyerType::New);
-            add("new_buyers", "New buyers", "新客", Number, new);
-            let old = buyers(BuyerType::Returning);
-            add("returning_buyers", "Returning buyers", "老客", Number, old);
-            let new = sales(BuyerType::New);
-            add(
-                "new_buyer_sales",
-                "Sales to new buyers",
-                "新客销售额",
-                Money,
-                new,
-            );
-            let old = sales(BuyerType::Returning);
-            add(
-                "returning_buyer_sales",
-                "Sales to returning buyers",
-                "老客销售额",
-                Money,
-                old,
-            );
-        }
-        add("count", "Count", "次数", Number, count());
-        add("people", "People", "人数", Number, people(1));
-        metrics
     }
 }

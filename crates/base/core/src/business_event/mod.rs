@@ -4,6 +4,7 @@
 //! and know nothing of statuses or refunds.
 
 mod branch_builder;
+mod built_in_metrics;
 mod check;
 pub mod columns;
 mod definition;

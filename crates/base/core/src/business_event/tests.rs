@@ -198,6 +198,39 @@ fn a_formula_divides_totals_and_has_no_value_without_a_divisor() {
 }
 
 #[test]
+fn a_booking_has_a_no_show_rate_and_a_consumption_has_visits() {
+    const EVENTS: &str = "\
+business_event: booked
+kind: booking
+sources: [{table: lines, properties: {no_show: state = 'missed'}}]
+---
+business_event: given
+kind: consumption
+sources: [{table: lines, amount: paid}]
+";
+    let declared = Declarations::of(&[TABLES, EVENTS]);
+    let resolve = |name| resolve_metric(&MetricRef::parse(name).unwrap(), &declared.scope());
+    let rate = resolve("booked.no_show_rate").unwrap();
+    assert!(rate.describe().contains("no_show"), "{}", rate.describe());
+    let quarter = rate.evaluate(&[1, 4].map(Value::Int)).unwrap();
+    assert_eq!(quarter.to_text(), "0.250000000");
+    assert_eq!(
+        resolve("given.consumed").unwrap().format,
+        MetricFormat::Money
+    );
+    assert!(resolve("given.visits").is_ok() && resolve("given.sales").is_err());
+
+    assert_eq!(documents(EVENTS).level(), 8);
+    let paid_only = applied(&[TABLES, EVENT]);
+    assert_eq!(paid_only.visit_event().unwrap().name.as_str(), "purchase");
+    let with_services = applied(&[TABLES, EVENT, EVENTS]);
+    assert_eq!(with_services.visit_event().unwrap().name.as_str(), "given");
+
+    let mut wrong = documents(&EVENTS.replace("state = 'missed'", "state")).business_events;
+    assert!(wrong.remove(0).check(&declared.scope()).is_err());
+}
+
+#[test]
 fn a_restricted_input_hides_what_is_derived_from_it() {
     let segment = "{segment: fans, expr: (SELECT metric(food) FROM purchase) > 0}";
     for (table, column, expected) in [

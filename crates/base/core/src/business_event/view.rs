@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::{
     check::{Checked, Located},
     columns::{
-        AMOUNT, AMOUNTS, EVENT, IS_ADJUSTMENT, IS_REFUND, NET_AMOUNT, OCCURRENCE, ORDER_AMOUNT,
-        REFUND, SOURCE, STATUS, TS,
+        AMOUNT, AMOUNTS, EVENT, IS_ADJUSTMENT, IS_REFUND, NET_AMOUNT, NO_SHOW, OCCURRENCE,
+        ORDER_AMOUNT, REFUND, SOURCE, STATUS, TS,
     },
     definition::{BusinessEvent, EventKind, EventSource},
     expression::fixed_name,
@@ -303,6 +303,7 @@ impl BusinessEvent {
             AMOUNT if is_purchase => bilingual("Amount paid", "实付金额"),
             AMOUNT => bilingual("Amount", "金额"),
             REFUND => bilingual("Refund", "退款金额"),
+            NO_SHOW if self.kind == EventKind::Booking => bilingual("No-show", "是否爽约"),
             IS_ADJUSTMENT if !self.has_property(IS_ADJUSTMENT) => {
                 bilingual("Is shipping or an adjustment", "是否运费及调整")
             }

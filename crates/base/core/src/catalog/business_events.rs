@@ -9,9 +9,9 @@ use super::{
 };
 use crate::{
     ErrorKind, LogIndex,
-    business_event::{BusinessEvent, EventView, Metric},
+    business_event::{BusinessEvent, EventKind, EventView, Metric},
     message,
-    schema::{Name, TableSchema},
+    schema::{Concept, Name, TableSchema, TagDefinition},
 };
 
 impl Catalog {
@@ -24,6 +24,31 @@ impl Catalog {
     pub fn business_events_at(&self, index: LogIndex) -> Vec<&BusinessEvent> {
         let events = self.business_events.values();
         events.filter_map(|history| history.at(index)).collect()
+    }
+
+    /// The current event of a kind. Of several, a confirmed one comes first, and then the one that
+    /// is named like the kind.
+    pub fn event_of_kind(&self, kind: EventKind) -> Option<&BusinessEvent> {
+        let events = self.business_events_at(self.applied).into_iter();
+        let of_kind = events.filter(|event| event.kind == kind);
+        of_kind.min_by_key(|event| (!event.confirmed, event.name.as_str() != kind.name()))
+    }
+
+    /// The event whose occurrences are visits: the visit, else the consumption, else the purchase.
+    pub fn visit_event(&self) -> Option<&BusinessEvent> {
+        let kinds = [
+            EventKind::Visit,
+            EventKind::Consumption,
+            EventKind::Purchase,
+        ];
+        kinds.into_iter().find_map(|kind| self.event_of_kind(kind))
+    }
+
+    /// The current tag that stands for a concept.
+    pub fn concept_tag(&self, concept: Concept) -> Option<&TagDefinition> {
+        let names = self.tag_names_at(self.applied).into_iter();
+        let mut tags = names.filter_map(|name| self.tag_at(name.as_str(), self.applied));
+        tags.find(|tag| tag.concept == Some(concept))
     }
 
     /// The version of an event at `index`: the entry that last changed it.

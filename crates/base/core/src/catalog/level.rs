@@ -29,6 +29,9 @@ pub const RELATED_TABLES_LEVEL: u32 = 8;
 /// The level from which a table may declare its next file, and its problems are stored.
 pub const NEXT_FILE_LEVEL: u32 = 8;
 
+/// The level from which a tag can have a concept, and an event be a consumption, visit or booking.
+pub const CONCEPTS_LEVEL: u32 = 8;
+
 /// The level from which business events and metrics may be defined. Workers must support it too,
 /// because an older one would ignore parts of the plans that read them.
 pub const BUSINESS_EVENTS_LEVEL: u32 = 7;
@@ -248,6 +251,12 @@ impl ApplyDocuments {
     pub fn level(&self) -> u32 {
         if self.needs_related_tables_level() {
             return RELATED_TABLES_LEVEL;
+        }
+        let mut kinds = self.business_events.iter().map(|event| event.kind);
+        if self.tags.iter().any(|tag| tag.concept.is_some())
+            || !kinds.all(|kind| kind.is_known_at_level_7())
+        {
+            return CONCEPTS_LEVEL;
         }
         if self.tables.iter().any(|table| table.next_file.is_some()) {
             return NEXT_FILE_LEVEL;

@@ -204,6 +204,7 @@ impl Definition for TagDefinition {
             refresh,
             text,
             values,
+            concept,
             expanded_sql: _,
             events: _,
         } = self;
@@ -228,6 +229,7 @@ impl Definition for TagDefinition {
         let (dialect, sql) = SqlDialect::split(sql);
         said.extend(dialect.map(|dialect| ("dialect", dialect.name().to_owned())));
         said.push(origin.unwrap_or_else(|| ("sql", sql.to_owned())));
+        said.extend(concept.map(|concept| ("concept", concept.name().to_owned())));
         said.extend(text.map(|text| ("text", text.name().to_owned())));
         let values = values.iter().map(|one| match names(&one.display) {
             Some((_, labels)) => format!("{} ({labels})", one.value),

@@ -8,8 +8,8 @@ use crate::{
     limits::TAG_HISTORY_DEFAULT,
     schedule::Schedule,
     schema::{
-        ModelMethod, Name, OnMissing, Sensitivity, TableSchema, TagDefinition, TagKind, TagLevel,
-        TagRefresh, TagStatus, UniqueText, ValueLabel,
+        Concept, ModelMethod, Name, OnMissing, Sensitivity, TableSchema, TagDefinition, TagKind,
+        TagLevel, TagRefresh, TagStatus, UniqueText, ValueLabel,
     },
     time::Zone,
 };
@@ -69,6 +69,7 @@ pub(super) fn tag(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<Tag
     let (status, replaced_by) = life_cycle(fields);
     let text = unique_text(fields, kind);
     let values = values(fields, kind);
+    let concept = concept(fields, kind);
     let origin = origin?;
     Some(TagDefinition {
         name: name?,
@@ -94,6 +95,7 @@ pub(super) fn tag(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<Tag
         refresh,
         text,
         values,
+        concept,
         expanded_sql: None,
         events: Default::default(),
     })
@@ -122,6 +124,19 @@ fn unique_text(fields: &mut Fields<'_>, kind: Option<TagKind>) -> Option<UniqueT
         fields.diagnose(Diagnostic::new("unique_text_kind").with("type", kind));
     }
     Some(text)
+}
+
+fn concept(fields: &mut Fields<'_>, kind: Option<TagKind>) -> Option<Concept> {
+    let line = fields.line_of("concept");
+    let concept = fields.choice("concept", &Concept::ALL.map(|one| (one.name(), one)))?;
+    if let Some(kind) = kind.filter(|kind| !concept.fits(*kind)) {
+        let name = concept.name();
+        let problem = format!("`concept: {name}` does not apply to kind {kind}");
+        let hint = "a balance or a count is a number, a day is a date, and a layer is a category";
+        fields.fault(line, problem, hint);
+        fields.diagnose(Diagnostic::invalid_value("concept", name));
+    }
+    Some(concept)
 }
 
 /// A list of plain values, or of maps with labels.

@@ -138,6 +138,7 @@ impl ToDocument for TagDefinition {
             refresh,
             text: unique_text,
             values: labels,
+            concept,
             expanded_sql: _,
             events: _,
         } = self;
@@ -157,6 +158,7 @@ impl ToDocument for TagDefinition {
             .text("kind", kind)
             .described(display, owner.as_ref(), description.as_ref())
             .optional("category", category.as_ref())
+            .optional("concept", concept.map(|concept| concept.name()))
             .optional("level", level.map(TagLevel::name))
             .optional("sensitivity", sensitivity.map(Sensitivity::name))
             .optional("status", (!status.is_published()).then_some(status.name()))

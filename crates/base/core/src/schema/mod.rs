@@ -2,6 +2,7 @@
 
 mod added_columns;
 mod blocked;
+mod concept;
 mod dashboard;
 mod derivation;
 mod evolution;
@@ -26,6 +27,7 @@ mod widening;
 
 pub use self::added_columns::{AddColumnError, NewColumn};
 pub use self::blocked::{BlockedPatterns, GUEST_NAMES, InvalidPattern};
+pub use self::concept::Concept;
 pub use self::dashboard::{TILES_MAX, Tile, TileKind};
 pub use self::derivation::{Derivation, LineJoin, LineLink, OrderFacts};
 pub use self::evolution::NoSuccessor;

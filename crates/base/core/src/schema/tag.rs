@@ -7,7 +7,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{Name, TagForm, TagRefresh, TagTest, UniqueText, ValueLabel};
+use super::{Concept, Name, TagForm, TagRefresh, TagTest, UniqueText, ValueLabel};
 use crate::{
     catalog::ROW_CHANGES_LEVEL,
     limits::TAG_HISTORY_DEFAULT,
@@ -261,6 +261,9 @@ pub struct TagDefinition {
     /// The display order and the labels of its values. It can have other values too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub values: Vec<ValueLabel>,
+    /// What it stands for. No other tag has the same.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub concept: Option<Concept>,
     /// `sql` with the views of `events`. The leader derives it again when one of them changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expanded_sql: Option<String>,
@@ -296,6 +299,7 @@ impl TagDefinition {
             refresh: None,
             text: None,
             values: Vec::new(),
+            concept: None,
             expanded_sql: None,
             events: BTreeSet::new(),
         }

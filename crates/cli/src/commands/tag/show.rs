@@ -66,6 +66,7 @@ pub(crate) async fn run(
     for (key, value) in [
         ("refresh", &tag.refresh),
         ("text", &tag.text),
+        ("concept", &tag.concept),
         ("tests", &tag.tests.join(", ")),
     ] {
         if !value.is_empty() {

@@ -346,12 +346,24 @@ fn refresh_text_and_values_are_read_written_and_need_level_6() {
         };
         assert_eq!(documents.level(), ANALYSIS_LEVEL, "{keys}");
     }
+    let layer = only_tag(&format!("{rules}concept: layer\n"));
+    assert_eq!(only_tag(&layer.to_document().to_yaml()), layer);
+    let documents = crate::catalog::ApplyDocuments {
+        tags: vec![layer],
+        ..Default::default()
+    };
+    assert_eq!(documents.level(), 8);
     let ordered = only_tag(&format!("{rules}{labeled}\n")).ordered_values();
     let values: Vec<&str> = ordered.iter().map(|one| one.value.as_str()).collect();
     assert_eq!(values, ["old", "lost", "new"]);
     assert_eq!(ordered[0].display["zh"], "老客");
 
     for (keys, problem) in [
+        (
+            "kind: date\nconcept: balance",
+            "does not apply to kind date",
+        ),
+        ("kind: int\nconcept: balanse", "did you mean `balance`"),
         ("kind: int\ntext: name", "does not apply to kind int"),
         ("kind: decimal(9,2)\ntext: code", "does not apply to kind"),
         ("kind: int\nvalues: [1]", "category and set"),
