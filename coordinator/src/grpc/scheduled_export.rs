@@ -86,6 +86,7 @@ fn message(
             as_of_unix_us: one.as_of.0,
             expires_unix_us: one.as_of.0 + max_age,
             people: one.people,
+            omitted_people: 0,
             size_bytes: one.bytes,
             skipped_segments: skipped.map(ToString::to_string).collect(),
         }

@@ -265,6 +265,7 @@ fn kind(info: &KindInfo) -> pb::ChannelKind {
         mode: mode(info.mode == Mode::Sync),
         settings: info.settings.iter().map(field).collect(),
         content: info.content.iter().map(field).collect(),
+        medium: info.medium.name().to_owned(),
         syncs_tags: info.syncs_tags(),
         requires_address: info.needs_address(),
         simulated: info.is_simulated(),

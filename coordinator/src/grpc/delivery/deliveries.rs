@@ -203,6 +203,7 @@ fn delivery(context: &Context, view: DeliveryView) -> pb::Delivery {
         removed: progress.removed,
         held_removals: progress.held_removals,
         synced_unix_us: progress.synced_at,
+        omitted: Vec::new(),
     });
     pb::Delivery {
         id: view.id,

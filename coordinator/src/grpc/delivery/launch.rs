@@ -27,6 +27,9 @@ async fn check(
 ) -> Result<pb::CheckLaunchResponse> {
     let checklist = match request.subject {
         Some(Subject::Audience(expr)) => check_launch(context, Launch::Audience(&expr)).await?,
+        Some(Subject::Export(export)) => {
+            check_launch(context, Launch::Audience(&export.audience)).await?
+        }
         Some(Subject::DeliveryJson(json)) => {
             context.caller.require(Permission::Deliver)?;
             let spec = DeliverySpec::from_json(&json)?;

@@ -86,6 +86,7 @@ fn task(task: Task, state: PhoneState) -> pb::Task {
         completed_unix_us: task.completed,
         name: String::new(),
         phone: String::new(),
+        purpose: String::new(),
         phone_state: state.name().to_owned(),
     }
 }

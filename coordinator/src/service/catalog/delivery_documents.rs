@@ -36,12 +36,13 @@ use crate::{
 };
 
 /// The keys that a plan compares.
-const KEYS: [&str; 20] = [
+const KEYS: [&str; 21] = [
     "title",
     "kind",
     "settings",
     "address",
     "staff",
+    "medium",
     "require_opt_in",
     "third_party",
     "quiet_hours",

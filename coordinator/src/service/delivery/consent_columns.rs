@@ -262,9 +262,9 @@ pub(crate) async fn consent_warnings(context: &Context, specs: &[&DeliverySpec])
         let channel = channels
             .iter()
             .find(|one| one.document.name.as_str() == spec.channel);
-        match channel.and_then(|one| one.document.kind_info().ok()) {
-            Some(kind) if kind.addresses_staff() => {}
-            kind => media.push(kind.map_or(Medium::All, Medium::of)),
+        match channel.map(|one| &one.document) {
+            Some(one) if one.kind_info().is_ok_and(|kind| kind.addresses_staff()) => {}
+            document => media.push(document.map_or(Medium::All, |one| one.medium())),
         }
     }
     let applies = |own: Medium| media.iter().any(|medium| own.covers(*medium));

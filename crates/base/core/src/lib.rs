@@ -24,6 +24,7 @@ pub mod message;
 pub mod msgpack;
 pub mod number;
 mod order_statistics;
+pub mod outbound;
 pub mod quality;
 pub mod row_changes;
 pub mod schedule;

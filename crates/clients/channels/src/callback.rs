@@ -85,6 +85,17 @@ pub enum CallbackEvent {
         /// The normalized address.
         address: String,
     },
+    /// A person has followed or unfollowed an account, or added or removed a staff member.
+    Reachability {
+        /// The normalized address.
+        address: String,
+        /// The staff member. `None`: it concerns the account.
+        staff: Option<String>,
+        /// Whether messages arrive from now on.
+        is_reachable: bool,
+        /// When it happened, in seconds since the Unix epoch. `None`: the service does not say.
+        time_seconds: Option<i64>,
+    },
     /// An address does not exist. At least one field is present.
     HardBounce {
         /// The normalized address. `None`: the address to which `message` was sent.

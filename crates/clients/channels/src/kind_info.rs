@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use crate::{Channel, ChannelError, settings::Settings};
+use serde_json::{Map, Value};
+
+use crate::{Channel, ChannelError, Medium, Sms, settings::Settings};
 
 /// A kind of channel.
 #[derive(Debug)]
@@ -13,6 +15,8 @@ pub struct KindInfo {
     pub title: &'static str,
     /// Whether the kind sends messages or syncs a set.
     pub mode: Mode,
+    /// How it reaches customers. [`Medium::All`]: that depends on the receiver, or it does not.
+    pub medium: Medium,
     /// What the channel's `address` holds.
     pub address: AddressType,
     /// The keys of `settings`.
@@ -26,6 +30,14 @@ pub struct KindInfo {
 pub(crate) type Opener = fn(&Settings<'_>) -> Result<Arc<dyn Channel>, ChannelError>;
 
 impl KindInfo {
+    /// The medium of a channel with these settings, which can mark it as a gateway for SMS.
+    pub fn medium_with(&self, settings: &Map<String, Value>) -> Medium {
+        if Sms::is_sent_by(self, settings) {
+            return Medium::Sms;
+        }
+        self.medium
+    }
+
     /// Whether a channel must name an `address`. Otherwise it defaults to the OneID.
     pub fn needs_address(&self) -> bool {
         self.address != AddressType::Any && !self.is_robot()

@@ -63,6 +63,7 @@ pub use registry::{kind, kinds, open, validate_settings};
 pub use secret::{Secret, SecretCipher};
 pub use secret_record::{SecretOwner, SecretValues, StagedSecrets};
 pub use sms::{Sms, SmsEncoding};
+pub use tagma_core::outbound::Medium;
 pub use template::{
     ContentTemplate, EventProperties, LinkBuilder, MessageValues, RenderError, Rendered,
     TemplateInputs,

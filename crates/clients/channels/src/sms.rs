@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::{AddressType, Content, FieldInfo, KindInfo, settings::scalar};
+use crate::{Content, FieldInfo, KindInfo, Medium, settings::scalar};
 
 const MAINLAND: &str = "mainland";
 
@@ -94,7 +94,7 @@ fn setting(settings: &Map<String, Value>, field: &FieldInfo) -> Option<String> {
 impl Sms {
     /// Whether the messages of a channel are SMS.
     pub fn is_sent_by(kind: &KindInfo, settings: &Map<String, Value>) -> bool {
-        matches!(kind.address, AddressType::Phone) || setting(settings, &SMS).is_some()
+        kind.medium == Medium::Sms || setting(settings, &SMS).is_some()
     }
 
     /// The SMS with this content. `None` if the channel sends none, or if only the vendor knows

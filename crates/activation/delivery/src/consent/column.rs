@@ -3,11 +3,11 @@
 use std::collections::{BTreeSet, HashSet};
 
 use serde::{Deserialize, Serialize};
-use tagma_channels::{AddressType, KindInfo, Mode};
 use tagma_core::{
     ErrorKind, Message, OneId, Value,
     catalog::{Catalog, Expected, RecordChange},
     message,
+    outbound::Medium,
     schema::Name,
 };
 
@@ -16,66 +16,6 @@ use crate::{Engine, Error, Host, READ_PEOPLE_MAX, Result};
 const PREFIX: &str = "consent-column/";
 const VALUES_MAX: usize = 100;
 const VALUE_BYTES_MAX: usize = 200;
-
-/// The kind of contact that a consent covers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Medium {
-    /// All marketing. As the medium of a channel: it can lead to any.
-    All,
-    /// E-mail.
-    Email,
-    /// Text messages.
-    Sms,
-    /// Phone calls of staff.
-    Call,
-    /// WeChat, WeCom and mini programs.
-    Wechat,
-    /// Notifications of apps.
-    Push,
-}
-
-impl Medium {
-    /// Every medium.
-    pub const ALL: [Self; 6] = [
-        Self::All,
-        Self::Email,
-        Self::Sms,
-        Self::Call,
-        Self::Wechat,
-        Self::Push,
-    ];
-
-    /// The name in the API.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::All => "all",
-            Self::Email => "email",
-            Self::Sms => "sms",
-            Self::Call => "call",
-            Self::Wechat => "wechat",
-            Self::Push => "push",
-        }
-    }
-
-    /// The medium of a kind of channel.
-    pub fn of(kind: &KindInfo) -> Self {
-        let family = kind.name.split('_').next().unwrap_or_default();
-        match (kind.address, family) {
-            _ if kind.mode == Mode::Sync => Self::All,
-            (AddressType::Email, _) => Self::Email,
-            (AddressType::Phone, _) => Self::Sms,
-            (_, "jpush") => Self::Push,
-            (_, "wechat" | "wecom" | "miniprogram") => Self::Wechat,
-            _ => Self::All,
-        }
-    }
-
-    /// Whether a consent to this medium applies to a channel of the other.
-    pub fn covers(self, channel: Self) -> bool {
-        self == Self::All || channel == Self::All || self == channel
-    }
-}
 
 /// A user's decision about a column.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

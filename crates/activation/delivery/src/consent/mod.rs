@@ -5,7 +5,9 @@ mod column;
 mod proposal;
 mod watch;
 
-pub use self::column::{ColumnValues, ConsentColumn, Medium};
+pub use tagma_core::outbound::Medium;
+
+pub use self::column::{ColumnValues, ConsentColumn};
 pub(crate) use self::column::{data_version, refusing};
 pub use self::proposal::{Proposal, unbound_columns};
 pub(crate) use self::watch::RefusalWatch;

@@ -16,7 +16,7 @@ use super::values::{PerMessage, Values};
 use crate::{
     Error, Field, Host, Person, Result, bucket,
     channel::{OpenChannel, UnsubscribeLinks},
-    consent::{self, Medium},
+    consent,
     coupon::{MessageCodes, sample_code},
     link::TrackedLinks,
     reason,
@@ -180,7 +180,7 @@ impl Composer {
                 .map(|one| (one, reason::SHARING_REFUSED)),
         );
         if !self.is_alert && !self.is_service {
-            let refusing = consent::refusing(host, Medium::of(self.channel.kind), &oneids).await?;
+            let refusing = consent::refusing(host, self.channel.document.medium(), &oneids).await?;
             vetoes.extend(refusing.into_iter().map(|one| (one, reason::NO_CONSENT)));
         }
         Ok(vetoes)

@@ -12,7 +12,7 @@ use tagma_core::{ErrorKind, Message, message};
 use super::receipts::{TASK_PERIOD, rebuild_batch};
 use crate::{
     Engine, Error, Outcome, READ_PEOPLE_MAX, Result,
-    consent::{Medium, refusing},
+    consent::refusing,
     delivery::{Delivery, Header},
     erasure::is_placeholder,
     job::{Next, backoff, micros},
@@ -122,7 +122,7 @@ async fn reissue(engine: &Engine, delivery: &Delivery) -> Result<()> {
         oneids.retain(|oneid| !is_placeholder(*oneid) && !erased.contains(*oneid));
         let mut refused = engine.opted_out(&channel, &oneids).await?;
         if !delivery.header.spec.service {
-            refused.extend(refusing(host, Medium::of(channel.kind), &oneids).await?);
+            refused.extend(refusing(host, channel.document.medium(), &oneids).await?);
         }
         let allowed = &BTreeSet::from_iter(oneids) - &BTreeSet::from_iter(refused);
         times.extend(

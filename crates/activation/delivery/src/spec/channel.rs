@@ -9,6 +9,7 @@ use tagma_core::{
     catalog::Purpose,
     document::flag_value,
     message,
+    outbound::{Medium, PURPOSES_LEVEL},
     schema::Name,
     time::{MICROS_PER_DAY, MICROS_PER_SECOND, Zone, local_to_utc, utc_to_local},
 };
@@ -37,6 +38,9 @@ pub struct ChannelDocument {
     /// WeCom: `table.column` or a tag that holds the staff member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub staff: Option<String>,
+    /// How a generic kind, such as a webhook, reaches people. See [`Self::medium`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub medium: Option<Medium>,
     /// Whether only opted-in addresses are contacted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(deserialize_with = "tagma_core::document::flag")]
@@ -167,6 +171,9 @@ impl ChannelDocument {
 
     /// Rejects keys that nodes at this feature level cannot read.
     pub fn check_level(&self, level: u32) -> Result<()> {
+        if self.medium.is_some() {
+            Error::require_level("`medium`", PURPOSES_LEVEL, level)?;
+        }
         if self.kind_info()?.has_request_template() {
             Error::require_level(
                 &self.kind,
@@ -191,6 +198,14 @@ impl ChannelDocument {
     /// The description of its kind.
     pub fn kind_info(&self) -> Result<&'static KindInfo> {
         Ok(tagma_channels::kind(&self.kind)?)
+    }
+
+    /// The medium whose refusals apply: the stated one, or else that of its kind and settings.
+    pub fn medium(&self) -> Medium {
+        let implied = self
+            .kind_info()
+            .map(|kind| kind.medium_with(&self.settings));
+        self.medium.or(implied.ok()).unwrap_or(Medium::All)
     }
 
     /// What a message with this content costs now. `kind` is the channel's.
@@ -260,6 +275,7 @@ impl ChannelDocument {
         if let Some(name) = hours.and_then(|hours| hours.timezone.as_ref()) {
             tagma_core::time::zone(name).map_err(|error| Error::invalid(error.to_string()))?;
         }
+        let implied = kind.medium_with(&self.settings);
         let problem = if kind.needs_address() && self.address.is_none() {
             message!(
                 "address_required",
@@ -269,6 +285,12 @@ impl ChannelDocument {
             message!(
                 "invalid_address_source",
                 "`address` and `staff` must be a tag's name, or table.column"
+            )
+        } else if implied != Medium::All && self.medium() != implied {
+            message!(
+                "medium_not_applicable",
+                "this channel's medium is `{medium}`, which `medium` cannot change",
+                medium = implied.name()
             )
         } else if self.staff.is_some() && !kind.uses_staff() {
             message!(

@@ -62,7 +62,7 @@ pub enum Permission {
     Privacy,
     /// Add the rows of an uploaded file to an existing table, which [`Self::Load`] also allows.
     Upload,
-    /// Declare service messages, which consent columns do not block.
+    /// Give a send, sync, task or export a purpose other than marketing.
     SendService,
 }
 

@@ -11,7 +11,10 @@ use super::{
     write::ToDocument,
     yaml::{Content, Entry},
 };
-use crate::schema::{MaxAge, Name};
+use crate::{
+    outbound::DeliveryPurpose,
+    schema::{MaxAge, Name},
+};
 
 const KEEP_DEFAULT: u32 = 3;
 
@@ -43,6 +46,9 @@ pub struct ExportDefinition {
     pub aliases: bool,
     /// Whether people who refuse sharing are omitted.
     pub third_party: bool,
+    /// What the files are for. `None`: not stated, so that no refusal of contact applies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub purpose: Option<DeliveryPurpose>,
     /// The number of complete snapshots that are retained.
     pub keep: u32,
     /// The age at which a snapshot is deleted, even the newest one.
@@ -110,6 +116,8 @@ pub(super) fn export(fields: &mut Fields<'_>) -> Option<ExportDefinition> {
     let (tags, segments) = (selection(fields, "tags"), selection(fields, "segments"));
     let identifiers = names(fields, "identifiers");
     let (aliases, third_party) = (flag(fields, "aliases"), flag(fields, "third_party"));
+    let purposes = DeliveryPurpose::ALL.map(|one| (one.name(), one));
+    let purpose = fields.choice("purpose", &purposes);
     let keep = fields.count("keep", 1, KEEP_MAX).unwrap_or(KEEP_DEFAULT);
     let default_age = (MAX_AGE_DEFAULT.to_owned(), fields.first_line());
     let (age, line) = fields.text("max_age").unwrap_or(default_age);
@@ -125,6 +133,7 @@ pub(super) fn export(fields: &mut Fields<'_>) -> Option<ExportDefinition> {
         identifiers,
         aliases,
         third_party,
+        purpose,
         keep,
         max_age: max_age?,
     })
@@ -253,7 +262,7 @@ impl ExportDestination {
 
 impl ExportDefinition {
     /// The keys of its document, beginning with the name.
-    fn keys(&self) -> [(&'static str, Option<Node>); 11] {
+    fn keys(&self) -> [(&'static str, Option<Node>); 12] {
         let Self {
             name,
             schedule,
@@ -264,6 +273,7 @@ impl ExportDefinition {
             identifiers,
             aliases,
             third_party,
+            purpose,
             keep,
             max_age,
         } = self;
@@ -278,6 +288,7 @@ impl ExportDefinition {
             // Always written, so that the document has contents even if all its lists are empty.
             ("aliases", Some(Node::Flag(*aliases))),
             ("third_party", if_set(*third_party)),
+            ("purpose", text(purpose.map(DeliveryPurpose::name))),
             ("keep", Some(Node::Number(*keep))),
             ("max_age", Some(Node::Text(max_age.to_string()))),
         ]

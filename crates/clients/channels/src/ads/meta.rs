@@ -12,8 +12,8 @@ use super::{
     platform::{Coded, MAX_PAGES, Platform},
 };
 use crate::{
-    AddressType, Channel, ChannelError, FieldInfo, FieldType, KindInfo, Limits, Member, Mode,
-    SetChange, SetChanged,
+    AddressType, Channel, ChannelError, FieldInfo, FieldType, KindInfo, Limits, Medium, Member,
+    Mode, SetChange, SetChanged,
     http::{Http, Reply},
     oauth::{CLIENT_ID, CLIENT_SECRET, IssuedTokens},
     settings::{Settings, scalar},
@@ -32,6 +32,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
     name: "meta_ads",
     title: "Meta custom audience",
     mode: Mode::Sync,
+    medium: Medium::All,
     address: AddressType::ServiceId,
     settings: &[
         FieldInfo::new("account_id", "ID of the ad account, without `act_`")

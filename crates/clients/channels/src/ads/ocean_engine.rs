@@ -16,7 +16,7 @@ use super::{
     platform::{AUTHORIZE_AGAIN, Coded, MAX_PAGES, Platform, check_name},
 };
 use crate::{
-    AddressType, Channel, ChannelError, FieldInfo, FieldType, KindInfo, Limits, Mode, Rate,
+    AddressType, Channel, ChannelError, FieldInfo, FieldType, KindInfo, Limits, Medium, Mode, Rate,
     SetChange, SetChanged, SyncSummary,
     http::Http,
     oauth::{CLIENT_ID, CLIENT_SECRET, IssuedTokens, REFRESH_TOKEN},
@@ -28,6 +28,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
     name: "ocean_engine",
     title: "Ocean Engine audience",
     mode: Mode::Sync,
+    medium: Medium::All,
     address: AddressType::ServiceId,
     settings: &[
         FieldInfo::new("advertiser_id", "ID of the advertiser")

@@ -21,8 +21,8 @@ use super::{
     platform::{AUTHORIZE_AGAIN, MAX_PAGES, Platform, check_name},
 };
 use crate::{
-    AddressType, Channel, ChannelError, FieldInfo, FieldType, KindInfo, Limits, Mode, SetChange,
-    SetChanged, SyncSummary,
+    AddressType, Channel, ChannelError, FieldInfo, FieldType, KindInfo, Limits, Medium, Mode,
+    SetChange, SetChanged, SyncSummary,
     http::Http,
     oauth::{CLIENT_ID, CLIENT_SECRET, IssuedTokens, REFRESH_TOKEN},
     settings::{Settings, scalar},
@@ -33,6 +33,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
     name: "tencent_ads",
     title: "Tencent Ads audience",
     mode: Mode::Sync,
+    medium: Medium::All,
     address: AddressType::ServiceId,
     settings: &[
         FieldInfo::new("account_id", "ID of the advertiser")

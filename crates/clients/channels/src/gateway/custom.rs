@@ -15,8 +15,8 @@ use super::{
     signing::{ALGORITHMS, ENCODINGS, Signature},
 };
 use crate::{
-    AddressType, ChannelError, Environment, FieldInfo, FieldType, KindInfo, Mode, kinds::webhook,
-    settings::Settings, sms,
+    AddressType, ChannelError, Environment, FieldInfo, FieldType, KindInfo, Medium, Mode,
+    kinds::webhook, settings::Settings, sms,
 };
 
 const METHODS: &[&str] = &["POST", "PUT", "PATCH", "GET", "DELETE"];
@@ -70,6 +70,7 @@ pub(crate) static SEND: KindInfo = KindInfo {
     name: "http",
     title: "HTTP request",
     mode: Mode::Send,
+    medium: Medium::All,
     address: AddressType::Any,
     settings: fields![webhook::CONCURRENCY, sms::SMS, sms::SIGN_NAME],
     content: webhook::CONTENT,
@@ -80,6 +81,7 @@ pub(crate) static SYNC: KindInfo = KindInfo {
     name: "http_sync",
     title: "HTTP request (members and tag values)",
     mode: Mode::Sync,
+    medium: Medium::All,
     address: AddressType::Any,
     settings: fields![
         FieldInfo::new("remove_url", "Template of the URL that removes a member").required(),

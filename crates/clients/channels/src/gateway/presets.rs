@@ -14,8 +14,8 @@ use super::{
     signing::Signature,
 };
 use crate::{
-    AddressType, ChannelError, Escape, FieldInfo, FieldType, KindInfo, Message, Mode, Rate, Secret,
-    kinds::webhook, settings::Settings, sms,
+    AddressType, ChannelError, Escape, FieldInfo, FieldType, KindInfo, Medium, Message, Mode, Rate,
+    Secret, kinds::webhook, settings::Settings, sms,
 };
 
 const TEXT: FieldInfo = FieldInfo::new("text", "The message")
@@ -39,6 +39,7 @@ pub(crate) static TENCENT_SMS: KindInfo = KindInfo {
     name: "tencent_sms",
     title: "Tencent Cloud SMS",
     mode: Mode::Send,
+    medium: Medium::Sms,
     address: AddressType::Phone,
     settings: &[
         FieldInfo::new("secret_id", "The SecretId")
@@ -70,6 +71,7 @@ pub(crate) static TWILIO_SMS: KindInfo = KindInfo {
     name: "twilio_sms",
     title: "Twilio SMS",
     mode: Mode::Send,
+    medium: Medium::Sms,
     address: AddressType::Phone,
     settings: &[
         FieldInfo::new("account_sid", "The Account SID").required(),
@@ -94,6 +96,7 @@ pub(crate) static DINGTALK_ROBOT: KindInfo = KindInfo {
     name: "dingtalk_robot",
     title: "DingTalk group robot",
     mode: Mode::Send,
+    medium: Medium::All,
     address: AddressType::Staff,
     settings: ROBOT_SETTINGS,
     content: &[TEXT],
@@ -104,6 +107,7 @@ pub(crate) static FEISHU_ROBOT: KindInfo = KindInfo {
     name: "feishu_robot",
     title: "Feishu group robot",
     mode: Mode::Send,
+    medium: Medium::All,
     address: AddressType::Staff,
     settings: ROBOT_SETTINGS,
     content: &[TEXT],

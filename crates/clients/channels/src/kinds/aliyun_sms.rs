@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::{clock, phone::mainland_mobile, replies::is_opt_out};
 use crate::{
     AddressType, Batch, Callback, CallbackEvent, CallbackReply, Channel, ChannelError, FieldInfo,
-    FieldType, KindInfo, Limits, Message, Mode, Rate, ReceiptTarget, Secret, Sent, Status,
+    FieldType, KindInfo, Limits, Medium, Message, Mode, Rate, ReceiptTarget, Secret, Sent, Status,
     callback::URL_TOKEN,
     http::{Http, Reply},
     settings::Settings,
@@ -24,6 +24,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
     name: "aliyun_sms",
     title: "Aliyun SMS",
     mode: Mode::Send,
+    medium: Medium::Sms,
     address: AddressType::Phone,
     settings: &[
         FieldInfo::new("access_key_id", "The AccessKey ID")

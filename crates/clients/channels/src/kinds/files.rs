@@ -18,13 +18,14 @@ use tokio::sync::Mutex;
 use super::clock;
 use crate::{
     AddressType, Channel, ChannelError, ErasureFilter, FieldInfo, FieldType, FileLocation,
-    KindInfo, Limits, Mode, SetChange, SetChanged, SyncSummary, settings::Settings,
+    KindInfo, Limits, Medium, Mode, SetChange, SetChanged, SyncSummary, settings::Settings,
 };
 
 pub(crate) static KIND: KindInfo = KindInfo {
     name: "files",
     title: "Files in a directory or bucket",
     mode: Mode::Sync,
+    medium: Medium::All,
     address: AddressType::Any,
     settings: &[
         FieldInfo::new(

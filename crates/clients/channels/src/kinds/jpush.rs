@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use super::clock;
 use crate::{
     AddressType, Batch, Channel, ChannelError, Content, Escape, FieldInfo, FieldType, KindInfo,
-    Limits, Mode, Rate, Secret, Sent, Status,
+    Limits, Medium, Mode, Rate, Secret, Sent, Status,
     http::{Http, Reply},
     settings::{Settings, scalar},
 };
@@ -33,6 +33,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
     name: "jpush",
     title: "JPush app push",
     mode: Mode::Send,
+    medium: Medium::Push,
     address: AddressType::ServiceId,
     settings: &[
         FieldInfo::new("app_key", "The app's AppKey").required(),

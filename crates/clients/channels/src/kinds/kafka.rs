@@ -11,8 +11,8 @@ use tagma_kafka::{
 
 use super::clock;
 use crate::{
-    AddressType, Channel, ChannelError, FieldInfo, FieldType, KindInfo, Limits, Mode, SetChange,
-    SetChanged, http,
+    AddressType, Channel, ChannelError, FieldInfo, FieldType, KindInfo, Limits, Medium, Mode,
+    SetChange, SetChanged, http,
     settings::{Settings, is_blank},
 };
 
@@ -23,6 +23,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
     name: "kafka",
     title: "Kafka (enter and leave events)",
     mode: Mode::Sync,
+    medium: Medium::All,
     address: AddressType::Any,
     settings: &[
         FieldInfo::new("brokers", "HOST:PORT of allowed hosts, separated by commas").required(),

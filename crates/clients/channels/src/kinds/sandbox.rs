@@ -7,8 +7,8 @@ use serde_json::{Map, Value};
 
 use super::webhook;
 use crate::{
-    AddressType, Batch, Channel, ChannelError, FieldInfo, FieldType, KindInfo, Limits, Mode, Sent,
-    Status, settings::scalar, sms,
+    AddressType, Batch, Channel, ChannelError, FieldInfo, FieldType, KindInfo, Limits, Medium,
+    Mode, Sent, Status, settings::scalar, sms,
 };
 
 const REAL_COUPONS: FieldInfo = FieldInfo::new(
@@ -21,6 +21,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
     name: "sandbox",
     title: "Sandbox",
     mode: Mode::Send,
+    medium: Medium::All,
     address: AddressType::Any,
     settings: &[sms::SMS, sms::SIGN_NAME, REAL_COUPONS],
     content: webhook::CONTENT,

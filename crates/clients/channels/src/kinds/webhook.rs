@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::clock;
 use crate::{
     AddressType, Batch, Callback, CallbackEvent, CallbackReply, Channel, ChannelError, Escape,
-    FieldInfo, FieldType, KindInfo, Limits, Member, Mode, ReceiptTarget, Sent, SetChange,
+    FieldInfo, FieldType, KindInfo, Limits, Medium, Member, Mode, ReceiptTarget, Sent, SetChange,
     SetChanged, Status,
     http::Http,
     settings::Settings,
@@ -50,6 +50,7 @@ pub(crate) static SEND: KindInfo = KindInfo {
     name: "webhook",
     title: "Webhook",
     mode: Mode::Send,
+    medium: Medium::All,
     address: AddressType::Any,
     settings: &[
         URL,
@@ -72,6 +73,7 @@ pub(crate) static SYNC: KindInfo = KindInfo {
     name: "webhook_sync",
     title: "Webhook (enter and leave events)",
     mode: Mode::Sync,
+    medium: Medium::All,
     address: AddressType::Any,
     settings: &[URL, SECRET, FieldInfo::TIMEOUT],
     content: &[],

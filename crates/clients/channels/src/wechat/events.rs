@@ -27,19 +27,22 @@ pub(super) fn receive(
 }
 
 fn decode(event: &XmlFields) -> Option<CallbackEvent> {
-    let opt_out = || {
-        Some(CallbackEvent::OptOut {
-            address: opaque_id(event.text("FromUserName"))?,
-        })
-    };
+    let address = opaque_id(event.text("FromUserName"));
     let failed = |reason: &str| Status::Failed(reason.to_owned());
     let status = match event.text("Event") {
-        "unsubscribe" => return opt_out(),
+        name @ ("subscribe" | "unsubscribe") => {
+            return Some(CallbackEvent::Reachability {
+                address: address?,
+                staff: None,
+                is_reachable: name == "subscribe",
+                time_seconds: event.text("CreateTime").parse().ok(),
+            });
+        }
         "subscribe_msg_change_event" => {
             event
                 .all("SubscribeStatusString")
                 .find(|status| *status == "reject")?;
-            return opt_out();
+            return Some(CallbackEvent::OptOut { address: address? });
         }
         "TEMPLATESENDJOBFINISH" => match event.text("Status") {
             "success" => Status::Delivered,

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     AddressType, Batch, Callback, CallbackReply, Channel, ChannelError, Content, Escape, FieldInfo,
-    KindInfo, Limits, Message, Mode, Rate, Sent, Status,
+    KindInfo, Limits, Medium, Message, Mode, Rate, Sent, Status,
     settings::{Settings, scalar},
 };
 
@@ -21,6 +21,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
     name: "wechat_mass",
     title: "WeChat Official Account mass message",
     mode: Mode::Send,
+    medium: Medium::Wechat,
     address: AddressType::ServiceId,
     settings: SEND_SETTINGS,
     content: &[

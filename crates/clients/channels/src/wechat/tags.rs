@@ -10,8 +10,8 @@ use super::{
     api::{Api, items, opaque_id},
 };
 use crate::{
-    AddressType, Channel, ChannelError, FieldInfo, KindInfo, Limits, Member, Mode, SetChange,
-    SetChanged,
+    AddressType, Channel, ChannelError, FieldInfo, KindInfo, Limits, Medium, Member, Mode,
+    SetChange, SetChanged,
     settings::{Settings, scalar},
 };
 
@@ -19,6 +19,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
     name: "wechat_tags",
     title: "WeChat Official Account tags",
     mode: Mode::Sync,
+    medium: Medium::Wechat,
     address: AddressType::ServiceId,
     settings: &[APP_ID, SECRET, FieldInfo::ENDPOINT, FieldInfo::TIMEOUT],
     content: &[],

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     AddressType, Batch, Callback, CallbackReply, Channel, ChannelError, Escape, FieldInfo,
-    FieldType, KindInfo, Limits, Message, Mode, Rate, Sent, Status,
+    FieldType, KindInfo, Limits, Medium, Message, Mode, Rate, Sent, Status,
     settings::{Settings, scalar},
 };
 
@@ -29,6 +29,7 @@ pub(crate) static OFFICIAL_ACCOUNT: KindInfo = KindInfo {
     name: "wechat_template",
     title: "WeChat Official Account template message",
     mode: Mode::Send,
+    medium: Medium::Wechat,
     address: AddressType::ServiceId,
     settings: SEND_SETTINGS,
     content: &[
@@ -48,6 +49,7 @@ pub(crate) static MINI_PROGRAM: KindInfo = KindInfo {
     name: "miniprogram_subscribe",
     title: "WeChat Mini Program subscribe message",
     mode: Mode::Send,
+    medium: Medium::Wechat,
     address: AddressType::ServiceId,
     settings: SEND_SETTINGS,
     content: &[TEMPLATE_ID, DATA, PAGE],

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     AddressType, Batch, Callback, CallbackReply, Channel, ChannelError, ContactPage, Escape,
-    FieldInfo, KindInfo, Limits, Message, Mode, Rate, Sent, Status,
+    FieldInfo, KindInfo, Limits, Medium, Message, Mode, Rate, Sent, Status,
     settings::Settings,
     wechat::{
         api::{Api, CodedReply, items, opaque_id},
@@ -27,6 +27,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
     name: "wecom_message",
     title: "WeCom group message",
     mode: Mode::Send,
+    medium: Medium::Wechat,
     address: AddressType::WecomContact,
     settings: &[
         CORP_ID,

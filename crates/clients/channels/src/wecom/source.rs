@@ -25,7 +25,7 @@ const PAGES_MAX: usize = 100;
 
 pub(crate) struct Customers;
 
-/// Responds to the check of the URL, which is a GET, or decodes an opt-out.
+/// Responds to the check of the URL, which is a GET, or decodes an event.
 pub(super) fn acknowledge(
     envelope: &Envelope,
     request: &Callback,
@@ -34,12 +34,23 @@ pub(super) fn acknowledge(
         let echo = envelope.unseal(request, &request.parameter("echostr").unwrap_or_default())?;
         return Ok(envelope::reply(String::from_utf8_lossy(&echo), Vec::new()));
     }
-    let event = envelope.event(request)?;
-    // The customer removed a staff member. `del_external_contact` is the reverse.
-    let opt_out = opaque_id(event.text("ExternalUserID"))
-        .filter(|_| event.text("ChangeType") == "del_follow_user")
-        .map(|address| CallbackEvent::OptOut { address });
-    Ok(envelope::reply("", opt_out.into_iter().collect()))
+    let event = reachability(&envelope.event(request)?);
+    Ok(envelope::reply("", event.into_iter().collect()))
+}
+
+fn reachability(event: &XmlFields) -> Option<CallbackEvent> {
+    let is_reachable = match event.text("ChangeType") {
+        "add_external_contact" | "add_half_external_contact" => true,
+        // The customer removed a staff member. `del_external_contact` is the reverse.
+        "del_follow_user" => false,
+        _ => return None,
+    };
+    Some(CallbackEvent::Reachability {
+        address: opaque_id(event.text("ExternalUserID"))?,
+        staff: Some(event.text("UserID").to_owned()),
+        is_reachable,
+        time_seconds: event.text("CreateTime").parse().ok(),
+    })
 }
 
 /// A listing has the IDs of tags in `tag_id`, and one customer's details have them in `tags`.

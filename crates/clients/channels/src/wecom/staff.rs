@@ -8,7 +8,7 @@ use serde_json::json;
 use super::app::{CORP_ID, RECIPIENT_CODES, SECRET, STAFF_CODES};
 use crate::{
     AddressType, Batch, Channel, ChannelError, Escape, FieldInfo, FieldType, KindInfo, Limits,
-    Mode, Rate, Sent, Status, WecomApp,
+    Medium, Mode, Rate, Sent, Status, WecomApp,
     settings::{Settings, scalar},
     signature::sha256_hex,
 };
@@ -17,6 +17,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
     name: "wecom_staff",
     title: "WeCom message to staff",
     mode: Mode::Send,
+    medium: Medium::All,
     address: AddressType::Staff,
     settings: &[
         CORP_ID,

@@ -11,8 +11,8 @@ use super::{
     contacts,
 };
 use crate::{
-    AddressType, Channel, ChannelError, ContactPage, FieldInfo, KindInfo, Limits, Member, Mode,
-    Rate, SetChange, SetChanged,
+    AddressType, Channel, ChannelError, ContactPage, FieldInfo, KindInfo, Limits, Medium, Member,
+    Mode, Rate, SetChange, SetChanged,
     settings::Settings,
     wechat::api::{Api, items, opaque_id},
 };
@@ -21,6 +21,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
     name: "wecom_tags",
     title: "WeCom customer tags",
     mode: Mode::Sync,
+    medium: Medium::Wechat,
     address: AddressType::WecomContact,
     settings: &[
         CORP_ID,

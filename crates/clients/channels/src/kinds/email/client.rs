@@ -20,7 +20,7 @@ use tagma_core::message;
 use super::{feedback, mailed_reports, message_id::MessageIds, providers, smtp::SmtpClient};
 use crate::{
     AddressType, Batch, Callback, CallbackReply, Channel, ChannelError, Environment, Escape,
-    FieldInfo, FieldType, KindInfo, Limits, Message, Mode, Secret, Sent, Status,
+    FieldInfo, FieldType, KindInfo, Limits, Medium, Message, Mode, Secret, Sent, Status,
     callback::URL_TOKEN, http::Http, oauth, settings::Settings,
 };
 
@@ -31,6 +31,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
     name: "email",
     title: "E-mail (SMTP)",
     mode: Mode::Send,
+    medium: Medium::Email,
     address: AddressType::Email,
     settings: &[
         FieldInfo::new("host", "The mail server; it must be an allowed host").required(),

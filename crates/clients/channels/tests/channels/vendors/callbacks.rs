@@ -45,6 +45,15 @@ fn opt_out() -> Vec<CallbackEvent> {
     }]
 }
 
+fn reachability(staff: Option<&str>, is_reachable: bool) -> Vec<CallbackEvent> {
+    vec![CallbackEvent::Reachability {
+        address: "ann".to_owned(),
+        staff: staff.map(str::to_owned),
+        is_reachable,
+        time_seconds: Some(7),
+    }]
+}
+
 /// The examples in WeCom's description of its encryption.
 #[test]
 fn the_published_vectors_are_verified_and_decrypted() {
@@ -81,16 +90,18 @@ fn the_published_vectors_are_verified_and_decrypted() {
 }
 
 #[test]
-fn a_customer_who_removes_a_staff_member_opts_out() {
+fn removing_and_adding_a_staff_member_concern_only_that_pair() {
     let channel = channel("wecom_message");
     for (change, expected) in [
-        ("del_follow_user", opt_out()),
+        ("del_follow_user", reachability(Some("li"), false)),
+        ("add_external_contact", reachability(Some("li"), true)),
         ("del_external_contact", vec![]),
     ] {
         let xml = event(&[
             ("Event", "change_external_contact"),
             ("ChangeType", change),
             ("UserID", "li"),
+            ("CreateTime", "7"),
             ("ExternalUserID", "ann"),
         ]);
         assert_eq!(
@@ -128,9 +139,10 @@ fn wechat_can_check_the_url() {
 }
 
 #[test]
-fn unfollowing_and_rejecting_a_subscription_opt_out() {
-    assert_eq!(decode("unsubscribe", "EventKey", ""), opt_out());
-    assert_eq!(decode("subscribe", "EventKey", ""), []);
+fn rejecting_a_subscription_opts_out_and_unfollowing_does_not() {
+    let follow = |name| decode(name, "CreateTime", "7");
+    assert_eq!(follow("unsubscribe"), reachability(None, false));
+    assert_eq!(follow("subscribe"), reachability(None, true));
     let choice = |name, choice| decode(name, "SubscribeStatusString", choice);
     assert_eq!(choice("subscribe_msg_change_event", "reject"), opt_out());
     assert_eq!(choice("subscribe_msg_change_event", "accept"), []);

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/delivery/v1/launch_service.proto.
  */
 export const file_tagma_delivery_v1_launch_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9kZWxpdmVyeS92MS9sYXVuY2hfc2VydmljZS5wcm90bxIRdGFnbWEuZGVsaXZlcnkudjEiYAoSQ2hlY2tMYXVuY2hSZXF1ZXN0EhIKCGF1ZGllbmNlGAEgASgJSAASFwoNZGVsaXZlcnlfanNvbhgCIAEoCUgAEhIKCGNhbXBhaWduGAMgASgJSABCCQoHc3ViamVjdCJVChNDaGVja0xhdW5jaFJlc3BvbnNlEi4KBmNoZWNrcxgBIAMoCzIeLnRhZ21hLmRlbGl2ZXJ5LnYxLkxhdW5jaENoZWNrEg4KBnN0cmljdBgCIAEoCCJkCgtMYXVuY2hDaGVjaxINCgV0b3BpYxgBIAEoCRIQCgh3YXJuaW5ncxgCIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYAyADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyI1ChZFeHBsYWluQ2FtcGFpZ25SZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb25laWQYAiABKAMiSQoXRXhwbGFpbkNhbXBhaWduUmVzcG9uc2USLgoFZmFjdHMYASADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5DYW1wYWlnbkZhY3QidQoMQ2FtcGFpZ25GYWN0EhkKDHRpbWVfdW5peF91cxgBIAEoA0gAiAEBEgwKBHRleHQYAiABKAkSKwoGZGV0YWlsGAMgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWNCDwoNX3RpbWVfdW5peF91czLXAQoNTGF1bmNoU2VydmljZRJcCgtDaGVja0xhdW5jaBIlLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoZWNrTGF1bmNoUmVxdWVzdBomLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoZWNrTGF1bmNoUmVzcG9uc2USaAoPRXhwbGFpbkNhbXBhaWduEikudGFnbWEuZGVsaXZlcnkudjEuRXhwbGFpbkNhbXBhaWduUmVxdWVzdBoqLnRhZ21hLmRlbGl2ZXJ5LnYxLkV4cGxhaW5DYW1wYWlnblJlc3BvbnNlQkcKFWRldi50YWdtYS5kZWxpdmVyeS52MVABWix0YWdtYS5kZXYvcHJvdG8vdGFnbWEvZGVsaXZlcnkvdjE7ZGVsaXZlcnl2MWIGcHJvdG8z", [file_tagma_common_v1_error]);
+  fileDesc("CiZ0YWdtYS9kZWxpdmVyeS92MS9sYXVuY2hfc2VydmljZS5wcm90bxIRdGFnbWEuZGVsaXZlcnkudjEilAEKEkNoZWNrTGF1bmNoUmVxdWVzdBISCghhdWRpZW5jZRgBIAEoCUgAEhcKDWRlbGl2ZXJ5X2pzb24YAiABKAlIABISCghjYW1wYWlnbhgDIAEoCUgAEjIKBmV4cG9ydBgEIAEoCzIgLnRhZ21hLmRlbGl2ZXJ5LnYxLlBsYW5uZWRFeHBvcnRIAEIJCgdzdWJqZWN0IkcKDVBsYW5uZWRFeHBvcnQSEAoIYXVkaWVuY2UYASABKAkSDwoHcHVycG9zZRgCIAEoCRITCgt0aGlyZF9wYXJ0eRgDIAEoCCJVChNDaGVja0xhdW5jaFJlc3BvbnNlEi4KBmNoZWNrcxgBIAMoCzIeLnRhZ21hLmRlbGl2ZXJ5LnYxLkxhdW5jaENoZWNrEg4KBnN0cmljdBgCIAEoCCJkCgtMYXVuY2hDaGVjaxINCgV0b3BpYxgBIAEoCRIQCgh3YXJuaW5ncxgCIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYAyADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyI1ChZFeHBsYWluQ2FtcGFpZ25SZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb25laWQYAiABKAMiSQoXRXhwbGFpbkNhbXBhaWduUmVzcG9uc2USLgoFZmFjdHMYASADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5DYW1wYWlnbkZhY3QidQoMQ2FtcGFpZ25GYWN0EhkKDHRpbWVfdW5peF91cxgBIAEoA0gAiAEBEgwKBHRleHQYAiABKAkSKwoGZGV0YWlsGAMgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWNCDwoNX3RpbWVfdW5peF91czLXAQoNTGF1bmNoU2VydmljZRJcCgtDaGVja0xhdW5jaBIlLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoZWNrTGF1bmNoUmVxdWVzdBomLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoZWNrTGF1bmNoUmVzcG9uc2USaAoPRXhwbGFpbkNhbXBhaWduEikudGFnbWEuZGVsaXZlcnkudjEuRXhwbGFpbkNhbXBhaWduUmVxdWVzdBoqLnRhZ21hLmRlbGl2ZXJ5LnYxLkV4cGxhaW5DYW1wYWlnblJlc3BvbnNlQkcKFWRldi50YWdtYS5kZWxpdmVyeS52MVABWix0YWdtYS5kZXYvcHJvdG8vdGFnbWEvZGVsaXZlcnkvdjE7ZGVsaXZlcnl2MWIGcHJvdG8z", [file_tagma_common_v1_error]);
 
 /**
  * @generated from message tagma.delivery.v1.CheckLaunchRequest
@@ -49,6 +49,14 @@ export type CheckLaunchRequest = Message<"tagma.delivery.v1.CheckLaunchRequest">
      */
     value: string;
     case: "campaign";
+  } | {
+    /**
+     * A list of members that is about to be exported.
+     *
+     * @generated from field: tagma.delivery.v1.PlannedExport export = 4;
+     */
+    value: PlannedExport;
+    case: "export";
   } | { case: undefined; value?: undefined };
 };
 
@@ -58,6 +66,41 @@ export type CheckLaunchRequest = Message<"tagma.delivery.v1.CheckLaunchRequest">
  */
 export const CheckLaunchRequestSchema: GenMessage<CheckLaunchRequest> = /*@__PURE__*/
   messageDesc(file_tagma_delivery_v1_launch_service, 0);
+
+/**
+ * A list of members, as in `MembersRequest`.
+ *
+ * @generated from message tagma.delivery.v1.PlannedExport
+ */
+export type PlannedExport = Message<"tagma.delivery.v1.PlannedExport"> & {
+  /**
+   * The segment expression. Required.
+   *
+   * @generated from field: string audience = 1;
+   */
+  audience: string;
+
+  /**
+   * `marketing`, `service` or `operations`. Empty: not stated.
+   *
+   * @generated from field: string purpose = 2;
+   */
+  purpose: string;
+
+  /**
+   * True if the list is for a partner.
+   *
+   * @generated from field: bool third_party = 3;
+   */
+  thirdParty: boolean;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.PlannedExport.
+ * Use `create(PlannedExportSchema)` to create a new message.
+ */
+export const PlannedExportSchema: GenMessage<PlannedExport> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_launch_service, 1);
 
 /**
  * @generated from message tagma.delivery.v1.CheckLaunchResponse
@@ -83,7 +126,7 @@ export type CheckLaunchResponse = Message<"tagma.delivery.v1.CheckLaunchResponse
  * Use `create(CheckLaunchResponseSchema)` to create a new message.
  */
 export const CheckLaunchResponseSchema: GenMessage<CheckLaunchResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_launch_service, 1);
+  messageDesc(file_tagma_delivery_v1_launch_service, 2);
 
 /**
  * One item of the checklist.
@@ -118,7 +161,7 @@ export type LaunchCheck = Message<"tagma.delivery.v1.LaunchCheck"> & {
  * Use `create(LaunchCheckSchema)` to create a new message.
  */
 export const LaunchCheckSchema: GenMessage<LaunchCheck> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_launch_service, 2);
+  messageDesc(file_tagma_delivery_v1_launch_service, 3);
 
 /**
  * @generated from message tagma.delivery.v1.ExplainCampaignRequest
@@ -144,7 +187,7 @@ export type ExplainCampaignRequest = Message<"tagma.delivery.v1.ExplainCampaignR
  * Use `create(ExplainCampaignRequestSchema)` to create a new message.
  */
 export const ExplainCampaignRequestSchema: GenMessage<ExplainCampaignRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_launch_service, 3);
+  messageDesc(file_tagma_delivery_v1_launch_service, 4);
 
 /**
  * @generated from message tagma.delivery.v1.ExplainCampaignResponse
@@ -163,7 +206,7 @@ export type ExplainCampaignResponse = Message<"tagma.delivery.v1.ExplainCampaign
  * Use `create(ExplainCampaignResponseSchema)` to create a new message.
  */
 export const ExplainCampaignResponseSchema: GenMessage<ExplainCampaignResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_launch_service, 4);
+  messageDesc(file_tagma_delivery_v1_launch_service, 5);
 
 /**
  * One sentence of an explanation.
@@ -198,7 +241,7 @@ export type CampaignFact = Message<"tagma.delivery.v1.CampaignFact"> & {
  * Use `create(CampaignFactSchema)` to create a new message.
  */
 export const CampaignFactSchema: GenMessage<CampaignFact> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_launch_service, 5);
+  messageDesc(file_tagma_delivery_v1_launch_service, 6);
 
 /**
  * Checks sends, campaigns and exports beforehand, and explains campaigns afterwards.

@@ -1,0 +1,101 @@
+//! What every send, sync, task and export states: why it leaves Tagma, and by which medium.
+
+use serde::{Deserialize, Serialize};
+
+/// The feature level from which a purpose, or a channel's medium, may be stated.
+pub const PURPOSES_LEVEL: u32 = 8;
+
+/// Why a message or a list of people leaves Tagma. It decides who is omitted.
+///
+/// A refusal of sharing or personalization ([`crate::catalog::Purpose`]) applies to all of them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DeliveryPurpose {
+    /// Offers and news. Every refusal applies, and so does the control group.
+    Marketing,
+    /// Contact about what the customer has ordered or asked for. Only a refusal of all messages
+    /// applies, such as a STOP reply.
+    Service,
+    /// Data for the business's own systems, such as a CRM or a do-not-contact list. No refusal
+    /// applies, because the customer is not contacted.
+    Operations,
+}
+
+impl DeliveryPurpose {
+    /// Every purpose.
+    pub const ALL: [Self; 3] = [Self::Marketing, Self::Service, Self::Operations];
+
+    /// The name in documents and in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Marketing => "marketing",
+            Self::Service => "service",
+            Self::Operations => "operations",
+        }
+    }
+
+    /// The purpose of this name.
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|one| one.name() == name)
+    }
+
+    /// Whether it is marketing. Any other purpose needs the permission `send_service`.
+    pub fn is_marketing(self) -> bool {
+        self == Self::Marketing
+    }
+
+    /// The purpose by which a message or a call is judged: it is contact, whatever it is for.
+    pub fn of_contact(self) -> Self {
+        match self {
+            Self::Operations => Self::Service,
+            other => other,
+        }
+    }
+}
+
+/// The kind of contact that a consent covers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Medium {
+    /// All marketing. As the medium of a channel: it can lead to any.
+    All,
+    /// E-mail.
+    Email,
+    /// Text messages.
+    Sms,
+    /// Phone calls of staff.
+    Call,
+    /// WeChat, WeCom and mini programs.
+    Wechat,
+    /// Notifications of apps.
+    Push,
+}
+
+impl Medium {
+    /// Every medium.
+    pub const ALL: [Self; 6] = [
+        Self::All,
+        Self::Email,
+        Self::Sms,
+        Self::Call,
+        Self::Wechat,
+        Self::Push,
+    ];
+
+    /// The name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::All => "all",
+            Self::Email => "email",
+            Self::Sms => "sms",
+            Self::Call => "call",
+            Self::Wechat => "wechat",
+            Self::Push => "push",
+        }
+    }
+
+    /// Whether a consent to this medium applies to a channel of the other.
+    pub fn covers(self, channel: Self) -> bool {
+        self == Self::All || channel == Self::All || self == channel
+    }
+}
