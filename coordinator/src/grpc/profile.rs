@@ -25,7 +25,7 @@ use crate::service::{
     CatalogService, Context,
     person::{
         self, EventSummary, LookupQuery, Occurrence, PersonLookup, Profile, ProfileQuery,
-        SearchPage, SearchQuery, SpendGroup, TimelineQuery,
+        SearchPage, SearchQuery, SpendGroup, TagOfPerson, TimelineQuery,
     },
 };
 
@@ -149,7 +149,11 @@ impl ProfileService for Profiles {
             .summary(&request.person, &read)
             .await
             .map_err(status)?;
+        let concepts = summary.concepts.into_iter();
+        let concepts = concepts.map(|(concept, tag)| (concept.name().to_owned(), person_tag(tag)));
         Ok(Response::new(pb::SummarizePersonResponse {
+            concepts: concepts.collect(),
+            visit_event: summary.visit_event.map(String::from).unwrap_or_default(),
             oneid: summary.oneid.get(),
             events: summary.events.into_iter().map(summary_to_wire).collect(),
             log_index: summary.index.0,
@@ -322,15 +326,19 @@ fn lookup_to_wire(query: &LookupQuery, person: PersonLookup) -> pb::LookupResult
     wire
 }
 
-fn profile_to_wire(profile: Profile) -> ProfileResponse {
-    let tags = profile.tags.into_iter().map(|tag| pb::PersonTag {
+fn person_tag(tag: TagOfPerson) -> pb::PersonTag {
+    pb::PersonTag {
         name: tag.name.into(),
         category: tag.category.unwrap_or_default(),
         display: tag.display.into_iter().collect(),
         value: tag.value,
         version: tag.version.map_or(0, |(version, _)| version.0),
         as_of_unix_us: tag.version.map_or(0, |(_, as_of)| as_of.0),
-    });
+    }
+}
+
+fn profile_to_wire(profile: Profile) -> ProfileResponse {
+    let tags = profile.tags.into_iter().map(person_tag);
     let tables = profile.tables.into_iter().map(|(name, rows)| {
         let rows = rows.into_iter().map(person_row);
         pb::PersonTable {

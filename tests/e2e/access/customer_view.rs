@@ -239,6 +239,56 @@ async fn staff_see_the_orders_that_a_marketer_has_uploaded() -> Result<()> {
     Ok(())
 }
 
+const CLINIC: &str = "
+identifier: member
+---
+{table: till, kind: events, time: paid_on, identifiers: {member: member},
+  columns: {paid_on: date, product: text, category: text, paid: int}}
+---
+{table: sessions, kind: events, time: used_on, identifiers: {member: member},
+  columns: {used_on: date, product: text}}
+---
+{business_event: purchase, kind: purchase,
+  sources: [{table: till, amount: paid, properties: {product: product, category: category}}]}
+---
+{business_event: consumption, kind: consumption,
+  sources: [{table: sessions, properties: {product: product}}]}
+---
+{tag: prepaid, kind: int, concept: balance, sensitivity: sensitive,
+  sql: 'SELECT oneid, sum(paid) AS value FROM till GROUP BY oneid'}
+---
+{tag: last_paid, kind: date, concept: last_visit,
+  sql: 'SELECT oneid, max(paid_on) AS value FROM till GROUP BY oneid'}
+";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_summary_has_holdings_one_last_visit_and_no_top_up_as_a_favourite() -> Result<()> {
+    let store = Store::empty(&[])?;
+    let admin = &store.admin;
+    admin.ask(&["apply", "-f", &store.file("clinic.yaml", CLINIC)?])?;
+    let till = "member,paid_on,product,category,paid
+ann,2026-01-10,储值卡充值,卡项,20000
+ann,2026-01-11,水光针,注射,900
+";
+    let sessions = "member,used_on,product\nann,2026-03-10,光子嫩肤\n";
+    for (table, rows) in [("till", till), ("sessions", sessions)] {
+        admin.ask(&["load", &store.file("rows.csv", rows)?, "--table", table])?;
+    }
+    admin.ask(&["tag", "run", "prepaid", "last_paid"])?;
+    admin.ask(&["count", "TRUE", "--linearizable"])?;
+
+    let ann = summaries(admin, "member:ann").await?;
+    assert_eq!(ann.visit_event, "consumption");
+    assert_eq!(Vec::from_iter(ann.concepts.keys()), ["balance"]);
+    assert_eq!(ann.concepts["balance"].value.as_deref(), Some("20900"));
+    let favourites = ann.events.iter().flat_map(|event| &event.favourites);
+    let favourites = Vec::from_iter(favourites.map(|group| group.value.as_str()));
+    assert_eq!(favourites, ["注射", "光子嫩肤"]);
+    let staff = store.session(&["--role", "staff"])?;
+    assert!(summaries(&staff, "member:ann").await?.concepts.is_empty());
+    Ok(())
+}
+
 /// Each form of refunds, two sources, a lookup, dates, and keys and amounts of several types.
 const VARIED: &str = "
 identifier: member

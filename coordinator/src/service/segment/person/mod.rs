@@ -20,7 +20,7 @@ pub(in crate::service) use self::contacts::{Contact, ContactSources};
 pub(crate) use self::lookup::{LookupQuery, PersonLookup};
 pub(crate) use self::memberships::Membership;
 pub(crate) use self::occurrences::Occurrence;
-pub(crate) use self::profile::{Profile, ProfileQuery, ProfileService};
+pub(crate) use self::profile::{Profile, ProfileQuery, ProfileService, TagOfPerson};
 pub(crate) use self::search::{SearchPage, SearchQuery};
 pub(crate) use self::summary::{EventSummary, SpendGroup};
 pub(crate) use self::timeline::TimelineQuery;

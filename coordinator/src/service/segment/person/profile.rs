@@ -221,29 +221,32 @@ impl ProfileService {
     }
 }
 
+/// A tag that exists at the snapshot, still without a value.
+pub(super) fn shown_tag(point: &ReadPoint, state: &TagState) -> Option<(TagSlot, TagOfPerson)> {
+    let definition = state.definitions.at(point.index)?;
+    let version = state.versions_at(point.index).next_back();
+    let slot = TagSlot {
+        name: definition.name.clone(),
+        kind: version.map_or(definition.kind, |published| published.definition.kind),
+        version: version.map(|published| published.version),
+    };
+    let tag = TagOfPerson {
+        name: definition.name.clone(),
+        category: definition.category.clone(),
+        display: definition.display.clone(),
+        value: None,
+        version: version.map(|published| (published.version, published.as_of)),
+    };
+    Some((slot, tag))
+}
+
 /// The template's tags, or else all tags by category, still without values. It visits each tag of
 /// the catalog once, because with hundreds of tags those lookups dominate the request.
 fn shown_tags(
     point: &ReadPoint,
     template: Option<&TemplateDefinition>,
 ) -> (Vec<TagSlot>, Vec<TagOfPerson>) {
-    let shown = |state: &TagState| {
-        let definition = state.definitions.at(point.index)?;
-        let version = state.versions_at(point.index).next_back();
-        let slot = TagSlot {
-            name: definition.name.clone(),
-            kind: version.map_or(definition.kind, |published| published.definition.kind),
-            version: version.map(|published| published.version),
-        };
-        let tag = TagOfPerson {
-            name: definition.name.clone(),
-            category: definition.category.clone(),
-            display: definition.display.clone(),
-            value: None,
-            version: version.map(|published| (published.version, published.as_of)),
-        };
-        Some((slot, tag))
-    };
+    let shown = |state: &TagState| shown_tag(point, state);
     let all = &point.catalog.tags;
     if let Some(template) = template {
         let names = template.tags().into_iter();

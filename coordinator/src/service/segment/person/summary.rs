@@ -1,5 +1,5 @@
-//! One person's totals for each business event. The lines come from the same expansion as the
-//! events' SQL views, so the totals agree with every other figure.
+//! One person's totals for each business event, and their values of the concept tags. The lines
+//! come from the same expansion as the events' SQL views, so the totals agree with other figures.
 
 use futures::TryStreamExt;
 use tagma_core::{
@@ -8,18 +8,20 @@ use tagma_core::{
         Branch, BusinessEvent, EventKind, NO_TIME, UNCLASSIFIED, column,
         columns::{AMOUNT, AMOUNTS, CLASS, IS_COUNTED, NET_AMOUNT, REFUND, TS},
     },
-    schema::{Column, ColumnType, Name},
+    schema::{Column, ColumnType, Concept, Name},
     segment::Scalar,
     sql_text::{count_in, quoted},
     time::zone,
 };
-use tagma_mapping::events::{PropertyRoles, currency_column};
+use tagma_mapping::events::{PropertyRoles, currency_column, is_top_up};
 
 use super::{
     ProfileService,
     event_reader::{
         EventReader, add_stored, amount_in, key_in, name, position_of, text_in, time_in,
     },
+    person_sets::PersonSetQuery,
+    profile::{TagOfPerson, shown_tag},
     totals::{FAVOURITES_MAX, Line, Totals},
 };
 use crate::{
@@ -37,6 +39,9 @@ use crate::{
 pub(crate) struct PersonSummary {
     pub(crate) oneid: OneId,
     pub(crate) events: Vec<EventSummary>,
+    pub(crate) concepts: Vec<(Concept, TagOfPerson)>,
+    /// The one of `events` that counts as a visit.
+    pub(crate) visit_event: Option<Name>,
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
 }
@@ -84,38 +89,75 @@ impl ProfileService {
         for event in reader.events() {
             events.push(event_summary(&reader, event).await?);
         }
+        let visit_event = point.catalog.visit_event().map(|event| event.name.clone());
+        let visit_event =
+            visit_event.filter(|visit| events.iter().any(|one| one.event == visit.as_str()));
+        let mut concepts = self.concept_values(&point, oneid).await?;
+        // The tag is only as new as its last run, so it could contradict the event.
+        concepts.retain(|(concept, _)| *concept != Concept::LastVisit || visit_event.is_none());
         Ok(PersonSummary {
             oneid,
             events,
+            concepts,
+            visit_event,
             index: point.index,
             as_of: point.as_of,
         })
     }
+
+    /// The person's values of the published tags that have a concept.
+    async fn concept_values(
+        &self,
+        point: &ReadPoint,
+        person: OneId,
+    ) -> Result<Vec<(Concept, TagOfPerson)>> {
+        let published = point.catalog.tags.values().filter_map(|state| {
+            let concept = state.definitions.at(point.index)?.concept?;
+            let (slot, tag) = shown_tag(point, state)?;
+            tag.version.is_some().then_some((slot, (concept, tag)))
+        });
+        let (slots, mut tags): (Vec<_>, Vec<_>) = published.unzip();
+        if slots.is_empty() {
+            return Ok(tags);
+        }
+        let query = PersonSetQuery::new(&self.context, point, &[], &slots).await?;
+        let found = query.ask(&self.context, point, &[person]).await?;
+        let values = found.into_values().flat_map(|results| results.values);
+        for ((_, tag), value) in tags.iter_mut().zip(values) {
+            tag.value = value;
+        }
+        Ok(tags)
+    }
 }
 
 async fn event_summary(reader: &EventReader<'_>, event: &BusinessEvent) -> Result<EventSummary> {
-    let mut favourite_property = None;
+    let mut products = Vec::new();
+    if matches!(event.kind, EventKind::Purchase | EventKind::Consumption) {
+        let roles = PropertyRoles::of(&reader.schema(event)?);
+        products.extend(roles.category);
+        products.extend(roles.item);
+        products.dedup();
+    }
+    let favourite_property = products.first().cloned();
+    let products = Vec::from_iter(products.iter().map(Name::as_str));
     let mut month_zone = None;
     if event.kind == EventKind::Purchase {
-        let roles = PropertyRoles::of(&reader.schema(event)?);
-        favourite_property = roles.category.or(roles.item);
         let calendar = zone(&reader.point.zone);
         let calendar = calendar.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
         month_zone = event.has_amount().then_some(calendar);
     }
-    let favourite = favourite_property.as_ref().map(Name::as_str);
     let mut read = vec![TS, CLASS, IS_COUNTED];
     if event.has_amount() {
         read.extend(AMOUNTS);
     }
-    if let Some(property) = favourite {
+    if !products.is_empty() {
         reader.note_shown(event);
-        read.push(property);
+        read.extend(&products);
     }
     let expansion = reader.all_lines(event, &read)?;
     let mut totals = Totals::new(event.has_amount(), month_zone);
     for mut branch in expansion.branches {
-        for value in AMOUNTS.into_iter().chain(favourite) {
+        for value in AMOUNTS.into_iter().chain(products.iter().copied()) {
             compute_only_if_counted(&mut branch, value);
         }
         let mut columns = expansion.columns.clone();
@@ -137,7 +179,7 @@ async fn event_summary(reader: &EventReader<'_>, event: &BusinessEvent) -> Resul
         while let Some(rows) = batches.try_next().await? {
             for row in rows {
                 let key = key_in(&row, key.clone());
-                totals.add(line(&branch, &columns, favourite, &row, key))?;
+                totals.add(line(&branch, &columns, &products, &row, key))?;
             }
         }
     }
@@ -183,7 +225,7 @@ async fn favourites_in_sql(
         lines: count_in(row, 1),
         net_amount: text_in(row, 2).unwrap_or_default(),
     });
-    Ok(groups.collect())
+    Ok(groups.filter(|group| !is_top_up(&group.value)).collect())
 }
 
 /// A line that does not count must not fail the summary, as an amount that overflows would.
@@ -199,16 +241,19 @@ fn compute_only_if_counted(branch: &mut Branch, column_name: &str) {
     }
 }
 
-/// `favourite` is the column by which favourites are grouped.
+/// `products` are the columns that say what was bought. Favourites are grouped by the first.
 fn line(
     branch: &Branch,
     columns: &[Column],
-    favourite: Option<&str>,
+    products: &[&str],
     row: &[Value],
     key: Vec<String>,
 ) -> Line {
     let text = |name: &str| text_in(row, position_of(columns, name)?);
     let amount = |name: &str| amount_in(row, position_of(columns, name)?);
+    let mut bought = products.iter().copied().filter_map(text);
+    let is_product = !bought.any(|value| is_top_up(&value));
+    let favourite = products.first().copied().filter(|_| is_product);
     Line {
         source_number: branch.source_number,
         is_refund: branch.is_refund,

@@ -36,6 +36,11 @@ impl PropertyRoles {
     }
 }
 
+/// Whether the name of a product or category stands for a top-up of stored value.
+pub fn is_top_up(name: &str) -> bool {
+    name == "储值" || words::TOP_UP.rank(&[name]).is_some()
+}
+
 /// A column of a file that is not loaded yet.
 #[derive(Debug, Clone, Copy)]
 pub struct FileColumn<'a> {
