@@ -97,5 +97,6 @@ fn document(mapped: MappedDocument) -> pb::MappedDocument {
         json,
         yaml,
         missing: missing.collect(),
+        revision: 0,
     }
 }

@@ -63,6 +63,7 @@ pub(super) async fn run(
         with_samples: false,
         mapping: Some(ProjectMapping {
             choices: options.choices.iter().cloned().collect(),
+            language: String::new(),
         }),
     };
     let project = connection.get_project(request).await?;

@@ -22,7 +22,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/catalog/v1/project_service.proto.
  */
 export const file_tagma_catalog_v1_project_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9jYXRhbG9nL3YxL3Byb2plY3Rfc2VydmljZS5wcm90bxIQdGFnbWEuY2F0YWxvZy52MSJuChFHZXRQcm9qZWN0UmVxdWVzdBIQCgh0ZW1wbGF0ZRgBIAEoCRIUCgx3aXRoX3NhbXBsZXMYAiABKAgSMQoHbWFwcGluZxgDIAEoCzIgLnRhZ21hLmNhdGFsb2cudjEuUHJvamVjdE1hcHBpbmcigAEKDlByb2plY3RNYXBwaW5nEj4KB2Nob2ljZXMYASADKAsyLS50YWdtYS5jYXRhbG9nLnYxLlByb2plY3RNYXBwaW5nLkNob2ljZXNFbnRyeRouCgxDaG9pY2VzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLgAgoSR2V0UHJvamVjdFJlc3BvbnNlEjEKC2RlZmluaXRpb25zGAEgAygLMhwudGFnbWEuY2F0YWxvZy52MS5Tb3VyY2VGaWxlEi8KCWNhbXBhaWducxgCIAMoCzIcLnRhZ21hLmNhdGFsb2cudjEuU291cmNlRmlsZRItCgdzYW1wbGVzGAMgAygLMhwudGFnbWEuY2F0YWxvZy52MS5TYW1wbGVGaWxlEhEKCWNvbmZsaWN0cxgEIAMoCRItCgZ0YWJsZXMYBSADKAsyHS50YWdtYS5jYXRhbG9nLnYxLk1hcHBlZFRhYmxlEjMKCWRvY3VtZW50cxgGIAMoCzIgLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRG9jdW1lbnQSDQoFbm90ZXMYByADKAkSMQoMbm90ZV9kZXRhaWxzGAggAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMimgEKC01hcHBlZFRhYmxlEiwKBXRhYmxlGAEgASgLMh0udGFnbWEuY2F0YWxvZy52MS5NYXBwZWRGaWVsZBIuCgdjb2x1bW5zGAIgAygLMh0udGFnbWEuY2F0YWxvZy52MS5NYXBwZWRGaWVsZBItCgZldmVudHMYAyADKAsyHS50YWdtYS5jYXRhbG9nLnYxLk1hcHBlZEZpZWxkIqsBCgtNYXBwZWRGaWVsZBILCgNrZXkYASABKAkSOwoHZGlzcGxheRgCIAMoCzIqLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRmllbGQuRGlzcGxheUVudHJ5Eg4KBnRhcmdldBgDIAEoCRISCgpjYW5kaWRhdGVzGAQgAygJGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIvgBCg5NYXBwZWREb2N1bWVudBIMCgRraW5kGAEgASgJEgwKBG5hbWUYAiABKAkSPgoHZGlzcGxheRgDIAMoCzItLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRG9jdW1lbnQuRGlzcGxheUVudHJ5Eg0KBXN0YXRlGAQgASgJEgwKBGpzb24YBSABKAkSDAoEeWFtbBgGIAEoCRIvCgdtaXNzaW5nGAcgAygLMh4udGFnbWEuY2F0YWxvZy52MS5NaXNzaW5nSW5wdXQaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEilwEKDE1pc3NpbmdJbnB1dBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRI8CgdkaXNwbGF5GAMgAygLMisudGFnbWEuY2F0YWxvZy52MS5NaXNzaW5nSW5wdXQuRGlzcGxheUVudHJ5Gi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIigKClNhbXBsZUZpbGUSDQoFdGFibGUYASABKAkSCwoDY3N2GAIgASgJMmkKDlByb2plY3RTZXJ2aWNlElcKCkdldFByb2plY3QSIy50YWdtYS5jYXRhbG9nLnYxLkdldFByb2plY3RSZXF1ZXN0GiQudGFnbWEuY2F0YWxvZy52MS5HZXRQcm9qZWN0UmVzcG9uc2VCRAoUZGV2LnRhZ21hLmNhdGFsb2cudjFQAVoqdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2NhdGFsb2cvdjE7Y2F0YWxvZ3YxYgZwcm90bzM", [file_tagma_catalog_v1_catalog_service, file_tagma_common_v1_error]);
+  fileDesc("CiZ0YWdtYS9jYXRhbG9nL3YxL3Byb2plY3Rfc2VydmljZS5wcm90bxIQdGFnbWEuY2F0YWxvZy52MSJuChFHZXRQcm9qZWN0UmVxdWVzdBIQCgh0ZW1wbGF0ZRgBIAEoCRIUCgx3aXRoX3NhbXBsZXMYAiABKAgSMQoHbWFwcGluZxgDIAEoCzIgLnRhZ21hLmNhdGFsb2cudjEuUHJvamVjdE1hcHBpbmcikgEKDlByb2plY3RNYXBwaW5nEj4KB2Nob2ljZXMYASADKAsyLS50YWdtYS5jYXRhbG9nLnYxLlByb2plY3RNYXBwaW5nLkNob2ljZXNFbnRyeRIQCghsYW5ndWFnZRgCIAEoCRouCgxDaG9pY2VzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLgAgoSR2V0UHJvamVjdFJlc3BvbnNlEjEKC2RlZmluaXRpb25zGAEgAygLMhwudGFnbWEuY2F0YWxvZy52MS5Tb3VyY2VGaWxlEi8KCWNhbXBhaWducxgCIAMoCzIcLnRhZ21hLmNhdGFsb2cudjEuU291cmNlRmlsZRItCgdzYW1wbGVzGAMgAygLMhwudGFnbWEuY2F0YWxvZy52MS5TYW1wbGVGaWxlEhEKCWNvbmZsaWN0cxgEIAMoCRItCgZ0YWJsZXMYBSADKAsyHS50YWdtYS5jYXRhbG9nLnYxLk1hcHBlZFRhYmxlEjMKCWRvY3VtZW50cxgGIAMoCzIgLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRG9jdW1lbnQSDQoFbm90ZXMYByADKAkSMQoMbm90ZV9kZXRhaWxzGAggAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMimgEKC01hcHBlZFRhYmxlEiwKBXRhYmxlGAEgASgLMh0udGFnbWEuY2F0YWxvZy52MS5NYXBwZWRGaWVsZBIuCgdjb2x1bW5zGAIgAygLMh0udGFnbWEuY2F0YWxvZy52MS5NYXBwZWRGaWVsZBItCgZldmVudHMYAyADKAsyHS50YWdtYS5jYXRhbG9nLnYxLk1hcHBlZEZpZWxkIqsBCgtNYXBwZWRGaWVsZBILCgNrZXkYASABKAkSOwoHZGlzcGxheRgCIAMoCzIqLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRmllbGQuRGlzcGxheUVudHJ5Eg4KBnRhcmdldBgDIAEoCRISCgpjYW5kaWRhdGVzGAQgAygJGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIooCCg5NYXBwZWREb2N1bWVudBIMCgRraW5kGAEgASgJEgwKBG5hbWUYAiABKAkSPgoHZGlzcGxheRgDIAMoCzItLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRG9jdW1lbnQuRGlzcGxheUVudHJ5Eg0KBXN0YXRlGAQgASgJEgwKBGpzb24YBSABKAkSDAoEeWFtbBgGIAEoCRIvCgdtaXNzaW5nGAcgAygLMh4udGFnbWEuY2F0YWxvZy52MS5NaXNzaW5nSW5wdXQSEAoIcmV2aXNpb24YCCABKAQaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEilwEKDE1pc3NpbmdJbnB1dBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRI8CgdkaXNwbGF5GAMgAygLMisudGFnbWEuY2F0YWxvZy52MS5NaXNzaW5nSW5wdXQuRGlzcGxheUVudHJ5Gi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIigKClNhbXBsZUZpbGUSDQoFdGFibGUYASABKAkSCwoDY3N2GAIgASgJMmkKDlByb2plY3RTZXJ2aWNlElcKCkdldFByb2plY3QSIy50YWdtYS5jYXRhbG9nLnYxLkdldFByb2plY3RSZXF1ZXN0GiQudGFnbWEuY2F0YWxvZy52MS5HZXRQcm9qZWN0UmVzcG9uc2VCRAoUZGV2LnRhZ21hLmNhdGFsb2cudjFQAVoqdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2NhdGFsb2cvdjE7Y2F0YWxvZ3YxYgZwcm90bzM", [file_tagma_catalog_v1_catalog_service, file_tagma_common_v1_error]);
 
 /**
  * @generated from message tagma.catalog.v1.GetProjectRequest
@@ -43,8 +43,8 @@ export type GetProjectRequest = Message<"tagma.catalog.v1.GetProjectRequest"> & 
   withSamples: boolean;
 
   /**
-   * Requests the template's documents, rewritten for the tables that the caller can see. Absent:
-   * `tables` and `documents` are empty.
+   * Requests the template's documents for the business events, concept tags and tables that the
+   * caller can see. Absent: `tables` and `documents` are empty.
    *
    * @generated from field: tagma.catalog.v1.ProjectMapping mapping = 3;
    */
@@ -59,18 +59,27 @@ export const GetProjectRequestSchema: GenMessage<GetProjectRequest> = /*@__PURE_
   messageDesc(file_tagma_catalog_v1_project_service, 0);
 
 /**
- * How a template's tables correspond to existing ones.
+ * Where the concepts come from that the cluster does not define yet.
  *
  * @generated from message tagma.catalog.v1.ProjectMapping
  */
 export type ProjectMapping = Message<"tagma.catalog.v1.ProjectMapping"> & {
   /**
    * The `target` for each `MappedField.key`. An empty value means that there is no counterpart. For
-   * a key that is absent, the server proposes one.
+   * a key that is absent, the server proposes one. The keys of version 0.4 are accepted too; one
+   * that has no effect gets a note.
    *
    * @generated from field: map<string, string> choices = 1;
    */
   choices: { [key: string]: string };
+
+  /**
+   * `zh` or `en`: the language of titles, descriptions, headings and staff tasks. Empty: Chinese if
+   * a table or column has a Chinese name, and otherwise English.
+   *
+   * @generated from field: string language = 2;
+   */
+  language: string;
 };
 
 /**
@@ -114,22 +123,21 @@ export type GetProjectResponse = Message<"tagma.catalog.v1.GetProjectResponse"> 
   conflicts: string[];
 
   /**
-   * The mapping in effect, for each table that the template reads.
+   * The table behind each kind of business event, and the table of members.
    *
    * @generated from field: repeated tagma.catalog.v1.MappedTable tables = 5;
    */
   tables: MappedTable[];
 
   /**
-   * What becomes of each business event, tag, segment, profile template, view, channel and campaign.
+   * What becomes of each business event, tag, segment, profile template, view and campaign.
    *
    * @generated from field: repeated tagma.catalog.v1.MappedDocument documents = 6;
    */
   documents: MappedDocument[];
 
   /**
-   * What the mapped documents count as a purchase, and what to check about that. Empty: nothing
-   * is mapped to the template's purchase.
+   * What each business event counts, what to check about that, and choices that have no effect.
    *
    * @generated from field: repeated string notes = 7;
    */
@@ -151,7 +159,7 @@ export const GetProjectResponseSchema: GenMessage<GetProjectResponse> = /*@__PUR
   messageDesc(file_tagma_catalog_v1_project_service, 2);
 
 /**
- * A table of a template, and its existing counterpart.
+ * A concept, and the existing table that it comes from.
  *
  * @generated from message tagma.catalog.v1.MappedTable
  */
@@ -171,7 +179,7 @@ export type MappedTable = Message<"tagma.catalog.v1.MappedTable"> & {
   columns: MappedField[];
 
   /**
-   * The events that the template names. Empty: none, or the table has no counterpart.
+   * Always empty: a business event selects its own rows.
    *
    * @generated from field: repeated tagma.catalog.v1.MappedField events = 3;
    */
@@ -186,13 +194,13 @@ export const MappedTableSchema: GenMessage<MappedTable> = /*@__PURE__*/
   messageDesc(file_tagma_catalog_v1_project_service, 3);
 
 /**
- * A table, column or event of a template.
+ * A table or column that a concept comes from.
  *
  * @generated from message tagma.catalog.v1.MappedField
  */
 export type MappedField = Message<"tagma.catalog.v1.MappedField"> & {
   /**
-   * `TABLE`, `TABLE.COLUMN` or `TABLE:EVENT`, with the template's names.
+   * `members` or a kind of business event, optionally with a column: `purchase.amount`.
    *
    * @generated from field: string key = 1;
    */
@@ -206,15 +214,14 @@ export type MappedField = Message<"tagma.catalog.v1.MappedField"> & {
   display: { [key: string]: string };
 
   /**
-   * The existing table, column or event. For an event, `*` means every row of a table that has no
-   * event column. Empty: there is no counterpart.
+   * The existing table or column. Empty: there is no counterpart.
    *
    * @generated from field: string target = 3;
    */
   target: string;
 
   /**
-   * The possible targets. Events are listed only for callers with the `count` permission.
+   * The possible targets.
    *
    * @generated from field: repeated string candidates = 4;
    */
@@ -235,7 +242,7 @@ export const MappedFieldSchema: GenMessage<MappedField> = /*@__PURE__*/
  */
 export type MappedDocument = Message<"tagma.catalog.v1.MappedDocument"> & {
   /**
-   * `business_event`, `tag`, `segment`, `template`, `view`, `channel` or `campaign`.
+   * `business_event`, `tag`, `segment`, `template`, `view` or `campaign`.
    *
    * @generated from field: string kind = 1;
    */
@@ -256,34 +263,43 @@ export type MappedDocument = Message<"tagma.catalog.v1.MappedDocument"> & {
   display: { [key: string]: string };
 
   /**
-   * `new`; `exists` if an existing definition of this name is kept, and used by the other
-   * documents; or `left_out`.
+   * `new`; `exists` if an existing definition is kept, and used by the other documents; `outdated`
+   * if the document replaces a part of the template that has not been edited, or gives an existing
+   * tag its concept; or `left_out`.
    *
    * @generated from field: string state = 4;
    */
   state: string;
 
   /**
-   * The rewritten document as a JSON object. Empty unless `state` is `new`.
+   * The document as a JSON object. Empty unless `state` is `new` or `outdated`.
    *
    * @generated from field: string json = 5;
    */
   json: string;
 
   /**
-   * The same document as YAML. Empty unless `state` is `new`.
+   * The same document as YAML. Empty unless `state` is `new` or `outdated`.
    *
    * @generated from field: string yaml = 6;
    */
   yaml: string;
 
   /**
-   * For `left_out`: the causes. For `new`: the causes for which optional parts were omitted, such
-   * as a dashboard's tiles or one of a tag's sources.
+   * For `left_out`: the causes. Otherwise: the causes for which optional parts were omitted, such
+   * as a dashboard's tiles.
    *
    * @generated from field: repeated tagma.catalog.v1.MissingInput missing = 7;
    */
   missing: MissingInput[];
+
+  /**
+   * For `outdated`: the revision to send with `json` in an edit. 0: the document is new, or is
+   * maintained in a repository, so that only `yaml` as a file can replace it.
+   *
+   * @generated from field: uint64 revision = 8;
+   */
+  revision: bigint;
 };
 
 /**
@@ -300,17 +316,16 @@ export const MappedDocumentSchema: GenMessage<MappedDocument> = /*@__PURE__*/
  */
 export type MissingInput = Message<"tagma.catalog.v1.MissingInput"> & {
   /**
-   * `table`, `column` or `event` if it has no counterpart; `name` if an existing tag of another
-   * kind has the name; `type` if the mapped columns do not suit a tag; `permission` if the
-   * caller may not define channels and campaigns; `source` or `property` if the existing purchase
-   * lacks a table or a column.
+   * `concept` if the cluster has no such business event or tag; `property` if an event lacks a
+   * column; `name` if an existing tag of another kind has the name; `type` if the columns do not
+   * suit a tag; `permission` if the caller may not define campaigns.
    *
    * @generated from field: string kind = 1;
    */
   kind: string;
 
   /**
-   * The `MappedField.key`, or the name of the tag, table or column. Empty for `permission`.
+   * The concept, such as `booking`; `EVENT.COLUMN`; or the name of the tag. Empty for `permission`.
    *
    * @generated from field: string key = 2;
    */
@@ -360,15 +375,15 @@ export const SampleFileSchema: GenMessage<SampleFile> = /*@__PURE__*/
   messageDesc(file_tagma_catalog_v1_project_service, 7);
 
 /**
- * Provides the definitions of an industry, over their own tables or over existing ones.
+ * Provides the definitions of an industry, over their own tables or over the cluster's concepts.
  *
  * @generated from service tagma.catalog.v1.ProjectService
  */
 export const ProjectService: GenService<{
   /**
    * Returns the files of a template and changes nothing. To install them, apply `definitions`, load
-   * `samples`, run the tags and apply `campaigns`. Or request a `mapping`, and apply the `new`
-   * documents of the response.
+   * `samples`, run the tags and apply `campaigns`. Or request a `mapping`, and apply the `new` and
+   * `outdated` documents of the response.
    *
    * @generated from rpc tagma.catalog.v1.ProjectService.GetProject
    */
