@@ -87,6 +87,7 @@ impl BusinessEventService for BusinessEvents {
         Ok(Response::new(pb::ProposeBusinessEventResponse {
             preview: found.map(preview),
             questions: questions.into_iter().flatten().map(question).collect(),
+            concepts: Vec::new(),
         }))
     }
 
@@ -169,6 +170,7 @@ async fn review_load_here(
         warning_details,
         events: review.events.into_iter().map(String::from).collect(),
         proposed_role: review.role.map_or("", TableRole::name).to_owned(),
+        proposed_concepts: Vec::new(),
     })
 }
 

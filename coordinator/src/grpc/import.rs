@@ -222,6 +222,7 @@ async fn proposal(
             target: Some(target(table, next_files.get(&table.name))),
             lookups: lookups.collect(),
             connector_json: connector.unwrap_or_default(),
+            concepts: Vec::new(),
         }
     }));
     let tables_yaml = import::table_documents(&model, samples, &type_names, &next_files);
@@ -246,6 +247,8 @@ async fn proposal(
         warnings,
         warning_details,
         columns,
+        concept_tables: Vec::new(),
+        concepts_yaml: String::new(),
     })
 }
 

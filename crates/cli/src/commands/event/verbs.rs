@@ -182,7 +182,7 @@ async fn propose(
         answers: args.answers.iter().cloned().collect(),
         statuses: args.statuses.choices()?,
         confirm: args.confirm,
-        at: None,
+        ..ProposeBusinessEventRequest::default()
     };
     let response = connection.propose_business_event(request).await?;
     let Some(preview) = response.preview else {

@@ -26,7 +26,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/catalog/v1/business_event_service.proto.
  */
 export const file_tagma_catalog_v1_business_event_service: GenFile = /*@__PURE__*/
-  fileDesc("Ci10YWdtYS9jYXRhbG9nL3YxL2J1c2luZXNzX2V2ZW50X3NlcnZpY2UucHJvdG8SEHRhZ21hLmNhdGFsb2cudjEizgQKDUJ1c2luZXNzRXZlbnQSDAoEbmFtZRgBIAEoCRI9CgdkaXNwbGF5GAIgAygLMiwudGFnbWEuY2F0YWxvZy52MS5CdXNpbmVzc0V2ZW50LkRpc3BsYXlFbnRyeRITCgtkZXNjcmlwdGlvbhgDIAEoCRIMCgRraW5kGAQgASgJEhEKCWNvbmZpcm1lZBgFIAEoCBI2Cgdzb3VyY2VzGAYgAygLMiUudGFnbWEuY2F0YWxvZy52MS5CdXNpbmVzc0V2ZW50U291cmNlEikKB2NvbHVtbnMYByADKAsyGC50YWdtYS5jYXRhbG9nLnYxLkNvbHVtbhISCgpwcm9wZXJ0aWVzGAggAygJEhAKCHNlbnRlbmNlGAkgASgJEjQKD3NlbnRlbmNlX2RldGFpbBgKIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEiwKBGVkaXQYCyABKAsyHi50YWdtYS5jYXRhbG9nLnYxLkRvY3VtZW50RWRpdBIMCgR5YW1sGAwgASgJEg4KBm9yaWdpbhgNIAEoCRIZChFjYXRlZ29yeV9wcm9wZXJ0eRgOIAEoCRIVCg1pdGVtX3Byb3BlcnR5GA8gASgJEhkKEXF1YW50aXR5X3Byb3BlcnR5GBAgASgJEjIKBmlucHV0cxgRIAMoCzIiLnRhZ21hLmNhdGFsb2cudjEuRXZlbnRDb2x1bW5JbnB1dBouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASI/ChBFdmVudENvbHVtbklucHV0EgwKBG5hbWUYASABKAkSDQoFdGFibGUYAiABKAkSDgoGY29sdW1uGAMgASgJIpoCChNCdXNpbmVzc0V2ZW50U291cmNlEgwKBG5hbWUYASABKAkSDQoFdGFibGUYAiABKAkSDgoGZmlsdGVyGAMgASgJEgwKBHRpbWUYBCABKAkSEgoKb2NjdXJyZW5jZRgFIAMoCRIOCgZhbW91bnQYBiABKAkSDgoGc3RhdHVzGAcgASgJEhMKC3JlZnVuZF9mb3JtGAggASgJEg8KB3JlZnVuZHMYCSABKAkSDwoHbG9va3VwcxgKIAMoCRINCgV0b3RhbBgLIAEoCRITCgtsaW5lc190YWJsZRgMIAEoCRITCgtsaW5lX2Ftb3VudBgNIAEoCRIRCgl5aWVsZHNfdG8YDiABKAkSEQoJaGFzX2xpbmVzGA8gASgIIp0CCg5CdXNpbmVzc01ldHJpYxIMCgRuYW1lGAEgASgJEj4KB2Rpc3BsYXkYAiADKAsyLS50YWdtYS5jYXRhbG9nLnYxLkJ1c2luZXNzTWV0cmljLkRpc3BsYXlFbnRyeRITCgtkZXNjcmlwdGlvbhgDIAEoCRIOCgZldmVudHMYBCADKAkSDgoGZm9ybWF0GAUgASgJEhAKCGJ1aWx0X2luGAYgASgIEhAKCHNlbnRlbmNlGAcgASgJEjQKD3NlbnRlbmNlX2RldGFpbBgIIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIrkCChRCdXNpbmVzc0V2ZW50UHJldmlldxIuCgVldmVudBgBIAEoCzIfLnRhZ21hLmNhdGFsb2cudjEuQnVzaW5lc3NFdmVudBIPCgdjaGFuZ2VkGAIgASgIEi8KCHN0YXR1c2VzGAMgAygLMh0udGFnbWEuY2F0YWxvZy52MS5TdGF0dXNUb3RhbBINCgVsaW5lcxgEIAEoBBITCgtvY2N1cnJlbmNlcxgFIAEoBBIOCgZwZW9wbGUYBiABKAQSDgoGYW1vdW50GAcgASgJEg8KB3JlZnVuZHMYCCABKAkSEgoKbmV0X2Ftb3VudBgJIAEoCRIQCgh3YXJuaW5ncxgKIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYCyADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyKIAQoLU3RhdHVzVG90YWwSDgoGc291cmNlGAEgASgJEhIKBXZhbHVlGAIgASgJSACIAQESFAoMc3RhdHVzX2NsYXNzGAMgASgJEgwKBHJvd3MYBCABKAQSDgoGYW1vdW50GAUgASgJEhcKD3N1Z2dlc3RlZF9jbGFzcxgGIAEoCUIICgZfdmFsdWUiUgoMU3RhdHVzQ2hvaWNlEg4KBnNvdXJjZRgBIAEoCRISCgV2YWx1ZRgCIAEoCUgAiAEBEhQKDHN0YXR1c19jbGFzcxgDIAEoCUIICgZfdmFsdWUivwEKEFByb3Bvc2FsUXVlc3Rpb24SCwoDa2V5GAEgASgJEg0KBXRhYmxlGAIgASgJEgwKBHRleHQYAyABKAkSMAoLdGV4dF9kZXRhaWwYBCABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIxCgdvcHRpb25zGAUgAygLMiAudGFnbWEuY2F0YWxvZy52MS5Qcm9wb3NhbE9wdGlvbhIOCgZhbnN3ZXIYBiABKAkSDAoEb3BlbhgHIAEoCCJfCg5Qcm9wb3NhbE9wdGlvbhINCgV2YWx1ZRgBIAEoCRIMCgR0ZXh0GAIgASgJEjAKC3RleHRfZGV0YWlsGAMgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiPwoZTGlzdEJ1c2luZXNzRXZlbnRzUmVxdWVzdBIVCghhdF9sZWFzdBgBIAEoBEgAiAEBQgsKCV9hdF9sZWFzdCKAAQoaTGlzdEJ1c2luZXNzRXZlbnRzUmVzcG9uc2USLwoGZXZlbnRzGAEgAygLMh8udGFnbWEuY2F0YWxvZy52MS5CdXNpbmVzc0V2ZW50EjEKB21ldHJpY3MYAiADKAsyIC50YWdtYS5jYXRhbG9nLnYxLkJ1c2luZXNzTWV0cmljIqECChtQcm9wb3NlQnVzaW5lc3NFdmVudFJlcXVlc3QSDgoGdGFibGVzGAEgAygJEgwKBG5hbWUYAiABKAkSSwoHYW5zd2VycxgDIAMoCzI6LnRhZ21hLmNhdGFsb2cudjEuUHJvcG9zZUJ1c2luZXNzRXZlbnRSZXF1ZXN0LkFuc3dlcnNFbnRyeRIwCghzdGF0dXNlcxgEIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuU3RhdHVzQ2hvaWNlEg8KB2NvbmZpcm0YBSABKAgSJAoCYXQYBiABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdBouCgxBbnN3ZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKOAQocUHJvcG9zZUJ1c2luZXNzRXZlbnRSZXNwb25zZRI3CgdwcmV2aWV3GAEgASgLMiYudGFnbWEuY2F0YWxvZy52MS5CdXNpbmVzc0V2ZW50UHJldmlldxI1CglxdWVzdGlvbnMYAiADKAsyIi50YWdtYS5jYXRhbG9nLnYxLlByb3Bvc2FsUXVlc3Rpb24iogEKG1ByZXZpZXdCdXNpbmVzc0V2ZW50UmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGpzb24YAiABKAkSMAoIc3RhdHVzZXMYAyADKAsyHi50YWdtYS5jYXRhbG9nLnYxLlN0YXR1c0Nob2ljZRIPCgdjb25maXJtGAQgASgIEiQKAmF0GAUgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQiVwocUHJldmlld0J1c2luZXNzRXZlbnRSZXNwb25zZRI3CgdwcmV2aWV3GAEgASgLMiYudGFnbWEuY2F0YWxvZy52MS5CdXNpbmVzc0V2ZW50UHJldmlldyJNChlQcm9wb3NlQ29udmVyc2lvbnNSZXF1ZXN0EgwKBG5hbWUYASABKAkSFQoIYXRfbGVhc3QYAiABKARIAIgBAUILCglfYXRfbGVhc3QiVwoaUHJvcG9zZUNvbnZlcnNpb25zUmVzcG9uc2USOQoLY29udmVyc2lvbnMYASADKAsyJC50YWdtYS5jYXRhbG9nLnYxLkRvY3VtZW50Q29udmVyc2lvbiLwAQoSRG9jdW1lbnRDb252ZXJzaW9uEgwKBGtpbmQYASABKAkSDAoEbmFtZRgCIAEoCRJCCgdkaXNwbGF5GAMgAygLMjEudGFnbWEuY2F0YWxvZy52MS5Eb2N1bWVudENvbnZlcnNpb24uRGlzcGxheUVudHJ5Eg4KBm9yaWdpbhgEIAEoCRIsCgRlZGl0GAUgASgLMh4udGFnbWEuY2F0YWxvZy52MS5Eb2N1bWVudEVkaXQSDAoEeWFtbBgGIAEoCRouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJtChFSZXZpZXdMb2FkUmVxdWVzdBINCgV0YWJsZRgBIAEoCRINCgVsb2FkcxgCIAMoBBIVCghhdF9sZWFzdBgDIAEoBEgAiAEBEhYKDnJlbW92ZXNfdmFsdWVzGAQgASgIQgsKCV9hdF9sZWFzdCKDAQoSUmV2aWV3TG9hZFJlc3BvbnNlEhAKCHdhcm5pbmdzGAEgAygJEjQKD3dhcm5pbmdfZGV0YWlscxgCIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEg4KBmV2ZW50cxgDIAMoCRIVCg1wcm9wb3NlZF9yb2xlGAQgASgJIj4KGkRlbGV0ZUJ1c2luZXNzRXZlbnRSZXF1ZXN0EgwKBG5hbWUYASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoCSIwChtEZWxldGVCdXNpbmVzc0V2ZW50UmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIjcKE0RlbGV0ZU1ldHJpY1JlcXVlc3QSDAoEbmFtZRgBIAEoCRISCgpyZXF1ZXN0X2lkGAIgASgJIikKFERlbGV0ZU1ldHJpY1Jlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBDKSBgoUQnVzaW5lc3NFdmVudFNlcnZpY2USbwoSTGlzdEJ1c2luZXNzRXZlbnRzEisudGFnbWEuY2F0YWxvZy52MS5MaXN0QnVzaW5lc3NFdmVudHNSZXF1ZXN0GiwudGFnbWEuY2F0YWxvZy52MS5MaXN0QnVzaW5lc3NFdmVudHNSZXNwb25zZRJ1ChRQcm9wb3NlQnVzaW5lc3NFdmVudBItLnRhZ21hLmNhdGFsb2cudjEuUHJvcG9zZUJ1c2luZXNzRXZlbnRSZXF1ZXN0Gi4udGFnbWEuY2F0YWxvZy52MS5Qcm9wb3NlQnVzaW5lc3NFdmVudFJlc3BvbnNlEnUKFFByZXZpZXdCdXNpbmVzc0V2ZW50Ei0udGFnbWEuY2F0YWxvZy52MS5QcmV2aWV3QnVzaW5lc3NFdmVudFJlcXVlc3QaLi50YWdtYS5jYXRhbG9nLnYxLlByZXZpZXdCdXNpbmVzc0V2ZW50UmVzcG9uc2USbwoSUHJvcG9zZUNvbnZlcnNpb25zEisudGFnbWEuY2F0YWxvZy52MS5Qcm9wb3NlQ29udmVyc2lvbnNSZXF1ZXN0GiwudGFnbWEuY2F0YWxvZy52MS5Qcm9wb3NlQ29udmVyc2lvbnNSZXNwb25zZRJXCgpSZXZpZXdMb2FkEiMudGFnbWEuY2F0YWxvZy52MS5SZXZpZXdMb2FkUmVxdWVzdBokLnRhZ21hLmNhdGFsb2cudjEuUmV2aWV3TG9hZFJlc3BvbnNlEnIKE0RlbGV0ZUJ1c2luZXNzRXZlbnQSLC50YWdtYS5jYXRhbG9nLnYxLkRlbGV0ZUJ1c2luZXNzRXZlbnRSZXF1ZXN0Gi0udGFnbWEuY2F0YWxvZy52MS5EZWxldGVCdXNpbmVzc0V2ZW50UmVzcG9uc2USXQoMRGVsZXRlTWV0cmljEiUudGFnbWEuY2F0YWxvZy52MS5EZWxldGVNZXRyaWNSZXF1ZXN0GiYudGFnbWEuY2F0YWxvZy52MS5EZWxldGVNZXRyaWNSZXNwb25zZUJEChRkZXYudGFnbWEuY2F0YWxvZy52MVABWip0YWdtYS5kZXYvcHJvdG8vdGFnbWEvY2F0YWxvZy92MTtjYXRhbG9ndjFiBnByb3RvMw", [file_tagma_catalog_v1_catalog_service, file_tagma_catalog_v1_document_service, file_tagma_common_v1_error, file_tagma_segment_v1_segment_service]);
+  fileDesc("Ci10YWdtYS9jYXRhbG9nL3YxL2J1c2luZXNzX2V2ZW50X3NlcnZpY2UucHJvdG8SEHRhZ21hLmNhdGFsb2cudjEizgQKDUJ1c2luZXNzRXZlbnQSDAoEbmFtZRgBIAEoCRI9CgdkaXNwbGF5GAIgAygLMiwudGFnbWEuY2F0YWxvZy52MS5CdXNpbmVzc0V2ZW50LkRpc3BsYXlFbnRyeRITCgtkZXNjcmlwdGlvbhgDIAEoCRIMCgRraW5kGAQgASgJEhEKCWNvbmZpcm1lZBgFIAEoCBI2Cgdzb3VyY2VzGAYgAygLMiUudGFnbWEuY2F0YWxvZy52MS5CdXNpbmVzc0V2ZW50U291cmNlEikKB2NvbHVtbnMYByADKAsyGC50YWdtYS5jYXRhbG9nLnYxLkNvbHVtbhISCgpwcm9wZXJ0aWVzGAggAygJEhAKCHNlbnRlbmNlGAkgASgJEjQKD3NlbnRlbmNlX2RldGFpbBgKIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljEiwKBGVkaXQYCyABKAsyHi50YWdtYS5jYXRhbG9nLnYxLkRvY3VtZW50RWRpdBIMCgR5YW1sGAwgASgJEg4KBm9yaWdpbhgNIAEoCRIZChFjYXRlZ29yeV9wcm9wZXJ0eRgOIAEoCRIVCg1pdGVtX3Byb3BlcnR5GA8gASgJEhkKEXF1YW50aXR5X3Byb3BlcnR5GBAgASgJEjIKBmlucHV0cxgRIAMoCzIiLnRhZ21hLmNhdGFsb2cudjEuRXZlbnRDb2x1bW5JbnB1dBouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASI/ChBFdmVudENvbHVtbklucHV0EgwKBG5hbWUYASABKAkSDQoFdGFibGUYAiABKAkSDgoGY29sdW1uGAMgASgJIpoCChNCdXNpbmVzc0V2ZW50U291cmNlEgwKBG5hbWUYASABKAkSDQoFdGFibGUYAiABKAkSDgoGZmlsdGVyGAMgASgJEgwKBHRpbWUYBCABKAkSEgoKb2NjdXJyZW5jZRgFIAMoCRIOCgZhbW91bnQYBiABKAkSDgoGc3RhdHVzGAcgASgJEhMKC3JlZnVuZF9mb3JtGAggASgJEg8KB3JlZnVuZHMYCSABKAkSDwoHbG9va3VwcxgKIAMoCRINCgV0b3RhbBgLIAEoCRITCgtsaW5lc190YWJsZRgMIAEoCRITCgtsaW5lX2Ftb3VudBgNIAEoCRIRCgl5aWVsZHNfdG8YDiABKAkSEQoJaGFzX2xpbmVzGA8gASgIIp0CCg5CdXNpbmVzc01ldHJpYxIMCgRuYW1lGAEgASgJEj4KB2Rpc3BsYXkYAiADKAsyLS50YWdtYS5jYXRhbG9nLnYxLkJ1c2luZXNzTWV0cmljLkRpc3BsYXlFbnRyeRITCgtkZXNjcmlwdGlvbhgDIAEoCRIOCgZldmVudHMYBCADKAkSDgoGZm9ybWF0GAUgASgJEhAKCGJ1aWx0X2luGAYgASgIEhAKCHNlbnRlbmNlGAcgASgJEjQKD3NlbnRlbmNlX2RldGFpbBgIIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIrkCChRCdXNpbmVzc0V2ZW50UHJldmlldxIuCgVldmVudBgBIAEoCzIfLnRhZ21hLmNhdGFsb2cudjEuQnVzaW5lc3NFdmVudBIPCgdjaGFuZ2VkGAIgASgIEi8KCHN0YXR1c2VzGAMgAygLMh0udGFnbWEuY2F0YWxvZy52MS5TdGF0dXNUb3RhbBINCgVsaW5lcxgEIAEoBBITCgtvY2N1cnJlbmNlcxgFIAEoBBIOCgZwZW9wbGUYBiABKAQSDgoGYW1vdW50GAcgASgJEg8KB3JlZnVuZHMYCCABKAkSEgoKbmV0X2Ftb3VudBgJIAEoCRIQCgh3YXJuaW5ncxgKIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYCyADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyKIAQoLU3RhdHVzVG90YWwSDgoGc291cmNlGAEgASgJEhIKBXZhbHVlGAIgASgJSACIAQESFAoMc3RhdHVzX2NsYXNzGAMgASgJEgwKBHJvd3MYBCABKAQSDgoGYW1vdW50GAUgASgJEhcKD3N1Z2dlc3RlZF9jbGFzcxgGIAEoCUIICgZfdmFsdWUiUgoMU3RhdHVzQ2hvaWNlEg4KBnNvdXJjZRgBIAEoCRISCgV2YWx1ZRgCIAEoCUgAiAEBEhQKDHN0YXR1c19jbGFzcxgDIAEoCUIICgZfdmFsdWUivwEKEFByb3Bvc2FsUXVlc3Rpb24SCwoDa2V5GAEgASgJEg0KBXRhYmxlGAIgASgJEgwKBHRleHQYAyABKAkSMAoLdGV4dF9kZXRhaWwYBCABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIxCgdvcHRpb25zGAUgAygLMiAudGFnbWEuY2F0YWxvZy52MS5Qcm9wb3NhbE9wdGlvbhIOCgZhbnN3ZXIYBiABKAkSDAoEb3BlbhgHIAEoCCJfCg5Qcm9wb3NhbE9wdGlvbhINCgV2YWx1ZRgBIAEoCRIMCgR0ZXh0GAIgASgJEjAKC3RleHRfZGV0YWlsGAMgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiPwoZTGlzdEJ1c2luZXNzRXZlbnRzUmVxdWVzdBIVCghhdF9sZWFzdBgBIAEoBEgAiAEBQgsKCV9hdF9sZWFzdCKAAQoaTGlzdEJ1c2luZXNzRXZlbnRzUmVzcG9uc2USLwoGZXZlbnRzGAEgAygLMh8udGFnbWEuY2F0YWxvZy52MS5CdXNpbmVzc0V2ZW50EjEKB21ldHJpY3MYAiADKAsyIC50YWdtYS5jYXRhbG9nLnYxLkJ1c2luZXNzTWV0cmljIrkCChtQcm9wb3NlQnVzaW5lc3NFdmVudFJlcXVlc3QSDgoGdGFibGVzGAEgAygJEgwKBG5hbWUYAiABKAkSSwoHYW5zd2VycxgDIAMoCzI6LnRhZ21hLmNhdGFsb2cudjEuUHJvcG9zZUJ1c2luZXNzRXZlbnRSZXF1ZXN0LkFuc3dlcnNFbnRyeRIwCghzdGF0dXNlcxgEIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuU3RhdHVzQ2hvaWNlEg8KB2NvbmZpcm0YBSABKAgSJAoCYXQYBiABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdBIWCg5jb25jZXB0X3RhYmxlcxgHIAMoCRouCgxBbnN3ZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLDAQocUHJvcG9zZUJ1c2luZXNzRXZlbnRSZXNwb25zZRI3CgdwcmV2aWV3GAEgASgLMiYudGFnbWEuY2F0YWxvZy52MS5CdXNpbmVzc0V2ZW50UHJldmlldxI1CglxdWVzdGlvbnMYAiADKAsyIi50YWdtYS5jYXRhbG9nLnYxLlByb3Bvc2FsUXVlc3Rpb24SMwoIY29uY2VwdHMYAyADKAsyIS50YWdtYS5jYXRhbG9nLnYxLkNvbmNlcHRQcm9wb3NhbCL8AQoPQ29uY2VwdFByb3Bvc2FsEg8KB2NvbmNlcHQYASABKAkSDAoEbmFtZRgCIAEoCRIOCgZ0YWJsZXMYAyADKAkSDgoGY29sdW1uGAQgASgJEiwKBGVkaXQYBSABKAsyHi50YWdtYS5jYXRhbG9nLnYxLkRvY3VtZW50RWRpdBIMCgR5YW1sGAYgASgJEjcKB3ByZXZpZXcYByABKAsyJi50YWdtYS5jYXRhbG9nLnYxLkJ1c2luZXNzRXZlbnRQcmV2aWV3EjUKCXF1ZXN0aW9ucxgIIAMoCzIiLnRhZ21hLmNhdGFsb2cudjEuUHJvcG9zYWxRdWVzdGlvbiKiAQobUHJldmlld0J1c2luZXNzRXZlbnRSZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEanNvbhgCIAEoCRIwCghzdGF0dXNlcxgDIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuU3RhdHVzQ2hvaWNlEg8KB2NvbmZpcm0YBCABKAgSJAoCYXQYBSABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdCJXChxQcmV2aWV3QnVzaW5lc3NFdmVudFJlc3BvbnNlEjcKB3ByZXZpZXcYASABKAsyJi50YWdtYS5jYXRhbG9nLnYxLkJ1c2luZXNzRXZlbnRQcmV2aWV3Ik0KGVByb3Bvc2VDb252ZXJzaW9uc1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIVCghhdF9sZWFzdBgCIAEoBEgAiAEBQgsKCV9hdF9sZWFzdCJXChpQcm9wb3NlQ29udmVyc2lvbnNSZXNwb25zZRI5Cgtjb252ZXJzaW9ucxgBIAMoCzIkLnRhZ21hLmNhdGFsb2cudjEuRG9jdW1lbnRDb252ZXJzaW9uIvABChJEb2N1bWVudENvbnZlcnNpb24SDAoEa2luZBgBIAEoCRIMCgRuYW1lGAIgASgJEkIKB2Rpc3BsYXkYAyADKAsyMS50YWdtYS5jYXRhbG9nLnYxLkRvY3VtZW50Q29udmVyc2lvbi5EaXNwbGF5RW50cnkSDgoGb3JpZ2luGAQgASgJEiwKBGVkaXQYBSABKAsyHi50YWdtYS5jYXRhbG9nLnYxLkRvY3VtZW50RWRpdBIMCgR5YW1sGAYgASgJGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIm0KEVJldmlld0xvYWRSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEg0KBWxvYWRzGAIgAygEEhUKCGF0X2xlYXN0GAMgASgESACIAQESFgoOcmVtb3Zlc192YWx1ZXMYBCABKAhCCwoJX2F0X2xlYXN0Ip4BChJSZXZpZXdMb2FkUmVzcG9uc2USEAoId2FybmluZ3MYASADKAkSNAoPd2FybmluZ19kZXRhaWxzGAIgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSDgoGZXZlbnRzGAMgAygJEhUKDXByb3Bvc2VkX3JvbGUYBCABKAkSGQoRcHJvcG9zZWRfY29uY2VwdHMYBSADKAkiPgoaRGVsZXRlQnVzaW5lc3NFdmVudFJlcXVlc3QSDAoEbmFtZRgBIAEoCRISCgpyZXF1ZXN0X2lkGAIgASgJIjAKG0RlbGV0ZUJ1c2luZXNzRXZlbnRSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQiNwoTRGVsZXRlTWV0cmljUmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAkiKQoURGVsZXRlTWV0cmljUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEMpIGChRCdXNpbmVzc0V2ZW50U2VydmljZRJvChJMaXN0QnVzaW5lc3NFdmVudHMSKy50YWdtYS5jYXRhbG9nLnYxLkxpc3RCdXNpbmVzc0V2ZW50c1JlcXVlc3QaLC50YWdtYS5jYXRhbG9nLnYxLkxpc3RCdXNpbmVzc0V2ZW50c1Jlc3BvbnNlEnUKFFByb3Bvc2VCdXNpbmVzc0V2ZW50Ei0udGFnbWEuY2F0YWxvZy52MS5Qcm9wb3NlQnVzaW5lc3NFdmVudFJlcXVlc3QaLi50YWdtYS5jYXRhbG9nLnYxLlByb3Bvc2VCdXNpbmVzc0V2ZW50UmVzcG9uc2USdQoUUHJldmlld0J1c2luZXNzRXZlbnQSLS50YWdtYS5jYXRhbG9nLnYxLlByZXZpZXdCdXNpbmVzc0V2ZW50UmVxdWVzdBouLnRhZ21hLmNhdGFsb2cudjEuUHJldmlld0J1c2luZXNzRXZlbnRSZXNwb25zZRJvChJQcm9wb3NlQ29udmVyc2lvbnMSKy50YWdtYS5jYXRhbG9nLnYxLlByb3Bvc2VDb252ZXJzaW9uc1JlcXVlc3QaLC50YWdtYS5jYXRhbG9nLnYxLlByb3Bvc2VDb252ZXJzaW9uc1Jlc3BvbnNlElcKClJldmlld0xvYWQSIy50YWdtYS5jYXRhbG9nLnYxLlJldmlld0xvYWRSZXF1ZXN0GiQudGFnbWEuY2F0YWxvZy52MS5SZXZpZXdMb2FkUmVzcG9uc2UScgoTRGVsZXRlQnVzaW5lc3NFdmVudBIsLnRhZ21hLmNhdGFsb2cudjEuRGVsZXRlQnVzaW5lc3NFdmVudFJlcXVlc3QaLS50YWdtYS5jYXRhbG9nLnYxLkRlbGV0ZUJ1c2luZXNzRXZlbnRSZXNwb25zZRJdCgxEZWxldGVNZXRyaWMSJS50YWdtYS5jYXRhbG9nLnYxLkRlbGV0ZU1ldHJpY1JlcXVlc3QaJi50YWdtYS5jYXRhbG9nLnYxLkRlbGV0ZU1ldHJpY1Jlc3BvbnNlQkQKFGRldi50YWdtYS5jYXRhbG9nLnYxUAFaKnRhZ21hLmRldi9wcm90by90YWdtYS9jYXRhbG9nL3YxO2NhdGFsb2d2MWIGcHJvdG8z", [file_tagma_catalog_v1_catalog_service, file_tagma_catalog_v1_document_service, file_tagma_common_v1_error, file_tagma_segment_v1_segment_service]);
 
 /**
  * A saved business event, or a draft.
@@ -56,7 +56,7 @@ export type BusinessEvent = Message<"tagma.catalog.v1.BusinessEvent"> & {
   description: string;
 
   /**
-   * `purchase` or `other`.
+   * `purchase`, `consumption`, `visit`, `booking` or `other`.
    *
    * @generated from field: string kind = 4;
    */
@@ -758,6 +758,14 @@ export type ProposeBusinessEventRequest = Message<"tagma.catalog.v1.ProposeBusin
    * @generated from field: tagma.segment.v1.ReadAt at = 6;
    */
   at?: ReadAt | undefined;
+
+  /**
+   * Tables to examine for `concepts` besides `tables`. With these and without `tables`, no purchase
+   * is proposed. Empty: only `tables`, or every table if that is empty too.
+   *
+   * @generated from field: repeated string concept_tables = 7;
+   */
+  conceptTables: string[];
 };
 
 /**
@@ -784,6 +792,14 @@ export type ProposeBusinessEventResponse = Message<"tagma.catalog.v1.ProposeBusi
    * @generated from field: repeated tagma.catalog.v1.ProposalQuestion questions = 2;
    */
   questions: ProposalQuestion[];
+
+  /**
+   * The other concepts that the tables support and the catalog lacks, events first. A table of
+   * services given, visits, bookings or cards appears here, and not in `preview`. Empty: none.
+   *
+   * @generated from field: repeated tagma.catalog.v1.ConceptProposal concepts = 3;
+   */
+  concepts: ConceptProposal[];
 };
 
 /**
@@ -792,6 +808,77 @@ export type ProposeBusinessEventResponse = Message<"tagma.catalog.v1.ProposeBusi
  */
 export const ProposeBusinessEventResponseSchema: GenMessage<ProposeBusinessEventResponse> = /*@__PURE__*/
   messageDesc(file_tagma_catalog_v1_business_event_service, 12);
+
+/**
+ * A business event other than the purchase, or a tag with a concept.
+ *
+ * @generated from message tagma.catalog.v1.ConceptProposal
+ */
+export type ConceptProposal = Message<"tagma.catalog.v1.ConceptProposal"> & {
+  /**
+   * `consumption`, `visit` or `booking` for an event; otherwise as `Tag.concept`.
+   *
+   * @generated from field: string concept = 1;
+   */
+  concept: string;
+
+  /**
+   * Name of the event or tag.
+   *
+   * @generated from field: string name = 2;
+   */
+  name: string;
+
+  /**
+   * Names of the tables that it is proposed from. At least one.
+   *
+   * @generated from field: repeated string tables = 3;
+   */
+  tables: string[];
+
+  /**
+   * Name of the column that a tag reads. Empty for an event.
+   *
+   * @generated from field: string column = 4;
+   */
+  column: string;
+
+  /**
+   * The document. Its revision is not 0 if it marks an existing tag or extends a saved event.
+   * Always set.
+   *
+   * @generated from field: tagma.catalog.v1.DocumentEdit edit = 5;
+   */
+  edit?: DocumentEdit | undefined;
+
+  /**
+   * The same document as YAML.
+   *
+   * @generated from field: string yaml = 6;
+   */
+  yaml: string;
+
+  /**
+   * The definition and figures of an event. Absent for a tag.
+   *
+   * @generated from field: tagma.catalog.v1.BusinessEventPreview preview = 7;
+   */
+  preview?: BusinessEventPreview | undefined;
+
+  /**
+   * The decisions that have alternatives. Empty: none.
+   *
+   * @generated from field: repeated tagma.catalog.v1.ProposalQuestion questions = 8;
+   */
+  questions: ProposalQuestion[];
+};
+
+/**
+ * Describes the message tagma.catalog.v1.ConceptProposal.
+ * Use `create(ConceptProposalSchema)` to create a new message.
+ */
+export const ConceptProposalSchema: GenMessage<ConceptProposal> = /*@__PURE__*/
+  messageDesc(file_tagma_catalog_v1_business_event_service, 13);
 
 /**
  * @generated from message tagma.catalog.v1.PreviewBusinessEventRequest
@@ -838,7 +925,7 @@ export type PreviewBusinessEventRequest = Message<"tagma.catalog.v1.PreviewBusin
  * Use `create(PreviewBusinessEventRequestSchema)` to create a new message.
  */
 export const PreviewBusinessEventRequestSchema: GenMessage<PreviewBusinessEventRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_business_event_service, 13);
+  messageDesc(file_tagma_catalog_v1_business_event_service, 14);
 
 /**
  * @generated from message tagma.catalog.v1.PreviewBusinessEventResponse
@@ -857,7 +944,7 @@ export type PreviewBusinessEventResponse = Message<"tagma.catalog.v1.PreviewBusi
  * Use `create(PreviewBusinessEventResponseSchema)` to create a new message.
  */
 export const PreviewBusinessEventResponseSchema: GenMessage<PreviewBusinessEventResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_business_event_service, 14);
+  messageDesc(file_tagma_catalog_v1_business_event_service, 15);
 
 /**
  * @generated from message tagma.catalog.v1.ProposeConversionsRequest
@@ -883,7 +970,7 @@ export type ProposeConversionsRequest = Message<"tagma.catalog.v1.ProposeConvers
  * Use `create(ProposeConversionsRequestSchema)` to create a new message.
  */
 export const ProposeConversionsRequestSchema: GenMessage<ProposeConversionsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_business_event_service, 15);
+  messageDesc(file_tagma_catalog_v1_business_event_service, 16);
 
 /**
  * @generated from message tagma.catalog.v1.ProposeConversionsResponse
@@ -902,7 +989,7 @@ export type ProposeConversionsResponse = Message<"tagma.catalog.v1.ProposeConver
  * Use `create(ProposeConversionsResponseSchema)` to create a new message.
  */
 export const ProposeConversionsResponseSchema: GenMessage<ProposeConversionsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_business_event_service, 16);
+  messageDesc(file_tagma_catalog_v1_business_event_service, 17);
 
 /**
  * A definition over a table, rewritten over a business event. Its results usually change, because
@@ -959,7 +1046,7 @@ export type DocumentConversion = Message<"tagma.catalog.v1.DocumentConversion"> 
  * Use `create(DocumentConversionSchema)` to create a new message.
  */
 export const DocumentConversionSchema: GenMessage<DocumentConversion> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_business_event_service, 17);
+  messageDesc(file_tagma_catalog_v1_business_event_service, 18);
 
 /**
  * @generated from message tagma.catalog.v1.ReviewLoadRequest
@@ -1000,7 +1087,7 @@ export type ReviewLoadRequest = Message<"tagma.catalog.v1.ReviewLoadRequest"> & 
  * Use `create(ReviewLoadRequestSchema)` to create a new message.
  */
 export const ReviewLoadRequestSchema: GenMessage<ReviewLoadRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_business_event_service, 18);
+  messageDesc(file_tagma_catalog_v1_business_event_service, 19);
 
 /**
  * @generated from message tagma.catalog.v1.ReviewLoadResponse
@@ -1035,6 +1122,13 @@ export type ReviewLoadResponse = Message<"tagma.catalog.v1.ReviewLoadResponse"> 
    * @generated from field: string proposed_role = 4;
    */
   proposedRole: string;
+
+  /**
+   * The `ConceptProposal.concept` of what the table would add. Empty: nothing.
+   *
+   * @generated from field: repeated string proposed_concepts = 5;
+   */
+  proposedConcepts: string[];
 };
 
 /**
@@ -1042,7 +1136,7 @@ export type ReviewLoadResponse = Message<"tagma.catalog.v1.ReviewLoadResponse"> 
  * Use `create(ReviewLoadResponseSchema)` to create a new message.
  */
 export const ReviewLoadResponseSchema: GenMessage<ReviewLoadResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_business_event_service, 19);
+  messageDesc(file_tagma_catalog_v1_business_event_service, 20);
 
 /**
  * @generated from message tagma.catalog.v1.DeleteBusinessEventRequest
@@ -1068,7 +1162,7 @@ export type DeleteBusinessEventRequest = Message<"tagma.catalog.v1.DeleteBusines
  * Use `create(DeleteBusinessEventRequestSchema)` to create a new message.
  */
 export const DeleteBusinessEventRequestSchema: GenMessage<DeleteBusinessEventRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_business_event_service, 20);
+  messageDesc(file_tagma_catalog_v1_business_event_service, 21);
 
 /**
  * @generated from message tagma.catalog.v1.DeleteBusinessEventResponse
@@ -1087,7 +1181,7 @@ export type DeleteBusinessEventResponse = Message<"tagma.catalog.v1.DeleteBusine
  * Use `create(DeleteBusinessEventResponseSchema)` to create a new message.
  */
 export const DeleteBusinessEventResponseSchema: GenMessage<DeleteBusinessEventResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_business_event_service, 21);
+  messageDesc(file_tagma_catalog_v1_business_event_service, 22);
 
 /**
  * @generated from message tagma.catalog.v1.DeleteMetricRequest
@@ -1113,7 +1207,7 @@ export type DeleteMetricRequest = Message<"tagma.catalog.v1.DeleteMetricRequest"
  * Use `create(DeleteMetricRequestSchema)` to create a new message.
  */
 export const DeleteMetricRequestSchema: GenMessage<DeleteMetricRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_business_event_service, 22);
+  messageDesc(file_tagma_catalog_v1_business_event_service, 23);
 
 /**
  * @generated from message tagma.catalog.v1.DeleteMetricResponse
@@ -1132,7 +1226,7 @@ export type DeleteMetricResponse = Message<"tagma.catalog.v1.DeleteMetricRespons
  * Use `create(DeleteMetricResponseSchema)` to create a new message.
  */
 export const DeleteMetricResponseSchema: GenMessage<DeleteMetricResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_business_event_service, 23);
+  messageDesc(file_tagma_catalog_v1_business_event_service, 24);
 
 /**
  * Lists, proposes, previews and deletes business events and metrics. To save one, pass its `edit`
@@ -1152,7 +1246,8 @@ export const BusinessEventService: GenService<{
     output: typeof ListBusinessEventsResponseSchema;
   },
   /**
-   * Derives the definition of a purchase from the names and values in tables. Changes nothing.
+   * Derives a purchase, and other concepts such as visits and balances, from the names and values
+   * in tables. Changes nothing.
    *
    * @generated from rpc tagma.catalog.v1.BusinessEventService.ProposeBusinessEvent
    */
