@@ -167,9 +167,10 @@ impl AccessService for Accounts {
             );
             let grant = grant_patch(request.grant.unwrap_or_default());
             let scope = grant.scope.clone().unwrap_or_default();
+            let (name, wecom) = (&request.name, &request.wecom_user_id);
             let created = self
                 .service
-                .create_user(caller, &request.name, password, &grant, id);
+                .create_user(caller, name, password, &grant, wecom, id);
             let user = Some(user(created.await.map_err(status)?));
             let warnings = self.service.scope_warnings(caller, &scope).await;
             let (warnings, warning_details) = messages_to_wire(&warnings);
@@ -205,6 +206,7 @@ impl AccessService for Accounts {
                 },
                 disabled: request.disabled,
                 password: request.password.map(Password::new),
+                wecom_user_id: request.wecom_user_id,
             };
             let id = request_id(request.request_id);
             let updated = self.service.update_user(caller, &request.name, patch, id);
@@ -322,6 +324,9 @@ fn note_user(caller: &Caller, user: Option<&pb::User>) {
     if let Some(user) = user {
         caller.note("disabled", user.disabled);
         note_grant(caller, user.grant.as_ref());
+        if !user.wecom_user_id.is_empty() {
+            caller.note("wecom_user_id", &user.wecom_user_id);
+        }
     }
 }
 
@@ -383,6 +388,7 @@ fn user((name, user): (String, User)) -> pb::User {
         disabled: user.disabled,
         created_by: user.created_by,
         created_unix_us: user.created_at,
+        wecom_user_id: user.wecom_user_id,
     }
 }
 

@@ -28,6 +28,7 @@ async fn get(context: &Context, _: pb::GetSidebarRequest) -> Result<pb::GetSideb
             channel: sidebar.settings.channel,
             identifier: sidebar.settings.identifier,
             verification: sidebar.settings.verification,
+            linked_only: sidebar.settings.linked_only,
         }),
         corp_id: sidebar.corp_id,
         agent_id: sidebar.agent_id,
@@ -49,6 +50,7 @@ async fn save(
         channel: settings.channel,
         identifier: settings.identifier,
         verification: settings.verification,
+        linked_only: settings.linked_only,
     };
     let trusted_domain = engine.save_sidebar(settings).await?;
     Ok(pb::SaveSidebarResponse { trusted_domain })

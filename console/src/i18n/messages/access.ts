@@ -22,7 +22,10 @@ export default {
   sidebar_off: "企业微信侧边栏未开启，或其渠道已变更。请管理员重新保存侧边栏设置",
   sidebar_verification: "请填写企业微信校验文件的内容：不超过 64 个字母或数字",
   wecom_code: "企业微信未能确认员工身份，请重新打开侧边栏",
-  wecom_no_user: "没有与该企业微信账号同名、且已启用的门店顾问用户",
+  wecom_no_user: "没有与该企业微信账号关联、且已启用的门店顾问用户",
+  invalid_wecom_user_id:
+    "企业微信账号由 1 到 64 个字母、数字和 ._@- 组成，并以字母或数字开头，请从企业微信通讯录复制该员工的账号",
+  wecom_user_id_in_use: "用户“{other}”已关联此企业微信账号，请先解除该关联",
   no_password: "该账号通过单点登录或令牌访问，没有密码",
   unknown_oidc_user: "该单点登录用户还没有登录过",
   token_needs_role: "只有本地用户可以创建个人令牌，请为令牌选择一个角色",

@@ -82,6 +82,7 @@ async fn propose(
         disabled: false,
         created_by: ACTOR.to_owned(),
         created_at: now_micros(),
+        wecom_user_id: String::new(),
     });
     let name = NAME.to_owned();
     let command = Command::ChangeAccounts(AccountChange::CreateUser { name, user });

@@ -120,6 +120,7 @@ impl AccountService {
             name,
             grant: None,
             disabled: None,
+            wecom_user_id: None,
         };
         self.propose(AccountChange::UpdateUser(Box::new(update)), None)
             .await

@@ -28,6 +28,7 @@ pub(crate) struct UserPatch {
     pub(crate) grant: GrantPatch,
     pub(crate) disabled: Option<bool>,
     pub(crate) password: Option<Password>,
+    pub(crate) wecom_user_id: Option<String>,
 }
 
 impl AccountService {
@@ -38,6 +39,7 @@ impl AccountService {
         name: &str,
         password: Password,
         grant: &GrantPatch,
+        wecom_user_id: &str,
         id: Option<RequestId>,
     ) -> Result<(String, User)> {
         let (principal, name) = (principal(caller)?, normalized(name)?);
@@ -57,6 +59,7 @@ impl AccountService {
             disabled: false,
             created_by: principal.actor.clone(),
             created_at: now_micros(),
+            wecom_user_id: wecom_user_id.to_ascii_lowercase(),
         });
         let change = AccountChange::CreateUser {
             name: name.clone(),
@@ -75,7 +78,9 @@ impl AccountService {
         id: Option<RequestId>,
     ) -> Result<(String, User)> {
         let (principal, name) = (principal(caller)?, normalized(name)?);
-        let from = self.user(&name)?.grant;
+        let old = self.user(&name)?;
+        let from = old.grant;
+        let wecom_user_id = patch.wecom_user_id.map(|id| id.to_ascii_lowercase());
         let to = self
             .resolve_grant(caller, &patch.grant, Some(&from))
             .await?;
@@ -92,6 +97,7 @@ impl AccountService {
             password,
             verified: None,
             keep_session: principal.token_id.clone(),
+            wecom_user_id: wecom_user_id.filter(|id| *id != old.wecom_user_id),
         };
         self.propose(AccountChange::UpdateUser(Box::new(update)), id)
             .await?;

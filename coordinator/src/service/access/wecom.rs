@@ -1,4 +1,4 @@
-//! Sign-in through WeCom, which opens a session of the `staff` user with the employee's user ID.
+//! Sign-in through WeCom, which opens a session of the employee's `staff` user.
 
 use tagma_core::{
     ErrorKind,
@@ -37,7 +37,7 @@ impl AccountService {
         let employee = engine.sidebar_employee(code).await;
         let employee =
             employee.map_err(|error| for_public(Error::wrap(ErrorKind::Unavailable, &error)))?;
-        let name = employee.map(|id| id.to_ascii_lowercase()).ok_or_else(|| {
+        let id = employee.map(|id| id.to_ascii_lowercase()).ok_or_else(|| {
             access.passwords.record_failure(address);
             let message = message!(
                 "wecom_code",
@@ -45,7 +45,11 @@ impl AccountService {
             );
             Error::new(ErrorKind::Unauthenticated, message)
         })?;
-        self.context.caller.note("user", &name);
+        let sidebar = engine.sidebar().ok().flatten();
+        let linked_only = sidebar.is_none_or(|one| one.settings.linked_only);
+        let name = self.user_of_employee(&id, linked_only).unwrap_or_default();
+        let noted = if name.is_empty() { &id } else { &name };
+        self.context.caller.note("user", noted);
         // An employee who happens to be called `admin` must not become one.
         let is_staff = self.user(&name).is_ok_and(|user| {
             !user.disabled
@@ -55,7 +59,7 @@ impl AccountService {
         if !is_staff {
             let message = message!(
                 "wecom_no_user",
-                "no enabled user with the role `staff` has this employee's WeCom user ID as name"
+                "no enabled user with the role `staff` is linked to this employee's WeCom user ID"
             );
             return Err(Error::new(ErrorKind::PermissionDenied, message));
         }
@@ -69,5 +73,17 @@ impl AccountService {
             ancestors: Vec::new(),
         };
         self.issue(draft).await
+    }
+
+    /// The name of the user who is linked to a WeCom user ID, or else is named like it.
+    fn user_of_employee(&self, id: &str, linked_only: bool) -> Option<String> {
+        let catalog = self.context.catalog();
+        let users = &catalog.accounts.users;
+        let linked = users.iter().find(|(_, user)| user.wecom_user_id == id);
+        if let Some((name, _)) = linked.filter(|_| !id.is_empty()) {
+            return Some(name.clone());
+        }
+        let is_unlinked = users.get(id)?.wecom_user_id.is_empty();
+        (is_unlinked && !linked_only).then(|| id.to_owned())
     }
 }

@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 use tagma_channels::{PageSignature, WecomApp};
 use tagma_core::{
-    catalog::{BUSINESS_EVENTS_LEVEL, Expected, RecordChange},
+    catalog::{BUSINESS_EVENTS_LEVEL, Expected, RecordChange, accounts::STAFF_LEVEL},
     message,
 };
 
@@ -24,6 +24,9 @@ pub struct SidebarSettings {
     pub identifier: String,
     /// The content of the domain verification file, or empty.
     pub verification: String,
+    /// Whether a user must be linked to the employee. Otherwise the same name is enough.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub linked_only: bool,
 }
 
 /// The settings, and the app that their channel named when they were saved.
@@ -69,6 +72,9 @@ impl Engine {
     #[tagma_macros::boxed]
     pub async fn save_sidebar(&self, settings: SidebarSettings) -> Result<String> {
         Error::require_level("sidebar", BUSINESS_EVENTS_LEVEL, self.host.feature_level())?;
+        if settings.linked_only {
+            Error::require_level("linked_only", STAFF_LEVEL, self.host.feature_level())?;
+        }
         let code = &settings.verification;
         if code.len() > 64 || !code.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
             return Err(Error::invalid(message!(

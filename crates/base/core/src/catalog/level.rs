@@ -5,7 +5,7 @@
 //! From [`WORKER_FORMATS_LEVEL`], the level also selects stored formats.
 
 use super::{
-    accounts::{AccountChange, TokenKind},
+    accounts::{AccountChange, STAFF_LEVEL, TokenKind},
     authorship::AUTHORSHIP_LEVEL,
     change_people::{ChangePeople, PeopleOperation},
     command::{ApplyDocuments, Command},
@@ -183,6 +183,11 @@ impl Command {
 impl AccountChange {
     /// The level from which it may be proposed: older versions cannot decode newer permissions.
     pub fn level(&self) -> u32 {
+        if matches!(self, Self::CreateUser { user, .. } if !user.wecom_user_id.is_empty())
+            || matches!(self, Self::UpdateUser(update) if update.wecom_user_id.is_some())
+        {
+            return STAFF_LEVEL;
+        }
         if matches!(self, Self::CreateToken { token, .. } if !token.ancestors.is_empty()) {
             return RECOVERY_LEVEL;
         }

@@ -48,6 +48,9 @@ pub(crate) struct CreateArgs {
     name: String,
     #[command(flatten)]
     grant: GrantArgs,
+    /// WeCom user ID of the employee who signs in to the WeCom sidebar as this user
+    #[arg(long, value_name = "ID")]
+    wecom: Option<String>,
     #[command(flatten)]
     password: PasswordInput,
 }
@@ -61,9 +64,12 @@ pub(crate) struct UpdateArgs {
     name: String,
     #[command(flatten)]
     grant: GrantArgs,
+    /// WeCom user ID of the employee who signs in to the WeCom sidebar as this user
+    #[arg(long, value_name = "ID")]
+    wecom: Option<String>,
     /// Settings to remove
     #[arg(long, value_name = "SETTING,…", value_delimiter = ',',
-        value_parser = ["permit", "deny", "clearance", "scope"])]
+        value_parser = ["permit", "deny", "clearance", "scope", "wecom"])]
     clear: Vec<String>,
     /// Reject the user's logins and tokens, and end their sessions
     #[arg(long, conflicts_with = "enable")]
@@ -91,6 +97,8 @@ struct UserOutput {
     disabled: bool,
     created_by: String,
     created: Instant,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    wecom_user_id: String,
 }
 
 impl From<User> for UserOutput {
@@ -101,6 +109,7 @@ impl From<User> for UserOutput {
             disabled: user.disabled,
             created_by: user.created_by,
             created: whole_seconds(user.created_unix_us),
+            wecom_user_id: user.wecom_user_id,
         }
     }
 }
@@ -137,6 +146,7 @@ pub(super) async fn run(
                 name: args.name.clone(),
                 password: args.password.read_new().await?,
                 grant: args.grant.grant(),
+                wecom_user_id: args.wecom.clone().unwrap_or_default(),
                 request_id: request_id(),
             };
             let created = connection.create_user(request).await?;
@@ -173,12 +183,13 @@ impl UpdateArgs {
             deny: self.setting("deny", grant.deny.as_ref())?.map(list),
             clearance: self.setting("clearance", grant.clearance.as_ref())?,
             scope: self.setting("scope", grant.scope.as_ref())?,
+            wecom_user_id: self.setting("wecom", self.wecom.as_ref())?,
             disabled: (self.disable || self.enable).then_some(self.disable),
             ..UpdateUserRequest::default()
         };
         if request == UpdateUserRequest::default() {
             let rule = "nothing to change: use --role, --permit, --deny, --clearance, --scope, \
-                        --clear, --disable or --enable";
+                        --wecom, --clear, --disable or --enable";
             return Err(Failure::Usage(rule.to_owned()));
         }
         Ok(UpdateUserRequest {
@@ -225,7 +236,10 @@ async fn list(connection: &Connection, console: &mut Console) -> Result<(), Fail
     let mut grid = Grid::new(&["user", "role", "state", "created", "created by"]);
     for user in users {
         let state = if user.disabled { "disabled" } else { "enabled" };
-        let role = user.grant.summary();
+        let mut role = user.grant.summary();
+        if !user.wecom_user_id.is_empty() {
+            role += &format!(", WeCom {}", user.wecom_user_id);
+        }
         grid.row([
             user.name,
             role,

@@ -80,12 +80,39 @@ impl Accounts {
             );
             return Err(refusal(ErrorKind::AlreadyExists, message));
         }
+        self.check_wecom_user_id(name, &user.wecom_user_id)?;
         self.users.insert(name.to_owned(), user.clone());
         Ok(())
     }
 
+    /// Rejects an invalid ID, and one that a user other than `name` has. Empty is no ID.
+    fn check_wecom_user_id(&self, name: &str, id: &str) -> Result<(), Refusal> {
+        if id.is_empty() {
+            return Ok(());
+        }
+        if check_account_name(id).is_err() {
+            let message = message!(
+                "invalid_wecom_user_id",
+                "a WeCom user ID has 1 to 64 letters, digits and `._@-`, and starts with a letter \
+                 or digit: copy the employee's account from WeCom's contacts"
+            );
+            return Err(refusal(ErrorKind::Invalid, message));
+        }
+        let mut linked = self.users.iter().filter(|one| one.1.wecom_user_id == id);
+        let Some((other, _)) = linked.find(|one| one.0 != name) else {
+            return Ok(());
+        };
+        let message = message!(
+            "wecom_user_id_in_use",
+            "user `{other}` is already linked to this WeCom user ID: remove that link first",
+            other
+        );
+        Err(refusal(ErrorKind::AlreadyExists, message))
+    }
+
     fn update_user(&mut self, update: &UserUpdate, stamp: i64) -> Result<(), Refusal> {
         let name = update.name.as_str();
+        self.check_wecom_user_id(name, update.wecom_user_id.as_deref().unwrap_or_default())?;
         let user = self.users.get_mut(name).ok_or_else(|| no_user(name))?;
         check_verified(user, update.verified.as_ref())?;
         if let Some(change) = &update.grant {
@@ -105,7 +132,12 @@ impl Accounts {
         }
         user.disabled = update.disabled.unwrap_or(user.disabled);
         let is_disabled = user.disabled;
-        if is_disabled || update.password.is_some() {
+        let mut is_relinked = false;
+        if let Some(id) = &update.wecom_user_id {
+            is_relinked = user.wecom_user_id != *id;
+            user.wecom_user_id.clone_from(id);
+        }
+        if is_disabled || is_relinked || update.password.is_some() {
             let kept = update.keep_session.as_deref().filter(|_| !is_disabled);
             self.revoke_where(stamp, |id, token| {
                 token.is_session() && token.user() == Some(name) && Some(id) != kept

@@ -69,6 +69,9 @@ pub struct UserUpdate {
     pub verified: Option<SecretHash>,
     /// The ID of the session that survives a password change.
     pub keep_session: Option<String>,
+    /// The new WeCom user ID, or empty for none. Changing it ends sessions as a password does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wecom_user_id: Option<String>,
 }
 
 /// A compare-and-set of a grant, so that concurrent updates do not overwrite each other.

@@ -13,6 +13,9 @@ use crate::{
     message,
 };
 
+/// The level from which a user can be linked to a WeCom employee, and a task be for a store.
+pub const STAFF_LEVEL: u32 = 8;
+
 /// Maximum length of the name of a user or token.
 const NAME_BYTES_MAX: usize = 64;
 
@@ -46,6 +49,10 @@ pub struct User {
     pub created_by: String,
     /// The time of creation.
     pub created_at: i64,
+    /// The WeCom user ID, in lower case, of the employee who signs in to the sidebar as this user.
+    /// Empty: none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub wecom_user_id: String,
 }
 
 /// A bearer token.

@@ -28,6 +28,7 @@ fn create_user(name: &str, grant: Grant) -> AccountChange {
         disabled: false,
         created_by: "x".to_owned(),
         created_at: 1,
+        wecom_user_id: String::new(),
     };
     AccountChange::CreateUser {
         name: name.to_owned(),
@@ -128,6 +129,20 @@ fn user_names_are_valid_and_unique() {
     reject(&mut accounts, &staff("ann"), ErrorKind::AlreadyExists);
     reject(&mut accounts, &delete("bob"), ErrorKind::NotFound);
     accept(&mut accounts, [staff("li.na@example.com")]);
+}
+
+#[test]
+fn a_wecom_employee_has_one_user_and_relinking_ends_its_sessions() {
+    let link = |name, id: &str| update(name, |one| one.wecom_user_id = Some(id.to_owned()));
+    let mut accounts = two_users();
+    assert_eq!(link("ann", "w1").level(), STAFF_LEVEL);
+    accept(&mut accounts, [link("ann", "w1"), session("s")]);
+    reject(&mut accounts, &link("root", "w1"), ErrorKind::AlreadyExists);
+    reject(&mut accounts, &link("root", "w 2"), ErrorKind::Invalid);
+    accept(&mut accounts, [link("ann", "w1")]);
+    assert_eq!(active(&accounts), ["s"]);
+    accept(&mut accounts, [link("ann", ""), link("root", "w1")]);
+    assert!(active(&accounts).is_empty());
 }
 
 #[test]

@@ -420,8 +420,8 @@ export const ErasureSchema: GenMessage<Erasure> = /*@__PURE__*/
 export type RemainingCopy = Message<"tagma.privacy.v1.RemainingCopy"> & {
   /**
    * `channel`, `synced_set`, `source`, `connector`, `definition`, `removed_coordinator`, `backups`,
-   * `exports`, `scheduled_export`, `snapshot`, `audit_log`, `mention`, `unsearched_table` or
-   * `bucket_versions`.
+   * `exports`, `scheduled_export`, `snapshot`, `audit_log`, `mention`, `unsearched_table`, `names`
+   * or `bucket_versions`.
    *
    * @generated from field: string kind = 1;
    */
