@@ -7,7 +7,7 @@ use tagma_proto::pb::delivery::v1 as pb;
 use super::{approvals, channels::mode, leader::person};
 use crate::{
     error::Result,
-    grpc::convert::{non_empty, warning_details, warning_texts},
+    grpc::convert::non_empty,
     service::{
         Context,
         delivery::LeaderEngine,
@@ -150,10 +150,11 @@ pub(super) async fn get_delivery(
     let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
     let view = access.delivery(&engine, &request.id)?;
-    let warnings = delivery_warnings(context, &view).await;
+    let found = delivery_warnings(context, &view).await;
+    let (warnings, warning_details) = tagma_proto::messages_to_wire(&found);
     let delivery = Some(pb::Delivery {
-        warnings: warning_texts(&warnings),
-        warning_details: warning_details(&warnings),
+        warnings,
+        warning_details,
         ..delivery(context, view)
     });
     Ok(pb::GetDeliveryResponse { delivery })
@@ -197,13 +198,20 @@ pub(super) fn outcome_count(count: OutcomeCount) -> pb::OutcomeCount {
 }
 
 fn delivery(context: &Context, view: DeliveryView) -> pb::Delivery {
+    let skipped = |(reason, people)| pb::OutcomeCount {
+        outcome: tagma_delivery::Outcome::Skipped.name().to_owned(),
+        reason,
+        people,
+        expr: String::new(),
+    };
+    let omitted = view.omitted.into_iter().map(skipped).collect();
     let sync = view.sync.map(|progress| pb::SyncProgress {
         members: progress.members,
         added: progress.added,
         removed: progress.removed,
         held_removals: progress.held_removals,
         synced_unix_us: progress.synced_at,
-        omitted: Vec::new(),
+        omitted,
     });
     pb::Delivery {
         id: view.id,

@@ -86,7 +86,7 @@ fn task(task: Task, state: PhoneState) -> pb::Task {
         completed_unix_us: task.completed,
         name: String::new(),
         phone: String::new(),
-        purpose: String::new(),
+        purpose: task.purpose.map_or("", |one| one.name()).to_owned(),
         phone_state: state.name().to_owned(),
     }
 }

@@ -188,6 +188,9 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
         if spec.service {
             caller.note("service_messages", true);
         }
+        if let Some(purpose) = spec.purpose {
+            caller.note("purpose", purpose.name());
+        }
         caller.note_query(|| spec.audience);
     }
     let created = message.downcast_ref::<delivery::CreateDeliveryResponse>();

@@ -10,6 +10,7 @@ use tagma_core::{
     access::{Label, Permission},
     catalog::{Catalog, DataObject, Lineage, Origin},
     message,
+    outbound::{DeliveryPurpose, PURPOSES_LEVEL},
     schema::{Name, Sensitivity},
     segment::parse,
 };
@@ -38,6 +39,33 @@ pub(crate) struct DeliveryAccess<'c> {
 }
 
 impl Context {
+    /// Checks that the caller may state these purposes, and notes them in the audit log.
+    ///
+    /// # Errors
+    /// PermissionDenied; Incompatible during an upgrade.
+    pub(crate) fn authorize_purposes(
+        &self,
+        purposes: impl IntoIterator<Item = DeliveryPurpose>,
+    ) -> Result<()> {
+        let purposes = std::collections::BTreeSet::from_iter(purposes);
+        if purposes.is_empty() {
+            return Ok(());
+        }
+        let names = Vec::from_iter(purposes.iter().map(|one| one.name()));
+        self.caller.note("purpose", names.join(","));
+        if purposes.iter().any(|one| !one.is_marketing()) {
+            self.caller.require(Permission::SendService)?;
+        }
+        if self.catalog().level >= PURPOSES_LEVEL {
+            return Ok(());
+        }
+        let message = message!(
+            "purpose_needs_upgrade",
+            "`purpose` requires feature level 8: finalize the upgrade first"
+        );
+        Err(Error::new(ErrorKind::Incompatible, message))
+    }
+
     /// The caller's access under the current definitions.
     pub(crate) async fn delivery_access(&self) -> DeliveryAccess<'_> {
         let catalog = self.catalog();
@@ -157,11 +185,15 @@ impl DeliveryAccess<'_> {
     pub(crate) fn check_delivery(&self, spec: &DeliverySpec) -> Result<()> {
         if spec.service {
             if spec.set.is_some() {
-                let message = message!("service_sync", "a sync cannot be a service message");
+                let message = message!(
+                    "service_sync",
+                    "a sync cannot be a service message: give it a `purpose` instead"
+                );
                 return Err(Error::new(ErrorKind::Invalid, message));
             }
             self.authorize_service_messages()?;
         }
+        self.context.authorize_purposes(spec.purpose)?;
         self.check_outcomes(&DeliveryInputs::of_delivery(spec), spec.layer.as_deref())
     }
 
@@ -173,6 +205,7 @@ impl DeliveryAccess<'_> {
         if spec.has_service_messages() {
             self.authorize_service_messages()?;
         }
+        self.context.authorize_purposes(spec.purposes())?;
         if !self.sees(self.outcomes.of_campaign(&spec.name)) {
             return Err(may_not_define(&spec.name));
         }

@@ -70,27 +70,30 @@ impl Engine {
         ControlGroup::of(&self.host.node().catalog())
     }
 
-    /// The group that must not get a message: none for service messages and for alerts to staff.
+    /// The group that a send or a sync omits: none for alerts to staff, and except for marketing.
     pub(crate) fn control_group_for(
         &self,
         spec: &DeliverySpec,
         is_alert: bool,
     ) -> Result<Option<ControlGroup>> {
-        Ok(self.control_group()?.filter(|_| !is_alert && !spec.service))
+        let is_marketing = !is_alert && spec.purpose().is_marketing();
+        Ok(self.control_group()?.filter(|_| is_marketing))
     }
 
-    /// The group for whom a step assigns no task and sets no tag. A campaign with an alert or a
-    /// service message looks after people, so these steps are not marketing.
-    pub(crate) fn control_group_for_step(
+    /// The group for whom a step assigns no task and sets no tag. A step without a purpose is
+    /// marketing, unless the campaign looks after people: it has an alert or another purpose.
+    pub fn control_group_for_step(
         &self,
         spec: &CampaignSpec,
         step: &Step,
     ) -> Result<Option<ControlGroup>> {
         let has_alert = spec.steps.iter().any(|one| one.alert.is_some());
-        if (step.task.is_none() && step.set_tag.is_none())
-            || has_alert
-            || spec.has_service_messages()
-        {
+        let is_marketing = match step.task.as_ref().map(|task| task.purpose) {
+            Some(Some(purpose)) => purpose.is_marketing(),
+            None if step.set_tag.is_none() => false,
+            _ => !has_alert && !spec.has_service_messages(),
+        };
+        if !is_marketing {
             return Ok(None);
         }
         self.control_group()

@@ -19,7 +19,9 @@ use tokio::{
 
 use crate::{
     DeliveryState, Error, Host, Person, Result, campaign,
-    channel::{AccountOptOuts, ChannelState, OpenChannel, SharedCaps, keep_tokens_alive},
+    channel::{
+        AccountOptOuts, ChannelState, OpenChannel, Reachability, SharedCaps, keep_tokens_alive,
+    },
     coupon::Coupons,
     delivery::progress_key,
     erasure::{self, PurgeState},
@@ -50,6 +52,7 @@ pub struct Engine {
     pub(crate) open_channels: Mutex<HashMap<String, Arc<OpenChannel>>>,
     pub(crate) grants: Arc<Grants>,
     pub(crate) account_opt_outs: OnceCell<Arc<AccountOptOuts>>,
+    pub(crate) reachability: Reachability,
     pub(crate) sets: Mutex<HashMap<String, Weak<SetSlot>>>,
     /// Locked before the members of a set.
     pub(crate) withdrawals: tokio::sync::Mutex<BTreeMap<SetName, SetWithdrawal>>,
@@ -89,6 +92,7 @@ impl Engine {
             open_channels: Mutex::default(),
             grants: Arc::default(),
             account_opt_outs: OnceCell::new(),
+            reachability: Reachability::default(),
             sets: Mutex::default(),
             withdrawals: tokio::sync::Mutex::default(),
             purge_state: tokio::sync::Mutex::default(),

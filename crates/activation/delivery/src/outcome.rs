@@ -77,6 +77,8 @@ pub mod reason {
     pub const NO_CONSENT: &str = "no_consent";
     /// The address is suppressed after a hard bounce.
     pub const BOUNCED: &str = "bounced";
+    /// The person has unfollowed the account or removed the staff member, and has not returned.
+    pub const UNREACHABLE: &str = "unreachable";
     /// The channel requires an opt-in, and the address has none.
     pub const NO_OPT_IN: &str = "no_opt_in";
     /// Another person with the same address already has this message.
@@ -127,7 +129,7 @@ pub mod reason {
     pub const INTERRUPTED: &str = "interrupted";
 
     /// The reasons for skipping a person, in the order in which the rules apply.
-    pub const RULES: [&str; 16] = [
+    pub const RULES: [&str; 17] = [
         GONE,
         MERGED,
         NO_CONSENT,
@@ -135,6 +137,7 @@ pub mod reason {
         NO_ADDRESS,
         BOUNCED,
         NO_OPT_IN,
+        UNREACHABLE,
         DUPLICATE_ADDRESS,
         NO_VARIANT,
         MISSING_VALUE,

@@ -255,6 +255,8 @@ pub struct DeliveryView {
     pub outcomes: Vec<OutcomeCount>,
     /// The state of the outside set. `None` for a send.
     pub sync: Option<SyncProgress>,
+    /// The people of the audience whom the last run of a sync omitted, by reason.
+    pub omitted: Vec<(String, u64)>,
     /// Whether the channel sends nothing to real people.
     pub simulated: bool,
 }

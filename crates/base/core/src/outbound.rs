@@ -17,7 +17,7 @@ pub enum DeliveryPurpose {
     /// applies, such as a STOP reply.
     Service,
     /// Data for the business's own systems, such as a CRM or a do-not-contact list. No refusal
-    /// applies, because the customer is not contacted.
+    /// applies to a list, which contacts no one. A message or a call is judged as service.
     Operations,
 }
 
@@ -42,14 +42,6 @@ impl DeliveryPurpose {
     /// Whether it is marketing. Any other purpose needs the permission `send_service`.
     pub fn is_marketing(self) -> bool {
         self == Self::Marketing
-    }
-
-    /// The purpose by which a message or a call is judged: it is contact, whatever it is for.
-    pub fn of_contact(self) -> Self {
-        match self {
-            Self::Operations => Self::Service,
-            other => other,
-        }
     }
 }
 

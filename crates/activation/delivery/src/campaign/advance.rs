@@ -298,6 +298,7 @@ pub(super) fn needs_fallback(outcome: Outcome, cause: &str) -> bool {
         Outcome::Skipped => [
             NO_ADDRESS,
             reason::BOUNCED,
+            reason::UNREACHABLE,
             reason::HELD_OUT_ADDRESS,
             reason::PERSONALIZATION_REFUSED,
             reason::SHARING_REFUSED,

@@ -259,6 +259,8 @@ fn happened(row: &OutcomeRow) -> Option<Message> {
         "awaiting_staff" | "task_assigned" => {
             message!("why_staff", "was assigned to a staff member")
         }
+        "task_skipped" => message!("why_no_task", "got no staff task: {cause}", cause),
+        "tag_skipped" => message!("why_no_tag", "was not given a step's tag: {cause}", cause),
         "skipped" | "failed" => message!(
             "why_unsent",
             "got no message on `{channel}`: {cause}",
@@ -288,6 +290,10 @@ fn cause(code: &str) -> Message {
         reason::NO_ADDRESS | reason::BOUNCED => message!(
             "because_no_address",
             "the address is missing, invalid or has bounced"
+        ),
+        reason::UNREACHABLE => message!(
+            "because_unreachable",
+            "the person has unfollowed the account or removed the staff member"
         ),
         reason::DUPLICATE_ADDRESS | reason::HELD_OUT_ADDRESS => message!(
             "because_shared_address",

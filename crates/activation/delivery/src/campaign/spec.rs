@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use tagma_channels::{ContentTemplate, TemplateInputs};
 use tagma_core::{
     Diagnostic, message,
+    outbound::DeliveryPurpose,
     schedule::Schedule,
     schema::Name,
     time::{MICROS_PER_SECOND, TimestampText, Zone, local_to_utc, parse_timestamp},
@@ -243,6 +244,7 @@ impl CampaignSpec {
             channel: message.channel.clone(),
             content: message.content.clone(),
             variants: message.variants.clone(),
+            purpose: message.purpose,
             service: message.service,
             expires: message.expires,
             layer: self.layer.clone(),
@@ -252,12 +254,18 @@ impl CampaignSpec {
         }
     }
 
-    /// Whether a message or a fallback is declared a service message.
+    /// Whether a message, a fallback or a task has a purpose other than marketing.
     pub fn has_service_messages(&self) -> bool {
-        self.steps
-            .iter()
-            .flat_map(Step::messages)
-            .any(|message| message.service)
+        let mut messages = self.steps.iter().flat_map(Step::messages);
+        messages.any(|message| message.service) || self.purposes().any(|one| !one.is_marketing())
+    }
+
+    /// The `purpose` of each message and task that has the key.
+    pub fn purposes(&self) -> impl Iterator<Item = DeliveryPurpose> {
+        let messages = self.steps.iter().flat_map(Step::messages);
+        let tasks = self.steps.iter().filter_map(|step| step.task.as_ref());
+        let of_messages = messages.filter_map(|message| message.purpose);
+        of_messages.chain(tasks.filter_map(|task| task.purpose))
     }
 
     /// All segment expressions of the campaign.

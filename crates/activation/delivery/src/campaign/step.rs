@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
-use tagma_core::{message, time::MICROS_PER_DAY};
+use tagma_core::{message, outbound::DeliveryPurpose, time::MICROS_PER_DAY};
 
 use super::dates::time_of_day;
 use crate::{
@@ -80,7 +80,10 @@ pub struct Message {
     /// How long it may wait to be sent, from when the person reaches it. `None`: indefinitely.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires: Option<Span>,
-    /// Whether it is a service message, such as a reminder, which consent columns do not block.
+    /// What it is for, as in a delivery.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub purpose: Option<DeliveryPurpose>,
+    /// Short for `purpose: service`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(deserialize_with = "tagma_core::document::flag")]
     pub service: bool,
@@ -103,6 +106,9 @@ pub struct TaskSpec {
     /// Time from assignment until the task is due.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub due: Option<Span>,
+    /// What it is for. `None`: not stated, so that only the control group can be omitted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub purpose: Option<DeliveryPurpose>,
 }
 
 /// A wait for a row or a click. Exactly one of `table` and `click` is set.

@@ -9,6 +9,7 @@ mod documents;
 mod keep_alive;
 mod last_test;
 mod open;
+mod reachability;
 mod secrets;
 mod shared_caps;
 mod sidebar;
@@ -25,6 +26,7 @@ pub use self::documents::{
 };
 pub(crate) use self::keep_alive::keep_tokens_alive;
 pub(crate) use self::open::{ChannelState, OpenChannel, Recipient};
+pub(crate) use self::reachability::Reachability;
 pub(crate) use self::shared_caps::SharedCaps;
 pub use self::sidebar::{Sidebar, SidebarSettings};
 pub(crate) use self::token_records::are_restored as has_restored_tokens;

@@ -102,6 +102,9 @@ pub(crate) struct Progress {
     /// Whether receipts remain to be polled.
     pub(crate) is_polling: bool,
     pub(crate) sync: SyncProgress,
+    /// The people of the audience whom the last run of a sync omitted, by reason.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) omitted: Vec<(String, u64)>,
     /// Members that the service rejected in the last run of a sync.
     pub(crate) rejected: u64,
     /// Whether a sync has changes that `finish_sync` has not published.
@@ -416,6 +419,7 @@ impl Engine {
             audience: progress.sync.members + outcomes.iter().map(|one| one.people).sum::<u64>(),
             outcomes,
             sync: header.is_sync.then_some(progress.sync),
+            omitted: progress.omitted,
             simulated: header.simulated,
             spec: header.spec,
             send_at,

@@ -90,7 +90,7 @@ impl Engine {
     pub fn marketing_deliveries(&self, since: i64) -> Result<BTreeSet<String>> {
         let mut all = self.deliveries(|header| {
             !header.is_sync
-                && !header.spec.service
+                && header.spec.purpose().is_marketing()
                 && header.step.as_ref().is_none_or(|step| !step.is_alert)
         })?;
         all.retain(|one| one.progress.last_sent_at >= since);

@@ -97,7 +97,9 @@ impl Engine {
         })?;
         let reply = channel.client.callback(request)?;
         channel.client.confirm_subscription(request).await?;
-        self.apply_events(&channel, &reply.events).await?;
+        let account = channel.client.account().unwrap_or_default();
+        let events = self.record_reachability(&account, &reply.events).await?;
+        self.apply_events(&channel, &events).await?;
         Ok(reply)
     }
 
@@ -109,6 +111,10 @@ impl Engine {
         id: &str,
         events: &[CallbackEvent],
     ) -> Result<()> {
+        let events = &self.record_reachability(&source.account(), events).await?;
+        if events.is_empty() {
+            return Ok(());
+        }
         let mut result = Ok(());
         for document in self.wechat_channels(id)? {
             match self.open_channel(document.name.as_str()) {

@@ -10,7 +10,7 @@ use tagma_core::OneId;
 use super::{Composer, PerMessage};
 use crate::{
     Outcome, Person,
-    channel::{ConsentBook, Identity, SharedCaps},
+    channel::{ConsentBook, Identity, Reachability, SharedCaps},
     is_held_out, reason,
     storage::AddressHash,
 };
@@ -27,6 +27,7 @@ pub(super) fn refusal_veto(
 pub(super) struct Gate<'a> {
     pub(super) composer: &'a Composer,
     pub(super) consent: &'a ConsentBook,
+    pub(super) reachability: &'a Reachability,
     pub(super) shared_caps: &'a SharedCaps,
     /// The delivery's ID, which determines its hold-out group.
     pub(super) id: &'a str,
@@ -130,6 +131,13 @@ impl Gate<'_> {
             return Err(reason::MERGED);
         }
         let (identity, recipient) = self.consent.admit(channel, person, aliases)?;
+        let staff = recipient.staff.as_deref();
+        if self
+            .reachability
+            .excludes(channel, &recipient.address, staff)
+        {
+            return Err(reason::UNREACHABLE);
+        }
         if !self.is_alert && earlier.has_address(identity.address) {
             return Err(reason::DUPLICATE_ADDRESS);
         }

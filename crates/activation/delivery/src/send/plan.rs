@@ -122,6 +122,7 @@ impl Engine {
         let gate = Gate {
             composer,
             consent: &consent,
+            reachability: &self.reachability,
             shared_caps: &self.shared_caps,
             id: "",
             holdout: spec.holdout.unwrap_or(0.0),

@@ -86,6 +86,7 @@ impl Engine {
     pub(super) async fn current_rules(&self, channel: &OpenChannel) -> Result<Arc<ConsentBook>> {
         let _reserving = channel.state.reserving.lock().await;
         self.load_caps(channel).await?;
+        self.reachability.load(&*self.host, channel).await?;
         drop(self.lock_shared_limits(channel, false).await?);
         self.consent(channel.name()).await
     }
@@ -259,6 +260,7 @@ impl Engine {
         let gate = Gate {
             composer: &composer,
             consent: &consent,
+            reachability: &self.reachability,
             shared_caps: &self.shared_caps,
             id: "",
             holdout: 0.0,

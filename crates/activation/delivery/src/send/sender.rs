@@ -167,9 +167,12 @@ impl Sender {
     ) -> Result<Next> {
         let now = engine.host.now();
         let consent = engine.consent(composer.channel.name()).await?;
+        let reachability = &engine.reachability;
+        reachability.load(&*engine.host, &composer.channel).await?;
         let mut gate = Gate {
             composer,
             consent: &consent,
+            reachability,
             shared_caps: &engine.shared_caps,
             id,
             holdout: header.spec.holdout.unwrap_or(0.0),

@@ -7,6 +7,7 @@ use serde_json::Value as Json;
 use tagma_channels::ContentTemplate;
 use tagma_core::{
     message,
+    outbound::DeliveryPurpose,
     time::{TimestampText, Zone, local_to_utc, parse_timestamp},
 };
 
@@ -57,7 +58,10 @@ pub struct DeliverySpec {
     /// How long a message may wait to be sent, from `send_at` or else from its creation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires: Option<Span>,
-    /// Whether it is a service message, such as a reminder, which consent columns do not block.
+    /// What it is for. See [`Self::purpose`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub purpose: Option<DeliveryPurpose>,
+    /// Short for `purpose: service`, in a send.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(deserialize_with = "tagma_core::document::flag")]
     pub service: bool,
@@ -162,6 +166,13 @@ impl DeliverySpec {
         crate::codec::to_json(self)
     }
 
+    /// The purpose that applies: marketing, unless another is stated.
+    pub fn purpose(&self) -> DeliveryPurpose {
+        let implied = self.service.then_some(DeliveryPurpose::Service);
+        let stated = self.purpose.or(implied);
+        stated.unwrap_or(DeliveryPurpose::Marketing)
+    }
+
     /// The name and the template of each field, and of each entry of a map, in all variants.
     pub(crate) fn templates(&self) -> Vec<(String, &str)> {
         let variants = self.variants.iter().map(|variant| &variant.content);
@@ -222,6 +233,12 @@ impl DeliverySpec {
     /// Checks everything that depends on neither the channel nor the cluster.
     pub fn validate(&self) -> Result<()> {
         self.send_time(Zone::UTC)?;
+        if self.service && self.purpose() != DeliveryPurpose::Service {
+            return Err(Error::invalid(message!(
+                "service_with_purpose",
+                "`service` is short for `purpose: service`: give only one of them"
+            )));
+        }
         if self
             .holdout
             .is_some_and(|percent| !(0.0..100.0).contains(&percent))

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use tagma_core::OneId;
+use tagma_core::{OneId, outbound::DeliveryPurpose};
 
 use crate::{Author, campaign::journal::JournalItem};
 
@@ -42,6 +42,9 @@ pub struct Task {
     pub completed_by: String,
     /// When it was completed.
     pub completed: Option<i64>,
+    /// The purpose that its step stated. Omitted without one, because older versions lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub purpose: Option<DeliveryPurpose>,
 }
 
 impl JournalItem for Task {}

@@ -173,6 +173,7 @@ impl TaskTemplate {
             note: String::new(),
             completed_by: String::new(),
             completed: None,
+            purpose: self.spec.purpose,
         }
     }
 }

@@ -30,11 +30,12 @@ fn decode(event: &XmlFields) -> Option<CallbackEvent> {
     let address = opaque_id(event.text("FromUserName"));
     let failed = |reason: &str| Status::Failed(reason.to_owned());
     let status = match event.text("Event") {
-        name @ ("subscribe" | "unsubscribe") => {
+        // Only a follower causes `SCAN` or uses the menu, which makes up for a missed `subscribe`.
+        name @ ("subscribe" | "unsubscribe" | "SCAN" | "CLICK" | "VIEW") => {
             return Some(CallbackEvent::Reachability {
                 address: address?,
                 staff: None,
-                is_reachable: name == "subscribe",
+                is_reachable: name != "unsubscribe",
                 time_seconds: event.text("CreateTime").parse().ok(),
             });
         }

@@ -143,6 +143,7 @@ fn rejecting_a_subscription_opts_out_and_unfollowing_does_not() {
     let follow = |name| decode(name, "CreateTime", "7");
     assert_eq!(follow("unsubscribe"), reachability(None, false));
     assert_eq!(follow("subscribe"), reachability(None, true));
+    assert_eq!(follow("SCAN"), reachability(None, true));
     let choice = |name, choice| decode(name, "SubscribeStatusString", choice);
     assert_eq!(choice("subscribe_msg_change_event", "reject"), opt_out());
     assert_eq!(choice("subscribe_msg_change_event", "accept"), []);

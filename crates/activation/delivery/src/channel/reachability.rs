@@ -1,0 +1,117 @@
+//! Who has unfollowed a WeChat account or removed a WeCom staff member, stored under
+//! `reachability/all` by a keyed hash of the account, the address and the staff member.
+//!
+//! That is no refusal: it concerns no other channel, and ends when the person returns.
+
+use tagma_channels::{CallbackEvent, Medium};
+use tagma_core::{outbound::PURPOSES_LEVEL, time::MICROS_PER_SECOND};
+use tokio::sync::OnceCell;
+
+use super::OpenChannel;
+use crate::{
+    Engine, Host, Result,
+    storage::{AddressHash, KeyLog},
+};
+
+/// The last report about each address that has ever been unreachable.
+#[derive(Default)]
+pub(crate) struct Reachability(OnceCell<Reports>);
+
+struct Reports {
+    /// The time in seconds, and whether the address is reachable since then.
+    log: KeyLog<(i64, bool)>,
+    key: [u8; 32],
+}
+
+impl Reports {
+    fn hash(&self, account: &str, address: &str, staff: Option<&str>) -> AddressHash {
+        // WeCom's user IDs are not case-sensitive.
+        let staff = staff.unwrap_or_default().to_lowercase();
+        let text = format!("{account}\n{address}\n{staff}");
+        let hash = blake3::keyed_hash(&self.key, text.as_bytes());
+        AddressHash(std::array::from_fn(|index| hash.as_bytes()[index]))
+    }
+}
+
+impl Reachability {
+    async fn reports(&self, host: &dyn Host) -> Result<&Reports> {
+        let load = || async {
+            Ok(Reports {
+                log: KeyLog::load(host, "reachability/all".to_owned()).await?,
+                key: host.keyed_hash("delivery.reachability", &[]),
+            })
+        };
+        self.0.get_or_try_init(load).await
+    }
+
+    /// Prepares [`Self::excludes`] for a channel.
+    pub(crate) async fn load(&self, host: &dyn Host, channel: &OpenChannel) -> Result<()> {
+        if channel.kind.medium == Medium::Wechat {
+            self.reports(host).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether `staff`, or else the channel's account, cannot reach a normalized address now.
+    pub(crate) fn excludes(
+        &self,
+        channel: &OpenChannel,
+        address: &str,
+        staff: Option<&str>,
+    ) -> bool {
+        let is_followed = channel.kind.medium == Medium::Wechat;
+        let Some(reports) = self.0.get().filter(|_| is_followed) else {
+            return false;
+        };
+        let account = channel.client.account().unwrap_or_default();
+        let hash = reports.hash(&account, address, staff);
+        let last = reports.log.values().get(&hash).copied();
+        last.is_some_and(|(_, is_reachable)| !is_reachable)
+    }
+}
+
+impl Engine {
+    /// Stores the changes of reachability among the events of an account, and returns the others.
+    pub(crate) async fn record_reachability(
+        &self,
+        account: &str,
+        events: &[CallbackEvent],
+    ) -> Result<Vec<CallbackEvent>> {
+        let host = &*self.host;
+        let mut others = Vec::new();
+        for event in events {
+            let CallbackEvent::Reachability {
+                address,
+                staff,
+                is_reachable,
+                time_seconds,
+            } = event
+            else {
+                others.push(event.clone());
+                continue;
+            };
+            if host.feature_level() < PURPOSES_LEVEL {
+                // An older leader knows only opt-outs.
+                let address = address.clone();
+                others.extend((!is_reachable).then_some(CallbackEvent::OptOut { address }));
+                continue;
+            }
+            let reports = self.reachability.reports(host).await?;
+            let hash = reports.hash(account, address, staff.as_deref());
+            let time = time_seconds.unwrap_or(host.now() / MICROS_PER_SECOND);
+            let last = reports.log.values().get(&hash).copied();
+            // A service repeats callbacks, also after later ones.
+            let is_news = match last {
+                Some((known, _)) => time >= known && last != Some((time, *is_reachable)),
+                None => !is_reachable,
+            };
+            if is_news {
+                reports.log.update(hash, |_| Some((time, *is_reachable)));
+            }
+            if is_news || last.is_some() {
+                reports.log.save(host).await?;
+            }
+        }
+        Ok(others)
+    }
+}
