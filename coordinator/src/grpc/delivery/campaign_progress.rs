@@ -49,5 +49,7 @@ pub(super) fn edit(edit: CampaignEdit) -> pb::CampaignEdit {
         added_steps: edit.added_steps,
         removed_steps: edit.removed_steps,
         people_in_earlier_versions: edit.people_in_earlier_versions,
+        movable_people: edit.movable_people,
+        withdrawn_steps: edit.withdrawn_steps,
     }
 }

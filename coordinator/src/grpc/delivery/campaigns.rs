@@ -108,6 +108,7 @@ pub(super) async fn control_campaign(
             let review = approvals::review(context, action, request.review, approval)?;
             engine.review_campaign(name, &review).await?
         }
+        "move" => engine.move_to_current_version(name).await?,
         action => engine.control_campaign(&author, name, action).await?,
     };
     let campaign = Some(campaign(context, changed));
@@ -155,6 +156,8 @@ fn campaign(context: &Context, info: CampaignInfo) -> pb::Campaign {
         steps: steps.collect(),
         version: info.version.into(),
         versions: versions.collect(),
+        movable_people: info.movable_people,
+        is_moving: info.is_moving,
         approval: info.approval.map(|one| approvals::approval(context, one)),
         simulated: info.simulated,
         held_entries: info.held_entries.map(|held| pb::HeldEntries {

@@ -237,6 +237,8 @@ fn row(row: ReportRow) -> pb::ReportRow {
         revenue: row.revenue,
         paid_revenue: row.paid_revenue,
         net_revenue: row.net_revenue,
+        credited_people: row.credited_people,
+        compared_revenue: row.compared_revenue,
         cost: row.cost,
         incremental_revenue: row.incremental_revenue.map(estimate),
         return_on_cost: row.return_on_cost.map(estimate),

@@ -41,8 +41,8 @@ pub struct TiedRow {
 /// What has become of a [`TiedRow`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RowState {
-    /// It is in effect.
-    Present(CurrentRow),
+    /// It is in effect. An occurrence has several lines, with the likeliest first. Never empty.
+    Present(Vec<CurrentRow>),
     /// Its status or the query's `cancel` cancels it.
     Cancelled,
     /// Its key was deleted, or a dump lacks it.
@@ -62,6 +62,10 @@ pub struct CurrentRow {
     pub arrival: i64,
     /// Whether it still matches the query's filter.
     pub matches: bool,
+    /// As [`RowOrigin::line`].
+    pub line: String,
+    /// The result of each of the query's conditions.
+    pub conditions: Vec<bool>,
     /// The value of each of the query's properties.
     pub properties: Vec<Value>,
 }

@@ -3,7 +3,7 @@
 //! Most are still with their person, whose rows shards find quickly. Only the others are searched
 //! for in the whole table.
 
-use std::collections::HashMap;
+use std::{cmp::Reverse, collections::HashMap};
 
 use futures::TryStreamExt;
 use tagma_core::OneId;
@@ -120,15 +120,36 @@ impl Search<'_> {
                 line.arrival,
             )
         };
-        match lines.iter().copied().max_by_key(rank) {
-            Some(line) if !is_log || lines.len() == count => RowState::Present(CurrentRow {
-                oneid: line.oneid,
-                arrival: line.arrival,
-                matches: line.holds(MATCHES),
-                properties: line.cells[self.source.properties.clone()].to_vec(),
-            }),
+        lines.sort_by_key(|line| Reverse(rank(line)));
+        match lines.first().copied() {
+            Some(first) if is_log && lines.len() == count => {
+                RowState::Present(vec![self.current_row(first)])
+            }
+            Some(first) if !is_log => {
+                lines.retain(|line| {
+                    line.oneid == first.oneid && line.holds(MATCHES) == first.holds(MATCHES)
+                });
+                RowState::Present(lines.iter().map(|line| self.current_row(line)).collect())
+            }
             _ if count == 0 => RowState::Deleted,
             _ => RowState::Cancelled,
+        }
+    }
+
+    fn current_row(&self, line: &Line) -> CurrentRow {
+        let source = self.source;
+        let own = line.literals(&source.line).join(",");
+        CurrentRow {
+            oneid: line.oneid,
+            arrival: line.arrival,
+            matches: line.holds(MATCHES),
+            line: if own.is_empty() {
+                own
+            } else {
+                format!("{},{own}", source.table.name)
+            },
+            conditions: Vec::from_iter(source.conditions.clone().map(|one| line.holds(one))),
+            properties: line.cells[source.properties.clone()].to_vec(),
         }
     }
 

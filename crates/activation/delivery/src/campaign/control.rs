@@ -124,7 +124,7 @@ impl Engine {
             _ => {
                 return Err(Error::invalid(
                     "the action must be start, pause, resume or end; or admit or discard; or \
-                     approve or reject",
+                     approve or reject; or move",
                 ));
             }
         };
@@ -235,6 +235,8 @@ impl Engine {
             is_expired: false,
             too_old: None,
             versions: version.transpose()?.into_iter().collect(),
+            successors: Default::default(),
+            is_moving: false,
             editor: String::new(),
             approvals: Default::default(),
             spec,

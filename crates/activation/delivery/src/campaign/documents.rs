@@ -225,6 +225,7 @@ impl CampaignRecords {
                 effect: EditEffect::Content,
                 version: run.version(),
                 people_in_earlier_versions: run.people_in_earlier_versions(),
+                movable_people: run.movable_people()?,
                 ..CampaignEdit::default()
             },
         };

@@ -16,7 +16,7 @@ use super::{
     documents::{CampaignRecords, Document, document_key},
     graph::{in_step, step_id},
     journal::unchanged,
-    matching::{is_same_shape, match_steps},
+    matching::{is_same_kind, is_same_shape, match_steps},
     runner::Runner,
     state::{Run, run_key},
     version::{Journey, Node, Slot, Version},
@@ -73,6 +73,10 @@ pub struct CampaignEdit {
     pub removed_steps: Vec<String>,
     /// Number of entries that finish an earlier version.
     pub people_in_earlier_versions: u64,
+    /// Those of them that can be moved to `version`.
+    pub movable_people: u64,
+    /// IDs of those removed steps whose message, task or tag no one gets any more.
+    pub withdrawn_steps: Vec<String>,
 }
 
 impl CampaignEdit {
@@ -87,6 +91,24 @@ impl CampaignEdit {
                 name,
                 version = self.version,
                 people = self.people_in_earlier_versions
+            ));
+        }
+        if self.effect == EditEffect::NewVersion && self.movable_people > 0 {
+            notes.push(message!(
+                "campaign_movable",
+                "to let {people} of them continue in the new version, run `tagma campaign move \
+                 {name}` afterwards",
+                people = self.movable_people,
+                name
+            ));
+        }
+        if !self.withdrawn_steps.is_empty() {
+            notes.push(message!(
+                "campaign_withdrawn_steps",
+                "step {steps} is removed from campaign `{name}`, also for people who have already \
+                 entered, and for messages that are queued",
+                steps = self.withdrawn_steps.join(", "),
+                name
             ));
         }
         if !self.changed_steps.is_empty() {
@@ -178,6 +200,9 @@ impl Run {
             (edit.effect, run.versions[last].slots) = (EditEffect::Content, slots);
         } else {
             edit.effect = EditEffect::NewVersion;
+            edit.withdrawn_steps = run.record_successors(&current, &self.spec.steps, &numbers);
+            // That request was for another version.
+            run.is_moving = false;
             run.versions[last].steps.clone_from(&self.spec.steps);
             let number = self.version().checked_add(1);
             let number = number.ok_or_else(|| too_many_versions(&spec.name))?;
@@ -194,7 +219,41 @@ impl Run {
         }
         edit.version = run.version();
         edit.people_in_earlier_versions = run.people_in_earlier_versions();
+        edit.movable_people = run.movable_people()?;
         Ok((run, edit))
+    }
+
+    /// Records what has become of the steps `old`, whose graph is `previous`, now that the
+    /// document's steps have `numbers`. Returns the IDs of those whose effect ends.
+    fn record_successors(
+        &mut self,
+        previous: &Journey<'_>,
+        old: &[Step],
+        numbers: &[usize],
+    ) -> Vec<String> {
+        let matched = match_steps(old, &self.spec.steps, is_same_kind);
+        let mut withdrawn = Vec::new();
+        for node in &previous.nodes {
+            if numbers.contains(&node.number) {
+                continue;
+            }
+            let is_own = |&position: &usize| step_id(old, position) == node.id;
+            let mut pairs = matched.iter().zip(numbers);
+            let successor = pairs.find(|pair| pair.0.as_ref().is_some_and(is_own));
+            let successor = successor.map(|pair| *pair.1);
+            let successor = successor.filter(|&number| previous.rank(number).is_err());
+            for earlier in self.successors.values_mut() {
+                if *earlier == Some(node.number) {
+                    *earlier = successor;
+                }
+            }
+            self.successors.insert(node.number, successor);
+            if successor.is_none() && node.step.has_effect() {
+                withdrawn.push(node.id.clone());
+            }
+        }
+        self.successors.retain(|one, _| !numbers.contains(one));
+        withdrawn
     }
 
     pub(super) fn people_in_earlier_versions(&self) -> u64 {
@@ -212,7 +271,7 @@ impl Run {
         let Some((current, earlier)) = versions.split_last() else {
             return vec![None; spec.steps.len()];
         };
-        let matched = match_steps(&self.spec.steps, &spec.steps).into_iter();
+        let matched = match_steps(&self.spec.steps, &spec.steps, is_same_shape).into_iter();
         let mut numbers = Vec::from_iter(matched.map(|position| {
             let slot = current
                 .slots
@@ -233,7 +292,7 @@ impl Run {
             // The members of a version have only the properties that it had from the start.
             let properties = spec.inputs_of(step).event;
             let can_render = |version: &Version| {
-                version.entered == 0
+                !version.is_used()
                     || properties
                         .iter()
                         .all(|one| version.properties.contains(one))
@@ -282,7 +341,7 @@ impl Run {
                 let owners = self.versions.iter().filter_map(|one| one.rank(slot.number));
                 version.steps[slot.position].messages().count() > 0 && owners.count() == 1
             };
-            if version.entered == 0 && !version.slots.iter().any(is_only_owner) {
+            if !version.is_used() && !version.slots.iter().any(is_only_owner) {
                 self.versions.remove(index);
             }
         }

@@ -40,12 +40,12 @@ pub(crate) struct EntryEvent(Box<[u8]>);
 
 /// A message that a step has queued for an entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct QueuedMessage {
+pub(crate) struct QueuedMessage {
     /// The position in the ledger of the step's delivery.
-    pub(super) position: u32,
+    pub(crate) position: u32,
     /// The step's number, from 0.
-    pub(super) step: u16,
-    pub(super) is_fallback: bool,
+    pub(crate) step: u16,
+    pub(crate) is_fallback: bool,
     /// Whether it may still be sent, and then needs the event.
     pub(super) is_open: bool,
 }
@@ -67,6 +67,11 @@ enum Property {
     Timestamp(i64),
     #[serde(rename = "v")]
     Other(Value),
+}
+
+/// Whether templates see a column's value. Otherwise it counts as missing.
+pub(super) fn is_usable(value: &Value) -> bool {
+    Property::of(value).is_some()
 }
 
 impl Property {
@@ -102,12 +107,17 @@ impl Property {
     }
 }
 
+fn condition_bytes(conditions: &[bool]) -> [u8; 4] {
+    let bits = (0..u32::BITS).zip(conditions);
+    let bits: u32 = bits.map(|(bit, &holds)| u32::from(holds) << bit).sum();
+    bits.to_le_bytes()
+}
+
 impl EntryEvent {
     /// An event with the results of up to 32 conditions.
     pub(super) fn new(time: i64, key: EntryKey, conditions: &[bool], properties: &[Value]) -> Self {
-        let bits = (0..u32::BITS).zip(conditions);
-        let bits: u32 = bits.map(|(bit, &holds)| u32::from(holds) << bit).sum();
-        let mut bytes = [&time.to_le_bytes()[..], &key, &bits.to_le_bytes(), &[0]].concat();
+        let bits = condition_bytes(conditions);
+        let mut bytes = [&time.to_le_bytes()[..], &key, &bits, &[0]].concat();
         let properties = Vec::from_iter(properties.iter().map(Property::of));
         if properties.iter().any(Option::is_some) {
             let encoded = rmp_serde::to_vec(&properties);
@@ -179,6 +189,13 @@ impl EntryEvent {
         bit < u32::BITS as usize && bits.map_or(0, u32::from_le_bytes) >> bit & 1 == 1
     }
 
+    /// Replaces the results of an event's conditions.
+    pub(super) fn set_conditions(&mut self, conditions: &[bool]) {
+        if !self.is_empty() {
+            self.0[CONDITIONS..MESSAGE_COUNT].copy_from_slice(&condition_bytes(conditions));
+        }
+    }
+
     fn properties_start(&self) -> usize {
         let count = self.stored().get(MESSAGE_COUNT).copied().unwrap_or(0);
         MESSAGES + usize::from(count) * MESSAGE_BYTES
@@ -216,7 +233,7 @@ impl EntryEvent {
     }
 
     /// The entry's messages, oldest first.
-    pub(super) fn messages(&self) -> impl Iterator<Item = QueuedMessage> {
+    pub(crate) fn messages(&self) -> impl Iterator<Item = QueuedMessage> {
         let bytes = self.stored().get(MESSAGES..self.properties_start());
         let messages = bytes.unwrap_or_default().chunks_exact(MESSAGE_BYTES);
         messages.map(|bytes| QueuedMessage {

@@ -53,6 +53,10 @@ pub struct CampaignInfo {
     pub version: u16,
     /// The current version and the earlier ones that had entries, oldest first.
     pub versions: Vec<VersionProgress>,
+    /// Number of entries in earlier versions that can be moved to the current one.
+    pub movable_people: u64,
+    /// Whether they are being moved, which a paused campaign does when it resumes.
+    pub is_moving: bool,
     /// Whether a step uses a channel that sends nothing to real people.
     pub simulated: bool,
     /// An unusual wave of entries that waits for a decision.
@@ -128,6 +132,8 @@ impl Engine {
             entered_expr: String::new(),
             version: 0,
             versions: Vec::new(),
+            movable_people: 0,
+            is_moving: false,
             held_entries: None,
             approval: None,
         };
@@ -173,10 +179,12 @@ impl Engine {
         let versions = run.all_versions();
         let counter = Counter::new(&self.host.outcomes_table(), run, &versions)?;
         (info.version, info.entered_expr) = (run.version(), counter.entered_expr(None));
+        info.movable_people = run.movable_people()?;
+        info.is_moving = run.is_moving && !run.has_ended();
         for version in versions.iter() {
             if version.number == info.version {
                 info.steps = counter.steps(version, &run.spec, true)?;
-            } else if version.entered == 0 {
+            } else if !version.is_used() {
                 continue;
             }
             let spec = CampaignSpec {

@@ -18,15 +18,24 @@ pub(super) fn is_same_shape(one: &Step, other: &Step) -> bool {
     one.kind() == other.kind() && messages(one) == messages(other) && arms(one) == arms(other)
 }
 
+/// Whether one step can be another form of the other, such as its message on another channel.
+pub(super) fn is_same_kind(one: &Step, other: &Step) -> bool {
+    one.kind() == other.kind()
+}
+
 /// For each of the `new` steps, the position of the `old` step that it continues.
 ///
 /// A written ID decides. A position does not, because inserting a step moves the others: a step
-/// without an ID continues an equal one, or else one of its shape between the same neighbours.
-pub(super) fn match_steps(old: &[Step], new: &[Step]) -> Vec<Option<usize>> {
+/// without an ID continues an equal one, or else a similar one between the same neighbours.
+pub(super) fn match_steps(
+    old: &[Step],
+    new: &[Step],
+    is_similar: fn(&Step, &Step) -> bool,
+) -> Vec<Option<usize>> {
     let mut matched = Vec::from_iter(new.iter().map(|step| {
         let id = step.id.as_ref()?;
         let position = (0..old.len()).find(|&position| step_id(old, position) == *id)?;
-        is_same_shape(&old[position], step).then_some(position)
+        is_similar(&old[position], step).then_some(position)
     }));
     let may_pair = |from: usize, to: usize| old[from].id.is_none() || new[to].id.is_none();
     let is_equal = |from: usize, to: usize| {
@@ -44,7 +53,7 @@ pub(super) fn match_steps(old: &[Step], new: &[Step]) -> Vec<Option<usize>> {
     for (from, to) in gaps(old.len(), &matched) {
         for &position in &to {
             let alike = |steps: &[Step], all: &[usize]| {
-                let is_alike = |&one: &usize| is_same_shape(&steps[one], &new[position]);
+                let is_alike = |&one: &usize| is_similar(&steps[one], &new[position]);
                 Vec::from_iter(all.iter().copied().filter(is_alike))
             };
             let (from, to) = (alike(old, &from), alike(new, &to));
@@ -148,7 +157,7 @@ mod tests {
             ("p:a", "q:a", "-"),
             ("p:a", "p:w", "-"),
         ] {
-            let found = match_steps(&steps(old), &steps(new)).into_iter();
+            let found = match_steps(&steps(old), &steps(new), is_same_shape).into_iter();
             let found = found.map(|one| one.map_or("-".to_owned(), |one| one.to_string()));
             assert_eq!(Vec::from_iter(found).join(" "), expected, "{old} -> {new}");
         }

@@ -26,6 +26,7 @@ mod info;
 mod items;
 pub(crate) mod journal;
 mod matching;
+mod moves;
 mod pass_time;
 mod person_index;
 mod progress;

@@ -10,6 +10,7 @@ use tagma_core::{Message, time::print_timestamp};
 use super::{
     CampaignSpec,
     graph::{END, Graph},
+    moves::{MOVED_IN, MOVED_OUT},
     state::Run,
     version::{Journey, Version, version_label},
 };
@@ -187,6 +188,16 @@ impl<'r> Counter<'r> {
                     .or_default()
                     .push(version.number);
             }
+            // An entry that is moved stays at its step, so the totals do not change.
+            let own = &version.slots[rank];
+            if only.is_some() {
+                step.reached += own.moved_in;
+                departed += own.moved_out;
+            }
+            if only.is_some() && own.moved_in > 0 {
+                let rows = format!("event = '{MOVED_IN}' AND step = {}", number + 1);
+                arrivals.entry(rows).or_default().push(version.number);
+            }
             let nodes = journey.nodes.iter().zip(&version.slots);
             let edges = nodes.flat_map(|(node, slot)| {
                 let edges = node.edges.iter().zip(&slot.taken);
@@ -218,15 +229,21 @@ impl<'r> Counter<'r> {
     ) {
         let own = |rows: String| only.map_or(rows.clone(), |only| self.within(&rows, &[only]));
         let at_step = |events: &str| own(format!("event IN ({events}) AND step = {}", number + 1));
+        let is_earlier = only.is_some_and(|only| only != self.run.version());
+        let advanced = if is_earlier {
+            format!("'advanced', '{MOVED_OUT}'")
+        } else {
+            "'advanced'".to_owned()
+        };
         if step.reached > 0 {
             step.reached_expr = self.exists(arrivals);
         }
         if step.waiting > 0 {
-            step.waiting_expr = self.has_more(arrivals, &at_step("'advanced', 'exited'"));
+            step.waiting_expr = self.has_more(arrivals, &at_step(&format!("{advanced}, 'exited'")));
         }
         // The people who were at a step when the campaign ended have no row for leaving it.
         if step.exited > 0 && self.run.has_ended() {
-            step.exited_expr = self.has_more(arrivals, &at_step("'advanced'"));
+            step.exited_expr = self.has_more(arrivals, &at_step(&advanced));
         } else if step.exited > 0 {
             step.exited_expr = self.exists(&at_step("'exited'"));
         }

@@ -223,7 +223,8 @@ fn replaces(run: &Run, later: &Member, earlier: &Member) -> bool {
     let place = |one: &Member| (run.rank(one.version, one.step()), one.phase);
     match (later.is_active(), earlier.is_active()) {
         // The one who is behind would repeat the other's steps. Versions cannot be compared.
-        (true, true) => later.version == earlier.version && place(later) > place(earlier),
+        (true, true) if later.version == earlier.version => place(later) > place(earlier),
+        (true, true) => later.version < earlier.version,
         (true, false) => is_reentry,
         (false, true) => !is_reentry,
         (false, false) => true,

@@ -278,6 +278,10 @@ impl Runner {
         if self.update_versions().await? {
             return Ok(Some(Duration::ZERO));
         }
+        if self.run.is_moving {
+            self.move_members().await?;
+            return Ok(Some(Duration::ZERO));
+        }
         self.end_covered_waits().await?;
         if self.run.entries_await_approval() {
             self.watch_events().await?;

@@ -9,7 +9,7 @@
 //! | `conversions/RUN` or `conversions/DELIVERY` | | a journal of the conversions that have rows |
 
 use std::{
-    collections::HashSet,
+    collections::{BTreeMap, HashSet},
     ops::{Deref, DerefMut},
     sync::Arc,
 };
@@ -96,6 +96,13 @@ pub(crate) struct Run {
     /// Oldest first. Empty: it was started below `JOURNEYS_LEVEL`, and has not been edited.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) versions: Vec<Version>,
+    /// By the number of a step that an edit took out: the step of the current version that
+    /// replaces it, as a message on another channel does. `None`: it was removed.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) successors: BTreeMap<usize, Option<usize>>,
+    /// Whether the members of earlier versions are to be moved to the current one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_moving: bool,
     /// The user who made the last edit that took effect, or empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(super) editor: String,
@@ -178,10 +185,12 @@ pub(crate) struct MemberState {
     pub(super) phase: Phase,
     /// The OneIDs whose draws decided `held_out`. Empty: the member's OneID alone.
     pub(crate) draws: Box<[OneId]>,
-    /// The version that it entered.
+    /// The version that it entered, or was moved to.
     pub(crate) version: u16,
     /// See [`Member::path`].
     pub(super) path: u64,
+    /// The versions from which it was moved, oldest first, each with its path there.
+    pub(crate) earlier_paths: Vec<(u16, u64)>,
     /// Present while the member follows a row. [`EntryEvent::row`] has the rest of that row.
     pub(super) row_source: Option<Box<RowSource>>,
 }
@@ -208,6 +217,9 @@ struct StoredMember {
     /// Needs `BUSINESS_EVENTS_LEVEL`.
     #[serde(default)]
     tie: Tie,
+    /// Needs `MOVES_LEVEL`.
+    #[serde(default)]
+    earlier_paths: Vec<(u16, u64)>,
 }
 
 fn first_version() -> u16 {
@@ -229,6 +241,7 @@ impl From<StoredMember> for Member {
                 draws: stored.draws,
                 version: stored.version,
                 path: stored.path,
+                earlier_paths: stored.earlier_paths,
                 row_source: None,
             }),
         };
@@ -242,11 +255,12 @@ impl From<StoredMember> for Member {
 impl Serialize for Member {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let tie = self.tie();
-        let has_tie = tie != Tie::default();
+        let was_moved = !self.earlier_paths.is_empty();
+        let has_tie = was_moved || tie != Tie::default();
         let has_journey = has_tie || self.version != 1 || self.path != 0 || !self.event.is_empty();
         let has_draws = has_journey || !self.draws.is_empty();
         let len = 6 + usize::from(has_draws) + 3 * usize::from(has_journey) + usize::from(has_tie);
-        let mut fields = serializer.serialize_seq(Some(len))?;
+        let mut fields = serializer.serialize_seq(Some(len + usize::from(was_moved)))?;
         fields.serialize_element(&self.oneid)?;
         fields.serialize_element(&self.entered_at)?;
         fields.serialize_element(&self.held_out)?;
@@ -263,6 +277,9 @@ impl Serialize for Member {
         }
         if has_tie {
             fields.serialize_element(&tie)?;
+        }
+        if was_moved {
+            fields.serialize_element(&self.earlier_paths)?;
         }
         fields.end()
     }
@@ -324,6 +341,7 @@ impl Member {
                 draws: Box::default(),
                 version: run.version(),
                 path: 0,
+                earlier_paths: Vec::new(),
                 row_source: None,
             }),
         }
@@ -399,6 +417,16 @@ mod tests {
         assert_eq!((member.row_hash, member.suspension()), (42, None));
         member.drop_row();
         assert_eq!(rmp_serde::to_vec(&member).unwrap(), stored(9, FINISHED));
+    }
+
+    /// Never edit the bytes.
+    #[test]
+    fn the_stored_form_of_a_moved_member_does_not_change() {
+        let mut bytes = stored(9, b"\x92\0\xc0\x91\x92\x01\x05");
+        bytes[0] = 0x9c;
+        let member: Member = rmp_serde::from_slice(&bytes).unwrap();
+        assert_eq!(member.earlier_paths, [(1, 0b101)]);
+        assert_eq!(rmp_serde::to_vec(&member).unwrap(), bytes);
     }
 
     #[test]

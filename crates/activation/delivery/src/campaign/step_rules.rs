@@ -79,6 +79,9 @@ impl StepRules {
         let (Some(step), Some((run, _))) = (step, run) else {
             return Ok(vec![None; people.len()]);
         };
+        if run.is_removed(step.step as usize - 1) {
+            return Ok(vec![Some("step_removed"); people.len()]);
+        }
         let existing = Vec::from_iter(people.iter().flatten());
         let events = people.iter().zip(events).filter(|one| one.0.is_some());
         let events = Vec::from_iter(events.map(|one| one.1));
@@ -182,8 +185,7 @@ impl StepMessage<'_> {
         let entries = own.iter().map(|&entry| &index.entries()[entry]);
         let mut queued = entries.clone().rev().filter(|entry| {
             let number = self.step.step as usize - 1;
-            self.run.has_passed(entry.version, entry.path(), number)
-                && (self.step.is_alert || !entry.held_out)
+            self.run.has_passed(entry, number) && (self.step.is_alert || !entry.held_out)
         });
         let entry = queued.nth(later).or_else(|| entries.clone().next());
         entry.map(|entry| entry.entered_at)

@@ -43,6 +43,13 @@ pub(super) struct Walk<'a> {
     pub(super) ready: Vec<Vec<Numbered>>,
 }
 
+impl Step {
+    /// Whether the step does something, rather than hold people or choose their way.
+    pub(super) fn has_effect(&self) -> bool {
+        ["send", "alert", "task", "set_tag"].contains(&self.kind())
+    }
+}
+
 impl CampaignSpec {
     /// The change that a step makes at `time`. Everything that the campaign reads can decide who
     /// gets the value.
@@ -234,17 +241,28 @@ impl<'a> Walk<'a> {
         Ok(())
     }
 
-    /// Whether the step has no effect on a member: it is held out, or a merged entry has had it.
+    /// Whether the step has no effect on a member: an edit has removed it, the member is held out,
+    /// or it has had the step in another version or as a merged entry.
     fn is_withheld(&self, rank: usize, (index, member): &Numbered) -> bool {
         let Node { step, number, .. } = self.node(rank);
+        if step.has_effect() && (self.before.is_removed(*number) || self.has_had(member, *number)) {
+            return true;
+        }
         let twins = self.twins.get(index).into_iter().flatten();
-        let mut passed =
-            twins.filter(|one| self.before.has_passed(one.version, one.path(), *number));
+        let mut passed = twins.filter(|one| self.before.has_passed(one, *number));
         if step.send.is_some() || step.task.is_some() || step.set_tag.is_some() {
             member.held_out || passed.any(|twin| !twin.held_out)
         } else {
             step.alert.is_some() && passed.next().is_some()
         }
+    }
+
+    /// Whether a member passed a step, or one that it replaces, before it was moved.
+    fn has_had(&self, member: &Member, number: usize) -> bool {
+        let successors = self.before.successors.iter();
+        let replaced = successors.filter(|one| *one.1 == Some(number));
+        let mut forms = replaced.map(|one| *one.0).chain([number]);
+        !member.earlier_paths.is_empty() && forms.any(|form| self.before.has_passed(member, form))
     }
 
     /// The effect of a step that needs no further reads.

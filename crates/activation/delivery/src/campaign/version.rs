@@ -49,6 +49,15 @@ pub(super) struct Slot {
     pub(super) waiting: u64,
     /// The number of entries that have taken each edge.
     pub(super) taken: Vec<u64>,
+    /// The number of entries that were at the step when they moved into this version, and out.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(super) moved_in: u64,
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(super) moved_out: u64,
+}
+
+fn is_zero<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// One version as a graph.
@@ -95,6 +104,8 @@ impl Version {
             position,
             waiting: 0,
             taken: vec![0; graph.edges[position].len()],
+            moved_in: 0,
+            moved_out: 0,
         };
         Ok(Self {
             number,
@@ -106,6 +117,11 @@ impl Version {
             properties: spec.event_properties(),
             is_finished: false,
         })
+    }
+
+    /// Whether anyone has entered it, or has been moved to it.
+    pub(super) fn is_used(&self) -> bool {
+        self.entered > 0 || self.slots.iter().any(|slot| slot.moved_in > 0)
     }
 
     pub(super) fn active(&self) -> u64 {
@@ -156,6 +172,12 @@ impl<'r> Journey<'r> {
     pub(crate) fn by_id(&self, id: &str) -> Option<&Node<'r>> {
         self.nodes.iter().find(|node| node.id == id)
     }
+
+    /// Whether a branch reads the condition with this bit.
+    pub(super) fn branches_on(&self, bit: usize) -> bool {
+        let mut branches = self.nodes.iter().flat_map(|node| &node.step.branch);
+        branches.any(|branch| branch.event.as_deref() == Some(self.conditions[bit]))
+    }
 }
 
 impl Run {
@@ -174,6 +196,8 @@ impl Run {
             position: number,
             waiting,
             taken: vec![0],
+            moved_in: 0,
+            moved_out: 0,
         };
         Cow::Owned(vec![Version {
             number: 1,
@@ -264,15 +288,30 @@ impl Run {
         }
     }
 
-    /// Whether an entry with this [`Member::path`] has taken or skipped a step.
-    pub(crate) fn has_passed(&self, version: u16, path: u64, number: usize) -> bool {
-        let rank = self.rank(version, number);
-        rank.is_some_and(|rank| (path >> rank) & 1 == 1)
+    /// The version in which a member has first taken or skipped a step, if it has.
+    pub(crate) fn passed_in(&self, member: &Member, number: usize) -> Option<u16> {
+        let earlier = member.earlier_paths.iter().copied();
+        let mut paths = earlier.chain([(member.version, member.path())]);
+        let found = paths.find(|&(version, path)| {
+            let rank = self.rank(version, number);
+            rank.is_some_and(|rank| (path >> rank) & 1 == 1)
+        });
+        found.map(|(version, _)| version)
+    }
+
+    /// Whether a member has taken or skipped a step.
+    pub(crate) fn has_passed(&self, member: &Member, number: usize) -> bool {
+        self.passed_in(member, number).is_some()
+    }
+
+    /// Whether an edit has removed a step, and has put no other form of it in its place.
+    pub(crate) fn is_removed(&self, number: usize) -> bool {
+        self.successors.get(&number) == Some(&None)
     }
 
     /// The index of the arm that a member has taken at a split, if the member has passed it.
     pub(crate) fn arm_of(&self, member: &Member, number: usize) -> Option<usize> {
-        let has_passed = self.has_passed(member.version, member.path(), number);
+        let has_passed = self.has_passed(member, number);
         let step = has_passed.then(|| self.step(number))??;
         self.draw_arm(number, &step.split, member.oneid)
     }
@@ -292,7 +331,7 @@ impl Run {
         self.versions.iter_mut().rfind(|one| one.number == number)
     }
 
-    fn slot_mut(&mut self, member: &Member) -> Option<&mut Slot> {
+    pub(super) fn slot_mut(&mut self, member: &Member) -> Option<&mut Slot> {
         let mut slots = self.version_mut(member.version)?.slots.iter_mut();
         slots.find(|slot| slot.number == member.step())
     }

@@ -1,6 +1,6 @@
 //! The report of a campaign, from its members and the ledgers of its steps.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use futures::TryStreamExt;
 use tagma_core::{OneId, catalog::Record, message, time::print_timestamp};
@@ -20,7 +20,7 @@ use crate::{
     campaign::{
         CampaignState, Step,
         journal::Journal,
-        state::{Member, Run},
+        state::{Member, Run, TASKS_PREFIX},
     },
 };
 
@@ -36,6 +36,36 @@ struct Test<'r> {
     held_out: Vec<(OneId, String)>,
     /// The versions of all entries that have passed it.
     versions: BTreeSet<u16>,
+    /// Whether an entry has reached it after the steps of another version.
+    has_moved_entries: bool,
+}
+
+/// The messages and tasks of a campaign, each of which opens a window for its revenue.
+#[derive(Default)]
+struct Contacts {
+    /// The current OneID and the time.
+    times: Vec<(OneId, i64)>,
+    /// By step, whether it is the fallback, and ledger position: the times of the messages to
+    /// people who are gone. After an undo, another person can have their entry.
+    orphans: HashMap<(u16, bool, u32), i64>,
+}
+
+impl Contacts {
+    fn add_send(&mut self, number: usize, is_fallback: bool, send: &SendResults) {
+        self.times.extend(&send.experiment.starts);
+        for &(position, time) in &send.omitted {
+            self.orphans
+                .insert((number as u16, is_fallback, position), time);
+        }
+    }
+
+    fn add_inherited(&mut self, member: &Member, person: OneId) {
+        for message in member.event.messages() {
+            let key = (message.step, message.is_fallback, message.position);
+            let time = self.orphans.get(&key);
+            self.times.extend(time.map(|&time| (person, time)));
+        }
+    }
 }
 
 /// The tests of a campaign, by the number of their step.
@@ -51,6 +81,7 @@ fn tests_of(run: &Run) -> BTreeMap<usize, Test<'_>> {
                 arms: VariantEntries::default(),
                 held_out: Vec::new(),
                 versions: BTreeSet::new(),
+                has_moved_entries: false,
             };
             tests.insert(number, test);
         }
@@ -65,10 +96,12 @@ impl Test<'_> {
     }
 
     fn add(&mut self, run: &Run, number: usize, member: &Member, person: OneId) {
-        if !run.has_passed(member.version, member.path(), number) {
+        let Some(version) = run.passed_in(member, number) else {
             return;
-        }
-        self.versions.insert(member.version);
+        };
+        self.versions.insert(version);
+        let entered = member.earlier_paths.first();
+        self.has_moved_entries |= entered.is_some_and(|path| path.0 != version);
         if let Some(arm) = run.arm_of(member, number) {
             self.arms.add(&self.step.split[arm].name, person, false);
         }
@@ -80,6 +113,10 @@ impl Test<'_> {
 
     /// Whether the held-out people who pass the step are like the treated people in its arms.
     fn has_fair_holdout(&self, run: &Run, number: usize) -> Result<bool> {
+        // Held-out people still pass a removed message, and no one joins its arms.
+        if self.has_moved_entries || (self.step.send.is_some() && run.is_removed(number)) {
+            return Ok(false);
+        }
         // The messages of an earlier entry can decide whether a later one reaches the step.
         let is_keyed = run.spec.event_start().is_some_and(|one| one.key.is_some());
         let repeats = is_keyed || run.spec.reentry_span().is_some();
@@ -187,7 +224,7 @@ impl Engine {
     /// The report of a campaign, over the people in the row scope of `viewer`.
     ///
     /// It compares everyone who entered with the hold-out group, whether or not a message reached
-    /// them, because only that split is random.
+    /// them, because only that split is random. Its revenue is credited as that of a send is.
     #[tagma_macros::boxed]
     pub async fn campaign_report(&self, viewer: &str, name: &str) -> Result<Report> {
         self.campaign_report_with(viewer, name, &ReportOptions::default())
@@ -205,22 +242,26 @@ impl Engine {
         let _one_at_a_time = self.campaigns.report.lock().await;
         let (run, members) = self.reported_members(name).await?;
         let mut tests = tests_of(&run);
-        let experiment = self.read_members(viewer, &run, members, &mut tests).await?;
+        let mut contacts = Contacts::default();
         let (mut messages, mut spending) = (Messages::default(), Spending::default());
         let mut tested_sends: BTreeMap<usize, Vec<SendResults>> = BTreeMap::new();
         for (number, (_, step)) in run.numbered_steps() {
             if step.send.is_none() {
                 continue;
             }
-            for id in run.step_deliveries(number) {
+            for (index, id) in run.step_deliveries(number).into_iter().enumerate() {
                 let send = self.read_send(viewer, &id, &mut spending).await?;
+                contacts.add_send(number, index > 0, &send);
                 messages.unite(&send.messages);
                 if tests.contains_key(&number) {
                     tested_sends.entry(number).or_default().push(send);
                 }
             }
         }
+        let experiment = self.read_members(viewer, &run, members, &mut tests, &mut contacts);
+        let experiment = experiment.await?;
         let measured = Measured {
+            contacts: self.contact_times(viewer, &run, contacts.times).await?,
             id: &run.id,
             goal: run.spec.goal.as_ref(),
             options,
@@ -243,6 +284,35 @@ impl Engine {
             report.branches = self.branches(viewer, name, &results, &messages).await?;
         }
         Ok(report)
+    }
+
+    /// The `times` of a campaign's messages together with those of its tasks, sorted. `None`: it
+    /// has neither kind of step, so it acts through its tags or alerts, from entry.
+    async fn contact_times(
+        &self,
+        viewer: &str,
+        run: &Run,
+        mut times: Vec<(OneId, i64)>,
+    ) -> Result<Option<Vec<(OneId, i64)>>> {
+        let steps = run.numbered_steps();
+        let contacts = |step: &Step| step.send.is_some() || step.task.is_some();
+        if !steps.values().any(|(_, step)| contacts(step)) {
+            return Ok(None);
+        }
+        let key = format!("{TASKS_PREFIX}{}", run.id);
+        let (assigned, created): (Vec<OneId>, Vec<i64>) = {
+            let mut journals = self.campaigns.tasks.lock().await;
+            let record = self.host.record(&key);
+            let journal = journals.entry(key).or_default();
+            journal.load(&*self.host, record.as_ref()).await?;
+            let tasks = journal.items().iter();
+            tasks.map(|task| (task.oneid, task.created)).unzip()
+        };
+        let people = self.visible_people(viewer, &assigned).await?;
+        let tasks = people.into_iter().zip(created);
+        times.extend(tasks.filter_map(|(person, time)| Some((person?, time))));
+        times.sort_unstable();
+        Ok(Some(times))
     }
 
     /// Only outcome rows say which way an entry took. Branches are not random, so have no uplift.
@@ -295,6 +365,7 @@ impl Engine {
         run: &Run,
         members: Journal<Member>,
         tests: &mut BTreeMap<usize, Test<'_>>,
+        contacts: &mut Contacts,
     ) -> Result<Experiment> {
         let items = members.items();
         let mut entries = Participations::with_capacity(items.len());
@@ -312,6 +383,7 @@ impl Engine {
                     held_out: member.held_out,
                     draws: &member.draws,
                 });
+                contacts.add_inherited(member, person);
                 for (&number, test) in tests.iter_mut() {
                     test.add(run, number, member, person);
                 }

@@ -83,8 +83,13 @@ pub struct ReportRow {
     pub clicked: PeopleNumber,
     /// Those who reached the goal within its window.
     pub converted: PeopleNumber,
-    /// Sum of the goal's value within the window.
+    /// Sum of the goal's value within the window. In a campaign, only a message or a task opens
+    /// that of a treated person.
     pub revenue: f64,
+    /// Number of people whose rows make up `revenue`.
+    pub credited_people: u64,
+    /// The revenue that comparisons use: in a campaign, that of all people since they entered.
+    pub compared_revenue: f64,
     /// The amount paid within the window, if the goal is a business event.
     pub paid_revenue: f64,
     /// `paid_revenue` minus the refunds of those orders.
@@ -96,8 +101,8 @@ pub struct ReportRow {
     pub uplift: Option<Uplift>,
     /// Cost of the group's redeemed codes, and of its messages that have or may have arrived.
     pub cost: f64,
-    /// `revenue` minus what the group would have brought if it had been held out. `None`: there is
-    /// no uplift, or neither group has any revenue.
+    /// `compared_revenue` minus what the group would have brought if it had been held out. `None`:
+    /// there is no uplift, or neither group has any revenue.
     pub incremental_revenue: Option<Estimate>,
     /// `incremental_revenue` divided by `cost`, if that is not 0.
     pub return_on_cost: Option<Estimate>,

@@ -25,6 +25,8 @@ pub(super) struct Results<'a> {
     /// As [`Report::has_amounts`].
     pub(super) has_amounts: bool,
     pub(super) conversions: BTreeMap<OneId, Conversion>,
+    /// The conversions after a campaign's messages and tasks. `None`: `conversions` are those.
+    pub(super) credited: Option<BTreeMap<OneId, Conversion>>,
     pub(super) converted: PeopleSet,
     /// Its `by_person` is sorted.
     pub(super) spending: Spending,
@@ -42,6 +44,13 @@ impl Results<'_> {
 
     fn revenue(&self, person: OneId) -> f64 {
         self.conversions.get(&person).map_or(0.0, |one| one.revenue)
+    }
+
+    /// The conversion that a person adds to a group's revenue.
+    fn credit(&self, person: OneId) -> Option<&Conversion> {
+        let credited = self.credited.as_ref();
+        let credited = credited.filter(|_| !self.experiment.held_out.contains(person));
+        credited.unwrap_or(&self.conversions).get(&person)
     }
 
     fn cost(&self, person: OneId) -> u64 {
@@ -84,10 +93,9 @@ impl Results<'_> {
         let incremental_revenue = per_person.map(|one| one.estimate.times(all.len() as f64));
         let cost = amount_of(all.iter().map(|&person| self.cost(person)).sum());
         let paid_for = incremental_revenue.filter(|_| cost > 0.0);
-        let total = |amount: fn(&Conversion) -> f64| {
-            let own = all.iter().filter_map(|one| self.conversions.get(one));
-            own.fold(0.0, |sum, one| sum + amount(one))
-        };
+        let credits = Vec::from_iter(all.iter().filter_map(|&person| self.credit(person)));
+        let total =
+            |amount: fn(&Conversion) -> f64| credits.iter().fold(0.0, |sum, one| sum + amount(one));
         ReportRow {
             name: name.to_owned(),
             people: people.number(),
@@ -95,6 +103,8 @@ impl Results<'_> {
             delivered: people.number_in(&messages.delivered),
             clicked: people.number_in(&messages.clicked),
             revenue: total(|one| one.revenue),
+            credited_people: credits.len() as u64,
+            compared_revenue: all.iter().fold(0.0, |sum, &one| sum + self.revenue(one)),
             paid_revenue: total(|one| one.paid),
             net_revenue: total(|one| one.net),
             conversion_rate: converted.count as f64 / all.len().max(1) as f64,

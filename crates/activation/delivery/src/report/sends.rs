@@ -83,6 +83,8 @@ impl Spending {
 pub(super) struct SendResults {
     pub(super) experiment: Experiment,
     pub(super) messages: Messages,
+    /// By ledger position: when a message left whose person no longer exists, or is not visible.
+    pub(super) omitted: Vec<(u32, i64)>,
     /// As the delivery describes them.
     pub(super) variant_specs: Vec<Variant>,
     /// The people who passed every rule.
@@ -103,6 +105,7 @@ struct Entries {
     render_failures: BTreeMap<String, (u64, u64)>,
     outcomes: BTreeMap<(Outcome, String), Vec<OneId>>,
     attempts: Vec<(OneId, i64, Outcome)>,
+    omitted: Vec<(u32, i64)>,
 }
 
 impl Entries {
@@ -163,7 +166,10 @@ impl Engine {
             let people = self.visible_people(viewer, &oneids).await?;
             for ((position, entry), person) in (from as u32..).zip(entries).zip(people) {
                 let Some(person) = person else {
-                    spending.omitted_messages += u64::from(entry.outcome.may_arrive());
+                    if entry.outcome.may_arrive() {
+                        spending.omitted_messages += 1;
+                        all.omitted.push((position, entry.time));
+                    }
                     continue;
                 };
                 if entry.outcome.may_arrive() {
@@ -216,6 +222,7 @@ impl Engine {
             variants: finish(all.variants, treated),
             assigned: finish(all.assigned, &assigned),
             render_failures: all.render_failures,
+            omitted: all.omitted,
             variant_specs,
             messages,
             experiment,

@@ -24,6 +24,9 @@ pub(super) struct Measured<'a> {
     pub(super) goal: Option<&'a Goal>,
     pub(super) options: &'a ReportOptions,
     pub(super) has_ended: bool,
+    /// Each person whom a campaign has contacted, with the time of each contact. Sorted. `None`:
+    /// the experiment's own windows get the credit.
+    pub(super) contacts: Option<Vec<(OneId, i64)>>,
     /// Makes one of its outcome rows.
     pub(super) row: &'a (dyn Fn(OneId, i64, &str) -> OutcomeRow + Send + Sync),
 }
@@ -61,6 +64,7 @@ impl Engine {
             goal: delivery.spec.goal.as_ref(),
             options,
             has_ended: !delivery.state.is_active(),
+            contacts: None,
             row: &|oneid, time, event| OutcomeRow {
                 delivery: id.to_owned(),
                 simulated,
@@ -99,19 +103,33 @@ impl Engine {
         }
     }
 
-    /// `rows` are sorted by person and time.
-    fn days(&self, rows: &[(GoalRow, usize)], people: &PeopleSet) -> Vec<DayResult> {
+    /// The conversions of `rows`, which are sorted by person and time, and the revenue of
+    /// `credited`.
+    fn days(
+        &self,
+        rows: &[(GoalRow, usize)],
+        credited: &[(GoalRow, usize)],
+        people: &PeopleSet,
+    ) -> Vec<DayResult> {
         let zone = self.host.zone();
         let mut days = BTreeMap::new();
-        let mut previous = None;
-        for (row, _) in rows.iter().filter(|one| people.contains(one.0.oneid)) {
+        let mut add = |row: &GoalRow, converted: u64, revenue: f64| {
+            if !people.contains(row.oneid) {
+                return;
+            }
             let day = local_date(row.time, zone).unwrap_or_default();
             let own = days.entry(day).or_insert_with(|| DayResult {
                 day: print_date(day),
                 ..DayResult::default()
             });
-            own.converted += u64::from(previous.replace(row.oneid) != Some(row.oneid));
-            own.revenue += row.value;
+            own.converted += converted;
+            own.revenue += revenue;
+        };
+        for own in rows.chunk_by(|one, other| one.0.oneid == other.0.oneid) {
+            add(&own[0].0, 1, 0.0);
+        }
+        for (row, _) in credited {
+            add(row, 0, row.value);
         }
         days.into_values().collect()
     }
@@ -127,9 +145,13 @@ impl Engine {
         let now = self.host.now();
         let mut has_amounts = false;
         let mut rows = Vec::new();
+        let mut credited = None;
         if let Some(goal) = goal {
             has_amounts = self.host.goal_has_amounts(viewer, goal).await?;
             rows = self.counted_rows(viewer, goal, &experiment.starts).await?;
+            if let Some(contacts) = &measured.contacts {
+                credited = Some(self.counted_rows(viewer, goal, contacts).await?);
+            }
         }
         let conversions = Conversion::by_person(&rows);
         let mut expr = format!(
@@ -150,14 +172,20 @@ impl Engine {
                 &mut spending.by_person,
             )
             .await?;
-        let last_start = experiment.starts.iter().map(|start| start.1).max();
+        let contacts = measured.contacts.iter().flatten();
+        let last_start = contacts.chain(&experiment.starts).map(|one| one.1).max();
         let is_closed = |(goal, last): (&Goal, i64)| last + goal.within.micros() <= now;
         spending.by_person.sort_unstable();
         Ok(Results {
             experiment,
             goal,
             has_amounts,
-            days: self.days(&rows, &experiment.treated),
+            days: self.days(
+                &rows,
+                credited.as_ref().unwrap_or(&rows),
+                &experiment.treated,
+            ),
+            credited: credited.as_deref().map(Conversion::by_person),
             coupons,
             converted: PeopleSet::new(conversions.keys().copied().collect(), expr),
             conversions,

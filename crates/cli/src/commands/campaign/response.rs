@@ -38,6 +38,8 @@ struct CampaignAnswer {
     steps: Vec<StepAnswer>,
     version: Option<u32>,
     versions: Vec<VersionAnswer>,
+    movable_people: u64,
+    is_moving: bool,
     simulated: bool,
     document: Value,
 }
@@ -71,6 +73,8 @@ impl From<Campaign> for CampaignAnswer {
             steps: campaign.steps.into_iter().map(Into::into).collect(),
             version: Some(campaign.version).filter(|&number| number > 0),
             versions: campaign.versions.into_iter().map(Into::into).collect(),
+            movable_people: campaign.movable_people,
+            is_moving: campaign.is_moving,
             approval: campaign.approval.map(ApprovalAnswer::from),
             simulated: campaign.simulated,
             document: serde_json::from_str(&campaign.json).unwrap_or_default(),
@@ -129,6 +133,19 @@ pub(super) fn print(campaign: Option<Campaign>, console: &mut Console) -> Result
         thousands(answer.entered),
         thousands(answer.active)
     ));
+    let movable = quantity(answer.movable_people, "person", "people");
+    if answer.is_moving && answer.state == "paused" {
+        console.note(&format!(
+            "moving {movable} to the current version when the campaign resumes"
+        ));
+    } else if answer.is_moving {
+        console.note(&format!("moving {movable} to the current version"));
+    } else if answer.movable_people > 0 {
+        console.note(&format!(
+            "to move {movable} to the current version: `tagma campaign move {}`",
+            answer.name
+        ));
+    }
     if let Some(rows) = answer.too_old.map(thousands) {
         console.note(&format!(
             "rows older than `max_age`, which started nothing: {rows}"

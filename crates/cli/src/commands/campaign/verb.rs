@@ -36,6 +36,8 @@ pub(crate) enum CampaignVerb {
     Resume(NameArgs),
     /// End a campaign permanently
     End(NameArgs),
+    /// Move the people in earlier versions to the current steps; each stays at their step
+    Move(NameArgs),
     /// Let the held entries of an unusual wave enter, if they still qualify
     Admit(HeldArgs),
     /// Drop the held entries of an unusual wave
@@ -141,6 +143,7 @@ pub(crate) async fn run(
         CampaignVerb::Pause(args) => ("pause", &args.name, None),
         CampaignVerb::Resume(args) => ("resume", &args.name, None),
         CampaignVerb::End(args) => ("end", &args.name, None),
+        CampaignVerb::Move(args) => ("move", &args.name, None),
         CampaignVerb::Admit(args) => ("admit", &args.name, args.people),
         CampaignVerb::Discard(args) => ("discard", &args.name, args.people),
         CampaignVerb::Approve { campaign, .. } => ("approve", &campaign.name, None),
@@ -164,5 +167,8 @@ pub(crate) async fn run(
     };
     let changed = connection.control_campaign(request).await?;
     console.warn(changed.warnings);
+    if action == "move" && changed.campaign.as_ref().is_some_and(|one| !one.is_moving) {
+        console.note("no one is left to move");
+    }
     response::print(changed.campaign, console)
 }

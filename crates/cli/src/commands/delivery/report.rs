@@ -12,7 +12,7 @@ use super::goal::ReportGoalArgs;
 use super::response::{OutcomeAnswer, outcome_grid, outcomes};
 use crate::{
     console::Console,
-    output::{Grid, text},
+    output::{Grid, quantity, text},
 };
 
 #[derive(Debug, Serialize)]
@@ -50,6 +50,8 @@ struct RowAnswer {
     revenue: f64,
     paid_revenue: f64,
     net_revenue: f64,
+    credited_people: u64,
+    compared_revenue: f64,
     conversion_rate: f64,
     uplift: Option<UpliftAnswer>,
     clicked: NumberAnswer,
@@ -173,6 +175,8 @@ impl From<ReportRow> for RowAnswer {
             revenue: row.revenue,
             paid_revenue: row.paid_revenue,
             net_revenue: row.net_revenue,
+            credited_people: row.credited_people,
+            compared_revenue: row.compared_revenue,
             conversion_rate: row.conversion_rate,
             uplift: row.uplift.map(|uplift| UpliftAnswer {
                 difference: uplift.difference,
@@ -303,6 +307,13 @@ fn print(answer: &Answer, console: &mut Console) -> Result<(), Failure> {
     if answer.has_cost() && answer.channels.iter().any(|one| one.unpriced_messages > 0) {
         console.note("some messages were sent without a price, so the cost is too low");
     }
+    if answer.has_uncredited_revenue() {
+        console.note(&format!(
+            "revenue is that of the {} who converted after a message or a task; conversions and \
+             comparisons count everyone since entry",
+            quantity(answer.total.credited_people, "person", "people")
+        ));
+    }
     for warning in &answer.warnings {
         console.note(&format!("warning: {warning}"));
     }
@@ -337,6 +348,11 @@ fn print(answer: &Answer, console: &mut Console) -> Result<(), Failure> {
 impl Answer {
     fn has_cost(&self) -> bool {
         self.total.cost > 0.0
+    }
+
+    /// Whether a campaign's revenue since entry differs from that after its messages.
+    fn has_uncredited_revenue(&self) -> bool {
+        (self.total.compared_revenue - self.total.revenue).abs() >= 0.005
     }
 }
 
@@ -459,6 +475,7 @@ fn grid(answer: &Answer) -> Grid {
     let first_columns = heading.len();
     let later = [
         ("revenue", answer.has_revenue),
+        ("revenue since entry", answer.has_uncredited_revenue()),
         ("uplift, points (95% CI)", answer.has_goal),
         ("paid", answer.has_amounts),
         ("after refunds", answer.has_amounts),
@@ -493,6 +510,7 @@ fn grid(answer: &Answer) -> Grid {
             cells.truncate(first_columns);
             let values = [
                 format!("{:.2}", row.revenue),
+                format!("{:.2}", row.compared_revenue),
                 uplift(row),
                 format!("{:.2}", row.paid_revenue),
                 format!("{:.2}", row.net_revenue),

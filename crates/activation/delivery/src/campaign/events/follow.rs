@@ -1,11 +1,11 @@
-//! Entries follow their rows: they end, move, are suspended and resume, and wait for a new date.
+//! Entries follow their rows: they end, move, are suspended and resume, and take new values.
 //!
 //! A row is read before each step of its entry. A periodic sweep reads those of waiting entries.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 
 use tagma_core::{
-    OneId, Value,
+    OneId,
     time::{MICROS_PER_DAY, MICROS_PER_SECOND},
 };
 
@@ -86,8 +86,10 @@ impl Runner {
         let mut decided = Vec::new();
         for (version, indexes) in versions {
             let members = Vec::from_iter(indexes.iter().map(|&index| &all[index]));
-            let properties = self.run.properties_of(version);
-            let found = verdicts(&*self.engine.host, &self.run, &members, properties).await?;
+            let host = &*self.engine.host;
+            let journey = self.run.journey(version)?;
+            let conditions = &journey.conditions;
+            let found = verdicts(host, &self.run, &members, journey.properties, conditions).await?;
             decided.push((version, Vec::from_iter(indexes.into_iter().zip(found))));
         }
         let mut moved = Vec::new();
@@ -125,8 +127,13 @@ impl Runner {
         // What a moved or resumed entry waits for can have happened already.
         let changed = Vec::from_iter(changes.members.iter().map(|member| member.0));
         self.commit(self.run.clone(), changes).await?;
-        self.events.woken.extend(changed);
+        self.wake_members(changed);
         Ok(true)
+    }
+
+    /// Makes the next advance decide the waits of the members at `indexes`.
+    pub(in crate::campaign) fn wake_members(&mut self, indexes: Vec<usize>) {
+        self.events.woken.extend(indexes);
     }
 
     fn apply_verdict(
@@ -154,7 +161,7 @@ impl Runner {
             }
             Verdict::Suspend | Verdict::Continue(None) => {}
             Verdict::Continue(Some(row)) => {
-                self.refresh(journey, &mut member, row.properties)?;
+                self.refresh(journey, &mut member, row)?;
                 if member.event != old.event || member.suspension() != old.suspension() {
                     changes.members.push((index, member));
                 }
@@ -163,31 +170,20 @@ impl Runner {
         Ok(())
     }
 
-    /// Gives a member the dates that it waits for, or resumes it with all values of its new row.
-    fn refresh(
-        &self,
-        journey: &Journey<'_>,
-        member: &mut Member,
-        mut values: Vec<Value>,
-    ) -> Result<()> {
+    /// Gives a member the present values of its row, and resumes it if it is suspended.
+    fn refresh(&self, journey: &Journey<'_>, member: &mut Member, row: CurrentRow) -> Result<()> {
         let before = member.event.properties(journey.properties);
         if let Some(phase) = member.suspension() {
             member.phase = phase;
             member.set_suspension(None);
-        } else {
-            let dates = Vec::from_iter(
-                journey
-                    .nodes
-                    .iter()
-                    .filter_map(|one| one.step.date_column()),
-            );
-            let named = journey.properties.iter().zip(&mut values);
-            for (name, value) in named.filter(|one| !dates.contains(one.0)) {
-                let stored = before.iter().find(|one| one.0 == *name);
-                *value = stored.map_or(Value::Null, |one| one.1.clone());
-            }
         }
-        member.event.set_properties(&values);
+        let mut results = row.conditions;
+        for (bit, holds) in results.iter_mut().enumerate() {
+            // A wait must still not mistake the entry's own event for the one that it awaits.
+            *holds |= member.event.matches(bit) && !journey.branches_on(bit);
+        }
+        member.event.set_conditions(&results);
+        member.event.set_properties(&row.properties);
         let step = journey.node(member.step())?.step;
         if let (Some(wait), Phase::Waiting(_)) = (&step.wait_until, member.phase) {
             let date = wait.date_in(&member.event.properties(journey.properties));

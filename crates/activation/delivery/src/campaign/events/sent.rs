@@ -10,7 +10,7 @@ use super::{
     queries::{hash_key, start_query},
 };
 use crate::{
-    Engine, EventQuery, Result,
+    Engine, EventQuery, EventRow, Result, RowState, TiedRow,
     campaign::{
         journal::read_object,
         state::{Member, Run},
@@ -73,10 +73,49 @@ impl Engine {
             }
         }
         rows.sort_unstable_by_key(|(_, row)| row.arrival);
+        self.update_rows(viewer, &query, &mut rows).await?;
         for (position, row) in rows {
             let properties = query.properties.iter().cloned().zip(row.properties);
             events.entry(position).or_insert(properties.collect());
         }
         Ok(events)
+    }
+
+    /// Gives the events their rows' present values, as a message reads them.
+    async fn update_rows(
+        &self,
+        viewer: &str,
+        query: &EventQuery,
+        rows: &mut [(u32, EventRow)],
+    ) -> Result<()> {
+        let mut tied = Vec::new();
+        let mut updated = Vec::new();
+        for (_, row) in rows {
+            if let Some(origin) = row.origin.take() {
+                tied.push(TiedRow {
+                    key: origin.key,
+                    arrival: row.arrival,
+                    time: row.earliest,
+                    oneids: vec![row.oneid],
+                });
+                updated.push((origin.line, row));
+            }
+        }
+        let states = self.host.row_states(viewer, query, &tied).await?;
+        for ((line, row), state) in updated.into_iter().zip(states) {
+            let RowState::Present(lines) = state else {
+                continue;
+            };
+            let own = lines.into_iter();
+            let own = own.filter(|one| one.oneid == row.oneid && one.line == line);
+            let own = own.min_by_key(|one| {
+                let pairs = one.properties.iter().zip(&row.properties);
+                pairs.filter(|(new, old)| new != old).count()
+            });
+            if let Some(own) = own {
+                row.properties = own.properties;
+            }
+        }
+        Ok(())
     }
 }

@@ -11,10 +11,15 @@ use tagma_core::{
     catalog::{Catalog, ObjectRef},
 };
 
-use super::{messages::step_of_delivery, queries::goal_since, tie::verdicts};
+use super::{
+    messages::step_of_delivery,
+    queries::goal_since,
+    tie::{Verdict, verdicts},
+};
 use crate::{
     CampaignStep, Engine, READ_PEOPLE_MAX, Result,
     campaign::{
+        entry_event::is_usable,
         journal::{Journal, read_object},
         state::{Member, Run},
     },
@@ -60,7 +65,8 @@ impl StepEvents {
         aliases: &[Vec<OneId>],
     ) -> Result<Vec<MessageEvent>> {
         let mut events = vec![MessageEvent::default(); positions.len()];
-        let Some(step) = engine.load_delivery(id)?.header.step else {
+        let header = engine.load_delivery(id)?.header;
+        let Some(step) = header.step else {
             return Ok(events);
         };
         let run = Run::read(&*engine.host, &step.campaign)?;
@@ -89,19 +95,28 @@ impl StepEvents {
             self.objects.push(object);
         }
         let mut members = Vec::new();
-        let mut vetoes = Vec::new();
+        let mut tied = Vec::new();
         for (event, position) in events.iter_mut().zip(positions) {
             if let Some(open) = self.open.get(position) {
                 let member = &open.member;
                 event.properties = member.event.properties(run.properties_of(member.version));
                 event.goal_since = Some(open.goal_since);
                 members.push(member);
-                vetoes.push(&mut event.row_veto);
+                tied.push(event);
             }
         }
-        let found = verdicts(&*engine.host, &run, &members, &[]).await?;
-        for (veto, verdict) in vetoes.into_iter().zip(found) {
-            *veto = verdict.veto();
+        // The row can have changed while the message was queued.
+        let columns = Vec::from_iter(header.spec.inputs().event);
+        let found = verdicts(&*engine.host, &run, &members, &columns, &[]).await?;
+        for (event, verdict) in tied.into_iter().zip(found) {
+            event.row_veto = verdict.veto();
+            if let Verdict::Continue(Some(row)) = verdict {
+                let values = columns.iter().cloned().zip(row.properties);
+                event.properties.retain(|one| !columns.contains(&one.0));
+                event
+                    .properties
+                    .extend(values.filter(|one| is_usable(&one.1)));
+            }
         }
         if self.is_keyed && !step.is_alert && aliases.iter().any(|others| !others.is_empty()) {
             let duplicates = self.duplicates(engine, id, &step, positions, aliases);

@@ -1,6 +1,6 @@
 //! `Tie`: what a member keeps of its row, and what the row's present state means for the entry.
 
-use std::collections::HashMap;
+use std::{cmp::Reverse, collections::HashMap};
 
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
@@ -110,7 +110,7 @@ impl Member {
         }
     }
 
-    pub(super) fn has_row(&self) -> bool {
+    pub(in crate::campaign) fn has_row(&self) -> bool {
         self.row_source.is_some()
     }
 
@@ -160,7 +160,7 @@ impl Member {
         self.row_source.as_ref()?.suspended
     }
 
-    pub(super) fn set_suspension(&mut self, phase: Option<Phase>) {
+    pub(in crate::campaign) fn set_suspension(&mut self, phase: Option<Phase>) {
         if let Some(source) = &mut self.row_source {
             source.suspended = phase;
         }
@@ -171,6 +171,7 @@ impl Member {
         self.entered_at = other.entered_at;
         self.version = other.version;
         self.path = other.path;
+        self.earlier_paths.clone_from(&other.earlier_paths);
         self.step = other.step;
         self.phase = other.suspension().unwrap_or(other.phase);
         self.set_suspension(None);
@@ -189,19 +190,47 @@ impl Verdict {
     }
 }
 
-/// Reads the rows of `members`, with the columns `properties`.
+/// The line of an occurrence that started a member's entry. Not every line has a key of its own,
+/// so it is otherwise the one that has changed least.
+fn own_line(
+    host: &dyn Host,
+    run: &Run,
+    query: &EventQuery,
+    member: &Member,
+    mut lines: Vec<CurrentRow>,
+) -> Option<CurrentRow> {
+    if lines.len() == 1 {
+        return lines.pop();
+    }
+    let own = member.followed_row()?.line;
+    let stored = member.event.properties(run.properties_of(member.version));
+    lines.into_iter().min_by_key(|line| {
+        let values = query.properties.iter().zip(&line.properties);
+        let values = values.filter(|&(name, value)| {
+            let mut known = stored.iter();
+            known.any(|one| one.0 == *name && one.1 == *value)
+        });
+        let results = line.conditions.iter().enumerate();
+        let results = results.filter(|&(bit, &holds)| member.event.matches(bit) == holds);
+        let is_own = hash(host, &line.line) == own;
+        Reverse((is_own, values.count(), results.count()))
+    })
+}
+
+/// Reads the rows of `members`, with the columns `properties` and the results of `conditions`.
 pub(super) async fn verdicts(
     host: &dyn Host,
     run: &Run,
     members: &[&Member],
     properties: &[String],
+    conditions: &[&str],
 ) -> Result<Vec<Verdict>> {
     let mut verdicts = vec![Verdict::Continue(None); members.len()];
     let slots = Vec::from_iter((0..members.len()).filter(|&slot| members[slot].has_row()));
     let Some(mut query) = start_query(&run.spec).filter(|_| !slots.is_empty()) else {
         return Ok(verdicts);
     };
-    query.conditions.clear();
+    query.conditions = conditions.iter().map(|&one| one.to_owned()).collect();
     query.properties = properties.to_vec();
     let people = Vec::from_iter(slots.iter().map(|&slot| members[slot].oneid));
     let mut rows = Vec::new();
@@ -220,8 +249,10 @@ pub(super) async fn verdicts(
     for ((slot, state), aliases) in slots.into_iter().zip(states).zip(aliases) {
         let is_own = |oneid| oneid == members[slot].oneid || aliases.contains(&oneid);
         verdicts[slot] = match state {
-            RowState::Present(row) if is_own(row.oneid) => Verdict::Continue(Some(row)),
-            RowState::Present(row) => Verdict::Move(row),
+            RowState::Present(lines) => match own_line(host, run, &query, members[slot], lines) {
+                Some(row) if !is_own(row.oneid) => Verdict::Move(row),
+                row => Verdict::Continue(row),
+            },
             RowState::Undone => Verdict::Suspend,
             RowState::Unknown if members[slot].suspension().is_some() => Verdict::Suspend,
             RowState::Unknown => continue,

@@ -48,6 +48,8 @@ async fn people_finish_their_version_with_the_newest_texts() {
         added_steps: vec!["1".into(), "2".into(), "5".into()],
         removed_steps: vec!["3".into(), "4".into(), "5".into()],
         people_in_earlier_versions: 1,
+        movable_people: 1,
+        withdrawn_steps: vec!["3".into(), "5".into()],
     };
     // Either of two messages could have become `b2`, so neither has.
     let json = document(&triggered(&steps));
@@ -80,7 +82,7 @@ async fn people_finish_their_version_with_the_newest_texts() {
     cluster.restart();
     cluster.skip(DAY).await;
     let received = ["x", "a", "b", "b2", "old"].map(|text| recipients(&cluster, text));
-    assert_eq!(received, [vec![1], vec![0, 1], vec![], vec![0, 1], vec![0]]);
+    assert_eq!(received, [vec![1], vec![0, 1], vec![], vec![0, 1], vec![]]);
     assert!(!cluster.view(&before[4].deliveries[0]).state.is_active());
     assert!(cluster.view(&before[2].deliveries[0]).state.is_active());
     assert!(!info(&cluster).versions[0].json.contains("old"));
