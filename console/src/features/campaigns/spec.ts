@@ -19,6 +19,7 @@ export interface TaskSpec {
   reason: string;
   text?: string;
   due?: string;
+  purpose?: Message["purpose"];
 }
 
 /** The rows of a table that match a condition. */

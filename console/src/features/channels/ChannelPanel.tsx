@@ -174,7 +174,14 @@ export function ChannelPanel({ channel, kinds, onTested, onClose }: Props) {
           {kind.name.startsWith("wechat_") && kind.mode === "send" && <MenuWarning />}
           <AddressFields {...{ document, set, kind, checked }} />
           <Divider label={t("rules")} labelPosition="left" />
-          <RuleFields document={document} set={set} sends={kind.mode === "send"} />
+          <RuleFields
+            document={document}
+            set={set}
+            sends={kind.mode === "send"}
+            isGeneric={
+              kind.medium === "all" && kind.addressType === "any" && !document.settings?.sms
+            }
+          />
           <details>
             <summary>{t("more")}</summary>
             <Stack mt="sm">

@@ -11,6 +11,8 @@ import {
   TextInput,
 } from "@mantine/core";
 import { Plus, X } from "lucide-react";
+import { MEDIA, mediumKey } from "@/features/consent-columns/columns";
+import { useT as useConsentT } from "@/features/consent-columns/texts";
 import { SpanInput } from "@/features/delivery-form/SpanInput";
 import { useCommon } from "@/i18n";
 import { useZoneLabel } from "@/ui/zoneLabel";
@@ -82,9 +84,11 @@ interface Props {
   set(part: Partial<ChannelDocument>): void;
   /** A sync has neither quiet hours nor caps. */
   sends: boolean;
+  /** The kind does not say how it reaches customers. */
+  isGeneric: boolean;
 }
 
-function PriceInput({ document, set }: Omit<Props, "sends">) {
+function PriceInput({ document, set }: Pick<Props, "document" | "set">) {
   const t = useT();
   return (
     <NumberInput
@@ -102,11 +106,27 @@ function PriceInput({ document, set }: Omit<Props, "sends">) {
   );
 }
 
-export function RuleFields({ document, set, sends }: Props) {
+export function RuleFields({ document, set, sends, isGeneric }: Props) {
+  const consentT = useConsentT();
   const [t, zone] = [useT(), useZoneLabel()];
   const { quiet_hours: quiet, caps = [], rate = [] } = document;
   return (
     <>
+      {(isGeneric || document.medium) && (
+        <Select
+          label={t("medium")}
+          description={t("medium.note")}
+          placeholder={t("medium.any")}
+          data={MEDIA.filter((one) => one !== "all").map((value) => ({
+            value,
+            label: consentT(mediumKey(value)),
+          }))}
+          clearable
+          clearButtonProps={{ "aria-label": t("medium.any") }}
+          value={document.medium ?? null}
+          onChange={(medium) => set({ medium: medium ?? undefined })}
+        />
+      )}
       <Checkbox
         label={t("optIn")}
         description={t("optIn.note")}
@@ -174,7 +194,7 @@ export function RuleFields({ document, set, sends }: Props) {
   );
 }
 
-export function BatchInput({ document, set }: Omit<Props, "sends">) {
+export function BatchInput({ document, set }: Pick<Props, "document" | "set">) {
   const t = useT();
   return (
     <NumberInput

@@ -13,6 +13,7 @@ export interface ChannelDocument {
   settings?: Content;
   address?: string;
   staff?: string;
+  medium?: string;
   require_opt_in?: boolean;
   third_party?: boolean;
   quiet_hours?: { from: string; to: string; timezone?: string };

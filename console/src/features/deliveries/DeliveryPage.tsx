@@ -96,6 +96,7 @@ function Controls({ delivery }: { delivery: Delivery }) {
 
 function Sync({ sync }: { sync: SyncProgress }) {
   const [t, f] = [useT(), useFormat()];
+  const words = useWords();
   return (
     <Section title={t("sync")}>
       <Facts
@@ -105,6 +106,10 @@ function Sync({ sync }: { sync: SyncProgress }) {
           { label: t("sync.added"), value: f.number(sync.added) },
           { label: t("sync.removed"), value: f.number(sync.removed) },
           sync.heldRemovals > 0n && { label: t("sync.held"), value: f.number(sync.heldRemovals) },
+          ...sync.omitted.map(({ reason, people }) => ({
+            label: t("sync.omitted", { reason: words.name("reason", reason) }),
+            value: f.number(people),
+          })),
         ]}
       />
     </Section>

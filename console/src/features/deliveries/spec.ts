@@ -18,10 +18,17 @@ export interface Goal {
   within?: string;
 }
 
+export const PURPOSES = ["marketing", "service", "operations"] as const;
+export type Purpose = (typeof PURPOSES)[number];
+
+export const purposeOf = ({ purpose, service }: Message): Purpose =>
+  purpose ?? (service ? "service" : "marketing");
+
 export interface Message {
   expires?: string;
   channel: string;
-  /** Consent columns do not block it. */
+  purpose?: Purpose;
+  /** Short for the purpose `service`. */
   service?: boolean;
   content?: Content;
   variants?: Variant[];

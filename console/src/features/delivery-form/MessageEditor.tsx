@@ -1,8 +1,8 @@
 // Edits a message: one content, or variants by layer and A/B splits.
 import {
   ActionIcon,
+  Box,
   Button,
-  Checkbox,
   Group,
   NumberInput,
   Paper,
@@ -16,13 +16,14 @@ import { useRead } from "@/api";
 import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { useSession } from "@/api/session";
 import { useChannel } from "@/features/deliveries/queries";
-import { DEFAULT_WEIGHT, type Message, type Variant } from "@/features/deliveries/spec";
+import { DEFAULT_WEIGHT, type Message, purposeOf, type Variant } from "@/features/deliveries/spec";
 import { LibraryButtons } from "@/features/saved-messages/LibraryButtons";
 import { useTagValues } from "@/features/tags/values";
 import { useFormat } from "@/i18n/format";
 import { hasOwnName, shareOf, withoutVariant, withVariant } from "./edits";
 import { Fields } from "./Fields";
 import { MessageKindContext } from "./InsertButtons";
+import { PurposeInput } from "./PurposeInput";
 import { TagInput } from "./TagInput";
 import { useT } from "./texts";
 
@@ -122,21 +123,21 @@ interface Props<M extends Message> {
 }
 
 export function MessageEditor<M extends Message>(props: Props<M>) {
-  const [t, { can }] = [useT(), useSession()];
+  const { can } = useSession();
   const { value, onChange } = props;
   const { kind } = useChannel(value.channel);
   const toStaff = props.isAlert || kind?.addressType === "staff";
   return (
     <MessageKindContext value={toStaff ? undefined : kind?.name}>
       <Contents {...props} />
-      {kind && !toStaff && (can("send_service") || value.service) && (
-        <Checkbox
-          mt="sm"
-          label={t("service")}
-          description={t("service.note")}
-          checked={Boolean(value.service)}
-          onChange={({ target }) => onChange({ ...value, service: target.checked || undefined })}
-        />
+      {kind && !toStaff && (can("send_service") || purposeOf(value) !== "marketing") && (
+        <Box mt="sm">
+          <PurposeInput
+            of="send"
+            value={purposeOf(value)}
+            onChange={(purpose) => onChange({ ...value, purpose, service: undefined })}
+          />
+        </Box>
       )}
     </MessageKindContext>
   );

@@ -2,9 +2,22 @@
 export const en = {
   required: "Required",
   editField: "Edit: {{label}}",
-  service: "This is a service message, not marketing",
-  "service.note":
-    "For example, an appointment reminder. It also reaches people who have not agreed to marketing, and is audited.",
+  purpose: "Purpose",
+  "purpose.none": "Not stated",
+  "purpose.marketing": "Marketing",
+  "purpose.service": "Service",
+  "purpose.operations": "Operations",
+  "purpose.note.marketing": "Omits people who refuse marketing, and the control group.",
+  "purpose.note.service":
+    "For example, a reminder or a call-back. It also reaches people who refuse marketing, but not those who refuse all messages. It is audited.",
+  "purpose.note.operations":
+    "Internal work. A refusal of all messages still applies, as for service. It is audited.",
+  "purpose.note.list":
+    "For your own systems, such as a CRM or a do-not-contact list. It includes people who refuse any contact, and is audited.",
+  "purpose.note.none.sync":
+    "Without a purpose, people who refuse marketing and the control group are omitted.",
+  "purpose.note.none.task": "Without a purpose, the control group may get no task.",
+  "purpose.note.none.export": "Without a purpose, people who refuse marketing are included.",
   expires: "Do not send it late",
   "expires.after": "Expires after",
   "preview.request": "HTTP request",

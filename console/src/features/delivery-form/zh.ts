@@ -5,8 +5,21 @@ import type { en } from "./en";
 export const zh: Translation<typeof en> = {
   required: "必填",
   editField: "编辑{{label}}",
-  service: "这是服务通知，不是营销信息",
-  "service.note": "例如预约提醒。未同意营销的客户也会收到，此操作会记入审计日志。",
+  purpose: "用途",
+  "purpose.none": "未指定",
+  "purpose.marketing": "营销",
+  "purpose.service": "服务",
+  "purpose.operations": "内部业务",
+  "purpose.note.marketing": "不含拒绝营销的客户和全局对照组。",
+  "purpose.note.service":
+    "例如预约提醒、投诉回访。包含拒绝营销的客户，但不含拒收所有消息的客户。此操作会记入审计日志。",
+  "purpose.note.operations":
+    "用于内部工作。与服务一样，不联系拒收所有消息的客户。此操作会记入审计日志。",
+  "purpose.note.list":
+    "供自有系统使用，例如 CRM 或免打扰名单。包含拒绝联系的客户。此操作会记入审计日志。",
+  "purpose.note.none.sync": "未指定用途时，不含拒绝营销的客户和全局对照组。",
+  "purpose.note.none.task": "未指定用途时，全局对照组的客户可能不会生成任务。",
+  "purpose.note.none.export": "未指定用途时，会包含拒绝营销的客户。",
   expires: "过期不再发送",
   "expires.after": "有效期",
   "preview.request": "HTTP 请求",

@@ -1,4 +1,5 @@
 // The last step: the dry run, the send time, and the button that starts the delivery.
+
 import { Button, Group, Stack, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
@@ -15,6 +16,7 @@ import { Problem } from "@/features/deliveries/Badges";
 import { LaunchChecklist } from "@/features/deliveries/LaunchChecklist";
 import { GoalWords } from "@/features/deliveries/MessageView";
 import type { DeliverySpec } from "@/features/deliveries/spec";
+import { purposeOf } from "@/features/deliveries/spec";
 import { useWords } from "@/features/deliveries/words";
 import { ExpiryInput } from "@/features/delivery-form/ExpiryInput";
 import { ErrorNotice } from "@/ui/ErrorNotice";
@@ -74,7 +76,7 @@ export function Review({ spec, mode, set, back }: Props) {
           subject={{ case: "deliveryJson", value: JSON.stringify({ ...spec, title: undefined }) }}
         />
       )}
-      {mode === "send" && !spec.service && <ConsentNotice />}
+      {mode === "send" && purposeOf(spec) === "marketing" && <ConsentNotice />}
       <CouponNeeds needs={plan.data?.coupons ?? []} />
       {(spec.goal || cost !== undefined) && (
         <Facts

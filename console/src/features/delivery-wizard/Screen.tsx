@@ -1,4 +1,5 @@
 // The delivery wizard: channel, content, hold-out and goal, and a dry run.
+
 import {
   Box,
   Button,
@@ -32,6 +33,7 @@ import {
   type Goal,
   isDelivery,
   isSpan,
+  purposeOf,
 } from "@/features/deliveries/spec";
 import { ExpressionInput } from "@/features/delivery-form/ExpressionInput";
 import {
@@ -43,6 +45,7 @@ import {
 import { MeasurementFields } from "@/features/delivery-form/MeasurementFields";
 import { LayerInput, MessageEditor } from "@/features/delivery-form/MessageEditor";
 import { Preview } from "@/features/delivery-form/Preview";
+import { PurposeInput } from "@/features/delivery-form/PurposeInput";
 import { SpanInput } from "@/features/delivery-form/SpanInput";
 import { useDraft } from "@/features/delivery-form/useDraft";
 import { StaleTags } from "@/features/tags/StaleTags";
@@ -83,6 +86,7 @@ function SetStep({ spec, set, checked }: PartProps) {
         value={spec.set ?? ""}
         onChange={({ target }) => set({ set: target.value })}
       />
+      <PurposeInput of="sync" value={spec.purpose} onChange={(purpose) => set({ purpose })} />
       {kind?.syncsTags && (
         <MultiSelect
           label={t("set.tags")}
@@ -161,6 +165,7 @@ function withChannel(
       audience,
       channel,
       set: set ?? title,
+      purpose: spec.purpose,
       every,
       tags: kind.syncsTags ? tags : undefined,
     };
@@ -240,7 +245,9 @@ function Wizard({ initial, channels: listed, kinds }: Props) {
               <StaleTags people={{ expr: spec.audience }} sending={mode === "send"} />
             )}
             {step !== "channel" && <FailedTestNotice channel={chosen} />}
-            {step !== "channel" && step !== "review" && !spec.service && <ConsentNotice />}
+            {step !== "channel" && step !== "review" && purposeOf(spec) === "marketing" && (
+              <ConsentNotice />
+            )}
             {step === "content" && (
               <>
                 <LayerInput

@@ -53,6 +53,12 @@ function Snapshots({ item: { name, snapshots } }: { item: ScheduledExport }) {
       columns={[
         { key: "time", header: t("time"), cell: (one) => f.time(one.asOfUnixUs) },
         { key: "people", header: t("people"), align: "right", cell: (one) => f.number(one.people) },
+        {
+          key: "omitted",
+          header: t("omitted"),
+          align: "right",
+          cell: (one) => f.number(one.omittedPeople),
+        },
         { key: "size", header: t("size"), align: "right", cell: (one) => f.bytes(one.sizeBytes) },
         { key: "expires", header: t("expires"), cell: (one) => f.time(one.expiresUnixUs) },
         {

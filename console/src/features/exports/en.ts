@@ -22,6 +22,7 @@ export const en = {
   "snapshots.none": "No snapshot yet",
   time: "Data as of",
   people: "People",
+  omitted: "Omitted",
   size: "Size",
   expires: "Expires",
   location: "Location",

@@ -25,6 +25,7 @@ export const zh: Translation<typeof en> = {
   "snapshots.none": "还没有快照",
   time: "数据时间",
   people: "人数",
+  omitted: "已排除",
   size: "大小",
   expires: "过期时间",
   location: "位置",

@@ -1,5 +1,15 @@
 // Exports the members of an audience to Excel or CSV, at the snapshot that the screen shows.
-import { Button, Group, Input, Modal, SegmentedControl, Stack, Text } from "@mantine/core";
+
+import {
+  Button,
+  Checkbox,
+  Group,
+  Input,
+  Modal,
+  SegmentedControl,
+  Stack,
+  Text,
+} from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Download } from "lucide-react";
 import { useState } from "react";
@@ -8,6 +18,8 @@ import { download } from "@/api/download";
 import { ExportService, FileFormat } from "@/api/gen/tagma/export/v1/export_service_pb";
 import { expressionOf } from "@/api/people";
 import { useSession } from "@/api/session";
+import type { Purpose } from "@/features/deliveries/spec";
+import { PurposeInput } from "@/features/delivery-form/PurposeInput";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { ErrorNotice } from "@/ui/ErrorNotice";
@@ -50,6 +62,9 @@ function ExportDialog({ audience, onClose }: { audience: Audience; onClose(): vo
   const choice = useColumnChoice(audience);
   const fitsExcel = audience.count <= EXCEL_ROWS_MAX;
   const [format, setFormat] = useState(fitsExcel ? "xlsx" : "csv");
+  const [purpose, setPurpose] = useState<Purpose>();
+  const [thirdParty, setThirdParty] = useState(false);
+  const omits = thirdParty || (purpose !== undefined && purpose !== "operations");
 
   const [cancellation] = useState(() => new AbortController());
   useFocusRestore(true);
@@ -70,6 +85,8 @@ function ExportDialog({ audience, onClose }: { audience: Audience; onClose(): vo
             at,
             with: tags,
             identifiers,
+            purpose,
+            thirdParty,
           },
           file: {
             format: format === "xlsx" ? FileFormat.XLSX : FileFormat.CSV,
@@ -106,7 +123,13 @@ function ExportDialog({ audience, onClose }: { audience: Audience; onClose(): vo
             <Text c="dimmed">{t("export.tooManyForExcel", { count: EXCEL_ROWS_MAX })}</Text>
           )}
         </Input.Wrapper>
-        <AudienceWarnings people={{ tree: audience.tree }} />
+        <PurposeInput of="export" value={purpose} onChange={setPurpose} />
+        <Checkbox
+          label={t("export.thirdParty")}
+          checked={thirdParty}
+          onChange={({ target }) => setThirdParty(target.checked)}
+        />
+        <AudienceWarnings people={{ tree: audience.tree }} exported={{ purpose, thirdParty }} />
         <ColumnPicker choice={choice} />
         {!can("reveal") && choice.columns.identifiers.length > 0 && (
           <Text size="xs" c="dimmed">
@@ -126,7 +149,7 @@ function ExportDialog({ audience, onClose }: { audience: Audience; onClose(): vo
             loading={exporting.isPending || !choice.ready}
             onClick={() => exporting.mutate()}
           >
-            {t("export.confirm", { count: audience.count })}
+            {omits ? common("export") : t("export.confirm", { count: audience.count })}
           </Button>
         </Group>
       </Stack>

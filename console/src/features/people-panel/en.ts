@@ -71,6 +71,7 @@ export const en = {
   "why.result": "Result",
 
   "export.title": "Export “{{title}}”",
+  "export.thirdParty": "For a partner: omit people who refuse sharing",
   "export.format": "Format",
   "export.xlsx": "Excel",
   "export.csv": "CSV",

@@ -74,6 +74,7 @@ export const zh: Translation<typeof en> = {
   "why.result": "计算结果",
 
   "export.title": "导出“{{title}}”",
+  "export.thirdParty": "提供给第三方：不含拒绝共享的客户",
   "export.format": "格式",
   "export.xlsx": "Excel",
   "export.csv": "CSV",

@@ -5,7 +5,22 @@ export default {
   consent_values: "请选择表示同意的取值：1 到 100 个，每个不超过 200 字节",
   consent_unbound: "“{table}”的“{column}”像是营销授权，但尚未生效，未同意的客户仍会收到消息",
   consent_unbound_hidden: "有一个你无权查看的字段像是营销授权，但尚未生效。请联系管理员设置",
-  service_sync: "人群同步不能设为服务通知",
+  service_sync: "人群同步不能设为服务通知，请改为指定用途",
+  service_with_purpose: "service 是 purpose: service 的简写，两者只需填写一个",
+  purpose_needs_upgrade: "请先完成并确认升级，再指定用途",
+  medium_not_applicable: "此渠道的触达方式固定为 {medium}，不能修改",
+  sync_without_purpose:
+    "此同步未指定用途，因此排除了 {refusing:number} 名拒绝营销的客户和 {control:number} 名对照组客户。请将用途设为“营销”；如需包含这些客户，请设为“内部业务”",
+  task_without_purpose:
+    "有任务未指定用途，因此全局对照组（{percent}% 的客户）不会生成该任务。请将用途设为“营销”；如需包含这些客户，请设为“服务”",
+  export_includes_refusers:
+    "其中 {people:number} 人拒绝营销。将用途设为“营销”即可排除；如另有用途，请指定该用途",
+  export_includes_unshared:
+    "其中 {people:number} 人拒绝共享数据。如提供给第三方，请标记为第三方导出；否则请指定用途",
+  export_includes_control_group: "其中 {people:number} 人属于全局对照组。将用途设为“营销”即可排除",
+  because_unreachable: "此人已取消关注，或已删除该员工",
+  why_no_task: "未生成跟进任务：{cause}",
+  why_no_tag: "未设置该步骤的标签：{cause}",
   service_needs_upgrade: "请先完成并确认升级，再发送服务通知",
   redacted_by_erasure: "此后有客户数据被删除，错误详情已一并清除。请重新计算该标签",
   purpose_segment_broken:

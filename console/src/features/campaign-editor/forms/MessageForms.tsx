@@ -1,4 +1,5 @@
 // The forms of the steps that send a message or assign a task.
+
 import { Button, Checkbox, Group, Modal, Select, Stack } from "@mantine/core";
 import { useState } from "react";
 import type { StepMessage, TaskSpec } from "@/features/campaigns/spec";
@@ -9,6 +10,7 @@ import { ExpiryInput } from "@/features/delivery-form/ExpiryInput";
 import { onChannel } from "@/features/delivery-form/edits";
 import { MessageEditor } from "@/features/delivery-form/MessageEditor";
 import { Preview } from "@/features/delivery-form/Preview";
+import { PurposeInput } from "@/features/delivery-form/PurposeInput";
 import { SpanInput } from "@/features/delivery-form/SpanInput";
 import { TagInput } from "@/features/delivery-form/TagInput";
 import { TemplateInput } from "@/features/delivery-form/TemplateInput";
@@ -128,6 +130,7 @@ export function TaskForm({ value, onChange, checked }: FormProps<TaskSpec>) {
         value={value.text ?? ""}
         onChange={(text) => set({ text })}
       />
+      <PurposeInput of="task" value={value.purpose} onChange={(purpose) => set({ purpose })} />
       <Checkbox
         label={t("task.hasDue")}
         checked={value.due !== undefined}
