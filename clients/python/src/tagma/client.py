@@ -31,7 +31,7 @@ from tagma.delivery.v1 import delivery_service_pb2 as deliveries
 from tagma.delivery.v1.channel_service_pb2_grpc import ChannelServiceStub
 from tagma.delivery.v1.delivery_service_pb2_grpc import DeliveryServiceStub
 from tagma.errors import TagmaError
-from tagma.exports import ExportMethods
+from tagma.exports import ExportMethods, check_omitted
 from tagma.identity.v1 import identity_service_pb2 as identity
 from tagma.identity.v1.identity_service_pb2_grpc import IdentityServiceStub
 from tagma.insight.v1 import insight_service_pb2 as insight
@@ -220,17 +220,22 @@ class Client(BulkLookupMethods, DefinitionMethods, ExportMethods, ListMethods, L
         with_tags: Iterable[str] = (),
         identifiers: Iterable[str] = (),
         at: ReadAt | None = None,
+        purpose: str = "",
+        third_party: bool = False,
     ) -> pd.DataFrame:
         """Who: `oneid`, ascending, then a column for each tag and each type of identifiers.
 
         Comes as a stream; one that breaks off is gone on with, at the same index.
+        `purpose` and `third_party` omit people as in `export_members`.
         """
         request = segment.MembersRequest(at=at, identifiers=identifiers, packed=True, **_said(expr))
+        request.purpose, request.third_party = purpose, third_party
         getattr(request, "with").extend(with_tags)
         attempts, tables = Attempts(self._line, self._line.timeout), []
         while True:
             try:
                 for part in self._line.messages(SegmentServiceStub, "Members", request):
+                    check_omitted(request, part)
                     attempts.progress()
                     request.at.log_index = part.log_index
                     request.at.as_of_unix_us = part.as_of_unix_us
@@ -397,7 +402,7 @@ class Client(BulkLookupMethods, DefinitionMethods, ExportMethods, ListMethods, L
         """Starts a send or a sync, which then runs in the cluster.
 
         `keys` are the other keys of a delivery (docs/reference/deliveries.md),
-        such as `content`, `holdout`
+        such as `content`, `purpose`, `holdout`
         and `goal`. A call with the `request_id` of an earlier one returns the earlier delivery.
         Warnings of the launch check are issued as `UserWarning`.
         """

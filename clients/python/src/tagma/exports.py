@@ -25,7 +25,7 @@ from tagma.line import Attempts, is_retryable
 from tagma.lookup import names
 from tagma.parameters import bind
 from tagma.segment.v1.expression_pb2 import Expression
-from tagma.segment.v1.segment_service_pb2 import MembersRequest, ReadAt
+from tagma.segment.v1.segment_service_pb2 import MembersRequest, MembersResponse, ReadAt
 from tagma.segment.v1.segment_service_pb2_grpc import SegmentServiceStub
 from tagma.sql.v1.sql_service_pb2 import QueryRequest
 from tagma.sql.v1.sql_service_pb2_grpc import SqlServiceStub
@@ -46,6 +46,12 @@ class Exported:
     """The log index at which the data was read."""
 
 
+def check_omitted(request: MembersRequest, part: MembersResponse) -> None:
+    """Fails if an older server has ignored `purpose` or `third_party`."""
+    if (request.purpose or request.third_party) and not part.HasField("omitted"):
+        raise ValueError("this server is too old for `purpose` and `third_party`: upgrade it")
+
+
 class ExportMethods(ClientBase):
     """The methods of `Client` that write files."""
 
@@ -57,18 +63,30 @@ class ExportMethods(ClientBase):
         with_tags: Iterable[str] = (),
         identifiers: Iterable[str] = (),
         at: ReadAt | None = None,
+        purpose: str = "",
+        third_party: bool = False,
         overwrite: bool = False,
     ) -> Exported:
         """Writes the columns of `members` to a .parquet, .csv or .xlsx file.
 
         The file appears only when it is complete. An interrupted stream starts again.
         Warnings of the launch check are issued as `UserWarning`.
+
+        `purpose="marketing"` omits the people who refuse it, and the control group; "service"
+        omits those who refuse all messages, and "operations" no one. `third_party` omits the
+        people who refuse sharing.
         """
         request = MembersRequest(
             at=at, identifiers=names("identifiers", identifiers), **expression_field(expr)
         )
         getattr(request, "with").extend(names("with_tags", with_tags))
         request.with_warnings = True
+        request.purpose, request.third_party = purpose, third_party
+        if purpose or third_party:
+            # A spreadsheet's stream does not say whether they were applied.
+            probe = MembersRequest(expr="FALSE", limit=1, purpose=purpose, third_party=third_party)
+            for part in self._line.messages(SegmentServiceStub, "Members", probe):
+                check_omitted(probe, part)
 
         def batches() -> Iterator[tuple[int, bytes]]:
             for part in self._line.messages(SegmentServiceStub, "Members", request):

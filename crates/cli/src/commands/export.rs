@@ -140,6 +140,12 @@ async fn write(name: &Name, connection: &Connection, console: &mut Console) -> R
     let people = quantity(newest.people, "person", "people");
     let index = newest.log_index;
     console.note(&format!("exported {people} at index {index}"));
+    if newest.omitted_people > 0 {
+        let people = quantity(newest.omitted_people, "person", "people");
+        console.note(&format!(
+            "omitted {people} for a refusal or the control group"
+        ));
+    }
     console.line(&newest.location)
 }
 
@@ -302,6 +308,7 @@ fn snapshot_answer(snapshot: &ExportSnapshot) -> Json {
         "as_of": Instant::new(snapshot.as_of_unix_us),
         "expires": Instant::new(snapshot.expires_unix_us),
         "people": snapshot.people,
+        "omitted_people": snapshot.omitted_people,
         "bytes": snapshot.size_bytes,
         "skipped_segments": snapshot.skipped_segments,
     })

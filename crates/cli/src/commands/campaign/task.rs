@@ -84,6 +84,7 @@ struct TaskAnswer {
     name: Option<String>,
     phone: Option<String>,
     phone_state: String,
+    purpose: Option<String>,
 }
 
 impl From<Task> for TaskAnswer {
@@ -99,6 +100,7 @@ impl From<Task> for TaskAnswer {
             completed: task.completed_unix_us.map(Instant::new),
             name: text(&task.name),
             phone: text(&task.phone),
+            purpose: text(&task.purpose),
             phone_state: task.phone_state,
             id: task.id,
             campaign: task.campaign,

@@ -54,6 +54,7 @@ struct SyncAnswer {
     removed: u64,
     held_removals: u64,
     synced: Option<Instant>,
+    omitted: Vec<OutcomeAnswer>,
 }
 
 impl From<Delivery> for DeliveryAnswer {
@@ -79,6 +80,7 @@ impl From<Delivery> for DeliveryAnswer {
                 added: sync.added,
                 removed: sync.removed,
                 held_removals: sync.held_removals,
+                omitted: outcomes(&sync.omitted),
                 synced: sync.synced_unix_us.map(Instant::new),
             }),
             simulated: delivery.simulated,
@@ -138,6 +140,10 @@ pub(super) fn print(mut delivery: Delivery, console: &mut Console) -> Result<(),
             sync.synced.clone().map(|at| at.0).unwrap_or_default(),
         ]);
         console.grid(&grid)?;
+        for one in &sync.omitted {
+            let reason = one.reason.as_deref().unwrap_or_default();
+            console.note(&format!("omitted as {reason}: {}", thousands(one.people)));
+        }
     } else {
         console.grid(&outcome_grid(&answer.outcomes))?;
     }

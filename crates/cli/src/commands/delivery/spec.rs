@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value};
 use tagma_client::{Connection, Failure};
-use tagma_core::document::yaml_to_json;
+use tagma_core::{document::yaml_to_json, outbound::DeliveryPurpose};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct SpecArgs {
@@ -37,8 +37,11 @@ pub(super) struct SpecArgs {
     /// Skip people who reach the goal while their message waits
     #[arg(long)]
     skip_converted: bool,
-    /// Declare a service message, such as a reminder, which consent columns do not block; needs the
-    /// send_service permission
+    /// What it is for, which decides who is omitted; all but marketing need the send_service
+    /// permission [default: as marketing]
+    #[arg(long, value_parser = DeliveryPurpose::ALL.map(DeliveryPurpose::name))]
+    purpose: Option<String>,
+    /// For a send: short for --purpose service, as for a reminder
     #[arg(long)]
     service: bool,
     /// Time at which the audience is frozen and sending begins, such as "2027-03-08 10:00" in the
@@ -71,6 +74,7 @@ impl SpecArgs {
             ("audience", &self.audience),
             ("channel", &self.channel),
             ("title", &self.title),
+            ("purpose", &self.purpose),
             ("layer", &self.layer),
             ("send_at", &self.send_at),
             ("expires", &self.expires),

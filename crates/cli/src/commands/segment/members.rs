@@ -11,6 +11,7 @@ use serde::Serialize;
 use tagma_client::{Connection, Failure};
 use tagma_core::{
     OneId,
+    outbound::DeliveryPurpose,
     time::{Zone, print_timestamp},
 };
 use tagma_load::export::{
@@ -19,7 +20,10 @@ use tagma_load::export::{
 };
 use tagma_proto::{
     RemoteError,
-    pb::segment::v1::{MembersRequest, MembersResponse},
+    pb::{
+        delivery::v1::PlannedExport,
+        segment::v1::{MembersRequest, MembersResponse},
+    },
 };
 
 use super::member_stream::MemberStream;
@@ -59,6 +63,14 @@ pub(crate) struct MembersArgs {
     /// Identifier types to export with each person
     #[arg(long, value_name = "TYPE,…", value_delimiter = ',')]
     identifiers: Vec<String>,
+    /// What the file is for: marketing omits people who refuse it and the control group, and
+    /// service those who refuse all messages; all but marketing need the send_service permission
+    /// [default: omit no one, and warn]
+    #[arg(long, value_parser = DeliveryPurpose::ALL.map(DeliveryPurpose::name))]
+    purpose: Option<String>,
+    /// The file is for a partner: omit people who refuse sharing
+    #[arg(long)]
+    third_party: bool,
     /// Export only people with a OneID greater than this
     #[arg(long, value_name = "ONEID")]
     after: Option<OneId>,
@@ -72,6 +84,8 @@ pub(crate) struct MembersArgs {
 struct Answer {
     file: String,
     count: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    omitted: Option<u64>,
     index: u64,
     as_of: Instant,
 }
@@ -91,12 +105,17 @@ pub(crate) async fn run(
         with: args.with.clone(),
         identifiers: args.identifiers.clone(),
         after_oneid: args.after.map_or(0, OneId::get),
+        purpose: args.purpose.clone().unwrap_or_default(),
+        third_party: args.third_party,
         ..MembersRequest::default()
     };
     if request.at.as_ref().is_none_or(|at| at.log_index.is_none()) {
-        args.launch
-            .confirm(Subject::Audience(args.expr.clone()), connection, console)
-            .await?;
+        let subject = Subject::Export(PlannedExport {
+            audience: args.expr.clone(),
+            purpose: request.purpose.clone(),
+            third_party: request.third_party,
+        });
+        args.launch.confirm(subject, connection, console).await?;
     }
     let destination = Destination {
         target: &args.out,
@@ -105,6 +124,12 @@ pub(crate) async fn run(
     };
     let mut received = Received::default();
     let written = write_to(destination, request, connection, console, &mut received).await;
+    if let Some(omitted) = received.omitted.filter(|people| *people > 0) {
+        let people = quantity(omitted, "person", "people");
+        console.note(&format!(
+            "omitted {people} for a refusal or the control group"
+        ));
+    }
     let MemberTarget::File { path, .. } = &args.out else {
         return written.map_err(|failure| received.broken_off(failure));
     };
@@ -112,6 +137,7 @@ pub(crate) async fn run(
     let answer = Answer {
         file: path.display().to_string(),
         count: received.rows,
+        omitted: received.omitted,
         index: received.log_index,
         as_of: Instant::new(received.as_of_unix_us),
     };
@@ -176,6 +202,8 @@ pub(super) struct Received {
     count: u64,
     /// Those who are to come.
     expected: u64,
+    /// Those whom a purpose omits.
+    omitted: Option<u64>,
     log_index: u64,
     as_of_unix_us: i64,
     last_oneid: i64,
@@ -193,8 +221,13 @@ async fn receive<'a>(
     let mut writer: Option<Box<dyn MemberWriter + 'a>> = None;
     let mut progress = Bar::hidden();
     received.last_oneid = request.after_oneid;
+    let must_omit = request.third_party || !request.purpose.is_empty();
     let mut stream = MemberStream::open(connection, request).await?;
     while let Some(message) = stream.next().await? {
+        if must_omit && message.omitted.is_none() {
+            let problem = "this server is too old for --purpose and --third-party: upgrade it";
+            return Err(Failure::invalid(problem));
+        }
         if !received.is_begun {
             received.begin(&message);
             progress = Bar::rows(shows_progress, received.expected, "writing members");
@@ -229,6 +262,7 @@ impl Received {
         self.is_begun = true;
         self.count = first.count;
         self.expected = first.remaining;
+        self.omitted = first.omitted;
         self.log_index = first.log_index;
         self.as_of_unix_us = first.as_of_unix_us;
     }
