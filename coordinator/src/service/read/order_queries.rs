@@ -20,7 +20,11 @@ use super::internal_sql::Row;
 /// The property that a search for mixed signs adds to its copy of the event.
 const SIGNED_REFUND: &str = "signed_refund";
 
-/// A query whose only row has a count and an amount for each of its `problems`.
+/// If this many refunds among a table's orders match no order, and none matches one, then refunds
+/// have document numbers of their own, and no order is missing.
+const OWN_NUMBERS_MIN: usize = 10;
+
+/// A query whose only row, if any, has a count and an amount for each of its `problems`.
 #[derive(Debug, Clone)]
 pub(super) struct OrderQuery {
     pub(super) sql: String,
@@ -218,8 +222,12 @@ fn unmatched_refunds(
         )
     });
     let results = Vec::from_iter(results).join(", ");
+    let mut sql = format!("SELECT {results} FROM ({states}) AS refunded_orders");
+    if source.refund_table().is_none() {
+        sql = format!("{sql} HAVING max(order_state) > 0 OR count(*) < {OWN_NUMBERS_MIN}");
+    }
     Ok(Some(OrderQuery {
-        sql: format!("SELECT {results} FROM ({states}) AS refunded_orders"),
+        sql,
         derived,
         problems: Vec::from_iter(kinds.into_iter().map(|kind| problem(kind, &source.name))),
         precheck: None,

@@ -214,7 +214,12 @@ impl Preview {
         let or_zero = |sum: Option<String>| sum.unwrap_or_else(|| "0".to_owned());
         let amounts = [1, 2, 3].map(|column| or_zero(text_in(&lines, column)));
         let matched = or_zero(text_in(&orders, 3));
-        if event.has_key() && event.has_refund_lines() && matched != amounts[1] {
+        // A till gives each refund a document number of its own.
+        let mut sources = event.sources.iter();
+        let has_own_numbers = matched.trim_matches(['0', '.']).is_empty()
+            && sources.all(|source| source.refund_table().is_none());
+        let can_match = event.has_key() && event.has_refund_lines() && !has_own_numbers;
+        if can_match && matched != amounts[1] {
             self.warnings.push(message!(
                 "preview_refunds_without_order",
                 "some refunds match no counted order, but still reduce net sales (all refunds: \
