@@ -70,6 +70,7 @@ pub(super) async fn save_campaign(
     };
     let mut warnings = Vec::from_iter(access.task_warning(&spec));
     warnings.extend(cancel_warning(&context.catalog(), &spec));
+    warnings.extend(engine.expiry_suggestions(&spec));
     warnings.extend(approval_warning(context.catalog().records.iter(), &spec)?);
     let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
     Ok(pb::SaveCampaignResponse {
@@ -94,6 +95,7 @@ pub(super) async fn control_campaign(
     if request.action == "start" && known.started.is_none() {
         let spec = CampaignSpec::parse(&known.json)?;
         warnings = enforce_launch_check(context, Launch::Campaign(&spec)).await?;
+        warnings.extend(engine.expiry_suggestions(&spec));
     }
     let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
     let (author, name) = (context.author(), &request.name);

@@ -30,7 +30,11 @@ pub(super) async fn plan_delivery(
         needed: need.needed,
         available: need.available,
     });
+    let suggestions = engine.delay_suggestions(&context.author(), &spec).await?;
+    let (suggestions, suggestion_details) = tagma_proto::messages_to_wire(&suggestions);
     Ok(pb::PlanDeliveryResponse {
+        suggestions,
+        suggestion_details,
         coupons: coupons.collect(),
         audience: plan.audience,
         removed: plan.removed.into_iter().map(outcome_count).collect(),
@@ -112,6 +116,9 @@ pub(super) async fn create_delivery(
     // A retry must return its delivery, whatever has changed since.
     if !engine.has_request(&author, &request.request_id) {
         warnings = enforce_launch_check(context, Launch::Delivery(&spec)).await?;
+        // Creating the delivery reports what is wrong with it.
+        let suggestions = engine.delay_suggestions(&author, &spec).await;
+        warnings.extend(suggestions.unwrap_or_default());
     }
     let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
     let max_audience = Some(request.max_audience).filter(|&people| people > 0);

@@ -119,6 +119,8 @@ pub mod reason {
     pub const ROW_UNDONE: &str = "row_undone";
     /// In a campaign: that row belongs to another person now.
     pub const ROW_MOVED: &str = "row_moved";
+    /// In a campaign: an edit has removed the message's step.
+    pub const STEP_REMOVED: &str = "step_removed";
     /// In a campaign: a person in the hold-out group has the same address.
     pub const HELD_OUT_ADDRESS: &str = "held_out_address";
     /// The delivery was cancelled before the person's turn, or before staff sent the message.

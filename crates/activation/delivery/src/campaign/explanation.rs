@@ -249,6 +249,9 @@ fn happened(row: &OutcomeRow) -> Option<Message> {
         "advanced" if row.reason != "next" => {
             message!("why_branch", "took the path `{name}`", name = row.reason)
         }
+        super::moves::MOVED_IN => {
+            message!("why_moved", "was moved to a newer version of the steps")
+        }
         "exited" => message!("why_exited", "left the campaign: {cause}", cause),
         "accepted" => message!("why_sent", "was sent a message on `{channel}`", channel),
         "delivered" => message!(
@@ -318,6 +321,7 @@ fn cause(code: &str) -> Message {
         reason::GOAL => message!("because_goal", "the person had reached the goal"),
         reason::EXIT => message!("because_exit", "the person matched the exit condition"),
         reason::CANCELLED => message!("because_cancelled", "it was cancelled"),
+        reason::STEP_REMOVED => message!("because_step_removed", "the step had been removed"),
         "condition" => message!(
             "because_condition",
             "the person did not match a step's condition"

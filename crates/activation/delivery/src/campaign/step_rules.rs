@@ -80,7 +80,7 @@ impl StepRules {
             return Ok(vec![None; people.len()]);
         };
         if run.is_removed(step.step as usize - 1) {
-            return Ok(vec![Some("step_removed"); people.len()]);
+            return Ok(vec![Some(reason::STEP_REMOVED); people.len()]);
         }
         let existing = Vec::from_iter(people.iter().flatten());
         let events = people.iter().zip(events).filter(|one| one.0.is_some());

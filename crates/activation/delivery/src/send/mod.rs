@@ -3,6 +3,7 @@
 mod call;
 mod callback;
 mod compose;
+mod delays;
 mod gate;
 mod ids;
 mod plan;

@@ -172,7 +172,7 @@ impl Engine {
     }
 
     /// When the last call would be made from `start` on, if no other delivery used the channel.
-    fn estimate_end(
+    pub(super) fn estimate_end(
         &self,
         channel: &OpenChannel,
         start: i64,

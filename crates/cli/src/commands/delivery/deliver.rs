@@ -177,6 +177,7 @@ async fn dry_run(
 ) -> Result<(), Failure> {
     let request = PlanDeliveryRequest { json };
     let plan = connection.plan_delivery(request).await?;
+    console.warn(plan.suggestions);
     let coupons = plan.coupons.into_iter().map(|need| CouponAnswer {
         pool: need.pool,
         needed: need.needed,

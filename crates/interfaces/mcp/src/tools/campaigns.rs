@@ -28,7 +28,8 @@ pub(super) const CAMPAIGN_REPORT: ToolSpec = ToolSpec {
     description: "Returns the results of a campaign or delivery: messages, clicks, conversions, \
         revenue, cost, the uplift over its hold-out group, and its A/B tests. `low` and `high` \
         bound a 95% interval: an effect whose interval includes 0 is not shown to exist. Results \
-        can change until `is_final`.",
+        can change until `is_final`. A campaign's `revenue` follows its messages and tasks; \
+        compare groups by `compared_revenue`.",
     parameters: &[
         parameter("campaign", Kind::Text, "Name of a campaign."),
         parameter("delivery", Kind::Text, "ID of a delivery instead."),
@@ -164,6 +165,7 @@ fn results(report: &GetReportResponse, row: &ReportRow) -> Value {
         "conversion_rate": report.has_goal.then_some(rounded(row.conversion_rate)),
         "uplift": uplift,
         "revenue": report.has_revenue.then_some(rounded(row.revenue)),
+        "compared_revenue": report.has_revenue.then_some(rounded(row.compared_revenue)),
         "paid_revenue": report.has_amounts.then_some(rounded(row.paid_revenue)),
         "net_revenue": report.has_amounts.then_some(rounded(row.net_revenue)),
         "incremental_revenue": row.incremental_revenue.as_ref().map(interval),
