@@ -16,13 +16,15 @@ key: [id, line]
 key_scope: table
 time: at
 identifiers: {member_no: member_no}
-columns: {id: text, line: int, at: timestamp, due: timestamp, status: text, phone: text}
+columns: {id: text, line: int, at: timestamp, due: timestamp, status: text, phone: text,
+  store: text}
 ---
 business_event: purchase
 kind: purchase
 sources:
   - table: sales
     occurrence: id
+    properties: {store: store}
     status: {value: status, counted: [paid, shipped], pending: [new], cancelled: [void]}
 ";
 
@@ -136,6 +138,40 @@ fn an_entry_follows_its_order() -> Result<()> {
         load(shop, at, "M5,undone,1,paid")?;
         expect_counts(shop, 6, 0)?;
         expect_texts(shop, &["undone to 5"])
+    })
+}
+
+#[test]
+fn messages_and_branches_read_the_present_values_of_their_own_line() -> Result<()> {
+    with_shop(|shop| {
+        let at = print_timestamp(now()?);
+        let book = |rows: &[&str]| {
+            let rows = String::from_iter(rows.iter().map(|row| format!("{row},paid,{at}\n")));
+            shop.load(
+                "sales",
+                &format!("member_no,id,line,store,status,at\n{rows}"),
+            )
+        };
+        let event = "table: purchase, key: occurrence";
+        start(
+            shop,
+            event,
+            &format!("steps: [{GATE}, {}]", send("occurrence")),
+        )?;
+        book(&["M0,a,1,north", "M1,b,1,north"])?;
+        book(&["M0,a,2,east"])?;
+        expect_counts(shop, 2, 2)?;
+        // The entries have stored nothing of what the new version reads.
+        let branch = "{branch: [{name: closed, event: store = 'west', then: end}]}";
+        let steps = format!("steps: [{GATE}, {branch}, {}]", send("store"));
+        shop.apply(&format!(
+            "{{campaign: j, start: {{event: {{{event}}}}}, {steps}}}"
+        ))?;
+        shop.run("campaign move j", &[])?;
+        book(&["M0,a,1,south", "M0,a,2,east", "M1,b,1,west"])?;
+        open_gate(shop)?;
+        expect_counts(shop, 2, 0)?;
+        expect_texts(shop, &["south to 0"])
     })
 }
 

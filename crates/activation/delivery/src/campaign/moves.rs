@@ -103,13 +103,15 @@ impl Run {
     /// The earlier versions whose people can move, by number.
     fn movable_versions(&self) -> Result<BTreeMap<u16, Journey<'_>>> {
         let mut versions = BTreeMap::new();
-        let earlier = self.versions.iter().rev().skip(1);
-        for version in earlier.filter(|version| version.active() > 0) {
+        if self.people_in_earlier_versions() == 0 {
+            return Ok(versions);
+        }
+        let clicked = clicked_steps(&self.journey(self.version())?);
+        for version in self.versions.iter().rev().skip(1) {
             let journey = self.journey(version.number)?;
             // Only these members know which messages are theirs, and so what they have clicked.
             let has_messages =
                 self.spec.event_start().is_some() || !clicked_steps(&journey).is_empty();
-            let clicked = clicked_steps(&self.journey(self.version())?);
             if has_messages || clicked.iter().all(|&step| version.rank(step).is_none()) {
                 versions.insert(version.number, journey);
             }
@@ -188,7 +190,9 @@ impl Runner {
                 continue;
             };
             let has_place = member.is_active() && self.run.rank(version, member.step()).is_some();
-            if !has_place || !(member.has_row() || has_inputs(old, &new)) {
+            let mut paths = member.earlier_paths.iter();
+            let knows_clicks = paths.all(|path| movable.contains_key(&path.0));
+            if !has_place || !knows_clicks || !(member.has_row() || has_inputs(old, &new)) {
                 continue;
             }
             let moved = moved(member, old, &new, version, changes.time)?;

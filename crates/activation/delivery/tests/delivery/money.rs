@@ -132,6 +132,70 @@ async fn variants_are_compared_with_the_whole_hold_out_and_win_only_after_their_
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_journey_credits_what_a_send_does_and_compares_everyone_who_entered() {
+    let cluster = cluster_of(0, 200).await;
+    (0..100).for_each(|number| cluster.people().set_text(number, "name", "Li"));
+    let steps = json!([{"wait": "1h"}, send("{{ name }}")]);
+    let keys = json!({"holdout": 30, "goal": goal(), "steps": steps});
+    start(&cluster, keys).await;
+    // These buy before their message, and the people without a name get none.
+    (0..20).for_each(|number| buy(&cluster, oneid(number), 10.0));
+    cluster.skip(DAY / 12).await;
+    let reached = recipients(&cluster, "Li");
+    let audience = "name = 'Li'";
+    let id = cluster.deliver(json!({"audience": audience, "goal": goal()}));
+    let id = id.await;
+    cluster.finished(&id).await;
+    (20..200).for_each(|number| buy(&cluster, oneid(number), 10.0));
+
+    assert_eq!(send_report(&cluster, &id).await.total.revenue, 800.0);
+    let Report {
+        total,
+        holdout,
+        days,
+        ..
+    } = campaign_report(&cluster).await;
+    assert!((40..80).contains(&reached.len()));
+    assert_eq!(total.credited_people, reached.len() as u64);
+    assert_eq!(total.revenue, 10.0 * reached.len() as f64);
+    assert_eq!(
+        days.iter().map(|day| day.revenue).sum::<f64>(),
+        total.revenue
+    );
+    // Everyone has spent the same, so the messages have had no effect.
+    for row in [&total, &holdout.unwrap()] {
+        assert_eq!(row.compared_revenue, 10.0 * row.people.count as f64);
+    }
+    assert!(total.incremental_revenue.unwrap().value.abs() < 1e-6);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_send_that_must_wait_gets_suggestions() {
+    let cluster = cluster_of(0, 5).await;
+    let settings = json!({"goal": goal(), "skip_converted": true, "expires": "1h"});
+    for (channel, keys, expected) in [
+        (
+            json!({"quiet_hours": {"from": "21:00", "to": "08:00"}}),
+            json!({}),
+            0,
+        ),
+        (
+            json!({"quiet_hours": {"from": "11:00", "to": "15:00"}}),
+            json!({}),
+            2,
+        ),
+        (json!({"rate": [{"people": 2, "per": "1h"}]}), json!({}), 2),
+        (json!({"rate": [{"people": 2, "per": "1h"}]}), settings, 0),
+    ] {
+        cluster.channel("main", channel).await;
+        let engine = cluster.engine();
+        let spec = Cluster::spec(keys);
+        let found = engine.delay_suggestions("ann", &spec).await.unwrap();
+        assert_eq!(found.len(), expected, "{found:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_variant_that_skips_people_is_comparable_only_in_a_campaign() {
     let cluster = cluster_of(0, 300).await;
     (0..150).for_each(|number| cluster.people().set_text(number, "name", "Li"));

@@ -192,6 +192,77 @@ async fn an_applied_text_reaches_a_message_that_is_queued_in_a_paused_campaign()
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_removed_message_is_not_sent_from_the_queue_or_after_a_wait() {
+    let cluster = cluster_of(0, 2).await;
+    let quiet = json!({"quiet_hours": {"from": "11:00", "to": "14:00"}});
+    cluster.channel("quiet", quiet).await;
+    let offer = |text: &str| json!({"id": "offer", "send": {"channel": "quiet", "content": {"text": text}}});
+    let wait = json!({"id": "rest", "wait": "10m"});
+    start(&cluster, triggered(&json!([wait, offer("a"), send("z")]))).await;
+    enter(&cluster, 0).await;
+    cluster.skip(DAY / 48).await;
+    enter(&cluster, 1).await;
+    // A step that replaces the offer is removed in turn.
+    let replaced = json!([wait, {"id": "offer", "send": send("b")["send"]}, send("z")]);
+    let edit = save(&cluster, &triggered(&replaced)).await.unwrap();
+    assert!(edit.withdrawn_steps.is_empty());
+    let edit = save(&cluster, &triggered(&json!([wait, send("z")]))).await;
+    assert_eq!(edit.unwrap().withdrawn_steps, ["offer"]);
+    cluster.restart();
+    cluster.skip(DAY / 4).await;
+    let received = ["a", "b", "z"].map(|text| recipients(&cluster, text));
+    assert_eq!(received, [vec![], vec![], vec![0, 1]]);
+    let state = cluster.state();
+    let skipped = state.rows.iter().filter(|row| row.event == "skipped");
+    let skipped = Vec::from_iter(skipped.map(|row| (row.oneid, &*row.reason)));
+    assert_eq!(skipped, [(oneid(0), "step_removed")]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn moved_people_keep_their_step_and_their_waited_time_and_repeat_nothing() {
+    let cluster = cluster_of(0, 2).await;
+    let wait = |id: &str, time: &str| json!({"id": id, "wait": time});
+    let steps = json!([
+        wait("first", "1d"),
+        send("a"),
+        wait("rest", "5d"),
+        send("b")
+    ]);
+    start(&cluster, triggered(&steps)).await;
+    enter(&cluster, 0).await;
+    cluster.skip(2 * DAY).await;
+    enter(&cluster, 1).await;
+    control(&cluster, "pause").await;
+    let steps = json!([wait("rest", "2d"), send("b"), send("a"), send("c")]);
+    let edit = save(&cluster, &triggered(&steps)).await.unwrap();
+    // The new version lacks the step at which person 1 waits.
+    assert_eq!(
+        (edit.people_in_earlier_versions, edit.movable_people),
+        (2, 1)
+    );
+    assert!(edit.notes("c")[1].contains("tagma campaign move c"));
+    let moving = cluster.engine().move_to_current_version("c").await;
+    assert!(moving.unwrap().is_moving);
+    cluster.restart();
+    control(&cluster, "resume").await;
+    sleep(SETTLE).await;
+    let now = info(&cluster);
+    assert_eq!(
+        (now.is_moving, now.movable_people, now.entered),
+        (false, 0, 2)
+    );
+    assert_eq!(counts(&now.steps)[0], "rest 1/1/0 next=0");
+    assert_eq!(counts(&now.versions[0].steps)[2], "rest 1/0/0 next=0");
+    assert_eq!(counts(&now.versions[1].steps)[0], "rest 1/1/0 next=0");
+    assert!(recipients(&cluster, "b").is_empty());
+
+    cluster.skip(2 * DAY + DAY / 24).await;
+    let received = ["a", "b", "c"].map(|text| recipients(&cluster, text));
+    assert_eq!(received, [vec![0, 1], vec![0], vec![0]]);
+    assert_eq!(cluster.view(&now.steps[2].deliveries[0]).audience, 2);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_campaign_from_before_the_upgrade_can_be_edited_after_it() {
     let cluster = cluster_of(0, 2).await;
     cluster.people().feature_level = Some(JOURNEYS_LEVEL - 1);

@@ -27,6 +27,8 @@ pub(super) enum Action {
     Click,
     EditText(StepId),
     EditSteps(Vec<Step>),
+    /// Moves the people of earlier versions to the current one.
+    Move,
     PauseOrResume,
     AddCoupons,
 }

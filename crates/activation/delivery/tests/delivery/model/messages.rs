@@ -20,6 +20,7 @@ impl Model {
         let needs_phone = message.kind == Kind::Send(Message::Phone) && !message.is_fallback;
         let lacks_phone = !has_phone(self.world.current(entry.person));
         let reasons = [
+            (self.is_removed(message.id), "step_removed"),
             (self.has_reached_goal(entry), "goal"),
             (self.world.has(entry.person, "done"), "exit"),
             (is_repeated && message.kind != Kind::Alert, "merged"),

@@ -58,7 +58,7 @@ impl Observer {
             let version = version.unwrap_or("v1");
             let what = match event {
                 _ if reason == "gone" && world.is_erased(row.oneid.ordinal()) => continue,
-                "entered" | "held_out" => format!("{event} {version}"),
+                "entered" | "held_out" | "moved_in" => format!("{event} {version}"),
                 "advanced" | "exited" => format!("{event} {reason} {version}"),
                 "skipped" => format!("{event} {reason}"),
                 "unknown" => {

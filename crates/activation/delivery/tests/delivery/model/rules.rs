@@ -52,6 +52,8 @@ pub(super) struct Entry {
     /// An index of [`Model::versions`], and one of that version's steps.
     pub(super) version: usize,
     pub(super) position: usize,
+    /// The versions from which it was moved.
+    pub(super) earlier_versions: Vec<usize>,
     pub(super) state: State,
     /// The numbers of the steps that it has left by an edge.
     passed: BTreeSet<u32>,
@@ -82,6 +84,7 @@ pub(super) struct Model {
     pub(super) revisions: BTreeMap<StepId, u32>,
     pub(super) entries: Vec<Entry>,
     pub(super) is_paused: bool,
+    pub(super) is_moving: bool,
     pub(super) has_coupons: bool,
     /// The people who entered the segment, and the first row, that the campaign has not seen.
     pub(super) unread_people: Vec<Person>,
@@ -116,6 +119,7 @@ impl Model {
             revisions: BTreeMap::new(),
             entries: Vec::new(),
             is_paused: false,
+            is_moving: false,
             has_coupons: false,
             unread_people: Vec::new(),
             first_unread_row: 0,
@@ -137,6 +141,9 @@ impl Model {
         self.queue.retain(|message| !erased(message));
         if self.is_paused {
             return;
+        }
+        if std::mem::take(&mut self.is_moving) {
+            self.move_entries();
         }
         self.end_waits_of_arrivals();
         self.admit();
@@ -162,7 +169,7 @@ impl Model {
         }
     }
 
-    fn note(&mut self, person: Person, step: u32, what: String) {
+    pub(super) fn note(&mut self, person: Person, step: u32, what: String) {
         let person = self.world.current(person);
         self.facts.push((Fact { person, step, what }, None));
     }
@@ -244,6 +251,7 @@ impl Model {
             is_held_out,
             version,
             position: 0,
+            earlier_versions: Vec::new(),
             state: State::Arrived,
             passed: BTreeSet::new(),
             clicked: BTreeSet::new(),
@@ -427,7 +435,8 @@ impl Model {
     fn act(&mut self, index: usize, step: &Step) {
         let (is_alert, number) = (step.kind == Kind::Alert, self.step(index).1);
         let person = self.world.current(self.entries[index].person);
-        if (self.entries[index].is_held_out && !is_alert) || self.was_taken(index, is_alert) {
+        let is_held_out = self.entries[index].is_held_out && !is_alert;
+        if is_held_out || self.is_removed(step.id) || self.was_taken(index, is_alert) {
             return;
         }
         match step.kind {

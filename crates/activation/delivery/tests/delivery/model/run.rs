@@ -145,6 +145,9 @@ impl Comparison {
                 let action = self.generator.action(&self.model.world, &steps, time);
                 self.compare(time, action).await;
             }
+            if round % 2 == 1 && self.model.versions.len() > 1 {
+                self.compare(now(), Action::Move).await;
+            }
         }
         let pool = self.cluster.engine().coupon_pool("gifts").unwrap();
         assert!(pool.counts.issued >= self.observer.codes.len() as u64);
@@ -176,7 +179,7 @@ impl Comparison {
         sleep(Duration::from_millis(1_700)).await;
         self.cluster.state().faults = Faults::default();
         match action {
-            Action::Merge { .. } | Action::SetDate(..) | Action::PauseOrResume => {
+            Action::Merge { .. } | Action::SetDate(..) | Action::Move | Action::PauseOrResume => {
                 self.cluster.jump(Duration::from_secs(70), || ()).await;
                 sleep(Duration::from_millis(500)).await;
             }
@@ -305,6 +308,7 @@ impl Comparison {
             }
         }
         self.model.versions.push(new);
+        self.model.is_moving = false;
     }
 
     async fn apply(&mut self, action: &Action) {
@@ -344,6 +348,13 @@ impl Comparison {
                 assert_eq!(info(&self.cluster).version, version);
             }
             Action::EditSteps(ref steps) => self.save(steps).await,
+            Action::Move => {
+                let request = async |engine: std::sync::Arc<tagma_delivery::Engine>| {
+                    engine.move_to_current_version("c").await
+                };
+                cluster.retry(request).await;
+                self.model.is_moving = true;
+            }
             Action::PauseOrResume => {
                 self.model.is_paused ^= true;
                 control(
@@ -436,7 +447,7 @@ fn seeds() -> std::ops::Range<u64> {
 fn random_journeys_follow_the_model() {
     let covered = BTreeSet::from_iter(seeds().flat_map(compare_seed));
     let expected = "held_out then missing first second C merged goal exit condition fallback task \
-                    flag unknown kills r1 v2 v3";
+                    flag unknown kills r1 v2 v3 moved_in";
     let absent = expected.split(' ').filter(|word| !covered.contains(*word));
     let absent = Vec::from_iter(absent.filter(|_| seeds() == (0..SEEDS)));
     assert!(absent.is_empty(), "no seed covers {absent:?}");
