@@ -272,6 +272,15 @@ test.each(languages)(
     // People, sent, delivered, clicked and converted: the goal is a purchase by default.
     await expect.poll(() => countsIn(treated)).toEqual([4, 2, 2, 1, 0]);
     await check("report");
+
+    // The customer in version 1 has already waited for longer than the current version does.
+    await page.getByRole("tab", { name: t("journey") }).click();
+    await button(t("move", { count: 1, version: 3 })).click();
+    await check("move");
+    await button(t("move.confirm"), dialog).click();
+    const inFirst = async () =>
+      (await campaigns.getCampaign({ name })).campaign?.versions[0]?.active;
+    await expect.poll(inFirst).toBe(0n);
   },
 );
 

@@ -241,7 +241,7 @@ function Editor({ saved }: { saved?: Campaign }) {
         <EditDialog
           {...{ saved, journey }}
           plan={save.data}
-          onConfirm={() => commit(journey)}
+          onConfirm={(moves) => commit(journey, moves)}
           onClose={save.reset}
         />
       )}

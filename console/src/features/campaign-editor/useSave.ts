@@ -17,8 +17,13 @@ export function stepProblem(error: unknown) {
 
 export function useSave(saved: Campaign | undefined, revision: bigint | undefined) {
   const method = CampaignService.method.saveCampaign;
-  async function commit(journey: Journey) {
+  async function commit(journey: Journey, moves = false) {
     await write(method, { json: JSON.stringify(documentOf(journey)), revision });
+    if (moves)
+      await write(CampaignService.method.controlCampaign, {
+        name: journey.campaign,
+        action: "move",
+      });
     go(paths.campaign(journey.campaign), { replace: true });
   }
   /** Returns the plan if it needs a confirmation, and has saved otherwise. */

@@ -156,6 +156,8 @@ export const zh: Translation<typeof en> = {
   "edit.version": "发布版本 {{version}}？",
   "edit.versionNote": "此后进入的客户将按版本 {{version}} 进行。",
   "edit.earlier_other": "已在活动中的 {{count}} 人仍按原版本走完。",
+  "edit.move_other": "将等待中的 {{count}} 人转到版本 {{version}}",
+  "edit.withdrawn": "{{steps}}：对所有人停止执行，包括已在等待的客户。",
   "edit.changed": "文案更新",
   "edit.added": "新增",
   "edit.removed": "移除",

@@ -11,6 +11,7 @@ import { Canvas, focusCard } from "./canvas/Canvas";
 import classes from "./canvas/Canvas.module.css";
 import { focusPanel, Panel, Workspace } from "./canvas/Workspace";
 import { type Edge, ENTRY, linked } from "./graph";
+import { MoveButton } from "./MoveButton";
 import { Rules } from "./Rules";
 import { StepDetails } from "./StepDetails";
 import { useStepNames } from "./stepNames";
@@ -175,6 +176,7 @@ export function JourneyView({ campaign, editable, notices }: Props) {
           ) : (
             <EarlierVersions campaign={campaign} onChange={setVersion} />
           )}
+          {!hasUnapprovedEdit(campaign) && <MoveButton campaign={campaign} />}
           {hasCounts && (
             <Text size="xs" c="dimmed">
               {t("count.note")}

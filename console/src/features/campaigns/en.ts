@@ -133,6 +133,13 @@ export const en = {
   "version.unapproved": "Edit, not approved",
   "version.option": "Version {{number}} · {{count}} in progress",
   "version.since": "The canvas shows version {{number}}, which began at {{time}}.",
+  move_one: "Move {{count}} person to version {{version}}",
+  move_other: "Move {{count}} people to version {{version}}",
+  "move.confirm": "Move",
+  "move.note":
+    "They stay at their step, and the time that they have waited counts. They then take the new steps, and repeat none.",
+  "move.pending": "People are being moved to version {{version}}.",
+  "move.paused": "People move to version {{version}} when the campaign resumes.",
   "version.finishing_one": "{{count}} person is finishing version {{number}}",
   "version.finishing_other": "{{count}} people are finishing version {{number}}",
   trial: "Test with this customer",

@@ -88,6 +88,10 @@ function Headline({ report: { total, holdout, hasGoal } }: { report: GetReportRe
   );
 }
 
+/** Whether a campaign's revenue since entry differs from that after its messages. */
+const hasUncreditedRevenue = (row: ReportRow | undefined) =>
+  row !== undefined && row.comparedRevenue.toFixed(2) !== row.revenue.toFixed(2);
+
 type Count = "people" | "sent" | "delivered" | "clicked" | "converted";
 
 interface TableProps {
@@ -133,12 +137,22 @@ function Groups({ heading, rows, report, title, rename = String }: TableProps) {
       width: report.hasLinks ? "6%" : "9%",
       cell: (row) => f.percent(row.people?.count ? row.conversionRate : undefined),
     },
-    [...all, report.holdout].some((row) => row?.revenue) && {
+    [...all, report.holdout].some((row) => row?.revenue || row?.comparedRevenue) && {
       key: "revenue",
       header: t("column.revenue"),
       align: "right",
       width: report.hasLinks ? "9%" : "11%",
-      cell: (row) => f.number(row.revenue.toFixed(2)),
+      cell: (row) =>
+        row === report.holdout && hasUncreditedRevenue(report.total)
+          ? "—"
+          : f.number(row.revenue.toFixed(2)),
+    },
+    hasUncreditedRevenue(report.total) && {
+      key: "comparedRevenue",
+      header: t("column.comparedRevenue"),
+      align: "right",
+      width: "11%",
+      cell: (row) => f.number(row.comparedRevenue.toFixed(2)),
     },
     all.some((row) => row.uplift) && {
       key: "uplift",
@@ -212,6 +226,7 @@ export function Report({ of, title, version, stepName = String }: Props) {
     simulated && t("simulated.note"),
     hasGoal && t(isFinal ? "report.final" : "report.open"),
     Boolean(total?.sent?.count) && !total?.delivered?.count && t("report.noReceipts"),
+    hasUncreditedRevenue(total) && t("report.credited", { count: total?.creditedPeople ?? 0n }),
     omittedMessages && t("report.omitted", { messages: f.number(omittedMessages) }),
     mergedPeople &&
       t("report.merged", { merged: f.number(mergedPeople), removed: f.number(removedFromHoldout) }),

@@ -88,6 +88,10 @@ export const en = {
   "report.open": "The goal’s window is still open, so conversions can rise.",
   "report.merged":
     "People merged after the split: {{merged}}, each counted once. Removed from the hold-out because of that: {{removed}}.",
+  "report.credited_one":
+    "Revenue is that of {{count}} person who bought after a message or a task. Conversions and comparisons count everyone since entry.",
+  "report.credited_other":
+    "Revenue is that of {{count}} people who bought after a message or a task. Conversions and comparisons count everyone since entry.",
   "report.omitted":
     "Messages omitted because an undone load or an erasure removed their recipients: {{messages}}.",
   "report.noReceipts": "A message counts as delivered only when the channel returns a receipt.",
@@ -114,6 +118,7 @@ export const en = {
   "column.converted": "Converted",
   "column.rate": "Rate",
   "column.revenue": "Revenue",
+  "column.comparedRevenue": "Since entry",
   "column.uplift": "Uplift in points, 95% interval",
   "column.group": "Group",
   "column.layer": "Layer",
@@ -234,6 +239,7 @@ export const en = {
   "reason.duplicate_address": "Same address as another recipient",
   "reason.goal": "Already reached the goal",
   "reason.exit": "Matches the exit rule",
+  "reason.step_removed": "The step was removed",
   "reason.row_cancelled": "The event was cancelled",
   "reason.row_deleted": "The event was deleted",
   "reason.row_undone": "The event’s load was undone",
@@ -384,7 +390,7 @@ export const en = {
   "field.id_type": "Identifier type",
   "field.country_code": "Calling code",
   "money.paid": "Sales",
-  "money.paid.note": "Paid by the people who converted",
+  "money.paid.note": "Paid by the people who were contacted",
   "money.net": "Net sales",
   "money.net.note": "After refunds of those orders",
   "reason.control_group": "In the global control group",

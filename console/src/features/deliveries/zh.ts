@@ -84,6 +84,8 @@ export const zh: Translation<typeof en> = {
   "report.open": "转化窗口尚未结束，转化数还会变化。",
   "report.merged":
     "分组后有 {{merged}} 人发生合并，每人只计一次；其中 {{removed}} 人因此移出对照组。",
+  "report.credited_other":
+    "转化金额只计收到消息或跟进后购买的 {{count}} 人；转化人数和与对照组的比较按进入活动的所有人计算。",
   "report.omitted": "另有 {{messages}} 条消息未计入：接收人已因撤销导入或删除而不存在。",
   "report.noReceipts": "渠道返回回执后，消息才计为已送达。",
   "report.noConversions": "已导入的数据中暂无转化",
@@ -109,6 +111,7 @@ export const zh: Translation<typeof en> = {
   "column.converted": "转化人数",
   "column.rate": "转化率",
   "column.revenue": "转化金额",
+  "column.comparedRevenue": "进入后总金额",
   "column.uplift": "增量（百分点）与 95% 置信区间",
   "column.group": "分组",
   "column.layer": "按分层",
@@ -219,6 +222,7 @@ export const zh: Translation<typeof en> = {
   "reason.duplicate_address": "与其他接收人联系方式相同",
   "reason.goal": "已达成转化目标",
   "reason.exit": "符合退出条件",
+  "reason.step_removed": "该步骤已移除",
   "reason.row_cancelled": "触发事件已取消",
   "reason.row_deleted": "触发事件已删除",
   "reason.row_undone": "触发事件的导入已撤销",
@@ -369,7 +373,7 @@ export const zh: Translation<typeof en> = {
   "field.id_type": "标识类型",
   "field.country_code": "默认国家区号",
   "money.paid": "销售额",
-  "money.paid.note": "转化客户的实付金额",
+  "money.paid.note": "客户被触达后的实付金额",
   "money.net": "净销售额",
   "money.net.note": "已扣除这些订单的退款",
   "reason.control_group": "属于全局对照组",

@@ -1,6 +1,6 @@
 // The last step: the dry run, the send time, and the button that starts the delivery.
 
-import { Button, Group, Stack, TextInput } from "@mantine/core";
+import { Button, Checkbox, Group, Stack, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { newId, useRpc, write } from "@/api";
@@ -22,6 +22,7 @@ import { ExpiryInput } from "@/features/delivery-form/ExpiryInput";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
+import { Warnings } from "@/ui/Warnings";
 import { Confirmation } from "./Confirmation";
 import { DryRun } from "./DryRun";
 import { SendTime } from "./SendTime";
@@ -43,6 +44,8 @@ async function create(json: string, maxAudience: bigint) {
   sessionStorage.removeItem(UNCONFIRMED);
   return delivery;
 }
+
+const isAboutBuyers = ({ id }: { id: string }) => id === "delay_suggests_skip_converted";
 
 interface Props {
   spec: DeliverySpec;
@@ -66,6 +69,10 @@ export function Review({ spec, mode, set, back }: Props) {
   );
   const current = plan.isSuccess && !plan.isPlaceholderData ? plan.data : undefined;
   const [count, cost] = [current?.recipients, plan.data?.cost];
+  const suggestions = current && {
+    warnings: current.suggestions,
+    warningDetails: current.suggestionDetails,
+  };
   return (
     <Stack>
       <Loaded query={plan} height={200}>
@@ -98,6 +105,14 @@ export function Review({ spec, mode, set, back }: Props) {
       )}
       {mode === "send" && (
         <ExpiryInput value={spec.expires} onChange={(expires) => set({ expires })} />
+      )}
+      {suggestions && <Warnings of={suggestions} />}
+      {spec.goal && (spec.skip_converted || current?.suggestionDetails.some(isAboutBuyers)) && (
+        <Checkbox
+          label={t("skipConverted")}
+          checked={spec.skip_converted ?? false}
+          onChange={({ target }) => set({ skip_converted: target.checked || undefined })}
+        />
       )}
       {!confirming && <ErrorNotice error={start.error} />}
       <Group gap="xs" justify="flex-end">

@@ -30,6 +30,19 @@ export default {
   event_without_start: "只有由事件触发的活动才能使用事件信息",
   campaign_new_version:
     "活动“{name}”已经启动：之后进入的客户使用第 {version} 版流程，已有的 {people:number} 人继续走完原来的版本",
+  campaign_movable: "之后可以在活动“{name}”的页面上，将其中 {people:number} 人转到新版本继续",
+  campaign_withdrawn_steps:
+    "步骤 {steps} 已从活动“{name}”中移除，对已进入的客户和排队中的消息同样生效",
+  campaign_nobody_to_move: "活动“{name}”尚未启动或已经结束，没有可转到新版本的客户",
+  campaign_move_before_approval: "活动“{name}”的修改还在等待批准，请在批准后再将客户转到新版本",
+  why_moved: "已转到更新版本的流程",
+  because_step_removed: "该步骤已被移除",
+  delay_suggests_expires:
+    "免打扰时段或发送限速会使消息最多延迟约 {hours} 小时。如果届时内容可能过时，请设置有效期",
+  delay_suggests_skip_converted:
+    "等待发送期间已购买的客户仍会收到消息。如需跳过他们，请设置转化目标，并选择已转化的客户不再发送",
+  reminder_suggests_expires:
+    "渠道“{channel}”的免打扰时段可能使提醒在约定时间之后才发出，请为消息设置有效期",
   campaign_new_texts:
     "活动“{name}”已经启动：步骤 {steps} 的新内容从下一条消息起生效，也适用于已进入的客户",
   campaign_key_fixed:
