@@ -13,9 +13,9 @@ use tagma_core::{
     id::PeopleList,
 };
 use tagma_delivery::{
-    AddressRules, ErasedPeople, EventQuery, EventRow, Field, GoalRow, Host, InputChange,
-    OutcomeRow, Pages, Person, Result, RowState, TagChange, TiedRow, consent::ColumnValues,
-    spec::Goal,
+    AddressRules, ErasedPeople, EventQuery, EventRow, Field, FormerMember, GoalRow, Host,
+    InputChange, LoadShare, OutcomeRow, Pages, Person, Result, RowState, TagChange, TiedRow,
+    consent::ColumnValues, spec::Goal,
 };
 use tagma_host::Node;
 
@@ -25,9 +25,13 @@ use super::{
     entries::EntryPolls,
     erased::erased_people,
     events::{new_events, old_events},
-    input_changes::{failed_tag, input_change, input_definitions, segment_definitions},
+    input_changes::{
+        RecentLoads, failed_tag, input_change, input_definitions, load_of_rows, segment_definitions,
+    },
     outcomes::{OutcomeWriter, read_outcomes},
     people::{PeopleReader, parsed},
+    silence::Silences,
+    undone::{former_members, removed_oneids},
 };
 use crate::{
     clock::now_micros,
@@ -56,6 +60,7 @@ pub(crate) struct ClusterHost {
     node: NodeHost,
     key: [u8; 32],
     polls: EntryPolls,
+    silences: Silences,
     outcomes: OutcomeWriter,
 }
 
@@ -70,6 +75,7 @@ impl ClusterHost {
             settings,
             node,
             polls: EntryPolls::default(),
+            silences: Silences::default(),
             outcomes: OutcomeWriter::default(),
         }
     }
@@ -347,6 +353,45 @@ impl Host for ClusterHost {
             .filter(|undone| undone.people.gone > 0)
             .filter_map(|undone| undone.settled)
             .max()
+    }
+
+    async fn removed_oneids(
+        &self,
+        people: &[OneId],
+        since: i64,
+    ) -> Result<BTreeMap<OneId, Vec<OneId>>> {
+        Ok(removed_oneids(&self.context, people, since).await?)
+    }
+
+    async fn former_members(
+        &self,
+        author: &str,
+        segment: &str,
+        after: &str,
+        people: &[OneId],
+        since: i64,
+    ) -> Result<Vec<FormerMember>> {
+        let context = self.context.acting_for_author(author)?;
+        Ok(former_members(context, segment, after, people, since).await?)
+    }
+
+    fn load_of_rows(&self, arrivals: &[i64]) -> Option<LoadShare> {
+        load_of_rows(&self.context.catalog(), arrivals)
+    }
+
+    async fn load_of_members(
+        &self,
+        expr: &str,
+        after: &str,
+        entries: u64,
+    ) -> Result<Option<LoadShare>> {
+        let loads = RecentLoads::read(&self.context, expr, after).await?;
+        Ok(loads.largest(entries))
+    }
+
+    async fn silent_since(&self, table: &str) -> Result<Option<i64>> {
+        let context = self.context.unrestricted();
+        Ok(self.silences.silent_since(&context, table).await?)
     }
 
     async fn set_tag(&self, author: &str, change: &TagChange, people: &[OneId]) -> Result<()> {

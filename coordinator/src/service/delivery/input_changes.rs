@@ -1,15 +1,19 @@
 //! Finds the operations that can change an audience although no customer did anything:
-//! redefinitions, rollbacks of tags and undone loads.
+//! redefinitions, rollbacks of tags, loads and undone loads.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use tagma_core::{
-    LogIndex,
-    catalog::{Catalog, DataObject, Published, TagState},
-    schema::TagDefinition,
+    AsOf, LogIndex,
+    catalog::{Catalog, DataObject, Producer, ProducerId, Published, TagState},
+    schema::{TableKind, TagDefinition},
     segment::{Expr, lists, references},
+    time::MICROS_PER_SECOND,
 };
-use tagma_delivery::{InputChange, WaveCause};
+use tagma_delivery::{InputChange, LoadShare, WaveCause};
 use tagma_sql::analyse::summarize_tag;
 use tagma_tag_health::same_computation;
 
@@ -19,6 +23,9 @@ use super::{
 };
 use crate::{error::Result, service::Context};
 
+/// The time that live tags may need to follow a load.
+const LIVE_DELAY: i64 = 30 * MICROS_PER_SECOND;
+
 /// A change of what `expr` reads that took effect after a position, and the current position.
 pub(super) async fn input_change(
     context: Context,
@@ -26,7 +33,7 @@ pub(super) async fn input_change(
     after: Option<&str>,
 ) -> Result<(Option<InputChange>, String)> {
     let reader = PeopleReader::latest(context.clone()).await?;
-    let Some((after, _)) = after.map(parse_position).transpose()? else {
+    let Some(after) = after.map(parse_position).transpose()? else {
         return Ok((None, position(&reader)));
     };
     let catalog = context.catalog();
@@ -35,15 +42,130 @@ pub(super) async fn input_change(
         let cause = cause_since(&catalog, &inputs, since)?;
         Some(InputChange { cause, is_mixed })
     };
-    // A change reaches the tags that depend on it only with their next run.
-    let replaced = tags(&catalog, &inputs).filter_map(|tag| {
+    let earlier = replaced_version(&catalog, &inputs, after.0);
+    let mut found = change(after.0, false).or_else(|| change(earlier?, true));
+    if found.is_none() && RecentLoads::of(&catalog, &inputs, after).follows_unreadable_undo() {
+        found = Some(InputChange {
+            cause: WaveCause::Undo,
+            is_mixed: true,
+        });
+    }
+    Ok((found, position(&reader)))
+}
+
+/// The index of the oldest tag version that a run after `after` has replaced. A change reaches the
+/// tags that depend on it only with their next run.
+fn replaced_version(
+    catalog: &Catalog,
+    inputs: &BTreeSet<DataObject>,
+    after: LogIndex,
+) -> Option<LogIndex> {
+    let replaced = tags(catalog, inputs).filter_map(|tag| {
         let has_run = tag.versions.last()?.index > after;
         let replaced = tag.versions_at(after).next_back()?;
         has_run.then_some(replaced.index)
     });
-    let earlier = replaced.min();
-    let found = change(after, false).or_else(|| change(earlier?, true));
-    Ok((found, position(&reader)))
+    replaced.min()
+}
+
+/// The loads that can have changed the members of an expression after a position.
+pub(super) struct RecentLoads {
+    catalog: Arc<Catalog>,
+    loads: Vec<(ProducerId, Producer)>,
+}
+
+impl RecentLoads {
+    pub(super) async fn read(context: &Context, expr: &str, after: &str) -> Result<Self> {
+        let catalog = context.catalog();
+        let inputs = context.lineage_of(&catalog).await.upstream(&parsed(expr)?);
+        Ok(Self::of(&catalog, &inputs, parse_position(after)?))
+    }
+
+    fn of(
+        catalog: &Arc<Catalog>,
+        inputs: &BTreeSet<DataObject>,
+        (after, as_of): (LogIndex, AsOf),
+    ) -> Self {
+        let since = replaced_version(catalog, inputs, after).unwrap_or(after);
+        let is_recent = |index: LogIndex| {
+            let time = catalog.arrival_time(index);
+            index > since || time.is_some_and(|time| time.0 > as_of.0 - LIVE_DELAY)
+        };
+        let loads = catalog.producers.iter().filter(|(_, one)| {
+            let load = one.load.as_ref().filter(|load| load.undone.is_none());
+            load.is_some_and(|load| inputs.contains(&DataObject::Rows(load.table.clone())))
+                && is_recent(one.last_index)
+        });
+        Self {
+            catalog: Arc::clone(catalog),
+            loads: loads.map(|(id, one)| (*id, one.clone())).collect(),
+        }
+    }
+
+    /// The one that can have caused the most of `entries`.
+    pub(super) fn largest(&self, entries: u64) -> Option<LoadShare> {
+        let catalog = &self.catalog;
+        let shares = self.loads.iter().filter_map(|(id, one)| {
+            let table = catalog.table_at(one.load.as_ref()?.table.as_str(), catalog.applied)?;
+            // A row of a reference table can concern any number of people.
+            let is_reference = table.kind == TableKind::Reference;
+            let rows = if is_reference { u64::MAX } else { one.rows };
+            Some(LoadShare {
+                load: id.0,
+                entries: entries.min(rows),
+                rows,
+            })
+        });
+        shares.max_by_key(|share| share.entries)
+    }
+
+    /// The undone loads whose table one of these has written since the undo.
+    pub(super) fn undone(&self) -> Vec<Producer> {
+        let undone = self.catalog.producers.values().filter(|old| {
+            let mut loads = self.loads.iter();
+            loads.any(|(_, new)| follows_undo(new, old))
+        });
+        undone.cloned().collect()
+    }
+
+    /// Whether one is the first load of its table after an undo that is too old to compare with.
+    fn follows_unreadable_undo(&self) -> bool {
+        self.undone().iter().any(|old| {
+            let undo = old.load.as_ref().and_then(|load| load.undone);
+            let mut all = self.catalog.producers.iter();
+            let first = all.find(|(_, new)| follows_undo(new, old));
+            undo.is_some_and(|undo| undo.index <= self.catalog.floor)
+                && first.is_some_and(|(id, _)| self.loads.iter().any(|one| one.0 == *id))
+        })
+    }
+}
+
+/// Whether the load `new` has written the table of the load `old` after that was undone.
+fn follows_undo(new: &Producer, old: &Producer) -> bool {
+    let (Some(new_load), Some(old_load)) = (&new.load, &old.load) else {
+        return false;
+    };
+    let undo = old_load.undone;
+    undo.is_some_and(|undo| undo.index < new.last_index) && new_load.table == old_load.table
+}
+
+/// As [`tagma_delivery::Host::load_of_rows`].
+pub(super) fn load_of_rows(catalog: &Catalog, arrivals: &[i64]) -> Option<LoadShare> {
+    let mut arrivals = arrivals.to_vec();
+    arrivals.sort_unstable();
+    let before = |bound: i64| arrivals.partition_point(|&arrival| arrival < bound) as u64;
+    let shares = catalog.producers.iter().filter_map(|(id, one)| {
+        let ranges = one.load.as_ref()?.rows_at.as_ref()?.iter();
+        let entries: u64 = ranges
+            .map(|&(start, end)| before(end) - before(start))
+            .sum();
+        (entries > 0).then_some(LoadShare {
+            load: id.0,
+            entries,
+            rows: one.rows,
+        })
+    });
+    shares.max_by_key(|share| share.entries)
 }
 
 /// The expression and the time zone of each saved segment that `expr` names, directly or through

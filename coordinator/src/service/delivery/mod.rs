@@ -26,6 +26,7 @@ mod set_tag;
 pub(super) mod silence;
 mod table_rows;
 mod task_contacts;
+mod undone;
 pub(super) mod values;
 
 pub(in crate::service) use self::consent_columns::unbound_warnings;

@@ -202,6 +202,8 @@ pub enum WaveCause {
     Undo,
     /// There are far more entries than usual.
     Volume,
+    /// One load would make an unusual share of all people enter. Needs feature level 8.
+    Bulk,
 }
 
 impl WaveCause {
@@ -212,6 +214,7 @@ impl WaveCause {
             Self::Rollback => "rollback",
             Self::Undo => "undo",
             Self::Volume => "volume",
+            Self::Bulk => "bulk",
         }
     }
 }
@@ -223,6 +226,28 @@ pub struct InputChange {
     pub cause: WaveCause,
     /// Whether it takes effect together with ordinary changes, as in a later tag run.
     pub is_mixed: bool,
+}
+
+/// The part of a batch of entries that one load has caused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LoadShare {
+    /// ID of the load.
+    pub load: u64,
+    /// The number of entries.
+    pub entries: u64,
+    /// The maximum number of entries that the load can cause in all batches.
+    pub rows: u64,
+}
+
+/// A person who was in a segment just before a load was undone.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FormerMember {
+    /// The current OneID.
+    pub oneid: OneId,
+    /// The person's merged and removed OneIDs.
+    pub other_oneids: Vec<OneId>,
+    /// Whether the person is known to have entered the segment with or after that load.
+    pub is_from_undone_load: bool,
 }
 
 /// What the cluster's identifier types say about addresses.
@@ -455,6 +480,51 @@ pub trait Host: Send + Sync + 'static {
     /// The index at which the undo of a load last removed people.
     fn last_undo(&self) -> Option<LogIndex> {
         None
+    }
+
+    /// Those of up to [`READ_PEOPLE_MAX`] people who had other OneIDs, which an undo has removed
+    /// since the day of `_since`.
+    async fn removed_oneids(
+        &self,
+        _people: &[OneId],
+        _since: i64,
+    ) -> Result<BTreeMap<OneId, Vec<OneId>>> {
+        Ok(BTreeMap::new())
+    }
+
+    /// Those of a segment's arrivals after a position whom a load has brought back after an undo.
+    /// Loads and undos before `_since` count as history, and so do those that are not readable.
+    async fn former_members(
+        &self,
+        _author: &str,
+        _segment: &str,
+        _after: &str,
+        _people: &[OneId],
+        _since: i64,
+    ) -> Result<Vec<FormerMember>> {
+        Ok(Vec::new())
+    }
+
+    /// The load that has the most of the rows with these arrivals.
+    fn load_of_rows(&self, _arrivals: &[i64]) -> Option<LoadShare> {
+        None
+    }
+
+    /// The largest load that can have caused `_entries` new members of an expression after a
+    /// position.
+    async fn load_of_members(
+        &self,
+        _expr: &str,
+        _after: &str,
+        _entries: u64,
+    ) -> Result<Option<LoadShare>> {
+        Ok(None)
+    }
+
+    /// When a table or business event last got rows, if it is overdue: its next load has not come,
+    /// or its stream is unusually silent.
+    async fn silent_since(&self, _table: &str) -> Result<Option<i64>> {
+        Ok(None)
     }
 
     /// Changes a manual tag of up to [`READ_PEOPLE_MAX`] people, and returns when reads show the

@@ -56,8 +56,8 @@ pub use self::engine::Engine;
 pub use self::erasure::{ErasedPeople, StoredSets, UnreachableSet};
 pub use self::error::{Error, Result};
 pub use self::host::{
-    AddressRules, Author, EventQuery, EventRow, Field, GoalRow, Host, InputChange, NEW_EVENTS_MAX,
-    OutcomeRow, Pages, Person, READ_PEOPLE_MAX, TagChange, WaveCause,
+    AddressRules, Author, EventQuery, EventRow, Field, FormerMember, GoalRow, Host, InputChange,
+    LoadShare, NEW_EVENTS_MAX, OutcomeRow, Pages, Person, READ_PEOPLE_MAX, TagChange, WaveCause,
 };
 pub use self::outcome::{LedgerEntry, Outcome, bucket, is_held_out, reason};
 pub use self::policy::{DELIVERY_POLICY_KEY, DeliveryPolicy};

@@ -1,7 +1,8 @@
 //! The versions with which rows start to match, and when that happened.
 //!
-//! A first version has the row's time. So has a later one that advances the time column. Any other
-//! has its version if that is a new timestamp, and otherwise the time of its arrival.
+//! A first version has the row's time, or without one its version, if that is a date or timestamp.
+//! A later one that advances the time column has that time. Any other has its version if that is a
+//! new timestamp. All others have the time of their arrival.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -13,7 +14,7 @@ use futures::{StreamExt, TryStreamExt, stream::BoxStream};
 use tagma_core::{
     OneId, RowSeq, Value,
     limits::ROWS_PER_ENTRY_MAX,
-    schema::ColumnType,
+    schema::{ColumnType, Name},
     sql_text::quoted,
     time::{MICROS_PER_DAY, MICROS_PER_SECOND, local_date, print_date, print_timestamp},
 };
@@ -133,9 +134,21 @@ impl Source {
 
     /// A time as a value of the time column, if there is one.
     fn time_literal(&self, time: i64) -> Result<Option<String>> {
+        self.literal_of(self.time.as_ref(), time)
+    }
+
+    /// The version column, if it holds dates or timestamps.
+    fn dated_version(&self) -> Option<&Name> {
+        let version = self.table.version.as_ref();
+        let kind = self.type_of(version);
+        version.filter(|_| matches!(kind, Some(ColumnType::Date | ColumnType::Timestamp)))
+    }
+
+    /// A time as a value of a column of dates or timestamps.
+    fn literal_of(&self, column: Option<&Name>, time: i64) -> Result<Option<String>> {
         let time = time.clamp(TIME_MIN, TIME_MAX);
         let day = local_date(time, self.zone).map_err(time_error)?;
-        Ok(self.type_of(self.time.as_ref()).map(|kind| match kind {
+        Ok(self.type_of(column).map(|kind| match kind {
             ColumnType::Date => format!("DATE '{}'", print_date(day)),
             _ => format!("TIMESTAMP '{}'", print_timestamp(time)),
         }))
@@ -150,6 +163,11 @@ impl Source {
         if let Some(time) = self.time_literal(since)? {
             cases.push(format!(
                 "CASE WHEN NOT _keeps_time THEN _c{TIME} >= {time} END"
+            ));
+        }
+        if let Some(time) = self.literal_of(self.dated_version(), since)? {
+            cases.push(format!(
+                "CASE WHEN NOT _keeps_time THEN _c{VERSION} >= {time} END"
             ));
         }
         if self.is_stamped() {
@@ -218,6 +236,9 @@ impl Source {
     pub(super) fn times(&self, line: &Line) -> Result<(i64, i64)> {
         let holds = |added: usize| line.holds(self.columns.len() + added);
         let time = match (holds(KEEPS_TIME), holds(IS_STAMPED)) {
+            (false, _) if line.cells[TIME].is_null() && self.dated_version().is_some() => {
+                &line.cells[VERSION]
+            }
             (false, _) => &line.cells[TIME],
             (true, true) => &line.cells[VERSION],
             (true, false) => &Value::Null,

@@ -1,5 +1,5 @@
 //! The default for a wait without `catch_up`: on a table that is loaded in batches, a timeout
-//! waits for the next batch.
+//! waits for the next batch. On any other table that is overdue, it is repeatedly postponed.
 //!
 //! Such a wait is extended to [`LIMIT`] after the last load. That exact time also identifies the
 //! member when the next load arrives, so nothing else is stored.
@@ -15,6 +15,30 @@ const LIMIT: i64 = 2 * MICROS_PER_DAY;
 const GAP: i64 = 3_600 * MICROS_PER_SECOND;
 /// The time in which the other files of a batch can follow.
 const SETTLING: i64 = 60 * MICROS_PER_SECOND;
+/// A postponed timeout is checked again after this time.
+const RECHECK: i64 = GAP / 2;
+
+/// An awaited table that is overdue.
+#[derive(Clone, Copy)]
+pub(super) struct Silence {
+    /// When it last got rows.
+    since: i64,
+}
+
+impl Silence {
+    /// `None` also for a click, and for a wait with `catch_up`.
+    pub(super) async fn of(host: &dyn Host, wait: &WaitFor) -> Result<Option<Self>> {
+        let Some(table) = wait.table.as_ref().filter(|_| wait.catch_up.is_none()) else {
+            return Ok(None);
+        };
+        Ok(host.silent_since(table).await?.map(|since| Self { since }))
+    }
+
+    /// The new end of a wait that has timed out during the silence.
+    pub(super) fn postponed(self, timeout: i64, now: i64) -> Option<i64> {
+        (self.since < timeout && now < self.since + LIMIT).then_some(now + RECHECK)
+    }
+}
 
 /// When the recent loads of an awaited table ended, in ascending order.
 pub(super) struct Batches(Vec<i64>);

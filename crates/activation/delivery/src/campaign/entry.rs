@@ -18,7 +18,7 @@ use super::{
     state::{Member, Run},
     waves::{Batch, HeldEntry, SMALL_BATCH_MAX, held_key},
 };
-use crate::{Field, Person, READ_PEOPLE_MAX, Result, WaveCause, codec::delete_record};
+use crate::{Field, LoadShare, Person, READ_PEOPLE_MAX, Result, WaveCause, codec::delete_record};
 
 /// How often the position is stored while no one enters, so that it stays readable.
 pub(super) const POSITION_INTERVAL: Duration = Duration::from_secs(60);
@@ -77,7 +77,7 @@ impl Runner {
     }
 
     async fn enter_audience(&mut self) -> Result<()> {
-        let (host, mut run, now) = (self.engine.host.clone(), self.run.clone(), self.now());
+        let (host, run, now) = (self.engine.host.clone(), self.run.clone(), self.now());
         let is_scheduled = matches!(run.spec.start, Start::Schedule(_));
         let audience = run.spec.audience.as_deref().unwrap_or("FALSE");
         let due = run.next_start.unwrap_or(now);
@@ -92,10 +92,12 @@ impl Runner {
             return Err(crate::Error::invalid(problem));
         }
         let mut change = None;
+        let after = run.waves.audience_position.as_deref();
+        let mut position = after.map(str::to_owned);
         if is_scheduled && self.has_guards_level() {
-            let after = run.waves.audience_position.as_deref();
-            let (found, position) = host.input_change(audience, after).await?;
-            (change, run.waves.audience_position) = (found, Some(position));
+            let (found, current) = host.input_change(audience, after).await?;
+            change = found;
+            position = Some(current);
         }
         let fields = Vec::from_iter(run.spec.layer.clone().map(Field::Tag));
         let mut pages = host.scan(&run.author, audience, &fields).await?;
@@ -105,6 +107,10 @@ impl Runner {
             let page = page.iter().map(|person| self.newcomer(person));
             people.extend(self.may_enter(page.collect(), i64::MAX).await?);
         }
+        let mut people = self.omit_restored(people).await?;
+        // Continued entries have changed the counts.
+        let mut run = self.run.clone();
+        run.waves.audience_position = position;
         // The people of a held wave are still in the audience, and wait for its decision.
         if run.waves.held.is_some() {
             let held = self.held_people().await?;
@@ -122,7 +128,9 @@ impl Runner {
             change,
             population: Some(population),
         };
-        if let Some(cause) = self.judge(&batch)?.filter(|_| !people.is_empty()) {
+        let share = self.load_share(audience, after, &batch).await?;
+        let cause = self.judge_with_load(&batch, share).await?;
+        if let Some(cause) = cause.filter(|_| !people.is_empty()) {
             return self.hold(run, &people, cause).await;
         }
         if self.is_first_audience() && run.waves.audience_position.is_some() {
@@ -150,6 +158,8 @@ impl Runner {
         self.end_waits_of(&entered).await?;
         let entered = entered.into_iter().map(Newcomer::of).collect();
         let people = self.read_newcomers(entered, None, i64::MAX).await?;
+        let people = self.omit_restored(people).await?;
+        let people = self.omit_former_members(segment, after, people).await?;
         let cause = self.judge_arrivals(segment, after, people.len()).await?;
         let run = Run {
             position: Some(position),
@@ -164,12 +174,12 @@ impl Runner {
 
     /// Why the people who entered a segment after a position must be held, if they must.
     async fn judge_arrivals(
-        &self,
+        &mut self,
         segment: &str,
         after: Option<&str>,
         people: usize,
     ) -> Result<Option<WaveCause>> {
-        let (host, members) = (&self.engine.host, members_of(segment));
+        let (host, members) = (self.engine.host.clone(), members_of(segment));
         let mut batch = Batch {
             people: people as u64,
             change: None,
@@ -180,15 +190,29 @@ impl Runner {
         } else if batch.people > SMALL_BATCH_MAX {
             batch.change = host.input_change(&members, after).await?.0;
         }
-        let cause = self.judge(&batch)?;
-        if cause != Some(WaveCause::Volume) {
-            return Ok(cause);
+        if self.judge(&batch)? == Some(WaveCause::Volume) {
+            // The size of the segment can raise the limit. It is read only when that matters.
+            let pages = host.scan(&self.run.author, &members, &[]).await?;
+            let count =
+                |sum: u64, page: Vec<Person>| std::future::ready(Ok(sum + page.len() as u64));
+            batch.population = Some(pages.try_fold(0, count).await?);
         }
-        // The size of the segment can raise the limit. It is read only when that matters.
-        let pages = host.scan(&self.run.author, &members, &[]).await?;
-        let count = |sum: u64, page: Vec<Person>| std::future::ready(Ok(sum + page.len() as u64));
-        batch.population = Some(pages.try_fold(0, count).await?);
-        self.judge(&batch)
+        let share = self.load_share(&members, after, &batch).await?;
+        self.judge_with_load(&batch, share).await
+    }
+
+    /// The load that can have made a batch match `expr` after a position.
+    async fn load_share(
+        &self,
+        expr: &str,
+        after: Option<&str>,
+        batch: &Batch,
+    ) -> Result<Option<LoadShare>> {
+        let Some(after) = after.filter(|_| batch.people > SMALL_BATCH_MAX) else {
+            return Ok(None);
+        };
+        let host = &self.engine.host;
+        host.load_of_members(expr, after, batch.people).await
     }
 
     /// Lets in the people of an admitted wave who still qualify, and have not entered `since`.

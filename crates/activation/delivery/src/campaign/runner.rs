@@ -20,6 +20,7 @@ use tokio::{
 use super::{
     CampaignState,
     advance::DateSweep,
+    bulk::LoadEntries,
     entry_index::EntryIndex,
     events::{self, EventState},
     journal::{Journal, unchanged},
@@ -201,6 +202,7 @@ pub(super) struct Runner {
     pub(super) catch_up_at: i64,
     pub(super) catch_up_time: PassTime<i64>,
     pub(super) events: EventState,
+    pub(super) load_entries: LoadEntries,
     /// The revision of the document when it was last found to have no edit to adopt.
     pub(super) adopted: Option<LogIndex>,
     /// The content and the policy's limit for which the first audience needs no approval.
@@ -221,6 +223,7 @@ impl Runner {
             catch_up_at: 0,
             catch_up_time: PassTime::default(),
             events: EventState::default(),
+            load_entries: LoadEntries::default(),
             adopted: None,
             counted_audience: None,
         }

@@ -6,7 +6,7 @@ use tagma_core::{OneId, Value};
 
 use super::{
     CampaignSpec, SetTag, Step, WaitFor, WaitUntil,
-    batches::Batches,
+    batches::{Batches, Silence},
     dates::{due_time, end_of_wait},
     events,
     roster::Roster,
@@ -163,11 +163,19 @@ impl<'a> Walk<'a> {
             return Ok(());
         }
         let late = self.late_batches(step).await?;
+        let mut silence = None;
+        if let Some(wait) = step.wait_for.as_ref().filter(|_| late.is_none()) {
+            silence = Silence::of(&*self.engine.host, wait).await?;
+        }
         for member in members {
             if self.result(member.0) {
                 self.follow(rank, FIRST_EDGE, member);
             } else if let (Some(batches), Phase::Waiting(timeout)) = (&late, member.1.phase)
                 && let Some(end) = batches.extended(timeout, self.changes.time)
+            {
+                self.stay(member, Phase::Waiting(end));
+            } else if let (Some(silence), Phase::Waiting(timeout)) = (silence, member.1.phase)
+                && let Some(end) = silence.postponed(timeout, self.changes.time)
             {
                 self.stay(member, Phase::Waiting(end));
             } else {

@@ -31,7 +31,7 @@ const HOUR: i64 = 3_600 * MICROS_PER_SECOND;
 /// How far back the usual traffic is taken from, so that it includes a monthly peak.
 const HISTORY: i64 = 35 * MICROS_PER_DAY;
 /// An hour may have this many times the entries of the busiest usual hour.
-const USUAL_FACTOR: u64 = 3;
+pub(super) const USUAL_FACTOR: u64 = 3;
 /// The lowest limit per hour, and that of a campaign with less than `LEARNING_TIME` of history.
 const LIMIT_MIN: u64 = 200;
 const LEARNING_LIMIT_MIN: u64 = 1_000;
@@ -118,7 +118,7 @@ impl Waves {
     /// Records that the held people have entered, which makes `members` in all.
     pub(super) fn finish_admission(&mut self, now: i64, members: usize) {
         self.accepted = members;
-        if self.held.take().map(|wave| wave.cause) == Some(WaveCause::Volume) {
+        if self.held.take().is_some_and(|wave| wave.is_only_large()) {
             self.unusual_hours.remove(&hour_of(now));
         } else {
             self.unusual_hours.insert(hour_of(now));
@@ -150,6 +150,11 @@ impl HeldEntry {
 }
 
 impl HeldWave {
+    /// Whether only its size is unusual, so that it can be an ordinary peak.
+    fn is_only_large(&self) -> bool {
+        matches!(self.cause, WaveCause::Volume | WaveCause::Bulk)
+    }
+
     /// What happened and what to do.
     pub(super) fn problem(&self) -> Message {
         let cause = match self.cause {
@@ -157,6 +162,7 @@ impl HeldWave {
             WaveCause::Rollback => "a tag was rolled back",
             WaveCause::Undo => "a load was undone",
             WaveCause::Volume => "far more people than usual would enter",
+            WaveCause::Bulk => "one load would make an unusual share of all people enter",
         };
         message!(
             "entries_held",
@@ -188,9 +194,7 @@ impl Runner {
                 return Ok(Some(change.cause));
             }
         }
-        // The document's limit can change after the start.
-        let records = CampaignRecords::read(&*self.engine.host, &spec.name);
-        let limit = match records.stored(&spec.name)?.spec.confirm_above {
+        let limit = match self.confirm_above()? {
             Some(limit) => limit,
             None if self.is_first_audience() => u64::MAX,
             None => {
@@ -206,6 +210,18 @@ impl Runner {
             }
         };
         Ok((traffic.current + batch.people > limit).then_some(WaveCause::Volume))
+    }
+
+    /// The document's limit, which can change after the start.
+    pub(super) fn confirm_above(&self) -> Result<Option<u64>> {
+        let name = &self.run.spec.name;
+        let records = CampaignRecords::read(&*self.engine.host, name);
+        Ok(records.stored(name)?.spec.confirm_above)
+    }
+
+    /// The number of entries in the busiest usual hour.
+    pub(super) fn busiest_hour(&self) -> u64 {
+        self.traffic().busiest
     }
 
     /// Whether the audience that the user started the campaign for has yet to enter.
@@ -279,7 +295,7 @@ impl Runner {
         });
         wave.people += people.len() as u64;
         // The user must see a known cause, and admitting its people must not raise the limit.
-        if wave.cause == WaveCause::Volume {
+        if wave.is_only_large() {
             wave.cause = cause;
         }
         tracing::warn!(

@@ -52,6 +52,27 @@ async fn a_silent_table_delays_a_timeout_only_up_to_the_limit() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_stalled_stream_postpones_a_timeout_until_it_returns_or_for_two_days() {
+    for returns in [true, false] {
+        let cluster = cluster_of(0, 2).await;
+        let wait = json!({"table": "visits", "timeout": "1d", "then": "end"});
+        let steps = json!([{"wait_for": wait}, send("missed")]);
+        start(&cluster, json!({"steps": steps})).await;
+        let stalled_at = cluster.now();
+        cluster.people().silent_since = Some(stalled_at);
+        cluster.skip(DAY + DAY / 2).await;
+        assert!(recipients(&cluster, "missed").is_empty());
+        if returns {
+            cluster.add_event(0, "visits", json!({}));
+            cluster.people().silent_since = None;
+        }
+        cluster.skip(if returns { DAY / 24 } else { DAY }).await;
+        let expected = Vec::from_iter(u32::from(returns)..2);
+        assert_eq!(recipients(&cluster, "missed"), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn each_message_of_a_step_expires_on_its_own_also_after_a_restart() {
     let cluster = cluster_of(0, 2).await;
     let mut step = send("today only");

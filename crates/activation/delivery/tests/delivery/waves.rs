@@ -8,7 +8,7 @@ use tagma_delivery::{InputChange, WaveCause, campaign::CampaignState};
 use tokio::time::sleep;
 
 use crate::{
-    campaigns::{DAY, SETTLE, cluster_of, control, document, info, recipients, rows, start},
+    campaigns::{DAY, SETTLE, cluster_of, control, document, info, recipients, rows, send, start},
     host::{Cluster, Faults, oneid},
 };
 
@@ -122,6 +122,53 @@ async fn the_limit_follows_the_usual_traffic() {
     cluster.skip(36 * DAY).await;
     assert_eq!(night(190).await, None);
     assert_eq!(night(600).await, Some((600, WaveCause::Volume)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_load_is_held_if_it_is_large_for_the_business_and_live_events_are_not() {
+    let cluster = cluster_of(0, 2_000).await;
+    let keys = json!({"start": {"enters": "s"}, "steps": [{"condition": "true"}]});
+    start(&cluster, keys).await;
+    let mut next = 0;
+    let mut batch = async |load: Option<u64>, people: u32| {
+        cluster.people().load = load;
+        next += people;
+        arrive(&cluster, next - people..next).await;
+        state(&cluster)
+    };
+    // Of 2,000 people, a load may bring in 100, also if it comes in parts.
+    assert_eq!(batch(Some(1), 60).await, (60, None));
+    assert_eq!(batch(Some(1), 60).await, (60, Some((60, WaveCause::Bulk))));
+    decide(&cluster, false).await;
+    cluster.skip(DAY).await;
+    assert_eq!(batch(Some(2), 90).await, (150, None));
+    cluster.skip(DAY).await;
+    let held = Some((300, WaveCause::Bulk));
+    assert_eq!(batch(Some(3), 300).await, (150, held));
+    assert_eq!(batch(None, 400).await, (550, held));
+    // What a user has admitted is usual.
+    decide(&cluster, true).await;
+    cluster.skip(DAY).await;
+    assert_eq!(batch(Some(4), 300).await, (1_150, None));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_person_whom_an_undo_removed_keeps_their_entry() {
+    let cluster = cluster_of(0, 0).await;
+    let steps = json!([send("first"), {"wait": "2d"}, send("second")]);
+    start(&cluster, json!({"start": {"enters": "s"}, "steps": steps})).await;
+    arrive(&cluster, 0..1).await;
+    cluster.skip(3 * DAY).await;
+    arrive(&cluster, 1..2).await;
+    cluster.skip(DAY).await;
+    // 0 has finished and returns as 10. 1 is waiting and returns as 11. 12 is new.
+    let removed = [0, 1].map(|number| (oneid(number + 10), vec![oneid(number)]));
+    cluster.people().removed = removed.into();
+    arrive(&cluster, 10..13).await;
+    cluster.skip(DAY + DAY / 2).await;
+    assert_eq!(recipients(&cluster, "first"), [0, 1, 12]);
+    assert_eq!(recipients(&cluster, "second"), [0, 11]);
+    assert_eq!(info(&cluster).entered, 3);
 }
 
 #[tokio::test(start_paused = true)]

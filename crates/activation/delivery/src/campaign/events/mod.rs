@@ -18,6 +18,7 @@ mod watch;
 
 pub use self::queries::cancel_warning;
 pub(super) use self::queries::{check, first_position, goal_since, start_query};
+pub(super) use self::reload::close_messages;
 pub(crate) use self::step_events::{MessageEvent, StepEvents};
 pub(super) use self::tie::{RowSource, Tie};
 pub(super) use self::waits::have_happened;

@@ -23,7 +23,7 @@ use crate::{
 type Reloaded<'r> = BTreeMap<usize, &'r EventRow>;
 
 /// Marks messages as inherited: they stay addressed to the person who is gone.
-pub(super) fn close_messages(event: &mut EntryEvent) {
+pub(in crate::campaign) fn close_messages(event: &mut EntryEvent) {
     let closed = event.messages().map(|message| QueuedMessage {
         is_open: false,
         ..message

@@ -18,7 +18,7 @@ use crate::{
         items::Items,
         runner::Runner,
         state::Run,
-        waves::{Batch, HeldEntry},
+        waves::{Batch, HeldEntry, SMALL_BATCH_MAX},
     },
     spec::Span,
 };
@@ -86,7 +86,13 @@ impl Runner {
             change: None,
             population: None,
         };
-        if let Some(cause) = self.judge(&batch)?.filter(|_| !people.is_empty()) {
+        let mut share = None;
+        if batch.people > SMALL_BATCH_MAX {
+            let rows = people.iter().filter_map(|one| one.tie.row.as_ref());
+            share = host.load_of_rows(&Vec::from_iter(rows.map(|row| row.arrival)));
+        }
+        let cause = self.judge_with_load(&batch, share).await?;
+        if let Some(cause) = cause.filter(|_| !people.is_empty()) {
             return self.hold(run, &people, cause).await;
         }
         let changes = self.add_members(people).await?;

@@ -49,6 +49,12 @@ pub(crate) struct People {
     pub(crate) goal_is_dated: bool,
     /// The change of every expression's inputs, until it is reset.
     pub(crate) input_change: Option<InputChange>,
+    /// The load that causes every new member of an expression, until it is reset.
+    pub(crate) load: Option<u64>,
+    /// The OneIDs that an undo has removed, by the person who has their identifiers now.
+    pub(crate) removed: BTreeMap<OneId, Vec<OneId>>,
+    /// When every table last got rows, while that is overdue.
+    pub(crate) silent_since: Option<i64>,
     /// A tag of every expression whose last run failed.
     pub(crate) failed_tag: Option<String>,
     /// The definitions of the tags and lists of every expression.

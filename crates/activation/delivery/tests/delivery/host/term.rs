@@ -14,8 +14,9 @@ use tagma_core::{
     time::{local_date, local_midnight},
 };
 use tagma_delivery::{
-    ErasedPeople, Error, EventQuery, EventRow, Field, GoalRow, Host, InputChange, OutcomeRow,
-    Pages, Person, READ_PEOPLE_MAX, Result, TagChange, consent::ColumnValues, spec::Goal,
+    ErasedPeople, Error, EventQuery, EventRow, Field, GoalRow, Host, InputChange, LoadShare,
+    OutcomeRow, Pages, Person, READ_PEOPLE_MAX, Result, TagChange, consent::ColumnValues,
+    spec::Goal,
 };
 use tagma_host::Node;
 
@@ -429,6 +430,29 @@ impl Host for Term {
             people.set_tag(change, oneids)
         });
         set.await
+    }
+
+    async fn removed_oneids(
+        &self,
+        people: &[OneId],
+        _: i64,
+    ) -> Result<std::collections::BTreeMap<OneId, Vec<OneId>>> {
+        let mut removed = self.world.state.lock().people.removed.clone();
+        removed.retain(|oneid, _| people.contains(oneid));
+        Ok(removed)
+    }
+
+    async fn load_of_members(&self, _: &str, _: &str, entries: u64) -> Result<Option<LoadShare>> {
+        let load = self.world.state.lock().people.load;
+        Ok(load.map(|load| LoadShare {
+            load,
+            entries,
+            rows: u64::MAX,
+        }))
+    }
+
+    async fn silent_since(&self, _: &str) -> Result<Option<i64>> {
+        Ok(self.world.state.lock().people.silent_since)
     }
 
     async fn input_change(

@@ -1,0 +1,84 @@
+//! Recognizes a load that would make an unusual share of all people enter.
+//!
+//! The hourly limit of `waves` has a minimum that a small business never reaches. This limit
+//! follows the number of people instead. It applies only to loads, so live events are not delayed.
+
+use futures::TryStreamExt;
+
+use super::{
+    runner::Runner,
+    waves::{Batch, USUAL_FACTOR},
+};
+use crate::{LoadShare, Result, WaveCause};
+
+/// The level from which [`WaveCause::Bulk`] may be stored.
+const BULK_LEVEL: u32 = 8;
+/// A load may always cause this many entries...
+const LOAD_LIMIT_MIN: u64 = 50;
+/// ...and one for every so many people.
+const PEOPLE_PER_ENTRY: u64 = 20;
+
+/// The entries of the latest load, which can arrive in several batches.
+#[derive(Debug, Default)]
+pub(super) struct LoadEntries {
+    load: u64,
+    /// In the batches before the latest one.
+    earlier: u64,
+    latest: u64,
+    /// The campaign's position before the latest batch, by which a retry is recognized.
+    position: Option<String>,
+}
+
+impl LoadEntries {
+    /// Adds a batch, and returns the number of entries that its load has caused.
+    fn add(&mut self, share: LoadShare, position: Option<String>) -> u64 {
+        if self.load != share.load {
+            self.earlier = 0;
+        } else if self.position != position {
+            self.earlier += self.latest;
+        }
+        self.load = share.load;
+        self.latest = share.entries;
+        self.position = position;
+        (self.earlier + self.latest).min(share.rows)
+    }
+}
+
+impl Runner {
+    /// As [`Self::judge`], for a batch of which a load has caused `share`.
+    pub(super) async fn judge_with_load(
+        &mut self,
+        batch: &Batch,
+        share: Option<LoadShare>,
+    ) -> Result<Option<WaveCause>> {
+        let cause = self.judge(batch)?;
+        let Some(share) = share else {
+            return Ok(cause);
+        };
+        let entries = self.load_entries.add(share, self.run.position.clone());
+        if cause.is_some()
+            || entries <= LOAD_LIMIT_MIN.max(USUAL_FACTOR * self.busiest_hour())
+            || self.is_first_audience()
+            || self.confirm_above()?.is_some()
+            || self.has_people(entries * PEOPLE_PER_ENTRY).await?
+        {
+            return Ok(cause);
+        }
+        if self.engine.host.feature_level() < BULK_LEVEL {
+            return Ok(Some(WaveCause::Volume));
+        }
+        Ok(Some(WaveCause::Bulk))
+    }
+
+    /// Whether the author's row scope has at least `wanted` people. It reads no more than those.
+    async fn has_people(&self, wanted: u64) -> Result<bool> {
+        let mut pages = self.engine.host.scan(&self.run.author, "TRUE", &[]).await?;
+        let mut people = 0;
+        while people < wanted
+            && let Some(page) = pages.try_next().await?
+        {
+            people += page.len() as u64;
+        }
+        Ok(people >= wanted)
+    }
+}
