@@ -171,8 +171,9 @@ impl AccessService for Accounts {
             let created = self
                 .service
                 .create_user(caller, name, password, &grant, wecom, id);
-            let user = Some(user(created.await.map_err(status)?));
-            let warnings = self.service.scope_warnings(caller, &scope).await;
+            let created = created.await.map_err(status)?;
+            let warnings = self.service.user_warnings(caller, &created, &scope).await;
+            let user = Some(user(created));
             let (warnings, warning_details) = messages_to_wire(&warnings);
             Ok(pb::CreateUserResponse {
                 user,
@@ -210,8 +211,9 @@ impl AccessService for Accounts {
             };
             let id = request_id(request.request_id);
             let updated = self.service.update_user(caller, &request.name, patch, id);
-            let user = Some(user(updated.await.map_err(status)?));
-            let warnings = self.service.scope_warnings(caller, &scope).await;
+            let updated = updated.await.map_err(status)?;
+            let warnings = self.service.user_warnings(caller, &updated, &scope).await;
+            let user = Some(user(updated));
             let (warnings, warning_details) = messages_to_wire(&warnings);
             Ok(pb::UpdateUserResponse {
                 user,
@@ -268,8 +270,10 @@ impl AccessService for Accounts {
             let issued = self
                 .service
                 .create_token(caller, name, grant, lifetime, trusted);
-            let (secret, token) = issued_token(issued.await.map_err(status)?);
-            let warnings = self.service.scope_warnings(caller, &scope).await;
+            let issued = issued.await.map_err(status)?;
+            let kind = &issued.entry.token.kind;
+            let warnings = self.service.token_warnings(caller, kind, &scope).await;
+            let (secret, token) = issued_token(issued);
             let (warnings, warning_details) = messages_to_wire(&warnings);
             Ok(pb::CreateTokenResponse {
                 secret,

@@ -103,7 +103,7 @@ fn entering_triggers(shop: &Shop) -> Result<()> {
 }
 
 /// Waits until a campaign has this many entries, and this many held people.
-fn progress(shop: &Shop, name: &str, entered: u64, held: u64) -> Result<Value> {
+pub(super) fn progress(shop: &Shop, name: &str, entered: u64, held: u64) -> Result<Value> {
     wait_until("the campaign has seen the change", || {
         let campaign = shop.run("campaign show", &[name])?;
         let found = campaign["held_entries"]["people"].as_u64().unwrap_or(0);
@@ -114,7 +114,7 @@ fn progress(shop: &Shop, name: &str, entered: u64, held: u64) -> Result<Value> {
     })
 }
 
-fn rows(header: &str, customers: Range<usize>, rest: &str) -> String {
+pub(super) fn rows(header: &str, customers: Range<usize>, rest: &str) -> String {
     let rows = customers.map(|n| format!("M{n},{rest}\n"));
     rows.fold(format!("member_no,{header}\n"), |all, row| all + &row)
 }

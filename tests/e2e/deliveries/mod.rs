@@ -1,5 +1,6 @@
 //! Deliveries and campaigns, from the command line to the test doubles of channels.
 
+mod accidents;
 mod authors;
 mod campaigns;
 mod changing_rows;

@@ -62,7 +62,7 @@ async fn only_staff_of_the_trusted_app_sign_in() -> Result<()> {
     assert_eq!(start(admin).await?, "/wecom?outcome=off");
     let revision = save_channel(admin, &wecom.url(), AGENT_ID, revision).await?;
     assert_eq!(
-        admin.call(SAVE, settings).await?["trustedDomain"],
+        admin.call(SAVE, settings.clone()).await?["trustedDomain"],
         "crm.example.com"
     );
 
@@ -92,6 +92,8 @@ async fn only_staff_of_the_trusted_app_sign_in() -> Result<()> {
         assert!(phone.cookies.is_empty(), "{visitor}");
     }
 
+    links_replace_names(admin, &wecom, settings).await?;
+
     // A valid code is useless in a browser that did not start the sign-in.
     issue_code(&wecom, "Amy");
     phone.get("/auth/wecom/callback?code=code").await?;
@@ -117,6 +119,26 @@ async fn only_staff_of_the_trusted_app_sign_in() -> Result<()> {
         "{statuses:?}"
     );
     Ok(())
+}
+
+/// The user `amy` is not the employee `Amy`.
+async fn links_replace_names(
+    admin: &mut Browser,
+    wecom: &Server<Wecom>,
+    mut settings: Value,
+) -> Result<()> {
+    let phone = &mut admin.another();
+    let update = format!("{ACCESS}/UpdateUser");
+    let link = |id: &str| json!({"name": "amy", "wecomUserId": id});
+    admin.call(&update, link("Unknown")).await?;
+    assert_eq!(visit(phone, wecom, "Amy").await?, "no_user");
+    assert_eq!(visit(phone, wecom, "unknown").await?, "ok");
+    assert_eq!(phone.call(WHO_AM_I, json!({})).await?["actor"], "amy");
+    admin.call(&update, link("")).await?;
+    settings["settings"]["linkedOnly"] = json!(true);
+    admin.call(SAVE, settings).await?;
+    assert_eq!(visit(phone, wecom, "Amy").await?, "no_user");
+    admin.call(&update, link("amy")).await.map(drop)
 }
 
 /// Returns the new revision.

@@ -34,6 +34,8 @@ export const en = {
   "condition.note": "The others leave the campaign.",
   "task.assignee": "Assign by tag",
   "task.assigneeNote": "A tag that holds each person’s consultant (a user name) or store.",
+  "task.forStore": "This tag holds stores",
+  "task.forStoreNote": "A user who is named like a store then does not get its tasks as their own.",
   "task.reason": "Reason",
   "task.text": "Suggested text",
   "task.hasDue": "Set a due time",

@@ -37,6 +37,8 @@ export const zh: Translation<typeof en> = {
   "condition.note": "不满足的客户将退出活动。",
   "task.assignee": "按标签分配",
   "task.assigneeNote": "该标签的值为客户的顾问（用户名）或门店。",
+  "task.forStore": "该标签的值是门店",
+  "task.forStoreNote": "勾选后，与门店同名的用户不会被当作任务的负责人。",
   "task.reason": "跟进原因",
   "task.text": "建议话术",
   "task.hasDue": "设置完成期限",

@@ -13,7 +13,7 @@ import { Facts } from "@/ui/Facts";
 import { Section } from "@/ui/Section";
 import { useT } from "./texts";
 
-const CAUSES = ["redefinition", "rollback", "undo", "volume"] as const;
+const CAUSES = ["redefinition", "rollback", "undo", "volume", "bulk"] as const;
 
 /** The number of people is fixed when the dialog opens, so that later ones are not decided on. */
 interface Decision {

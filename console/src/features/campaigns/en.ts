@@ -60,6 +60,7 @@ export const en = {
   "held.redefinition": "These people would have entered because a tag or audience was redefined.",
   "held.rollback": "These people would have entered because a tag was rolled back.",
   "held.undo": "These people would have entered because a load was undone.",
+  "held.bulk": "One load would have made an unusual share of all people enter.",
   "held.volume": "Far more people than usual would have entered.",
   "action.admit": "Admit",
   "action.discard": "Discard",

@@ -16,6 +16,7 @@ export interface StepMessage extends Message {
 
 export interface TaskSpec {
   assignee: string;
+  for_store?: boolean;
   reason: string;
   text?: string;
   due?: string;

@@ -62,6 +62,7 @@ export const zh: Translation<typeof en> = {
   "held.redefinition": "这些客户因标签或人群的定义变更而将要进入活动。",
   "held.rollback": "这些客户因标签回滚而将要进入活动。",
   "held.undo": "这些客户因导入被撤销而将要进入活动。",
+  "held.bulk": "一次导入将使异常多的客户进入活动（相对于客户总数）。",
   "held.volume": "将要进入活动的人数远多于平时。",
   "action.admit": "放行",
   "action.discard": "丢弃",

@@ -100,6 +100,8 @@ export const en = {
   "copy.connector": "The source of connector “{{name}}”",
   "copy.removed_coordinator": "The data directory of removed coordinator {{name}}",
   "copy.bucket_versions": "Old object versions in the bucket, which has versioning or soft delete",
+  "copy.names":
+    "The people’s names in other people’s rows, such as notes and gift recipients. Only identifiers were searched.",
   "copy.backups": "Backups from before the purge, until they are pruned",
   "copy.exports": "Files and query results that users have exported",
   "copy.scheduled_export": "The systems that have loaded snapshots of export “{{name}}”",

@@ -100,6 +100,7 @@ export const zh: Translation<typeof en> = {
   "copy.connector": "连接器“{{name}}”的数据源",
   "copy.removed_coordinator": "已移除的协调节点 {{name}} 的数据目录",
   "copy.bucket_versions": "存储桶已开启版本控制或软删除，仍保留对象的历史版本",
+  "copy.names": "其他客户的数据（如备注、收礼人）中出现的姓名。Tagma 只查找了客户标识",
   "copy.backups": "清除之前创建的备份（过期清理前）",
   "copy.exports": "用户此前导出的文件和查询结果",
   "copy.scheduled_export": "已加载定时导出“{{name}}”快照的下游系统",

@@ -1,4 +1,5 @@
 // Creates a user, or changes what a user may do and see.
+import { TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { problemOf, queryClient, write } from "@/api";
@@ -20,6 +21,7 @@ export function UserPanel({ user, onClose }: { user?: User; onClose(): void }) {
   const { actor } = useSession();
   const [name, setName] = useState(user?.name ?? "");
   const [password, setPassword] = useState("");
+  const [wecomUserId, setWecomUserId] = useState(user?.wecomUserId ?? "");
   const [checked, setChecked] = useState(false);
   const draft = useGrantDraft(user?.grant, "marketer");
   const save = useMutation({
@@ -28,7 +30,7 @@ export function UserPanel({ user, onClose }: { user?: User; onClose(): void }) {
       const scope = await draft.scope();
       if (!user) {
         const grant = { role, permit, deny, clearance, scope };
-        return await write(AccessService.method.createUser, { name, password, grant });
+        return await write(AccessService.method.createUser, { name, password, grant, wecomUserId });
       }
       const updated = await write(AccessService.method.updateUser, {
         name,
@@ -37,6 +39,7 @@ export function UserPanel({ user, onClose }: { user?: User; onClose(): void }) {
         deny: { names: deny },
         clearance,
         scope: scope === user.grant?.scope ? undefined : scope,
+        wecomUserId,
       });
       if (name === actor) await queryClient.invalidateQueries({ queryKey: ["session"] });
       return updated;
@@ -51,7 +54,7 @@ export function UserPanel({ user, onClose }: { user?: User; onClose(): void }) {
     setChecked(true);
     if (user || (isValidName(name) && isValidPassword(password))) save.mutate();
   }
-  const exists = problemOf(save.error).kind === "already_exists";
+  const exists = problemOf(save.error).kind === "already_exists" && !wecomUserId;
   return (
     <FormPanel
       title={user ? t("users.edit", { name }) : t("users.new")}
@@ -82,6 +85,14 @@ export function UserPanel({ user, onClose }: { user?: User; onClose(): void }) {
         </>
       )}
       <GrantFields draft={draft} />
+      {(draft.rights.role === "staff" || user?.wecomUserId) && (
+        <TextInput
+          label={t("users.wecom")}
+          description={t("users.wecomNote")}
+          value={wecomUserId}
+          onChange={({ target }) => setWecomUserId(target.value.trim())}
+        />
+      )}
     </FormPanel>
   );
 }

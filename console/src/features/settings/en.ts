@@ -98,6 +98,8 @@ export const en = {
   "users.name": "User name",
   "users.password": "Initial password",
   "users.exists": "A user with this name already exists.",
+  "users.wecom": "WeCom account",
+  "users.wecomNote": "The employee with this user ID signs in to the WeCom sidebar as this user.",
   "users.you": "you",
   "users.active": "Enabled",
   "users.disabled": "Disabled",

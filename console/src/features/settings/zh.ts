@@ -98,6 +98,8 @@ export const zh: Translation<typeof en> = {
   "users.name": "用户名",
   "users.password": "初始密码",
   "users.exists": "该用户名已存在。",
+  "users.wecom": "企业微信账号",
+  "users.wecomNote": "使用该账号的员工将以此用户的身份登录企微侧边栏。",
   "users.you": "本人",
   "users.active": "启用",
   "users.disabled": "已停用",

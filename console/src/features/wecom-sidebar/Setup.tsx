@@ -1,5 +1,5 @@
 // Chooses the WeCom app of the sidebar, tests it, and lists what remains to do in WeCom.
-import { Button, Group, List, Select, Stack, Text, TextInput } from "@mantine/core";
+import { Button, Checkbox, Group, List, Select, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { useRpc, useWrite } from "@/api";
 import { useIdentifierTypes } from "@/api/catalog";
@@ -25,17 +25,19 @@ function Form({ saved }: { saved: GetSidebarResponse }) {
   const [chosen, setChannel] = useState(saved.settings?.channel ?? null);
   const [identifier, setIdentifier] = useState(saved.settings?.identifier ?? "external_userid");
   const [verification, setVerification] = useState(saved.settings?.verification ?? "");
+  const [linkedOnly, setLinkedOnly] = useState(saved.settings?.linkedOnly ?? true);
   const channel = (channels?.find(({ name }) => name === chosen) ?? channels?.[0])?.name;
   const save = useWrite(SidebarService.method.saveSidebar);
   const { host, origin } = location;
   const hasOtherDomain = saved.settings && save.data && save.data.trustedDomain !== host;
   const warnings = [
     ...(saved.suspended ? [t("setup.suspended")] : []),
+    ...(linkedOnly ? [] : [t("setup.byName")]),
     ...(hasOtherDomain ? [t("setup.domain", { host })] : []),
   ];
   const submit = () =>
     save.mutate(
-      { settings: { channel, identifier, verification } },
+      { settings: { channel, identifier, verification, linkedOnly } },
       { onSuccess: () => notify(t("setup.saved")) },
     );
   return (
@@ -65,6 +67,11 @@ function Form({ saved }: { saved: GetSidebarResponse }) {
             description={t("setup.verification.note")}
             value={verification}
             onChange={({ target }) => setVerification(target.value.trim())}
+          />
+          <Checkbox
+            label={t("setup.linkedOnly")}
+            checked={linkedOnly}
+            onChange={({ target }) => setLinkedOnly(target.checked)}
           />
           <Warnings of={{ warnings }} />
           <ErrorNotice error={save.error} />

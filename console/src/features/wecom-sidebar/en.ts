@@ -6,7 +6,7 @@ export const en = {
   "outcome.ok": "The sign-in could not be kept. Allow cookies, and try again.",
   "outcome.off": "The sidebar is not set up. Contact your admin.",
   "outcome.no_user":
-    "You have no access. Ask your admin for a staff user with your WeCom account name.",
+    "You have no access. Ask your admin to link a staff user to your WeCom account.",
   "outcome.rejected": "WeCom did not confirm that you are an employee",
   "outcome.unavailable": "Signing in is not possible right now",
   noChat: "WeCom did not name a customer",
@@ -29,6 +29,9 @@ export const en = {
   "setup.verification": "Domain verification",
   "setup.verification.note":
     "The content of the file WW_verify_….txt that WeCom offers. Tagma then serves it.",
+  "setup.linkedOnly": "Sign in only users with a linked WeCom account",
+  "setup.byName":
+    "An employee can sign in as an unlinked staff user who happens to have their account as name. Link your users, then turn this on.",
   "setup.save": "Test and save",
   "setup.off": "Turn off",
   "setup.saved": "The connection works, and the sidebar is on",
@@ -40,5 +43,5 @@ export const en = {
     "In the app’s web authorization and JS-SDK settings, set the trusted domain to {{host}}.",
   "steps.page": "Add the page {{url}} to the app’s chat toolbar.",
   "steps.users":
-    "For each consultant, create a staff user with their WeCom account name and their store as data scope.",
+    "For each consultant, create a staff user with their store as data scope, and enter their WeCom account.",
 };

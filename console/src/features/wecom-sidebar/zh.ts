@@ -8,7 +8,7 @@ export const zh: Translation<typeof en> = {
   outside: "请在企业微信的客户聊天中打开此页面",
   "outcome.ok": "无法保持登录状态，请允许 Cookie 后重试",
   "outcome.off": "侧边栏尚未开启，请联系管理员",
-  "outcome.no_user": "你还没有访问权限。请管理员创建与你的企业微信账号同名的门店顾问用户",
+  "outcome.no_user": "你还没有访问权限。请管理员为你的企业微信账号关联一个门店顾问用户",
   "outcome.rejected": "企业微信未能确认你的员工身份",
   "outcome.unavailable": "暂时无法登录",
   noChat: "未能从企业微信获取当前客户",
@@ -29,6 +29,9 @@ export const zh: Translation<typeof en> = {
   "setup.verification": "域名校验",
   "setup.verification.note":
     "填写企业微信提供的 WW_verify_….txt 文件的内容，由 Tagma 对外提供该文件。",
+  "setup.linkedOnly": "仅允许已关联企业微信账号的用户登录",
+  "setup.byName":
+    "未关联的门店顾问用户若恰好与某位员工的账号同名，该员工就能以其身份登录。请先关联用户，再勾选此项。",
   "setup.save": "测试并保存",
   "setup.off": "关闭侧边栏",
   "setup.saved": "连接正常，侧边栏已开启",
@@ -37,5 +40,5 @@ export const zh: Translation<typeof en> = {
   steps: "后续步骤",
   "steps.domain": "在应用的“网页授权及 JS-SDK”中，将可信域名设为 {{host}}。",
   "steps.page": "在应用的“配置到聊天工具栏”中添加页面 {{url}}。",
-  "steps.users": "为每位顾问创建门店顾问用户：用户名为其企业微信账号，数据范围为所在门店。",
+  "steps.users": "为每位顾问创建门店顾问用户：填写其企业微信账号，数据范围为所在门店。",
 };

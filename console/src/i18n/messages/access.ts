@@ -51,6 +51,9 @@ export default {
   table_above_clearance: "数据表“{table}”含有你无权查看的字段，请联系管理员操作",
   used_by_hidden: "有其他定义引用了它，请联系管理员删除",
   password_length: "密码至少 {minimum} 个字符，最长 {limit:number} 字节",
+  sql_despite_denied_export: "已禁止导出，但通过 SQL 仍可下载全部客户及其明细。请同时禁止 SQL",
+  user_named_like_scope:
+    "分配给“{name}”的跟进任务只归用户“{name}”所有，包括超出其密级的活动。如果“{name}”是门店，请换一个用户名，或在任务步骤中勾选“该标签的值是门店”",
   scope_tag_not_refreshed:
     "数据范围用到的标签“{tag}”只能手动计算，已离开该范围的客户在下次计算前仍然可见。请把它设为导入后自动计算（refresh: on_load）",
 };

@@ -71,11 +71,12 @@ pub(super) async fn reveal_task_phone(
 }
 
 fn task(task: Task, state: PhoneState) -> pb::Task {
+    let assignee = task.assignee_name().to_owned();
     pb::Task {
         id: task.id,
         campaign: task.campaign,
         oneid: task.oneid.get(),
-        assignee: task.assignee,
+        assignee,
         reason: task.reason,
         text: task.text,
         created_unix_us: task.created,

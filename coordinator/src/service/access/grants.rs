@@ -5,7 +5,10 @@ use std::{collections::BTreeSet, sync::Arc};
 use tagma_core::{
     ErrorKind, Message,
     access::{Grant, Permission, Role},
-    catalog::GOVERNANCE_LEVEL,
+    catalog::{
+        GOVERNANCE_LEVEL,
+        accounts::{TokenKind, User},
+    },
     message,
     schema::Sensitivity,
     segment::ExpressionInput,
@@ -49,8 +52,35 @@ impl AccountService {
         Ok(grant)
     }
 
+    /// The warnings about a saved user. `scope` is the row scope that the request set, or empty.
+    pub(crate) async fn user_warnings(
+        &self,
+        caller: &Arc<Caller>,
+        (name, user): &(String, User),
+        scope: &str,
+    ) -> Vec<Message> {
+        let mut warnings = self.scope_warnings(caller, scope).await;
+        warnings.extend(export_warning(&user.grant));
+        warnings.extend(store_name_warning(name, &user.grant).filter(|_| !scope.is_empty()));
+        warnings
+    }
+
+    /// As [`Self::user_warnings`], about a new token.
+    pub(crate) async fn token_warnings(
+        &self,
+        caller: &Arc<Caller>,
+        kind: &TokenKind,
+        scope: &str,
+    ) -> Vec<Message> {
+        let mut warnings = self.scope_warnings(caller, scope).await;
+        if let TokenKind::Standalone(grant) = kind {
+            warnings.extend(export_warning(grant));
+        }
+        warnings
+    }
+
     /// A warning for each tag in a row scope that runs only on request. An empty scope has none.
-    pub(crate) async fn scope_warnings(&self, caller: &Arc<Caller>, scope: &str) -> Vec<Message> {
+    async fn scope_warnings(&self, caller: &Arc<Caller>, scope: &str) -> Vec<Message> {
         let Ok(expr) = ExpressionInput::Text(scope.to_owned()).read() else {
             return Vec::new();
         };
@@ -66,6 +96,31 @@ impl AccountService {
         }
         warnings
     }
+}
+
+/// A warning if a grant denies `export`, and SQL returns the same data.
+fn export_warning(grant: &Grant) -> Option<Message> {
+    (grant.deny.contains(&Permission::Export) && grant.allows(Permission::Sql)).then(|| {
+        message!(
+            "sql_despite_denied_export",
+            "`export` is denied, but `sql` can still download all people and their rows: deny \
+             `sql` too"
+        )
+    })
+}
+
+/// A warning if a user is named like a value in their row scope, as the login of a store is.
+fn store_name_warning(name: &str, grant: &Grant) -> Option<Message> {
+    let scope = grant.scope.as_deref()?;
+    (scope.contains(&format!("'{name}'")) && grant.allows(Permission::Tasks)).then(|| {
+        message!(
+            "user_named_like_scope",
+            "user `{name}` alone gets the tasks that are assigned to `{name}`, even of campaigns \
+             above their clearance: if `{name}` is a store, choose another user name, or set \
+             `for_store: true` in the task steps",
+            name
+        )
+    })
 }
 
 impl GrantPatch {
@@ -175,6 +230,24 @@ mod tests {
         patch.deny = Some(vec!["exprot".to_owned()]);
         let error = patch.resolve_names(Some(&base)).expect_err("unknown");
         assert!(error.to_string().contains("export"), "{error}");
+    }
+
+    #[test]
+    fn a_grant_that_shows_more_than_it_seems_to_gets_a_warning() {
+        let denying = |role, deny: &[Permission]| Grant {
+            deny: deny.iter().copied().collect(),
+            ..Grant::of(role)
+        };
+        let both = [Permission::Export, Permission::Sql];
+        assert!(export_warning(&denying(Role::Engineer, &both[..1])).is_some());
+        assert!(export_warning(&denying(Role::Engineer, &both)).is_none());
+        assert!(export_warning(&denying(Role::Marketer, &both[..1])).is_none());
+        let north = Grant {
+            scope: Some("store = 'north'".to_owned()),
+            ..Grant::of(Role::Staff)
+        };
+        assert!(store_name_warning("north", &north).is_some());
+        assert!(store_name_warning("nor", &north).is_none());
     }
 
     #[test]

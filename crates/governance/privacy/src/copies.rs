@@ -13,6 +13,9 @@ use tagma_core::{
 /// Length from which a literal counts as an identifier. Shorter ones match by chance.
 const LITERAL_BYTES_MIN: usize = 5;
 
+/// The level from which a receipt may list [`CopyKind::Names`].
+const NAMES_LEVEL: u32 = 8;
+
 /// The kinds of records whose bodies contain expressions that users wrote.
 const RECORD_KINDS: [&str; 6] = [
     "campaign",
@@ -55,6 +58,8 @@ pub enum CopyKind {
     UnsearchedTable,
     /// Deleted objects in a bucket with versioning. From feature level 7.
     BucketVersions,
+    /// The people's names in other people's rows, which are not searched. From feature level 8.
+    Names,
 }
 
 impl CopyKind {
@@ -75,6 +80,7 @@ impl CopyKind {
             Self::Mention => "mention",
             Self::UnsearchedTable => "unsearched_table",
             Self::BucketVersions => "bucket_versions",
+            Self::Names => "names",
         }
     }
 }
@@ -138,6 +144,9 @@ pub(crate) fn with_common_copies(own: &[RemainingCopy], catalog: &Catalog) -> Ve
     }
     for kind in [CopyKind::Backups, CopyKind::Exports, CopyKind::AuditLog] {
         add(kind, String::new());
+    }
+    if catalog.level >= NAMES_LEVEL {
+        add(CopyKind::Names, String::new());
     }
     copies.sort();
     copies.dedup();

@@ -117,6 +117,12 @@ export function TaskForm({ value, onChange, checked }: FormProps<TaskSpec>) {
         value={value.assignee}
         onChange={(assignee = "") => set({ assignee })}
       />
+      <Checkbox
+        label={t("task.forStore")}
+        description={t("task.forStoreNote")}
+        checked={value.for_store ?? false}
+        onChange={({ target }) => set({ for_store: target.checked || undefined })}
+      />
       <TemplateInput
         label={t("task.reason")}
         withAsterisk

@@ -198,6 +198,15 @@ impl CampaignRecords {
         if let Some(key) = spec.steps.iter().find_map(|step| step.lateness_key()) {
             Error::require_level(key, BUSINESS_EVENTS_LEVEL, saver.level)?;
         }
+        if spec
+            .steps
+            .iter()
+            .flat_map(|step| &step.task)
+            .any(|task| task.for_store)
+        {
+            let needed = tagma_core::catalog::accounts::STAFF_LEVEL;
+            Error::require_level("for_store", needed, saver.level)?;
+        }
         let needed = tagma_core::catalog::BUSINESS_EVENTS_LEVEL;
         if saver.level < needed && spec.needs_tied_entries() {
             let message = message!(

@@ -98,6 +98,10 @@ pub struct Message {
 pub struct TaskSpec {
     /// The tag that holds a user name or a store.
     pub assignee: String,
+    /// Whether that tag holds stores, so that a user with the same name is not the assignee.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(deserialize_with = "tagma_core::document::flag")]
+    pub for_store: bool,
     /// Template: why the person should be contacted.
     pub reason: String,
     /// Template: the suggested text.

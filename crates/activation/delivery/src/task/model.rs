@@ -10,6 +10,9 @@ use crate::{Author, campaign::journal::JournalItem};
 /// The outcomes with which a task can be completed.
 pub const TASK_OUTCOMES: [&str; 5] = ["reached", "booked", "no_answer", "declined", "dismissed"];
 
+/// Marks a stored assignee as a store. No user name can begin with it.
+pub(super) const STORE_PREFIX: &str = "store:";
+
 /// A follow-up with one person. Stored without field names: only add fields at the end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Task {
@@ -23,7 +26,8 @@ pub struct Task {
     pub simulated: bool,
     /// The person to contact.
     pub oneid: OneId,
-    /// A user name or a store. Empty if the person has no value for the assignee tag.
+    /// A user name or a store, as stored: see [`Self::assignee_name`]. Empty if the person has no
+    /// value for the assignee tag.
     pub assignee: String,
     /// Why the person should be contacted.
     pub reason: String,
@@ -48,6 +52,14 @@ pub struct Task {
 }
 
 impl JournalItem for Task {}
+
+impl Task {
+    /// The value of the assignee tag.
+    pub fn assignee_name(&self) -> &str {
+        let store = self.assignee.strip_prefix(STORE_PREFIX);
+        store.unwrap_or(&self.assignee)
+    }
+}
 
 /// The caller who lists or completes tasks.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -90,7 +102,7 @@ impl TaskViewer {
     pub(super) fn lists(&self, task: &Task, query: &TaskQuery) -> bool {
         let is_wanted = match query.assignee.as_str() {
             "" => self.sees_all || self.has_scope || self.is_own(task) || task.assignee.is_empty(),
-            assignee => task.assignee == assignee,
+            assignee => task.assignee_name() == assignee,
         };
         // The goal may have completed a task that is stored as open.
         is_wanted && (query.completed || task.completed.is_none()) && self.is_assigned(task)

@@ -157,7 +157,10 @@ impl TaskTemplate {
         event: &[(String, Value)],
         refuses: bool,
     ) -> Task {
-        let [assignee, reason, text] = self.texts(&person.values, event, refuses);
+        let [mut assignee, reason, text] = self.texts(&person.values, event, refuses);
+        if self.spec.for_store && !assignee.is_empty() {
+            assignee.insert_str(0, super::model::STORE_PREFIX);
+        }
         Task {
             id: String::new(),
             campaign: run.spec.name.clone(),

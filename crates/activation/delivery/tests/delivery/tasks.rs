@@ -172,6 +172,26 @@ async fn a_completion_becomes_one_row_despite_repeats_and_crashes() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_task_for_a_store_is_not_that_of_a_user_with_its_name() {
+    let cluster = cluster_of(0, 1).await;
+    cluster.people().set_text(0, "owner", "amy");
+    let task = json!({"assignee": "owner", "for_store": true, "reason": "Call"});
+    start(&cluster, json!({"steps": [{"task": task}]})).await;
+    let of_store = TaskQuery {
+        assignee: "amy".to_owned(),
+        ..TaskQuery::default()
+    };
+    let tasks = list(&cluster, "bo", of_store.clone()).await;
+    assert_eq!(tasks[0].assignee_name(), "amy");
+    let uncleared = TaskViewer {
+        hidden_campaigns: ["c".to_owned()].into(),
+        ..viewer("amy")
+    };
+    let hidden = cluster.engine().list_tasks(&uncleared, &of_store).await;
+    assert_eq!(hidden.unwrap().total, 0);
+}
+
+#[tokio::test(start_paused = true)]
 async fn neither_a_missing_permission_nor_a_row_scope_shows_more_tasks() {
     let cluster = cluster_with_tasks().await;
     let engine = cluster.engine();

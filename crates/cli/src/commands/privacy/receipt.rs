@@ -258,6 +258,9 @@ fn describe(copy: &RemainingCopy) -> String {
         "synced_set" => format!("a set in channel `{name}` could not be updated in time"),
         "mention" => format!("other rows of table `{name}` mention an identifier"),
         "unsearched_table" => format!("table `{name}` could not be searched for mentions"),
+        "names" => "the people's names in other people's rows, such as notes and gift recipients: \
+                    only identifiers were searched"
+            .to_owned(),
         "source" => format!("the files or systems from which table `{name}` is loaded"),
         "connector" => format!("the source of connector `{name}`"),
         "definition" => format!("{name}, or an earlier version, quotes an identifier"),

@@ -1,0 +1,121 @@
+//! Backfills and corrected files send nothing, while nightly loads and live events do.
+
+use std::ops::Range;
+
+use anyhow::Result;
+use serde_json::json;
+use tagma_core::time::{MICROS_PER_DAY, print_timestamp};
+use tagma_tests::harness::wait_until;
+
+use super::{
+    campaigns::{progress, rows},
+    events::{now, undo_last_load},
+    shop::Shop,
+};
+use crate::streams::kafka_double::{KafkaDouble, KafkaRecord};
+
+const DOCUMENTS: &str = "
+table: sales
+kind: keyed
+key: [member_no]
+version: updated
+time: paid
+identifiers: {member_no: member_no}
+columns: {member_no: text, updated: timestamp, paid: timestamp}
+---
+{tag: live_tier, live: true, source: customers.tier}
+---
+{segment: live_top, standing: true, expr: live_tier = 'top'}
+---
+{segment: top, standing: true, expr: tier = 'top'}
+";
+
+#[test]
+fn accidents_send_nothing_and_usual_traffic_passes() -> Result<()> {
+    let (mut server, shop) = Shop::on_server(2_000)?;
+    shop.channel("hook", "webhook", "")?;
+    shop.apply(DOCUMENTS)?;
+    let parts = [backfills, corrected_files];
+    let outcome = parts.iter().try_for_each(|part| part(&shop));
+    outcome.map_err(|error| server.process().failure(&format!("{error:#}")))
+}
+
+fn start(shop: &Shop, name: &str, start: &str) -> Result<()> {
+    shop.apply(&format!(
+        "campaign: {name}\nstart: {start}\n\
+         steps: [{{send: {{channel: hook, content: {{text: Coupon}}}}}}]"
+    ))?;
+    shop.run("campaign start", &[name]).map(drop)
+}
+
+fn backfills(shop: &Shop) -> Result<()> {
+    start(shop, "unpaid", "{event: {table: sales}}")?;
+    let at = print_timestamp(now()?);
+    let old = print_timestamp(now()? - 400 * MICROS_PER_DAY);
+    let history = rows("updated,paid", 0..200, &format!("{old},"));
+    shop.load("sales", &format!("{history}M200,{at},\n"))?;
+    progress(shop, "unpaid", 1, 0)?;
+
+    // Without a version, only its size gives a backfill away.
+    start(shop, "ordered", "{event: {table: orders}}")?;
+    shop.load("orders", &rows("amount,at", 0..200, "1,"))?;
+    let held = progress(shop, "ordered", 0, 200)?;
+    assert_eq!(held["held_entries"]["cause"], "bulk");
+    shop.run("campaign discard ordered", &[])?;
+
+    shop.order(&Vec::from_iter(200..280), 1)?;
+    progress(shop, "ordered", 80, 0)?;
+    let broker = KafkaDouble::start("orders", 1)?;
+    for n in 300..700 {
+        let order = json!({"member_no": format!("M{n}"), "amount": 1, "at": at});
+        broker.publish(KafkaRecord::new(order));
+    }
+    assert_eq!(broker.stream(&shop.client, "--table=orders")?["rows"], 400);
+    progress(shop, "ordered", 480, 0)?;
+    shop.wait_for_messages(481)?;
+    assert_eq!(shop.take_addresses().len(), 481);
+    Ok(())
+}
+
+fn corrected_files(shop: &Shop) -> Result<()> {
+    let refresh = |members: u64| {
+        shop.run("tag run tier", &[])?;
+        wait_until("the live tag has followed", || {
+            let found = shop.run("count", &["live_tier = 'top'"]).ok();
+            let found = found.and_then(|counted| counted["count"].as_u64());
+            let is_done = found == Some(members);
+            Ok(is_done.then_some(()).ok_or(format!("{found:?} members")))
+        })
+    };
+    let promote = |customers: Range<usize>, members: u64| {
+        shop.load("customers", &rows("tier", customers, "top"))?;
+        refresh(members)
+    };
+    let undo = |members: u64| {
+        undo_last_load(shop)?;
+        refresh(members)
+    };
+    let expect = |entered: u64, held: u64| {
+        progress(shop, "live", entered, held)?;
+        progress(shop, "nightly", entered, held).map(drop)
+    };
+    // Only this file names the last 200, so an undo removes them.
+    promote(1_900..2_200, 300)?;
+    start(shop, "live", "{enters: live_top}")?;
+    start(shop, "nightly", "{enters: top}")?;
+    undo(0)?;
+    promote(1_900..2_201, 301)?;
+    expect(1, 0)?;
+    undo(0)?;
+    promote(1_899..2_201, 302)?;
+    expect(2, 0)?;
+
+    // The discarded entries of a wrong file do not keep out those of the right one.
+    promote(0..300, 602)?;
+    expect(2, 300)?;
+    shop.run("campaign discard live", &[])?;
+    shop.run("campaign discard nightly", &[])?;
+    undo(302)?;
+    promote(0..3, 305)?;
+    expect(5, 0)
+}
