@@ -72,6 +72,9 @@ impl EventKind {
         Self::Other,
     ];
 
+    /// The kinds whose occurrences can be the visits. The first that a cluster has applies.
+    pub const VISITS: [Self; 3] = [Self::Visit, Self::Consumption, Self::Purchase];
+
     /// Whether version 0.4.0 knows it.
     pub fn is_known_at_level_7(self) -> bool {
         matches!(self, Self::Purchase | Self::Other)

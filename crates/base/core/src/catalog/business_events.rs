@@ -36,12 +36,8 @@ impl Catalog {
 
     /// The event whose occurrences are visits: the visit, else the consumption, else the purchase.
     pub fn visit_event(&self) -> Option<&BusinessEvent> {
-        let kinds = [
-            EventKind::Visit,
-            EventKind::Consumption,
-            EventKind::Purchase,
-        ];
-        kinds.into_iter().find_map(|kind| self.event_of_kind(kind))
+        let mut kinds = EventKind::VISITS.into_iter();
+        kinds.find_map(|kind| self.event_of_kind(kind))
     }
 
     /// The current tag that stands for a concept.
