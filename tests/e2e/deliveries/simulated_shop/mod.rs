@@ -2,6 +2,7 @@
 //! message is judged by what the feed had revealed. `TAGMA_SEED` repeats a history.
 
 mod capture;
+mod consent;
 mod history;
 mod judge;
 mod run;
